@@ -66,6 +66,24 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
   return ::gethostname(name, sizeof(name) - 1) == 0 && name[0] != '\0' ? name : "localhost";
 }
 
+/// The host of a listener that advertises none stays empty, unless `needsHosts`.
+[[nodiscard]] std::vector<image::BrokerEndpoint> endpointsOf(const server::Server* server, bool needsHosts) {
+  std::vector<image::BrokerEndpoint> endpoints;
+  if (!server) return endpoints;
+  for (const server::ListenerConfig& listener : server->listeners()) {
+    const net::Endpoint* bound = server->boundAddress(listener.name);
+    const std::uint16_t port = bound == nullptr ? listener.port : bound->port;
+    const std::string host = needsHosts ? advertisedHost(listener.hosts.front()) : std::string();
+    image::BrokerEndpoint endpoint{listener.name, host, port, static_cast<std::int16_t>(listener.protocol)};
+    if (listener.advertised) {
+      endpoint.host = listener.advertised->host;
+      if (listener.advertised->port != 0) endpoint.port = listener.advertised->port;
+    }
+    endpoints.push_back(std::move(endpoint));
+  }
+  return endpoints;
+}
+
 /// Linux names each of its runs; empty where it does not say.
 [[nodiscard]] std::string bootId() {
   auto text = log::systemDisk().readText("/proc/sys/kernel/random/boot_id");
@@ -102,14 +120,12 @@ struct Broker::Parts {
   std::unique_ptr<server::Server> server;  ///< null for a controller alone
   BrokerContext* controllerContext = nullptr;
   std::unique_ptr<server::Server> controllerServer;  ///< null without listeners for controllers
-  bool isMember = false;
   bool handsOver = true;
   bool stopping = false;
 
   [[nodiscard]] Result<std::unique_ptr<server::Server>> bind(std::vector<server::ListenerConfig> listeners,
                                                              const server::HandlerTable& table,
                                                              BrokerContext*& context);
-  [[nodiscard]] std::vector<image::BrokerEndpoint> endpoints() const;
   void closeServers();
   void shutDown();
   void stopWhenDrained(TimePoint deadline);
@@ -124,25 +140,6 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
   auto made = std::make_unique<server::Server>(*transport, table, broker, std::move(how), log);
   KLAMM_TRY(made->bind());
   return made;
-}
-
-std::vector<image::BrokerEndpoint> Broker::Parts::endpoints() const {
-  std::vector<image::BrokerEndpoint> endpoints;
-  if (!server) return endpoints;
-  for (const server::ListenerConfig& listener : server->listeners()) {
-    const net::Endpoint* bound = server->boundAddress(listener.name);
-    const std::uint16_t port = bound == nullptr ? listener.port : bound->port;
-    // Without an advertised address there is none that is right for everybody: the host stays empty, see endpointOf().
-    // Other brokers must name one to their clients, though.
-    const std::string host = isMember ? advertisedHost(listener.hosts.front()) : std::string();
-    image::BrokerEndpoint endpoint{listener.name, host, port, static_cast<std::int16_t>(listener.protocol)};
-    if (listener.advertised) {
-      endpoint.host = listener.advertised->host;
-      if (listener.advertised->port != 0) endpoint.port = listener.advertised->port;
-    }
-    endpoints.push_back(std::move(endpoint));
-  }
-  return endpoints;
 }
 
 /// On the loop: others take over, then what waits is answered, so that its answers go out with the rest.
@@ -212,7 +209,8 @@ Status Broker::open() {
 Status Broker::run(const std::string& voters) {
   Parts& parts = *parts_;
   if (!voters.empty()) options_.config.set("controller.quorum.voters", voters);
-  parts.isMember = !Node::isAlone(options_.config);
+  std::map<std::string, std::string> hosts;
+  for (const auto& endpoint : endpointsOf(parts.server.get(), true)) hosts[endpoint.listener] = endpoint.host;
   KLAMM_TRY_ASSIGN(auto tls, server::tlsToControllers(options_.config));
   KLAMM_TRY_ASSIGN(parts.node, Node::start({.config = options_.config,
                                             .disk = *parts.disk,
@@ -221,7 +219,9 @@ Status Broker::run(const std::string& voters) {
                                             .random = systemRandom(),
                                             .compute = parts.compute.get(),
                                             .log = parts.log,
-                                            .endpoints = parts.endpoints(),
+                                            .endpoints = endpointsOf(parts.server.get(), false),
+                                            .defaultHosts = std::move(hosts),
+                                            .controllerEndpoints = endpointsOf(parts.controllerServer.get(), true),
                                             .bootId = bootId(),
                                             .failed = [this](const Error& error) { fail(error); },
                                             .transport = parts.transport.get(),
@@ -231,7 +231,7 @@ Status Broker::run(const std::string& voters) {
   parts.context = &parts.node->context();
   parts.controllerContext = &parts.node->controllerContext();
   if (parts.controllerServer) parts.controllerServer->start();
-  if (!parts.isMember || !parts.server) setLive();
+  if (parts.node->isLive() || !parts.server) setLive();
   thread_ = startThread([parts = parts_.get()] { parts->loop->run(); });
   return {};
 }
@@ -308,7 +308,6 @@ Status Broker::stop(bool handsOver) {
   Parts& parts = *parts_;
   parts.server.reset();
   parts.controllerServer.reset();
-  if (!parts.isMember) parts.transport.reset();  // else the node still holds connections
   parts.compute.reset();
   parts.worker.reset();  // finishes what is queued
   const Status closed = parts.node->closeLogs();

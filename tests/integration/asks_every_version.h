@@ -13,6 +13,11 @@
 #include <utility>
 
 #include "net/transport.h"
+#include "protocol/57_update_features.h"
+#include "protocol/64_unregister_broker.h"
+#include "protocol/80_add_raft_voter.h"
+#include "protocol/81_remove_raft_voter.h"
+#include "protocol/94_unregister_controller.h"
 #include "protocol/frame.h"
 
 namespace klamm::broker {
@@ -100,6 +105,23 @@ class AsksEveryVersion : public testing::Test {
   template <class Request>
   typename Request::Response askPlain() {
     return ask<Request>([](Request&, std::int16_t) {});
+  }
+  /// Requests that both kinds of listener serve, to node 1 with static voters.
+  void askForClusterChanges() {
+    EXPECT_EQ(askPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
+    EXPECT_EQ(askPlain<UnregisterControllerRequest>().errorCode, ErrorCode::ControllerIdNotRegistered);
+    const auto nameVoter = [](auto& request, std::int16_t) {
+      request.clusterId = std::nullopt;
+      request.voterId = 2;
+      request.voterDirectoryId = Uuid{2, 2};
+      if constexpr (requires { request.listeners; }) request.listeners.push_back({"CONTROLLER", "localhost", 1});
+    };
+    EXPECT_EQ(ask<AddRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
+    EXPECT_EQ(ask<RemoveRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
+    const auto keepLevel = [](UpdateFeaturesRequest& request, std::int16_t) {
+      request.featureUpdates.push_back({"metadata.version", 33});
+    };
+    EXPECT_EQ(ask<UpdateFeaturesRequest>(keepLevel).errorCode, ErrorCode::None);
   }
 
  private:

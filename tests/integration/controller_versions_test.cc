@@ -46,6 +46,10 @@ const std::set<ApiKey> kAsked{
     ApiKey::BrokerRegistration,
     ApiKey::BrokerHeartbeat,
     ApiKey::UnregisterBroker,
+    ApiKey::UpdateFeatures,
+    ApiKey::AddRaftVoter,
+    ApiKey::RemoveRaftVoter,
+    ApiKey::UnregisterController,
     ApiKey::AllocateProducerIds,
     ApiKey::ControllerRegistration,
     ApiKey::UpdateRaftVoter,
@@ -144,7 +148,7 @@ TEST_F(ControllerVersions, OfWhatBrokersAsk) {
   const auto block =
       ask<AllocateProducerIdsRequest>([](AllocateProducerIdsRequest& request, std::int16_t) { request.brokerId = 7; });
   EXPECT_EQ(block.errorCode, ErrorCode::BrokerIdNotRegistered);
-  EXPECT_EQ(askPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
+  askForClusterChanges();
 }
 
 TEST_F(ControllerVersions, OfChanges) {

@@ -87,6 +87,10 @@ const std::set<ApiKey> kAsked{
     ApiKey::DescribeQuorum,
     ApiKey::DescribeCluster,
     ApiKey::UnregisterBroker,
+    ApiKey::UpdateFeatures,
+    ApiKey::AddRaftVoter,
+    ApiKey::RemoveRaftVoter,
+    ApiKey::UnregisterController,
     ApiKey::ListConfigResources,
     ApiKey::DescribeTopicPartitions,
 };
@@ -333,7 +337,7 @@ TEST_F(EveryVersion, IsAskedForHereForEachServedApi) {
   });
   for (const auto& api : versions.apiKeys) announced.insert(static_cast<ApiKey>(api.apiKey));
   EXPECT_EQ(announced, kAsked);
-  EXPECT_EQ(askPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
+  askForClusterChanges();
 }
 
 }  // namespace

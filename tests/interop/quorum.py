@@ -3,6 +3,7 @@ need beside Kafka's clients."""
 import os
 import pathlib
 import re
+import select
 import shutil
 import signal
 import struct
@@ -11,6 +12,7 @@ import tempfile
 import time
 
 from harness import BIN, kafka, run
+from relay import Relay
 from wire import Broken, Reader, Wire, array, one_record_batch, text
 
 CLUSTER_ID = "klammTestKafkaCluster0"
@@ -123,9 +125,11 @@ class Asker(Wire):
 
 
 class Quorum:
-    """Combined nodes 1, 2, ... each with a folder and ports of its own; the nodes behind them are controllers of Apache Kafka."""
+    """Combined nodes 1, 2, ... each with a folder and ports of its own; the nodes after them are controllers of Apache Kafka.
 
-    def __init__(self, nodes=3, kafkas=0, more=""):
+    With `dynamic` the files name bootstrap servers instead of voters. With `relayed` the links between controllers can be cut."""
+
+    def __init__(self, nodes=3, kafkas=0, more="", dynamic=False, relayed=False):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="klamm-quorum-"))
         self.nodes = list(range(1, nodes + 1))
         self.kafkas = list(range(nodes + 1, nodes + kafkas + 1))
@@ -134,13 +138,17 @@ class Quorum:
         self.controller_ports = dict(zip(self.nodes + self.kafkas, ports[nodes:]))
         self.bootstrap = ",".join(f"127.0.0.1:{port}" for port in self.ports.values())
         self.controllers = ",".join(f"127.0.0.1:{port}" for port in self.controller_ports.values())
-        voters = ",".join(f"{node}@127.0.0.1:{port}" for node, port in self.controller_ports.items())
+        self.relays = {(node, other): Relay(port) for node in self.nodes for other, port in self.controller_ports.items()
+                       if relayed and node != other}
         self.processes = {}
         for node, port in self.controller_ports.items():
+            voters = ",".join(f"{other}@127.0.0.1:{self.relays[node, other].port if (node, other) in self.relays else direct}"
+                              for other, direct in self.controller_ports.items())
+            quorum = f"bootstrap.servers={self.controllers}" if dynamic else f"voters={voters}"
             client = "" if node in self.kafkas else f"PLAINTEXT://127.0.0.1:{self.ports[node]},"
             roles = "broker,controller\ninter.broker.listener.name=PLAINTEXT" if client else "controller"
             self.properties(node).write_text(
-                f"process.roles={roles}\nnode.id={node}\ncontroller.quorum.voters={voters}\n"
+                f"process.roles={roles}\nnode.id={node}\ncontroller.quorum.{quorum}\n"
                 f"listeners={client}CONTROLLER://127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n"
                 f"listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\nlog.dirs={self.data(node)}\n{more}")
 
@@ -154,7 +162,7 @@ class Quorum:
         return self.home / f"{node}.log"
 
     def log_text(self):
-        return "".join(f"--- node {node}\n{self.log_file(node).read_text(errors='replace')[-3000:]}" for node in self.controller_ports)
+        return "".join(f"--- node {node}\n{self.log_file(node).read_text(errors='replace')[-3000:]}" for node in self.processes)
 
     def launch(self, node):
         ours = [str(BIN / "klamm-broker"), "--cluster-id", CLUSTER_ID, str(self.properties(node))]
@@ -164,14 +172,33 @@ class Quorum:
                                                     stdout=log if node in self.kafkas else subprocess.PIPE)
 
     def await_ready(self, node):
-        line = self.processes[node].stdout.readline().decode()
+        output = self.processes[node].stdout
+        line = output.readline().decode() if select.select([output], [], [], 120)[0] else "nothing"
         if not re.fullmatch(r"ready \S+:\d+\n", line):
             raise AssertionError(f"node {node} said {line!r} instead of 'ready HOST:PORT'\n{self.log_text()}")
 
+    def format(self, node, *flags, release=METADATA_VERSION):
+        run(BIN / "klamm", "storage", "format", "-t", CLUSTER_ID, "-c", self.properties(node), "--release-version", release, *flags,
+            *(word for name in OFF for word in ("--feature", f"{name}=0")))
+
+    def directory(self, node):
+        return re.search(r"directory.id=(\S+)", (self.data(node) / "meta.properties").read_text())[1]
+
+    def snapshots(self, node):
+        return sorted(path for path in (self.data(node) / "__cluster_metadata-0").glob("*.checkpoint") if int(path.name[:20]) > 0)
+
+    def cut(self, node):
+        for ends, relay in self.relays.items():
+            if node in ends:
+                relay.whole.clear()
+
+    def heal(self):
+        for relay in self.relays.values():
+            relay.whole.set()
+
     def start(self):
         for node in self.kafkas:
-            run(*kafka.tool("kafka-storage", "format", "-t", CLUSTER_ID, "-c", self.properties(node), "--release-version", METADATA_VERSION,
-                            *(word for name in OFF for word in ("--feature", f"{name}=0"))))
+            self.format(node)
         for node in self.kafkas + self.nodes:
             self.launch(node)
         for node in self.nodes:
@@ -227,6 +254,8 @@ class Quorum:
         for node, process in self.processes.items():
             if process.poll() is None:
                 self.kill(node)
+        for relay in self.relays.values():
+            relay.close()
         shutil.rmtree(self.home, ignore_errors=True)
 
     __enter__ = start

@@ -1,6 +1,6 @@
 """Three klamm-brokers elect a controller and share their metadata, whatever happens to the one that leads.
 
-KLAMM_QUORUM_ROUNDS=100 python3 tests/interop/test_quorum.py QuorumTest.test_topics_survive_their_controllers
+KLAMM_QUORUM_ROUNDS=100 python3 tests/interop/test_quorum.py QuorumTest
 """
 import os
 import random
@@ -109,16 +109,22 @@ class Topics(threading.Thread):
 class QuorumTest(InteropTest):
     def test_topics_survive_their_controllers(self):
         """The active controller is killed, frozen or stopped, round after round, while topics come and go."""
-        print(f"{ROUNDS} rounds, KLAMM_QUORUM_SEED={SEED}", flush=True)
+        self.survive(["kill", "freeze", "stop"], ROUNDS)
+
+    def test_topics_survive_cut_links(self):
+        self.survive(["cut"], ROUNDS // 3)
+
+    def survive(self, faults, rounds):
+        print(f"{rounds} rounds, KLAMM_QUORUM_SEED={SEED}", flush=True)
         chance = random.Random(SEED)
-        with Quorum() as quorum:
+        with Quorum(relayed="cut" in faults) as quorum:
             writers = [Topics(quorum, f"w{n}", SEED + n) for n in range(3)]
             for writer in writers:
                 writer.start()
-            took = {"kill": [], "freeze": [], "stop": []}
-            for number in range(ROUNDS):
+            took = {fault: [] for fault in faults}
+            for number in range(rounds):
                 time.sleep(chance.uniform(0, 0.3))
-                fault = list(took)[number % 3]
+                fault = faults[number % len(faults)]
                 took[fault].append(self.disturb(quorum, fault, chance))
                 self.assertEqual([], [fault for writer in writers for fault in writer.faults], quorum.log_text())
             for writer in writers:
@@ -132,7 +138,7 @@ class QuorumTest(InteropTest):
                       f"(median), {ordered[-1] * 1000:.0f} ms (most)", flush=True)
             print(f"{sum(writer.requests for writer in writers)} requests, {sum(writer.number for writer in writers)} topics created, "
                   f"{sum(len(writer.deleted) for writer in writers)} deleted", flush=True)
-            self.assertLess(max(took["kill"]), LEADS_WITHIN)
+            self.assertLess(max(took.get("kill", [0])), LEADS_WITHIN)
             self.check_all(quorum, {name: what for writer in writers for name, what in writer.present.items()},
                            {place: count for writer in writers for place, count in writer.written.items()})
             self.check_logs(quorum)
@@ -146,6 +152,8 @@ class QuorumTest(InteropTest):
             quorum.kill(node)
         elif fault == "freeze":
             quorum.signal(node, signal.SIGSTOP)
+        elif fault == "cut":
+            quorum.cut(node)
         else:
             quorum.signal(node, signal.SIGTERM)
         quorum.leader(others, after=epoch)
@@ -155,6 +163,8 @@ class QuorumTest(InteropTest):
         time.sleep(chance.uniform(0, 0.3))
         if fault == "freeze":
             quorum.signal(node, signal.SIGCONT)
+        elif fault == "cut":
+            quorum.heal()
         else:
             quorum.launch(node)
             quorum.await_ready(node)
@@ -208,7 +218,7 @@ class KafkaToolsTest(InteropTest):
 
     def test_tools(self):
         harness.need("java")
-        with Quorum() as quorum:
+        with Quorum(more="metadata.log.max.snapshot.interval.ms=200") as quorum:
             with quorum.ask(1) as asker:
                 self.assertEqual([asker.create("seen", 3), asker.set_config("seen", "retention.ms", "1234567")], [0, 0])
             leader, epoch = quorum.leader()
@@ -239,8 +249,10 @@ class KafkaToolsTest(InteropTest):
             self.check({("kafka-dump-log", "--cluster-metadata-decoder", "--files", ",".join(map(str, logs))): [
                             r"LeaderChange: .*" + rf'"leaderId":{leader}',
                             "FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", '"TOPIC_RECORD".*"name":"seen"'],
-                        ("kafka-metadata-shell", "--snapshot", logs[0], "tree", "/image/cluster"): [
-                            rf"BrokerRegistration\(id={node}," for node in quorum.nodes]})
+                        ("kafka-dump-log", "--cluster-metadata-decoder", "--files", quorum.snapshots(1)[-1]): [
+                            "SnapshotHeader", "REGISTER_CONTROLLER_RECORD", '"CONFIG_RECORD".*1234567', "SnapshotFooter"],
+                        ("kafka-metadata-shell", "--snapshot", quorum.snapshots(1)[-1], "tree", "/image"): [
+                            "seen", "PartitionRegistration", *(rf"BrokerRegistration\(id={node}," for node in quorum.nodes)]})
 
     def check(self, expected):
         """One process of Java for all but those tools that end it."""

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -16,6 +17,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/random.h"
@@ -57,6 +59,7 @@ struct Node {
   std::string line;       ///< of its standard output
   std::string data = {};  ///< its folder, wherever the file says it is; empty: as the file says
   std::string address = {};
+  bool isBroker = true;
 };
 
 volatile std::sig_atomic_t stopAsked = 0;
@@ -120,19 +123,55 @@ std::vector<Node> givenFiles(const std::vector<std::string>& files) {
     const auto id = valueOf(properties, "node.id");
     if (!id) throw ToolError(file + " has no node.id");
     nodes.push_back({.id = std::atoi(id->c_str()), .file = file});
+    nodes.back().isBroker = !valueOf(properties, "process.roles") || hasRole(properties, "broker");
   }
   return nodes;
 }
 
-/// The id that one of the nodes was formatted with, or a new one: all have the same.
-std::string clusterIdOf(const std::vector<Node>& nodes) {
+/// Returns the id that one of the nodes was formatted with.
+std::optional<std::string> clusterIdOf(const std::vector<Node>& nodes) {
   for (const Node& node : nodes) {
     const std::filesystem::path folder = node.data.empty() ? metadataFolder(readServerConfig(node.file)) : node.data;
     const std::filesystem::path file = folder / "meta.properties";
     if (!std::filesystem::exists(file)) continue;
     if (const auto id = valueOf(readServerConfig(file.string()), "cluster.id")) return *id;
   }
-  return Uuid::random(systemRandom()).toString();
+  return std::nullopt;
+}
+
+/// Runs another command of this program, with its output on stderr.
+void runTool(std::vector<std::string> words) {
+  std::vector<char*> pointers;
+  for (std::string& word : words) pointers.push_back(word.data());
+  pointers.push_back(nullptr);
+  const pid_t process = ::fork();
+  if (process == 0) {
+    ::dup2(2, 1);
+    ::execv("/proc/self/exe", pointers.data());
+    ::_exit(127);
+  }
+  int status = 0;
+  if (process < 0 || ::waitpid(process, &status, 0) != process || status != 0)
+    throw ToolError(fmt::format("'{}' has failed", fmt::join(words, " ")));
+}
+
+/// Returns the id of a new cluster. Controllers whose files name no voters are formatted as the first dynamic ones.
+std::string formatCluster(const std::vector<Node>& nodes) {
+  const std::string clusterId = Uuid::random(systemRandom()).toString();
+  std::vector<std::string> files;
+  std::vector<std::string> voters;
+  for (const Node& node : nodes) {
+    const PropertyMap properties = readServerConfig(node.file);
+    if (!hasRole(properties, "controller") || valueOf(properties, "controller.quorum.voters")) continue;
+    const RaftVoterEndpoint own = controllerEndpoints(properties).front();
+    const net::Endpoint address{own.host, static_cast<std::uint16_t>(own.port)};
+    voters.push_back(fmt::format("{}@{}:{}", node.id, address.toString(), Uuid::random(systemRandom()).toString()));
+    files.push_back(node.file);
+  }
+  for (const std::string& file : files)
+    runTool({"klamm", "storage", "format", "--cluster-id=" + clusterId, "--config=" + file,
+             fmt::format("--initial-controllers={}", fmt::join(voters, ","))});
+  return clusterId;
 }
 
 void start(Node& node, const std::string& clusterId) {
@@ -185,7 +224,8 @@ bool hear(Node& node) {
 
 std::string bootstrapOf(const std::vector<Node>& nodes) {
   std::string all;
-  for (const Node& node : nodes) all += (all.empty() ? "" : ",") + node.address;
+  for (const Node& node : nodes)
+    if (node.isBroker) all += (all.empty() ? "" : ",") + node.address;
   return all;
 }
 
@@ -272,7 +312,8 @@ int run(std::vector<Node> nodes) {
   ::sigaction(SIGINT, &action, nullptr);
   ::sigaction(SIGTERM, &action, nullptr);
   ::sigaction(SIGHUP, &action, nullptr);  // the terminal was closed
-  const std::string clusterId = clusterIdOf(nodes);
+  const auto formatted = clusterIdOf(nodes);
+  const std::string clusterId = formatted ? *formatted : formatCluster(nodes);
   try {
     for (Node& node : nodes) start(node, clusterId);
   } catch (...) {

@@ -7,23 +7,11 @@
 #include "controller/placement.h"
 #include "image/features.h"
 #include "protocol/records/broker_registration_change_record.h"
-#include "protocol/records/feature_level_record.h"
 #include "protocol/records/partition_change_record.h"
 #include "protocol/records/producer_ids_record.h"
 #include "protocol/records/register_broker_record.h"
 
 namespace klamm::broker::controller {
-
-Result<RecordList> bootstrapRecords(const image::ClusterImage& image) {
-  RecordList records;
-  if (!image.features().contains(std::string(image::kMetadataVersion))) {
-    protocol::FeatureLevelRecord level;
-    level.name = image::kMetadataVersion;
-    level.featureLevel = image::kMetadataLevel;
-    KLAMM_TRY(records.add(level, 0));
-  }
-  return records;
-}
 
 Result<RecordList> registrationRecords(const BrokerRegistration& broker, std::int64_t offset) {
   RecordList records;
@@ -31,12 +19,8 @@ Result<RecordList> registrationRecords(const BrokerRegistration& broker, std::in
   registration.brokerId = broker.id;
   registration.incarnationId = broker.incarnation;
   registration.brokerEpoch = offset;
-  for (const image::BrokerEndpoint& endpoint : broker.endpoints) {
-    registration.endPoints.push_back({endpoint.listener, endpoint.host, endpoint.port, endpoint.securityProtocol, {}});
-  }
-  for (const image::SupportedFeature& feature : image::kSupportedFeatures) {
-    registration.features.push_back({std::string(feature.name), feature.min, feature.max, {}});
-  }
+  image::addEndpoints(broker.endpoints, registration.endPoints);
+  image::addSupportedFeatures(registration.features);
   registration.rack = broker.rack;
   registration.fenced = true;
   registration.logDirs = broker.logDirs;

@@ -1,5 +1,5 @@
 #pragma once
-// What a start writes: features, this broker's registration, a new leader epoch for its partitions; and blocks of
+// What a start writes: this broker's registration, a new leader epoch for its partitions; and blocks of
 // producer ids.
 
 #include <klamm/record.h>
@@ -30,8 +30,6 @@ inline constexpr std::int32_t kProducerIdBlock = 1000;
 /// Large starts are written in pieces of so many records.
 inline constexpr std::size_t kRecordsPerBatch = 1000;
 
-/// Feature levels of a metadata log that holds none: the cluster's first record.
-[[nodiscard]] Result<RecordList> bootstrapRecords(const image::ClusterImage& image);
 /// The registration, fenced until it is live, and its unfencing; `offset` is where the first record will stand, which
 /// is the broker's epoch.
 [[nodiscard]] Result<RecordList> registrationRecords(const BrokerRegistration& broker, std::int64_t offset);

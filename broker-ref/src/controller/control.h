@@ -9,12 +9,17 @@
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/clock.h"
 #include "base/logging.h"
 #include "base/random.h"
 #include "base/result.h"
 #include "config/broker_config.h"
 #include "image/cluster_image.h"
 #include "protocol/stored_record.h"
+
+namespace klamm::broker::raft {
+class QuorumCore;
+}
 
 namespace klamm::broker::controller {
 
@@ -27,6 +32,8 @@ struct ControlContext {
   std::int32_t brokerId = 0;
   std::vector<Uuid> offlineDirectories = {};  ///< log directories that have failed since their broker registered
   std::int64_t nextOffset = 0;                ///< of the first record that the change makes
+  const raft::QuorumCore* quorum = nullptr;
+  TimePoint now = {};
 };
 
 /// Metadata records in their stored form. Threading: a value.

@@ -1,5 +1,5 @@
 #pragma once
-// The one way to change metadata: requests to the active controller, in this process now, over the wire in a cluster.
+// The one way to change metadata: requests to the active controller, in this process or over the wire.
 
 #include <cstdint>
 #include <vector>
@@ -10,13 +10,29 @@
 #include "protocol/33_alter_configs.h"
 #include "protocol/37_create_partitions.h"
 #include "protocol/44_incremental_alter_configs.h"
+#include "protocol/55_describe_quorum.h"
+#include "protocol/57_update_features.h"
 #include "protocol/64_unregister_broker.h"
 #include "protocol/67_allocate_producer_ids.h"
+#include "protocol/70_controller_registration.h"
+#include "protocol/80_add_raft_voter.h"
+#include "protocol/81_remove_raft_voter.h"
+#include "protocol/82_update_raft_voter.h"
+#include "protocol/94_unregister_controller.h"
 
 namespace klamm::broker::controller {
 
 template <class Response>
 using Done = InlineFunction<void(Response), 96>;
+
+/// Returns the time limit of a request in milliseconds: its own, if it has one.
+template <class Request>
+[[nodiscard]] std::int32_t timeoutOf(const Request& request) {
+  if constexpr (requires { request.timeoutMs; })
+    return request.timeoutMs;
+  else
+    return 30'000;
+}
 
 /// Where the metadata quorum stands, as its leader knows it. Threading: a value.
 struct QuorumDescription {
@@ -33,6 +49,7 @@ struct QuorumDescription {
   std::int64_t highWatermark = 0;
   std::vector<Replica> voters = {};
   std::vector<Replica> observers = {};
+  std::vector<protocol::DescribeQuorumResponse::Node> nodes = {};  ///< where the voters listen
 };
 
 /// Each call is answered once its records are committed and replayed into the image of this broker, or refused: the
@@ -43,18 +60,9 @@ struct QuorumDescription {
 class ControllerClient {
  public:
   virtual ~ControllerClient() = default;
-  virtual void createTopics(protocol::CreateTopicsRequest request, Done<protocol::CreateTopicsResponse> done) = 0;
-  virtual void deleteTopics(protocol::DeleteTopicsRequest request, Done<protocol::DeleteTopicsResponse> done) = 0;
-  virtual void createPartitions(protocol::CreatePartitionsRequest request,
-                                Done<protocol::CreatePartitionsResponse> done) = 0;
-  virtual void alterConfigs(protocol::AlterConfigsRequest request, Done<protocol::AlterConfigsResponse> done) = 0;
-  virtual void incrementalAlterConfigs(protocol::IncrementalAlterConfigsRequest request,
-                                       Done<protocol::IncrementalAlterConfigsResponse> done) = 0;
-  /// A block of producer ids that nobody else gets, also not after a restart.
-  virtual void allocateProducerIds(protocol::AllocateProducerIdsRequest request,
-                                   Done<protocol::AllocateProducerIdsResponse> done) = 0;
-  virtual void unregisterBroker(protocol::UnregisterBrokerRequest request,
-                                Done<protocol::UnregisterBrokerResponse> done) = 0;
+#define KLAMM_CHANGE(method, Api, Change) \
+  virtual void method(protocol::Api##Request request, Done<protocol::Api##Response> done) = 0;
+#include "controller/changes.def"
   virtual void describeQuorum(Done<QuorumDescription> done) = 0;
 };
 

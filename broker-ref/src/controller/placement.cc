@@ -4,9 +4,36 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
 #include <utility>
 
 namespace klamm::broker::controller {
+namespace {
+
+using Brokers = std::vector<std::int32_t>;
+
+[[nodiscard]] std::vector<Brokers> byRack(const image::ClusterImage& image, const Brokers& brokers) {
+  std::map<std::optional<std::string>, Brokers> named;
+  for (const std::int32_t id : brokers) named[image.broker(id)->rack].push_back(id);
+  std::vector<Brokers> racks;
+  for (auto& [name, rack] : named) racks.push_back(std::move(rack));
+  return racks;
+}
+
+/// The racks hold at least `wanted` brokers.
+[[nodiscard]] Brokers stripe(const std::vector<Brokers>& racks, std::size_t wanted, std::uint64_t turn) {
+  Brokers replicas;
+  for (std::size_t step = 0; replicas.size() < wanted; ++step) {
+    const Brokers& rack = racks[(turn % racks.size() + step) % racks.size()];
+    const std::size_t taken = step / racks.size();
+    if (taken < rack.size()) replicas.push_back(rack[(turn / racks.size() % rack.size() + taken) % rack.size()]);
+  }
+  return replicas;
+}
+
+}  // namespace
 
 Result<std::vector<std::vector<std::int32_t>>> placeReplicas(const image::ClusterImage& image, std::int32_t count,
                                                              std::int16_t replicationFactor, std::uint64_t start) {
@@ -26,12 +53,9 @@ Result<std::vector<std::vector<std::int32_t>>> placeReplicas(const image::Cluste
   }
   std::vector<std::vector<std::int32_t>> placed;
   placed.reserve(static_cast<std::size_t>(count));
-  for (std::int32_t p = 0; p < count; ++p) {
-    std::vector<std::int32_t> replicas;
-    for (std::size_t r = 0; r < wanted; ++r)
-      replicas.push_back(brokers[(start + static_cast<std::uint64_t>(p) + r) % brokers.size()]);
-    placed.push_back(std::move(replicas));
-  }
+  const std::vector<Brokers> racks = byRack(image, brokers);
+  for (std::int32_t p = 0; p < count; ++p)
+    placed.push_back(stripe(racks, wanted, start + static_cast<std::uint64_t>(p)));
   return placed;
 }
 

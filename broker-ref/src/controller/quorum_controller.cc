@@ -4,14 +4,14 @@
 #include <tuple>
 
 #include "controller/configs_control.h"
+#include "controller/features_control.h"
 #include "controller/topics_control.h"
+#include "protocol/records/abort_transaction_record.h"
 #include "protocol/records/remove_topic_record.h"
 #include "protocol/stored_record.h"
 
 namespace klamm::broker::controller {
 namespace {
-
-constexpr std::int32_t kInternalTimeoutMs = 30'000;
 
 // How a response says that its change did not commit: one overload per form that Kafka's responses have.
 template <class Entries>
@@ -33,6 +33,7 @@ template <class Response>
 void spoil(Response& response, ErrorCode error) {
   response = {};
   response.errorCode = error;
+  if constexpr (requires { response.errorMessage; }) setError(response, Error(error));
 }
 
 struct ProducerIdAllocation {
@@ -55,28 +56,20 @@ QuorumController::QuorumController(const Options& options, raft::MetadataLog& me
 QuorumController::~QuorumController() { *alive_ = false; }
 
 Status QuorumController::start(BrokerRegistration broker) {
-  image::ImageBuilder builder(working_);
-  std::int32_t epoch = -1;
-  KLAMM_TRY(metadata_.replay([&](const Buffer& value, std::int64_t offset, std::int32_t recordEpoch) -> Status {
-    epoch = recordEpoch;
-    return replayInto(builder, value, offset);
-  }));
-  working_ = builder.finish(epoch).first;
+  KLAMM_TRY(buildUpTo(metadata_.end().offset));  // a log that cannot be replayed gets no new record
   Status led = fail(ErrorCode::NotController, "the only voter does not lead the metadata quorum");
+  listen([&] {
+    if (raft_.isActive()) led = lead(broker);
+  });
+  const Status started = raft_.start();
+  listen([this] { leaderChanged(); });
+  return started ? led : started;
+}
+
+void QuorumController::listen(std::function<void()> leaderChanged) {
   raft_.listen({.committed = [this](std::int64_t end) { committed(end); },
-                .leaderChanged =
-                    [&](const raft::Leadership&) {
-                      if (raft_.isActive()) led = lead(broker);
-                    },
+                .leaderChanged = [changed = std::move(leaderChanged)](const raft::Leadership&) { changed(); },
                 .failed = [this](const Error& error) { failed(error); }});
-  KLAMM_TRY(raft_.start());
-  KLAMM_TRY(led);
-  committedImage_ = working_;
-  publishedEnd_ = builtEnd_ = metadata_.end().offset;
-  leaderEpoch_ = raft_.core().epoch();
-  raft_.listen({.committed = [this](std::int64_t end) { committed(end); },
-                .failed = [this](const Error& error) { failed(error); }});
-  return {};
 }
 
 Status QuorumController::replayInto(image::ImageBuilder& builder, const Buffer& value, std::int64_t offset) {
@@ -85,33 +78,38 @@ Status QuorumController::replayInto(image::ImageBuilder& builder, const Buffer& 
     KLAMM_TRY_ASSIGN(const auto removed, protocol::decodeMetadata<protocol::RemoveTopicRecord>(frame));
     deletedTopics_.insert(removed.topicId);
   }
-  return builder.replay(frame, offset);
+  return builder.replay(value, offset);
 }
 
 Status QuorumController::join() {
-  raft_.listen({.committed = [this](std::int64_t end) { committed(end); },
-                .leaderChanged = [this](const raft::Leadership&) { leaderChanged(); },
-                .failed = [this](const Error& error) { failed(error); }});
+  listen([this] { leaderChanged(); });
+  committed(raft_.core().highWatermark());
   return raft_.start();
 }
 
 void QuorumController::leaderChanged() {
   if (leaderEpoch_ != -1) resign();
-  if (!raft_.isActive()) return;
-  // What earlier leaders have written counts, though it is not committed yet.
-  if (const Status built = buildUpTo(metadata_.end().offset); !built) return failed(built.error());
-  leaderEpoch_ = raft_.core().epoch();
-  for (const auto& [id, broker] : working_->brokers()) lastHeartbeat_[id] = options_.clock->now();
-  auto bootstrap = bootstrapRecords(*working_);
-  if (!bootstrap) return failed(bootstrap.error());
-  if (!bootstrap->empty()) {
-    image::ImageBuilder builder(working_);
-    std::int64_t offset = metadata_.end().offset;
-    for (const Buffer& value : bootstrap->values()) (void)builder.replay(value, offset++);
-    if (auto pending = append(*bootstrap, builder)) pending_.push_back(*std::move(pending));
+  if (raft_.isActive()) {
+    if (const Status active = activate(); !active) return failed(active.error());
+    options_.log.info("node {} is the active controller of epoch {}", options_.nodeId, leaderEpoch_);
+    if (deadlineChanged_) deadlineChanged_();
   }
-  options_.log.info("node {} is the active controller of epoch {}", options_.nodeId, leaderEpoch_);
-  if (deadlineChanged_) deadlineChanged_();
+  if (leaderChanged_) leaderChanged_();
+}
+
+Status QuorumController::activate() {
+  // What earlier leaders have written counts, though it is not committed yet.
+  KLAMM_TRY(buildUpTo(metadata_.end().offset));
+  if (builtEnd_ < metadata_.end().offset) {  // a controller of Apache Kafka has left a transaction open
+    RecordList abort;
+    KLAMM_TRY(abort.add(protocol::AbortTransactionRecord(), 0));
+    KLAMM_TRY(raft_.append(abort.values()));
+    KLAMM_TRY(buildUpTo(metadata_.end().offset));
+  }
+  leaderEpoch_ = raft_.core().epoch();
+  for (const std::int32_t broker : working_->liveBrokers()) renewSession(broker);
+  KLAMM_TRY_ASSIGN(const RecordList bootstrap, bootstrapRecords(*working_, metadata_.initialRecords()));
+  return write(bootstrap);
 }
 
 /// Another leader may cut what is not committed, or commit it.
@@ -139,12 +137,13 @@ Status QuorumController::buildUpTo(std::int64_t end) {
     epoch = recordEpoch;
     return replayInto(builder, value, offset);
   };
-  if (builtEnd_ < metadata_.start().offset) {  // the leader has sent a snapshot
+  if (builtEnd_ < metadata_.start().offset) {
     builder.startOver();
     KLAMM_TRY(metadata_.replayUpTo(end, visit));
   } else {
     KLAMM_TRY(metadata_.replay(builtEnd_, end, visit));
   }
+  if (builder.isInTransaction()) return {};  // read again when more is committed
   Pending pending;
   pending.lastOffset = end - 1;
   std::tie(pending.image, pending.delta) = builder.finish(epoch);
@@ -156,8 +155,7 @@ Status QuorumController::buildUpTo(std::int64_t end) {
 
 /// What the leader of a quorum of one does first.
 Status QuorumController::lead(const BrokerRegistration& broker) {
-  KLAMM_TRY_ASSIGN(const RecordList bootstrap, bootstrapRecords(*working_));
-  KLAMM_TRY(write(bootstrap));
+  KLAMM_TRY(activate());
   brokerEpoch_ = metadata_.end().offset;
   KLAMM_TRY_ASSIGN(const RecordList registration, registrationRecords(broker, brokerEpoch_));
   const std::vector<Uuid> missing = missingDirectories(*working_, broker);
@@ -172,18 +170,24 @@ Status QuorumController::write(const RecordList& records) {
     const auto first = records.values().begin() + static_cast<std::ptrdiff_t>(at);
     const std::vector<Buffer> piece(
         first, first + static_cast<std::ptrdiff_t>(std::min(kRecordsPerBatch, records.values().size() - at)));
-    KLAMM_TRY_ASSIGN(const std::int64_t last, raft_.append(piece));
     image::ImageBuilder builder(working_);
-    std::int64_t offset = last - static_cast<std::int64_t>(piece.size()) + 1;
+    std::int64_t offset = metadata_.end().offset;
     for (const Buffer& value : piece) KLAMM_TRY(builder.replay(value, offset++));
-    working_ = builder.finish(raft_.core().epoch()).first;
+    KLAMM_TRY_ASSIGN(Pending pending, append(piece, builder));
+    pending_.push_back(std::move(pending));
   }
   return {};
 }
 
-Result<QuorumController::Pending> QuorumController::append(const RecordList& records, image::ImageBuilder& builder) {
+Status QuorumController::write(const raft::VoterSet& voters) {
+  KLAMM_TRY_ASSIGN(const std::int64_t last, raft_.append(voters));
+  return buildUpTo(last + 1);
+}
+
+Result<QuorumController::Pending> QuorumController::append(const std::vector<Buffer>& records,
+                                                           image::ImageBuilder& builder) {
   Pending pending;
-  KLAMM_TRY_ASSIGN(pending.lastOffset, raft_.append(records.values()));
+  KLAMM_TRY_ASSIGN(pending.lastOffset, raft_.append(records));
   std::tie(pending.image, pending.delta) = builder.finish(raft_.core().epoch());
   working_ = pending.image;
   builtEnd_ = pending.lastOffset + 1;
@@ -195,8 +199,8 @@ template <class Change>
 struct QuorumController::ChangeWork final : Work {
   using Response = decltype(Change::outcome.response);
 
-  ChangeWork(QuorumController& owner, typename Change::Request asked, std::int32_t timeout, Done<Response> callback)
-      : controller(owner), request(std::move(asked)), timeoutMs(timeout), done(std::move(callback)) {}
+  ChangeWork(QuorumController& owner, typename Change::Request asked, Done<Response> callback)
+      : controller(owner), request(std::move(asked)), done(std::move(callback)) {}
 
   bool step() override {
     if (!change) {
@@ -204,7 +208,8 @@ struct QuorumController::ChangeWork final : Work {
       image = controller.working_;
       context.emplace(ControlContext{*image, *controller.options_.config, *controller.options_.random,
                                      controller.options_.log, controller.options_.nodeId,
-                                     controller.offlineDirectories_, controller.metadata_.end().offset});
+                                     controller.offlineDirectories_, controller.metadata_.end().offset,
+                                     &controller.raft_.core(), controller.options_.clock->now()});
       change.emplace(*context, request);
     }
     if (!isComplete) {
@@ -214,6 +219,14 @@ struct QuorumController::ChangeWork final : Work {
     const auto& records = change->outcome.records.values();
     if (controller.closed_ || leaderEpoch == -1 || leaderEpoch != controller.leaderEpoch_)
       return refuse(ErrorCode::NotController);
+    if constexpr (requires { change->voters; }) {
+      if (const auto voters = std::exchange(change->voters, std::nullopt))
+        if (const Status written = controller.write(*voters); !written) return refuse(written.error());
+    }
+    // A voter that joins by itself may fetch on the same connection, and nothing commits without that fetch.
+    if constexpr (requires { request.ackWhenCommitted; }) {
+      if (!request.ackWhenCommitted) return answer();
+    }
     if (records.empty()) return answerUnchanged();
     // Replayed first: what cannot be replayed must not get into the log.
     if (!builder) builder = std::make_unique<image::ImageBuilder>(controller.working_);
@@ -222,7 +235,7 @@ struct QuorumController::ChangeWork final : Work {
       if (const Status status = builder->replay(records[replayed], offset); !status) return refuse(status.error());
     }
     if (replayed < records.size()) return true;
-    auto pending = controller.append(change->outcome.records, *builder);
+    auto pending = controller.append(records, *builder);
     if (!pending) return refuse(pending.error());
     park(*std::move(pending));
     return false;
@@ -265,14 +278,13 @@ struct QuorumController::ChangeWork final : Work {
       if (error != ErrorCode::None) spoil(held->first, error);
       held->second(std::move(held->first));
     };
-    pending.deadline = controller.options_.clock->now() + std::chrono::milliseconds(std::max(timeoutMs, 0));
+    pending.deadline = controller.options_.clock->now() + std::chrono::milliseconds(std::max(timeoutOf(request), 0));
     controller.pending_.push_back(std::move(pending));
     if (controller.deadlineChanged_) controller.deadlineChanged_();
   }
 
   QuorumController& controller;
   typename Change::Request request;
-  std::int32_t timeoutMs;
   Done<Response> done;
   std::int32_t leaderEpoch = -1;                     ///< the change is valid in this epoch only
   std::shared_ptr<const image::ClusterImage> image;  ///< that the change rests on
@@ -284,8 +296,8 @@ struct QuorumController::ChangeWork final : Work {
 };
 
 template <class Change, class Request, class Response>
-void QuorumController::submit(Request request, std::int32_t timeoutMs, Done<Response> done) {
-  work_.push_back(std::make_unique<ChangeWork<Change>>(*this, std::move(request), timeoutMs, std::move(done)));
+void QuorumController::submit(Request request, Done<Response> done) {
+  work_.push_back(std::make_unique<ChangeWork<Change>>(*this, std::move(request), std::move(done)));
   if (work_.size() > 1) return;  // its turn comes
   if (options_.slices != nullptr) {
     options_.slices->run([this] { return workOn(); });
@@ -379,51 +391,29 @@ void QuorumController::close() {
   pending_.clear();
 }
 
-void QuorumController::createTopics(protocol::CreateTopicsRequest request, Done<protocol::CreateTopicsResponse> done) {
-  const std::int32_t timeoutMs = request.timeoutMs;
-  submit<TopicCreation>(std::move(request), timeoutMs, std::move(done));
-}
-void QuorumController::deleteTopics(protocol::DeleteTopicsRequest request, Done<protocol::DeleteTopicsResponse> done) {
-  const std::int32_t timeoutMs = request.timeoutMs;
-  submit<TopicDeletion>(std::move(request), timeoutMs, std::move(done));
-}
-void QuorumController::createPartitions(protocol::CreatePartitionsRequest request,
-                                        Done<protocol::CreatePartitionsResponse> done) {
-  const std::int32_t timeoutMs = request.timeoutMs;
-  submit<PartitionCreation>(std::move(request), timeoutMs, std::move(done));
-}
-void QuorumController::alterConfigs(protocol::AlterConfigsRequest request, Done<protocol::AlterConfigsResponse> done) {
-  submit<ConfigChange<protocol::AlterConfigsRequest>>(std::move(request), kInternalTimeoutMs, std::move(done));
-}
-void QuorumController::incrementalAlterConfigs(protocol::IncrementalAlterConfigsRequest request,
-                                               Done<protocol::IncrementalAlterConfigsResponse> done) {
-  submit<ConfigChange<protocol::IncrementalAlterConfigsRequest>>(std::move(request), kInternalTimeoutMs,
-                                                                 std::move(done));
-}
-void QuorumController::allocateProducerIds(protocol::AllocateProducerIdsRequest request,
-                                           Done<protocol::AllocateProducerIdsResponse> done) {
-  submit<ProducerIdAllocation>(std::move(request), kInternalTimeoutMs, std::move(done));
-}
+#define KLAMM_CHANGE(method, Api, Change)                                                             \
+  void QuorumController::method(protocol::Api##Request request, Done<protocol::Api##Response> done) { \
+    submit<Change>(std::move(request), std::move(done));                                              \
+  }
+#include "controller/changes.def"
 
-void QuorumController::unregisterBroker(protocol::UnregisterBrokerRequest request,
-                                        Done<protocol::UnregisterBrokerResponse> done) {
-  submit<RemovalOfBroker>(std::move(request), kInternalTimeoutMs, std::move(done));
-}
 /// No sign of life of the broker: another process may ask for the id of one that is dead.
 void QuorumController::registerBroker(protocol::BrokerRegistrationRequest request,
                                       Done<protocol::BrokerRegistrationResponse> done) {
-  submit<RegistrationOfBroker>(std::move(request), kInternalTimeoutMs, std::move(done));
-}
-void QuorumController::registerController(protocol::ControllerRegistrationRequest request,
-                                          Done<protocol::ControllerRegistrationResponse> done) {
-  submit<RegistrationOfController>(std::move(request), kInternalTimeoutMs, std::move(done));
+  submit<RegistrationOfBroker>(std::move(request), std::move(done));
 }
 void QuorumController::heartbeat(protocol::BrokerHeartbeatRequest request,
                                  Done<protocol::BrokerHeartbeatResponse> done) {
   const image::BrokerImage* broker = working_->broker(request.brokerId);
-  if (leaderEpoch_ != -1 && broker != nullptr && broker->epoch == request.brokerEpoch)
-    lastHeartbeat_[request.brokerId] = options_.clock->now();
-  submit<HeartbeatOfBroker>(std::move(request), kInternalTimeoutMs, std::move(done));
+  if (leaderEpoch_ != -1 && broker != nullptr && broker->epoch == request.brokerEpoch) renewSession(request.brokerId);
+  submit<HeartbeatOfBroker>(std::move(request), std::move(done));
+}
+
+/// The broker of this process needs no session: it lives as long as this controller does.
+void QuorumController::renewSession(std::int32_t broker) {
+  if (broker == options_.nodeId) return;
+  const bool isNew = lastHeartbeat_.insert_or_assign(broker, options_.clock->now()).second;
+  if (isNew && deadlineChanged_) deadlineChanged_();
 }
 
 void QuorumController::fenceSilentBrokers(TimePoint now) {
@@ -435,7 +425,7 @@ void QuorumController::fenceSilentBrokers(TimePoint now) {
       continue;
     }
     options_.log.warn("broker {} is fenced: nothing was heard of it for {} ms", heard->first, timeout.count());
-    submit<FencingOfBroker>(FencingOfBroker::Request{heard->first}, kInternalTimeoutMs,
+    submit<FencingOfBroker>(FencingOfBroker::Request{heard->first},
                             Done<FencingOfBroker::Response>([](const FencingOfBroker::Response&) {}));
     heard = lastHeartbeat_.erase(heard);
   }
@@ -454,8 +444,12 @@ void QuorumController::describeQuorum(Done<QuorumDescription> done) {
                 : -1;
   };
   auto others = core.progress();
-  for (const raft::ReplicaKey& voter : metadata_.voters()) {
-    const auto known = others.extract(voter.id);
+  for (const raft::Voter& voter : metadata_.voters()) {
+    quorum.nodes.emplace_back().nodeId = voter.id;
+    raft::copyListeners(voter.listeners, quorum.nodes.back().listeners);
+    // A node that has come back with another disk is an observer.
+    const bool hasFetched = others.contains(voter.id) && voter.matches(others.at(voter.id).key);
+    const auto known = others.extract(hasFetched ? voter.id : -1);
     if (voter.id == options_.nodeId)
       quorum.voters.push_back({voter.id, voter.directory, metadata_.end().offset, now, now});
     else if (known.empty())

@@ -62,6 +62,10 @@ class QuorumController final : public ControllerClient {
   /// Called when the metadata log cannot be written any more: the broker must stop.
   void onFailed(std::function<void(Error)> listener) { failed_ = std::move(listener); }
   [[nodiscard]] const std::shared_ptr<const image::ClusterImage>& image() const noexcept { return committedImage_; }
+  /// The offset at which the records of image() end.
+  [[nodiscard]] std::int64_t imageEnd() const noexcept { return publishedEnd_; }
+  /// Called when the quorum has another leader or epoch.
+  void onLeaderChanged(std::function<void()> listener) { leaderChanged_ = std::move(listener); }
   /// Log directories that have failed since the start get no new partitions.
   void setOfflineDirectories(std::vector<Uuid> directories) { offlineDirectories_ = std::move(directories); }
   /// Topics whose deletion was read in the log since the start.
@@ -74,21 +78,11 @@ class QuorumController final : public ControllerClient {
   /// The epoch that this broker is registered with.
   [[nodiscard]] std::int64_t brokerEpoch() const noexcept { return brokerEpoch_; }
 
-  void createTopics(protocol::CreateTopicsRequest request, Done<protocol::CreateTopicsResponse> done) override;
-  void deleteTopics(protocol::DeleteTopicsRequest request, Done<protocol::DeleteTopicsResponse> done) override;
-  void createPartitions(protocol::CreatePartitionsRequest request,
-                        Done<protocol::CreatePartitionsResponse> done) override;
-  void alterConfigs(protocol::AlterConfigsRequest request, Done<protocol::AlterConfigsResponse> done) override;
-  void incrementalAlterConfigs(protocol::IncrementalAlterConfigsRequest request,
-                               Done<protocol::IncrementalAlterConfigsResponse> done) override;
-  void allocateProducerIds(protocol::AllocateProducerIdsRequest request,
-                           Done<protocol::AllocateProducerIdsResponse> done) override;
-  void unregisterBroker(protocol::UnregisterBrokerRequest request,
-                        Done<protocol::UnregisterBrokerResponse> done) override;
+#define KLAMM_CHANGE(method, Api, Change) \
+  void method(protocol::Api##Request request, Done<protocol::Api##Response> done) override;
+#include "controller/changes.def"
   void describeQuorum(Done<QuorumDescription> done) override;
   void registerBroker(protocol::BrokerRegistrationRequest request, Done<protocol::BrokerRegistrationResponse> done);
-  void registerController(protocol::ControllerRegistrationRequest request,
-                          Done<protocol::ControllerRegistrationResponse> done);
   void heartbeat(protocol::BrokerHeartbeatRequest request, Done<protocol::BrokerHeartbeatResponse> done);
   /// This node may change metadata.
   [[nodiscard]] bool isActive() const noexcept { return raft_.isActive(); }
@@ -121,16 +115,20 @@ class QuorumController final : public ControllerClient {
   struct ChangeWork;
 
   template <class Change, class Request, class Response>
-  void submit(Request request, std::int32_t timeoutMs, Done<Response> done);
+  void submit(Request request, Done<Response> done);
   bool workOn();
   /// Appends what was replayed into `builder`.
-  [[nodiscard]] Result<Pending> append(const RecordList& records, image::ImageBuilder& builder);
+  [[nodiscard]] Result<Pending> append(const std::vector<Buffer>& records, image::ImageBuilder& builder);
   [[nodiscard]] Status write(const RecordList& records);
   [[nodiscard]] Status lead(const BrokerRegistration& broker);
+  [[nodiscard]] Status write(const raft::VoterSet& voters);
+  void listen(std::function<void()> leaderChanged);
   void leaderChanged();
+  [[nodiscard]] Status activate();
   void resign();
   [[nodiscard]] Status buildUpTo(std::int64_t end);
   [[nodiscard]] Status replayInto(image::ImageBuilder& builder, const Buffer& value, std::int64_t offset);
+  void renewSession(std::int32_t broker);
   void fenceSilentBrokers(TimePoint now);
   void committed(std::int64_t highWatermark);
   void failed(const Error& error);
@@ -147,6 +145,7 @@ class QuorumController final : public ControllerClient {
   Published published_;
   std::function<void(Error)> failed_;
   std::function<void()> deadlineChanged_;
+  std::function<void()> leaderChanged_;
   std::unordered_set<Uuid> deletedTopics_;
   bool collectsDeleted_ = true;
   std::vector<Uuid> offlineDirectories_;

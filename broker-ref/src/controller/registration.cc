@@ -1,14 +1,18 @@
 #include "controller/registration.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "image/features.h"
 #include "protocol/records/broker_registration_change_record.h"
 #include "protocol/records/partition_change_record.h"
 #include "protocol/records/register_broker_record.h"
 #include "protocol/records/register_controller_record.h"
 #include "protocol/records/unregister_broker_record.h"
+#include "protocol/records/unregister_controller_record.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -80,6 +84,16 @@ template <class Change>
   });
 }
 
+[[nodiscard]] bool supportsFeatures(const protocol::BrokerRegistrationRequest& request,
+                                    const image::ClusterImage& image) {
+  return std::all_of(image.features().begin(), image.features().end(), [&](const auto& finalized) {
+    return std::any_of(request.features.begin(), request.features.end(), [&](const auto& feature) {
+      return feature.name == finalized.first && feature.minSupportedVersion <= finalized.second &&
+             finalized.second <= feature.maxSupportedVersion;
+    });
+  });
+}
+
 template <class Record, class Request>
 void describeNode(const Request& request, Record& record) {
   record.incarnationId = request.incarnationId;
@@ -99,6 +113,10 @@ RegistrationOfBroker::RegistrationOfBroker(const ControlContext& context, const 
   }
   if (before != nullptr && !before->fenced && !listensWhere(request, *before)) {
     outcome.response.errorCode = ErrorCode::DuplicateBrokerRegistration;
+    return;
+  }
+  if (!supportsFeatures(request, context.image)) {
+    outcome.response.errorCode = ErrorCode::UnsupportedVersion;
     return;
   }
   protocol::RegisterBrokerRecord record;
@@ -173,6 +191,24 @@ RemovalOfBroker::RemovalOfBroker(const ControlContext& context, const Request& r
   if (made) return;
   outcome = {};
   outcome.response.errorCode = ErrorCode::UnknownServerError;
+}
+
+RemovalOfController::RemovalOfController(const ControlContext& context, const Request& request) {
+  constexpr std::int16_t kFirstLevel = 33;
+  const std::int32_t id = request.controllerId;
+  protocol::UnregisterControllerRecord record;
+  record.controllerId = id;
+  Status status;
+  if (id == context.brokerId)
+    status = fail(ErrorCode::InvalidRequest, "Controller cannot unregister itself while it is active.");
+  else if (context.image.featureLevel(image::kMetadataVersion) < kFirstLevel)
+    status = fail(ErrorCode::UnsupportedVersion, "unregistering a controller needs metadata.version 4.4-IV2");
+  else if (!context.image.controllers().contains(id))
+    status =
+        fail(ErrorCode::ControllerIdNotRegistered, fmt::format("Controller ID {} is not currently registered.", id));
+  else
+    status = outcome.records.add(record, 0);
+  setError(outcome.response, status ? Error() : status.error());
 }
 
 }  // namespace klamm::broker::controller

@@ -6,6 +6,7 @@
 #include "protocol/63_broker_heartbeat.h"
 #include "protocol/64_unregister_broker.h"
 #include "protocol/70_controller_registration.h"
+#include "protocol/94_unregister_controller.h"
 
 namespace klamm::broker::controller {
 
@@ -46,8 +47,7 @@ class FencingOfBroker {
   Outcome<Response> outcome;
 };
 
-/// A controller's process begins. Nothing here depends on it: Apache Kafka's controllers repeat it until they read it
-/// in the log.
+/// A controller's process begins, and reports its listeners and the feature levels that it supports.
 class RegistrationOfController {
  public:
   using Request = protocol::ControllerRegistrationRequest;
@@ -63,6 +63,15 @@ class RemovalOfBroker {
   RemovalOfBroker(const ControlContext& context, const Request& request);
   static bool step() { return false; }
   Outcome<protocol::UnregisterBrokerResponse> outcome;
+};
+
+/// Removes the registration of a controller that will not return.
+class RemovalOfController {
+ public:
+  using Request = protocol::UnregisterControllerRequest;
+  RemovalOfController(const ControlContext& context, const Request& request);
+  static bool step() { return false; }
+  Outcome<protocol::UnregisterControllerResponse> outcome;
 };
 
 }  // namespace klamm::broker::controller

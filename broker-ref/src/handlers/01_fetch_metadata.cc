@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::int32_t kMostMillis = 30'000;
 constexpr std::int16_t kLeadership = 12;
+constexpr std::int16_t kLeaderAddress = 17;
 
 /// Early versions have no room for what replicas need; who reads the log like any other can do without.
 protocol::FetchResponse answerIn(std::int16_t version, const raft::FetchResponse& response) {
@@ -28,13 +29,11 @@ struct FetchMetadata {
   using Request = protocol::FetchRequest;
   static void handle(Context& context, const Request& request, Reply<Request::Response> reply) {
     if (isRefused(context, request, reply)) return;
-    const auto held = std::make_shared<Reply<Request::Response>>(std::move(reply));
     const auto maxBytes = static_cast<std::size_t>(std::clamp(request.maxBytes, 0, raft::kFetchMaxBytes));
     const std::chrono::milliseconds wait(std::clamp(request.maxWaitMs, 0, kMostMillis));
-    context.broker.raft->serve(*raft::fromWire(request), maxBytes, wait,
-                               [held, version = context.version()](const raft::FetchResponse& response) {
-                                 (*held)(answerIn(version, response));
-                               });
+    const auto toWire = [version = context.version()](const auto& response) { return answerIn(version, response); };
+    context.broker.raft.serve(*raft::fromWire(request), maxBytes, wait,
+                              answerWith(context, std::move(reply), kLeaderAddress, toWire));
   }
 };
 

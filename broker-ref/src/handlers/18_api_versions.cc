@@ -7,6 +7,8 @@
 // * v5: the cluster id and node id that the client expects, both or neither (42); others than ours: RebootstrapRequired
 
 #include "handlers/handler.h"
+#include "protocol/features.h"
+#include "raft/raft_driver.h"
 #include "server/api_versions.h"
 
 namespace klamm::broker::handlers {
@@ -23,9 +25,12 @@ struct ApiVersions {
       refused.errorCode = error;
       return refused;
     }
-    const bool isController = context.broker.raft != nullptr;
-    return server::apiVersions(isController ? controllerTable() : handlerTable(), *context.broker.image,
-                               context.version());
+    const bool isController = context.broker.quorum != nullptr;
+    auto response = server::apiVersions(isController ? controllerTable() : handlerTable(), *context.broker.image,
+                                        context.version());
+    if (const std::int16_t level = context.broker.raft.core().voterSet().kraftVersion; level > 0)
+      response.finalizedFeatures.push_back({std::string(protocol::kKRaftVersionFeature), level, level, {}});
+    return response;
   }
 
   static ErrorCode check(const Context& context, const Request& request) {

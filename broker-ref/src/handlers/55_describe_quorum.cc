@@ -52,8 +52,9 @@ class Description {
  public:
   Description(Context context, std::shared_ptr<Request> request, Reply<Response> reply,
               const controller::QuorumDescription& quorum)
-      : context_(context), request_(std::move(request)), reply_(std::move(reply)), metadata_(partitionOf(quorum)) {
+      : request_(std::move(request)), reply_(std::move(reply)), metadata_(partitionOf(quorum)) {
     response_.errorMessage = std::nullopt;
+    if (context.version() >= kNodes) response_.nodes = quorum.nodes;
   }
 
   bool step() {
@@ -65,26 +66,11 @@ class Description {
           response_.topics.back().partitions.push_back(isKnown ? metadata_ : unknown(partition.partitionIndex));
         });
     if (more) return true;
-    if (context_.version() >= kNodes) addNodes();
     reply_(std::move(response_));
     return false;
   }
 
  private:
-  void addNodes() {
-    for (const auto& voter : metadata_.currentVoters) {
-      auto& node = response_.nodes.emplace_back();
-      node.nodeId = voter.replicaId;
-      const auto found = context_.broker.controllers.find(voter.replicaId);
-      if (found == context_.broker.controllers.end()) continue;
-      auto& listener = node.listeners.emplace_back();
-      listener.name = "CONTROLLER";
-      listener.host = found->second.host;
-      listener.port = found->second.port;
-    }
-  }
-
-  Context context_;
   std::shared_ptr<Request> request_;
   Reply<Response> reply_;
   Response::PartitionData metadata_;

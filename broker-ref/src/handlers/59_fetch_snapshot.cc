@@ -12,12 +12,10 @@ struct FetchSnapshot {
   using Request = protocol::FetchSnapshotRequest;
   static void handle(Context& context, const Request& request, Reply<Request::Response> reply) {
     if (isRefused(context, request, reply)) return;
-    const auto held = std::make_shared<Reply<Request::Response>>(std::move(reply));
     const auto maxBytes = static_cast<std::size_t>(std::clamp(request.maxBytes, 0, raft::kFetchMaxBytes));
     const raft::SnapshotRequest asked = *raft::fromWire(request);
-    context.broker.raft->serve(asked, maxBytes, [held, asked](const raft::SnapshotResponse& response) {
-      (*held)(raft::toWire(asked, response));
-    });
+    const auto toWire = [asked](const auto& response) { return raft::toWire(asked, response); };
+    context.broker.raft.serve(asked, maxBytes, answerWith(context, std::move(reply), 1, toWire));
   }
 };
 

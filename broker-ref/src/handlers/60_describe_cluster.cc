@@ -6,6 +6,8 @@
 
 #include "protocol/60_describe_cluster.h"
 
+#include <map>
+
 #include "handlers/cluster_view.h"
 #include "raft/raft_driver.h"
 
@@ -20,7 +22,7 @@ struct DescribeCluster {
 
   static Response handle(Context& context, const Request& request) {
     Response response;
-    const bool isController = context.broker.raft != nullptr;
+    const bool isController = context.broker.quorum != nullptr;
     if (request.endpointType == kControllers && isController) return controllers(context);
     if (isController && request.endpointType == kBrokers) {
       response.errorCode = ErrorCode::MismatchedEndpointType;
@@ -60,8 +62,15 @@ struct DescribeCluster {
     Response response;
     response.endpointType = kControllers;
     response.clusterId = context.broker.clusterId;
-    response.controllerId = context.broker.raft->core().leaderId();
-    for (const auto& [id, endpoint] : context.broker.controllers) {
+    response.controllerId = context.broker.raft.core().leaderId();
+    std::map<std::int32_t, net::Endpoint> addresses;
+    for (const raft::Voter& voter : context.broker.raft.core().voterSet().voters)
+      if (const auto* listener = voter.listener(context.request.listener))
+        addresses[voter.id] = {listener->host, listener->port};
+    for (const auto& [id, controller] : context.broker.image->controllers())
+      for (const image::BrokerEndpoint& endpoint : controller.endpoints)
+        if (endpoint.listener == context.request.listener) addresses[id] = {endpoint.host, endpoint.port};
+    for (const auto& [id, endpoint] : addresses) {
       auto& controller = response.brokers.emplace_back();
       controller.brokerId = id;
       controller.host = endpoint.host;

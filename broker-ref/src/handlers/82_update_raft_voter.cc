@@ -1,9 +1,9 @@
 // UpdateRaftVoter: v0, on controllers
-// * A voter tells the leader of its new listeners. The voters are static (kraft.version 0), so there is nothing to
-//   write down: UnsupportedVersion says so, and a voter of Apache Kafka goes on without asking again
+// * A voter reports its listeners to the leader. With static voters there is nothing to write: UnsupportedVersion
 
-#include "handlers/handler.h"
 #include "protocol/82_update_raft_voter.h"
+
+#include "handlers/forward.h"
 #include "raft/raft_driver.h"
 
 namespace klamm::broker::handlers {
@@ -11,21 +11,19 @@ namespace {
 
 struct UpdateRaftVoter {
   using Request = protocol::UpdateRaftVoterRequest;
-  static Request::Response handle(Context& context, const Request& request) {
-    const raft::QuorumCore& core = context.broker.raft->core();
-    Request::Response response;
-    response.currentLeader.leaderId = core.leaderId();
-    response.currentLeader.leaderEpoch = core.epoch();
-    if (request.clusterId && *request.clusterId != context.broker.clusterId)
-      response.errorCode = ErrorCode::InconsistentClusterId;
-    else if (!core.isLeader())
-      response.errorCode = ErrorCode::NotLeaderOrFollower;
-    else if (request.currentLeaderEpoch != core.epoch())
-      response.errorCode =
-          request.currentLeaderEpoch < core.epoch() ? ErrorCode::FencedLeaderEpoch : ErrorCode::UnknownLeaderEpoch;
-    else
-      response.errorCode = ErrorCode::UnsupportedVersion;
-    return response;
+  static void handle(Context& context, Request request, Reply<Request::Response> reply) {
+    auto answer = [context, reply = std::move(reply)](Request::Response response) mutable {
+      if (response.errorCode == ErrorCode::NotController) response.errorCode = ErrorCode::NotLeaderOrFollower;
+      const raft::Leadership known = context.broker.raft.leadership();
+      response.currentLeader = {known.leaderId, known.epoch};
+      if (const auto* address = context.broker.raft.addressOf(known.leaderId, context.request.listener))
+        response.currentLeader = {known.leaderId, known.epoch, address->host, address->port};
+      reply(std::move(response));
+    };
+    Request::Response refused;
+    refused.errorCode = checkClusterChange(context, request);
+    if (refused.errorCode != ErrorCode::None) return answer(std::move(refused));
+    context.broker.controller.updateRaftVoter(std::move(request), std::move(answer));
   }
 };
 

@@ -2,8 +2,8 @@
 // The parts of a broker that handlers reach.
 
 #include <cstdint>
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,11 +68,13 @@ struct BrokerContext {
   Slices& slices;
   /// Runs what takes much CPU time and needs nothing of the loop, on a thread of its own.
   log::DiskWorker& compute;
-  /// Controllers by node id, where they listen for each other.
-  std::map<std::int32_t, net::Endpoint> controllers = {};
+  /// This node's replica of the metadata log.
+  raft::RaftDriver& raft;
   /// On a controller's own listeners alone, where `controller` is this node's: it refuses changes unless it leads.
-  raft::RaftDriver* raft = nullptr;
   controller::QuorumController* quorum = nullptr;
+
+  /// Returns where others reach a broker on this listener, or nullopt.
+  [[nodiscard]] std::optional<net::Endpoint> addressOf(std::int32_t broker, std::string_view listener) const;
 };
 
 }  // namespace klamm::broker

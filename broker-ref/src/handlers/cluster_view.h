@@ -13,9 +13,7 @@ namespace klamm::broker::handlers {
 /// it advertises none, the address that the client connected to.
 [[nodiscard]] inline std::optional<net::Endpoint> endpointOf(const BrokerContext& broker, std::int32_t nodeId,
                                                              const server::RequestContext& asker) {
-  const image::BrokerImage* node = broker.image->broker(nodeId);
-  const image::BrokerEndpoint* advertised = node == nullptr ? nullptr : node->endpoint(asker.listener);
-  if (advertised != nullptr && !advertised->host.empty()) return net::Endpoint{advertised->host, advertised->port};
+  if (auto address = broker.addressOf(nodeId, asker.listener)) return address;
   if (nodeId == broker.nodeId) return asker.local;
   return std::nullopt;
 }

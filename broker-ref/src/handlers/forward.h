@@ -55,4 +55,34 @@ void alterConfigs(const Context& context, Request request, Reply<typename Reques
   });
 }
 
+/// Returns why a request that changes the cluster as a whole is refused, or None.
+template <class Request>
+[[nodiscard]] ErrorCode checkClusterChange(const Context& context, const Request& request) {
+  if (!context.request.allows(server::Operation::Alter, server::ResourceType::Cluster, kClusterName))
+    return ErrorCode::ClusterAuthorizationFailed;
+  if constexpr (requires { request.clusterId; }) {
+    if (request.clusterId && *request.clusterId != context.broker.clusterId) return ErrorCode::InconsistentClusterId;
+  }
+  return ErrorCode::None;
+}
+
+/// Passes such a request to a method of the controller. A node that does not lead answers `kNotLeading`.
+template <class R, auto kMethod, ErrorCode kNotLeading = ErrorCode::NotController>
+struct ClusterChange {
+  using Request = R;
+  using Response = typename Request::Response;
+  static void handle(Context& context, Request request, Reply<Response> reply) {
+    if (const ErrorCode error = checkClusterChange(context, request); error != ErrorCode::None) {
+      Response refused;
+      refused.errorCode = error;
+      refused.errorMessage = std::string(errorSentence(error));
+      return reply(std::move(refused));
+    }
+    (context.broker.controller.*kMethod)(std::move(request), [reply = std::move(reply)](Response response) mutable {
+      if (response.errorCode == ErrorCode::NotController) response.errorCode = kNotLeading;
+      reply(std::move(response));
+    });
+  }
+};
+
 }  // namespace klamm::broker::handlers

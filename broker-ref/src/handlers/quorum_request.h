@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "handlers/handler.h"
 #include "raft/quorum_wire.h"
@@ -24,14 +25,34 @@ template <class Request>
   return true;
 }
 
+/// Returns a function that answers with the wire form of a response, and adds the leader's address from version
+/// `firstWithAddress` on.
+template <class Response, class ToWire>
+[[nodiscard]] auto answerWith(const Context& context, Reply<Response> reply, std::int16_t firstWithAddress,
+                              ToWire toWire) {
+  return [context, held = std::make_shared<Reply<Response>>(std::move(reply)), firstWithAddress,
+          toWire](const auto& response) {
+    Response wire = toWire(response);
+    const std::int32_t leader = response.known.leaderId;
+    const raft::VoterListener* address = context.broker.raft.addressOf(leader, context.request.listener);
+    if (address != nullptr && context.version() >= firstWithAddress)
+      wire.nodeEndpoints.push_back({leader, address->host, address->port});
+    (*held)(std::move(wire));
+  };
+}
+
 /// Hands the request to this node's replica of the metadata log, and its answer to the asking one.
 template <class Request, class ToWire>
 void serveQuorum(const Context& context, const Request& request, Reply<typename Request::Response> reply,
                  ToWire toWire) {
   if (isRefused(context, request, reply)) return;
-  const auto held = std::make_shared<Reply<typename Request::Response>>(std::move(reply));
-  context.broker.raft->serve(*raft::fromWire(request),
-                             [held, toWire](const auto& response) { (*held)(toWire(response)); });
+  const auto asked = *raft::fromWire(request);
+  if constexpr (requires { request.leaderEndpoints; }) {
+    std::vector<raft::VoterListener> listeners;
+    raft::copyListeners(request.leaderEndpoints, listeners);
+    context.broker.raft.noteLeaderAddress(asked.leadership, std::move(listeners));
+  }
+  context.broker.raft.serve(asked, answerWith(context, std::move(reply), 1, toWire));
 }
 
 }  // namespace klamm::broker::handlers

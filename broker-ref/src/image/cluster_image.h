@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/buffer.h"
 #include "base/uuid.h"
 
 namespace klamm::broker::image {
@@ -59,10 +60,24 @@ struct BrokerImage {
   std::map<std::string, FeatureRange> features = {};
   std::optional<std::string> rack = {};
   std::vector<Uuid> logDirs = {};
+  std::optional<std::vector<Uuid>> cordonedLogDirs = {};
   bool fenced = true;
   bool inControlledShutdown = false;
   [[nodiscard]] const BrokerEndpoint* endpoint(std::string_view listener) const noexcept;
 };
+
+struct ControllerImage {
+  Uuid incarnation = {};
+  std::vector<BrokerEndpoint> endpoints = {};
+  std::map<std::string, FeatureRange> features = {};
+};
+
+/// Fills the list of listeners of a registration.
+template <class List>
+void addEndpoints(const std::vector<BrokerEndpoint>& endpoints, List& listeners) {
+  for (const BrokerEndpoint& one : endpoints)
+    listeners.push_back({one.listener, one.host, one.port, one.securityProtocol, {}});
+}
 
 /// Numbers as on the wire (org.apache.kafka.common.config.ConfigResource.Type).
 enum class ConfigResourceType : std::int8_t { Topic = 2, Broker = 4, BrokerLogger = 8, ClientMetrics = 16, Group = 32 };
@@ -104,6 +119,7 @@ class ClusterImage {
   [[nodiscard]] const BrokerImage* broker(std::int32_t id) const noexcept;
   /// Registered and not fenced.
   [[nodiscard]] std::vector<std::int32_t> liveBrokers() const;
+  [[nodiscard]] const std::map<std::int32_t, ControllerImage>& controllers() const noexcept { return controllers_; }
 
   /// What was set for the resource itself; empty when nothing was.
   [[nodiscard]] const ConfigMap& configs(const ConfigResource& resource) const noexcept;
@@ -116,7 +132,14 @@ class ClusterImage {
 
   /// Finalised levels; a feature at level 0 is not in it.
   [[nodiscard]] const std::map<std::string, std::int16_t>& features() const noexcept { return features_; }
+  [[nodiscard]] std::int16_t featureLevel(std::string_view feature) const {
+    const auto found = features_.find(std::string(feature));
+    return found == features_.end() ? std::int16_t{0} : found->second;
+  }
   [[nodiscard]] std::int64_t nextProducerId() const noexcept { return nextProducerId_; }
+  /// Records of Apache Kafka that this broker does not act on (ACLs, quotas, credentials), in their order. Snapshots
+  /// carry them on.
+  [[nodiscard]] const std::vector<Buffer>& foreignRecords() const noexcept { return foreignRecords_; }
 
  private:
   friend class ImageBuilder;
@@ -126,6 +149,8 @@ class ClusterImage {
   std::vector<TopicPtr> topicsById_;
   std::vector<TopicPtr> topicsByMetric_;  ///< see isMetricBefore()
   std::map<std::int32_t, BrokerImage> brokers_;
+  std::map<std::int32_t, ControllerImage> controllers_;
+  std::vector<Buffer> foreignRecords_;
   std::map<ConfigResource, std::shared_ptr<const ConfigMap>> configs_;
   std::map<std::string, std::int16_t> features_;
   std::int64_t nextProducerId_ = 0;

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace klamm::broker::image {
@@ -21,11 +22,18 @@ inline constexpr std::int16_t kOldestMetadataLevel = 30;
 inline constexpr auto kSupportedFeatures = std::to_array<SupportedFeature>({
     {"eligible.leader.replicas.version", 0, 0},
     {"group.version", 0, 0},
-    {"kraft.version", 0, 0},
+    {"kraft.version", 0, 1},
     {kMetadataVersion, kOldestMetadataLevel, kMetadataLevel},
     {"share.version", 0, 0},
     {"streams.version", 0, 0},
     {"transaction.version", 0, 0},
 });
+
+/// Fills the list of features of a registration.
+template <class List>
+void addSupportedFeatures(List& features) {
+  for (const SupportedFeature& feature : kSupportedFeatures)
+    features.push_back({std::string(feature.name), feature.min, feature.max, {}});
+}
 
 }  // namespace klamm::broker::image

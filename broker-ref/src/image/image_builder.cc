@@ -12,14 +12,17 @@
 #include "protocol/records/end_transaction_record.h"
 #include "protocol/records/feature_level_record.h"
 #include "protocol/records/fence_broker_record.h"
+#include "protocol/records/no_op_record.h"
 #include "protocol/records/partition_change_record.h"
 #include "protocol/records/partition_record.h"
 #include "protocol/records/producer_ids_record.h"
 #include "protocol/records/register_broker_record.h"
+#include "protocol/records/register_controller_record.h"
 #include "protocol/records/remove_topic_record.h"
 #include "protocol/records/topic_record.h"
 #include "protocol/records/unfence_broker_record.h"
 #include "protocol/records/unregister_broker_record.h"
+#include "protocol/records/unregister_controller_record.h"
 
 namespace klamm::broker::image {
 namespace {
@@ -30,6 +33,19 @@ constexpr std::int32_t kNoLeaderChange = -2;
   return fail(ErrorCode::MalformedResponse, "metadata log: " + std::move(what));
 }
 
+template <class Record, class Node>
+void describeNode(Record& record, Node& node) {
+  node.incarnation = record.incarnationId;
+  for (auto& endpoint : record.endPoints) {
+    node.endpoints.push_back(
+        {std::move(endpoint.name), std::move(endpoint.host), endpoint.port, endpoint.securityProtocol});
+  }
+  for (auto& feature : record.features) {
+    node.features.emplace(std::move(feature.name),
+                          FeatureRange{feature.minSupportedVersion, feature.maxSupportedVersion});
+  }
+}
+
 }  // namespace
 
 /// What has changed against the base so far.
@@ -37,6 +53,8 @@ struct ImageBuilder::State {
   std::unordered_map<Uuid, std::shared_ptr<TopicImage>> touched = {};
   std::set<Uuid> removed = {};
   std::map<std::int32_t, BrokerImage> brokers = {};
+  std::map<std::int32_t, ControllerImage> controllers = {};
+  std::vector<Buffer> foreignRecords = {};
   std::map<ConfigResource, std::shared_ptr<const ConfigMap>> configs = {};
   std::set<ConfigResource> changedConfigs = {};
   std::map<std::string, std::int16_t> features = {};
@@ -158,17 +176,10 @@ struct Replayer {
     BrokerImage broker;
     broker.id = record.brokerId;
     broker.epoch = record.brokerEpoch;
-    broker.incarnation = record.incarnationId;
-    for (auto& endpoint : record.endPoints) {
-      broker.endpoints.push_back(
-          {std::move(endpoint.name), std::move(endpoint.host), endpoint.port, endpoint.securityProtocol});
-    }
-    for (auto& feature : record.features) {
-      broker.features.emplace(std::move(feature.name),
-                              FeatureRange{feature.minSupportedVersion, feature.maxSupportedVersion});
-    }
+    describeNode(record, broker);
     broker.rack = std::move(record.rack);
     broker.logDirs = std::move(record.logDirs);
+    broker.cordonedLogDirs = std::move(record.cordonedLogDirs);
     broker.fenced = record.fenced;
     broker.inControlledShutdown = record.inControlledShutdown;
     state.brokers.insert_or_assign(record.brokerId, std::move(broker));
@@ -188,6 +199,7 @@ struct Replayer {
     if (record.fenced != 0) changed->fenced = record.fenced > 0;
     if (record.inControlledShutdown != 0) changed->inControlledShutdown = record.inControlledShutdown > 0;
     if (!record.logDirs.empty()) changed->logDirs = std::move(record.logDirs);
+    if (record.cordonedLogDirs) changed->cordonedLogDirs = std::move(record.cordonedLogDirs);
     return {};
   }
 
@@ -206,6 +218,16 @@ struct Replayer {
   Status operator()(const protocol::UnregisterBrokerRecord& record) {
     KLAMM_TRY(broker(record.brokerId));
     state.brokers.erase(record.brokerId);
+    return {};
+  }
+
+  Status operator()(protocol::RegisterControllerRecord& record) {
+    describeNode(record, state.controllers[record.controllerId] = {});
+    return {};
+  }
+
+  Status operator()(const protocol::UnregisterControllerRecord& record) {
+    state.controllers.erase(record.controllerId);
     return {};
   }
 
@@ -250,9 +272,10 @@ struct Replayer {
   }
 
   template <class... Rs>
-  [[nodiscard]] Status dispatch(const protocol::MetadataFrame& frame) {
+  [[nodiscard]] Status dispatch(const protocol::MetadataFrame& frame, const Buffer& record) {
     std::optional<Status> done;
     (void)((done = tryAs<Rs>(frame)) || ...);
+    if (!done) state.foreignRecords.push_back(record);
     return done ? *std::move(done) : Status();
   }
 };
@@ -260,6 +283,8 @@ struct Replayer {
 ImageBuilder::ImageBuilder(std::shared_ptr<const ClusterImage> base)
     : base_(std::move(base)), state_(std::make_unique<State>()) {
   state_->brokers = base_->brokers_;
+  state_->controllers = base_->controllers_;
+  state_->foreignRecords = base_->foreignRecords_;
   state_->configs = base_->configs_;
   state_->features = base_->features_;
   state_->nextProducerId = base_->nextProducerId_;
@@ -270,10 +295,6 @@ ImageBuilder::~ImageBuilder() = default;
 
 Status ImageBuilder::replay(const Buffer& record, std::int64_t offset) {
   KLAMM_TRY_ASSIGN(const protocol::MetadataFrame frame, protocol::parseMetadataFrame(record));
-  return replay(frame, offset);
-}
-
-Status ImageBuilder::replay(const protocol::MetadataFrame& frame, std::int64_t offset) {
   using namespace protocol;
   if (frame.type == BeginTransactionRecord::kApiKey) {
     beforeTransaction_ = std::make_unique<State>(*state_);
@@ -282,12 +303,13 @@ Status ImageBuilder::replay(const protocol::MetadataFrame& frame, std::int64_t o
     beforeTransaction_.reset();
   } else if (frame.type == AbortTransactionRecord::kApiKey) {
     if (beforeTransaction_ != nullptr) state_ = std::move(beforeTransaction_);
-  } else {
+  } else if (frame.type != NoOpRecord::kApiKey) {
     Replayer replayer{*base_, *state_};
     const Status replayed =
         replayer.dispatch<TopicRecord, PartitionRecord, PartitionChangeRecord, RemoveTopicRecord, ConfigRecord,
                           RegisterBrokerRecord, BrokerRegistrationChangeRecord, FeatureLevelRecord, ProducerIdsRecord,
-                          FenceBrokerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord, ClearElrRecord>(frame);
+                          FenceBrokerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord, ClearElrRecord,
+                          RegisterControllerRecord, UnregisterControllerRecord>(frame, record);
     if (!replayed)
       return fail(replayed.error().code(), fmt::format("offset {}: {}", offset, replayed.error().context()));
   }
@@ -331,6 +353,8 @@ std::pair<std::shared_ptr<const ClusterImage>, ImageDelta> ImageBuilder::finish(
   delta.brokersChanged = state_->brokersChanged;
   delta.featuresChanged = state_->featuresChanged;
   image->brokers_ = std::move(state_->brokers);
+  image->controllers_ = std::move(state_->controllers);
+  image->foreignRecords_ = std::move(state_->foreignRecords);
   image->configs_ = std::move(state_->configs);
   image->features_ = std::move(state_->features);
   image->nextProducerId_ = state_->nextProducerId;

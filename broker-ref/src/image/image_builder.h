@@ -45,9 +45,10 @@ class ImageBuilder {
   /// What follows are the records of a snapshot: nothing is there but what they name.
   void startOver();
   /// One record's value. Fails with MalformedResponse when it cannot be decoded or speaks of a topic that is not there:
-  /// then the log is damaged and the image must not be used. Types that carry nothing for this broker are passed over.
+  /// then the log is damaged and the image must not be used.
   [[nodiscard]] Status replay(const Buffer& record, std::int64_t offset);
-  [[nodiscard]] Status replay(const protocol::MetadataFrame& frame, std::int64_t offset);
+  /// True while a metadata transaction has begun and not ended. Nobody may see such an image.
+  [[nodiscard]] bool isInTransaction() const noexcept { return beforeTransaction_ != nullptr; }
   /// The image with everything replayed so far. `epoch` is that of the last record.
   [[nodiscard]] std::pair<std::shared_ptr<const ClusterImage>, ImageDelta> finish(std::int32_t epoch);
 

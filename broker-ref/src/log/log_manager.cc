@@ -403,8 +403,10 @@ LogManager::Checkpoints LogManager::currentCheckpoints() {
   for (LogDirectory& directory : directories_) {
     if (!directory.online) continue;
     OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks;
-    const std::int64_t metadataPoint =
-        metadataLog_ != nullptr ? metadataLog_->recoveryPoint() : metadataOffsets().recoveryPoint;
+    // Records past the high watermark may be replaced by others that are not synced.
+    const std::int64_t metadataPoint = metadataLog_ != nullptr
+                                           ? std::min(metadataLog_->recoveryPoint(), metadataLog_->highWatermark())
+                                           : metadataOffsets().recoveryPoint;
     if (&directory == &metadataDirectory() && metadataPoint > 0) recoveryPoints.add(kMetadataTopic, 0, metadataPoint);
     for (auto& [partition, offsets] : directory.folders) {
       if (partition.topic == kMetadataTopic) continue;

@@ -70,7 +70,12 @@ void BrokerLifecycle::registered(const Result<protocol::BrokerRegistrationRespon
     return speakAfter(options_.metadataOffset() >= epoch_ ? Duration() : Duration(kSoon));
   }
   const bool isNews = response && response->errorCode != ErrorCode::NotController;
-  if (isNews) options_.log.warn("the controller refuses to register this broker: {}", errorName(response->errorCode));
+  if (isNews) {
+    const bool lacksFeature = response->errorCode == ErrorCode::UnsupportedVersion;
+    options_.log.warn("the controller refuses to register this broker: {}",
+                      lacksFeature ? "the cluster uses a feature level that it lacks (see 'klamm features describe')"
+                                   : errorName(response->errorCode));
+  }
   speakAfter(isNews ? Duration(kTimeout) : Duration(kSoon));
 }
 

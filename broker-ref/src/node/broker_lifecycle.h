@@ -37,6 +37,12 @@ class BrokerLifecycle {
   }
 
   void start() { speakAfter({}); }
+  /// Instead of start(), for a broker that is already registered and live.
+  void resume(std::int64_t epoch) {
+    epoch_ = epoch;
+    isFenced_ = false;
+    speakAfter(options_.interval);
+  }
   /// The metadata have moved on: a broker that waits to become live says so at once.
   void imageChanged();
   [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }

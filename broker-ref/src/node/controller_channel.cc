@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <memory>
 
 #include "raft/quorum_wire.h"
@@ -18,6 +17,7 @@ namespace {
   settings.reconnectBackoff = settings.reconnectBackoffMax = std::chrono::milliseconds(20);
   settings.rebootstrap = settings.checkCluster = false;
   settings.tls = options.tls;
+  settings.bootstrap = options.bootstrapServers;
   return settings;
 }
 
@@ -28,65 +28,59 @@ constexpr std::int16_t kFirstWithReplicaState = 15;
 
 }  // namespace
 
-Result<std::vector<ControllerAddress>> parseVoters(const std::vector<std::string>& voters) {
-  std::vector<ControllerAddress> addresses;
-  for (const std::string& voter : voters) {
-    const auto bad = [&voter] {
-      return fail(ErrorCode::InvalidConfig,
-                  fmt::format("Invalid value {} for configuration controller.quorum.voters: a voter is written "
-                              "ID@HOST:PORT, e.g. 1@localhost:9093",
-                              voter));
-    };
-    const std::size_t at = voter.find('@');
-    if (at == std::string::npos) return bad();
-    ControllerAddress address;
-    const char* end = voter.data() + at;
-    if (std::from_chars(voter.data(), end, address.id).ptr != end || address.id < 0) return bad();
-    auto endpoints = client::parseBootstrap(voter.substr(at + 1));
-    if (!endpoints || endpoints->size() != 1) return bad();
-    address.endpoint = endpoints->front();
-    addresses.push_back(std::move(address));
-  }
-  return addresses;
-}
-
-ControllerChannel::ControllerChannel(const Options& options, const std::vector<ControllerAddress>& controllers)
+ControllerChannel::ControllerChannel(const Options& options)
     : options_(options),
       settings_(settingsFor(options)),
-      network_(settings_, *options.transport, *options.random, options.log) {
-  std::vector<Node> nodes;
-  for (const ControllerAddress& controller : controllers) {
-    Node node;
-    node.id = controller.id;
-    node.host = controller.endpoint.host;
-    node.port = controller.endpoint.port;
-    nodes.push_back(std::move(node));
-    controllers_.push_back(controller.id);
-  }
-  network_.learn(nodes);
+      network_(settings_, *options.transport, *options.random, options.log) {}
+
+void ControllerChannel::learnAddress(std::int32_t controller) {
+  if (const raft::VoterListener* address = raft_->addressOf(controller, options_.listener))
+    network_.learn({{.id = controller, .host = address->host, .port = address->port}});
+}
+
+void ControllerChannel::leaderChanged() {
+  const std::int32_t leader = raft_->core().leaderId();
+  if (leader < 0 || leader == leader_) return;
+  if (const std::int32_t before = std::exchange(leader_, leader); before >= 0)
+    network_.disconnect(before, client::Channel::General, Error(ErrorCode::Cancelled, "another controller leads"));
 }
 
 ControllerChannel::~ControllerChannel() { close(); }
 
 std::string ControllerChannel::failures() const {
   std::string all;
-  for (const std::int32_t controller : controllers_) {
-    const Error why = network_.status(controller, client::Channel::Coordinator).lastFailure;
-    if (why) all += fmt::format("{}node {}: {}", all.empty() ? "" : "; ", controller, why.message());
-  }
+  const auto add = [&](std::int32_t node, const std::string& name) {
+    Error why = network_.status(node, client::Channel::Coordinator).lastFailure;
+    if (!why) why = network_.status(node, client::Channel::Fetch).lastFailure;
+    if (why) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, why.message());
+  };
+  for (const raft::Voter& voter : raft_->core().voterSet().voters) add(voter.id, fmt::format("node {}", voter.id));
+  for (std::int32_t node = 0; const net::Endpoint& server : options_.bootstrapServers) add(--node, server.toString());
   return all;
 }
 
 template <class Wire, class Raft>
 void ControllerChannel::sendAs(std::int32_t to, client::Channel channel, const Raft& request, Done done) {
   client::CallOptions how{.timeout = options_.requestTimeout};
-  if constexpr (std::is_same_v<Wire, protocol::FetchRequest>) how.minVersion = kFirstWithReplicaState;
-  ask(to, channel, raft::toWire(request, options_.clusterId, to), how,
-      [done = std::make_unique<Done>(std::move(done))](Result<typename Wire::Response> response) {
-        if (response)
-          (*done)(raft::fromWire(*std::move(response)));
-        else
-          (*done)(Silence{.isRefused = isRefusal(response.error())});
+  Wire wire = raft::toWire(request, options_.clusterId, to);
+  if constexpr (std::is_same_v<Wire, protocol::FetchRequest>) {
+    how.minVersion = kFirstWithReplicaState;
+    wire.maxBytes = options_.fetchBytes;
+  }
+  if constexpr (std::is_same_v<Wire, protocol::FetchSnapshotRequest>) wire.maxBytes = options_.snapshotBytes;
+  if constexpr (requires { wire.leaderEndpoints; }) raft::copyListeners(options_.ownListeners, wire.leaderEndpoints);
+  const bool hasAddress = to < 0 || raft_->addressOf(to, options_.listener) != nullptr;
+  ask(to, channel, std::move(wire), how,
+      [this, hasAddress, done = std::make_unique<Done>(std::move(done))](Result<typename Wire::Response> response) {
+        if (!response) return (*done)(Silence{.isRefused = !hasAddress || isRefusal(response.error())});
+        const auto nodes = std::move(response->nodeEndpoints);
+        auto answer = raft::fromWire(*std::move(response));
+        for (const auto& node : nodes) {
+          if (node.nodeId == answer.known.leaderId)
+            raft_->noteLeaderAddress(answer.known,
+                                     {{options_.listener, node.host, static_cast<std::uint16_t>(node.port)}});
+        }
+        (*done)(std::move(answer));
       });
 }
 

@@ -17,15 +17,6 @@
 
 namespace klamm::broker {
 
-/// One controller, where it listens.
-struct ControllerAddress {
-  std::int32_t id = -1;
-  net::Endpoint endpoint = {};
-};
-
-/// Parses controller.quorum.voters: "1@host:port,2@host:port".
-[[nodiscard]] Result<std::vector<ControllerAddress>> parseVoters(const std::vector<std::string>& voters);
-
 /// Connections to the controllers' listeners. Fetches, votes and requests go by connections of their own: none waits
 /// for a long poll or a large change.
 ///
@@ -40,15 +31,26 @@ class ControllerChannel final : public raft::QuorumNetwork {
     std::shared_ptr<const net::TlsContext> tls = {};
     Duration requestTimeout = std::chrono::seconds(2);  ///< controller.quorum.request.timeout.ms
     Log log = {};
+    std::vector<net::Endpoint> bootstrapServers = {};
+    std::string listener = {};  ///< the name of the controllers' listener to use
+    std::vector<raft::VoterListener> ownListeners = {};
+    std::int32_t fetchBytes = 1024 * 1024;     ///< controller.quorum.fetch.max.bytes
+    std::int32_t snapshotBytes = 1024 * 1024;  ///< controller.quorum.fetch.snapshot.max.bytes
   };
-  ControllerChannel(const Options& options, const std::vector<ControllerAddress>& controllers);
+  explicit ControllerChannel(const Options& options);
   ~ControllerChannel() override;
+
+  /// Takes the addresses of controllers from this driver. Must be called before the first request.
+  void attach(raft::RaftDriver& raft) noexcept { raft_ = &raft; }
+  /// Ends the requests to a leader that was replaced: it may be frozen, and they can go to the new one.
+  void leaderChanged();
 
   void send(std::int32_t to, const raft::Request& request, Done done) override;
   /// `callback` takes Result<Request::Response>.
   template <class Request, class Callback>
   void ask(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& how,
            Callback&& callback) {
+    learnAddress(controller);
     if (!cut_.contains(controller))
       return network_.send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
     // As a request that gets lost on its way.
@@ -68,11 +70,13 @@ class ControllerChannel final : public raft::QuorumNetwork {
   }
 
  private:
+  void learnAddress(std::int32_t controller);
   template <class Wire, class Raft>
   void sendAs(std::int32_t to, client::Channel channel, const Raft& request, Done done);
 
   Options options_;
-  std::vector<std::int32_t> controllers_;
+  raft::RaftDriver* raft_ = nullptr;
+  std::int32_t leader_ = -1;
   client::ClientSettings settings_;
   client::SocketNetworkClient network_;
   std::set<std::int32_t> cut_;

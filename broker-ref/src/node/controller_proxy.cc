@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <span>
+#include <type_traits>
 #include <utility>
 
 #include "protocol/55_describe_quorum.h"
@@ -10,7 +11,6 @@
 namespace klamm::broker {
 namespace {
 
-constexpr std::int32_t kOtherTimeoutMs = 30'000;
 /// For the way to the controller, also of a request that does not want to wait for its change.
 constexpr std::int32_t kLeastTimeoutMs = 1000;
 constexpr auto kRetryAfter = std::chrono::milliseconds(20);
@@ -31,8 +31,9 @@ std::span<Response> entriesOf(Response& response) {
 template <class Response>
 bool isNotController(Response& response) {
   auto&& entries = entriesOf(response);
-  return std::any_of(entries.begin(), entries.end(),
-                     [](const auto& entry) { return entry.errorCode == ErrorCode::NotController; });
+  return std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
+    return entry.errorCode == ErrorCode::NotController || entry.errorCode == ErrorCode::NotLeaderOrFollower;
+  });
 }
 /// Clients do not know that there is a controller behind their broker.
 template <class Response>
@@ -67,6 +68,14 @@ bool isSeen(const protocol::DeleteTopicsResponse& response, const image::Cluster
   });
 }
 
+template <class Request>
+client::CallOptions optionsFor(Duration timeout) {
+  client::CallOptions options{.timeout = timeout};
+  if (Request::kApiKey == protocol::ApiKey::UpdateFeatures)
+    options.maxVersion = 1;  // has the results that clients may need
+  return options;
+}
+
 }  // namespace
 
 template <class Request>
@@ -79,13 +88,16 @@ struct ControllerProxy::Asked {
 
 template <class Request>
 void ControllerProxy::submit(
-    Request request, std::int32_t timeoutMs, controller::Done<typename Request::Response> done,
+    Request request, controller::Done<typename Request::Response> done,
     void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>)) {
+  // Nobody else could take over, so the request need not be kept.
+  if (local_.isActive() && raft_.core().isSoleVoter()) return (local_.*change)(std::move(request), std::move(done));
   auto asked = std::make_shared<Asked<Request>>();
   asked->request = std::move(request);
   asked->done = std::move(done);
   asked->change = change;
-  asked->until = loop_.now() + std::chrono::milliseconds(std::max(timeoutMs, kLeastTimeoutMs));
+  asked->until =
+      loop_.now() + std::chrono::milliseconds(std::max(controller::timeoutOf(asked->request), kLeastTimeoutMs));
   attempt(std::move(asked));
 }
 
@@ -106,7 +118,12 @@ void ControllerProxy::attempt(std::shared_ptr<Asked<Request>> asked) {
                                    });
   }
   if (leader < 0) return again(std::move(asked));
-  channel_.ask(leader, client::Channel::General, asked->request, {.timeout = asked->until - now},
+  // Only version 0 has allowDowngrade.
+  if constexpr (std::is_same_v<Request, protocol::UpdateFeaturesRequest>) {
+    for (auto& update : asked->request.featureUpdates)
+      if (std::exchange(update.allowDowngrade, false)) update.upgradeType = 2;
+  }
+  channel_.ask(leader, client::Channel::General, asked->request, optionsFor<Request>(asked->until - now),
                [this, alive = alive_, asked](Result<typename Request::Response> response) {
                  if (!*alive) return;
                  if (!response || isNotController(*response)) return again(asked);
@@ -149,37 +166,11 @@ void ControllerProxy::imageChanged() {
   }
 }
 
-void ControllerProxy::createTopics(protocol::CreateTopicsRequest request,
-                                   controller::Done<protocol::CreateTopicsResponse> done) {
-  const std::int32_t timeoutMs = request.timeoutMs;
-  submit(std::move(request), timeoutMs, std::move(done), &controller::QuorumController::createTopics);
-}
-void ControllerProxy::deleteTopics(protocol::DeleteTopicsRequest request,
-                                   controller::Done<protocol::DeleteTopicsResponse> done) {
-  const std::int32_t timeoutMs = request.timeoutMs;
-  submit(std::move(request), timeoutMs, std::move(done), &controller::QuorumController::deleteTopics);
-}
-void ControllerProxy::createPartitions(protocol::CreatePartitionsRequest request,
-                                       controller::Done<protocol::CreatePartitionsResponse> done) {
-  const std::int32_t timeoutMs = request.timeoutMs;
-  submit(std::move(request), timeoutMs, std::move(done), &controller::QuorumController::createPartitions);
-}
-void ControllerProxy::alterConfigs(protocol::AlterConfigsRequest request,
-                                   controller::Done<protocol::AlterConfigsResponse> done) {
-  submit(std::move(request), kOtherTimeoutMs, std::move(done), &controller::QuorumController::alterConfigs);
-}
-void ControllerProxy::incrementalAlterConfigs(protocol::IncrementalAlterConfigsRequest request,
-                                              controller::Done<protocol::IncrementalAlterConfigsResponse> done) {
-  submit(std::move(request), kOtherTimeoutMs, std::move(done), &controller::QuorumController::incrementalAlterConfigs);
-}
-void ControllerProxy::allocateProducerIds(protocol::AllocateProducerIdsRequest request,
-                                          controller::Done<protocol::AllocateProducerIdsResponse> done) {
-  submit(std::move(request), kOtherTimeoutMs, std::move(done), &controller::QuorumController::allocateProducerIds);
-}
-void ControllerProxy::unregisterBroker(protocol::UnregisterBrokerRequest request,
-                                       controller::Done<protocol::UnregisterBrokerResponse> done) {
-  submit(std::move(request), kOtherTimeoutMs, std::move(done), &controller::QuorumController::unregisterBroker);
-}
+#define KLAMM_CHANGE(method, Api, Change)                                                                        \
+  void ControllerProxy::method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) { \
+    submit(std::move(request), std::move(done), &controller::QuorumController::method);                          \
+  }
+#include "controller/changes.def"
 
 void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescription> done) {
   const std::int32_t leader = raft_.core().leaderId();
@@ -206,6 +197,7 @@ void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescript
                  };
                  take(told.currentVoters, quorum.voters);
                  take(told.observers, quorum.observers);
+                 quorum.nodes = response->nodes;
                  (*done)(std::move(quorum));
                });
 }

@@ -26,20 +26,9 @@ class ControllerProxy final : public controller::ControllerClient {
       : local_(local), raft_(raft), channel_(channel), loop_(loop), image_(std::move(image)) {}
   ~ControllerProxy() override { *alive_ = false; }
 
-  void createTopics(protocol::CreateTopicsRequest request,
-                    controller::Done<protocol::CreateTopicsResponse> done) override;
-  void deleteTopics(protocol::DeleteTopicsRequest request,
-                    controller::Done<protocol::DeleteTopicsResponse> done) override;
-  void createPartitions(protocol::CreatePartitionsRequest request,
-                        controller::Done<protocol::CreatePartitionsResponse> done) override;
-  void alterConfigs(protocol::AlterConfigsRequest request,
-                    controller::Done<protocol::AlterConfigsResponse> done) override;
-  void incrementalAlterConfigs(protocol::IncrementalAlterConfigsRequest request,
-                               controller::Done<protocol::IncrementalAlterConfigsResponse> done) override;
-  void allocateProducerIds(protocol::AllocateProducerIdsRequest request,
-                           controller::Done<protocol::AllocateProducerIdsResponse> done) override;
-  void unregisterBroker(protocol::UnregisterBrokerRequest request,
-                        controller::Done<protocol::UnregisterBrokerResponse> done) override;
+#define KLAMM_CHANGE(method, Api, Change) \
+  void method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) override;
+#include "controller/changes.def"
   void describeQuorum(controller::Done<controller::QuorumDescription> done) override;
 
   /// This broker has applied another image: what was answered elsewhere may be in it now.
@@ -49,7 +38,7 @@ class ControllerProxy final : public controller::ControllerClient {
   template <class Request>
   struct Asked;
   template <class Request>
-  void submit(Request request, std::int32_t timeoutMs, controller::Done<typename Request::Response> done,
+  void submit(Request request, controller::Done<typename Request::Response> done,
               void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>));
   template <class Request>
   void attempt(std::shared_ptr<Asked<Request>> asked);

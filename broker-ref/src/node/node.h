@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,11 +21,11 @@
 
 namespace klamm::broker {
 
-/// A broker and controller of a quorum of one, or a member of a cluster.
+/// A broker, a controller, or both.
 ///
-///     alone:    start(): folders locked -> metadata replayed -> epoch + 1, registered -> partitions opened
-///     a member: start(): folders locked -> the loop runs: the quorum elects, the metadata come, the broker registers
-///               -> live()
+///     sole voter and broker: start(): folders locked -> metadata replayed -> epoch + 1, registered -> partitions opened
+///     any other node: start(): folders locked -> the loop runs: the quorum elects, the metadata come, the broker
+///                     registers -> live()
 ///     leave(): others take over     close(): what waits is answered     closeLogs(): files closed, folders marked clean
 ///
 /// Everything that it touches is given to it, so that tests can run whole nodes in virtual time on a disk that fails.
@@ -41,6 +42,9 @@ class Node {
     log::DiskWorker* compute = nullptr;  ///< for what takes much CPU time; null: `worker`
     Log log = {};
     std::vector<image::BrokerEndpoint> endpoints = {};  ///< where clients find it
+    /// Hosts by listener, for endpoints that advertise none. A sole voter names the address that a client has used.
+    std::map<std::string, std::string> defaultHosts = {};
+    std::vector<image::BrokerEndpoint> controllerEndpoints = {};  ///< where other nodes find its controller
     /// Names this run of the operating system. While it is the same no power was lost; empty: not known.
     std::string bootId = {};
     /// Called once, on the loop, when the node cannot go on, as its last log directory has failed or its metadata
@@ -63,8 +67,8 @@ class Node {
   /// node.id, or broker.id of old files.
   [[nodiscard]] static Result<std::int32_t> idOf(const config::BrokerConfig& config);
 
-  /// No other controller, and nobody to wait for: start() leaves it ready to serve.
-  [[nodiscard]] static bool isAlone(const config::BrokerConfig& config);
+  /// True once its broker may serve clients.
+  [[nodiscard]] bool isLive() const noexcept;
   [[nodiscard]] BrokerContext& context() noexcept;
   /// For the listeners of controllers.
   [[nodiscard]] BrokerContext& controllerContext() noexcept;

@@ -6,18 +6,14 @@
 
 #include "protocol/codec.h"
 #include "protocol/records/leader_change_message.h"
+#include "raft/control_records.h"
 #include "raft/quorum_wire.h"
-#include "raft/snapshot.h"
-#include "record/batch_builder.h"
-#include "record/control_record.h"
 
 namespace klamm::broker::raft {
 namespace {
 
 constexpr std::int32_t kMaxBatchBytes = 64 * 1024 * 1024;
-constexpr std::size_t kDecompressionLimit = 64 * 1024 * 1024;
 constexpr auto kSyncAgainAfter = std::chrono::seconds(1);
-constexpr const char* kUnfinished = ".part";  // what Apache Kafka removes at a start as well
 
 [[nodiscard]] std::string statePath(const std::string& folder) { return folder + "/quorum-state"; }
 
@@ -25,37 +21,43 @@ constexpr const char* kUnfinished = ".part";  // what Apache Kafka removes at a 
 
 Result<std::unique_ptr<MetadataLog>> MetadataLog::open(const Options& options) {
   KLAMM_TRY(options.disk->createFolder(options.folder));
-  log::PartitionLog::OpenOptions how;
-  how.disk = options.disk;
-  how.folder = options.folder;
-  how.name = "__cluster_metadata-0";
-  how.topicId = kMetadataTopicId;
-  how.config.segmentBytes = options.segmentBytes;
-  how.config.segmentMs = options.segmentMs;
-  how.config.maxMessageBytes = kMaxBatchBytes;
-  how.cleanShutdown = options.cleanShutdown;
-  how.powerLost = options.powerLost;
-  how.recoveryPoint = options.recoveryPoint;
-  how.isMetadata = options.voters.size() == 1;  // others send records of several epochs at once
-  how.nowMillis = options.clock->wallMillis();
-  how.log = options.log;
-  KLAMM_TRY_ASSIGN(auto log, log::PartitionLog::open(how));
-  if (log->logEndOffset() == 0) {
-    // No vote and no record is safe before the folder itself is on the disk.
-    const std::string above = options.folder.substr(0, options.folder.rfind('/'));
-    KLAMM_TRY(options.disk->sync({&above, 1}));
-  }
-  LogEnd start{log->logStartOffset(), 0};
-  if (start.offset > 0) {
-    // The epoch of what comes before is known by the snapshot alone.
-    KLAMM_TRY_ASSIGN(const auto epoch, epochOfSnapshot(*options.disk, options.folder, start.offset));
-    start.epoch = epoch.value_or(std::max(0, log->leaderEpochs().epochOf(start.offset)));
-  }
-  return std::unique_ptr<MetadataLog>(new MetadataLog(options, std::move(log), start));
+  std::unique_ptr<MetadataLog> log(new MetadataLog(options));
+  KLAMM_TRY(log->findSnapshot());
+  KLAMM_TRY(log->openSegments());
+  KLAMM_TRY(log->alignWithSnapshot());
+  KLAMM_TRY(log->forEachBatch(log->start_.offset, log->end().offset, [&](const record::RecordBatchView& batch) {
+    log->bytesSinceSnapshot_ += batch.bytes().size();
+    return log->voters_.replay(batch);
+  }));
+  return log;
 }
 
-MetadataLog::MetadataLog(const Options& options, std::unique_ptr<log::PartitionLog> log, LogEnd start)
-    : options_(options), log_(std::move(log)), start_(start), durableEnd_(start.offset) {}
+Status MetadataLog::openSegments() {
+  log::PartitionLog::OpenOptions how;
+  how.disk = options_.disk;
+  how.folder = options_.folder;
+  how.name = "__cluster_metadata-0";
+  how.topicId = kMetadataTopicId;
+  how.config.segmentBytes = options_.segmentBytes;
+  how.config.segmentMs = options_.segmentMs;
+  how.config.maxMessageBytes = kMaxBatchBytes;
+  how.cleanShutdown = options_.cleanShutdown;
+  how.powerLost = options_.powerLost;
+  how.recoveryPoint = options_.recoveryPoint;
+  how.logStartOffset = start_.offset;
+  // A follower may have stopped in the middle of a truncation, which looks like damage to synced records.
+  const auto state = readState();
+  how.isMetadata = !state || state->leaderId == -1 || state->leaderId == options_.nodeId;
+  how.nowMillis = options_.clock->wallMillis();
+  how.log = options_.log;
+  KLAMM_TRY_ASSIGN(log_, log::PartitionLog::open(how));
+  if (log_->logEndOffset() == 0) {
+    // No vote and no record is safe before the folder itself is on the disk.
+    const std::string above = options_.folder.substr(0, options_.folder.rfind('/'));
+    KLAMM_TRY(options_.disk->sync({&above, 1}));
+  }
+  return {};
+}
 
 MetadataLog::~MetadataLog() { *alive_ = false; }
 
@@ -82,36 +84,8 @@ Status MetadataLog::writeState(const ElectionState& state) {
 
 // --- reading ---------------------------------------------------------------------------------------------------------
 
-Result<std::int64_t> MetadataLog::replaySnapshot(const Visitor& visit) {
-  const std::int64_t start = log_->logStartOffset();
-  if (start == 0) return 0;
-  KLAMM_TRY_ASSIGN(const auto snapshot, newestSnapshot(*options_.disk, options_.folder, start, log_->logEndOffset()));
-  if (!snapshot) {
-    return fail(
-        ErrorCode::KafkaStorageError,
-        fmt::format("the metadata log in {} begins at offset {}, and no snapshot of what comes before it can be "
-                    "read",
-                    options_.folder, start));
-  }
-  for (const Buffer& value : snapshot->records) KLAMM_TRY(visit(value, snapshot->endOffset - 1, snapshot->epoch));
-  return snapshot->endOffset;
-}
-
-Status MetadataLog::replayUpTo(std::int64_t end, const Visitor& visit) {
-  KLAMM_TRY_ASSIGN(const std::int64_t from, replaySnapshot(visit));
-  return from >= end ? Status() : replay(from, end, visit);
-}
-
 Status MetadataLog::replay(std::int64_t from, std::int64_t to, const Visitor& visit) {
-  std::int64_t next = from;
-  KLAMM_TRY(log_->forEachBatch(from, [&](const record::RecordBatchView& batch) -> Status {
-    if (next >= to) return {};
-    if (const Status crc = batch.checkCrc(); !crc || batch.header().baseOffset > next) {
-      return fail(ErrorCode::KafkaStorageError,
-                  fmt::format("the metadata log in {} is damaged at offset {}: {}. Nothing was changed",
-                              options_.folder, next, crc ? "records are missing" : crc.error().context()));
-    }
-    next = batch.header().nextOffset();
+  return forEachBatch(from, to, [&](const record::RecordBatchView& batch) -> Status {
     if (batch.header().isControl()) return {};
     KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(kDecompressionLimit));
     record::RecordView record;
@@ -122,6 +96,22 @@ Status MetadataLog::replay(std::int64_t from, std::int64_t to, const Visitor& vi
       KLAMM_TRY(visit(Buffer::copyOf(*record.value), record.offset, batch.header().partitionLeaderEpoch));
     }
     return records.status();
+  });
+}
+
+Status MetadataLog::forEachBatch(std::int64_t from, std::int64_t to,
+                                 const std::function<Status(const record::RecordBatchView&)>& visit) {
+  if (from >= to) return {};
+  std::int64_t next = from;
+  KLAMM_TRY(log_->forEachBatch(from, [&](const record::RecordBatchView& batch) -> Status {
+    if (next >= to) return {};
+    if (const Status crc = batch.checkCrc(); !crc || batch.header().baseOffset > next) {
+      return fail(ErrorCode::KafkaStorageError,
+                  fmt::format("the metadata log in {} is damaged at offset {}: {}. Nothing was changed",
+                              options_.folder, next, crc ? "records are missing" : crc.error().context()));
+    }
+    next = batch.header().nextOffset();
+    return visit(batch);
   }));
   if (next == to) return {};
   return fail(
@@ -146,7 +136,7 @@ LogEnd MetadataLog::endOf(std::int32_t epoch) const {
       found.offset = std::max(entry.startOffset, start_.offset);
       return found;
     }
-    found.epoch = entry.epoch;
+    found.epoch = std::max(found.epoch, entry.epoch);
   }
   return found.epoch > epoch ? start_ : LogEnd{log_->logEndOffset(), found.epoch};
 }
@@ -162,17 +152,27 @@ Status MetadataLog::appendLeaderChange(std::int32_t leader, std::int32_t epoch,
   };
   protocol::LeaderChangeMessage message;
   message.leaderId = leader;
-  for (const ReplicaKey& voter : voters()) message.voters.push_back(named(voter.id));
+  for (const Voter& voter : voters()) message.voters.push_back(named(voter.id));
   for (const std::int32_t voter : granted) message.grantingVoters.push_back(named(voter));
-  KLAMM_TRY_ASSIGN(const Buffer value, protocol::encodeToBuffer(message, 0));
-  record::BatchFields fields;
-  fields.control = true;
-  fields.partitionLeaderEpoch = epoch;
+  const std::int64_t now = options_.clock->wallMillis();
+  record::BatchBuilder batch;
+  KLAMM_TRY(appendControl(batch, now, record::ControlRecordType::LeaderChange, message));
+  // Replicas that join later do not have the snapshot in which formatting named the first voters.
+  VoterSet first = voters_.latest();
+  const bool namesVoters = first.isDynamic() && first.offset < 0;
+  if (namesVoters) KLAMM_TRY(first.appendTo(batch, now));
   KLAMM_TRY(log_->startLeaderEpoch(epoch));
-  KLAMM_TRY(appendBatch(
-      record::controlBatch(record::ControlRecordType::LeaderChange, value, options_.clock->wallMillis(), fields),
-      epoch));
+  KLAMM_TRY_ASSIGN(first.offset, appendBatch(batch, epoch, true));
+  if (namesVoters) voters_.add(std::move(first));
   return {};
+}
+
+Result<std::int64_t> MetadataLog::appendVoters(const VoterSet& voters, std::int32_t epoch) {
+  record::BatchBuilder batch;
+  KLAMM_TRY(voters.appendTo(batch, options_.clock->wallMillis()));
+  KLAMM_TRY_ASSIGN(const std::int64_t last, appendBatch(batch, epoch, true));
+  voters_.add({voters.voters, voters.kraftVersion, last});
+  return last;
 }
 
 Result<std::int64_t> MetadataLog::append(const std::vector<Buffer>& values, std::int32_t epoch) {
@@ -182,20 +182,23 @@ Result<std::int64_t> MetadataLog::append(const std::vector<Buffer>& values, std:
     if (!builder.append(now, std::nullopt, value.view()))
       return fail(ErrorCode::InvalidRequest, "the change has too many metadata records");
   }
-  record::BatchFields fields;
-  fields.partitionLeaderEpoch = epoch;
-  KLAMM_TRY_ASSIGN(const Buffer batch, builder.close(fields));
-  return appendBatch(batch, epoch);
+  return appendBatch(builder, epoch, false);
 }
 
-Result<std::int64_t> MetadataLog::appendBatch(const Buffer& batch, std::int32_t epoch) {
+Result<std::int64_t> MetadataLog::appendBatch(record::BatchBuilder& builder, std::int32_t epoch, bool isControl) {
   if (broken_) return fail(broken_);
+  record::BatchFields fields;
+  fields.partitionLeaderEpoch = epoch;
+  fields.control = isControl;
+  KLAMM_TRY_ASSIGN(const Buffer batch, builder.close(fields));
   log::AppendOptions how;
   how.origin = log::AppendOrigin::RaftLeader;
   how.leaderEpoch = epoch;
   how.nowMillis = options_.clock->wallMillis();
+  rollIfDue();
   const log::AppendResult result = log_->appendAsLeader(batch, how);
   if (result.error) return fail(result.error);
+  bytesSinceSnapshot_ += batch.size();
   return result.lastOffset;
 }
 
@@ -203,6 +206,7 @@ Status MetadataLog::appendFetched(const Buffer& batches, std::int32_t epoch) {
   if (broken_) return fail(broken_);
   std::int64_t next = log_->logEndOffset();
   std::int32_t last = end().epoch;
+  VoterHistory voters = voters_;
   record::BatchReader reader(batches);
   for (;;) {
     KLAMM_TRY_ASSIGN(const auto batch, reader.next());
@@ -214,67 +218,42 @@ Status MetadataLog::appendFetched(const Buffer& batches, std::int32_t epoch) {
                               "later is due at offset {}",
                               epoch, header.partitionLeaderEpoch, header.baseOffset, last, next));
     }
+    if (const Status read = voters.replay(*batch); !read)
+      return fail(ErrorCode::CorruptMessage, read.error().context());
     next = header.nextOffset();
     last = header.partitionLeaderEpoch;
   }
+  rollIfDue();
   const log::AppendResult result = log_->appendAsFollower(batches, options_.clock->wallMillis());
-  return result.error ? Status(fail(result.error)) : Status();
+  if (result.error) return fail(result.error);
+  voters_ = std::move(voters);
+  bytesSinceSnapshot_ += batches.size();
+  return {};
+}
+
+void MetadataLog::rollIfDue() {
+  if (rollsNext_) rollsNext_ = !log_->roll(options_.clock->wallMillis());
 }
 
 Status MetadataLog::truncateTo(std::int64_t offset) {
   ++truncations_;
-  durableEnd_ = std::min(durableEnd_, offset);
-  return log_->truncateTo(offset);
-}
-
-Status MetadataLog::syncCut() const {
-  KLAMM_TRY_ASSIGN(const auto entries, options_.disk->list(options_.folder));
-  std::vector<std::string> paths{options_.folder};
-  for (const log::FolderEntry& entry : entries) {
-    if (entry.name.ends_with(".log")) paths.push_back(options_.folder + "/" + entry.name);
-  }
-  return options_.disk->sync(paths);
-}
-
-// --- snapshots -------------------------------------------------------------------------------------------------------
-
-Result<MetadataLog::SnapshotPiece> MetadataLog::readSnapshot(const LogEnd& snapshot, std::int64_t position,
-                                                             std::size_t maxBytes) const {
-  const std::string path = snapshotPath(options_.folder, snapshot.offset, snapshot.epoch);
-  KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(path));
-  if (!exists) return fail(ErrorCode::SnapshotNotFound, path);
-  KLAMM_TRY_ASSIGN(const auto file, options_.disk->open(path, log::OpenMode::Read));
-  KLAMM_TRY_ASSIGN(const std::uint64_t size, file->size());
-  if (position < 0 || static_cast<std::uint64_t>(position) >= size) return fail(ErrorCode::PositionOutOfRange, path);
-  std::vector<std::byte> bytes(std::min<std::uint64_t>(maxBytes, size - static_cast<std::uint64_t>(position)));
-  KLAMM_TRY_ASSIGN(const std::size_t count, file->readAt(static_cast<std::uint64_t>(position), bytes));
-  bytes.resize(count);
-  return SnapshotPiece{Buffer::adopt(std::move(bytes)), static_cast<std::int64_t>(size)};
-}
-
-Status MetadataLog::storeSnapshotPiece(const LogEnd& snapshot, std::int64_t position, BytesView bytes) const {
-  const std::string path = snapshotPath(options_.folder, snapshot.offset, snapshot.epoch) + kUnfinished;
-  KLAMM_TRY_ASSIGN(const auto file, options_.disk->open(path, log::OpenMode::Create));
-  if (position == 0) KLAMM_TRY(file->truncate(0));
-  return file->writeAt(static_cast<std::uint64_t>(position), {&bytes, 1});
-}
-
-Status MetadataLog::completeSnapshot(const LogEnd& snapshot) const {
-  const std::string path = snapshotPath(options_.folder, snapshot.offset, snapshot.epoch);
-  const std::string unfinished = path + kUnfinished;
-  KLAMM_TRY_ASSIGN(const bool isWhole, isWholeSnapshot(*options_.disk, unfinished));
-  if (!isWhole) return fail(ErrorCode::CorruptMessage, "the leader's snapshot is damaged");
-  KLAMM_TRY(options_.disk->sync({&unfinished, 1}));
-  KLAMM_TRY(options_.disk->rename(unfinished, path));
-  return options_.disk->sync({&options_.folder, 1});
-}
-
-Status MetadataLog::startAfter(const LogEnd& snapshot) {
-  ++truncations_;
-  KLAMM_TRY(log_->truncateFullyAndStartAt(snapshot.offset));
-  start_ = snapshot;
-  durableEnd_ = snapshot.offset;
+  KLAMM_TRY(log_->truncateTo(offset));
+  durableEnd_ = std::min(durableEnd_, log_->logEndOffset());
+  voters_.truncateTo(log_->logEndOffset());
   return {};
+}
+
+log::DiskWorker::Job MetadataLog::syncCut() {
+  return [this, epochs = log_->leaderEpochs().text()]() -> Status {
+    KLAMM_TRY_ASSIGN(const auto entries, options_.disk->list(options_.folder));
+    std::vector<std::string> paths{options_.folder};
+    for (const log::FolderEntry& entry : entries) {
+      if (entry.name.ends_with(".log")) paths.push_back(options_.folder + "/" + entry.name);
+    }
+    KLAMM_TRY(options_.disk->sync(paths));
+    // Otherwise a restart would give the epochs of the old records to the ones that replace them.
+    return options_.disk->replace(options_.folder + "/leader-epoch-checkpoint", asBytes(epochs));
+  };
 }
 
 // --- syncing ---------------------------------------------------------------------------------------------------------

@@ -23,9 +23,12 @@ QuorumCore::QuorumCore(const Options& options, const QuorumLog& log, const Elect
   }
 }
 
-bool QuorumCore::isVoter() const {
-  return std::any_of(log_.voters().begin(), log_.voters().end(),
-                     [this](const ReplicaKey& voter) { return voter.matches(options_.self); });
+bool QuorumCore::isVoter() const { return voterSet().contains(options_.self); }
+
+/// A removed voter may lead until its removal is committed: it may be the only one with the newest log.
+bool QuorumCore::isElectable() const {
+  const std::int64_t changedAt = voterSet().offset;
+  return isVoter() || (changedAt >= highWatermark_ && log_.voterHistory().before(changedAt).contains(options_.self));
 }
 
 bool QuorumCore::isMajority(std::size_t count) const { return count * 2 > log_.voters().size(); }
@@ -35,7 +38,9 @@ Duration QuorumCore::backoff() const {
                             options_.electionBackoffMax);
 }
 
-TimePoint QuorumCore::nextTick() const noexcept { return std::min(deadline_, retryAt_); }
+TimePoint QuorumCore::nextTick() const noexcept {
+  return isLeader() && !isElectable() ? leadsSince_ : std::min(deadline_, retryAt_);
+}
 
 // --- roles -----------------------------------------------------------------------------------------------------------
 
@@ -60,6 +65,7 @@ void QuorumCore::changeTo(Role role, const ElectionState& state) {
   retries_ = 0;
   yieldsUntil_ = {};
   hasFetched_ = isFetching_ = false;
+  awaitedPiece_.reset();
   leadersHighWatermark_ = 0;
   epochStart_ = -1;
   state_ = state;
@@ -76,20 +82,20 @@ void QuorumCore::becomeUnattached(std::int32_t epoch, TimePoint now) {
 
 /// Observers ask around instead.
 void QuorumCore::waitForElection(TimePoint until, TimePoint now) {
-  deadline_ = isVoter() ? until : TimePoint::max();
-  retryAt_ = isVoter() ? until : now;
+  deadline_ = isElectable() ? until : TimePoint::max();
+  retryAt_ = isElectable() ? until : now;
 }
 
 void QuorumCore::becomeProspective(TimePoint now) {
   changeTo(Role::Prospective, state_);
-  granted_.insert(options_.self.id);
+  if (isVoter()) granted_.insert(options_.self.id);
   deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
   askForVotes(now);
 }
 
 void QuorumCore::becomeCandidate(TimePoint now) {
   changeTo(Role::Candidate, {.leaderEpoch = epoch() + 1, .voted = options_.self, .voters = state_.voters});
-  granted_.insert(options_.self.id);
+  if (isVoter()) granted_.insert(options_.self.id);
   deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
   askForVotes(now);
 }
@@ -117,12 +123,13 @@ void QuorumCore::becomeFollower(const Leadership& known, TimePoint now) {
 
 void QuorumCore::becomeResigned(TimePoint now) {
   std::vector<ReplicaProgress> others;
-  for (const auto& [id, replica] : progress_) others.push_back(replica);
+  for (const auto& [id, replica] : progress_)
+    if (voterSet().contains(replica.key)) others.push_back(replica);
   std::stable_sort(others.begin(), others.end(), [](const auto& a, const auto& b) { return a.end > b.end; });
   EndEpochRequest request{.leadership = {options_.self.id, epoch()}};
   for (const ReplicaProgress& replica : others) request.successors.push_back(replica.key.id);
   changeTo(Role::Resigned, state_);
-  for (const ReplicaKey& voter : log_.voters()) {
+  for (const Voter& voter : log_.voters()) {
     if (voter.id != options_.self.id) actions_.emplace_back(Send{voter.id, request});
   }
   waitForElection(now + options_.electionTimeout + randomUpTo(options_.electionTimeout), now);
@@ -131,14 +138,14 @@ void QuorumCore::becomeResigned(TimePoint now) {
 // --- events ----------------------------------------------------------------------------------------------------------
 
 void QuorumCore::start(TimePoint now) {
-  const bool isAlone = log_.voters().size() == 1 && isVoter();
+  const bool isAlone = isSoleVoter();
   if (state_.leaderId == options_.self.id && !isAlone) {
     // Its followers may still believe in it. It leads no more: what it had appended may be gone.
     becomeResigned(now);
     waitForElection(now + options_.retryBackoff, now);
   } else if (state_.leaderId != -1 && !isAlone) {
     becomeFollower({state_.leaderId, epoch()}, now);
-  } else if (isVoter()) {
+  } else if (isElectable()) {
     becomeProspective(now);
   } else {
     becomeUnattached(epoch(), now);
@@ -150,14 +157,15 @@ void QuorumCore::tick(TimePoint now) {
   switch (role_) {
     case Role::Unattached:
     case Role::Resigned:
-      if (now >= deadline_ && isVoter()) return becomeProspective(now);
-      if (now >= retryAt_ && !isVoter()) askForLeader(now);
+      if (now >= deadline_ && isElectable()) return becomeProspective(now);
+      if (now >= retryAt_ && !isElectable()) askForLeader(now);
       return;
     case Role::Prospective:
       if (now >= deadline_) {
         // Others may still hear the leader that this node has lost.
         if (state_.leaderId != -1 && state_.leaderId != options_.self.id)
           return becomeFollower({state_.leaderId, epoch()}, now);
+        if (options_.bootstrapServers > 0) askAnybody();  // the voters that it knows may have been replaced
         return becomeProspective(now);
       }
       if (now >= retryAt_) askForVotes(now);
@@ -167,11 +175,12 @@ void QuorumCore::tick(TimePoint now) {
       if (now >= retryAt_) askForVotes(now);
       return;
     case Role::Leader:
+      if (!isElectable()) return becomeResigned(now);
       if (!hasMajorityOfFetches(now)) return becomeResigned(now);
       if (now >= retryAt_) announce(now);
       return;
     case Role::Follower:
-      if (now >= deadline_) return isVoter() ? becomeProspective(now) : becomeUnattached(epoch(), now);
+      if (now >= deadline_) return isElectable() ? becomeProspective(now) : becomeUnattached(epoch(), now);
       if (now >= retryAt_) fetch();
       return;
   }
@@ -212,12 +221,14 @@ bool QuorumCore::mayGrant(const VoteRequest& request) const {
 VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
   const auto refused = [this](ErrorCode error) { return VoteResponse{.error = error, .known = leadership()}; };
   if (request.epoch < epoch()) return refused(ErrorCode::FencedLeaderEpoch);
-  if (!request.voterDirectory.isZero() && !ReplicaKey{options_.self.id, request.voterDirectory}.matches(options_.self))
+  // Another node, or another disk, may have taken the address of the voter that is meant.
+  if (!ReplicaKey{request.voterId < 0 ? options_.self.id : request.voterId, request.voterDirectory}.matches(
+          options_.self))
     return refused(ErrorCode::InvalidVoterKey);
   if (request.epoch > epoch()) becomeUnattached(request.epoch, now);
   if (!mayGrant(request)) {
     // The other one cannot win: this node, which has more of the log, need not wait for long.
-    if (role_ == Role::Unattached && request.end < log_.end() && isVoter())
+    if (role_ == Role::Unattached && request.end < log_.end() && isElectable())
       deadline_ = std::min(deadline_, now + randomUpTo(options_.retryBackoff * 2));
     return refused(ErrorCode::None);
   }
@@ -236,7 +247,7 @@ VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
 
 void QuorumCore::askForVotes(TimePoint now) {
   const bool isPreVote = role_ == Role::Prospective;
-  for (const ReplicaKey& voter : log_.voters()) {
+  for (const Voter& voter : log_.voters()) {
     const bool hasAnswered = granted_.contains(voter.id) || (!isPreVote && refused_.contains(voter.id));
     if (voter.id == options_.self.id || hasAnswered || !asked_.insert(voter.id).second) continue;
     actions_.emplace_back(Send{voter.id, VoteRequest{.epoch = epoch(),
@@ -313,8 +324,11 @@ void QuorumCore::onNoAnswer(std::int32_t from, const Request& request, bool isRe
   const auto* piece = std::get_if<SnapshotRequest>(&request);
   const std::int32_t asked = fetch != nullptr ? fetch->epoch : piece != nullptr ? piece->epoch : -1;
   if (role_ != Role::Follower || asked != epoch() || from != state_.leaderId) return;
+  if (piece != nullptr ? *piece != awaitedPiece_ : !isFetching_) return;
   isFetching_ = false;
-  if (isRefused && isVoter()) return becomeProspective(now);  // the leader's process has ended
+  awaitedPiece_.reset();
+  if (isRefused && isElectable()) return becomeProspective(now);  // the leader's process has ended
+  if (isRefused) becomeUnattached(epoch(), now);
   retryAt_ = now + backoff();
   ++retries_;
 }

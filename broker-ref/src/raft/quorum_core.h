@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "raft/election_state.h"
 #include "raft/quorum_messages.h"
+#include "raft/voters.h"
 
 namespace klamm::broker::raft {
 
@@ -29,8 +30,11 @@ class QuorumLog {
   [[nodiscard]] virtual LogEnd start() const = 0;
   /// Everything below it is on the disk.
   [[nodiscard]] virtual std::int64_t durableEnd() const = 0;
+  /// Where the newest snapshot ends, at or after start().
+  [[nodiscard]] virtual LogEnd snapshot() const = 0;
+  [[nodiscard]] virtual const VoterHistory& voterHistory() const = 0;
   /// The newest set of voters that the log or its snapshot names, committed or not.
-  [[nodiscard]] virtual const std::vector<ReplicaKey>& voters() const = 0;
+  [[nodiscard]] const std::vector<Voter>& voters() const { return voterHistory().latest().voters; }
 };
 
 // --- what the core wants done, in this order -------------------------------------------------------------------------
@@ -39,7 +43,7 @@ struct Persist {
   ElectionState state = {};
 };
 struct Send {
-  std::int32_t to = -1;
+  std::int32_t to = -1;  ///< a node; -1, -2, ...: the first, second, ... bootstrap server
   Request request = {};
 };
 /// This node leads now: its first record names the leader, and everybody who waits for a leader may go on.
@@ -55,11 +59,6 @@ struct AppendFetched {
 struct Truncate {
   std::int64_t offset = 0;
 };
-/// The log begins too late at the leader: this snapshot replaces everything here.
-struct LoadSnapshot {
-  std::int32_t from = -1;
-  LogEnd snapshot = {};
-};
 /// Everything below it is committed.
 struct Committed {
   std::int64_t highWatermark = 0;
@@ -72,8 +71,8 @@ struct LeaderChanged {
 struct Broken {
   Error why = {};
 };
-using Action = std::variant<Persist, Send, AppendLeaderChange, AppendFetched, Truncate, LoadSnapshot, Committed,
-                            LeaderChanged, Broken>;
+using Action =
+    std::variant<Persist, Send, AppendLeaderChange, AppendFetched, Truncate, Committed, LeaderChanged, Broken>;
 
 /// What the leader knows of a replica. Threading: a value.
 struct ReplicaProgress {
@@ -109,6 +108,7 @@ class QuorumCore {
     Duration electionBackoffMax = std::chrono::milliseconds(1000);  ///< controller.quorum.election.backoff.max.ms
     Duration fetchTimeout = std::chrono::milliseconds(2000);        ///< controller.quorum.fetch.timeout.ms
     Duration retryBackoff = std::chrono::milliseconds(20);          ///< controller.quorum.retry.backoff.ms
+    std::size_t bootstrapServers = 0;  ///< the number of controller.quorum.bootstrap.servers
   };
 
   /// `persisted` is what quorum-state held.
@@ -126,7 +126,7 @@ class QuorumCore {
   [[nodiscard]] FetchResponse onFetch(const FetchRequest& request, TimePoint now);
   /// The answer lacks the bytes: they are the caller's business, if there is no error.
   [[nodiscard]] SnapshotResponse onSnapshotRequest(const SnapshotRequest& request, TimePoint now);
-  /// False when the piece is of no use any more: the leader is another one now.
+  /// Returns true if this is the next piece of the snapshot that is being loaded. The caller stores it.
   [[nodiscard]] bool onAnswer(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
                               TimePoint now);
   void onAnswer(std::int32_t from, const VoteRequest& request, const VoteResponse& response, TimePoint now);
@@ -136,6 +136,8 @@ class QuorumCore {
   void onNoAnswer(std::int32_t from, const Request& request, bool isRefused, TimePoint now);
   /// Something was appended, cut, synced or loaded.
   void onLogChanged(TimePoint now);
+  /// The leader has appended a new set of voters.
+  void onVotersAppended(TimePoint now);
   /// The leader's records do not follow what is here.
   void onRecordsRefused(TimePoint now);
   /// Resigns as leader: at a clean stop, or when the log cannot be written.
@@ -147,17 +149,30 @@ class QuorumCore {
   [[nodiscard]] Role role() const noexcept { return role_; }
   [[nodiscard]] bool isLeader() const noexcept { return role_ == Role::Leader; }
   [[nodiscard]] bool isVoter() const;
+  [[nodiscard]] bool isSoleVoter() const { return log_.voters().size() == 1 && isVoter(); }
+  [[nodiscard]] const VoterSet& voterSet() const { return log_.voterHistory().latest(); }
   [[nodiscard]] std::int32_t epoch() const noexcept { return state_.leaderEpoch; }
   /// -1 when it is not known. A node that has led this epoch before, and leads no more, does not name itself.
   [[nodiscard]] std::int32_t leaderId() const noexcept {
     return state_.leaderId == options_.self.id && role_ != Role::Leader ? -1 : state_.leaderId;
   }
   [[nodiscard]] Leadership leadership() const noexcept { return {leaderId(), epoch()}; }
+  /// Returns the error for a request to the leader of this epoch, or None.
+  [[nodiscard]] ErrorCode checkLeadership(std::int32_t epoch) const;
   [[nodiscard]] std::int64_t highWatermark() const noexcept { return highWatermark_; }
   /// Where the leader's first record is; only a leader has one.
   [[nodiscard]] std::int64_t epochStart() const noexcept { return epochStart_; }
   /// Voters and observers that have fetched in this epoch, by node id; only a leader knows.
   [[nodiscard]] const std::map<std::int32_t, ReplicaProgress>& progress() const noexcept { return progress_; }
+
+  // --- changes of the voters, one at a time (quorum_voters.cc) --------------------------------------------------------
+  // Each returns the set that the leader is to append, or Apache Kafka's error.
+  [[nodiscard]] Result<VoterSet> withVoterAdded(const Voter& voter, TimePoint now) const;
+  [[nodiscard]] Result<VoterSet> withVoterRemoved(const ReplicaKey& voter) const;
+  /// Replaces a voter's listeners and versions.
+  [[nodiscard]] Result<VoterSet> withVoterUpdated(const Voter& voter) const;
+  /// Makes static voters dynamic. Each must have fetched in this epoch, which tells its directory.
+  [[nodiscard]] Result<VoterSet> withDynamicVoters() const;
 
  private:
   // Roles. Each function leaves everything of the old role behind.
@@ -170,6 +185,10 @@ class QuorumCore {
   void waitForElection(TimePoint until, TimePoint now);
   void changeTo(Role role, const ElectionState& state);
 
+  [[nodiscard]] bool isElectable() const;
+  [[nodiscard]] Status checkVoterChange() const;
+  [[nodiscard]] const ReplicaProgress* progressOf(const Voter& voter) const;
+  [[nodiscard]] ReplicaProgress* track(const ReplicaKey& replica, TimePoint now);
   [[nodiscard]] bool follows(const Leadership& known, TimePoint now);
   [[nodiscard]] bool mayGrant(const VoteRequest& request) const;
   void askForVotes(TimePoint now);
@@ -182,9 +201,9 @@ class QuorumCore {
 
   void fetch();
   void askForLeader(TimePoint now);
+  void askAnybody();
   void announce(TimePoint now);
   [[nodiscard]] bool hasMajorityOfFetches(TimePoint now) const;
-  [[nodiscard]] ErrorCode checkLeadership(std::int32_t epoch) const;
   [[nodiscard]] std::int64_t toldHighWatermark() const;
   void noteFetch(const FetchRequest& request, TimePoint now);
   void advanceHighWatermark();
@@ -210,9 +229,10 @@ class QuorumCore {
   TimePoint yieldsUntil_ = {};         ///< another one that is as good asked first
 
   // Follower and observer
-  bool hasFetched_ = false;                ///< the leader of this epoch has answered
-  bool isFetching_ = false;                ///< a Fetch has no answer yet
-  std::int64_t leadersHighWatermark_ = 0;  ///< may be ahead of the log
+  bool hasFetched_ = false;                           ///< the leader of this epoch has answered
+  bool isFetching_ = false;                           ///< a Fetch has no answer yet
+  std::optional<SnapshotRequest> awaitedPiece_ = {};  ///< set while a snapshot is loaded
+  std::int64_t leadersHighWatermark_ = 0;             ///< may be ahead of the log
 
   // Leader
   std::int64_t epochStart_ = -1;

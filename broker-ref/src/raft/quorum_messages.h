@@ -50,6 +50,7 @@ struct VoteRequest {
   Uuid voterDirectory = {};  ///< of the voter who is asked, if the candidate knows it
   LogEnd end = {};           ///< of the candidate's log
   bool isPreVote = false;
+  std::int32_t voterId = -1;  ///< of the voter who is asked; -1: not named
 };
 struct VoteResponse {
   ErrorCode error = ErrorCode::None;
@@ -94,6 +95,7 @@ struct SnapshotRequest {
   std::int32_t epoch = 0;
   LogEnd snapshot = {};
   std::int64_t position = 0;
+  friend bool operator==(const SnapshotRequest&, const SnapshotRequest&) = default;
 };
 struct SnapshotResponse {
   ErrorCode error = ErrorCode::None;
@@ -101,6 +103,7 @@ struct SnapshotResponse {
   std::int64_t size = 0;  ///< of the whole file
   std::int64_t position = 0;
   Buffer bytes = {};
+  [[nodiscard]] bool isLast() const noexcept { return position + static_cast<std::int64_t>(bytes.size()) >= size; }
 };
 
 using Request = std::variant<VoteRequest, BeginEpochRequest, EndEpochRequest, FetchRequest, SnapshotRequest>;

@@ -12,22 +12,40 @@ namespace klamm::broker::raft {
 namespace {
 
 constexpr TimePoint kNever = TimePoint::max();
+constexpr auto kObserverSession = std::chrono::minutes(5);  // as in Apache Kafka
+constexpr std::size_t kMaxObservers = 10'000;
 
 }  // namespace
 
 // --- leader ----------------------------------------------------------------------------------------------------------
 
+const ReplicaProgress* QuorumCore::progressOf(const Voter& voter) const {
+  const auto found = progress_.find(voter.id);
+  return found != progress_.end() && voter.matches(found->second.key) ? &found->second : nullptr;
+}
+
+/// Returns null for a reader that is not tracked.
+ReplicaProgress* QuorumCore::track(const ReplicaKey& key, TimePoint now) {
+  if (key.id < 0 || key.id == options_.self.id) return nullptr;
+  std::erase_if(progress_, [&](const auto& one) {
+    return one.second.lastFetch < now - kObserverSession && !voterSet().contains(one.second.key);
+  });
+  if (progress_.size() >= kMaxObservers && !progress_.contains(key.id) && !voterSet().contains(key)) return nullptr;
+  ReplicaProgress& replica = progress_[key.id];
+  if (replica.key != key) replica = {.key = key};
+  return &replica;
+}
+
 /// Tells voters that do not fetch who leads.
 void QuorumCore::announce(TimePoint now) {
   const Duration interval = options_.fetchTimeout / 2;
-  for (const ReplicaKey& voter : log_.voters()) {
+  for (const Voter& voter : log_.voters()) {
     if (voter.id == options_.self.id) continue;
-    const auto found = progress_.find(voter.id);
-    const bool isFetching =
-        found != progress_.end() && found->second.lastFetch && now - *found->second.lastFetch < interval;
+    const ReplicaProgress* found = progressOf(voter);
+    const bool isFetching = found != nullptr && found->lastFetch && now - *found->lastFetch < interval;
     if (!isFetching) actions_.emplace_back(Send{voter.id, BeginEpochRequest{leadership(), voter.directory}});
   }
-  retryAt_ = log_.voters().size() == 1 && isVoter() ? kNever : now + interval;
+  retryAt_ = isSoleVoter() ? kNever : now + interval;
   deadline_ = kNever;  // see hasMajorityOfFetches()
 }
 
@@ -35,9 +53,9 @@ void QuorumCore::announce(TimePoint now) {
 bool QuorumCore::hasMajorityOfFetches(TimePoint now) const {
   const TimePoint since = now - options_.fetchTimeout * 3 / 2;
   std::size_t count = 0;
-  for (const ReplicaKey& voter : log_.voters()) {
-    const auto found = progress_.find(voter.id);
-    const TimePoint last = found == progress_.end() ? leadsSince_ : found->second.lastFetch.value_or(leadsSince_);
+  for (const Voter& voter : log_.voters()) {
+    const ReplicaProgress* found = progressOf(voter);
+    const TimePoint last = found == nullptr ? leadsSince_ : found->lastFetch.value_or(leadsSince_);
     if (voter.matches(options_.self) || last > since) ++count;
   }
   return isMajority(count) || log_.voters().empty();
@@ -59,10 +77,10 @@ FetchResponse QuorumCore::onFetch(const FetchRequest& request, TimePoint now) {
   if (response.error != ErrorCode::None) return response;
 
   const LogEnd start = log_.start();
-  const bool isBefore = request.end.offset < start.offset;
+  const bool isBefore = request.end.offset < start.offset || request.end.epoch < start.epoch;
   const bool isOtherStart = request.end.offset == start.offset && request.end.epoch != start.epoch;
   if (start.offset > 0 && (isBefore || isOtherStart)) {
-    response.snapshot = start;
+    response.snapshot = log_.snapshot();
     return response;
   }
   const LogEnd common = log_.endOf(request.end.epoch);
@@ -80,24 +98,22 @@ FetchResponse QuorumCore::onFetch(const FetchRequest& request, TimePoint now) {
 SnapshotResponse QuorumCore::onSnapshotRequest(const SnapshotRequest& request, TimePoint now) {
   const SnapshotResponse response{
       .error = checkLeadership(request.epoch), .known = leadership(), .position = request.position};
-  if (response.error != ErrorCode::None || request.replica.id < 0 || request.replica.id == options_.self.id)
-    return response;
-  ReplicaProgress& replica = progress_[request.replica.id];
-  replica.key = request.replica;
-  replica.lastFetch = now;
-  replica.endAtLastFetch = log_.end().offset;
+  ReplicaProgress* replica = response.error == ErrorCode::None ? track(request.replica, now) : nullptr;
+  if (replica == nullptr) return response;
+  replica->lastFetch = now;
+  replica->endAtLastFetch = log_.end().offset;
   return response;
 }
 
 void QuorumCore::noteFetch(const FetchRequest& request, TimePoint now) {
-  if (request.replica.id < 0 || request.replica.id == options_.self.id) return;
-  ReplicaProgress& replica = progress_[request.replica.id];
+  ReplicaProgress* tracked = track(request.replica, now);
+  if (tracked == nullptr) return;
+  ReplicaProgress& replica = *tracked;
   const std::int64_t end = log_.end().offset;
   if (request.end.offset >= end)
     replica.lastCaughtUp = now;
   else if (replica.lastFetch && request.end.offset >= replica.endAtLastFetch)
     replica.lastCaughtUp = std::max(replica.lastCaughtUp.value_or(*replica.lastFetch), *replica.lastFetch);
-  replica.key = request.replica;
   replica.end = request.end.offset;
   replica.lastFetch = now;
   replica.endAtLastFetch = end;
@@ -106,12 +122,12 @@ void QuorumCore::noteFetch(const FetchRequest& request, TimePoint now) {
 void QuorumCore::advanceHighWatermark() {
   if (role_ != Role::Leader) return;
   std::vector<std::int64_t> ends;
-  for (const ReplicaKey& voter : log_.voters()) {
-    const auto found = progress_.find(voter.id);
+  for (const Voter& voter : log_.voters()) {
+    const ReplicaProgress* found = progressOf(voter);
     if (voter.matches(options_.self))
       ends.push_back(log_.durableEnd());
-    else if (found != progress_.end() && voter.matches(found->second.key))
-      ends.push_back(found->second.end);
+    else if (found != nullptr)
+      ends.push_back(found->end);
     else
       ends.push_back(-1);
   }
@@ -132,6 +148,7 @@ void QuorumCore::commitUpTo(std::int64_t offset) {
 
 void QuorumCore::fetch() {
   retryAt_ = kNever;
+  if (awaitedPiece_) return;
   // Asking for what follows says that what comes before is safe.
   if (isFetching_ || log_.durableEnd() < log_.end().offset) return;
   isFetching_ = true;
@@ -140,13 +157,19 @@ void QuorumCore::fetch() {
 
 /// For a replica that cannot wait to be told: any voter answers with the leader.
 void QuorumCore::askForLeader(TimePoint now) {
-  const auto& voters = log_.voters();
   retryAt_ = now + backoff();
   ++retries_;
-  if (voters.empty()) return;
-  const ReplicaKey& voter = voters[random_.below(voters.size())];
-  if (voter.id != options_.self.id)
-    actions_.emplace_back(Send{voter.id, FetchRequest{options_.self, epoch(), log_.end(), highWatermark_}});
+  askAnybody();
+}
+
+void QuorumCore::askAnybody() {
+  std::vector<std::int32_t> peers;
+  for (const Voter& voter : log_.voters())
+    if (voter.id != options_.self.id) peers.push_back(voter.id);
+  for (std::size_t i = 1; i <= options_.bootstrapServers; ++i) peers.push_back(-static_cast<std::int32_t>(i));
+  // The leader may be the one who is asked, and counts this as a promise that the log is on the disk.
+  if (peers.empty() || log_.durableEnd() != log_.end().offset) return;
+  actions_.emplace_back(Send{peers[random_.below(peers.size())], FetchRequest{options_.self, epoch(), log_.end(), -1}});
 }
 
 void QuorumCore::onAnswer(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now) {
@@ -162,8 +185,10 @@ void QuorumCore::onAnswer(std::int32_t from, const FetchRequest& request, FetchR
   hasFetched_ = true;
   deadline_ = now + options_.fetchTimeout;
   if (response.snapshot) {
+    if (response.snapshot->offset <= highWatermark_) return onRecordsRefused(now);
     retryAt_ = kNever;
-    actions_.emplace_back(LoadSnapshot{from, *response.snapshot});
+    awaitedPiece_ = {options_.self, epoch(), *response.snapshot, 0};
+    actions_.emplace_back(Send{from, *awaitedPiece_});
     return;
   }
   if (response.diverging) {
@@ -191,8 +216,18 @@ void QuorumCore::onAnswer(std::int32_t from, const FetchRequest& request, FetchR
 bool QuorumCore::onAnswer(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
                           TimePoint now) {
   if (follows(response.known, now)) return false;
-  if (role_ != Role::Follower || request.epoch != epoch() || from != state_.leaderId) return false;
-  if (response.error == ErrorCode::None) deadline_ = now + options_.fetchTimeout;
+  if (request != awaitedPiece_) return false;
+  awaitedPiece_.reset();
+  if (response.error != ErrorCode::None || response.position != request.position || response.bytes.empty()) {
+    onRecordsRefused(now);  // the leader may have a newer one by now: the next Fetch tells
+    return false;
+  }
+  deadline_ = now + options_.fetchTimeout;
+  if (!response.isLast()) {
+    awaitedPiece_ = request;
+    awaitedPiece_->position += static_cast<std::int64_t>(response.bytes.size());
+    actions_.emplace_back(Send{from, *awaitedPiece_});
+  }
   return true;
 }
 
@@ -202,7 +237,7 @@ void QuorumCore::onRecordsRefused(TimePoint now) {
   ++retries_;
 }
 
-void QuorumCore::onLogChanged(TimePoint now) {
+void QuorumCore::onLogChanged(TimePoint) {
   if (role_ == Role::Leader) return advanceHighWatermark();
   if (role_ != Role::Follower) return;
   // A snapshot holds nothing but what is committed.

@@ -176,7 +176,8 @@ std::optional<VoteRequest> fromWire(const protocol::VoteRequest& wire) {
                      .candidate = {partition->replicaId, partition->replicaDirectoryId},
                      .voterDirectory = partition->voterDirectoryId,
                      .end = {partition->lastOffset, partition->lastOffsetEpoch},
-                     .isPreVote = partition->preVote};
+                     .isPreVote = partition->preVote,
+                     .voterId = wire.voterId};
 }
 
 std::optional<BeginEpochRequest> fromWire(const protocol::BeginQuorumEpochRequest& wire) {

@@ -16,13 +16,21 @@ struct Overloaded : F... {
 template <class... F>
 Overloaded(F...) -> Overloaded<F...>;
 
+/// The voters that quorum-state names: none once the log does.
+[[nodiscard]] std::vector<std::int32_t> staticVoters(const MetadataLog& log) {
+  std::vector<std::int32_t> ids;
+  if (log.voterHistory().latest().isDynamic()) return ids;
+  for (const Voter& voter : log.voters()) ids.push_back(voter.id);
+  return ids;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<RaftDriver>> RaftDriver::open(const Options& options, MetadataLog& log) {
   KLAMM_TRY_ASSIGN(ElectionState state, log.readState());
-  std::vector<std::int32_t> voters;
-  for (const ReplicaKey& voter : log.voters()) voters.push_back(voter.id);
-  if (!state.voters.empty() && state.voters != voters) {
+  std::vector<std::int32_t> voters = staticVoters(log);
+  const bool areSame = std::is_permutation(voters.begin(), voters.end(), state.voters.begin(), state.voters.end());
+  if (!state.voters.empty() && !voters.empty() && !areSame) {
     return klamm::fail(ErrorCode::InvalidConfig,
                        fmt::format("{} belongs to another quorum: its voters are {}, those of this node {}",
                                    log.partitionLog().folder(), fmt::join(state.voters, ","), fmt::join(voters, ",")));
@@ -44,8 +52,8 @@ RaftDriver::~RaftDriver() {
 Status RaftDriver::start() {
   // What was written, renamed or cut but not synced before a kill is still to be seen, and yet a loss of power may take
   // it back. The only voter has nobody to whom it promised anything.
-  const bool isAlone = log_.voters().size() == 1 && core_.isVoter();
-  if (!isAlone) KLAMM_TRY(log_.syncCut());
+  const bool isAlone = core_.isSoleVoter() && !core_.voterSet().isDynamic();
+  if (!isAlone) KLAMM_TRY(log_.syncCut()());
   KLAMM_TRY(log_.syncNow());
   Error failure;
   const auto told = std::exchange(listener_.failed, [&failure](const Error& error) { failure = error; });
@@ -68,6 +76,31 @@ Result<std::int64_t> RaftDriver::append(const std::vector<Buffer>& values) {
   return last;
 }
 
+Result<std::int64_t> RaftDriver::append(const VoterSet& voters) {
+  if (!isActive() || isClosed_) return klamm::fail(ErrorCode::NotLeaderOrFollower);
+  KLAMM_TRY_ASSIGN(const std::int64_t last, log_.appendVoters(voters, core_.epoch()));
+  log_.sync();
+  handle([this] {
+    if (core_.isLeader()) core_.onVotersAppended(options_.loop->now());
+  });
+  return last;
+}
+
+void RaftDriver::noteLeaderAddress(const Leadership& leadership, std::vector<VoterListener> listeners) {
+  if (leadership.leaderId < 0 || leadership.epoch < core_.epoch() || listeners.empty()) return;
+  notedLeader_ = {.id = leadership.leaderId, .listeners = std::move(listeners)};
+  notedEpoch_ = leadership.epoch;
+}
+
+const VoterListener* RaftDriver::addressOf(std::int32_t node, std::string_view listener) const {
+  const VoterSet& voters = core_.voterSet();
+  const Voter* voter = voters.find(node);
+  const bool isConfigured = voter != nullptr && !voters.isDynamic();
+  if (!isConfigured && notedLeader_.id == node && notedEpoch_ >= core_.epoch()) voter = &notedLeader_;
+  if (voter == nullptr) voter = log_.voterHistory().before(voters.offset).find(node);  // a leader that removes itself
+  return voter == nullptr ? nullptr : voter->listener(listener);
+}
+
 Status RaftDriver::syncNow() {
   KLAMM_TRY(log_.syncNow());
   handle([this] { core_.onLogChanged(options_.loop->now()); });
@@ -78,7 +111,7 @@ void RaftDriver::close() {
   if (std::exchange(isClosed_, true)) return;
   core_.resign(options_.loop->now());
   for (Action& action : core_.takeActions()) {
-    if (const auto* message = std::get_if<Send>(&action)) send(*message);
+    if (const auto* message = std::get_if<Send>(&action)) perform(*message);
   }
   for (WaitingFetch& fetch : std::exchange(fetches_, {}))
     fetch.done(core_.onFetch(fetch.request, options_.loop->now()));
@@ -110,7 +143,9 @@ bool RaftDriver::takeStep() {
   if (!steps_.empty()) {
     Step step = std::move(steps_.front());
     steps_.pop_front();
-    std::visit(Overloaded{[this](Action& action) { perform(action); }, [](Event& event) { event(); }}, step);
+    std::visit(Overloaded{[this](Action& action) { std::visit([this](auto& one) { perform(one); }, action); },
+                          [](Event& event) { event(); }},
+               step);
     return true;
   }
   if (!events_.empty()) {
@@ -122,51 +157,47 @@ bool RaftDriver::takeStep() {
   return answerFetches();
 }
 
-void RaftDriver::perform(Action& action) {
-  std::visit(
-      Overloaded{
-          [this](const Persist& persist) {
-            waitForDisk([log = &log_, state = std::make_shared<const ElectionState>(persist.state)] {
-              return log->writeState(*state);
-            });
-          },
-          [this](const Send& message) { send(message); },
-          [this](const AppendLeaderChange& change) {
-            if (const auto done = log_.appendLeaderChange(options_.core.self.id, change.epoch, change.granted); !done)
-              return fail(done.error());
-            activeEpoch_ = change.epoch;
-            if (!isStarting_) log_.sync();
-          },
-          [this](const AppendFetched& fetched) {
-            if (const Status done = log_.appendFetched(fetched.records, fetched.epoch); !done) {
-              if (done.error().code() != ErrorCode::CorruptMessage) return fail(done.error());
-              options_.log.warn("metadata log: {}", done.error().context());
-              return core_.onRecordsRefused(options_.loop->now());
-            }
-            log_.sync();
-            core_.onLogChanged(options_.loop->now());
-          },
-          [this](const Truncate& cut) {
-            if (const Status done = log_.truncateTo(cut.offset); !done) return fail(done.error());
-            steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
-            waitForDisk([log = &log_] { return log->syncCut(); });
-          },
-          [this](const LoadSnapshot& load) {
-            options_.log.info("metadata log: node {} sends a snapshot of {} records", load.from, load.snapshot.offset);
-            askForSnapshot(load.from, load.snapshot, 0);
-          },
-          [this](const Committed& committed) {
-            log_.partitionLog().setHighWatermark(committed.highWatermark);
-            if (listener_.committed) listener_.committed(committed.highWatermark);
-          },
-          [this](const LeaderChanged& changed) {
-            leadership_ = static_cast<std::uint32_t>(changed.leadership.leaderId) |
-                          static_cast<std::uint64_t>(changed.leadership.epoch) << 32;
-            if (listener_.leaderChanged) listener_.leaderChanged(changed.leadership);
-          },
-          [this](const Broken& broken) { fail(broken.why); }},
-      action);
+void RaftDriver::perform(const Persist& persist) {
+  const auto state = std::make_shared<ElectionState>(persist.state);
+  state->voters = staticVoters(log_);
+  waitForDisk([log = &log_, state] { return log->writeState(*state); });
 }
+
+void RaftDriver::perform(const AppendLeaderChange& change) {
+  if (const auto done = log_.appendLeaderChange(options_.core.self.id, change.epoch, change.granted); !done)
+    return fail(done.error());
+  activeEpoch_ = change.epoch;
+  if (!isStarting_) log_.sync();
+}
+
+void RaftDriver::perform(const AppendFetched& fetched) {
+  if (const Status done = log_.appendFetched(fetched.records, fetched.epoch); !done) {
+    if (done.error().code() != ErrorCode::CorruptMessage) return fail(done.error());
+    options_.log.warn("metadata log: {}", done.error().context());
+    return core_.onRecordsRefused(options_.loop->now());
+  }
+  log_.sync();
+  core_.onLogChanged(options_.loop->now());
+}
+
+void RaftDriver::perform(const Truncate& cut) {
+  if (const Status done = log_.truncateTo(cut.offset); !done) return fail(done.error());
+  steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
+  waitForDisk(log_.syncCut());
+}
+
+void RaftDriver::perform(const Committed& committed) {
+  log_.partitionLog().setHighWatermark(committed.highWatermark);
+  if (listener_.committed) listener_.committed(committed.highWatermark);
+}
+
+void RaftDriver::perform(const LeaderChanged& changed) {
+  leadership_ = static_cast<std::uint32_t>(changed.leadership.leaderId) |
+                static_cast<std::uint64_t>(changed.leadership.epoch) << 32;
+  if (listener_.leaderChanged) listener_.leaderChanged(changed.leadership);
+}
+
+void RaftDriver::perform(const Broken& broken) { fail(broken.why); }
 
 /// Nothing else happens until the job is done.
 void RaftDriver::waitForDisk(log::DiskWorker::Job job) {
@@ -211,7 +242,7 @@ void RaftDriver::schedule() {
 
 // --- messages --------------------------------------------------------------------------------------------------------
 
-void RaftDriver::send(const Send& action) {
+void RaftDriver::perform(const Send& action) {
   if (options_.network == nullptr) return;
   options_.network->send(
       action.to, action.request,
@@ -312,36 +343,28 @@ bool RaftDriver::answerFetches() {
 
 // --- snapshots -------------------------------------------------------------------------------------------------------
 
-void RaftDriver::askForSnapshot(std::int32_t from, const LogEnd& snapshot, std::int64_t position) {
-  send({from, SnapshotRequest{options_.core.self, core_.epoch(), snapshot, position}});
-}
-
 void RaftDriver::takeSnapshot(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response) {
-  const TimePoint now = options_.loop->now();
-  if (!core_.onAnswer(from, request, response, now)) return;
-  const auto end = response.position + static_cast<std::int64_t>(response.bytes.size());
-  // The leader may have a newer one meanwhile: the next Fetch tells.
-  if (response.error != ErrorCode::None || response.position != request.position || response.bytes.empty())
-    return core_.onRecordsRefused(now);
-  if (const Status stored = log_.storeSnapshotPiece(request.snapshot, response.position, response.bytes); !stored)
+  if (!core_.onAnswer(from, request, response, options_.loop->now())) return;
+  if (request.position == 0)
+    options_.log.info("metadata log: node {} sends a snapshot up to offset {}", from, request.snapshot.offset);
+  if (const Status stored = log_.storeSnapshotPiece(response.position, response.bytes); !stored)
     return fail(stored.error());
-  if (end < response.size) return askForSnapshot(from, request.snapshot, end);
-  completeSnapshot(request.snapshot);
+  if (response.isLast()) completeSnapshot(request.snapshot);
 }
 
 /// The snapshot is on the disk before the log that it stands for goes.
 void RaftDriver::completeSnapshot(const LogEnd& snapshot) {
-  const auto isDamaged = std::make_shared<bool>(false);
-  steps_.emplace_front(Event([this, snapshot, isDamaged] {
-    if (*isDamaged) return core_.onRecordsRefused(options_.loop->now());
-    if (const Status begun = log_.startAfter(snapshot); !begun) return fail(begun.error());
+  const auto voters = std::make_shared<Result<VoterSet>>();
+  steps_.emplace_front(Event([this, snapshot, voters] {
+    if (!*voters) return core_.onRecordsRefused(options_.loop->now());
+    if (const Status begun = log_.startAfter(snapshot, **voters); !begun) return fail(begun.error());
     steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
-    waitForDisk([log = &log_] { return log->syncCut(); });
+    waitForDisk(log_.syncCut());
   }));
-  waitForDisk([log = &log_, snapshot, isDamaged]() -> Status {
-    const Status done = log->completeSnapshot(snapshot);
-    *isDamaged = !done && done.error().code() == ErrorCode::CorruptMessage;
-    return *isDamaged ? Status() : done;
+  waitForDisk([log = &log_, snapshot, voters]() -> Status {
+    *voters = log->completeSnapshot(snapshot);
+    if (*voters || voters->error().code() == ErrorCode::CorruptMessage) return {};
+    return klamm::fail(voters->error());
   });
 }
 

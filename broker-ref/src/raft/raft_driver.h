@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -65,6 +66,8 @@ class RaftDriver {
   [[nodiscard]] Status start();
   /// Appends records as one batch; returns the offset of the last. NotController unless this node leads.
   [[nodiscard]] Result<std::int64_t> append(const std::vector<Buffer>& values);
+  /// Appends a set that the core has just returned. Returns the offset of its last record.
+  [[nodiscard]] Result<std::int64_t> append(const VoterSet& voters);
   /// Makes everything durable on this thread, for the start.
   [[nodiscard]] Status syncNow();
   /// Resigns as leader and answers the requests that wait.
@@ -80,6 +83,11 @@ class RaftDriver {
   void serve(const FetchRequest& request, std::size_t maxBytes, Duration wait, Done<FetchResponse> done);
 
   void serve(const SnapshotRequest& request, std::size_t maxBytes, Done<SnapshotResponse> done);
+
+  /// Remembers where a message says that the leader listens. It may be a voter that this node's log does not name yet.
+  void noteLeaderAddress(const Leadership& leadership, std::vector<VoterListener> listeners);
+  /// Returns where a voter or the leader listens, preferably under this name. Null if that is not known.
+  [[nodiscard]] const VoterListener* addressOf(std::int32_t node, std::string_view listener) const;
 
   [[nodiscard]] const QuorumCore& core() const noexcept { return core_; }
   /// Who leads. Threading: any thread.
@@ -104,11 +112,16 @@ class RaftDriver {
   void handle(Event event);
   void carryOut();
   [[nodiscard]] bool takeStep();
-  void perform(Action& action);
+  void perform(const Persist& persist);
+  void perform(const Send& action);
+  void perform(const AppendLeaderChange& change);
+  void perform(const AppendFetched& fetched);
+  void perform(const Truncate& cut);
+  void perform(const Committed& committed);
+  void perform(const LeaderChanged& changed);
+  void perform(const Broken& broken);
   void waitForDisk(log::DiskWorker::Job job);
-  void send(const Send& action);
   void receive(std::int32_t from, const Request& request, QuorumNetwork::Answer answer);
-  void askForSnapshot(std::int32_t from, const LogEnd& snapshot, std::int64_t position);
   void takeSnapshot(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response);
   void completeSnapshot(const LogEnd& snapshot);
   [[nodiscard]] bool answerFetches();
@@ -124,6 +137,8 @@ class RaftDriver {
   std::deque<Event> events_;  ///< that wait for the disk
   std::deque<Step> steps_;    ///< actions and answers, in their order
   std::vector<WaitingFetch> fetches_;
+  Voter notedLeader_;
+  std::int32_t notedEpoch_ = -1;
   std::int32_t activeEpoch_ = -1;
   std::atomic<std::uint64_t> leadership_ = 0xFFFFFFFF;  ///< the leader's id, above it the epoch
   bool isStarting_ = false;                             ///< the loop does not run yet: the disk is waited for here

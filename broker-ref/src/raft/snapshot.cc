@@ -3,98 +3,120 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <utility>
 
-#include "record/batch.h"
-#include "record/control_record.h"
+#include "protocol/records/snapshot_footer_record.h"
+#include "protocol/records/snapshot_header_record.h"
+#include "raft/control_records.h"
 
 namespace klamm::broker::raft {
 namespace {
 
-constexpr std::size_t kDecompressionLimit = 64 * 1024 * 1024;
+using record::BatchBuilder;
+using record::ControlRecordType;
+
+/// Apache Kafka reads batches of up to 8 MiB.
+constexpr std::size_t kBatchBytes = 1024 * 1024;
 
 /// End offset and epoch in a snapshot's name; nullopt for other files.
-std::optional<Snapshot> nameOf(std::string_view file) {
+std::optional<LogEnd> nameOf(std::string_view file) {
   constexpr std::string_view kSuffix = ".checkpoint";
   constexpr std::size_t kOffset = 20, kEpoch = 10;
   if (file.size() != kOffset + 1 + kEpoch + kSuffix.size() || !file.ends_with(kSuffix) || file[kOffset] != '-')
     return std::nullopt;
-  Snapshot snapshot;
+  LogEnd snapshot;
   const char* at = file.data();
-  const bool offset = std::from_chars(at, at + kOffset, snapshot.endOffset).ptr == at + kOffset;
+  const bool offset = std::from_chars(at, at + kOffset, snapshot.offset).ptr == at + kOffset;
   const bool epoch =
       std::from_chars(at + kOffset + 1, at + kOffset + 1 + kEpoch, snapshot.epoch).ptr == at + kOffset + 1 + kEpoch;
-  return offset && epoch ? std::optional(std::move(snapshot)) : std::nullopt;
+  return offset && epoch ? std::optional(snapshot) : std::nullopt;
 }
 
-[[nodiscard]] Result<bool> isFooter(const record::RecordBatchView& batch) {
+/// Adds the batch's records to the snapshot. Returns whether it ends with the footer.
+[[nodiscard]] Result<bool> readBatch(const record::RecordBatchView& batch, Snapshot& snapshot) {
+  KLAMM_TRY(batch.checkCrc());
+  if (batch.header().isControl()) {
+    KLAMM_TRY(snapshot.voters.replay(batch));
+    bool isFooter = false;
+    KLAMM_TRY(forEachControl(batch, [&](ControlRecordType type, const Buffer&) {
+      isFooter = type == ControlRecordType::SnapshotFooter;
+      return Status();
+    }));
+    return isFooter;
+  }
   KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(kDecompressionLimit));
   record::RecordView record;
-  bool footer = false;
-  while (records.next(record)) {
-    const auto key = record.key ? record::ControlRecordKey::parse(*record.key) : std::nullopt;
-    footer = key && key->type == record::ControlRecordType::SnapshotFooter;
-  }
+  while (records.next(record))
+    if (record.value) snapshot.records.push_back(Buffer::copyOf(*record.value));
   KLAMM_TRY(records.status());
-  return footer;
+  return false;
 }
 
-/// False when the file is not whole: it was being written, or is damaged.
-[[nodiscard]] Result<bool> readRecords(log::Disk& disk, const std::string& path, Snapshot& snapshot) {
-  KLAMM_TRY_ASSIGN(std::string text, disk.readText(path));
-  const Buffer bytes = Buffer::copyOf(asBytes(text));
-  record::BatchReader batches(bytes);
-  bool whole = false;
-  for (;;) {
-    const auto batch = batches.next();
-    if (!batch) return false;
-    if (!*batch) return whole && batches.rest().size() == 0;
-    if (!(*batch)->checkCrc()) return false;
-    if ((*batch)->header().isControl()) {
-      const auto footer = isFooter(**batch);
-      if (!footer) return false;
-      whole = *footer;
-      continue;
-    }
-    auto records = (*batch)->records(kDecompressionLimit);
-    if (!records) return false;
-    record::RecordView record;
-    while (records->next(record))
-      if (record.value) snapshot.records.push_back(Buffer::copyOf(*record.value));
-    if (!records->status()) return false;
+/// Batches one after another, each at the offset at which the last one ended.
+struct SnapshotText {
+  [[nodiscard]] Status add(BatchBuilder& batch, bool isControl) {
+    record::BatchFields fields;
+    fields.baseOffset = offset;
+    fields.partitionLeaderEpoch = epoch;
+    fields.control = isControl;
+    offset += batch.count();
+    KLAMM_TRY_ASSIGN(const Buffer bytes, batch.close(fields));
+    text.append(asText(bytes.view()));
+    return {};
   }
-}
+  std::int32_t epoch = 0;
+  std::int64_t offset = 0;
+  std::string text = {};
+};
 
 }  // namespace
 
-Result<std::optional<Snapshot>> newestSnapshot(log::Disk& disk, const std::string& folder, std::int64_t from,
-                                               std::int64_t to) {
+std::string snapshotPath(const std::string& folder, const LogEnd& end) {
+  return fmt::format("{}/{:020}-{:010}.checkpoint", folder, end.offset, end.epoch);
+}
+
+Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& folder) {
   KLAMM_TRY_ASSIGN(const auto entries, disk.list(folder));
-  for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
-    auto snapshot = nameOf(entry->name);
-    if (!snapshot || snapshot->endOffset < from || snapshot->endOffset > to) continue;
-    KLAMM_TRY_ASSIGN(const bool whole, readRecords(disk, folder + "/" + entry->name, *snapshot));
-    if (whole) return snapshot;
+  std::vector<LogEnd> ends;
+  for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry)
+    if (const auto end = nameOf(entry->name)) ends.push_back(*end);
+  return ends;
+}
+
+Result<std::string> encodeSnapshot(const Snapshot& snapshot, std::int64_t nowMillis) {
+  SnapshotText file{.epoch = snapshot.end.epoch};
+  BatchBuilder head;
+  protocol::SnapshotHeaderRecord header;
+  header.lastContainedLogTimestamp = nowMillis;
+  KLAMM_TRY(appendControl(head, nowMillis, ControlRecordType::SnapshotHeader, header));
+  KLAMM_TRY(snapshot.voters.appendTo(head, nowMillis));
+  KLAMM_TRY(file.add(head, true));
+  for (auto value = snapshot.records.begin(); value != snapshot.records.end();) {
+    BatchBuilder batch;
+    for (std::size_t bytes = 0; value != snapshot.records.end() && bytes < kBatchBytes; ++value) {
+      (void)batch.append(nowMillis, std::nullopt, value->view());
+      bytes += value->size();
+    }
+    KLAMM_TRY(file.add(batch, false));
   }
-  return std::nullopt;
+  BatchBuilder foot;
+  KLAMM_TRY(appendControl(foot, nowMillis, ControlRecordType::SnapshotFooter, protocol::SnapshotFooterRecord()));
+  KLAMM_TRY(file.add(foot, true));
+  return std::move(file.text);
 }
 
-std::string snapshotPath(const std::string& folder, std::int64_t endOffset, std::int32_t epoch) {
-  return fmt::format("{}/{:020}-{:010}.checkpoint", folder, endOffset, epoch);
-}
-
-Result<bool> isWholeSnapshot(log::Disk& disk, const std::string& path) {
-  Snapshot snapshot;
-  return readRecords(disk, path, snapshot);
-}
-
-Result<std::optional<std::int32_t>> epochOfSnapshot(log::Disk& disk, const std::string& folder,
-                                                    std::int64_t endOffset) {
-  KLAMM_TRY_ASSIGN(const auto entries, disk.list(folder));
-  for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
-    if (const auto snapshot = nameOf(entry->name); snapshot && snapshot->endOffset == endOffset)
-      return std::optional(snapshot->epoch);
+Result<std::optional<Snapshot>> loadSnapshot(log::Disk& disk, const std::string& path, const LogEnd& end) {
+  KLAMM_TRY_ASSIGN(const std::string text, disk.readText(path));
+  const Buffer bytes = Buffer::copyOf(asBytes(text));
+  record::BatchReader batches(bytes);
+  Snapshot snapshot{.end = end, .voters = {.offset = end.offset - 1}};
+  for (;;) {
+    const auto batch = batches.next();
+    if (!batch || !*batch) return std::nullopt;
+    const auto isFooter = readBatch(**batch, snapshot);
+    if (!isFooter) return std::nullopt;
+    if (*isFooter && batches.rest().size() == 0) return std::optional(std::move(snapshot));
   }
-  return std::optional<std::int32_t>();
 }
 
 }  // namespace klamm::broker::raft

@@ -1,8 +1,7 @@
 #pragma once
-// Snapshots of the metadata that Apache Kafka leaves beside the metadata log.
+// Snapshots of the metadata: the files beside the metadata log, in Apache Kafka's format.
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,26 +9,29 @@
 #include "base/buffer.h"
 #include "base/result.h"
 #include "log/disk.h"
+#include "raft/voters.h"
 
 namespace klamm::broker::raft {
 
-/// `<end offset, 20 digits>-<epoch, 10 digits>.checkpoint`: everything below the end offset, as batches of records
-/// between a snapshot header and a footer.
+/// Stands for all records below its end. The file is `<end offset, 20 digits>-<epoch, 10 digits>.checkpoint`:
+///
+///     control batch: SnapshotHeader [KRaftVersion] [KRaftVoters]
+///     batches:       metadata records
+///     control batch: SnapshotFooter
+///
+/// Threading: a value.
 struct Snapshot {
-  std::int64_t endOffset = 0;
-  std::int32_t epoch = 0;
+  LogEnd end = {};
+  VoterSet voters = {};              ///< stored only if they are dynamic
   std::vector<Buffer> records = {};  ///< the values of its data records
 };
 
-/// The newest snapshot in the folder that is whole and ends in [from, to]; nullopt when there is none.
-[[nodiscard]] Result<std::optional<Snapshot>> newestSnapshot(log::Disk& disk, const std::string& folder,
-                                                             std::int64_t from, std::int64_t to);
-
-[[nodiscard]] std::string snapshotPath(const std::string& folder, std::int64_t endOffset, std::int32_t epoch);
-/// Whether the file has a footer and no damage before it.
-[[nodiscard]] Result<bool> isWholeSnapshot(log::Disk& disk, const std::string& path);
-/// The epoch of the snapshot that ends there; nullopt without one.
-[[nodiscard]] Result<std::optional<std::int32_t>> epochOfSnapshot(log::Disk& disk, const std::string& folder,
-                                                                  std::int64_t endOffset);
+[[nodiscard]] std::string snapshotPath(const std::string& folder, const LogEnd& end);
+/// Returns the ends of the snapshots in the folder, the newest first.
+[[nodiscard]] Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& folder);
+/// Returns the content of the snapshot's file.
+[[nodiscard]] Result<std::string> encodeSnapshot(const Snapshot& snapshot, std::int64_t nowMillis);
+/// Reads a snapshot. Returns nullopt if the file is unfinished or damaged, and fails if the disk does.
+[[nodiscard]] Result<std::optional<Snapshot>> loadSnapshot(log::Disk& disk, const std::string& path, const LogEnd& end);
 
 }  // namespace klamm::broker::raft

@@ -5,6 +5,14 @@ namespace klamm::quorum {
 using broker::raft::MetadataLog;
 using broker::raft::RaftDriver;
 
+void Replica::format(std::vector<Voter> voters) {
+  const auto text = broker::raft::encodeSnapshot({.voters = {std::move(voters), broker::raft::kDynamicVoters}}, 0);
+  const std::string data = "/data";
+  (void)disk_.createFolder(folder_);
+  (void)disk_.sync({&data, 1});
+  (void)disk_.replace(broker::raft::snapshotPath(folder_, {}), asBytes(*text));
+}
+
 bool Replica::start() {
   process_ = std::make_shared<Process>();
   failuresBefore_ = disk_.lastingFailures();
@@ -13,7 +21,9 @@ bool Replica::start() {
   how.disk = &disk_;
   how.folder = folder_;
   how.voters = options_.voters;
+  how.nodeId = options_.id;
   how.segmentBytes = 4096;
+  how.retentionBytes = 0;
   how.powerLost = hasLostPower_;
   how.clock = &running->loop.clock();
   how.worker = &running->worker;
@@ -28,7 +38,8 @@ bool Replica::start() {
   disk_.watch(
       [log = running->log.get()](const std::string&, const Error& why) { log->partitionLog().takeOffline(why); });
   RaftDriver::Options driver;
-  driver.core.self = {.id = options_.id};
+  driver.core.self = asVoter().key();
+  driver.core.bootstrapServers = options_.bootstrapServers;
   driver.loop = &running->loop;
   driver.worker = &running->worker;
   driver.random = options_.random;

@@ -15,14 +15,15 @@
 namespace klamm::quorum {
 
 using broker::raft::QuorumNetwork;
-using broker::raft::ReplicaKey;
+using broker::raft::Voter;
 
 /// Threading: one thread.
 class Replica {
  public:
   struct Options {
     std::int32_t id = 0;
-    std::vector<ReplicaKey> voters = {};
+    std::vector<Voter> voters = {};  ///< static ones
+    std::size_t bootstrapServers = 0;
     Events* events = nullptr;
     Random* random = nullptr;
     QuorumNetwork* network = nullptr;
@@ -36,6 +37,9 @@ class Replica {
     (void)disk_.sync({&root, 1});
   }
 
+  /// Names the first dynamic voters, as kafka-storage does.
+  void format(std::vector<Voter> voters);
+  [[nodiscard]] Voter asVoter() const { return {id(), Uuid{1, static_cast<std::uint64_t>(id())}, {{"C", "host", 1}}}; }
   /// Starts the process; false when its disk does not let it.
   bool start();
   /// kill -9, and with `losesPower` the end of the machine: what was not synced may be gone.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/crc32c.h"
+
 namespace klamm::quorum {
 
 using broker::raft::ElectionState;
@@ -22,7 +24,7 @@ void Rules::started(Replica& node) {
   const auto ballot = ballots_.find({state.leaderEpoch, node.id()});
   if (ballot != ballots_.end() && ballot->second != state.voted.id) journal_.wrong("a node has forgotten its vote");
   const auto end = std::exchange(of(node).mustEndAt, std::nullopt);
-  if (end && node.driver().core().isVoter() && node.log().end().offset != *end)
+  if (end && node.driver().core().isVoter() && !node.driver().core().isLeader() && node.log().end().offset != *end)
     journal_.wrong("a log ends elsewhere after a restart");
 }
 
@@ -33,6 +35,7 @@ void Rules::sends(Replica& node, const Request& request) {
 }
 
 void Rules::hears(Replica& node, const QuorumNetwork::Answer& answer) {
+  if (std::holds_alternative<broker::raft::SnapshotResponse>(answer)) of(node).fetchedFrom.reset();
   const auto* fetched = std::get_if<broker::raft::FetchResponse>(&answer);
   if (fetched != nullptr && (!fetched->records.empty() || fetched->diverging)) of(node).fetchedFrom.reset();
 }
@@ -77,9 +80,10 @@ void Rules::leaderChanged(Replica& node, const Leadership& now) {
 
 /// Where logs agree on the epoch at one offset, they agree on all that comes before: the newest records are enough.
 void Rules::elected(Replica& node) {
-  const auto found = read(node, committedFrom_, committedEnd_);
+  const std::int64_t from = std::max(committedFrom_, node.log().start().offset);
+  const auto found = read(node, from, committedEnd_);
   if (!found && node.hasDiskFailed()) return;
-  if (!found || !std::equal(found->begin(), found->end(), committed_.lower_bound(committedFrom_), committed_.end()))
+  if (!found || !std::equal(found->begin(), found->end(), committed_.lower_bound(from), committed_.end()))
     journal_.wrong("a new leader lacks committed records");
 }
 
@@ -89,7 +93,7 @@ void Rules::look(const std::vector<Replica*>& nodes, TimePoint now) {
   for (Replica* leader : nodes) {
     if (!leader->isUp() || !leader->driver().core().isLeader()) continue;
     const auto follows = [&](Replica* node) {
-      return node->isUp() && node->driver().core().isVoter() &&
+      return node->isUp() && leader->driver().core().voterSet().contains(node->asVoter().key()) &&
              node->driver().core().leadership() == leader->driver().core().leadership();
     };
     const auto followers = static_cast<std::size_t>(std::count_if(nodes.begin(), nodes.end(), follows));
@@ -117,9 +121,30 @@ Result<Rules::Entries> Rules::read(Replica& node, std::int64_t from, std::int64_
   return found;
 }
 
+std::string Rules::digestBelow(std::int64_t end) const {
+  std::string all;
+  for (auto entry = committed_.begin(); entry != committed_.end() && entry->first < end; ++entry)
+    all += entry->second.value;
+  return std::to_string(crc32c(asBytes(all)));
+}
+
+Status Rules::loadSnapshot(Replica& node) {
+  const std::int64_t end = of(node).applied = node.log().snapshot().offset;
+  std::string digest;
+  KLAMM_TRY(node.log().replayUpTo(end, [&](const Buffer& value, std::int64_t, std::int32_t) {
+    digest += value.text();
+    return Status();
+  }));
+  if (digest != digestBelow(end)) journal_.wrong("a snapshot differs from the records that it stands for");
+  return {};
+}
+
 Status Rules::committed(Replica& node, std::int64_t end) {
   Node& here = of(node);
   if (end <= here.applied) journal_.wrong("a high watermark went back");
+  if (here.applied < node.log().start().offset) KLAMM_TRY(loadSnapshot(node));
+  const auto& voters = node.log().voterHistory().before(end).voters;
+  if (voters_.try_emplace(end, voters).first->second != voters) journal_.wrong("committed voters differ");
   KLAMM_TRY_ASSIGN(const Entries found, read(node, here.applied, end));
   const auto known = [&](const Entries& of) { return of.lower_bound(std::min(end, committedEnd_)); };
   if (!std::equal(found.begin(), known(found), std::as_const(committed_).lower_bound(here.applied), known(committed_)))

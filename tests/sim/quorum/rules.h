@@ -37,6 +37,8 @@ class Rules {
   void appended(Replica& node, std::int64_t offset, const std::vector<std::string>& values);
   /// Fails when the records cannot be read.
   [[nodiscard]] Status committed(Replica& node, std::int64_t end);
+  /// Stands for all committed records below the offset: the content of a snapshot.
+  [[nodiscard]] std::string digestBelow(std::int64_t end) const;
   void gaveUp(Replica& node, const Error& why);
   /// From time to time.
   void look(const std::vector<Replica*>& nodes, TimePoint now);
@@ -65,14 +67,15 @@ class Rules {
   void voted(Replica& node, std::int32_t candidate, std::int32_t epoch);
   void elected(Replica& node);
   [[nodiscard]] Result<Entries> read(Replica& node, std::int64_t from, std::int64_t to) const;
-  void compare(const Entries& found, std::int64_t from, std::int64_t to);
+  [[nodiscard]] Status loadSnapshot(Replica& node);
 
   Journal& journal_;
   std::map<std::int32_t, Node> nodes_;
   std::map<std::int32_t, std::int32_t> leaders_;                           ///< by epoch
   std::map<std::pair<std::int32_t, std::int32_t>, std::int32_t> ballots_;  ///< by epoch and voter
   Entries committed_;
-  std::int64_t committedFrom_ = 0;  ///< where the records that were committed last begin
+  std::map<std::int64_t, std::vector<Voter>> voters_;  ///< by committed end
+  std::int64_t committedFrom_ = 0;                     ///< where the records that were committed last begin
   std::int64_t committedEnd_ = 0;
   std::map<std::int64_t, std::string> acknowledged_;
 };

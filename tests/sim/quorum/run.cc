@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <vector>
@@ -26,6 +27,7 @@ constexpr auto kTroubles = std::chrono::seconds(20);
 constexpr auto kRecovery = std::chrono::seconds(15);
 constexpr auto kRequestTimeout = std::chrono::seconds(2);
 constexpr std::size_t kFetchBytes = 2048;
+constexpr std::size_t kSnapshotBytes = 200;
 
 enum class Trouble : std::uint8_t {
   Kill,
@@ -48,16 +50,16 @@ class Quorum {
   Quorum(std::uint64_t seed, std::size_t events) : random_(seededRandom(seed)), journal_(events_, events) {
     const std::int32_t voters = std::array{1, 2, 3, 3, 3, 3, 5, 5}[random_->below(8)];
     const auto observers = static_cast<std::int32_t>(random_->below(3));
-    std::vector<ReplicaKey> keys;
-    for (std::int32_t id = 1; id <= voters; ++id) keys.push_back({.id = id});
-    for (std::int32_t id = 1; id <= voters + observers; ++id) add(id, keys);
+    isDynamic_ = random_->below(2) == 0;
+    snapshotOnceIn_ = std::array{0U, 0U, 4U, 15U}[random_->below(4)];
+    addNodes(voters, observers);
     // Few kinds at a time reach further than all of them together.
     for (std::size_t kind = 0; kind < kTroubleKinds; ++kind) {
       if (random_->below(2) == 0) troubles_.push_back(static_cast<Trouble>(kind));
     }
     isHasty_ = random_->below(4) == 0;
     sendsSingly_ = random_->below(2) == 0;
-    journal_.say(fmt::format("{} voters, {} observers", voters, observers));
+    journal_.say(fmt::format("{} {} voters, {} observers", voters, isDynamic_ ? "dynamic" : "static", observers));
   }
   ~Quorum() {
     for (const auto& node : nodes_) node->replica->kill(false);
@@ -73,6 +75,7 @@ class Quorum {
       pass(Millis(random_->below(isHasty_ ? 100 : 400)));
       buryEnded();
       random_->below(3) == 0 ? trouble() : append();
+      changeVoters();
       rules_.look(replicas_, events_.now());
     }
     if (journal_.isGood()) recover();
@@ -86,7 +89,7 @@ class Quorum {
     bool isDoomed = false;  ///< loses power at one of its next steps
     bool isEnding = false;  ///< between two of its next accesses to the disk
     void send(std::int32_t to, const Request& request, Done done) override {
-      quorum->carry(*this, to, request, std::move(done));
+      quorum->carry(*this, std::abs(to), request, std::move(done));  // every node is a bootstrap server
     }
   };
   /// A request on its way: one answer, or none in time.
@@ -97,13 +100,22 @@ class Quorum {
     std::int32_t to = 0;
   };
 
-  void add(std::int32_t id, const std::vector<ReplicaKey>& voters) {
+  void addNodes(std::int32_t voters, std::int32_t observers) {
+    Replica::Options options;
+    if (isDynamic_) options.bootstrapServers = static_cast<std::size_t>(voters + observers);
+    for (std::int32_t id = 1; id <= voters && !isDynamic_; ++id) options.voters.push_back({.id = id});
+    for (std::int32_t id = 1; id <= voters + observers; ++id) add(id, options);
+    if (!isDynamic_) return;
+    const std::vector<Replica*> founders(replicas_.begin(), replicas_.begin() + voters);
+    std::vector<Voter> first;
+    for (const Replica* founder : founders) first.push_back(founder->asVoter());
+    for (Replica* founder : founders) founder->format(first);
+  }
+  void add(std::int32_t id, Replica::Options options) {
     auto node = std::make_unique<Node>();
     Node* self = node.get();
     node->quorum = this;
-    Replica::Options options;
     options.id = id;
-    options.voters = voters;
     options.events = &events_;
     options.random = random_.get();
     options.network = self;
@@ -111,11 +123,15 @@ class Quorum {
                             [this, self](std::int64_t end) {
                               if (const Status read = rules_.committed(*self->replica, end); !read)
                                 return failed(*self, read.error());
+                              if (snapshotOnceIn_ != 0 && random_->below(snapshotOnceIn_) == 0)
+                                takeSnapshot(*self->replica, end);
                               step(*self);
                             },
                         .leaderChanged =
                             [this, self](const Leadership& now) {
                               rules_.leaderChanged(*self->replica, now);
+                              if (now.leaderId == self->replica->id())
+                                events_.add(events_.now(), [this] { changeVoters(); });
                               step(*self);
                             },
                         .failed = [this, self](const Error& error) { failed(*self, error); }};
@@ -234,6 +250,27 @@ class Quorum {
       rules_.appended(replica, first, values);
     }
   }
+  void takeSnapshot(Replica& replica, std::int64_t end) {
+    say(fmt::format("node {} begins a snapshot up to {}", replica.id(), end));
+    replica.log().takeSnapshot(
+        end, [digest = rules_.digestBelow(end)] { return std::vector{Buffer::copyOf(asBytes(digest))}; });
+  }
+  /// Sometimes asks each leader to add or remove some nodes, one right after the other.
+  void changeVoters() {
+    if (!isDynamic_ || isCalm_ || random_->below(4) != 0) return;
+    for (Replica* leader : replicas_) {
+      if (!leader->isUp() || !leader->driver().isActive() || leader->process()->frozenUntil > events_.now()) continue;
+      const auto& core = leader->driver().core();
+      for (std::uint64_t changes = 1 + random_->below(2); changes > 0; --changes) {
+        const Voter voter = any().replica->asVoter();
+        const bool removes = core.voterSet().contains(voter.key());
+        const auto next = removes ? core.withVoterRemoved(voter.key()) : core.withVoterAdded(voter, events_.now());
+        if (!next) continue;
+        say(fmt::format("node {} {} voter {}", leader->id(), removes ? "removes" : "adds", voter.id));
+        (void)leader->driver().append(*next);
+      }
+    }
+  }
 
   // --- the network ---------------------------------------------------------------------------------------------------
   [[nodiscard]] bool isCut(std::int32_t from, std::int32_t to) const {
@@ -276,6 +313,8 @@ class Quorum {
     }
     if (const auto* begin = std::get_if<BeginEpochRequest>(&request)) driver.serve(*begin, answer);
     if (const auto* end = std::get_if<EndEpochRequest>(&request)) driver.serve(*end, answer);
+    if (const auto* piece = std::get_if<broker::raft::SnapshotRequest>(&request))
+      driver.serve(*piece, kSnapshotBytes, answer);
     if (const auto* fetch = std::get_if<FetchRequest>(&request)) {
       driver.serve(*fetch, sendsSingly_ ? 1 : kFetchBytes, Millis(500), [answer](FetchResponse response) {
         response.records = joined(response.records);
@@ -308,6 +347,7 @@ class Quorum {
   // --- afterwards ----------------------------------------------------------------------------------------------------
   void recover() {
     say("all troubles end");
+    isCalm_ = true;
     cuts_.clear();
     slowUntil_ = {};
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -333,9 +373,12 @@ class Quorum {
   Rules rules_{journal_};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Replica*> replicas_;
-  std::vector<Trouble> troubles_;  ///< that happen in this run
-  bool isHasty_ = false;           ///< troubles follow each other closely
-  bool sendsSingly_ = false;       ///< one batch in each answer
+  std::vector<Trouble> troubles_;    ///< that happen in this run
+  bool isDynamic_ = false;           ///< voters come and go
+  unsigned int snapshotOnceIn_ = 0;  ///< commits; 0: never
+  bool isCalm_ = false;              ///< the troubles have ended
+  bool isHasty_ = false;             ///< troubles follow each other closely
+  bool sendsSingly_ = false;         ///< one batch in each answer
   std::map<std::pair<std::int32_t, std::int32_t>, TimePoint> cuts_;
   TimePoint slowUntil_ = {};
   std::uint64_t lastValue_ = 0;

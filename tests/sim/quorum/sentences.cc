@@ -15,6 +15,8 @@ std::string sentence(const Request& request) {
     return fmt::format("I lead epoch {}", begin->leadership.epoch);
   if (const auto* end = std::get_if<EndEpochRequest>(&request))
     return fmt::format("I lead epoch {} no more", end->leadership.epoch);
+  if (const auto* piece = std::get_if<SnapshotRequest>(&request))
+    return fmt::format("snapshot {} from byte {}?", piece->snapshot.offset, piece->position);
   const auto& fetch = std::get<FetchRequest>(request);
   return fmt::format("what follows {} of epoch {}, in epoch {}?", fetch.end.offset, fetch.end.epoch, fetch.epoch);
 }
@@ -29,10 +31,14 @@ std::string sentence(const QuorumNetwork::Answer& answer) {
     return fmt::format("{} ({})", vote->isGranted ? "yes" : "no", knows(vote->known));
   if (const auto* epoch = std::get_if<EpochResponse>(&answer))
     return fmt::format("{} ({})", errorName(epoch->error), knows(epoch->known));
+  if (const auto* piece = std::get_if<SnapshotResponse>(&answer))
+    return fmt::format("{}, {} of {} bytes ({})", errorName(piece->error), piece->bytes.size(), piece->size,
+                       knows(piece->known));
   const auto& fetch = std::get<FetchResponse>(answer);
   std::string text = fmt::format("{}, {} bytes, high watermark {} ({})", errorName(fetch.error), fetch.records.size(),
                                  fetch.highWatermark, knows(fetch.known));
   if (fetch.diverging) text += fmt::format(", cut to {} of epoch {}", fetch.diverging->offset, fetch.diverging->epoch);
+  if (fetch.snapshot) text += fmt::format(", load snapshot {}", fetch.snapshot->offset);
   return text;
 }
 

@@ -31,7 +31,7 @@ class ControllerProxyTest : public ::testing::Test {
     raft::MetadataLog::Options how;
     how.disk = &disk_;
     how.folder = "/data/__cluster_metadata-0";
-    how.voters = {{.id = 1}, {.id = 2}, {.id = 3}};
+    for (std::uint16_t id = 1; id <= 3; ++id) how.voters.push_back({.id = id, .listeners = {{"C", "localhost", id}}});
     how.clock = &loop_.clock();
     how.worker = &worker_;
     metadata_ = raft::MetadataLog::open(how).value();
@@ -48,8 +48,8 @@ class ControllerProxyTest : public ::testing::Test {
     for (int i = 0; i < 100 && !controller_->isActive(); ++i) loop_.advance(50ms);
     EXPECT_TRUE(controller_->isActive());
     channel_ = std::make_unique<ControllerChannel>(
-        ControllerChannel::Options{&transport_, random_.get(), "cluster", 1, {}, {}},
-        std::vector<ControllerAddress>{{1, {"localhost", 1}}, {2, {"localhost", 2}}, {3, {"localhost", 3}}});
+        ControllerChannel::Options{&transport_, random_.get(), "cluster", 1, {}, {}});
+    channel_->attach(*raft_);
     proxy_ =
         std::make_unique<ControllerProxy>(*controller_, *raft_, *channel_, loop_,
                                           [this]() -> const image::ClusterImage& { return *controller_->image(); });

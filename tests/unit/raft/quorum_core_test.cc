@@ -27,7 +27,11 @@ class QuorumCoreTest : public testing::Test, protected QuorumLog {
   }
   [[nodiscard]] LogEnd start() const override { return {}; }
   [[nodiscard]] std::int64_t durableEnd() const override { return durable; }
-  [[nodiscard]] const std::vector<ReplicaKey>& voters() const override { return all; }
+  [[nodiscard]] LogEnd snapshot() const override { return {}; }
+  [[nodiscard]] const VoterHistory& voterHistory() const override { return history; }
+  void setVoters(std::vector<Voter> all, std::int16_t version = 0) {
+    history = VoterHistory({std::move(all), version});
+  }
 
   template <class T>
   std::vector<T> take() {
@@ -58,7 +62,7 @@ class QuorumCoreTest : public testing::Test, protected QuorumLog {
     return core->onFetch({.replica = {from, directory}, .epoch = core->epoch(), .end = {offset, epoch}}, now);
   }
 
-  std::vector<ReplicaKey> all{{.id = 1}, {.id = 2}, {.id = 3}};
+  VoterHistory history{VoterSet{.voters = {{.id = 1}, {.id = 2}, {.id = 3}}}};
   std::vector<LogEnd> epochs;
   LogEnd last;
   std::int64_t durable = 0;
@@ -155,7 +159,7 @@ TEST_F(QuorumCoreTest, NothingIsCommittedThatTheLeaderAloneHasOnItsDisk) {
 }
 
 TEST_F(QuorumCoreTest, AVoterThatCameBackWithAnotherDiskDoesNotCount) {
-  all = {{1, {}}, {2, Uuid{1, 1}}, {3, {}}};
+  setVoters({{1, {}}, {2, Uuid{1, 1}}, {3, {}}});
   lead(1);
   grow(5, 1);
   (void)fetch(2, 5, 1, Uuid{9, 9});
@@ -231,7 +235,7 @@ TEST_F(QuorumCoreTest, ADividedVoteIsRepeatedSoonThoughTheThirdVoterIsGone) {
 
 TEST_F(QuorumCoreTest, OfTwoThatAskEachOtherOneWaitsUntilTheOtherHasWrittenItsVote) {
   restart();
-  all = {{.id = 0}, {.id = 1}, {.id = 2}};
+  setVoters({{.id = 0}, {.id = 1}, {.id = 2}});
   core->start(now);
   EXPECT_TRUE(core->onVote(vote(0, 0, true), now).isGranted);
   core->onAnswer(0, vote(1, 0, true), {.isGranted = true}, now);
@@ -242,7 +246,7 @@ TEST_F(QuorumCoreTest, OfTwoThatAskEachOtherOneWaitsUntilTheOtherHasWrittenItsVo
 }
 
 TEST_F(QuorumCoreTest, TheOnlyVoterLeadsAtOnceAndRests) {
-  all = {{.id = 1}};
+  setVoters({{.id = 1}});
   core->start(now);
   EXPECT_TRUE(core->isLeader());
   const auto actions = core->takeActions();
@@ -250,6 +254,65 @@ TEST_F(QuorumCoreTest, TheOnlyVoterLeadsAtOnceAndRests) {
       std::count_if(actions.begin(), actions.end(), [](const Action& a) { return std::holds_alternative<Persist>(a); }),
       1);
   EXPECT_EQ(core->nextTick(), TimePoint::max());
+}
+
+TEST_F(QuorumCoreTest, AVoteThatIsMeantForAnotherNodeIsRefused) {
+  core->start(now);
+  VoteRequest request = vote(2, 3);
+  request.voterId = 3;
+  EXPECT_EQ(core->onVote(request, now).error, ErrorCode::InvalidVoterKey);
+}
+
+/// Node 1 leads the dynamic voters 1 and 2, and has not committed yet.
+class VoterChanges : public QuorumCoreTest {
+ protected:
+  VoterChanges() {
+    setVoters({voter(1), voter(2)}, kDynamicVoters);
+    lead(1);
+    grow(1, 1);
+  }
+  static Voter voter(std::int32_t id) { return {id, Uuid{1, static_cast<std::uint64_t>(id)}, {{"C", "host", 1}}}; }
+  static ErrorCode errorOf(const Result<VoterSet>& next) { return next ? ErrorCode::None : next.error().code(); }
+  void catchUp(std::int32_t id) { (void)fetch(id, last.offset, 1, voter(id).directory); }
+  void append(const Result<VoterSet>& next) {
+    history.add({next.value().voters, kDynamicVoters, last.offset});
+    grow(last.offset + 1, 1);
+    core->onVotersAppended(now);
+  }
+};
+
+TEST_F(VoterChanges, WaitForTheFirstCommitOfTheEpochAndForEachOther) {
+  catchUp(3);
+  EXPECT_EQ(errorOf(core->withVoterAdded(voter(3), now)), ErrorCode::RequestTimedOut);
+  catchUp(2);
+  append(core->withVoterAdded(voter(3), now));
+  EXPECT_EQ(errorOf(core->withVoterRemoved(voter(2).key())), ErrorCode::RequestTimedOut);
+  catchUp(3);
+  EXPECT_EQ(errorOf(core->withVoterRemoved(voter(2).key())), ErrorCode::None) << "the new voter counts at once";
+}
+
+TEST_F(VoterChanges, RefuseNodesThatCannotVote) {
+  catchUp(2);
+  EXPECT_EQ(errorOf(core->withVoterAdded(voter(2), now)), ErrorCode::DuplicateVoter);
+  EXPECT_EQ(errorOf(core->withVoterAdded(voter(3), now)), ErrorCode::RequestTimedOut) << "it has never fetched";
+  catchUp(3);
+  EXPECT_EQ(errorOf(core->withVoterAdded(voter(3), now + 10s)), ErrorCode::RequestTimedOut) << "it has gone";
+  EXPECT_EQ(errorOf(core->withVoterAdded({3, voter(3).directory}, now)), ErrorCode::InvalidRequest) << "no listener";
+  EXPECT_EQ(errorOf(core->withVoterRemoved({2, Uuid{9, 9}})), ErrorCode::VoterNotFound);
+  append(core->withVoterRemoved(voter(2).key()));
+  EXPECT_EQ(errorOf(core->withVoterRemoved(voter(1).key())), ErrorCode::VoterNotFound) << "the last one stays";
+}
+
+TEST_F(VoterChanges, ALeaderThatRemovesItselfResignsAfterTheCommit) {
+  catchUp(2);
+  append(core->withVoterRemoved(voter(1).key()));
+  core->tick(now);
+  EXPECT_TRUE(core->isLeader());
+  EXPECT_EQ(core->highWatermark(), 1) << "its own copy does not count";
+  catchUp(2);
+  ASSERT_LE(core->nextTick(), now);
+  core->tick(now);
+  EXPECT_EQ(core->role(), Role::Resigned);
 }
 
 }  // namespace

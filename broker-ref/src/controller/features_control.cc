@@ -1,0 +1,142 @@
+#include "controller/features_control.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "image/features.h"
+#include "protocol/features.h"
+#include "protocol/records/feature_level_record.h"
+#include "raft/quorum_core.h"
+#include "work/shortened.h"
+
+namespace klamm::broker::controller {
+namespace {
+
+using Wanted = protocol::UpdateFeaturesRequest::FeatureUpdateKey;
+enum UpgradeType : std::int8_t { kUpgrade = 1, kSafeDowngrade = 2, kUnsafeDowngrade = 3 };
+
+constexpr std::size_t kMaxUpdates = 1000;
+/// 4.4-IV0 is the one supported metadata.version that stores nothing new, so only it can be taken back.
+constexpr std::int16_t kReversibleLevel = 31;
+
+[[nodiscard]] image::FeatureRange supportedHere(std::string_view name) {
+  for (const image::SupportedFeature& feature : image::kSupportedFeatures)
+    if (feature.name == name) return {feature.min, feature.max};
+  return {};
+}
+
+[[nodiscard]] Status addLevel(RecordList& records, std::string_view name, std::int16_t level) {
+  protocol::FeatureLevelRecord record;
+  record.name = name;
+  record.featureLevel = level;
+  return records.add(record, 0);
+}
+
+// Tools print these messages, so they are Apache Kafka's.
+[[nodiscard]] Status refuse(const Wanted& wanted, std::string_view why) {
+  return fail(ErrorCode::InvalidUpdateVersion, fmt::format("Invalid update version {} for feature {}. {}",
+                                                           wanted.maxVersionLevel, shortened(wanted.feature), why));
+}
+
+[[nodiscard]] Status checkRange(const Wanted& wanted, std::string_view kind, std::int32_t id,
+                                image::FeatureRange range) {
+  if (wanted.maxVersionLevel >= range.min && wanted.maxVersionLevel <= range.max) return {};
+  if (range.max == 0) return refuse(wanted, fmt::format("{} {} does not support this feature.", kind, id));
+  return refuse(wanted, fmt::format("{} {} only supports versions {}-{}", kind, id, range.min, range.max));
+}
+
+[[nodiscard]] Status checkSupport(const ControlContext& context, const Wanted& wanted) {
+  const auto rangeIn = [&](const std::map<std::string, image::FeatureRange>& features) {
+    const auto found = features.find(wanted.feature);
+    return found == features.end() ? image::FeatureRange() : found->second;
+  };
+  KLAMM_TRY(checkRange(wanted, "Local controller", context.brokerId, supportedHere(wanted.feature)));
+  for (const auto& [id, broker] : context.image.brokers())
+    KLAMM_TRY(checkRange(wanted, "Broker", id, rangeIn(broker.features)));
+  for (const auto& [id, controller] : context.image.controllers())
+    if (id != context.brokerId) KLAMM_TRY(checkRange(wanted, "Controller", id, rangeIn(controller.features)));
+  for (const raft::Voter& voter : context.quorum->voterSet().voters) {
+    if (voter.id != context.brokerId && !context.image.controllers().contains(voter.id))
+      return refuse(wanted,
+                    fmt::format("controller {} has not registered, and may not support this feature", voter.id));
+  }
+  return {};
+}
+
+[[nodiscard]] Status checkDirection(const Wanted& wanted, std::int16_t present) {
+  const std::int16_t level = wanted.maxVersionLevel;
+  const bool isUpgrade = wanted.upgradeType == kUpgrade && !wanted.allowDowngrade;
+  if (level > present && !isUpgrade) return refuse(wanted, "Can't downgrade to a newer version.");
+  if (level >= present) return {};
+  if (isUpgrade)
+    return refuse(wanted,
+                  "Can't downgrade the version of this feature without setting the upgrade type to either safe or "
+                  "unsafe downgrade.");
+  if (wanted.feature == protocol::kKRaftVersionFeature)
+    return refuse(wanted, "Can't downgrade the version of this feature.");
+  if (wanted.feature != image::kMetadataVersion || present == kReversibleLevel) return {};
+  return fail(
+      ErrorCode::InvalidUpdateVersion,
+      fmt::format("Unsupported metadata.version downgrade from {} to {}. {}", present, level,
+                  wanted.upgradeType == kUnsafeDowngrade
+                      ? "Unsafe metadata downgrade is not supported in this version."
+                      : "Refusing to perform the requested downgrade because it might delete metadata information."));
+}
+
+}  // namespace
+
+Result<RecordList> bootstrapRecords(const image::ClusterImage& image, const std::vector<Buffer>& formatted) {
+  RecordList records;
+  if (image.featureLevel(image::kMetadataVersion) != 0) return records;
+  for (const Buffer& value : formatted) {
+    KLAMM_TRY_ASSIGN(const protocol::MetadataFrame frame, protocol::parseMetadataFrame(value));
+    if (frame.type != protocol::FeatureLevelRecord::kApiKey) continue;
+    KLAMM_TRY_ASSIGN(const auto chosen, protocol::decodeMetadata<protocol::FeatureLevelRecord>(frame));
+    const image::FeatureRange range = supportedHere(chosen.name);
+    const std::int16_t level = std::clamp(chosen.featureLevel, range.min, range.max);
+    if (level > 0) KLAMM_TRY(addLevel(records, chosen.name, level));
+  }
+  if (records.empty()) KLAMM_TRY(addLevel(records, image::kMetadataVersion, image::kMetadataLevel));
+  return records;
+}
+
+FeatureUpdate::FeatureUpdate(const ControlContext& context, const Request& request) {
+  Status status;
+  if (request.featureUpdates.size() > kMaxUpdates) status = fail(ErrorCode::InvalidRequest, "too many features");
+  for (auto wanted = request.featureUpdates.begin(); status && wanted != request.featureUpdates.end(); ++wanted) {
+    status = update(context, *wanted);
+    outcome.response.results.push_back({wanted->feature, ErrorCode::None, std::nullopt, {}});
+  }
+  outcome.response.errorMessage = std::nullopt;
+  if (status && !request.validateOnly) return;
+  outcome.records.clear();
+  voters.reset();
+  if (status) return;
+  outcome.response.results.clear();
+  setError(outcome.response, Error(status.error().code(),
+                                   "The update failed for all features since the following feature had an error: " +
+                                       status.error().context()));
+}
+
+Status FeatureUpdate::update(const ControlContext& context, const Wanted& wanted) {
+  if (wanted.upgradeType < kUpgrade || wanted.upgradeType > kUnsafeDowngrade)
+    return refuse(wanted, "The controller does not support the given upgrade type.");
+  if (wanted.maxVersionLevel < 0) return refuse(wanted, "A feature version cannot be less than 0.");
+  const bool isOfVoters = wanted.feature == protocol::kKRaftVersionFeature;
+  const std::int16_t present =
+      isOfVoters ? context.quorum->voterSet().kraftVersion : context.image.featureLevel(wanted.feature);
+  KLAMM_TRY(checkSupport(context, wanted));
+  KLAMM_TRY(checkDirection(wanted, present));
+  if (wanted.maxVersionLevel == present) return {};
+  if (!isOfVoters) return addLevel(outcome.records, wanted.feature, wanted.maxVersionLevel);
+  auto next = context.quorum->withDynamicVoters();
+  if (!next) return refuse(wanted, next.error().context());
+  voters = *std::move(next);
+  return {};
+}
+
+}  // namespace klamm::broker::controller

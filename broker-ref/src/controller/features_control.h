@@ -1,0 +1,27 @@
+#pragma once
+// Feature levels: the first ones of a cluster, and their changes (KIP-584, KIP-778).
+
+#include <cstddef>
+#include <vector>
+
+#include "controller/voters_control.h"
+#include "protocol/57_update_features.h"
+
+namespace klamm::broker::controller {
+
+/// Returns the first records of a cluster, or none if the image has its levels. `formatted` are the levels that
+/// formatting chose; each is limited to what this broker supports.
+[[nodiscard]] Result<RecordList> bootstrapRecords(const image::ClusterImage& image,
+                                                  const std::vector<Buffer>& formatted);
+
+/// Changes all levels of a request, or none. Every registered node must support a new level. kraft.version is stored
+/// with the voters. Threading: one thread.
+class FeatureUpdate : public VoterChange<protocol::UpdateFeaturesRequest> {
+ public:
+  FeatureUpdate(const ControlContext& context, const Request& request);
+
+ private:
+  [[nodiscard]] Status update(const ControlContext& context, const Request::FeatureUpdateKey& wanted);
+};
+
+}  // namespace klamm::broker::controller

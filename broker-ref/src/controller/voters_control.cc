@@ -1,0 +1,47 @@
+#include "controller/voters_control.h"
+
+#include <utility>
+
+#include "raft/quorum_core.h"
+
+namespace klamm::broker::controller {
+namespace {
+
+template <class Request>
+[[nodiscard]] raft::Voter voterOf(const Request& request) {
+  raft::Voter voter{request.voterId, request.voterDirectoryId};
+  raft::copyListeners(request.listeners, voter.listeners);
+  return voter;
+}
+
+template <class Change>
+void decide(Change& change, Result<raft::VoterSet> next) {
+  setError(change.outcome.response, next ? Error() : next.error());
+  if (next) change.voters = *std::move(next);
+}
+
+}  // namespace
+
+VoterAddition::VoterAddition(const ControlContext& context, const Request& request) {
+  decide(*this, context.quorum->withVoterAdded(voterOf(request), context.now));
+}
+
+VoterRemoval::VoterRemoval(const ControlContext& context, const Request& request) {
+  decide(*this, context.quorum->withVoterRemoved({request.voterId, request.voterDirectoryId}));
+}
+
+VoterUpdate::VoterUpdate(const ControlContext& context, const Request& request) {
+  const raft::QuorumCore& quorum = *context.quorum;
+  outcome.response.errorCode = quorum.checkLeadership(request.currentLeaderEpoch);
+  if (outcome.response.errorCode != ErrorCode::None) return;
+  raft::Voter voter = voterOf(request);
+  voter.minVersion = request.kRaftVersionFeature.minSupportedVersion;
+  voter.maxVersion = request.kRaftVersionFeature.maxSupportedVersion;
+  auto next = quorum.withVoterUpdated(voter);
+  if (!next)
+    outcome.response.errorCode = next.error().code();
+  else if (next->voters != quorum.voterSet().voters)
+    voters = *std::move(next);
+}
+
+}  // namespace klamm::broker::controller

@@ -1,0 +1,36 @@
+#pragma once
+// Requests that change the voters of the metadata quorum. QuorumCore decides whether they may.
+
+#include <optional>
+
+#include "controller/control.h"
+#include "protocol/80_add_raft_voter.h"
+#include "protocol/81_remove_raft_voter.h"
+#include "protocol/82_update_raft_voter.h"
+#include "raft/voters.h"
+
+namespace klamm::broker::controller {
+
+/// Threading: one thread.
+template <class R>
+struct VoterChange {
+  using Request = R;
+  static bool step() { return false; }
+  Outcome<typename Request::Response> outcome;
+  std::optional<raft::VoterSet> voters;  ///< to be appended
+};
+
+struct VoterAddition : VoterChange<protocol::AddRaftVoterRequest> {
+  VoterAddition(const ControlContext& context, const Request& request);
+};
+
+struct VoterRemoval : VoterChange<protocol::RemoveRaftVoterRequest> {
+  VoterRemoval(const ControlContext& context, const Request& request);
+};
+
+/// A voter reports its listeners to each new leader. Nothing is written if they are the known ones.
+struct VoterUpdate : VoterChange<protocol::UpdateRaftVoterRequest> {
+  VoterUpdate(const ControlContext& context, const Request& request);
+};
+
+}  // namespace klamm::broker::controller

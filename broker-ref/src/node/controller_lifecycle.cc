@@ -1,0 +1,72 @@
+#include "node/controller_lifecycle.h"
+
+#include <utility>
+
+namespace klamm::broker {
+namespace {
+
+constexpr Millis kRetryAfter{200};
+
+}  // namespace
+
+ControllerLifecycle::ControllerLifecycle(Options options, controller::ControllerClient& controller,
+                                         const raft::QuorumCore& quorum, net::Loop& loop)
+    : options_(std::move(options)), controller_(controller), quorum_(quorum), timer_(loop, [this] { step(); }) {
+  wake();
+}
+
+void ControllerLifecycle::wake() {
+  if (!isAsking_ && !timer_.isSet()) timer_.setAfter({});
+}
+
+template <class Request>
+Request ControllerLifecycle::requestFor(const raft::Voter& voter) const {
+  Request request;
+  request.clusterId = options_.clusterId;
+  request.voterId = voter.id;
+  request.voterDirectoryId = voter.directory;
+  if constexpr (requires { request.listeners; }) raft::copyListeners(voter.listeners, request.listeners);
+  return request;
+}
+
+template <class OnSuccess>
+auto ControllerLifecycle::whenAnswered(OnSuccess onSuccess) {
+  isAsking_ = true;
+  return [this, alive = alive_, onSuccess](const auto& response) {
+    if (!*alive) return;
+    isAsking_ = false;
+    // UnsupportedVersion: this cluster has no use for the request.
+    if (response.errorCode == ErrorCode::None || response.errorCode == ErrorCode::UnsupportedVersion) onSuccess();
+    timer_.setAfter(kRetryAfter);
+  };
+}
+
+void ControllerLifecycle::step() {
+  if (quorum_.leaderId() < 0) return;
+  if (!isRegistered_)
+    return controller_.registerController(options_.registration, whenAnswered([this] { isRegistered_ = true; }));
+  if (quorum_.isVoter()) return updateVoter();
+  if (options_.joinsVoters && quorum_.voterSet().isDynamic()) join();
+}
+
+/// Also with static voters: a leader of Apache Kafka makes them dynamic only when each has reported.
+void ControllerLifecycle::updateVoter() {
+  if (updatedEpoch_ == quorum_.epoch()) return;
+  auto request = requestFor<protocol::UpdateRaftVoterRequest>(options_.self);
+  request.currentLeaderEpoch = quorum_.epoch();
+  request.kRaftVersionFeature.maxSupportedVersion = options_.self.maxVersion;
+  controller_.updateRaftVoter(std::move(request), whenAnswered([this, epoch = quorum_.epoch()] {
+                                updatedEpoch_ = epoch;
+                                options_.joinsVoters = false;  // if it is removed now, somebody wants that
+                              }));
+}
+
+void ControllerLifecycle::join() {
+  if (const raft::Voter* lostDisk = quorum_.voterSet().find(options_.self.id))
+    return controller_.removeRaftVoter(requestFor<protocol::RemoveRaftVoterRequest>(*lostDisk), whenAnswered([] {}));
+  auto request = requestFor<protocol::AddRaftVoterRequest>(options_.self);
+  request.timeoutMs = 2000;
+  controller_.addRaftVoter(std::move(request), whenAnswered([] {}));
+}
+
+}  // namespace klamm::broker

@@ -1,0 +1,51 @@
+#pragma once
+// What a controller reports about itself to the active one.
+
+#include <cstdint>
+#include <memory>
+
+#include "controller/controller_client.h"
+#include "raft/quorum_core.h"
+#include "work/timer.h"
+
+namespace klamm::broker {
+
+/// Registers this controller, keeps its listeners in the set of voters current, and joins the voters if it is
+/// configured to. Sends one request at a time and repeats it until it succeeds.
+///
+/// Threading: the loop.
+class ControllerLifecycle {
+ public:
+  struct Options {
+    protocol::ControllerRegistrationRequest registration = {};
+    raft::Voter self = {};
+    std::string clusterId = {};
+    bool joinsVoters = false;  ///< controller.quorum.auto.join.enable
+  };
+  ControllerLifecycle(Options options, controller::ControllerClient& controller, const raft::QuorumCore& quorum,
+                      net::Loop& loop);
+  ~ControllerLifecycle() { *alive_ = false; }
+
+  /// Call when the leader or the voters may have changed.
+  void wake();
+
+ private:
+  void step();
+  void updateVoter();
+  void join();
+  template <class Request>
+  [[nodiscard]] Request requestFor(const raft::Voter& voter) const;
+  template <class OnSuccess>
+  [[nodiscard]] auto whenAnswered(OnSuccess onSuccess);
+
+  Options options_;
+  controller::ControllerClient& controller_;
+  const raft::QuorumCore& quorum_;
+  Timer timer_;
+  bool isRegistered_ = false;
+  bool isAsking_ = false;
+  std::int32_t updatedEpoch_ = -1;  ///< the leader of this epoch knows the listeners
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace klamm::broker

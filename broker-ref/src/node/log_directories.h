@@ -1,0 +1,65 @@
+#pragma once
+// Checks, locks and formats the folders of a node that starts.
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "log/log_manager.h"
+#include "node/node.h"
+#include "node/storage.h"
+
+namespace klamm::broker {
+
+inline const TopicPartition kMetadataPartition{"__cluster_metadata", 0};
+
+/// Failures of the disk, from the thread that met them to the loop. Threading: any thread.
+class DiskFailures {
+ public:
+  struct Failure {
+    std::string path;
+    Error error;
+  };
+  /// True when nobody has been told to take them yet.
+  [[nodiscard]] bool add(Failure failure) {
+    const MutexLock lock(mutex_);
+    failures_.push_back(std::move(failure));
+    return failures_.size() == 1;
+  }
+  [[nodiscard]] std::vector<Failure> take() {
+    const MutexLock lock(mutex_);
+    return std::exchange(failures_, {});
+  }
+
+ private:
+  Mutex mutex_;
+  std::vector<Failure> failures_ KLAMM_GUARDED_BY(mutex_);
+};
+
+/// Threading: the thread that starts the node.
+class LogDirectories {
+ public:
+  /// `choosesClusterId`: empty folders may begin a new cluster.
+  LogDirectories(const Node::Options& options, std::int32_t nodeId, bool choosesClusterId, DiskFailures& failures)
+      : options_(options), nodeId_(nodeId), choosesClusterId_(choosesClusterId), failures_(failures) {}
+
+  /// Sets `logs` and `identity`.
+  [[nodiscard]] Status open();
+
+  std::unique_ptr<log::LogManager> logs;
+  StorageIdentity identity;
+
+ private:
+  [[nodiscard]] Status open(std::vector<std::string> folders, const std::string& metadataFolder);
+  [[nodiscard]] bool leaveOutFailed(std::vector<std::string>& folders, const std::string& metadataFolder);
+  [[nodiscard]] Status checkMetadataPlace() const;
+
+  const Node::Options& options_;
+  std::int32_t nodeId_;
+  bool choosesClusterId_;
+  DiskFailures& failures_;
+};
+
+}  // namespace klamm::broker

@@ -1,0 +1,97 @@
+#include "raft/voters.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/records/k_raft_version_record.h"
+#include "raft/control_records.h"
+
+namespace klamm::broker::raft {
+
+using record::ControlRecordType;
+
+const VoterListener* Voter::listener(std::string_view name) const noexcept {
+  for (const VoterListener& one : listeners)
+    if (one.name == name) return &one;
+  return listeners.empty() ? nullptr : &listeners.front();
+}
+
+std::vector<Voter> votersOf(const protocol::VotersRecord& record) {
+  std::vector<Voter> voters;
+  for (const auto& stored : record.voters) {
+    const auto& versions = stored.kRaftVersionFeature;
+    voters.push_back(
+        {stored.voterId, stored.voterDirectoryId, {}, versions.minSupportedVersion, versions.maxSupportedVersion});
+    copyListeners(stored.endpoints, voters.back().listeners);
+  }
+  return voters;
+}
+
+const Voter* VoterSet::find(std::int32_t id) const noexcept {
+  for (const Voter& voter : voters)
+    if (voter.id == id) return &voter;
+  return nullptr;
+}
+
+bool VoterSet::contains(const ReplicaKey& replica) const noexcept {
+  const Voter* voter = find(replica.id);
+  return voter != nullptr && voter->matches(replica);
+}
+
+Result<bool> VoterSet::replay(const record::RecordBatchView& batch) {
+  bool isChanged = false;
+  KLAMM_TRY(forEachControl(batch, [&](ControlRecordType type, const Buffer& value) -> Status {
+    if (type == ControlRecordType::KRaftVersion) {
+      KLAMM_TRY_ASSIGN(const auto version, protocol::decode<protocol::KRaftVersionRecord>(value, 0));
+      kraftVersion = version.kRaftVersion;
+      isChanged = true;
+    } else if (type == ControlRecordType::KRaftVoters) {
+      KLAMM_TRY_ASSIGN(const auto stored, protocol::decode<protocol::VotersRecord>(value, 0));
+      voters = votersOf(stored);
+      isChanged = true;
+    }
+    return {};
+  }));
+  return isChanged;
+}
+
+Status VoterSet::appendTo(record::BatchBuilder& batch, std::int64_t nowMillis) const {
+  if (!isDynamic()) return {};
+  protocol::KRaftVersionRecord version;
+  version.kRaftVersion = kraftVersion;
+  KLAMM_TRY(appendControl(batch, nowMillis, ControlRecordType::KRaftVersion, version));
+  if (voters.empty()) return {};
+  protocol::VotersRecord record;
+  for (const Voter& voter : voters) {
+    auto& stored = record.voters.emplace_back();
+    stored.voterId = voter.id;
+    stored.voterDirectoryId = voter.directory;
+    copyListeners(voter.listeners, stored.endpoints);
+    stored.kRaftVersionFeature.minSupportedVersion = voter.minVersion;
+    stored.kRaftVersionFeature.maxSupportedVersion = voter.maxVersion;
+  }
+  return appendControl(batch, nowMillis, ControlRecordType::KRaftVoters, record);
+}
+
+const VoterSet& VoterHistory::before(std::int64_t end) const noexcept {
+  return *std::find_if(sets_.rbegin(), sets_.rend() - 1, [end](const VoterSet& set) { return set.offset < end; });
+}
+
+Status VoterHistory::replay(const record::RecordBatchView& batch) {
+  if (!batch.header().isControl()) return {};
+  VoterSet next = latest();
+  KLAMM_TRY_ASSIGN(const bool isChanged, next.replay(batch));
+  next.offset = batch.header().lastOffset();
+  if (isChanged) add(std::move(next));
+  return {};
+}
+
+void VoterHistory::truncateTo(std::int64_t offset) {
+  while (sets_.size() > 1 && latest().offset >= offset) sets_.pop_back();
+}
+
+void VoterHistory::forgetBelow(std::int64_t offset) {
+  sets_.erase(sets_.begin(), sets_.begin() + (&before(offset) - sets_.data()));
+}
+
+}  // namespace klamm::broker::raft

@@ -1,0 +1,39 @@
+#pragma once
+// A timer that ends with its owner.
+
+#include <functional>
+#include <utility>
+
+#include "net/loop.h"
+
+namespace klamm::broker {
+
+/// Calls a function on the loop, once for each time that it is set. Threading: the loop.
+class Timer {
+ public:
+  Timer(net::Loop& loop, std::function<void()> due) : loop_(loop), due_(std::move(due)) {}
+  ~Timer() { cancel(); }
+  Timer(const Timer&) = delete;
+  Timer& operator=(const Timer&) = delete;
+
+  /// Replaces the time that was set before.
+  void setAt(TimePoint when) {
+    cancel();
+    id_ = loop_.schedule(when, [this] {
+      id_ = 0;
+      due_();
+    });
+  }
+  void setAfter(Duration delay) { setAt(loop_.now() + delay); }
+  void cancel() {
+    if (id_ != 0) loop_.cancel(std::exchange(id_, 0));
+  }
+  [[nodiscard]] bool isSet() const noexcept { return id_ != 0; }
+
+ private:
+  net::Loop& loop_;
+  std::function<void()> due_;
+  net::TimerId id_ = 0;
+};
+
+}  // namespace klamm::broker

@@ -1,0 +1,141 @@
+"""Voters join and leave a running quorum, feature levels change, and snapshots replace the log; also beside a controller of Apache Kafka."""
+import re
+import shutil
+import subprocess
+
+import harness
+from harness import BIN, InteropTest, klamm
+from quorum import Quorum
+
+SHORT_LOG = "metadata.log.max.record.bytes.between.snapshots=1000\nmetadata.max.retention.bytes=1\n"
+
+
+class VotersTest(InteropTest):
+    def make(self, **options):
+        self.quorum, self.topics = Quorum(**options), set()
+        self.addCleanup(self.quorum.close)
+        return self.quorum
+
+    def start(self, node, *flags, **options):
+        self.quorum.format(node, *flags, **options)
+        self.quorum.launch(node)
+        if node in self.quorum.nodes:
+            self.quorum.await_ready(node)
+
+    def tool(self, name, *words):
+        return klamm(name, "--bootstrap-server", self.quorum.bootstrap, *words, check=False)
+
+    def repeat(self, *words):
+        """Changes of the voters are refused while a node lags or another change is under way."""
+        tries = []
+        self.wait_until(lambda: tries.append(self.tool(*words)) or tries[-1].returncode == 0, f"{words} succeeds", 120,
+                        lambda: f"{tries[-1]}\n{self.quorum.log_text()}")
+
+    def expect_voters(self, *nodes):
+        def voters():
+            status = self.tool("metadata-quorum", "describe", "--status").stdout.decode().split("CurrentObservers")[0]
+            return sorted(re.findall(r'"id": (\d+), "directoryId": "(\S+)",', status))
+        expected = [(str(node), self.quorum.directory(node)) for node in nodes]
+        self.wait_until(lambda: voters() == expected, f"the voters are {expected}", 60, lambda: f"{voters()}\n{self.quorum.log_text()}")
+
+    def add(self, node):
+        self.repeat("metadata-quorum", "--command-config", self.quorum.properties(node), "add-controller")
+
+    def remove(self, node):
+        self.repeat("metadata-quorum", "remove-controller", "-i", str(node), f"--controller-directory-id={self.quorum.directory(node)}")
+
+    def create_topics(self, node, count=1):
+        """Afterwards the node must know every topic that was ever created."""
+        with self.quorum.ask(node) as asker:
+            for _ in range(count):
+                name = f"topic-{len(self.topics)}"
+                self.assertEqual(asker.create(name, 2), 0, self.quorum.log_text())
+                self.topics.add(name)
+            self.wait_until(lambda: set(asker.metadata()[1]) == self.topics, f"node {node} knows all topics")
+
+    def test_one_voter_grows_to_three_and_loses_the_first(self):
+        quorum = self.make(dynamic=True, more=SHORT_LOG)
+        self.start(1, "--standalone")
+        self.create_topics(1, 30)
+        for node in (2, 3):
+            self.start(node, "--no-initial-controllers")
+            self.assertIn("sends a snapshot", quorum.log_file(node).read_text())
+            self.add(node)
+        self.expect_voters(1, 2, 3)
+        self.remove(1)
+        self.expect_voters(2, 3)
+        self.create_topics(1)
+        for node in quorum.nodes:
+            quorum.kill(node)
+        for node in (2, 3):
+            quorum.launch(node)
+        quorum.await_ready(3)
+        self.create_topics(3)
+        self.assertLessEqual(len(quorum.snapshots(1)), 3)
+        self.assertFalse((quorum.data(1) / "__cluster_metadata-0" / f"{0:020}.log").exists())
+
+    def test_a_voter_with_a_new_disk_replaces_itself(self):
+        quorum = self.make(dynamic=True, more="controller.quorum.auto.join.enable=true")
+        for node in quorum.nodes:
+            self.start(node, "--standalone" if node == 1 else "--no-initial-controllers")
+        self.expect_voters(1, 2, 3)
+        self.create_topics(3)
+        quorum.kill(1)
+        shutil.rmtree(quorum.data(1))
+        self.start(1, "--no-initial-controllers")
+        self.expect_voters(1, 2, 3)
+        self.create_topics(1)
+
+    def test_feature_levels_rise_and_static_voters_become_dynamic(self):
+        quorum = self.make()
+        for node in quorum.nodes:
+            quorum.format(node, release="4.3")
+        quorum.start()
+        self.assertIn(b"FinalizedVersionLevel: 4.3-IV0", self.tool("features", "describe").stdout)
+        self.repeat("features", "upgrade", "--metadata", "4.4")
+        for words, why in ((["downgrade", "--metadata", "4.3"], b"might delete metadata information"),
+                           (["upgrade", "--feature", "share.version=1"], b"does not support this feature")):
+            refused = self.tool("features", *words)
+            self.assertIn(why, refused.stdout + refused.stderr)
+        self.repeat("features", "upgrade", "--feature", "kraft.version=1")
+        self.expect_voters(1, 2, 3)
+        self.assertIn(b"FinalizedVersionLevel: 4.4-IV2", self.tool("features", "describe").stdout)
+        self.remove(3)
+        for node in (1, 3):
+            quorum.kill(node)
+        quorum.launch(1)
+        quorum.await_ready(1)
+        self.expect_voters(1, 2)
+
+    def test_cluster_start_takes_files_that_name_no_voters(self):
+        quorum = self.make(dynamic=True)
+        with subprocess.Popen(["timeout", "120", BIN / "klamm", "cluster", "start", "--config", *map(quorum.properties, quorum.nodes)],
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as cluster:
+            try:
+                self.assertEqual([cluster.stdout.readline() for _ in range(4)][-1], f"bootstrap {quorum.bootstrap}\n")
+                self.expect_voters(1, 2, 3)
+            finally:
+                cluster.terminate()
+
+    def test_the_quorum_moves_to_apache_kafka_and_back(self):
+        harness.need("java")
+        quorum = self.make(nodes=1, kafkas=1, dynamic=True, more=SHORT_LOG)
+        self.start(1, "--standalone")
+        self.create_topics(1, 30)
+        self.start(2, "--no-initial-controllers")  # can only begin with a snapshot of ours
+        self.add(2)
+        self.remove(1)
+        quorum.leader([2])
+        self.create_topics(1)
+        with quorum.ask(1) as asker:
+            self.assertEqual(asker.add_partitions("topic-0", 3), 0)
+        self.add(1)
+        self.remove(2)
+        quorum.leader([1])
+        self.expect_voters(1)
+        self.create_topics(1)
+        self.assertNotRegex(quorum.log_file(2).read_text(), "Encountered .*fault")
+
+
+if __name__ == "__main__":
+    harness.main()
