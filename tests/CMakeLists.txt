@@ -6,7 +6,8 @@ include(GoogleTest)
 add_custom_target(checked)
 # Tests in which nothing starts a thread (those of the tools, which that build leaves out, start none either): there is
 # nothing in them for the thread sanitizer to see.
-set(single_threaded unit_compress unit_record unit_protocol unit_security unit_config unit_raft unit_image unit_coordinator unit_handlers unit_histories)
+set(single_threaded unit_compress unit_record unit_protocol unit_security unit_config unit_raft unit_image unit_coordinator unit_handlers unit_histories
+    cluster_schedules)
 
 # Programs of GoogleTest. Their own code is not optimised, the libraries that they test are, and they share precompiled headers: so they
 # compile in half of the time.

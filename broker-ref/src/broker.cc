@@ -212,6 +212,10 @@ Status Broker::run(const std::string& voters) {
   std::map<std::string, std::string> hosts;
   for (const auto& endpoint : endpointsOf(parts.server.get(), true)) hosts[endpoint.listener] = endpoint.host;
   KLAMM_TRY_ASSIGN(auto tls, server::tlsToControllers(options_.config));
+  const std::string listener = server::interBrokerListener(
+      options_.config, parts.server ? parts.server->listeners() : std::vector<server::ListenerConfig>());
+  const bool hasPeers = options_.config.isSet("controller.listener.names");
+  KLAMM_TRY_ASSIGN(auto brokerTls, server::tlsTo(options_.config, hasPeers ? listener : std::string()));
   KLAMM_TRY_ASSIGN(parts.node, Node::start({.config = options_.config,
                                             .disk = *parts.disk,
                                             .worker = *parts.worker,
@@ -226,6 +230,8 @@ Status Broker::run(const std::string& voters) {
                                             .failed = [this](const Error& error) { fail(error); },
                                             .transport = parts.transport.get(),
                                             .tls = std::move(tls),
+                                            .brokerListener = listener,
+                                            .brokerTls = std::move(brokerTls),
                                             .clusterId = options_.clusterId,
                                             .live = [this] { setLive(); }}));
   parts.context = &parts.node->context();

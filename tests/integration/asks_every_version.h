@@ -19,6 +19,7 @@
 #include "protocol/81_remove_raft_voter.h"
 #include "protocol/94_unregister_controller.h"
 #include "protocol/frame.h"
+#include "protocol/43_elect_leaders.h"
 
 namespace klamm::broker {
 
@@ -110,6 +111,8 @@ class AsksEveryVersion : public testing::Test {
   void askForClusterChanges() {
     EXPECT_EQ(askPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
     EXPECT_EQ(askPlain<UnregisterControllerRequest>().errorCode, ErrorCode::ControllerIdNotRegistered);
+    const auto elected = ask<ElectLeadersRequest>([](auto& request, std::int16_t) { request.topicPartitions.emplace().push_back({"absent", {0}}); });
+    EXPECT_EQ(elected.replicaElectionResults.at(0).partitionResult.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
     const auto nameVoter = [](auto& request, std::int16_t) {
       request.clusterId = std::nullopt;
       request.voterId = 2;

@@ -25,6 +25,7 @@
 #include "protocol/67_allocate_producer_ids.h"
 #include "protocol/70_controller_registration.h"
 #include "protocol/82_update_raft_voter.h"
+#include "protocol/56_alter_partition.h"
 
 namespace klamm::broker {
 namespace {
@@ -46,6 +47,8 @@ const std::set<ApiKey> kAsked{
     ApiKey::BrokerRegistration,
     ApiKey::BrokerHeartbeat,
     ApiKey::UnregisterBroker,
+    ApiKey::ElectLeaders,
+    ApiKey::AlterPartition,
     ApiKey::UpdateFeatures,
     ApiKey::AddRaftVoter,
     ApiKey::RemoveRaftVoter,
@@ -148,6 +151,7 @@ TEST_F(ControllerVersions, OfWhatBrokersAsk) {
   const auto block =
       ask<AllocateProducerIdsRequest>([](AllocateProducerIdsRequest& request, std::int16_t) { request.brokerId = 7; });
   EXPECT_EQ(block.errorCode, ErrorCode::BrokerIdNotRegistered);
+  EXPECT_EQ(askPlain<AlterPartitionRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
   askForClusterChanges();
 }
 

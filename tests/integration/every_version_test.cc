@@ -87,6 +87,7 @@ const std::set<ApiKey> kAsked{
     ApiKey::DescribeQuorum,
     ApiKey::DescribeCluster,
     ApiKey::UnregisterBroker,
+    ApiKey::ElectLeaders,
     ApiKey::UpdateFeatures,
     ApiKey::AddRaftVoter,
     ApiKey::RemoveRaftVoter,

@@ -240,7 +240,7 @@ class KafkaToolsTest(InteropTest):
                 rf"(?m)^{node}\s+127.0.0.1\s+{port}\s+null\s+controller" for node, port in quorum.controller_ports.items()]
             expected[("kafka-broker-api-versions", *server)] = [rf"127.0.0.1:{port} \(id: {node} " for node, port in quorum.ports.items()]
             expected[("kafka-topics", *server, "--describe", "--topic", "seen")] = [
-                r"PartitionCount: 3\s+ReplicationFactor: 1\s+Configs: retention.ms=1234567",
+                r"PartitionCount: 3\s+ReplicationFactor: 1\s+Configs: min.insync.replicas=1,retention.ms=1234567",
                 *(rf"Leader: {node}\s+Replicas: {node}\s+Isr: {node}" for node in quorum.nodes)]
             self.check(expected)
             for node in quorum.nodes:

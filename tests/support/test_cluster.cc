@@ -31,11 +31,16 @@ class EmbeddedCluster final : public TestCluster {
   broker::Embedded broker_ = broker::Embedded::start();
 };
 
-/// Three nodes of ours in this process. Records have one replica so far. Threading: one thread at a time.
+/// Three nodes of ours in this process. Threading: one thread at a time.
 class ThreeNodes final : public TestCluster {
  public:
   [[nodiscard]] std::string kind() const override { return "klamm3"; }
   [[nodiscard]] std::string bootstrapServers() const override { return cluster_.bootstrapServers(); }
+  [[nodiscard]] int nodes() const override { return 3; }
+  void killNode(int node) override { cluster_.kill(node); }
+  void startNode(int node) override {
+    if (!cluster_.restart(node, std::chrono::minutes(1))) throw std::runtime_error("the node does not become live");
+  }
 
  private:
   broker::Embedded cluster_ = broker::Embedded::start({.brokers = 3});

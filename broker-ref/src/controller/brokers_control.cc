@@ -35,9 +35,7 @@ Result<RecordList> registrationRecords(const BrokerRegistration& broker, std::in
 
 namespace {
 
-[[nodiscard]] bool contains(const std::vector<Uuid>& ids, const Uuid& id) {
-  return std::find(ids.begin(), ids.end(), id) != ids.end();
-}
+using image::contains;
 
 /// Assigns replicas of a broker that starts to its log directories.
 class Assignment {

@@ -7,6 +7,8 @@
 #include <set>
 
 #include "controller/effective_config.h"
+#include "controller/partition_change.h"
+#include "image/features.h"
 #include "protocol/records/config_record.h"
 
 namespace klamm::broker::controller {
@@ -172,6 +174,23 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
   return after;
 }
 
+/// Eligible leader replicas rest on a min.insync.replicas that all nodes agree on (KIP-966).
+[[nodiscard]] Status keepElrValid(const ControlContext& context, const image::ConfigResource& resource,
+                                  const image::ConfigMap& after, RecordList& records) {
+  const auto valueIn = [](const image::ConfigMap& configs) {
+    const auto found = configs.find(kMinInSyncReplicas);
+    return found == configs.end() ? std::string() : found->second;
+  };
+  if (context.image.featureLevel(image::kElrVersion) == 0 || valueIn(context.image.configs(resource)) == valueIn(after))
+    return {};
+  const bool ofBroker = resource.type == image::ConfigResourceType::Broker;
+  if (ofBroker && !resource.name.empty())
+    return fail(ErrorCode::InvalidConfig, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
+  if (ofBroker && valueIn(after).empty())
+    return fail(ErrorCode::InvalidConfig, "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.");
+  return clearElr(context.image, resource.name, records);
+}
+
 [[nodiscard]] Status alter(const ControlContext& context,
                            const protocol::IncrementalAlterConfigsRequest::AlterConfigsResource& asked,
                            RecordList& records) {
@@ -181,6 +200,7 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
   const image::ConfigMap& before = context.image.configs(resource);
   KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(context, resource, asked));
   KLAMM_TRY(checkAll(resource, before, after));
+  KLAMM_TRY(keepElrValid(context, resource, after, records));
   return addDifference(resource, before, after, records);
 }
 
@@ -196,6 +216,7 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
   }
   const image::ConfigMap& before = context.image.configs(resource);
   KLAMM_TRY(checkAll(resource, before, after));
+  KLAMM_TRY(keepElrValid(context, resource, after, records));
   return addDifference(resource, before, after, records);
 }
 

@@ -64,6 +64,11 @@ struct Outcome {
   Response response = {};
 };
 
+/// The response to a change that the controller begins by itself.
+struct InternalResponse {
+  ErrorCode errorCode = ErrorCode::None;
+};
+
 /// A change is put together entry by entry, as one request may name a hundred thousand of them:
 ///
 ///     class TopicCreation {

@@ -7,8 +7,10 @@
 #include <string>
 #include <utility>
 
+#include "controller/partition_change.h"
 #include "image/features.h"
 #include "protocol/features.h"
+#include "protocol/records/config_record.h"
 #include "protocol/records/feature_level_record.h"
 #include "raft/quorum_core.h"
 #include "work/shortened.h"
@@ -29,11 +31,31 @@ constexpr std::int16_t kReversibleLevel = 31;
   return {};
 }
 
-[[nodiscard]] Status addLevel(RecordList& records, std::string_view name, std::int16_t level) {
+/// Eligible leader replicas need one default of min.insync.replicas for all brokers.
+[[nodiscard]] Status shareMinInSync(const ControlContext& context, RecordList& records) {
+  protocol::ConfigRecord record;
+  record.resourceType = static_cast<std::int8_t>(image::ConfigResourceType::Broker);
+  record.name = kMinInSyncReplicas;
+  record.value = std::to_string(context.config.number("min.insync.replicas"));
+  if (!context.image.configs({image::ConfigResourceType::Broker, ""}).contains(kMinInSyncReplicas))
+    KLAMM_TRY(records.add(record, 0));
+  record.value = std::nullopt;
+  for (const auto& [resource, values] : context.image.allConfigs()) {
+    if (resource.type != image::ConfigResourceType::Broker || resource.name.empty()) continue;
+    record.resourceName = resource.name;
+    if (values->contains(kMinInSyncReplicas)) KLAMM_TRY(records.add(record, 0));
+  }
+  return {};
+}
+
+[[nodiscard]] Status addLevel(const ControlContext& context, RecordList& records, std::string_view name,
+                              std::int16_t level) {
   protocol::FeatureLevelRecord record;
   record.name = name;
   record.featureLevel = level;
-  return records.add(record, 0);
+  KLAMM_TRY(records.add(record, 0));
+  if (name != image::kElrVersion) return {};
+  return level > 0 ? shareMinInSync(context, records) : clearElr(context.image, {}, records);
 }
 
 // Tools print these messages, so they are Apache Kafka's.
@@ -89,18 +111,20 @@ constexpr std::int16_t kReversibleLevel = 31;
 
 }  // namespace
 
-Result<RecordList> bootstrapRecords(const image::ClusterImage& image, const std::vector<Buffer>& formatted) {
+Result<RecordList> bootstrapRecords(const ControlContext& context, const std::vector<Buffer>& formatted) {
   RecordList records;
-  if (image.featureLevel(image::kMetadataVersion) != 0) return records;
+  if (context.image.featureLevel(image::kMetadataVersion) != 0) return records;
   for (const Buffer& value : formatted) {
     KLAMM_TRY_ASSIGN(const protocol::MetadataFrame frame, protocol::parseMetadataFrame(value));
     if (frame.type != protocol::FeatureLevelRecord::kApiKey) continue;
     KLAMM_TRY_ASSIGN(const auto chosen, protocol::decodeMetadata<protocol::FeatureLevelRecord>(frame));
     const image::FeatureRange range = supportedHere(chosen.name);
     const std::int16_t level = std::clamp(chosen.featureLevel, range.min, range.max);
-    if (level > 0) KLAMM_TRY(addLevel(records, chosen.name, level));
+    if (level > 0) KLAMM_TRY(addLevel(context, records, chosen.name, level));
   }
-  if (records.empty()) KLAMM_TRY(addLevel(records, image::kMetadataVersion, image::kMetadataLevel));
+  if (!records.empty()) return records;
+  KLAMM_TRY(addLevel(context, records, image::kMetadataVersion, image::kMetadataLevel));
+  if (!context.quorum->isSoleVoter()) KLAMM_TRY(addLevel(context, records, image::kElrVersion, 1));
   return records;
 }
 
@@ -132,7 +156,7 @@ Status FeatureUpdate::update(const ControlContext& context, const Wanted& wanted
   KLAMM_TRY(checkSupport(context, wanted));
   KLAMM_TRY(checkDirection(wanted, present));
   if (wanted.maxVersionLevel == present) return {};
-  if (!isOfVoters) return addLevel(outcome.records, wanted.feature, wanted.maxVersionLevel);
+  if (!isOfVoters) return addLevel(context, outcome.records, wanted.feature, wanted.maxVersionLevel);
   auto next = context.quorum->withDynamicVoters();
   if (!next) return refuse(wanted, next.error().context());
   voters = *std::move(next);

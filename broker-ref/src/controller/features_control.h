@@ -10,9 +10,9 @@
 namespace klamm::broker::controller {
 
 /// Returns the first records of a cluster, or none if the image has its levels. `formatted` are the levels that
-/// formatting chose; each is limited to what this broker supports.
-[[nodiscard]] Result<RecordList> bootstrapRecords(const image::ClusterImage& image,
-                                                  const std::vector<Buffer>& formatted);
+/// formatting chose; each is limited to what this broker supports. Without them, several voters get eligible leader
+/// replicas.
+[[nodiscard]] Result<RecordList> bootstrapRecords(const ControlContext& context, const std::vector<Buffer>& formatted);
 
 /// Changes all levels of a request, or none. Every registered node must support a new level. kraft.version is stored
 /// with the voters. Threading: one thread.

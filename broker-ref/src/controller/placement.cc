@@ -39,33 +39,29 @@ Result<std::vector<std::vector<std::int32_t>>> placeReplicas(const image::Cluste
                                                              std::int16_t replicationFactor, std::uint64_t start) {
   const std::vector<std::int32_t> brokers = image.liveBrokers();
   const auto wanted = static_cast<std::size_t>(replicationFactor);
-  if (wanted > brokers.size()) {
+  if (wanted > image.brokers().size()) {
     return fail(ErrorCode::InvalidReplicationFactor,
                 fmt::format("Unable to replicate the partition {} time(s): The target replication factor of {} cannot "
                             "be reached because only {} "
                             "broker(s) are registered or some brokers have all their log directories cordoned.",
-                            wanted, wanted, brokers.size()));
+                            wanted, wanted, image.brokers().size()));
   }
-  if (wanted > kMostReplicas) {
-    return fail(
-        ErrorCode::InvalidReplicationFactor,
-        fmt::format("a replication factor of {}: brokers do not copy records from each other yet, use 1", wanted));
-  }
+  if (brokers.empty()) return fail(ErrorCode::InvalidReplicationFactor, "All brokers are currently fenced.");
   std::vector<std::vector<std::int32_t>> placed;
   placed.reserve(static_cast<std::size_t>(count));
   const std::vector<Brokers> racks = byRack(image, brokers);
-  for (std::int32_t p = 0; p < count; ++p)
-    placed.push_back(stripe(racks, wanted, start + static_cast<std::uint64_t>(p)));
+  for (std::int32_t p = 0; p < count; ++p) {
+    Brokers replicas = stripe(racks, std::min(wanted, brokers.size()), start + static_cast<std::uint64_t>(p));
+    for (const auto& [id, broker] : image.brokers())
+      if (broker.fenced && replicas.size() < wanted) replicas.push_back(id);
+    placed.push_back(std::move(replicas));
+  }
   return placed;
 }
 
 Status checkReplicas(const image::ClusterImage& image, const std::vector<std::int32_t>& replicas) {
   if (replicas.empty()) {
     return fail(ErrorCode::InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.");
-  }
-  if (replicas.size() > kMostReplicas) {
-    return fail(ErrorCode::InvalidReplicaAssignment,
-                "brokers do not copy records from each other yet: name one for each partition");
   }
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     if (image.broker(replicas[i]) == nullptr) {
@@ -79,6 +75,8 @@ Status checkReplicas(const image::ClusterImage& image, const std::vector<std::in
                   fmt::format("The manual partition assignment includes the broker {} more than once.", replicas[i]));
     }
   }
+  if (std::all_of(replicas.begin(), replicas.end(), [&](std::int32_t id) { return image.broker(id)->fenced; }))
+    return fail(ErrorCode::InvalidReplicaAssignment, "All brokers of the manual partition assignment are fenced.");
   return {};
 }
 

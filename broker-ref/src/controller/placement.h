@@ -12,16 +12,13 @@
 
 namespace klamm::broker::controller {
 
-/// Followers do not copy records yet: a second replica would only be waited for.
-inline constexpr std::int64_t kMostReplicas = 1;
-
 /// Returns the replicas of `count` partitions. Each partition takes one broker from each rack in turn, and begins one
 /// rack further on than the partition before it. Brokers without a rack share one.
 ///
 ///     brokers 1 2 3, replication factor 2, start 1:        p0 [2,3]   p1 [3,1]   p2 [1,2]
 ///     racks {1,2} {3,4}, replication factor 2, start 0:    p0 [1,3]   p1 [3,1]   p2 [2,4]   p3 [4,2]
 ///
-/// InvalidReplicationFactor when there are fewer brokers than replicas.
+/// Fenced brokers come last, and only if they are needed. InvalidReplicationFactor when there are too few brokers.
 [[nodiscard]] Result<std::vector<std::vector<std::int32_t>>> placeReplicas(const image::ClusterImage& image,
                                                                            std::int32_t count,
                                                                            std::int16_t replicationFactor,

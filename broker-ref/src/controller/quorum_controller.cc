@@ -1,10 +1,13 @@
 #include "controller/quorum_controller.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <tuple>
 
 #include "controller/configs_control.h"
 #include "controller/features_control.h"
+#include "controller/replication_control.h"
 #include "controller/topics_control.h"
 #include "protocol/records/abort_transaction_record.h"
 #include "protocol/records/remove_topic_record.h"
@@ -54,6 +57,16 @@ QuorumController::QuorumController(const Options& options, raft::MetadataLog& me
       committedImage_(working_) {}
 
 QuorumController::~QuorumController() { *alive_ = false; }
+
+ControlContext QuorumController::context() const {
+  return {*working_,           *options_.config,       *options_.random, options_.log,         options_.nodeId,
+          offlineDirectories_, metadata_.end().offset, &raft_.core(),    options_.clock->now()};
+}
+
+Result<bool> QuorumController::knowsOtherBrokers() {
+  KLAMM_TRY(buildUpTo(metadata_.end().offset));
+  return working_->brokers().size() > working_->brokers().count(options_.nodeId);
+}
 
 Status QuorumController::start(BrokerRegistration broker) {
   KLAMM_TRY(buildUpTo(metadata_.end().offset));  // a log that cannot be replayed gets no new record
@@ -108,7 +121,7 @@ Status QuorumController::activate() {
   }
   leaderEpoch_ = raft_.core().epoch();
   for (const std::int32_t broker : working_->liveBrokers()) renewSession(broker);
-  KLAMM_TRY_ASSIGN(const RecordList bootstrap, bootstrapRecords(*working_, metadata_.initialRecords()));
+  KLAMM_TRY_ASSIGN(const RecordList bootstrap, bootstrapRecords(context(), metadata_.initialRecords()));
   return write(bootstrap);
 }
 
@@ -116,6 +129,7 @@ Status QuorumController::activate() {
 void QuorumController::resign() {
   leaderEpoch_ = -1;
   lastHeartbeat_.clear();
+  nextElection_.reset();
   std::vector<Parked> lost;
   while (!pending_.empty() && pending_.back().lastOffset >= committedEnd_) {
     lost.push_back(std::move(pending_.back().answer));
@@ -206,10 +220,7 @@ struct QuorumController::ChangeWork final : Work {
     if (!change) {
       leaderEpoch = controller.leaderEpoch_;
       image = controller.working_;
-      context.emplace(ControlContext{*image, *controller.options_.config, *controller.options_.random,
-                                     controller.options_.log, controller.options_.nodeId,
-                                     controller.offlineDirectories_, controller.metadata_.end().offset,
-                                     &controller.raft_.core(), controller.options_.clock->now()});
+      context.emplace(controller.context());
       change.emplace(*context, request);
     }
     if (!isComplete) {
@@ -373,10 +384,18 @@ void QuorumController::expire(TimePoint now) {
   }
   for (const Parked& answer : late) answer(ErrorCode::RequestTimedOut);
   fenceSilentBrokers(now);
+  if (!nextElection_ || now < *nextElection_) return;
+  scheduleElection();
+  submit<PeriodicElection>(PeriodicElection::Request(), Done<InternalResponse>([](const InternalResponse&) {}));
+}
+
+void QuorumController::scheduleElection() {
+  const std::chrono::seconds interval(options_.config->number("leader.imbalance.check.interval.seconds"));
+  nextElection_ = options_.clock->now() + std::min<std::chrono::seconds>(interval, std::chrono::years(10));
 }
 
 std::optional<TimePoint> QuorumController::nextDeadline() const {
-  std::optional<TimePoint> next;
+  std::optional<TimePoint> next = nextElection_;
   for (const Pending& pending : pending_) {
     if (pending.answer && (!next || pending.deadline < *next)) next = pending.deadline;
   }
@@ -412,6 +431,7 @@ void QuorumController::heartbeat(protocol::BrokerHeartbeatRequest request,
 /// The broker of this process needs no session: it lives as long as this controller does.
 void QuorumController::renewSession(std::int32_t broker) {
   if (broker == options_.nodeId) return;
+  if (!nextElection_) scheduleElection();
   const bool isNew = lastHeartbeat_.insert_or_assign(broker, options_.clock->now()).second;
   if (isNew && deadlineChanged_) deadlineChanged_();
 }
@@ -419,16 +439,21 @@ void QuorumController::renewSession(std::int32_t broker) {
 void QuorumController::fenceSilentBrokers(TimePoint now) {
   if (leaderEpoch_ == -1) return;
   const auto timeout = std::chrono::milliseconds(options_.config->number("broker.session.timeout.ms"));
-  for (auto heard = lastHeartbeat_.begin(); heard != lastHeartbeat_.end();) {
-    if (heard->second + timeout > now) {
-      ++heard;
-      continue;
-    }
-    options_.log.warn("broker {} is fenced: nothing was heard of it for {} ms", heard->first, timeout.count());
-    submit<FencingOfBroker>(FencingOfBroker::Request{heard->first},
-                            Done<FencingOfBroker::Response>([](const FencingOfBroker::Response&) {}));
-    heard = lastHeartbeat_.erase(heard);
+  std::vector<std::int32_t> silent;
+  for (const auto& [id, heard] : lastHeartbeat_)
+    if (heard + timeout <= now) silent.push_back(id);
+  for (const std::int32_t id : silent) {
+    lastHeartbeat_.erase(id);
+    if (const image::BrokerImage* broker = working_->broker(id))
+      fence(id, broker->epoch, fmt::format("it has sent no heartbeat for {} ms", timeout.count()));
   }
+}
+
+void QuorumController::fence(std::int32_t id, std::int64_t epoch, std::string_view why) {
+  const image::BrokerImage* broker = working_->broker(id);
+  if (leaderEpoch_ == -1 || broker == nullptr || broker->fenced || broker->epoch != epoch) return;
+  options_.log.warn("broker {} is fenced: {}", id, why);
+  submit<FencingOfBroker>(FencingOfBroker::Request{id, epoch}, Done<InternalResponse>([](const InternalResponse&) {}));
 }
 
 void QuorumController::describeQuorum(Done<QuorumDescription> done) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <unordered_set>
 #include <utility>
 
@@ -52,6 +53,8 @@ class QuorumController final : public ControllerClient {
   QuorumController(const Options& options, raft::MetadataLog& metadata, raft::RaftDriver& raft);
   ~QuorumController() override;
 
+  /// Replays the log of a sole voter, and returns whether other brokers are registered in it.
+  [[nodiscard]] Result<bool> knowsOtherBrokers();
   /// Replays the log, becomes its leader, registers this broker and gives its partitions a new leader epoch; all of it
   /// is durable and in the image when this returns.
   [[nodiscard]] Status start(BrokerRegistration broker);
@@ -84,6 +87,8 @@ class QuorumController final : public ControllerClient {
   void describeQuorum(Done<QuorumDescription> done) override;
   void registerBroker(protocol::BrokerRegistrationRequest request, Done<protocol::BrokerRegistrationResponse> done);
   void heartbeat(protocol::BrokerHeartbeatRequest request, Done<protocol::BrokerHeartbeatResponse> done);
+  /// Fences this process of a broker, if this node leads.
+  void fence(std::int32_t broker, std::int64_t epoch, std::string_view why);
   /// This node may change metadata.
   [[nodiscard]] bool isActive() const noexcept { return raft_.isActive(); }
 
@@ -116,6 +121,8 @@ class QuorumController final : public ControllerClient {
 
   template <class Change, class Request, class Response>
   void submit(Request request, Done<Response> done);
+  [[nodiscard]] ControlContext context() const;
+  void scheduleElection();
   bool workOn();
   /// Appends what was replayed into `builder`.
   [[nodiscard]] Result<Pending> append(const std::vector<Buffer>& records, image::ImageBuilder& builder);
@@ -155,6 +162,7 @@ class QuorumController final : public ControllerClient {
   std::int64_t builtEnd_ = 0;                        ///< those below it are in working_
   std::int32_t leaderEpoch_ = -1;                    ///< the epoch in which this node leads; -1: it does not
   std::map<std::int32_t, TimePoint> lastHeartbeat_;  ///< when each broker's last heartbeat came to this leader
+  std::optional<TimePoint> nextElection_;            ///< see PeriodicElection
   bool publishing_ = false;                          ///< the listener has the first of pending_
   bool draining_ = false;
   bool closed_ = false;

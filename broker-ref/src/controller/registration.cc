@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "controller/partition_change.h"
 #include "image/features.h"
 #include "protocol/records/broker_registration_change_record.h"
-#include "protocol/records/partition_change_record.h"
 #include "protocol/records/register_broker_record.h"
 #include "protocol/records/register_controller_record.h"
 #include "protocol/records/unregister_broker_record.h"
@@ -17,56 +17,57 @@
 namespace klamm::broker::controller {
 namespace {
 
-constexpr std::int32_t kNoLeader = -1;
+using image::contains;
+using image::PartitionImage;
 
-[[nodiscard]] bool contains(const std::vector<std::int32_t>& brokers, std::int32_t broker) {
-  return std::find(brokers.begin(), brokers.end(), broker) != brokers.end();
+[[nodiscard]] auto hasReplicaOn(std::int32_t broker) {
+  return [broker](const PartitionImage& partition) { return contains(partition.replicas, broker); };
 }
 
-/// `change` returns a PartitionChangeRecord for each partition that is to change.
-template <class Change>
-[[nodiscard]] Status changePartitions(const image::ClusterImage& image, RecordList& records, Change change) {
-  for (const auto& topic : image.topics()) {
-    for (std::size_t p = 0; p < topic->partitions.size(); ++p) {
-      std::optional<protocol::PartitionChangeRecord> record = change(topic->partitions[p]);
-      if (!record) continue;
-      record->partitionId = static_cast<std::int32_t>(p);
-      record->topicId = topic->id;
-      KLAMM_TRY(records.add(*record, 2));
-    }
-  }
-  return {};
+[[nodiscard]] Status takeLeadership(const ControlContext& context, std::int32_t broker, RecordList& records) {
+  return changePartitions(context, records, hasReplicaOn(broker), [&](auto& change) { change.takeOffline(broker); });
 }
 
-/// The broker leads nothing any more. Another in-sync replica that is live takes over; the last in-sync replica stays
-/// one, as nobody else has all records, and its partition waits for it.
-[[nodiscard]] Status takeLeadership(const image::ClusterImage& image, std::int32_t broker, RecordList& records) {
-  const std::vector<std::int32_t> live = image.liveBrokers();
-  return changePartitions(image, records, [&](const image::PartitionImage& partition) {
-    std::optional<protocol::PartitionChangeRecord> change;
-    const bool leads = partition.leader == broker;
-    if (!leads && !contains(partition.isr, broker)) return change;
-    std::vector<std::int32_t> rest = partition.isr;
-    std::erase(rest, broker);
-    if (!leads && rest.empty()) return change;
-    change.emplace();
-    if (leads) {
-      const auto next = std::find_if(partition.replicas.begin(), partition.replicas.end(),
-                                     [&](std::int32_t one) { return contains(rest, one) && contains(live, one); });
-      change->leader = next == partition.replicas.end() ? kNoLeader : *next;
-    }
-    if (!rest.empty()) change->isr = std::move(rest);
-    return change;
+/// The broker is back: it leads the partitions that have waited for it.
+[[nodiscard]] Status giveLeadership(const ControlContext& context, std::int32_t broker, RecordList& records) {
+  const auto waits = [](const PartitionImage& partition) { return partition.leader == kNoLeader; };
+  return changePartitions(context, records, waits, [&](auto& change) { change.bringOnline(broker); });
+}
+
+/// A broker whose disks are all new copies the partitions again that another broker leads.
+[[nodiscard]] Status restartReplicas(const ControlContext& context, const protocol::BrokerRegistrationRequest& request,
+                                     RecordList& records) {
+  const std::int32_t id = request.brokerId;
+  const image::BrokerImage* before = context.image.broker(id);
+  const auto& directories = request.logDirs;
+  const auto isOld = [&](const Uuid& directory) { return before != nullptr && contains(before->logDirs, directory); };
+  const bool hasNewDisks = !directories.empty() && std::none_of(directories.begin(), directories.end(), isOld);
+  if (before != nullptr && request.previousBrokerEpoch == before->epoch) return takeLeadership(context, id, records);
+  std::size_t turn = 0;
+  return changePartitions(context, records, hasReplicaOn(id), [&](PartitionChange& change) {
+    change.distrust(id);
+    const PartitionImage& next = change.next();
+    if (hasNewDisks && !next.isr.empty() && !contains(next.isr, id) && !contains(directories, next.directoryOf(id)))
+      change.setDirectory(id, directories[turn++ % directories.size()]);
   });
 }
 
-/// The broker is back: it leads what has waited for it.
-[[nodiscard]] Status giveLeadership(const image::ClusterImage& image, std::int32_t broker, RecordList& records) {
-  return changePartitions(image, records, [&](const image::PartitionImage& partition) {
-    std::optional<protocol::PartitionChangeRecord> change;
-    if (partition.leader == kNoLeader && contains(partition.isr, broker)) change.emplace().leader = broker;
-    return change;
-  });
+/// Adds nothing if the failures are known already.
+[[nodiscard]] Status failDirectories(const ControlContext& context, const image::BrokerImage& broker,
+                                     const std::vector<Uuid>& failed, RecordList& records) {
+  protocol::BrokerRegistrationChangeRecord record;
+  record.brokerId = broker.id;
+  record.brokerEpoch = broker.epoch;
+  record.logDirs = broker.logDirs;
+  if (std::erase_if(record.logDirs, [&](const Uuid& one) { return contains(failed, one); }) == 0 ||
+      record.logDirs.empty())
+    return {};
+  KLAMM_TRY(records.add(record, 2));
+  const auto isLost = [&](const PartitionImage& partition) {
+    const Uuid directory = partition.directoryOf(broker.id);
+    return !directory.isZero() && !contains(record.logDirs, directory);
+  };
+  return changePartitions(context, records, isLost, [&](auto& change) { change.distrust(broker.id); });
 }
 
 [[nodiscard]] Status addFencing(const image::BrokerImage& broker, bool isFenced, RecordList& records) {
@@ -126,7 +127,7 @@ RegistrationOfBroker::RegistrationOfBroker(const ControlContext& context, const 
   record.rack = request.rack;
   record.fenced = true;
   record.logDirs = request.logDirs;
-  if (!outcome.records.add(record, 4) || !takeLeadership(context.image, request.brokerId, outcome.records)) {
+  if (!outcome.records.add(record, 4) || !restartReplicas(context, request, outcome.records)) {
     outcome = {};
     outcome.response.errorCode = ErrorCode::InvalidRegistration;
     return;
@@ -147,12 +148,14 @@ HeartbeatOfBroker::HeartbeatOfBroker(const ControlContext& context, const Reques
   Status made;
   if (leaves && !broker->fenced) {
     made = addFencing(*broker, true, outcome.records);
-    if (made) made = takeLeadership(context.image, broker->id, outcome.records);
+    if (made) made = takeLeadership(context, broker->id, outcome.records);
     response.isFenced = true;
   } else if (!leaves && broker->fenced && response.isCaughtUp) {
     made = addFencing(*broker, false, outcome.records);
-    if (made) made = giveLeadership(context.image, broker->id, outcome.records);
+    if (made) made = giveLeadership(context, broker->id, outcome.records);
     response.isFenced = false;
+  } else {
+    made = failDirectories(context, *broker, request.offlineLogDirs, outcome.records);
   }
   response.shouldShutDown = request.wantShutDown;
   if (made) return;
@@ -162,9 +165,8 @@ HeartbeatOfBroker::HeartbeatOfBroker(const ControlContext& context, const Reques
 
 FencingOfBroker::FencingOfBroker(const ControlContext& context, const Request& request) {
   const image::BrokerImage* broker = context.image.broker(request.broker);
-  if (broker == nullptr || broker->fenced) return;
-  const bool made =
-      addFencing(*broker, true, outcome.records) && takeLeadership(context.image, broker->id, outcome.records);
+  if (broker == nullptr || broker->fenced || broker->epoch != request.epoch) return;
+  const bool made = addFencing(*broker, true, outcome.records) && takeLeadership(context, broker->id, outcome.records);
   if (!made) outcome = {{}, {ErrorCode::UnknownServerError}};
 }
 
@@ -187,7 +189,9 @@ RemovalOfBroker::RemovalOfBroker(const ControlContext& context, const Request& r
   protocol::UnregisterBrokerRecord record;
   record.brokerId = broker->id;
   record.brokerEpoch = broker->epoch;
-  const bool made = takeLeadership(context.image, broker->id, outcome.records) && outcome.records.add(record, 0);
+  const auto forget = [&](PartitionChange& change) { change.distrust(broker->id); };
+  const bool made =
+      changePartitions(context, outcome.records, hasReplicaOn(broker->id), forget) && outcome.records.add(record, 0);
   if (made) return;
   outcome = {};
   outcome.response.errorCode = ErrorCode::UnknownServerError;

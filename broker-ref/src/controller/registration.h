@@ -11,7 +11,7 @@
 namespace klamm::broker::controller {
 
 /// A broker's process begins. It is fenced until a heartbeat says that it has read the metadata up to its registration,
-/// and nobody leads the partitions that it led.
+/// and it leaves the in-sync replicas. It stays eligible to lead only if its last process stopped cleanly.
 ///
 /// A second process with the id of a live broker is refused, unless it listens where that one did: then the first has
 /// ended.
@@ -33,18 +33,16 @@ class HeartbeatOfBroker {
   Outcome<protocol::BrokerHeartbeatResponse> outcome;
 };
 
-/// A broker has been silent for broker.session.timeout.ms.
+/// A broker has been silent for broker.session.timeout.ms, or its port refuses connections.
 class FencingOfBroker {
  public:
   struct Request {
     std::int32_t broker = -1;
-  };
-  struct Response {
-    ErrorCode errorCode = ErrorCode::None;
+    std::int64_t epoch = -1;  ///< a later process of the broker is left alone
   };
   FencingOfBroker(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<Response> outcome;
+  Outcome<InternalResponse> outcome;
 };
 
 /// A controller's process begins, and reports its listeners and the feature levels that it supports.

@@ -17,9 +17,9 @@
 #include "handlers/handler.h"
 #include "handlers/leader_hint.h"
 #include "handlers/let_go.h"
-#include "handlers/topic_cursor.h"
 #include "log/validator.h"
 #include "replica/replica_manager.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -161,7 +161,13 @@ struct Fetch {
   static FetchParams paramsOf(const Context& context, const Request& request) {
     const auto most = static_cast<std::int32_t>(
         std::min<std::int64_t>(context.broker.config.number("fetch.max.bytes"), request.maxBytes));
-    return {.replicaId = context.version() >= kReplicaState ? request.replicaState.replicaId : request.replicaId,
+    const std::int32_t replica =
+        context.version() >= kReplicaState ? request.replicaState.replicaId : request.replicaId;
+    const std::int64_t epoch = request.replicaState.replicaEpoch;
+    const image::BrokerImage* broker = context.broker.image->broker(replica);
+    return {.replicaId = replica,
+            .replicaEpoch = epoch,
+            .mayJoinIsr = broker != nullptr && broker->isActive() && (epoch == -1 || epoch == broker->epoch),
             .maxWait = Millis(std::max(0, request.maxWaitMs)),
             .minBytes = std::min(request.minBytes, most),
             .maxBytes = most,

@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "handlers/handler.h"
-#include "handlers/topic_cursor.h"
 #include "replica/replica_manager.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "handlers/group_request.h"
 #include "handlers/let_go.h"
-#include "handlers/topic_cursor.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "handlers/group_request.h"
-#include "handlers/topic_cursor.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

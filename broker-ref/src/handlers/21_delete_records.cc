@@ -8,8 +8,8 @@
 
 #include "controller/effective_config.h"
 #include "handlers/handler.h"
-#include "handlers/topic_cursor.h"
 #include "replica/replica_manager.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -5,8 +5,8 @@
 #include "protocol/23_offset_for_leader_epoch.h"
 
 #include "handlers/handler.h"
-#include "handlers/topic_cursor.h"
 #include "replica/replica_manager.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -13,9 +13,9 @@
 #include <utility>
 
 #include "handlers/cluster_view.h"
-#include "handlers/topic_cursor.h"
 #include "log/log_manager.h"
 #include "replica/replica_manager.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

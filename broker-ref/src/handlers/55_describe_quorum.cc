@@ -7,7 +7,7 @@
 #include "protocol/55_describe_quorum.h"
 
 #include "handlers/cluster_view.h"
-#include "handlers/topic_cursor.h"
+#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -4,6 +4,12 @@
 
 namespace klamm::broker::image {
 
+Uuid PartitionImage::directoryOf(std::int32_t broker) const noexcept {
+  for (std::size_t i = 0; i < std::min(replicas.size(), directories.size()); ++i)
+    if (replicas[i] == broker) return directories[i];
+  return {};
+}
+
 const BrokerEndpoint* BrokerImage::endpoint(std::string_view listener) const noexcept {
   for (const BrokerEndpoint& endpoint : endpoints) {
     if (endpoint.listener == listener) return &endpoint;

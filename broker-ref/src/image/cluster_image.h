@@ -1,6 +1,7 @@
 #pragma once
 // What the committed metadata records add up to: topics, partitions, brokers, configurations, features. Immutable.
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -17,6 +18,11 @@ namespace klamm::broker::image {
 /// In place of a log directory that a broker had and has no more: its replicas are offline. Kafka's DirectoryId.LOST.
 inline constexpr Uuid kLostDirectory{0, 1};
 
+template <class T>
+[[nodiscard]] bool contains(const std::vector<T>& list, const T& item) {
+  return std::find(list.begin(), list.end(), item) != list.end();
+}
+
 /// Threading: immutable.
 struct PartitionImage {
   std::int32_t leader = -1;  ///< -1: none at the moment
@@ -30,6 +36,8 @@ struct PartitionImage {
   std::vector<Uuid> directories = {};  ///< one per replica
   std::vector<std::int32_t> eligibleLeaderReplicas = {};
   std::vector<std::int32_t> lastKnownElr = {};
+  /// Returns the log directory of the broker's replica, or zero if none is assigned.
+  [[nodiscard]] Uuid directoryOf(std::int32_t broker) const noexcept;
   friend bool operator==(const PartitionImage&, const PartitionImage&) = default;
 };
 
@@ -63,6 +71,8 @@ struct BrokerImage {
   std::optional<std::vector<Uuid>> cordonedLogDirs = {};
   bool fenced = true;
   bool inControlledShutdown = false;
+  /// Only an active broker may lead or join the in-sync replicas.
+  [[nodiscard]] bool isActive() const noexcept { return !fenced && !inControlledShutdown; }
   [[nodiscard]] const BrokerEndpoint* endpoint(std::string_view listener) const noexcept;
 };
 

@@ -19,8 +19,9 @@ struct SupportedFeature {
 inline constexpr std::string_view kMetadataVersion = "metadata.version";
 inline constexpr std::int16_t kMetadataLevel = 33;
 inline constexpr std::int16_t kOldestMetadataLevel = 30;
+inline constexpr std::string_view kElrVersion = "eligible.leader.replicas.version";
 inline constexpr auto kSupportedFeatures = std::to_array<SupportedFeature>({
-    {"eligible.leader.replicas.version", 0, 0},
+    {kElrVersion, 0, 1},
     {"group.version", 0, 0},
     {"kraft.version", 0, 1},
     {kMetadataVersion, kOldestMetadataLevel, kMetadataLevel},

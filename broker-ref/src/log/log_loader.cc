@@ -258,7 +258,9 @@ Status LogLoader::completeEpochs(bool hasFile) {
       }));
     }
   }
-  // The checkpoint may be older than the batches, when power was lost.
+  // The checkpoint may be older than the batches: power was lost, or a follower has replaced them.
+  if (!recovered_.empty() && recovered_.front().epoch >= 0 && epochs.latest() != recovered_.back())
+    (void)epochs.truncateFromEnd(recovered_.front().startOffset);
   for (const EpochEntry& entry : recovered_) {
     const auto latest = epochs.latest();
     if (!latest || entry.epoch > latest->epoch) (void)epochs.assign(entry.epoch, entry.startOffset);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "log/checkpoint.h"
+#include "log/directory_marks.h"
 #include "log/log_loader.h"
 
 namespace klamm::broker::log {
@@ -21,17 +22,6 @@ constexpr const char* kStray = "-stray";
 constexpr const char* kMetadataTopic = "__cluster_metadata";
 /// So many logs are flushed together: more would hold up the loop while their jobs are made.
 constexpr std::size_t kLogsPerFlush = 1'000;
-
-/// "NAME.<32 hex digits>-delete": nobody but a broker gives such names.
-[[nodiscard]] bool isDeleted(std::string_view folder) noexcept {
-  constexpr std::string_view kSuffix = "-delete";
-  constexpr std::size_t kDigits = 32;
-  if (folder.size() <= 1 + kDigits + kSuffix.size() || !folder.ends_with(kSuffix)) return false;
-  folder.remove_suffix(kSuffix.size());
-  const std::string_view unique = folder.substr(folder.size() - kDigits);
-  return folder[folder.size() - kDigits - 1] == '.' &&
-         unique.find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos;
-}
 
 }  // namespace
 
@@ -87,6 +77,10 @@ Status LogManager::openDirectory(const std::string& path, bool holdsPartitions) 
   LogDirectory directory{.path = path, .holdsPartitions = holdsPartitions};
   KLAMM_TRY_ASSIGN(directory.lock, disk.lock(path + "/.lock"));
   KLAMM_TRY_ASSIGN(directory.cleanShutdown, disk.exists(path + kCleanShutdown));
+  if (directory.cleanShutdown) {
+    KLAMM_TRY_ASSIGN(const std::string mark, disk.readText(path + kCleanShutdown));
+    directory.cleanEpoch = epochOfCleanMark(mark);
+  }
   KLAMM_TRY_ASSIGN(const bool hasBoot, disk.exists(path + kBoot));
   if (hasBoot && !options_.bootId.empty()) {
     KLAMM_TRY_ASSIGN(const std::string boot, disk.readText(path + kBoot));
@@ -577,7 +571,13 @@ Status LogManager::markClean(std::size_t index) {
   if (unclean_.contains(index)) return {};
   // Logs that were not opened this time are as the last stop left them: if that was no clean one, this is none either.
   if (!directory.cleanShutdown && !hasOpenedAll(directory)) return {};
-  return options_.disk->replace(directory.path + kCleanShutdown, asBytes("{\"version\":0,\"brokerEpoch\":-1}"));
+  const std::string mark = cleanMark(std::max(brokerEpoch_, cleanBrokerEpoch()));
+  return options_.disk->replace(directory.path + kCleanShutdown, asBytes(mark));
+}
+
+std::int64_t LogManager::cleanBrokerEpoch() const {
+  const auto agrees = [this](const auto& one) { return one.cleanEpoch == directories_.front().cleanEpoch; };
+  return std::all_of(directories_.begin(), directories_.end(), agrees) ? directories_.front().cleanEpoch : -1;
 }
 
 Status LogManager::close() {

@@ -35,9 +35,10 @@ struct LogDirectory {
   std::string path = {};
   Uuid id = {};  ///< directory.id of meta.properties
   bool online = true;
-  bool holdsPartitions = true;  ///< false for a metadata.log.dir that is not in log.dirs
-  bool cleanShutdown = false;   ///< the mark of a clean stop was there when it was opened
-  bool powerLost = true;        ///< the operating system may have been restarted since a broker used it last
+  bool holdsPartitions = true;   ///< false for a metadata.log.dir that is not in log.dirs
+  bool cleanShutdown = false;    ///< the mark of a clean stop was there when it was opened
+  std::int64_t cleanEpoch = -1;  ///< the broker epoch that this mark names
+  bool powerLost = true;         ///< the operating system may have been restarted since a broker used it last
   std::unique_ptr<FolderLock> lock = {};
   std::map<TopicPartition, CheckpointedOffsets> folders = {};  ///< partitions that have a folder here
 };
@@ -123,6 +124,10 @@ class LogManager {
   [[nodiscard]] CheckpointedOffsets metadataOffsets() const;
   /// The metadata log could not be closed: its directory is not marked clean.
   void doubtMetadata() { unclean_.insert(metadataDirectory_); }
+  /// Returns the broker epoch in which all directories were closed cleanly, or -1.
+  [[nodiscard]] std::int64_t cleanBrokerEpoch() const;
+  /// Sets the epoch that the mark of a clean stop will name.
+  void setBrokerEpoch(std::int64_t epoch) noexcept { brokerEpoch_ = epoch; }
   /// Closes every log, writes the checkpoints and the mark of a clean stop, releases the locks.
   [[nodiscard]] Status close();
 
@@ -164,6 +169,7 @@ class LogManager {
   /// Removed, but the checkpoints on the disk may name them. With the number of the removal: the same name may come and
   /// go again while the checkpoints are written.
   std::map<TopicPartition, std::uint64_t> stale_;
+  std::int64_t brokerEpoch_ = -1;
   std::uint64_t removals_ = 0;
   std::uint64_t checkpoints_ = 0;  ///< how often they were put together
   std::unordered_set<Uuid> deletedTopics_;

@@ -47,10 +47,6 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
     result.maxTimestamp = std::max(result.maxTimestamp, batch.header.maxTimestamp);
   }
   if (broken_) return refuse(broken_);
-  if (bytes > static_cast<std::size_t>(config_.segmentBytes)) {
-    return refuse({ErrorCode::RecordListTooLarge, fmt::format("{}: {} bytes in one append exceed segment.bytes {}",
-                                                              name_, bytes, config_.segmentBytes)});
-  }
   const std::int64_t last = batches.back().header.lastOffset();
   if (auto rolled = rollIfNeeded(bytes, result.maxTimestamp, last, nowMillis); !rolled) return refuse(rolled.error());
 
@@ -103,7 +99,9 @@ AppendResult PartitionLog::appendAsLeader(const Buffer& bytes, const AppendOptio
     return result;
   }
   std::int64_t next = logEndOffset_;
+  std::size_t size = 0;
   for (StampedBatch& batch : found.batches) {
+    size += batch.bytes.size();
     if (options.origin == AppendOrigin::Client && batch.header.hasProducerId()) {
       SequenceVerdict verdict = producers_->check(batch.header);
       if (verdict.error) {
@@ -122,6 +120,11 @@ AppendResult PartitionLog::appendAsLeader(const Buffer& bytes, const AppendOptio
     batch.header.partitionLeaderEpoch = options.leaderEpoch;
     batch.stamp();
     next = batch.header.nextOffset();
+  }
+  if (size > static_cast<std::size_t>(config_.segmentBytes)) {
+    result.error = {ErrorCode::RecordListTooLarge, fmt::format("{}: {} bytes in one append exceed segment.bytes {}",
+                                                               name_, size, config_.segmentBytes)};
+    return result;
   }
   result = appendBatches(found.batches, options.nowMillis);
   if (!result.error && config_.messageTimestampType == TimestampType::LogAppendTime)
@@ -218,16 +221,29 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
   return LogLoader::restoreProducers(*this);
 }
 
+DiskWorker::Job PartitionLog::syncCut() const {
+  const std::string segment = segments_.rbegin()->second->paths().front();
+  return [disk = &disk_, paths = std::vector{segment, folder_}, epochs = epochs_->text()]() -> Status {
+    KLAMM_TRY(disk->sync(paths));
+    return disk->replace(paths.back() + "/leader-epoch-checkpoint", asBytes(epochs));
+  };
+}
+
 Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
   if (broken_) return fail(broken_);
   ++truncations_;
-  while (!segments_.empty()) KLAMM_TRY(dropSegment(segments_.rbegin()->first));
   auto segment =
       std::make_unique<Segment>(disk_, folder_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
   segment->setActive(true);
-  KLAMM_TRY(segment->create(0));
+  Status replaced;
+  while (replaced && !segments_.empty()) replaced = dropSegment(segments_.rbegin()->first);
+  if (replaced) replaced = segment->create(0);
   ++nameChanges_;
   segments_.emplace(offset, std::move(segment));
+  if (!replaced) {
+    takeOffline(replaced.error());
+    return replaced;
+  }
   logStartOffset_ = logEndOffset_ = highWatermark_ = recoveryPoint_ = offset;
   epochs_->clear();
   producers_->clear();

@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "log/disk.h"
+#include "log/disk_worker.h"
 #include "log/flush_job.h"
 #include "log/leader_epochs.h"
 #include "log/log_config.h"
@@ -101,6 +102,8 @@ class PartitionLog {
   [[nodiscard]] AppendResult appendAsFollower(const Buffer& batches, std::int64_t nowMillis);
   /// Cuts everything from `offset` on; see segment.h for how a batch that straddles it is treated.
   [[nodiscard]] Status truncateTo(std::int64_t offset);
+  /// Returns the job that makes a truncation durable. Until it has run, a loss of power may mix old records with new.
+  [[nodiscard]] DiskWorker::Job syncCut() const;
   /// Drops everything and starts again at `offset`.
   [[nodiscard]] Status truncateFullyAndStartAt(std::int64_t offset);
   /// Hides everything below `offset` (DeleteRecords).

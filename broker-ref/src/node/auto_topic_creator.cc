@@ -4,8 +4,8 @@
 #include <iterator>
 
 #include "controller/control.h"
-#include "controller/placement.h"
 #include "controller/topics_control.h"
+#include "raft/raft_driver.h"
 
 namespace klamm::broker {
 namespace {
@@ -16,6 +16,15 @@ void configure(Topic& topic, std::string_view name, std::string value) {
   auto& config = topic.configs.emplace_back();
   config.name = name;
   config.value = std::move(value);
+}
+
+/// A voter that has never started may be a broker too. Without it an internal topic would keep too few replicas.
+[[nodiscard]] std::int64_t expectedBrokers(const BrokerContext& context) {
+  const image::ClusterImage& image = *context.image;
+  const auto& voters = context.raft.core().voterSet().voters;
+  return std::ssize(image.brokers()) + std::count_if(voters.begin(), voters.end(), [&](const raft::Voter& voter) {
+           return !image.brokers().contains(voter.id) && !image.controllers().contains(voter.id);
+         });
 }
 
 }  // namespace
@@ -37,8 +46,7 @@ Topic AutoTopicCreator::settingsOf(const std::string& name) const {
   topic.name = name;
   topic.numPartitions = -1;
   topic.replicationFactor = -1;
-  const auto brokers =
-      std::min(controller::kMostReplicas, static_cast<std::int64_t>(context_->image->liveBrokers().size()));
+  const std::int64_t brokers = expectedBrokers(*context_);
   const auto internal = [&](std::int64_t partitions, std::int64_t replicas, std::string_view policy,
                             std::string_view compression, std::string_view segment) {
     topic.numPartitions = static_cast<std::int32_t>(partitions);

@@ -59,6 +59,7 @@ void BrokerLifecycle::speak() {
   request.brokerId = options_.registration.brokerId;
   request.brokerEpoch = epoch_;
   request.currentMetadataOffset = options_.metadataOffset();
+  request.offlineLogDirs = options_.offlineDirectories();
   request.wantShutDown = left_ != nullptr;
   ask(std::move(request), &controller::QuorumController::heartbeat, &BrokerLifecycle::answered);
 }
@@ -87,7 +88,7 @@ void BrokerLifecycle::answered(const Result<protocol::BrokerHeartbeatResponse>& 
   }
   if (error != ErrorCode::None) return speakAfter(kSoon);
   isFenced_ = response->isFenced;
-  if (left_ && response->shouldShutDown) return std::exchange(left_, nullptr)();
+  if (left_ && response->shouldShutDown) return left_();
   speakAfter(isFenced_ || left_ ? Duration(kSoon) : options_.interval);
 }
 

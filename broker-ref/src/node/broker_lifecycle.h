@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "controller/quorum_controller.h"
 #include "net/loop.h"
@@ -25,6 +26,7 @@ class BrokerLifecycle {
     protocol::BrokerRegistrationRequest registration = {};
     Duration interval = std::chrono::seconds(2);  ///< broker.heartbeat.interval.ms
     std::function<std::int64_t()> metadataOffset = {};
+    std::function<std::vector<Uuid>()> offlineDirectories = {};
     net::Loop* loop = nullptr;
     Log log = {};
   };

@@ -9,53 +9,33 @@
 namespace klamm::broker {
 namespace {
 
-[[nodiscard]] client::ClientSettings settingsFor(const ControllerChannel::Options& options) {
-  client::ClientSettings settings;
-  settings.clientId = fmt::format("node-{}", options.nodeId);
-  settings.requestTimeout = options.requestTimeout;
-  settings.connectionSetupTimeout = settings.connectionSetupTimeoutMax = options.requestTimeout;
-  settings.reconnectBackoff = settings.reconnectBackoffMax = std::chrono::milliseconds(20);
-  settings.rebootstrap = settings.checkCluster = false;
-  settings.tls = options.tls;
-  settings.bootstrap = options.bootstrapServers;
-  return settings;
-}
-
 constexpr std::int16_t kFirstWithReplicaState = 15;
-
-/// Nobody listens there: the process has ended, or has not begun.
-[[nodiscard]] bool isRefusal(const Error& error) { return error.context().find("refused") != std::string::npos; }
 
 }  // namespace
 
-ControllerChannel::ControllerChannel(const Options& options)
-    : options_(options),
-      settings_(settingsFor(options)),
-      network_(settings_, *options.transport, *options.random, options.log) {}
-
 void ControllerChannel::learnAddress(std::int32_t controller) {
   if (const raft::VoterListener* address = raft_->addressOf(controller, options_.listener))
-    network_.learn({{.id = controller, .host = address->host, .port = address->port}});
+    peers_.learn(controller, {address->host, address->port});
 }
 
 void ControllerChannel::leaderChanged() {
   const std::int32_t leader = raft_->core().leaderId();
   if (leader < 0 || leader == leader_) return;
   if (const std::int32_t before = std::exchange(leader_, leader); before >= 0)
-    network_.disconnect(before, client::Channel::General, Error(ErrorCode::Cancelled, "another controller leads"));
+    peers_.network().disconnect(before, client::Channel::General,
+                                Error(ErrorCode::Cancelled, "another controller leads"));
 }
 
-ControllerChannel::~ControllerChannel() { close(); }
-
-std::string ControllerChannel::failures() const {
+std::string ControllerChannel::failures() {
   std::string all;
   const auto add = [&](std::int32_t node, const std::string& name) {
-    Error why = network_.status(node, client::Channel::Coordinator).lastFailure;
-    if (!why) why = network_.status(node, client::Channel::Fetch).lastFailure;
+    Error why = peers_.network().status(node, client::Channel::Coordinator).lastFailure;
+    if (!why) why = peers_.network().status(node, client::Channel::Fetch).lastFailure;
     if (why) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, why.message());
   };
   for (const raft::Voter& voter : raft_->core().voterSet().voters) add(voter.id, fmt::format("node {}", voter.id));
-  for (std::int32_t node = 0; const net::Endpoint& server : options_.bootstrapServers) add(--node, server.toString());
+  for (std::int32_t node = 0; const net::Endpoint& server : options_.peers.bootstrapServers)
+    add(--node, server.toString());
   return all;
 }
 

@@ -3,16 +3,11 @@
 
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/logging.h"
-#include "base/random.h"
-#include "client/client.h"
-#include "client/socket_network_client.h"
-#include "net/transport.h"
+#include "node/peer_client.h"
 #include "raft/raft_driver.h"
 
 namespace klamm::broker {
@@ -24,21 +19,15 @@ namespace klamm::broker {
 class ControllerChannel final : public raft::QuorumNetwork {
  public:
   struct Options {
-    net::Transport* transport = nullptr;
-    Random* random = nullptr;
+    PeerClient::Options peers = {};
     std::string clusterId = {};
-    std::int32_t nodeId = -1;
-    std::shared_ptr<const net::TlsContext> tls = {};
     Duration requestTimeout = std::chrono::seconds(2);  ///< controller.quorum.request.timeout.ms
-    Log log = {};
-    std::vector<net::Endpoint> bootstrapServers = {};
-    std::string listener = {};  ///< the name of the controllers' listener to use
+    std::string listener = {};                          ///< the name of the controllers' listener to use
     std::vector<raft::VoterListener> ownListeners = {};
     std::int32_t fetchBytes = 1024 * 1024;     ///< controller.quorum.fetch.max.bytes
     std::int32_t snapshotBytes = 1024 * 1024;  ///< controller.quorum.fetch.snapshot.max.bytes
   };
-  explicit ControllerChannel(const Options& options);
-  ~ControllerChannel() override;
+  explicit ControllerChannel(const Options& options) : options_(options), peers_(options.peers) {}
 
   /// Takes the addresses of controllers from this driver. Must be called before the first request.
   void attach(raft::RaftDriver& raft) noexcept { raft_ = &raft; }
@@ -51,23 +40,11 @@ class ControllerChannel final : public raft::QuorumNetwork {
   void ask(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& how,
            Callback&& callback) {
     learnAddress(controller);
-    if (!cut_.contains(controller))
-      return network_.send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
-    // As a request that gets lost on its way.
-    const auto lost = std::make_shared<std::decay_t<Callback>>(std::forward<Callback>(callback));
-    (void)options_.transport->loop().schedule(options_.transport->loop().now() + how.timeout, [lost] {
-      (*lost)(Result<typename Request::Response>(fail(ErrorCode::RequestTimedOut, "the link is cut")));
-    });
+    peers_.ask(controller, channel, std::move(request), how, std::forward<Callback>(callback));
   }
   /// Why controllers could not be reached last: "node 2: ...; node 3: ...".
-  [[nodiscard]] std::string failures() const;
-  /// For tests: nothing reaches this controller any more, until heal().
-  void cut(std::int32_t controller) { cut_.insert(controller); }
-  void heal() { cut_.clear(); }
-  /// Every request completes; nothing is sent any more.
-  void close() {
-    if (!std::exchange(isClosed_, true)) network_.shutDown();
-  }
+  [[nodiscard]] std::string failures();
+  [[nodiscard]] PeerClient& peers() noexcept { return peers_; }
 
  private:
   void learnAddress(std::int32_t controller);
@@ -77,10 +54,7 @@ class ControllerChannel final : public raft::QuorumNetwork {
   Options options_;
   raft::RaftDriver* raft_ = nullptr;
   std::int32_t leader_ = -1;
-  client::ClientSettings settings_;
-  client::SocketNetworkClient network_;
-  std::set<std::int32_t> cut_;
-  bool isClosed_ = false;
+  PeerClient peers_;
 };
 
 }  // namespace klamm::broker

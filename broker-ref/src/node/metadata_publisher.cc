@@ -15,13 +15,6 @@ namespace {
 constexpr auto kSlice = Slices::kSlice;
 constexpr auto kRetryEvery = std::chrono::seconds(1);
 
-/// The log directory to which the broker's replica is assigned; zero: none yet.
-[[nodiscard]] Uuid directoryOf(const image::PartitionImage& partition, std::int32_t broker) {
-  for (std::size_t i = 0; i < std::min(partition.replicas.size(), partition.directories.size()); ++i)
-    if (partition.replicas[i] == broker) return partition.directories[i];
-  return {};
-}
-
 /// It was missing at the start. The image cannot tell: it shows an earlier start until this one is registered.
 [[nodiscard]] bool isMissing(const Uuid& directory, const log::LogManager& logs) {
   const auto& all = logs.directories();
@@ -139,7 +132,7 @@ void MetadataPublisher::apply(const image::TopicImage& topic, std::int32_t p, co
   const image::PartitionImage& partition = topic.partitions[static_cast<std::size_t>(p)];
   const PartitionAssignment assignment{
       {topic.name, p},          topic.id,           partition.leader, partition.leaderEpoch,
-      partition.partitionEpoch, partition.replicas, partition.isr,    directoryOf(partition, context_.nodeId)};
+      partition.partitionEpoch, partition.replicas, partition.isr,    partition.directoryOf(context_.nodeId)};
   if (isMissing(assignment.directory, context_.logs)) {
     context_.replicas.takeOffline({assignment.partition});
     context_.log.error(

@@ -13,12 +13,14 @@
 #include "log/log_manager.h"
 #include "node/auto_topic_creator.h"
 #include "node/broker_lifecycle.h"
+#include "node/broker_watch.h"
 #include "node/controller_channel.h"
 #include "node/controller_lifecycle.h"
 #include "node/controller_proxy.h"
 #include "node/log_directories.h"
 #include "node/metadata_publisher.h"
 #include "node/quorum_config.h"
+#include "node/replication.h"
 #include "node/snapshot_scheduler.h"
 #include "raft/raft_driver.h"
 #include "replica/replica_manager.h"
@@ -60,6 +62,9 @@ struct Node::Parts {
   std::unique_ptr<BrokerContext> context;
   std::unique_ptr<BrokerContext> controllerContext;
   std::unique_ptr<MetadataPublisher> publisher;
+  std::unique_ptr<PeerClient> brokerPeers;  ///< these three only with a channel
+  std::unique_ptr<Replication> replication;
+  std::unique_ptr<BrokerWatch> brokerWatch;
   Timer controllerTimer{options.loop, [this] {
                           controller->expire(options.loop.now());
                           armController();
@@ -77,7 +82,9 @@ struct Node::Parts {
   [[nodiscard]] Status startAlone();
   [[nodiscard]] Status startMember();
   [[nodiscard]] Status openQuorum();
+  void wirePeers();
   void makeLifecycles();
+  [[nodiscard]] Result<bool> isAlone();
   void publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
                MetadataPublisher::Done applied);
   void imageApplied();
@@ -123,13 +130,10 @@ Status Node::Parts::openQuorum() {
   quorum.core.self.directory = logs->metadataDirectory().id;
   if (!quorum.isController || !quorum.ownListeners.empty()) {
     channel = std::make_unique<ControllerChannel>(ControllerChannel::Options{
-        .transport = options.transport,
-        .random = &options.random,
+        .peers = {options.transport, &options.random, nodeId, options.tls, quorum.requestTimeout,
+                  quorum.bootstrapServers},
         .clusterId = identity.clusterId,
-        .nodeId = nodeId,
-        .tls = options.tls,
         .requestTimeout = quorum.requestTimeout,
-        .bootstrapServers = quorum.bootstrapServers,
         .listener = quorum.listener,
         .ownListeners = quorum.ownListeners,
         .fetchBytes = static_cast<std::int32_t>(options.config.number("controller.quorum.fetch.max.bytes")),
@@ -166,6 +170,13 @@ controller::BrokerRegistration Node::Parts::registration() const {
   registration.endpoints = options.endpoints;
   if (options.config.isSet("broker.rack")) registration.rack = std::string(options.config.text("broker.rack"));
   return registration;
+}
+
+/// Only a node that is alone may simply lead all of its partitions.
+Result<bool> Node::Parts::isAlone() {
+  if (!quorum.isBroker || !raft->core().isSoleVoter()) return false;
+  KLAMM_TRY_ASSIGN(const bool knowsOthers, controller->knowsOtherBrokers());
+  return !knowsOthers || !channel;
 }
 
 Status Node::Parts::startAlone() {
@@ -224,6 +235,8 @@ void Node::Parts::makeLifecycles() {
   image::addSupportedFeatures(how.registration.features);
   how.registration.rack = self.rack;
   how.registration.logDirs = self.logDirs;
+  how.registration.previousBrokerEpoch = logs->cleanBrokerEpoch();
+  how.offlineDirectories = [this] { return logs->offlineDirectories(); };
   how.interval = std::chrono::milliseconds(options.config.number("broker.heartbeat.interval.ms"));
   how.metadataOffset = [this] { return isPublishing ? context->image->offset() : -1; };
   how.loop = &options.loop;
@@ -238,6 +251,7 @@ void Node::Parts::publish(std::shared_ptr<const image::ClusterImage> image, imag
   controllerContext->image = image;
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
+  if (brokerWatch && delta.brokersChanged) brokerWatch->wake();
   if (!isPublishing) {
     const image::BrokerImage* self = image->broker(nodeId);
     if (self == nullptr || self->incarnation != incarnation) return applied();
@@ -285,11 +299,6 @@ void Node::Parts::wire() {
     proxy = std::make_unique<ControllerProxy>(*controller, *raft, *channel, options.loop,
                                               [this]() -> const image::ClusterImage& { return *context->image; });
     changes = proxy.get();
-    makeLifecycles();
-    controller->onLeaderChanged([this] {
-      channel->leaderChanged();
-      if (controllerLifecycle) controllerLifecycle->wake();
-    });
   }
   context.reset(new BrokerContext{nodeId, identity.clusterId, options.config, options.loop, options.loop.clock(),
                                   options.log, controller->image(), *changes, topicCreator, *logs, *replicas, *groups,
@@ -299,6 +308,7 @@ void Node::Parts::wire() {
       nodeId, identity.clusterId, options.config, options.loop, options.loop.clock(), options.log, context->image,
       *controller, topicCreator, *logs, *replicas, *groups, slices, compute, *raft, controller.get()});
   publisher = std::make_unique<MetadataPublisher>(*context, options.worker);
+  if (channel) wirePeers();
   publisher->onApplied([this] { imageApplied(); });
   controller->onPublished([this](auto image, auto delta, auto applied) {
     publish(std::move(image), std::move(delta), std::move(applied));
@@ -306,6 +316,21 @@ void Node::Parts::wire() {
   controller->onDeadlineChanged([this] { armController(); });
   controller->onFailed([this](const Error& error) {
     fail(Error(error.code(), "the metadata log cannot be written any more: " + error.message()));
+  });
+}
+
+void Node::Parts::wirePeers() {
+  makeLifecycles();
+  brokerPeers =
+      std::make_unique<PeerClient>(PeerClient::Options{options.transport, &options.random, nodeId, options.brokerTls});
+  replication = std::make_unique<Replication>(
+      ReplicaFetcher::Options{*context, *brokerPeers, options.worker, options.brokerListener});
+  if (quorum.isController)
+    brokerWatch = std::make_unique<BrokerWatch>(*controllerContext, *brokerPeers, options.brokerListener);
+  controller->onLeaderChanged([this] {
+    channel->leaderChanged();
+    if (controllerLifecycle) controllerLifecycle->wake();
+    if (brokerWatch) brokerWatch->wake();
   });
 }
 
@@ -352,7 +377,8 @@ Result<std::unique_ptr<Node>> Node::start(Options options) {
   parts->incarnation = Uuid::random(given.random);
   KLAMM_TRY(parts->openMetadata());
   KLAMM_TRY(parts->openQuorum());
-  KLAMM_TRY(parts->quorum.isBroker && parts->raft->core().isSoleVoter() ? parts->startAlone() : parts->startMember());
+  KLAMM_TRY_ASSIGN(const bool isAlone, parts->isAlone());
+  KLAMM_TRY(isAlone ? parts->startAlone() : parts->startMember());
   parts->takeFailures();
   if (parts->failure) return fail(*parts->failure);
   return std::unique_ptr<Node>(new Node(std::move(parts)));
@@ -364,18 +390,27 @@ BrokerContext& Node::controllerContext() noexcept { return *parts_->controllerCo
 
 void Node::leave(std::function<void()> done) {
   if (!parts_->lifecycle || parts_->context->image->brokers().size() < 2) return done();
+  if (!parts_->options.config.flag("controlled.shutdown.enable")) return done();
   parts_->lifecycle->leave(std::chrono::seconds(1), std::move(done));
 }
 
-void Node::cut(std::int32_t controller) {
-  if (parts_->channel) parts_->channel->cut(controller);
+void Node::cut(std::int32_t node) {
+  if (!parts_->channel) return;
+  parts_->channel->peers().cut(node);
+  parts_->brokerPeers->cut(node);
 }
 void Node::heal() {
-  if (parts_->channel) parts_->channel->heal();
+  if (!parts_->channel) return;
+  parts_->channel->peers().heal();
+  parts_->brokerPeers->heal();
 }
 raft::Leadership Node::leadership() const noexcept { return parts_->raft->leadership(); }
 
 void Node::close() {
+  if (parts_->lifecycle) parts_->logs->setBrokerEpoch(parts_->lifecycle->epoch());
+  parts_->brokerWatch.reset();
+  parts_->replication.reset();
+  if (parts_->brokerPeers) parts_->brokerPeers->close();
   parts_->slices.close();
   parts_->publisher->close();
   parts_->groups->close();
@@ -385,7 +420,7 @@ void Node::close() {
   parts_->controllerLifecycle.reset();
   parts_->snapshots.reset();
   parts_->raft->close();
-  if (parts_->channel) parts_->channel->close();
+  if (parts_->channel) parts_->channel->peers().close();
   parts_->controllerTimer.cancel();
 }
 

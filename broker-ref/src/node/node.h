@@ -50,8 +50,10 @@ class Node {
     /// Called once, on the loop, when the node cannot go on, as its last log directory has failed or its metadata
     /// cannot be written: its owner must stop it.
     std::function<void(Error)> failed = {};
-    net::Transport* transport = nullptr;              ///< to other controllers; a node that is alone needs none
+    net::Transport* transport = nullptr;              ///< to other nodes; a node that is alone needs none
     std::shared_ptr<const net::TlsContext> tls = {};  ///< towards them; null: plain
+    std::string brokerListener = "PLAINTEXT";         ///< where it reaches other brokers
+    std::shared_ptr<const net::TlsContext> brokerTls = {};
     std::string clusterId = {};  ///< for empty folders; empty: only a node that is alone takes them, and chooses
     /// Called once, on the loop, when a member of a cluster may serve clients.
     std::function<void()> live = {};
@@ -74,8 +76,8 @@ class Node {
   [[nodiscard]] BrokerContext& controllerContext() noexcept;
   /// Hands over to others, in a second at most.
   void leave(std::function<void()> done);
-  /// For tests: this controller is not reached any more, until heal().
-  void cut(std::int32_t controller);
+  /// For tests: that node is not reached any more, until heal().
+  void cut(std::int32_t node);
   void heal();
   /// Who leads the metadata quorum. Any thread.
   [[nodiscard]] raft::Leadership leadership() const noexcept;

@@ -243,19 +243,6 @@ Status MetadataLog::truncateTo(std::int64_t offset) {
   return {};
 }
 
-log::DiskWorker::Job MetadataLog::syncCut() {
-  return [this, epochs = log_->leaderEpochs().text()]() -> Status {
-    KLAMM_TRY_ASSIGN(const auto entries, options_.disk->list(options_.folder));
-    std::vector<std::string> paths{options_.folder};
-    for (const log::FolderEntry& entry : entries) {
-      if (entry.name.ends_with(".log")) paths.push_back(options_.folder + "/" + entry.name);
-    }
-    KLAMM_TRY(options_.disk->sync(paths));
-    // Otherwise a restart would give the epochs of the old records to the ones that replace them.
-    return options_.disk->replace(options_.folder + "/leader-epoch-checkpoint", asBytes(epochs));
-  };
-}
-
 // --- syncing ---------------------------------------------------------------------------------------------------------
 
 Status MetadataLog::syncNow() {

@@ -76,7 +76,7 @@ class MetadataLog final : public QuorumLog {
   /// ones.
   [[nodiscard]] Status truncateTo(std::int64_t offset);
   /// Returns the job that makes the cut durable.
-  [[nodiscard]] log::DiskWorker::Job syncCut();
+  [[nodiscard]] log::DiskWorker::Job syncCut() const { return log_->syncCut(); }
   /// Whole batches from `offset` on, the first however large.
   [[nodiscard]] Result<Parts> read(std::int64_t offset, std::size_t maxBytes);
 

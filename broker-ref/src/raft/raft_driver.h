@@ -89,6 +89,7 @@ class RaftDriver {
   /// Returns where a voter or the leader listens, preferably under this name. Null if that is not known.
   [[nodiscard]] const VoterListener* addressOf(std::int32_t node, std::string_view listener) const;
 
+  [[nodiscard]] MetadataLog& metadataLog() noexcept { return log_; }
   [[nodiscard]] const QuorumCore& core() const noexcept { return core_; }
   /// Who leads. Threading: any thread.
   [[nodiscard]] Leadership leadership() const noexcept {

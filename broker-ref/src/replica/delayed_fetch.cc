@@ -29,7 +29,7 @@ bool DelayedFetch::readNext() {
   if (found_.size() == wanted_.size()) return false;
   // Whatever the limits, the first batch of the first partition that has any comes whole (KIP-74): else a consumer with
   // a small limit would never get past a large batch.
-  FetchedPartition found = manager_.readOne(params_, wanted_[found_.size()], budget_, bytes_ == 0);
+  FetchedPartition found = manager_.readOne(params_, wanted_[found_.size()], budget_, bytes_ == 0, isFirstRead_);
   const std::uint64_t size = found.records.size();
   budget_ -= std::min(budget_, size);
   bytes_ += size;
@@ -47,6 +47,7 @@ void DelayedFetch::readAll() {
 }
 
 bool DelayedFetch::answerIfEnough() {
+  isFirstRead_ = false;
   const auto enough = static_cast<std::uint64_t>(std::max(0, params_.minBytes));
   const bool waitingHelps = !wanted_.empty() && !mustAnswer_ && !(isLimited_ && bytes_ > 0);
   const bool answers = !waitingHelps || bytes_ >= enough || deadline_ <= manager_.loop_.now();
@@ -65,9 +66,7 @@ bool DelayedFetch::tryComplete() {
   readsAgain_ = wanted_.size() > kReadInPlace;
   if (readsAgain_) return true;
   readAll();
-  const bool answered = answerIfEnough();
-  manager_.wakeAfterFollowers();
-  return answered;
+  return answerIfEnough();
 }
 
 void DelayedFetch::expire() {
@@ -76,7 +75,6 @@ void DelayedFetch::expire() {
   if (readsAgain_) return;
   readAll();
   (void)answerIfEnough();
-  manager_.wakeAfterFollowers();
 }
 
 void DelayedFetch::left(std::unique_ptr<DelayedOperation> self) {

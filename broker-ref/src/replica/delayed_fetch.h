@@ -59,6 +59,7 @@ class DelayedFetch final : public DelayedOperation {
   bool isLimited_ = false;
   bool isUncommitted_ = false;  ///< a partition's high watermark was below its end
 
+  bool isFirstRead_ = true;    ///< a later read is no sign of life of a follower
   std::uint64_t arrived_ = 0;  ///< since the last read
   bool readsAgain_ = false;    ///< has left the purgatory for that
 };

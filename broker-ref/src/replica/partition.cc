@@ -7,39 +7,32 @@
 namespace klamm::broker {
 
 Partition::Partition(std::int32_t localBroker, TopicPartition partition, const Uuid& topicId, log::PartitionLog& log)
-    : localBroker_(localBroker), log_(log) {
+    : localBroker_(localBroker), log_(log), inSync_(localBroker) {
   assignment_.partition = std::move(partition);
   assignment_.topicId = topicId;
   assignment_.leaderEpoch = -1;
   assignment_.partitionEpoch = -1;
 }
 
-Status Partition::apply(const PartitionAssignment& assignment) {
+Status Partition::apply(const PartitionAssignment& assignment, TimePoint now) {
   if (assignment.partitionEpoch <= assignment_.partitionEpoch && assignment.leaderEpoch <= assignment_.leaderEpoch)
     return {};
   const bool led = isLeader();
   const bool newEpoch = assignment.leaderEpoch > assignment_.leaderEpoch;
   assignment_ = assignment;
-  if (isLeader()) {
-    if (newEpoch) {
-      // What the followers had under another leader says nothing about this one's log.
-      followers_.clear();
-      epochStartOffset_ = log_.logEndOffset();
-      KLAMM_TRY(log_.startLeaderEpoch(assignment_.leaderEpoch));
-    }
-    for (const std::int32_t broker : assignment_.replicas) {
-      const bool known =
-          std::any_of(followers_.begin(), followers_.end(), [&](const Follower& f) { return f.broker == broker; });
-      if (broker != localBroker_ && !known) followers_.push_back({.broker = broker});
-    }
-    std::erase_if(followers_, [&](const Follower& follower) {
-      return std::find(assignment_.replicas.begin(), assignment_.replicas.end(), follower.broker) ==
-             assignment_.replicas.end();
-    });
-    updateHighWatermark();
-  } else if (led) {
-    resign();
+  // What the followers had under another leader says nothing about this one's log.
+  if (newEpoch) inSync_ = InSyncReplicas(localBroker_);
+  if (!isLeader()) {
+    (void)log_.leaderEpochs().truncateFromEnd(log_.logEndOffset());  // an epoch that it led without a record
+    if (led) resign();
+    return {};
   }
+  if (newEpoch) {
+    epochStartOffset_ = log_.logEndOffset();
+    KLAMM_TRY(log_.startLeaderEpoch(assignment_.leaderEpoch));
+  }
+  inSync_.assign(assignment_.replicas, assignment_.isr, now);
+  updateHighWatermark();
   return {};
 }
 
@@ -86,20 +79,11 @@ bool Partition::isFollower(std::int32_t broker) const noexcept {
          std::find(assignment_.replicas.begin(), assignment_.replicas.end(), broker) != assignment_.replicas.end();
 }
 
-bool Partition::followerFetched(std::int32_t broker, std::int64_t logEndOffset) {
-  for (Follower& follower : followers_)
-    if (follower.broker == broker) follower.logEndOffset = logEndOffset;
-  return updateHighWatermark();
-}
-
 bool Partition::updateHighWatermark() {
   if (!isLeader()) return false;
-  std::int64_t lowest = log_.logEndOffset();
-  for (const Follower& follower : followers_) {
-    const bool inSync =
-        std::find(assignment_.isr.begin(), assignment_.isr.end(), follower.broker) != assignment_.isr.end();
-    if (inSync) lowest = std::min(lowest, follower.logEndOffset);
-  }
+  // Eligible leader replicas have all committed records only because of this (KIP-966).
+  if (assignment_.isr.size() < minInSyncReplicas()) return false;
+  const std::int64_t lowest = inSync_.replicatedEnd(log_.logEndOffset());
   if (lowest <= log_.highWatermark()) return false;
   const std::int64_t now = log_.setHighWatermark(lowest);
   // A listener may append, remove itself or add another: what is gone through is a copy.

@@ -15,6 +15,7 @@
 #include "base/inline_function.h"
 #include "base/uuid.h"
 #include "log/partition_log.h"
+#include "replica/in_sync_replicas.h"
 
 namespace klamm::broker {
 
@@ -65,7 +66,7 @@ class Partition {
 
   /// Takes the metadata's word; an assignment that is not newer (both epochs) is ignored. A new leader epoch is noted
   /// in the log's checkpoint. Listeners hear when leadership is lost.
-  [[nodiscard]] Status apply(const PartitionAssignment& assignment);
+  [[nodiscard]] Status apply(const PartitionAssignment& assignment, TimePoint now);
 
   /// NotLeaderOrFollower when this broker is not the leader; with `epoch` also FencedLeaderEpoch or UnknownLeaderEpoch.
   [[nodiscard]] ErrorCode checkLeader(std::optional<std::int32_t> epoch) const noexcept;
@@ -84,8 +85,10 @@ class Partition {
   [[nodiscard]] Result<bool> isCommitted(std::int64_t offset) const;
   /// Whether this other broker has a replica.
   [[nodiscard]] bool isFollower(std::int32_t broker) const noexcept;
-  /// A follower has fetched up to `logEndOffset`. True when that moved the high watermark.
-  bool followerFetched(std::int32_t broker, std::int64_t logEndOffset);
+  /// The followers, while this broker leads. Call updateHighWatermark() after a change.
+  [[nodiscard]] InSyncReplicas& inSync() noexcept { return inSync_; }
+  /// Moves the high watermark as far as the followers allow. Returns true if it has moved.
+  bool updateHighWatermark();
   /// Hides records below `offset`; -1 is the high watermark. Returns the new log start offset.
   [[nodiscard]] Result<std::int64_t> deleteRecordsBefore(std::int64_t offset);
 
@@ -102,17 +105,11 @@ class Partition {
   void resign();
 
  private:
-  struct Follower {
-    std::int32_t broker = -1;
-    std::int64_t logEndOffset = -1;
-  };
-  bool updateHighWatermark();
-
   std::int32_t localBroker_;
   PartitionAssignment assignment_;
   log::PartitionLog& log_;
   std::int64_t epochStartOffset_ = 0;
-  std::vector<Follower> followers_;
+  InSyncReplicas inSync_;
   std::vector<std::shared_ptr<PartitionListener>> listeners_;
 };
 

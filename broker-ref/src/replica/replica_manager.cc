@@ -10,7 +10,9 @@ namespace klamm::broker {
 
 namespace {
 constexpr Millis kHousekeepingEvery{5'000};
-}
+/// The replica id of tools that read any replica up to its end.
+constexpr std::int32_t kDebuggingConsumer = -2;
+}  // namespace
 
 /// A fetch whose partitions are read one after another. Threading: the manager's.
 struct ReplicaManager::Reading {
@@ -117,7 +119,9 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   Partition& partition = *found;
   const std::int32_t epoch = partition.leaderEpoch();
   const bool led = partition.isLeader();
-  KLAMM_TRY(partition.apply(assignment));
+  KLAMM_TRY(partition.apply(assignment, loop_.now()));
+  if (replication_ != nullptr && replicas.size() > 1 && partition.leaderEpoch() != epoch)
+    replication_->onLeaderChanged(partition);
   if (led && (!partition.isLeader() || partition.leaderEpoch() != epoch)) expireAll(partition);
   progressed(partition);
   return {};
@@ -290,14 +294,15 @@ void ReplicaManager::endWait(Purgatory::Id fetch) {
 }
 
 FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchPartition& wanted, std::uint64_t budget,
-                                         bool minOneMessage) {
+                                         bool minOneMessage, bool isFirstRead) {
   const auto refused = [](ErrorCode code) { return FetchedPartition{.error = code}; };
   Partition* partition = find(wanted.partition);
   if (partition == nullptr) return refused(whyMissing(wanted.partition));
   if (!wanted.topicId.isZero() && wanted.topicId != partition->topicId())
     return refused(ErrorCode::InconsistentTopicId);
-  if (const ErrorCode error = partition->checkLeader(wanted.currentLeaderEpoch); error != ErrorCode::None)
-    return refused(error);
+  const ErrorCode error = partition->checkLeader(wanted.currentLeaderEpoch);
+  const bool readsFollower = error == ErrorCode::NotLeaderOrFollower && params.replicaId == kDebuggingConsumer;
+  if (error != ErrorCode::None && !readsFollower) return refused(error);
   const bool follower = params.replicaId >= 0;
   if (follower && !partition->isFollower(params.replicaId)) return refused(ErrorCode::NotLeaderOrFollower);
 
@@ -305,7 +310,7 @@ FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchP
   FetchedPartition result{.highWatermark = log.highWatermark(),
                           .lastStableOffset = log.lastStableOffset(),
                           .logStartOffset = log.logStartOffset(),
-                          .isUncommitted = log.highWatermark() < log.logEndOffset(),
+                          .isUncommitted = !follower && log.highWatermark() < log.logEndOffset(),
                           .takenIn = log.bytesTakenIn()};
   if (wanted.lastFetchedEpoch) {
     const log::EpochEntry end = log.leaderEpochs().endOffsetFor(*wanted.lastFetchedEpoch, log.logEndOffset());
@@ -316,29 +321,48 @@ FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchP
     }
   }
   const bool committed = params.isolation == IsolationLevel::ReadCommitted;
-  constexpr std::int32_t kDebuggingConsumer = -2;
   const std::int64_t upTo = follower || params.replicaId == kDebuggingConsumer ? log.logEndOffset()
                             : committed                                        ? log.lastStableOffset()
                                                                                : log.highWatermark();
   const auto most = std::min<std::uint64_t>(budget, static_cast<std::uint64_t>(std::max(0, wanted.maxBytes)));
   auto read = log.read(wanted.fetchOffset, most, upTo, minOneMessage);
   if (!read) {
-    if (read.error().code() == ErrorCode::OffsetOutOfRange) return refused(ErrorCode::OffsetOutOfRange);
+    if (read.error().code() == ErrorCode::OffsetOutOfRange)
+      return {.error = ErrorCode::OffsetOutOfRange, .logStartOffset = follower ? log.logStartOffset() : -1};
     options_.log.error("{}: fetch at {}: {}", log.name(), wanted.fetchOffset, read.error().context());
     return refused(read.error().code());
   }
-  if (follower && partition->followerFetched(params.replicaId, wanted.fetchOffset)) {
-    result.highWatermark = log.highWatermark();
-    wokenByFollowers_.push_back(wanted.partition);
-  }
+  if (follower && isFirstRead) noteFollower(*partition, params, wanted.fetchOffset);
   result.records = std::move(read->records);
   result.isLimited = read->isLimited;
   return result;
 }
 
+void ReplicaManager::noteFollower(Partition& partition, const FetchParams& params, std::int64_t offset) {
+  const FollowerFetch fetch{params.replicaId, params.replicaEpoch, params.mayJoinIsr, offset, loop_.now()};
+  // An earlier leader may have committed everything below the start of this epoch.
+  const std::int64_t required = std::max(partition.highWatermark(), partition.epochStartOffset());
+  if (partition.inSync().onFetch(fetch, partition.logEndOffset(), required) && replication_ != nullptr)
+    replication_->onProposal(partition);
+  if (offset > partition.highWatermark()) wokenByFollowers_.push_back(partition.topicPartition());
+}
+
+void ReplicaManager::dropLaggingFollowers(Duration maxLag) {
+  const TimePoint now = loop_.now();
+  for (const auto& [name, partition] : partitions_) {
+    if (partition->inSync().dropLagging(partition->logEndOffset(), now, maxLag) && replication_ != nullptr)
+      replication_->onProposal(*partition);
+    if (partition->isLeader() && partition->highWatermark() < partition->logEndOffset())
+      wokenByFollowers_.push_back(name);
+  }
+  wakeAfterFollowers();
+}
+
 void ReplicaManager::wakeAfterFollowers() {
-  for (const TopicPartition& where : std::exchange(wokenByFollowers_, {}))
-    if (Partition* partition = find(where)) progressed(*partition);
+  for (const TopicPartition& where : std::exchange(wokenByFollowers_, {})) {
+    Partition* partition = find(where);
+    if (partition != nullptr && partition->updateHighWatermark()) progressed(*partition);
+  }
 }
 
 Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std::int64_t timestamp,

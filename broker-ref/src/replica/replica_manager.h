@@ -52,7 +52,9 @@ struct FetchPartition {
 };
 
 struct FetchParams {
-  std::int32_t replicaId = -1;  ///< a follower's broker id; -1 for consumers
+  std::int32_t replicaId = -1;     ///< a follower's broker id; -1 for consumers
+  std::int64_t replicaEpoch = -1;  ///< its broker epoch
+  bool mayJoinIsr = false;         ///< see FollowerFetch
   Millis maxWait{500};
   std::int32_t minBytes = 1;
   std::int32_t maxBytes = 0x7FFFFFFF;
@@ -90,6 +92,16 @@ struct ListedOffset {
 struct EpochEndOffset {
   std::int32_t leaderEpoch = -1;
   std::int64_t endOffset = -1;
+};
+
+/// Talks to other nodes on behalf of replicated partitions. Threading: called on the manager's loop.
+class ReplicationListener {
+ public:
+  virtual ~ReplicationListener() = default;
+  /// The partition has a new leader epoch.
+  virtual void onLeaderChanged(const Partition& partition) = 0;
+  /// The partition proposes other in-sync replicas.
+  virtual void onProposal(const Partition& partition) = 0;
 };
 
 /// The partitions of one loop. A broker with several loops has one ReplicaManager on each and hands a request's
@@ -141,6 +153,11 @@ class ReplicaManager {
   [[nodiscard]] FetchSessions& fetchSessions() noexcept { return fetchSessions_; }
   [[nodiscard]] ProducerIds& producerIds() noexcept { return producerIds_; }
 
+  // --- replication ---------------------------------------------------------------------------------------------------
+  void setReplicationListener(ReplicationListener* listener) noexcept { replication_ = listener; }
+  /// Lets each led partition propose to drop the followers that have lagged for longer than `maxLag`.
+  void dropLaggingFollowers(Duration maxLag);
+
   // --- requests ------------------------------------------------------------------------------------------------------
   /// Appends to a partition that this broker leads; answers when `requiredAcks` replicas have it, or the time is up.
   void append(const TopicPartition& partition, const Buffer& batches, const AppendParams& params, AppendCallback done);
@@ -176,8 +193,9 @@ class ReplicaManager {
   void settle(std::unique_ptr<DelayedFetch> fetch);
 
   [[nodiscard]] FetchedPartition readOne(const FetchParams& params, const FetchPartition& wanted, std::uint64_t budget,
-                                         bool minOneMessage);
-  /// Wakes what waits on partitions whose high watermark a follower's fetch has moved.
+                                         bool minOneMessage, bool isFirstRead);
+  void noteFollower(Partition& partition, const FetchParams& params, std::int64_t offset);
+  /// Moves the high watermarks that followers may have freed, and wakes the requests that wait for them.
   void wakeAfterFollowers();
   /// Tries what waits for the partition.
   void progressed(Partition& partition, std::uint64_t bytes = 0);
@@ -201,6 +219,7 @@ class ReplicaManager {
   std::unordered_map<Purgatory::Id, DelayedFetch*> reading_;  ///< fetches that are being read in slices
   FetchSessions fetchSessions_;
   ProducerIds producerIds_;
+  ReplicationListener* replication_ = nullptr;
   std::vector<TopicPartition> wokenByFollowers_;
   net::TimerId timer_ = 0;
   TimePoint timerAt_ = {};

@@ -40,6 +40,8 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   void hold();
   void release();
 
+  std::uint64_t number = 0;  ///< its key in the server
+
  private:
   class Target;
   friend class Target;

@@ -230,8 +230,19 @@ Result<std::vector<ListenerConfig>> controllerListenersOf(const config::BrokerCo
 Result<std::shared_ptr<const net::TlsContext>> tlsToControllers(const config::BrokerConfig& config) {
   const auto names = config.list("controller.listener.names");
   if (names.empty()) return nullptr;
+  return tlsTo(config, upper(names.front()));
+}
+
+std::string interBrokerListener(const config::BrokerConfig& config, const std::vector<ListenerConfig>& own) {
+  if (config.isSet("inter.broker.listener.name")) return upper(std::string(config.text("inter.broker.listener.name")));
+  const std::string byProtocol = upper(std::string(config.text("security.inter.broker.protocol")));
+  const bool isOwn = std::any_of(own.begin(), own.end(), [&](const auto& one) { return one.name == byProtocol; });
+  return isOwn || own.empty() ? byProtocol : own.front().name;
+}
+
+Result<std::shared_ptr<const net::TlsContext>> tlsTo(const config::BrokerConfig& config, const std::string& listener) {
   KLAMM_TRY_ASSIGN(const auto protocols, protocolMap(config));
-  const auto protocol = protocols.find(upper(names.front()));
+  const auto protocol = protocols.find(listener);
   if (protocol == protocols.end() || protocol->second != SecurityProtocol::Ssl) return nullptr;
   return tlsOf(config, protocol->first, net::TlsRole::Client);
 }

@@ -36,5 +36,11 @@ struct ListenerConfig {
 [[nodiscard]] Result<std::vector<ListenerConfig>> controllerListenersOf(const config::BrokerConfig& config);
 /// How this node connects to the listeners of controllers: by the "ssl.*" keys of the first one; null for plain ones.
 [[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsToControllers(const config::BrokerConfig& config);
+/// Returns the name of the listener that brokers use among themselves. `own` are this node's listeners for clients.
+[[nodiscard]] std::string interBrokerListener(const config::BrokerConfig& config,
+                                              const std::vector<ListenerConfig>& own);
+/// Returns how to secure connections to this listener of other nodes, or null if it is plain.
+[[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsTo(const config::BrokerConfig& config,
+                                                                   const std::string& listener);
 
 }  // namespace klamm::broker::server

@@ -51,7 +51,7 @@ Server::Server(net::Transport& transport, const HandlerTable& handlers, BrokerCo
 Server::~Server() {
   *alive_ = false;
   bound_.clear();
-  for (auto& [raw, connection] : connections_) {
+  for (auto& [number, connection] : connections_) {
     if (const auto alive = connection.lock()) alive->shutDown(transport_.loop().now());
   }
   if (sweep_ != 0) transport_.loop().cancel(sweep_);
@@ -117,21 +117,22 @@ std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig&
   }
   auto client = std::make_shared<ClientConnection>(*this, listener.name, listener.protocol, connection);
   if (!started_) client->hold();
-  connections_.emplace(client.get(), client);
+  client->number = ++accepted_;
+  connections_.emplace(client->number, client);
   if (sweep_ == 0 && sweeping_.empty()) scheduleSweep();
   return client;
 }
 
 void Server::start() {
   started_ = true;
-  for (auto& [raw, connection] : connections_) {
+  for (auto& [number, connection] : connections_) {
     if (const auto alive = connection.lock()) alive->release();
   }
 }
 
 void Server::forget(ClientConnection& connection, const std::string& ip) {
   counts_.leave(ip);
-  connections_.erase(&connection);
+  connections_.erase(connection.number);
 }
 
 /// One timer for all connections, and none while there are none.
@@ -144,7 +145,7 @@ void Server::scheduleSweep() {
 void Server::sweepIdle() {
   sweep_ = 0;
   sweeping_.reserve(connections_.size());
-  for (auto& [raw, connection] : connections_) sweeping_.push_back(connection);
+  for (auto& [number, connection] : connections_) sweeping_.push_back(connection);
   sweepOn();
 }
 
@@ -180,7 +181,7 @@ void Server::close(TimePoint deadline) {
   bound_.clear();
   auto connections = std::move(connections_);
   connections_.clear();
-  for (auto& [raw, connection] : connections) {
+  for (auto& [number, connection] : connections) {
     if (const auto alive = connection.lock()) alive->shutDown(deadline);
     closing_.push_back(std::move(connection));
   }

@@ -100,7 +100,8 @@ class Server {
   Log log_;
   ConnectionCounts counts_;
   std::vector<Bound> bound_;
-  std::unordered_map<ClientConnection*, std::weak_ptr<ClientConnection>> connections_;
+  std::map<std::uint64_t, std::weak_ptr<ClientConnection>> connections_;  ///< in the order of their arrival
+  std::uint64_t accepted_ = 0;
   std::vector<std::weak_ptr<ClientConnection>> closing_;
   std::vector<std::weak_ptr<ClientConnection>> sweeping_;  ///< to be looked at in the sweep that is under way
   net::TimerId sweep_ = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "net/loop.h"
+#include <vector>
 
 namespace klamm::quorum {
 
@@ -26,6 +27,12 @@ class Events {
   }
   void cancel(std::uint64_t id) {
     std::erase_if(events_, [id](const auto& event) { return event.first.second == id; });
+  }
+  /// Destroys the events of processes that have ended, while the objects that they refer to still exist.
+  void dropDead() {
+    std::vector<Event> dead;
+    for (auto& [when, event] : events_)
+      if (event.owner != nullptr && !event.owner->isAlive) dead.push_back({std::move(event.task)});
   }
   /// Lets time pass up to `until`. False when so much happens that time does not pass.
   [[nodiscard]] bool runUntil(TimePoint until) {

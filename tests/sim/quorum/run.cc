@@ -388,11 +388,4 @@ class Quorum {
 
 Report run(std::uint64_t seed, std::size_t events) { return Quorum(seed, events).run(); }
 
-std::string runSeed(std::uint64_t seed, sim::Totals& totals) {
-  const Report report = run(seed);
-  totals.elections += report.elections;
-  totals.records += report.committed;
-  return report.wrong;
-}
-
 }  // namespace klamm::quorum

@@ -20,7 +20,10 @@ struct Report {
 
 /// Keeps the last `events` as sentences.
 [[nodiscard]] Report run(std::uint64_t seed, std::size_t events = 0);
-/// For a search.
-[[nodiscard]] std::string runSeed(std::uint64_t seed, sim::Totals& totals);
+
+using Simulate = Report (*)(std::uint64_t seed, std::size_t events);
+[[nodiscard]] sim::RunSeed forSearch(Simulate simulate);
+/// The main() of `./dev sim NAME`.
+[[nodiscard]] int runCommand(int argc, char** argv, const std::string& name, Simulate simulate);
 
 }  // namespace klamm::quorum

@@ -70,10 +70,10 @@ TEST_F(Registration, AnInSyncReplicaTakesOverAndKeepsItsOffice) {
 }
 
 TEST_F(Registration, APartitionWaitsForItsLastInSyncReplica) {
-  apply(FencingOfBroker(context(), {1}).outcome.records);
+  apply(FencingOfBroker(context(), {1, image_->broker(1)->epoch}).outcome.records);
   EXPECT_EQ(partition(1).leader, -1);
   EXPECT_EQ(partition(1).isr, std::vector<std::int32_t>{1});
-  apply(FencingOfBroker(context(), {2}).outcome.records);
+  apply(FencingOfBroker(context(), {2, image_->broker(2)->epoch}).outcome.records);
   beat(1);
   EXPECT_EQ(partition(1).leader, 1);
   EXPECT_EQ(partition(0).leader, -1) << "broker 2 alone has all records";

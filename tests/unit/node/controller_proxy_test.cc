@@ -48,7 +48,7 @@ class ControllerProxyTest : public ::testing::Test {
     for (int i = 0; i < 100 && !controller_->isActive(); ++i) loop_.advance(50ms);
     EXPECT_TRUE(controller_->isActive());
     channel_ = std::make_unique<ControllerChannel>(
-        ControllerChannel::Options{&transport_, random_.get(), "cluster", 1, {}, {}});
+        ControllerChannel::Options{{&transport_, random_.get(), 1}, "cluster"});
     channel_->attach(*raft_);
     proxy_ =
         std::make_unique<ControllerProxy>(*controller_, *raft_, *channel_, loop_,
@@ -120,7 +120,7 @@ TEST_F(ControllerProxyTest, TellsNobodyWhenItIsGone) {
   proxy_->describeQuorum([&isTold](const controller::QuorumDescription&) { isTold = true; });
   loop_.runPosted();
   proxy_.reset();  // as in a node that is killed: its connections end last
-  channel_->close();
+  channel_->peers().close();
   loop_.runPosted();
   EXPECT_FALSE(isTold);
 }

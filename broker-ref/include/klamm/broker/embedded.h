@@ -16,8 +16,8 @@ namespace broker {
 
 /// What to start. All fields have defaults.
 struct EmbeddedOptions {
-  /// Nodes of the cluster, 1 to 9. Several elect a controller among them; each is a broker, too. Records have one
-  /// replica so far: the partitions of a node that is gone wait for it.
+  /// Nodes of the cluster, 1 to 9. Several elect a controller among them; each is a broker, too. A topic with
+  /// several replicas stays available when a node is gone.
   int brokers = 1;
   /// Kafka's broker keys, e.g. {"num.partitions", "3"}. `listeners`, `log.dirs` and `node.id` are chosen unless given.
   std::map<std::string, std::string> config = {};

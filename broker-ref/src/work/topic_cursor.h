@@ -1,10 +1,10 @@
 #pragma once
-// Where a sliced handler stands in a request's topics and their partitions.
+// Where sliced work stands in a request's topics and their partitions.
 
 #include <cstddef>
 #include <functional>
 
-namespace klamm::broker::handlers {
+namespace klamm::broker {
 
 /// Goes through lists within lists, one partition per call:
 ///
@@ -36,4 +36,4 @@ class TopicCursor {
   std::size_t partition_ = 0;
 };
 
-}  // namespace klamm::broker::handlers
+}  // namespace klamm::broker

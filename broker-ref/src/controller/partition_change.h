@@ -1,0 +1,84 @@
+#pragma once
+// The one place that chooses a partition's leader, in-sync replicas (ISR) and eligible leader replicas (ELR, KIP-966).
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "controller/control.h"
+
+namespace klamm::broker::controller {
+
+inline constexpr std::int32_t kNoLeader = -1;
+inline constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
+
+/// What a topic's configuration says about elections. Threading: a value.
+struct ElectionRules {
+  std::size_t minInSync = 1;
+  bool allowsUnclean = false;
+  bool hasElr = false;
+
+  [[nodiscard]] static ElectionRules of(const ControlContext& context, const image::TopicImage& topic);
+};
+
+/// Collects changes to one partition and elects its leader. The first available replica of these leads:
+///
+///     the present leader > the ISR > the ELR, if the ISR is empty > the last known leader, if both are empty
+///     > any replica, if unclean elections are allowed
+///
+/// The high watermark stands still while the ISR is smaller than min.insync.replicas. A replica that leaves the ISR
+/// then has every committed record and stays eligible, unless it loses unsynced data.
+///
+/// Threading: one thread; the image outlives it.
+class PartitionChange {
+ public:
+  PartitionChange(const image::ClusterImage& image, const image::TopicImage& topic, std::int32_t index,
+                  const ElectionRules& rules);
+
+  /// The replica's broker is fenced, or its disk has failed.
+  void takeOffline(std::int32_t broker);
+  /// The same, and the replica may lack records that it has acknowledged.
+  void distrust(std::int32_t broker);
+  /// The broker is being unfenced.
+  void bringOnline(std::int32_t broker) noexcept { online_ = broker; }
+  /// Begins a new partition epoch even with the same replicas, which fences the leader's earlier proposals.
+  void setIsr(std::vector<std::int32_t> isr);
+  void setDirectory(std::int32_t broker, const Uuid& directory);
+  void preferFirstReplica() noexcept { prefersFirst_ = true; }
+
+  /// Elects the leader and adds a record if anything has changed. Call it once.
+  [[nodiscard]] Status finish(RecordList& records);
+  /// The partition with the changes so far.
+  [[nodiscard]] const image::PartitionImage& next() const noexcept { return next_; }
+
+ private:
+  [[nodiscard]] bool isAvailable(std::int32_t broker) const;
+  [[nodiscard]] std::int32_t firstAvailable(const std::vector<std::int32_t>& among) const;
+  void updateElr();
+  void elect();
+
+  const image::ClusterImage& image_;
+  Uuid topicId_;
+  std::int32_t index_;
+  ElectionRules rules_;
+  const image::PartitionImage& before_;
+  image::PartitionImage next_;
+  std::int32_t offline_ = -1;
+  std::int32_t online_ = -1;
+  std::int32_t distrusted_ = -1;
+  bool prefersFirst_ = false;
+  bool isIsrSet_ = false;
+};
+
+/// Calls `edit` for each partition that `selects` accepts, and adds the resulting records.
+[[nodiscard]] Status changePartitions(const ControlContext& context, RecordList& records,
+                                      const std::function<bool(const image::PartitionImage&)>& selects,
+                                      const std::function<void(PartitionChange&)>& edit);
+
+/// Empties the ELR of the topic's partitions, or of all topics if the name is empty: their high watermarks may move on.
+/// Partitions without a leader keep theirs, as it names the only replicas that can lead them.
+[[nodiscard]] Status clearElr(const image::ClusterImage& image, std::string_view topic, RecordList& records);
+
+}  // namespace klamm::broker::controller

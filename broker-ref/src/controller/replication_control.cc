@@ -1,0 +1,135 @@
+#include "controller/replication_control.h"
+
+#include <algorithm>
+#include <numeric>
+
+namespace klamm::broker::controller {
+namespace {
+
+using image::contains;
+using Proposal = protocol::AlterPartitionRequest::PartitionData;
+enum ElectionType : std::int8_t { kPreferred = 0, kUnclean = 1 };
+
+[[nodiscard]] const image::PartitionImage* partitionOf(const image::TopicImage* topic, std::int32_t index) {
+  const auto at = static_cast<std::size_t>(index);
+  return topic != nullptr && at < topic->partitions.size() ? &topic->partitions[at] : nullptr;
+}
+
+[[nodiscard]] std::vector<std::int32_t> isrOf(const Proposal& asked) {
+  std::vector<std::int32_t> isr = asked.newIsr;
+  for (const auto& member : asked.newIsrWithEpochs) isr.push_back(member.brokerId);
+  return isr;
+}
+
+[[nodiscard]] ErrorCode check(const image::ClusterImage& image, const image::PartitionImage& partition,
+                              std::int32_t leader, const Proposal& asked) {
+  // A leader that knows a later state than this controller has heard of a later controller.
+  if (asked.leaderEpoch > partition.leaderEpoch || asked.partitionEpoch > partition.partitionEpoch)
+    return ErrorCode::NotController;
+  if (asked.leaderEpoch < partition.leaderEpoch) return ErrorCode::FencedLeaderEpoch;
+  if (leader != partition.leader) return ErrorCode::InvalidRequest;
+  if (asked.partitionEpoch < partition.partitionEpoch) return ErrorCode::InvalidUpdateVersion;
+  const std::vector<std::int32_t> isr = isrOf(asked);
+  const auto known = std::count_if(partition.replicas.begin(), partition.replicas.end(),
+                                   [&](std::int32_t replica) { return contains(isr, replica); });
+  if (std::cmp_not_equal(known, isr.size()) || !contains(isr, leader)) return ErrorCode::InvalidRequest;
+  for (const std::int32_t replica : isr) {
+    const image::BrokerImage* broker = image.broker(replica);
+    if (broker == nullptr || !broker->isActive()) return ErrorCode::IneligibleReplica;
+  }
+  for (const auto& member : asked.newIsrWithEpochs) {
+    const bool hasRestarted = member.brokerEpoch != -1 && member.brokerEpoch != image.broker(member.brokerId)->epoch;
+    if (hasRestarted) return ErrorCode::IneligibleReplica;
+  }
+  return ErrorCode::None;
+}
+
+}  // namespace
+
+bool IsrChange::step() {
+  const image::BrokerImage* leader = context_.image.broker(request_.brokerId);
+  if (leader == nullptr || leader->epoch != request_.brokerEpoch) {
+    outcome.response.errorCode = ErrorCode::StaleBrokerEpoch;
+    return false;
+  }
+  return cursor_.step(
+      request_.topics, &Request::TopicData::partitions,
+      [this](const auto& topic) { outcome.response.topics.emplace_back().topicId = topic.topicId; },
+      [this](const auto& topic, const auto& asked) { change(context_.image.topic(topic.topicId), asked); });
+}
+
+void IsrChange::change(const image::TopicImage* topic, const Proposal& asked) {
+  auto& result = outcome.response.topics.back().partitions.emplace_back();
+  result.partitionIndex = asked.partitionIndex;
+  const image::PartitionImage* partition = partitionOf(topic, asked.partitionIndex);
+  if (partition == nullptr)
+    result.errorCode = topic == nullptr ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition;
+  else if (!seen_.emplace(topic->id, asked.partitionIndex).second)
+    result.errorCode = ErrorCode::InvalidRequest;
+  else
+    result.errorCode = check(context_.image, *partition, request_.brokerId, asked);
+  if (result.errorCode != ErrorCode::None) return;
+  PartitionChange change(context_.image, *topic, asked.partitionIndex, ElectionRules::of(context_, *topic));
+  change.setIsr(isrOf(asked));
+  if (!change.finish(outcome.records)) result.errorCode = ErrorCode::UnknownServerError;
+  result.leaderId = change.next().leader;
+  result.leaderEpoch = change.next().leaderEpoch;
+  result.isr = change.next().isr;
+  result.partitionEpoch = change.next().partitionEpoch;
+}
+
+LeaderElection::LeaderElection(const ControlContext& context, const Request& request)
+    : context_(context), request_(request) {
+  if (request.topicPartitions) return;
+  for (const auto& topic : context.image.topics()) {
+    all_.push_back({topic->name, std::vector<std::int32_t>(topic->partitions.size())});
+    std::iota(all_.back().partitions.begin(), all_.back().partitions.end(), 0);
+  }
+}
+
+bool LeaderElection::step() {
+  auto& results = outcome.response.replicaElectionResults;
+  return cursor_.step(
+      request_.topicPartitions ? *request_.topicPartitions : all_, &Request::TopicPartitions::partitions,
+      [&](const auto& topic) { results.emplace_back().topic = topic.topic; },
+      [&](const auto& topic, std::int32_t index) {
+        const Status elected = elect(context_.image.topic(topic.topic), index);
+        if (!elected && elected.error().code() == ErrorCode::ElectionNotNeeded && !request_.topicPartitions) return;
+        auto& result = results.back().partitionResult.emplace_back();
+        result.partitionId = index;
+        setError(result, elected ? Error() : elected.error());
+      });
+}
+
+Status LeaderElection::elect(const image::TopicImage* topic, std::int32_t index) {
+  const bool isUnclean = request_.electionType == kUnclean;
+  if (!isUnclean && request_.electionType != kPreferred)
+    return fail(ErrorCode::InvalidRequest, "unknown election type");
+  const image::PartitionImage* partition = partitionOf(topic, index);
+  if (partition == nullptr) return fail(ErrorCode::UnknownTopicOrPartition);
+  const auto isSatisfied = [isUnclean](const image::PartitionImage& one) {
+    return isUnclean ? one.leader != kNoLeader : one.leader == one.replicas.front();
+  };
+  if (isSatisfied(*partition) || elected_.contains({topic->id, index})) return fail(ErrorCode::ElectionNotNeeded);
+  ElectionRules rules = ElectionRules::of(context_, *topic);
+  rules.allowsUnclean = isUnclean;
+  PartitionChange change(context_.image, *topic, index, rules);
+  change.preferFirstReplica();
+  RecordList records;
+  KLAMM_TRY(change.finish(records));
+  if (!isSatisfied(change.next()))
+    return fail(isUnclean ? ErrorCode::EligibleLeadersNotAvailable : ErrorCode::PreferredLeaderNotAvailable);
+  outcome.records.add(std::move(records));
+  elected_.emplace(topic->id, index);
+  return {};
+}
+
+PeriodicElection::PeriodicElection(const ControlContext& context, const Request&) {
+  const bool rebalances = context.config.flag("auto.leader.rebalance.enable");
+  const auto selects = [&](const image::PartitionImage& partition) {
+    return partition.leader == kNoLeader || (rebalances && partition.leader != partition.replicas.front());
+  };
+  if (!changePartitions(context, outcome.records, selects, &PartitionChange::preferFirstReplica)) outcome = {};
+}
+
+}  // namespace klamm::broker::controller

@@ -1,0 +1,62 @@
+#pragma once
+// Requests that change a partition's in-sync replicas or its leader.
+
+#include <cstdint>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "controller/partition_change.h"
+#include "protocol/43_elect_leaders.h"
+#include "protocol/56_alter_partition.h"
+#include "work/topic_cursor.h"
+
+namespace klamm::broker::controller {
+
+/// A leader proposes in-sync replicas. Its broker, leader and partition epochs must be current, and so must the broker
+/// epoch with which each replica has fetched (KIP-903). Threading: one thread.
+class IsrChange {
+ public:
+  using Request = protocol::AlterPartitionRequest;
+  IsrChange(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
+  bool step();
+  Outcome<Request::Response> outcome;
+
+ private:
+  void change(const image::TopicImage* topic, const Request::PartitionData& asked);
+
+  const ControlContext& context_;
+  const Request& request_;
+  TopicCursor cursor_;
+  std::set<std::pair<Uuid, std::int32_t>> seen_;
+};
+
+/// Elects preferred replicas, or any live replica of partitions without a leader (KIP-183, KIP-460).
+/// Threading: one thread.
+class LeaderElection {
+ public:
+  using Request = protocol::ElectLeadersRequest;
+  LeaderElection(const ControlContext& context, const Request& request);
+  bool step();
+  Outcome<Request::Response> outcome;
+
+ private:
+  [[nodiscard]] Status elect(const image::TopicImage* topic, std::int32_t index);
+
+  const ControlContext& context_;
+  const Request& request_;
+  std::vector<Request::TopicPartitions> all_;  ///< for a request that names none
+  TopicCursor cursor_;
+  std::set<std::pair<Uuid, std::int32_t>> elected_;
+};
+
+/// Runs every leader.imbalance.check.interval.seconds: preferred replicas lead again, and partitions whose topic allows
+/// it by now get an unclean leader. Threading: one thread.
+struct PeriodicElection {
+  struct Request {};
+  PeriodicElection(const ControlContext& context, const Request& request);
+  static bool step() { return false; }
+  Outcome<InternalResponse> outcome;
+};
+
+}  // namespace klamm::broker::controller

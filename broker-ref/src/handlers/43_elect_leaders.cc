@@ -1,0 +1,44 @@
+// ElectLeaders: v0-2
+// * Makes the first replica of a partition its leader, if it is in sync
+// Version notes:
+// * v1: unclean elections for partitions without a leader; an error for the whole request
+
+#include "handlers/forward.h"
+
+namespace klamm::broker::handlers {
+namespace {
+
+struct ElectLeaders {
+  using Request = protocol::ElectLeadersRequest;
+  using Response = Request::Response;
+  using Topics = std::vector<Request::TopicPartitions>;
+
+  static void handle(Context& context, Request request, Reply<Response> reply) {
+    const bool isOld = context.version() == 0;
+    auto answer = [reply = std::move(reply), isOld,
+                   asked = isOld ? request.topicPartitions.value_or(Topics()) : Topics()](Response response) mutable {
+      reply(isOld && response.errorCode != ErrorCode::None ? refuseEach(asked, response.errorCode)
+                                                           : std::move(response));
+    };
+    Response refused;
+    refused.errorCode = checkClusterChange(context, request);
+    if (refused.errorCode != ErrorCode::None) return answer(std::move(refused));
+    context.broker.controller.electLeaders(std::move(request), std::move(answer));
+  }
+
+  static Response refuseEach(const Topics& topics, ErrorCode error) {
+    Response response;
+    for (const auto& topic : topics) {
+      auto& result = response.replicaElectionResults.emplace_back();
+      result.topic = topic.topic;
+      for (const std::int32_t partition : topic.partitions) result.partitionResult.push_back({partition, error});
+    }
+    return response;
+  }
+};
+
+}  // namespace
+
+KLAMM_HANDLER(ElectLeaders)
+
+}  // namespace klamm::broker::handlers

@@ -1,0 +1,22 @@
+// AlterPartition: v2-3, on controllers
+// * A partition's leader proposes its in-sync replicas
+// Version notes:
+// * v3: each replica with the broker epoch of its last fetch (KIP-903)
+
+#include "handlers/handler.h"
+
+namespace klamm::broker::handlers {
+namespace {
+
+struct AlterPartition {
+  using Request = protocol::AlterPartitionRequest;
+  static void handle(Context& context, Request request, Reply<Request::Response> reply) {
+    context.broker.controller.alterPartition(std::move(request), std::move(reply));
+  }
+};
+
+}  // namespace
+
+KLAMM_HANDLER(AlterPartition)
+
+}  // namespace klamm::broker::handlers

@@ -1,0 +1,48 @@
+#pragma once
+// Notices at once that the process of another broker has ended.
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "handlers/broker_context.h"
+#include "node/peer_client.h"
+#include "work/timer.h"
+
+namespace klamm::broker {
+
+/// Keeps an idle connection from a controller to each live broker. When it closes and a new one is refused, the active
+/// controller fences the broker without waiting for its session to expire.
+///
+/// A refusal counts only if this process of the broker was reached before: an advertised address may lead elsewhere
+/// from here. Every controller watches, because the active one may die together with its broker.
+///
+/// Threading: the loop.
+class BrokerWatch {
+ public:
+  /// `context` is that of the controller's listeners.
+  BrokerWatch(BrokerContext& context, PeerClient& peers, std::string listener);
+  ~BrokerWatch() { peers_.network().onLost({}); }
+
+  /// Call when the brokers or the active controller have changed.
+  void wake() { timer_.setAfter({}); }
+
+ private:
+  struct Watched {
+    std::int64_t epoch = -1;
+    bool wasReached = false;
+    TimePoint hurriesUntil = {};  ///< afterwards a broker that cannot be reached is tried less often
+    TimePoint nextAttempt = {};
+  };
+  void check();
+  /// Returns when to look again.
+  [[nodiscard]] TimePoint check(const image::BrokerImage& broker, TimePoint now);
+
+  BrokerContext& context_;
+  PeerClient& peers_;
+  std::string listener_;
+  std::map<std::int32_t, Watched> brokers_;
+  Timer timer_;
+};
+
+}  // namespace klamm::broker

@@ -1,0 +1,163 @@
+#include "node/replica_fetcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "work/topic_cursor.h"
+
+namespace klamm::broker {
+namespace {
+
+constexpr std::int16_t kFirstWithReplicaState = 15;
+/// Most errors mean that the leader reads the same metadata a moment later.
+constexpr Millis kFirstBackoff{2};
+constexpr int kFailuresUntilWarning = 12;
+
+}  // namespace
+
+ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
+    : options_(std::move(options)),
+      context_(options_.context),
+      leader_(leader),
+      timer_(context_.loop, [this] { wake(); }) {}
+
+void ReplicaFetcher::add(const Partition& partition) {
+  partitions_[{partition.topicId(), partition.topicPartition().partition}] = {.leaderEpoch = partition.leaderEpoch()};
+  failures_ = 0;
+  timer_.setAfter(Millis(1));  // more may follow
+}
+
+Partition* ReplicaFetcher::find(const Key& key, const Following& following) const {
+  Partition* partition = context_.replicas.find(key.topicId, key.partition);
+  const bool isSame = partition != nullptr && partition->topicId() == key.topicId;
+  return isSame && partition->leaderEpoch() == following.leaderEpoch ? partition : nullptr;
+}
+
+Duration ReplicaFetcher::backoff(int& failures) const {
+  const Millis longest(context_.config.number("replica.fetch.backoff.ms"));
+  return std::clamp(longest, kFirstBackoff, kFirstBackoff * (1 << std::min(failures++, 20)));
+}
+
+/// Producers of a partition that is not in the long poll would wait until that ends.
+void ReplicaFetcher::wake() {
+  if (state_ == State::Idle) return fetch();
+  if (state_ != State::Polling) return;
+  state_ = State::Interrupted;
+  options_.peers.network().disconnect(leader_, client::Channel::Fetch, Error(ErrorCode::Cancelled, "more to fetch"));
+}
+
+TimePoint ReplicaFetcher::addPartitions(protocol::FetchRequest& request) {
+  const auto maxBytes = static_cast<std::int32_t>(context_.config.number("replica.fetch.max.bytes"));
+  const TimePoint now = context_.loop.now();
+  TimePoint next = TimePoint::max();
+  auto at = partitions_.upper_bound(lastServed_);
+  for (std::size_t left = partitions_.size(); left > 0; --left) {
+    if (at == partitions_.end()) at = partitions_.begin();
+    Partition* partition = find(at->first, at->second);
+    if (partition == nullptr) {
+      at = partitions_.erase(at);
+      continue;
+    }
+    auto& [key, following] = *at++;
+    following.isAsked = following.notBefore <= now;
+    if (!following.isAsked) {
+      next = std::min(next, following.notBefore);
+      continue;
+    }
+    if (request.topics.empty() || request.topics.back().topicId != key.topicId)
+      request.topics.emplace_back().topicId = key.topicId;
+    auto& positions = request.topics.back().partitions;
+    positions.push_back(positionOf(partition->log(), key.partition, following.leaderEpoch));
+    positions.back().partitionMaxBytes = maxBytes;
+  }
+  return next;
+}
+
+void ReplicaFetcher::fetch() {
+  timer_.cancel();
+  protocol::FetchRequest request;
+  const TimePoint next = addPartitions(request);
+  if (request.topics.empty()) {
+    if (next != TimePoint::max()) timer_.setAt(next);
+    return;
+  }
+  const config::BrokerConfig& config = context_.config;
+  const image::BrokerImage* self = context_.image->broker(context_.nodeId);
+  if (self == nullptr) return timer_.setAfter(backoff(failures_));
+  if (const auto address = context_.addressOf(leader_, options_.listener)) options_.peers.learn(leader_, *address);
+  // A Fetch that follows an interrupted one does not wait and is not interrupted, so there is always progress.
+  const bool polls = std::exchange(mayPoll_, true);
+  const Millis wait = std::min(Millis(config.number("replica.fetch.wait.max.ms")),
+                               std::chrono::ceil<Millis>(next - context_.loop.now()));
+  request.replicaState = {context_.nodeId, self->epoch};
+  request.maxWaitMs = polls ? static_cast<std::int32_t>(wait.count()) : 0;
+  request.minBytes = static_cast<std::int32_t>(config.number("replica.fetch.min.bytes"));
+  request.maxBytes = static_cast<std::int32_t>(config.number("replica.fetch.response.max.bytes"));
+  state_ = polls ? State::Polling : State::Fetching;
+  options_.peers.ask(
+      leader_, client::Channel::Fetch, std::move(request),
+      {.timeout = Millis(config.number("replica.socket.timeout.ms")), .minVersion = kFirstWithReplicaState},
+      [this, alive = alive_](Result<protocol::FetchResponse> response) {
+        if (*alive) onAnswer(std::move(response));
+      });
+}
+
+void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
+  if (response && response->errorCode != ErrorCode::None) response = fail(response->errorCode);
+  if (!response) {
+    mayPoll_ = std::exchange(state_, State::Idle) != State::Interrupted;
+    if (failures_ == kFailuresUntilWarning)
+      context_.log.warn("cannot fetch from broker {}: {}", leader_, response.error().message());
+    return timer_.setAfter(mayPoll_ ? backoff(failures_) : Duration());
+  }
+  failures_ = 0;
+  state_ = State::Fetching;
+  context_.slices.run(
+      [this, alive = alive_, topics = std::move(response->responses), cursor = TopicCursor()]() mutable {
+        if (!*alive) return false;
+        const auto each = [this](const auto& topic, const auto& answer) {
+          apply({topic.topicId, answer.partitionIndex}, answer);
+        };
+        if (cursor.step(topics, &protocol::FetchResponse::FetchableTopicResponse::partitions, [](const auto&) {}, each))
+          return true;
+        state_ = State::Idle;
+        fetch();
+        return false;
+      });
+}
+
+void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::PartitionData& answer) {
+  const auto found = partitions_.find(key);
+  if (found == partitions_.end() || !std::exchange(found->second.isAsked, false)) return;
+  Following& following = found->second;
+  Partition* partition = find(key, following);
+  if (partition == nullptr) return;
+  const auto followed = follow(partition->log(), following.leaderEpoch, answer, context_.clock.wallMillis());
+  if (!followed) {
+    if (following.failures == kFailuresUntilWarning)
+      context_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_,
+                        followed.error().message());
+    following.notBefore = context_.loop.now() + backoff(following.failures);
+    return;
+  }
+  following.failures = 0;
+  if (answer.records && !answer.records->empty()) lastServed_ = key;
+  if (*followed == Followed::Truncated) syncTruncation(key, *partition);
+}
+
+/// The checkpoints follow the cut: the recovery point and the start of the log may have gone back.
+void ReplicaFetcher::syncTruncation(const Key& key, Partition& partition) {
+  context_.log.info("{}: truncated to offset {} to match broker {}", partition.log().name(), partition.logEndOffset(),
+                    leader_);
+  partitions_.at(key).notBefore = TimePoint::max();
+  options_.worker.run(partition.log().syncCut(),
+                      [this, alive = alive_, key, epoch = partition.leaderEpoch()](const Status&) {
+                        if (!*alive) return;  // a failed sync takes the partition offline
+                        context_.logs.saveCheckpoints(options_.worker, [this, alive, key, epoch] {
+                          if (!*alive) return;
+                          if (const Partition* still = find(key, {.leaderEpoch = epoch})) add(*still);
+                        });
+                      });
+}
+
+}  // namespace klamm::broker

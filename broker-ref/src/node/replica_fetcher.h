@@ -1,0 +1,71 @@
+#pragma once
+// Copies the partitions that one other broker leads.
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "handlers/broker_context.h"
+#include "node/peer_client.h"
+#include "replica/follower.h"
+#include "replica/replica_manager.h"
+#include "work/timer.h"
+
+namespace klamm::broker {
+
+/// Keeps one Fetch under way for all partitions that follow this leader. A partition sits out while it backs off after
+/// an error, or while its truncation is made durable. It is forgotten when it has another leader epoch or is gone.
+///
+/// Threading: the loop.
+class ReplicaFetcher {
+ public:
+  struct Options {
+    BrokerContext& context;
+    PeerClient& peers;
+    log::DiskWorker& worker;
+    std::string listener;  ///< the one that brokers use among themselves
+  };
+  ReplicaFetcher(Options options, std::int32_t leader);
+  ~ReplicaFetcher() { *alive_ = false; }
+
+  void add(const Partition& partition);
+
+ private:
+  struct Key {
+    Uuid topicId;
+    std::int32_t partition = 0;
+    friend auto operator<=>(const Key&, const Key&) = default;
+  };
+  struct Following {
+    std::int32_t leaderEpoch = -1;
+    bool isAsked = false;  ///< the Fetch that is under way names it, in this epoch
+    TimePoint notBefore = {};
+    int failures = 0;
+  };
+  enum class State : std::uint8_t { Idle, Fetching, Polling, Interrupted };
+
+  /// Returns null if the partition no longer follows in this epoch.
+  [[nodiscard]] Partition* find(const Key& key, const Following& following) const;
+  void wake();
+  void fetch();
+  /// Returns when the next partition that sits out is due.
+  [[nodiscard]] TimePoint addPartitions(protocol::FetchRequest& request);
+  void onAnswer(Result<protocol::FetchResponse> response);
+  void apply(const Key& key, const protocol::FetchResponse::PartitionData& answer);
+  void syncTruncation(const Key& key, Partition& partition);
+  [[nodiscard]] Duration backoff(int& failures) const;
+
+  Options options_;
+  BrokerContext& context_;
+  std::int32_t leader_;
+  std::map<Key, Following> partitions_;
+  Key lastServed_ = {};  ///< the next Fetch begins after it, so that a full response starves nobody
+  State state_ = State::Idle;
+  bool mayPoll_ = true;
+  int failures_ = 0;
+  Timer timer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace klamm::broker

@@ -1,0 +1,44 @@
+#pragma once
+// Connects a broker's replicated partitions to their leaders and to the controller.
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "node/replica_fetcher.h"
+
+namespace klamm::broker {
+
+/// Runs a fetcher for each leader, and sends the proposals of led partitions to the controller: all that are waiting in
+/// one AlterPartition, repeated until the metadata settle them.
+///
+/// Threading: the loop.
+class Replication final : private ReplicationListener {
+ public:
+  explicit Replication(ReplicaFetcher::Options options);
+  ~Replication() override;
+
+ private:
+  using Key = std::pair<Uuid, std::int32_t>;  ///< topic id and partition
+  using PartitionEpochs = std::map<Key, std::int32_t>;
+
+  void onLeaderChanged(const Partition& partition) override;
+  void onProposal(const Partition& partition) override;
+  void checkLag();
+  void propose();
+  void onAnswer(const PartitionEpochs& sent, const protocol::AlterPartitionResponse& response);
+
+  ReplicaFetcher::Options options_;
+  BrokerContext& context_;
+  Duration maxLag_;
+  std::map<std::int32_t, std::unique_ptr<ReplicaFetcher>> fetchers_;  ///< by leader
+  std::set<Key> proposing_;
+  bool isAsking_ = false;
+  Timer lagTimer_;
+  Timer proposalTimer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace klamm::broker

@@ -1,0 +1,80 @@
+#include "replica/follower.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace klamm::broker {
+namespace {
+
+[[nodiscard]] bool isEmpty(const log::PartitionLog& log) { return log.logStartOffset() == log.logEndOffset(); }
+
+[[nodiscard]] std::int32_t lastEpoch(log::PartitionLog& log) {
+  return isEmpty(log) ? -1 : log.leaderEpochs().epochOf(log.logEndOffset() - 1);
+}
+
+[[nodiscard]] Result<Followed> startAt(log::PartitionLog& log, std::int64_t offset) {
+  KLAMM_TRY(log.truncateFullyAndStartAt(offset));
+  return Followed::Truncated;
+}
+
+/// If this log lacks the leader's epoch, it is cut to the end of its next lower one, and the next fetch compares again.
+[[nodiscard]] Result<Followed> truncate(log::PartitionLog& log, std::int32_t epoch, std::int64_t leadersEnd) {
+  const log::EpochEntry own = log.leaderEpochs().endOffsetFor(epoch, log.logEndOffset());
+  const std::int64_t end = own.epoch < 0 ? leadersEnd : std::min(leadersEnd, own.startOffset);
+  if (end < 0 || end >= log.logEndOffset())
+    return fail(ErrorCode::CorruptMessage, fmt::format("the leader says that the logs diverge at {}", leadersEnd));
+  KLAMM_TRY(log.truncateTo(end));
+  return log.logEndOffset() < log.logStartOffset() ? startAt(log, log.logEndOffset()) : Followed::Truncated;
+}
+
+/// An answer is sent from the leader's file, which a deposed leader may have rewritten in the meantime.
+[[nodiscard]] Status checkEpochs(const Buffer& batches, std::int32_t last, std::int32_t leaderEpoch) {
+  record::BatchReader reader(batches);
+  for (;;) {
+    KLAMM_TRY_ASSIGN(const auto batch, reader.next());
+    if (!batch) return {};
+    const std::int32_t epoch = batch->header().partitionLeaderEpoch;
+    if (epoch < last || epoch > leaderEpoch) return fail(ErrorCode::FencedLeaderEpoch);
+    last = epoch;
+  }
+}
+
+}  // namespace
+
+FollowerPosition positionOf(log::PartitionLog& log, std::int32_t partition, std::int32_t leaderEpoch) {
+  FollowerPosition position;
+  position.partition = partition;
+  position.currentLeaderEpoch = leaderEpoch;
+  position.fetchOffset = log.logEndOffset();
+  position.lastFetchedEpoch = lastEpoch(log);
+  position.logStartOffset = log.logStartOffset();
+  return position;
+}
+
+Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch,
+                        const protocol::FetchResponse::PartitionData& answer, std::int64_t nowMillis) {
+  const bool isOutOfRange = answer.errorCode == ErrorCode::OffsetOutOfRange && answer.logStartOffset >= 0;
+  if (isOutOfRange && (isEmpty(log) || log.logEndOffset() < answer.logStartOffset))
+    return startAt(log, answer.logStartOffset);
+  if (answer.errorCode != ErrorCode::None) return fail(answer.errorCode);
+  if (answer.divergingEpoch.epoch >= 0)
+    return truncate(log, answer.divergingEpoch.epoch, answer.divergingEpoch.endOffset);
+  Followed result = Followed::Appended;
+  if (answer.records && !answer.records->empty()) {
+    const Buffer batches = answer.records->buffer();
+    KLAMM_TRY(checkEpochs(batches, lastEpoch(log), leaderEpoch));
+    KLAMM_TRY_ASSIGN(const auto first, record::BatchHeader::parse(batches));
+    // DeleteRecords may have moved the leader's start into a batch.
+    if (isEmpty(log) && first.baseOffset >= 0 && first.baseOffset < log.logEndOffset()) {
+      KLAMM_TRY_ASSIGN(result, startAt(log, first.baseOffset));
+    }
+    if (const log::AppendResult appended = log.appendAsFollower(batches, nowMillis); appended.error)
+      return fail(appended.error);
+  }
+  const std::int64_t committed = log.setHighWatermark(std::max(answer.highWatermark, log.highWatermark()));
+  KLAMM_TRY(log.advanceLogStartOffset(std::min(answer.logStartOffset, committed)));
+  return result;
+}
+
+}  // namespace klamm::broker

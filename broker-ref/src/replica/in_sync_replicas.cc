@@ -1,0 +1,93 @@
+#include "replica/in_sync_replicas.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "image/cluster_image.h"
+
+namespace klamm::broker {
+namespace {
+
+/// How long the high watermark waits for a follower that is not in sync yet.
+constexpr Millis kCloseFor{500};
+
+}  // namespace
+
+using image::contains;
+
+void InSyncReplicas::assign(const std::vector<std::int32_t>& replicas, const std::vector<std::int32_t>& isr,
+                            TimePoint now) {
+  proposal_.reset();
+  const std::vector<Follower> before = std::exchange(followers_, {});
+  for (const std::int32_t broker : replicas) {
+    if (broker == leader_) continue;
+    Follower follower{.last = {.broker = broker}};
+    if (contains(isr, broker)) {
+      follower.caughtUpAt = now;
+      for (const Follower& known : before)
+        if (known.last.broker == broker && known.state != State::Lagging) follower = known;
+      follower.state = State::InSync;
+    }
+    followers_.push_back(follower);
+  }
+}
+
+std::vector<InSyncReplicas::Member> InSyncReplicas::committed() const {
+  std::vector<Member> members{{leader_}};
+  for (const Follower& follower : followers_)
+    if (follower.state == State::InSync) members.push_back({follower.last.broker});
+  return members;
+}
+
+bool InSyncReplicas::onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd, std::int64_t requiredEnd) {
+  const auto follower = std::find_if(followers_.begin(), followers_.end(),
+                                     [&](const Follower& one) { return one.last.broker == fetch.broker; });
+  // A late fetch of the broker's previous process says nothing about the present one.
+  if (follower == followers_.end() || fetch.brokerEpoch < follower->last.brokerEpoch) return false;
+  if (fetch.offset >= leaderEnd)
+    follower->caughtUpAt = fetch.time;
+  else if (fetch.offset >= follower->leaderEndAtLastFetch)
+    follower->caughtUpAt = std::max(follower->caughtUpAt, follower->last.time);
+  follower->last = fetch;
+  follower->leaderEndAtLastFetch = leaderEnd;
+  if (follower->state == State::InSync || follower->state == State::Proposed) return false;
+  follower->state = fetch.mayJoin && fetch.time - follower->caughtUpAt < kCloseFor ? State::Close : State::Lagging;
+  if (proposal_ || !fetch.mayJoin) return false;
+  if (fetch.offset < requiredEnd) return false;
+  follower->state = State::Proposed;
+  follower->caughtUpAt = fetch.time;
+  proposal_ = committed();
+  proposal_->push_back({fetch.broker, fetch.brokerEpoch});
+  return true;
+}
+
+bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag) {
+  std::vector<std::int32_t> lagging;
+  for (Follower& follower : followers_) {
+    const Duration lag = now - follower.caughtUpAt;
+    if (follower.state == State::Close && lag >= kCloseFor) follower.state = State::Lagging;
+    if (follower.state == State::InSync && follower.last.offset != leaderEnd && lag > maxLag)
+      lagging.push_back(follower.last.broker);
+  }
+  if (proposal_ || lagging.empty()) return false;
+  proposal_ = committed();
+  std::erase_if(*proposal_, [&](const Member& member) { return contains(lagging, member.broker); });
+  return true;
+}
+
+void InSyncReplicas::onRefused() { proposal_ = committed(); }
+
+void InSyncReplicas::onUnchanged() {
+  proposal_.reset();
+  for (Follower& follower : followers_)
+    if (follower.state == State::Proposed) follower.state = State::Lagging;
+}
+
+std::int64_t InSyncReplicas::replicatedEnd(std::int64_t leaderEnd) const noexcept {
+  std::int64_t end = leaderEnd;
+  for (const Follower& follower : followers_)
+    if (follower.state != State::Lagging) end = std::min(end, follower.last.offset);
+  return end;
+}
+
+}  // namespace klamm::broker

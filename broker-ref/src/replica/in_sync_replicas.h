@@ -1,0 +1,74 @@
+#pragma once
+// What a partition's leader knows of its followers. Pure: no log, socket or clock.
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/clock.h"
+
+namespace klamm::broker {
+
+/// What one fetch of a follower says. Threading: a value.
+struct FollowerFetch {
+  std::int32_t broker = -1;
+  std::int64_t brokerEpoch = -1;
+  bool mayJoin = false;      ///< the metadata show the broker live in this epoch
+  std::int64_t offset = -1;  ///< it has all records below
+  TimePoint time = {};
+};
+
+/// Decides how far the high watermark may go, and which in-sync replicas (ISR) to propose to the controller.
+///
+///     committed --a follower lags or has caught up--> proposed --the metadata bring a new partition epoch--> committed
+///                                                        +--refused--> the committed ISR is proposed again
+///
+/// The controller may have accepted a proposal whose answer was lost, or may still accept a delayed copy. So the high
+/// watermark waits for the committed and the proposed replicas until the partition epoch changes.
+///
+/// Threading: one thread.
+class InSyncReplicas {
+ public:
+  struct Member {
+    std::int32_t broker = -1;
+    std::int64_t brokerEpoch = -1;  ///< -1: any
+  };
+
+  explicit InSyncReplicas(std::int32_t leader) noexcept : leader_(leader) {}
+
+  /// Takes the ISR of a new partition epoch.
+  void assign(const std::vector<std::int32_t>& replicas, const std::vector<std::int32_t>& isr, TimePoint now);
+  /// Notes a fetch. Returns true if that leads to a proposal: the follower has reached `requiredEnd`.
+  [[nodiscard]] bool onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd, std::int64_t requiredEnd);
+  /// Proposes to drop the followers that have lagged for longer than `maxLag`. Returns false if there are none.
+  [[nodiscard]] bool dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag);
+  /// The controller has refused the proposal.
+  void onRefused();
+  /// The controller has accepted the proposal without a new partition epoch, as it changes nothing.
+  void onUnchanged();
+
+  [[nodiscard]] const std::optional<std::vector<Member>>& proposal() const noexcept { return proposal_; }
+  /// Returns the offset below which every replica that counts has all records.
+  [[nodiscard]] std::int64_t replicatedEnd(std::int64_t leaderEnd) const noexcept;
+
+ private:
+  enum class State : std::uint8_t {
+    Lagging,
+    Close,  ///< keeps up; the high watermark waits for it, or it could never reach that on a busy partition
+    Proposed,
+    InSync
+  };
+  struct Follower {
+    FollowerFetch last = {};
+    State state = State::Lagging;
+    std::int64_t leaderEndAtLastFetch = 0;
+    TimePoint caughtUpAt = {};
+  };
+  [[nodiscard]] std::vector<Member> committed() const;
+
+  std::int32_t leader_;
+  std::vector<Follower> followers_;
+  std::optional<std::vector<Member>> proposal_;
+};
+
+}  // namespace klamm::broker

@@ -1,0 +1,191 @@
+#include "sim/nodes/cluster.h"
+
+#include "handlers/handler.h"
+#include "histories/seeded_disk_worker.h"
+#include "record/batch_builder.h"
+#include "server/server.h"
+#include "support/faulty_disk.h"
+
+namespace klamm::nodes {
+
+using broker::config::BrokerConfig;
+using broker::server::Server;
+
+struct Cluster::Running {
+  Running(Cluster& cluster, std::int32_t id)
+      : loop(cluster.events, process), worker(loop, *cluster.random), transport(cluster.network.makeTransport(id, loop, process)) {}
+
+  /// Binds one listener, and returns it as the node advertises it.
+  broker::image::BrokerEndpoint listen(std::unique_ptr<Server>& server, const std::string& name, int port, const broker::server::HandlerTable& table, broker::BrokerContext*& served) {
+    Server::Options options;
+    options.listeners.push_back({.name = name, .hosts = {"host"}, .port = static_cast<std::uint16_t>(port)});
+    server = std::make_unique<Server>(*transport, table, served, options, Log());
+    (void)server->bind();
+    return {name, "host", static_cast<std::uint16_t>(port)};
+  }
+
+  std::shared_ptr<quorum::Process> process = std::make_shared<quorum::Process>();
+  quorum::ProcessLoop loop;
+  histories::SeededDiskWorker worker;
+  std::unique_ptr<net::Transport> transport;
+  std::unique_ptr<broker::Node> node;
+  broker::BrokerContext* context = nullptr;
+  broker::BrokerContext* controllerContext = nullptr;
+  std::unique_ptr<Server> brokerServer;
+  std::unique_ptr<Server> controllerServer;
+  bool isStopping = false;
+};
+
+struct Cluster::Machine {
+  Machine(BrokerConfig settings, std::uint64_t seed) : config(std::move(settings)), disk(seed) {
+    const std::string root = "/";
+    (void)disk.createFolder("/data");
+    (void)disk.sync({&root, 1});
+  }
+  BrokerConfig config;
+  test::FaultyDisk disk;
+  int boots = 0;
+  std::unique_ptr<Running> running;
+};
+
+Cluster::Cluster(Options options) : random(seededRandom(options.seed)), journal(events, options.keptEvents), network(events, *random), options_(std::move(options)) {
+  for (std::int32_t id = 1; id <= size(); ++id) machines_.push_back(std::make_unique<Machine>(configOf(id), random->next()));
+  for (std::int32_t id = 1; id <= size(); ++id) start(id);
+}
+
+Cluster::~Cluster() {
+  for (std::int32_t id = 1; id <= size(); ++id) end(id);
+}
+
+Cluster::Machine& Cluster::machine(std::int32_t id) { return *machines_.at(static_cast<std::size_t>(id - 1)); }
+
+BrokerConfig Cluster::configOf(std::int32_t id) const {
+  const std::int32_t first = options_.hasSeparateControllers ? options_.brokers + 1 : 1;
+  const bool isVoter = id >= first && id < first + 3;
+  BrokerConfig::Entries entries = options_.config;
+  entries.emplace_back("node.id", std::to_string(id));
+  entries.emplace_back("log.dirs", "/data");
+  entries.emplace_back("process.roles", id > options_.brokers ? "controller" : isVoter ? "broker,controller" : "broker");
+  entries.emplace_back("controller.quorum.voters", fmt::format("{0}@host:{0}3,{1}@host:{1}3,{2}@host:{2}3", first, first + 1, first + 2));
+  return BrokerConfig::make(entries).value();
+}
+
+void Cluster::start(std::int32_t id) {
+  Machine& host = machine(id);
+  if (host.running) return;
+  journal.say(fmt::format("node {} starts", id));
+  host.running = std::make_unique<Running>(*this, id);
+  Running& run = *host.running;
+  broker::Node::Options options{host.config, host.disk, run.worker, run.loop, *random};
+  if (journal.isKept()) options.log = Log([this, id](LogLevel, std::string_view line) { journal.say(fmt::format("node {}: {}", id, line)); });
+  if (id <= options_.brokers) options.endpoints = {run.listen(run.brokerServer, "PLAINTEXT", id * 10 + 2, broker::handlers::handlerTable(), run.context)};
+  if (host.config.text("process.roles") != "broker")
+    options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", id * 10 + 3, broker::handlers::controllerTable(), run.controllerContext)};
+  options.bootId = std::to_string(host.boots);
+  options.failed = [this](const Error&) { journal.wrong("a node gave up without a fault of its disk"); };
+  options.transport = run.transport.get();
+  options.clusterId = "klammTestKafkaCluster0";
+  options.live = [&run] { run.brokerServer->start(); };
+  auto started = broker::Node::start(std::move(options));
+  if (!started) {
+    journal.say(started.error().context());
+    journal.wrong("a node does not start");
+    return end(id);
+  }
+  run.node = *std::move(started);
+  run.context = &run.node->context();
+  run.controllerContext = &run.node->controllerContext();
+  if (run.controllerServer) run.controllerServer->start();
+}
+
+void Cluster::end(std::int32_t id) {
+  Machine& host = machine(id);
+  if (!host.running) return;
+  Running& run = *host.running;
+  run.process->isAlive = false;
+  host.disk.endProcessAfter(0);
+  run.brokerServer.reset();
+  run.controllerServer.reset();
+  run.node.reset();
+  network.endProcess(id);
+  events.dropDead();
+  host.running.reset();
+  host.disk.restartProcess();
+}
+
+void Cluster::kill(std::int32_t id, bool losesPower) {
+  journal.say(fmt::format("node {} {}", id, losesPower ? "loses power" : "is killed"));
+  end(id);
+  if (!losesPower) return;
+  machine(id).disk.losePower();
+  ++machine(id).boots;
+}
+
+void Cluster::stop(std::int32_t id) {
+  Running* run = machine(id).running.get();
+  if (run == nullptr || std::exchange(run->isStopping, true)) return;
+  journal.say(fmt::format("node {} stops", id));
+  const auto close = [this, id, run] {
+    run->node->close();
+    run->worker.finish();
+    if (!run->node->closeLogs()) journal.wrong("a node cannot close its logs");
+    end(id);
+  };
+  run->loop.post([run, close] { run->node->leave([run, close] { run->loop.post(close); }); });
+}
+
+void Cluster::freeze(std::int32_t id, Duration time) {
+  if (!machine(id).running) return;
+  journal.say(fmt::format("node {} is frozen for {} ms", id, std::chrono::duration_cast<Millis>(time).count()));
+  TimePoint& until = machine(id).running->process->frozenUntil;
+  until = std::max(until, events.now() + time);
+}
+
+broker::Node* Cluster::node(std::int32_t id) { return machine(id).running ? machine(id).running->node.get() : nullptr; }
+
+bool Cluster::serves(std::int32_t id) {
+  return node(id) != nullptr && node(id)->isLive() && machine(id).running->process->frozenUntil < events.now();
+}
+
+broker::Partition* Cluster::replica(std::int32_t id, const TopicPartition& partition) {
+  return node(id) == nullptr ? nullptr : node(id)->context().replicas.find(partition);
+}
+
+std::int32_t Cluster::controller() {
+  broker::raft::Leadership latest{0, 0};
+  for (std::int32_t id = 1; id <= size(); ++id) {
+    const auto known = node(id) == nullptr ? latest : node(id)->leadership();
+    if (known.leaderId == id && known.epoch > latest.epoch) latest = known;
+  }
+  return latest.leaderId;
+}
+
+void Cluster::pass(Duration time) {
+  if (!events.runUntil(events.now() + time)) journal.wrong("the nodes never rest");
+}
+
+bool Cluster::await(const std::function<bool()>& holds, Duration limit) {
+  for (const TimePoint until = events.now() + limit; !holds(); pass(Millis(10)))
+    if (events.now() >= until || !journal.isGood()) return false;
+  return true;
+}
+
+void Cluster::produce(std::int32_t id, const TopicPartition& partition, const std::string& value, broker::AppendCallback done) {
+  record::BatchBuilder batch;
+  (void)batch.append(events.clock().wallMillis(), std::nullopt, asBytes(value));
+  node(id)->context().replicas.append(partition, batch.close({}).value(), {}, std::move(done));
+}
+
+std::map<std::int64_t, std::string> Cluster::read(broker::Partition& replica, std::int64_t from, std::int64_t to) {
+  std::map<std::int64_t, std::string> values;
+  if (from >= to) return values;
+  (void)replica.log().forEachBatch(from, [&](const record::RecordBatchView& batch) -> Status {
+    KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(0));
+    for (record::RecordView record; records.next(record);)
+      if (record.offset < to) values[record.offset] = asText(*record.value);
+    return {};
+  });
+  return values;
+}
+
+}  // namespace klamm::nodes

@@ -1,0 +1,11 @@
+#pragma once
+// One seed: a cluster with replicated topics in trouble.
+
+#include "sim/quorum/run.h"
+
+namespace klamm::nodes {
+
+/// Keeps the last `events` as sentences.
+[[nodiscard]] quorum::Report run(std::uint64_t seed, std::size_t events);
+
+}  // namespace klamm::nodes

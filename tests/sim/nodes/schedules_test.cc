@@ -1,0 +1,283 @@
+// Schedules in which replicated logs are known to go wrong, each replayed on whole nodes in virtual time.
+
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+
+#include "controller/quorum_controller.h"
+#include "sim/nodes/rules.h"
+
+namespace klamm::nodes {
+namespace {
+
+using namespace std::chrono_literals;
+using protocol::ApiKey;
+using testing::ElementsAre;
+using Ids = std::vector<std::int32_t>;
+namespace raft = broker::raft;
+
+const TopicPartition kOrders{"orders", 0};
+
+/// Brokers 1 to 3 and controllers 4 to 6.
+class Schedule : public testing::Test {
+ protected:
+  Schedule() { settle(); }
+  ~Schedule() override {
+    EXPECT_EQ(cluster.journal.report.wrong, "");
+    if (HasFailure()) fmt::print("{}\n", fmt::join(cluster.journal.report.events, "\n"));
+  }
+
+  void await(const std::string& what, const std::function<bool()>& holds) {
+    if (!cluster.await(holds)) throw std::runtime_error("it never happens that " + what);
+  }
+  void settle() {
+    await("the cluster settles", [this] { return rules.isSettled(); });
+  }
+  broker::BrokerContext& controller() {
+    await("a controller leads", [this] { return cluster.controller() != 0; });
+    return cluster.node(cluster.controller())->controllerContext();
+  }
+  /// The partition as the active controller has committed it.
+  broker::image::PartitionImage state() { return *controller().image->partition("orders", 0); }
+  void awaitIsr(const Ids& isr) {
+    await(fmt::format("the ISR is {}", isr), [&] { return state().isr == isr; });
+  }
+  void awaitLeader(std::int32_t id) {
+    await(fmt::format("{} leads", id), [&] {
+      return cluster.serves(id) && replica(id).isLeader() && replica(id).leaderEpoch() == state().leaderEpoch;
+    });
+  }
+  void stop(std::int32_t id) {
+    cluster.stop(id);
+    await("the node ends", [&] { return cluster.node(id) == nullptr; });
+  }
+  void createTopic(const Ids& replicas, const char* key = "min.insync.replicas", const char* value = "1") {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({"orders", -1, -1, {{0, replicas}}, {{key, value}}});
+    controller().controller.createTopics(request, [](const auto&) {});
+    cluster.pass(1s);
+    settle();
+  }
+  broker::Partition& replica(std::int32_t id) { return *cluster.replica(id, kOrders); }
+  void produce(std::int32_t id, const std::string& value) {
+    cluster.produce(id, kOrders, value, [this, value = std::string(value)](const broker::log::AppendResult& result) {
+      if (!result.error) acknowledged.push_back(value);
+    });
+    cluster.pass(20ms);
+  }
+  std::vector<std::string> logOf(std::int32_t id) {
+    std::vector<std::string> values;
+    for (const auto& [offset, value] : Cluster::read(replica(id), 0, replica(id).logEndOffset()))
+      values.push_back(value);
+    return values;
+  }
+  void holdProposals(bool isResponse) {
+    cluster.network.hold(
+        [isResponse](const auto& one) { return one.api == ApiKey::AlterPartition && one.isResponse == isResponse; });
+  }
+  ErrorCode elect(bool isUnclean) {
+    std::optional<ErrorCode> error;
+    controller().controller.electLeaders({isUnclean, {{{"orders", {0}}}}}, [&](const auto& response) {
+      error = response.replicaElectionResults.at(0).partitionResult.at(0).errorCode;
+    });
+    await("the election is answered", [&] { return error.has_value(); });
+    return *error;
+  }
+
+  std::vector<std::string> acknowledged;
+  Cluster cluster{{.hasSeparateControllers = true, .config = {{"replica.lag.time.max.ms", "3000"}}, .keptEvents = 60}};
+  Rules rules{cluster};
+};
+
+TEST_F(Schedule, DoubleVoteAfterTheLeaderRestarts) {
+  const raft::Leadership led = controller().raft.leadership();
+  cluster.network.isolate(led.leaderId);
+  cluster.kill(led.leaderId, true);
+  cluster.start(led.leaderId);
+  std::optional<raft::VoteResponse> vote;
+  const raft::VoteRequest again{
+      .epoch = led.epoch, .candidate = {.id = led.leaderId == 4 ? 5 : 4}, .end = {1000, led.epoch}};
+  cluster.node(led.leaderId)->context().raft.serve(again, [&](const auto& response) { vote = response; });
+  await("the node answers", [&] { return vote.has_value(); });
+  EXPECT_EQ(vote->error, ErrorCode::None);
+  EXPECT_FALSE(vote->isGranted);
+}
+
+TEST_F(Schedule, TruncationWhenEachReplicaHasAnEpochOfItsOwn) {
+  createTopic({1, 2}, "unclean.leader.election.enable", "true");
+  produce(1, "both");
+  stop(2);
+  for (const std::int32_t id : {1, 2}) {
+    stop(1);
+    cluster.start(id);
+    awaitLeader(id);
+    produce(id, fmt::format("only {}", id));
+  }
+  stop(2);
+  cluster.start(1);
+  awaitLeader(1);
+  produce(1, "last");
+  cluster.start(2);
+  settle();
+  EXPECT_THAT(logOf(2), ElementsAre("both", "only 1", "last"));
+}
+
+TEST_F(Schedule, LateFetchAnswerOfADeposedLeader) {
+  createTopic({1, 2, 3});
+  cluster.network.isolate(1);
+  produce(1, "late");
+  awaitLeader(2);
+  cluster.pass(1s);
+  cluster.network.heal();
+  cluster.pass(20ms);
+  EXPECT_THAT(logOf(2), ElementsAre());
+  EXPECT_THAT(logOf(3), ElementsAre());
+  settle();
+  EXPECT_THAT(acknowledged, ElementsAre());
+}
+
+TEST_F(Schedule, HighWatermarkAfterAnElection) {
+  createTopic({1, 2, 3});
+  produce(1, "first");
+  cluster.network.cut(1, 2);
+  cluster.network.cut(1, 3);
+  cluster.network.cut(3, 2);
+  for (const char* value : {"lost 1", "lost 2"}) produce(1, value);
+  cluster.kill(1);
+  awaitLeader(2);
+  const auto end = [&] {
+    return cluster.node(2)->context().replicas.listOffset(kOrders, -1, broker::IsolationLevel::ReadUncommitted, {});
+  };
+  ASSERT_FALSE(end()) << "it does not know yet that the first record was committed";
+  EXPECT_EQ(end().error().code(), ErrorCode::OffsetNotAvailable);
+  cluster.network.heal();
+  produce(2, "second");
+  cluster.start(1);
+  await("the cluster settles", [&] {
+    rules.look();
+    return rules.isSettled();
+  });
+  EXPECT_EQ(end().value().offset, 2);
+  EXPECT_THAT(logOf(1), ElementsAre("first", "second"));
+}
+
+TEST_F(Schedule, UnconfirmedIsrOfALeaderThatIsCutOff) {
+  createTopic({1, 2});
+  cluster.network.isolate(1);
+  produce(1, "alone");
+  awaitLeader(2);
+  EXPECT_EQ(replica(1).inSync().proposal().value().size(), 1U);
+  cluster.network.heal();
+  settle();
+  EXPECT_THAT(acknowledged, ElementsAre());
+}
+
+TEST_F(Schedule, LostAlterPartitionAnswerAndControllerFailover) {
+  createTopic({1, 2});
+  stop(2);
+  holdProposals(false);
+  cluster.start(2);
+  await("the leader proposes", [&] { return replica(1).inSync().proposal().has_value(); });
+  cluster.pass(100ms);
+  cluster.network.hold([](const auto& message) { return message.to == 1; });
+  awaitIsr({1, 2});
+  const std::int32_t epoch = state().partitionEpoch;
+  cluster.kill(cluster.controller());
+  produce(1, "waits");
+  cluster.pass(1s);
+  EXPECT_THAT(acknowledged, ElementsAre()) << "the controller would elect 2";
+  cluster.network.heal();
+  settle();
+  cluster.pass(1s);
+  EXPECT_THAT(acknowledged, ElementsAre("waits"));
+  EXPECT_EQ(state().partitionEpoch, epoch) << "the repeated proposal changes nothing";
+}
+
+TEST_F(Schedule, StaleBrokerEpochInAProposal) {
+  createTopic({1, 2});
+  stop(2);
+  produce(1, "unsynced");
+  holdProposals(false);
+  cluster.start(2);
+  await("the leader proposes", [&] { return replica(1).inSync().proposal().has_value(); });
+  cluster.kill(2, true);
+  cluster.network.cut(2, 1);
+  cluster.start(2);
+  await("the follower is live again", [&] { return cluster.serves(2); });
+  cluster.network.hold({});
+  cluster.pass(1s);
+  EXPECT_EQ(state().isr, Ids{1});
+  produce(1, "goes on");
+  EXPECT_THAT(acknowledged, ElementsAre("unsynced", "goes on"));
+}
+
+TEST_F(Schedule, EligibleLeaderIsAwaitedWhenTheLastLeaderLosesPower) {
+  createTopic({1, 2, 3}, "min.insync.replicas", "2");
+  stop(3);
+  produce(1, "kept");
+  stop(2);
+  cluster.kill(1, true);
+  cluster.start(1);
+  cluster.start(3);
+  cluster.pass(5s);
+  EXPECT_EQ(state().leader, -1);
+  EXPECT_EQ(state().eligibleLeaderReplicas, Ids{2});
+  cluster.start(2);
+  settle();
+  EXPECT_EQ(state().leader, 2);
+  EXPECT_THAT(logOf(1), ElementsAre("kept"));
+}
+
+TEST_F(Schedule, PreVoteOfAVoterThatWasCutOffForAMinute) {
+  const raft::Leadership led = controller().raft.leadership();
+  const std::int32_t away = led.leaderId == 4 ? 5 : 4;
+  cluster.network.isolate(away);
+  cluster.pass(1min);
+  cluster.network.heal();
+  cluster.pass(5s);
+  EXPECT_EQ(controller().raft.leadership(), led);
+  EXPECT_EQ(cluster.node(away)->leadership(), led);
+}
+
+TEST_F(Schedule, ControllerFailoverWithAnUncommittedProducerIdBlock) {
+  std::map<std::int32_t, ErrorCode> answers;
+  const auto allocate = [&] {
+    controller().controller.allocateProducerIds(
+        {1, controller().image->broker(1)->epoch},
+        [&, id = controller().nodeId](const auto& block) { answers[id] = block.errorCode; });
+  };
+  const std::int32_t old = cluster.controller();
+  cluster.network.isolate(old);
+  allocate();
+  await("another controller leads", [&] { return controller().nodeId != old; });
+  allocate();
+  await("both answer", [&] { return answers.size() == 2; });
+  EXPECT_EQ(answers[old], ErrorCode::NotController);
+  EXPECT_EQ(answers[cluster.controller()], ErrorCode::None);
+  EXPECT_FALSE(cluster.await([&] { return controller().image->liveBrokers().size() < 3; }, 15s)) << "sessions go on";
+}
+
+TEST_F(Schedule, AKilledLeaderIsReplacedAtOnceAndIsPreferredWhenItIsBack) {
+  createTopic({1, 2, 3});
+  cluster.kill(1);
+  EXPECT_TRUE(cluster.await([&] { return replica(2).isLeader(); }, 500ms));
+  EXPECT_EQ(elect(false), ErrorCode::PreferredLeaderNotAvailable);
+  cluster.start(1);
+  settle();
+  EXPECT_EQ(elect(false), ErrorCode::None);
+  EXPECT_EQ(state().leader, 1);
+  EXPECT_EQ(elect(false), ErrorCode::ElectionNotNeeded);
+}
+
+TEST_F(Schedule, AReplicaThatIsOutOfSyncLeadsOnlyOnRequest) {
+  createTopic({1, 2});
+  cluster.network.cut(2, 1);
+  produce(1, "given up");
+  awaitIsr({1});
+  stop(1);
+  EXPECT_EQ(state().leader, -1);
+  EXPECT_EQ(elect(true), ErrorCode::None);
+  EXPECT_EQ(state().leader, 2);
+}
+
+}  // namespace
+}  // namespace klamm::nodes
