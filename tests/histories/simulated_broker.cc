@@ -21,6 +21,10 @@ Status SimulatedBroker::start(int boot) {
                                 {"offsets.topic.num.partitions", "1"},
                                 {"offsets.topic.replication.factor", "1"},
                                 {"metadata.log.segment.ms", "20000"}};
+  if (options_.seed % 4 == 0) {  // snapshots replace the metadata log
+    entries.emplace_back("metadata.log.max.record.bytes.between.snapshots", "500");
+    entries.emplace_back("metadata.max.retention.bytes", "1");
+  }
   if (!options_.metadataDirectory.empty()) entries.emplace_back("metadata.log.dir", options_.metadataDirectory);
   KLAMM_TRY_ASSIGN(config_, BrokerConfig::make(entries));
   failure_.reset();

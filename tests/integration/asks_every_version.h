@@ -13,13 +13,13 @@
 #include <utility>
 
 #include "net/transport.h"
+#include "protocol/43_elect_leaders.h"
 #include "protocol/57_update_features.h"
 #include "protocol/64_unregister_broker.h"
 #include "protocol/80_add_raft_voter.h"
 #include "protocol/81_remove_raft_voter.h"
 #include "protocol/94_unregister_controller.h"
 #include "protocol/frame.h"
-#include "protocol/43_elect_leaders.h"
 
 namespace klamm::broker {
 
@@ -111,7 +111,8 @@ class AsksEveryVersion : public testing::Test {
   void askForClusterChanges() {
     EXPECT_EQ(askPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
     EXPECT_EQ(askPlain<UnregisterControllerRequest>().errorCode, ErrorCode::ControllerIdNotRegistered);
-    const auto elected = ask<ElectLeadersRequest>([](auto& request, std::int16_t) { request.topicPartitions.emplace().push_back({"absent", {0}}); });
+    const auto elected = ask<ElectLeadersRequest>(
+        [](auto& request, std::int16_t) { request.topicPartitions.emplace().push_back({"absent", {0}}); });
     EXPECT_EQ(elected.replicaElectionResults.at(0).partitionResult.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
     const auto nameVoter = [](auto& request, std::int16_t) {
       request.clusterId = std::nullopt;

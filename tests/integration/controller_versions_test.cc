@@ -17,6 +17,7 @@
 #include "protocol/53_begin_quorum_epoch.h"
 #include "protocol/54_end_quorum_epoch.h"
 #include "protocol/55_describe_quorum.h"
+#include "protocol/56_alter_partition.h"
 #include "protocol/59_fetch_snapshot.h"
 #include "protocol/60_describe_cluster.h"
 #include "protocol/62_broker_registration.h"
@@ -25,7 +26,6 @@
 #include "protocol/67_allocate_producer_ids.h"
 #include "protocol/70_controller_registration.h"
 #include "protocol/82_update_raft_voter.h"
-#include "protocol/56_alter_partition.h"
 
 namespace klamm::broker {
 namespace {

@@ -2,7 +2,8 @@
 // * The metadata quorum as its leader knows it: epoch, high watermark, where voters and observers stand
 // * Asked for any other partition than __cluster_metadata-0: UnknownTopicOrPartition
 // Version notes:
-// * v1: when a voter last fetched (-1 for the leader in Kafka's terms: it has everything); v2: messages, nodes
+// * v1: when a voter last fetched (-1 for the leader in Kafka's terms: it has everything); v2: messages, nodes,
+// directory ids
 
 #include "protocol/55_describe_quorum.h"
 
@@ -54,7 +55,12 @@ class Description {
               const controller::QuorumDescription& quorum)
       : request_(std::move(request)), reply_(std::move(reply)), metadata_(partitionOf(quorum)) {
     response_.errorMessage = std::nullopt;
-    if (context.version() >= kNodes) response_.nodes = quorum.nodes;
+    if (context.version() >= kNodes) {
+      response_.nodes = quorum.nodes;
+      return;
+    }
+    for (auto& voter : metadata_.currentVoters) voter.replicaDirectoryId = {};
+    for (auto& observer : metadata_.observers) observer.replicaDirectoryId = {};
   }
 
   bool step() {

@@ -406,7 +406,9 @@ std::optional<FlushJob> PartitionLog::prepareFlush(FlushScope scope) {
     job.segments.push_back(base);
   }
   const auto epoch = epochs_->latest();
-  if (!epochs_->isSaved() && (!epoch || epoch->startOffset < logEndOffset_)) job.epochs = epochs_->text();
+  // An epoch without records is not worth a write, but unsynced records before it may be of unsaved epochs too.
+  const bool isWorthSaving = !epoch || epoch->startOffset < logEndOffset_ || recoveryPoint_ < logEndOffset_;
+  if (!epochs_->isSaved() && isWorthSaving) job.epochs = epochs_->text();
   if (job.paths.empty() && job.held.empty() && !job.epochs && job.upTo <= recoveryPoint_) return std::nullopt;
   return job;
 }

@@ -13,10 +13,13 @@ using broker::server::Server;
 
 struct Cluster::Running {
   Running(Cluster& cluster, std::int32_t id)
-      : loop(cluster.events, process), worker(loop, *cluster.random), transport(cluster.network.makeTransport(id, loop, process)) {}
+      : loop(cluster.events, process),
+        worker(loop, *cluster.random),
+        transport(cluster.network.makeTransport(id, loop, process)) {}
 
   /// Binds one listener, and returns it as the node advertises it.
-  broker::image::BrokerEndpoint listen(std::unique_ptr<Server>& server, const std::string& name, int port, const broker::server::HandlerTable& table, broker::BrokerContext*& served) {
+  broker::image::BrokerEndpoint listen(std::unique_ptr<Server>& server, const std::string& name, int port,
+                                       const broker::server::HandlerTable& table, broker::BrokerContext*& served) {
     Server::Options options;
     options.listeners.push_back({.name = name, .hosts = {"host"}, .port = static_cast<std::uint16_t>(port)});
     server = std::make_unique<Server>(*transport, table, served, options, Log());
@@ -48,8 +51,13 @@ struct Cluster::Machine {
   std::unique_ptr<Running> running;
 };
 
-Cluster::Cluster(Options options) : random(seededRandom(options.seed)), journal(events, options.keptEvents), network(events, *random), options_(std::move(options)) {
-  for (std::int32_t id = 1; id <= size(); ++id) machines_.push_back(std::make_unique<Machine>(configOf(id), random->next()));
+Cluster::Cluster(Options options)
+    : random(seededRandom(options.seed)),
+      journal(events, options.keptEvents),
+      network(events, *random),
+      options_(std::move(options)) {
+  for (std::int32_t id = 1; id <= size(); ++id)
+    machines_.push_back(std::make_unique<Machine>(configOf(id), random->next()));
   for (std::int32_t id = 1; id <= size(); ++id) start(id);
 }
 
@@ -65,8 +73,11 @@ BrokerConfig Cluster::configOf(std::int32_t id) const {
   BrokerConfig::Entries entries = options_.config;
   entries.emplace_back("node.id", std::to_string(id));
   entries.emplace_back("log.dirs", "/data");
-  entries.emplace_back("process.roles", id > options_.brokers ? "controller" : isVoter ? "broker,controller" : "broker");
-  entries.emplace_back("controller.quorum.voters", fmt::format("{0}@host:{0}3,{1}@host:{1}3,{2}@host:{2}3", first, first + 1, first + 2));
+  entries.emplace_back("process.roles", id > options_.brokers ? "controller"
+                                        : isVoter             ? "broker,controller"
+                                                              : "broker");
+  entries.emplace_back("controller.quorum.voters",
+                       fmt::format("{0}@host:{0}3,{1}@host:{1}3,{2}@host:{2}3", first, first + 1, first + 2));
   return BrokerConfig::make(entries).value();
 }
 
@@ -77,10 +88,15 @@ void Cluster::start(std::int32_t id) {
   host.running = std::make_unique<Running>(*this, id);
   Running& run = *host.running;
   broker::Node::Options options{host.config, host.disk, run.worker, run.loop, *random};
-  if (journal.isKept()) options.log = Log([this, id](LogLevel, std::string_view line) { journal.say(fmt::format("node {}: {}", id, line)); });
-  if (id <= options_.brokers) options.endpoints = {run.listen(run.brokerServer, "PLAINTEXT", id * 10 + 2, broker::handlers::handlerTable(), run.context)};
+  if (journal.isKept())
+    options.log =
+        Log([this, id](LogLevel, std::string_view line) { journal.say(fmt::format("node {}: {}", id, line)); });
+  if (id <= options_.brokers)
+    options.endpoints = {
+        run.listen(run.brokerServer, "PLAINTEXT", id * 10 + 2, broker::handlers::handlerTable(), run.context)};
   if (host.config.text("process.roles") != "broker")
-    options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", id * 10 + 3, broker::handlers::controllerTable(), run.controllerContext)};
+    options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", id * 10 + 3,
+                                              broker::handlers::controllerTable(), run.controllerContext)};
   options.bootId = std::to_string(host.boots);
   options.failed = [this](const Error&) { journal.wrong("a node gave up without a fault of its disk"); };
   options.transport = run.transport.get();
@@ -170,7 +186,8 @@ bool Cluster::await(const std::function<bool()>& holds, Duration limit) {
   return true;
 }
 
-void Cluster::produce(std::int32_t id, const TopicPartition& partition, const std::string& value, broker::AppendCallback done) {
+void Cluster::produce(std::int32_t id, const TopicPartition& partition, const std::string& value,
+                      broker::AppendCallback done) {
   record::BatchBuilder batch;
   (void)batch.append(events.clock().wallMillis(), std::nullopt, asBytes(value));
   node(id)->context().replicas.append(partition, batch.close({}).value(), {}, std::move(done));

@@ -30,7 +30,9 @@ class Cluster {
   explicit Cluster(Options options);
   ~Cluster();
 
-  [[nodiscard]] std::int32_t size() const noexcept { return options_.brokers + (options_.hasSeparateControllers ? 3 : 0); }
+  [[nodiscard]] std::int32_t size() const noexcept {
+    return options_.brokers + (options_.hasSeparateControllers ? 3 : 0);
+  }
   [[nodiscard]] std::int32_t brokers() const noexcept { return options_.brokers; }
   /// Returns null while the node is down.
   [[nodiscard]] broker::Node* node(std::int32_t id);
@@ -53,7 +55,8 @@ class Cluster {
   /// Appends one record with acks=all.
   void produce(std::int32_t id, const TopicPartition& partition, const std::string& value, broker::AppendCallback done);
   /// Returns the values in [from, to) by offset.
-  [[nodiscard]] static std::map<std::int64_t, std::string> read(broker::Partition& replica, std::int64_t from, std::int64_t to);
+  [[nodiscard]] static std::map<std::int64_t, std::string> read(broker::Partition& replica, std::int64_t from,
+                                                                std::int64_t to);
 
   std::unique_ptr<Random> random;
   quorum::Events events;

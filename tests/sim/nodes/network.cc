@@ -9,7 +9,11 @@ namespace klamm::nodes {
 class Network::End final : public net::Connection, public std::enable_shared_from_this<End> {
  public:
   End(Network& network, std::int32_t at, std::int32_t peerNode, std::shared_ptr<quorum::Process> process)
-      : node(at), other(peerNode), network_(network), process_(std::move(process)), lastActive_(network.events_.now()) {}
+      : node(at),
+        other(peerNode),
+        network_(network),
+        process_(std::move(process)),
+        lastActive_(network.events_.now()) {}
 
   Status send(Parts frame) override {
     if (isClosed_) return fail(ErrorCode::NetworkException, "the connection is closed");
@@ -90,7 +94,8 @@ class Network::NodeTransport final : public net::Transport {
       : network_(network), node_(node), loop_(loop), process_(std::move(process)) {}
 
   [[nodiscard]] net::Loop& loop() override { return loop_; }
-  std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions&, TimePoint deadline, std::shared_ptr<net::ConnectionHandler> handler) override {
+  std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions&, TimePoint deadline,
+                                           std::shared_ptr<net::ConnectionHandler> handler) override {
     const auto end = std::make_shared<End>(network_, node_, to.port / 10, process_);
     end->isClient = true;
     end->address = to;
@@ -100,7 +105,8 @@ class Network::NodeTransport final : public net::Transport {
     end->at(network_.arrival(), [&network = network_, end, deadline] { network.establish(end, deadline); });
     return end;
   }
-  Result<std::unique_ptr<net::Listener>> listen(const net::Endpoint& at, const net::ListenOptions&, net::AcceptHandler accept) override {
+  Result<std::unique_ptr<net::Listener>> listen(const net::Endpoint& at, const net::ListenOptions&,
+                                                net::AcceptHandler accept) override {
     network_.ports_[at.port] = {std::move(accept), process_};
     return std::make_unique<Listening>(network_, at);
   }
@@ -119,7 +125,8 @@ class Network::NodeTransport final : public net::Transport {
   std::shared_ptr<quorum::Process> process_;
 };
 
-std::unique_ptr<net::Transport> Network::makeTransport(std::int32_t node, net::Loop& loop, std::shared_ptr<quorum::Process> process) {
+std::unique_ptr<net::Transport> Network::makeTransport(std::int32_t node, net::Loop& loop,
+                                                       std::shared_ptr<quorum::Process> process) {
   return std::make_unique<NodeTransport>(*this, node, loop, std::move(process));
 }
 

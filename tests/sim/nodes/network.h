@@ -28,7 +28,8 @@ class Network {
 
   Network(quorum::Events& events, Random& random) : events_(events), random_(random) {}
 
-  [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(std::int32_t node, net::Loop& loop, std::shared_ptr<quorum::Process> process);
+  [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(std::int32_t node, net::Loop& loop,
+                                                              std::shared_ptr<quorum::Process> process);
   /// Closes the connections of a process that has ended.
   void endProcess(std::int32_t node);
 

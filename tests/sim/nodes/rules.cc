@@ -25,7 +25,8 @@ void Rules::commit(Records& records, std::int64_t offset, const Committed& recor
   cluster_.journal.wrong("logs differ below the high watermark");
 }
 
-void Rules::acknowledged(const Uuid& topic, std::int32_t partition, std::int32_t leaderEpoch, std::int64_t offset, const std::string& value) {
+void Rules::acknowledged(const Uuid& topic, std::int32_t partition, std::int32_t leaderEpoch, std::int64_t offset,
+                         const std::string& value) {
   commit(committed_[{topic, partition}], offset, {value, leaderEpoch});
 }
 
@@ -38,7 +39,8 @@ void Rules::look() {
     if (cluster_.node(id) == nullptr) continue;
     checkImage(id);
     auto& replicas = cluster_.node(id)->context().replicas;
-    for (auto* one = replicas.after({}); one != nullptr; one = replicas.after(one->topicPartition())) checkReplica(id, *one);
+    for (auto* one = replicas.after({}); one != nullptr; one = replicas.after(one->topicPartition()))
+      checkReplica(id, *one);
   }
 }
 
@@ -49,22 +51,26 @@ void Rules::checkImage(std::int32_t id) {
   auto& log = context.raft.metadataLog();
   if (end < log.snapshot().offset || std::exchange(checkedImages_[id], image) == image) return;
   broker::image::ImageBuilder builder(std::make_shared<ClusterImage>());
-  const Status replayed = log.replayUpTo(end, [&](const Buffer& value, std::int64_t offset, std::int32_t) { return builder.replay(value, offset); });
+  const Status replayed = log.replayUpTo(
+      end, [&](const Buffer& value, std::int64_t offset, std::int32_t) { return builder.replay(value, offset); });
   const std::string bytes = bytesOf(*image);
-  if (!replayed || bytesOf(*builder.finish(0).first) != bytes) cluster_.journal.wrong("an image differs from a replay of the log");
+  if (!replayed || bytesOf(*builder.finish(0).first) != bytes)
+    cluster_.journal.wrong("an image differs from a replay of the log");
   if (images_.try_emplace(end, bytes).first->second != bytes) cluster_.journal.wrong("the images of two nodes differ");
 }
 
 void Rules::checkReplica(std::int32_t id, broker::Partition& replica) {
   Records& committed = committed_[{replica.topicId(), replica.topicPartition().partition}];
   const auto values = Cluster::read(replica, replica.logStartOffset(), replica.logEndOffset());
-  for (auto one = values.begin(); one != values.end() && one->first < replica.highWatermark(); ++one) commit(committed, one->first, {one->second, replica.leaderEpoch()});
+  for (auto one = values.begin(); one != values.end() && one->first < replica.highWatermark(); ++one)
+    commit(committed, one->first, {one->second, replica.leaderEpoch()});
   if (!replica.isLeader()) return;
   for (auto one = committed.lower_bound(replica.logStartOffset()); one != committed.end(); ++one) {
     const auto found = values.find(one->first);
     const bool hasIt = found != values.end() && found->second == one->second.value;
     if (hasIt || one->second.leaderEpoch > replica.leaderEpoch()) continue;
-    cluster_.journal.say(fmt::format("node {} leads {} in epoch {} without {} at offset {}", id, replica.log().name(), replica.leaderEpoch(), one->second.value, one->first));
+    cluster_.journal.say(fmt::format("node {} leads {} in epoch {} without {} at offset {}", id, replica.log().name(),
+                                     replica.leaderEpoch(), one->second.value, one->first));
     return cluster_.journal.wrong("a leader lacks a committed record");
   }
 }

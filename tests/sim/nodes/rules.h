@@ -3,8 +3,8 @@
 
 #include <cstdint>
 #include <map>
-#include <string>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "sim/nodes/cluster.h"
@@ -17,7 +17,8 @@ class Rules {
   explicit Rules(Cluster& cluster) : cluster_(cluster) {}
 
   /// The leader of this epoch has acknowledged a record with acks=all.
-  void acknowledged(const Uuid& topic, std::int32_t partition, std::int32_t leaderEpoch, std::int64_t offset, const std::string& value);
+  void acknowledged(const Uuid& topic, std::int32_t partition, std::int32_t leaderEpoch, std::int64_t offset,
+                    const std::string& value);
   void producerIdsGiven(std::int64_t first);
   /// Checks every node. Call it after each step.
   void look();

@@ -5,9 +5,9 @@
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "net/loop.h"
-#include <vector>
 
 namespace klamm::quorum {
 

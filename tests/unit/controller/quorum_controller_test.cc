@@ -5,6 +5,10 @@
 
 #include <filesystem>
 
+#include "image/features.h"
+#include "image/image_writer.h"
+#include "protocol/records/begin_transaction_record.h"
+#include "protocol/records/topic_record.h"
 #include "support/virtual_loop.h"
 
 namespace klamm::broker::controller {
@@ -53,7 +57,9 @@ class QuorumControllerTest : public testing::Test {
     raft::MetadataLog::Options how;
     how.disk = &log::systemDisk();
     how.folder = folder_ + "/__cluster_metadata-0";
+    how.nodeId = 1;
     how.voters = {{.id = 1}};
+    how.retentionBytes = 0;
     how.clock = &clock_;
     how.worker = &worker_;
     metadata_ = raft::MetadataLog::open(how).value();
@@ -245,6 +251,7 @@ protocol::BrokerRegistrationRequest processOn(std::uint16_t port) {
   listener.name = "PLAINTEXT";
   listener.host = "localhost";
   listener.port = port;
+  image::addSupportedFeatures(request.features);
   return request;
 }
 
@@ -269,7 +276,9 @@ TEST_F(QuorumControllerTest, ANewProcessOnAnotherPortTakesTheIdWhenTheSessionOfT
   // It is killed, and its successor asks every two seconds.
   for (int seconds = 0; seconds < 12; seconds += 2) {
     registerOn(9093);
-    if (seconds < 8) ASSERT_EQ(answer, ErrorCode::DuplicateBrokerRegistration) << seconds;
+    if (seconds < 8) {
+      ASSERT_EQ(answer, ErrorCode::DuplicateBrokerRegistration) << seconds;
+    }
     clock_.now_ += std::chrono::seconds(2);
     controller_->expire(clock_.now());
     worker_.runAll();
@@ -301,6 +310,41 @@ TEST_F(QuorumControllerTest, SaysThatNothingHadToChangeOnlyWhenWhatItRestsOnIsCo
   metadata_->partitionLog().takeOffline(Error(ErrorCode::KafkaStorageError, "the disk fails"));
   worker_.runAll();
   EXPECT_EQ(answers_, (std::vector<ErrorCode>{ErrorCode::KafkaStorageError, ErrorCode::KafkaStorageError}));
+}
+
+TEST_F(QuorumControllerTest, RefusesABrokerThatLacksAFinalizedLevel) {
+  auto request = processOn(9092);
+  request.features = {{"metadata.version", 7, 30}};
+  controller_->registerBroker(request, [&](const auto& response) { answers_.push_back(response.errorCode); });
+  EXPECT_EQ(answers_, std::vector{ErrorCode::UnsupportedVersion});
+}
+
+TEST_F(QuorumControllerTest, AbortsATransactionThatAnEarlierLeaderLeftOpen) {
+  RecordList open;
+  ASSERT_TRUE(open.add(protocol::BeginTransactionRecord(), 0) &&
+              open.add(protocol::TopicRecord{"half", Uuid{1, 1}}, 0));
+  ASSERT_TRUE(raft_->append(open.values()));
+  reopen();
+  create("orders");
+  worker_.runAll();
+  reopen();
+  EXPECT_EQ(controller_->image()->topic("half"), nullptr);
+  EXPECT_NE(controller_->image()->topic("orders"), nullptr);
+}
+
+TEST_F(QuorumControllerTest, StartsFromThePreviousSnapshotWhenTheNewestIsDamaged) {
+  for (const char* name : {"a", "b", "c", "d"}) {
+    create(name);
+    worker_.runAll();
+    metadata_->takeSnapshot(controller_->imageEnd(), [this] { return image::recordsOf(*controller_->image()); });
+    worker_.runAll();
+  }
+  const std::string folder = metadata_->partitionLog().folder();
+  EXPECT_EQ(raft::listSnapshots(log::systemDisk(), folder)->size(), 2U);
+  EXPECT_GT(metadata_->partitionLog().firstSegmentOffset(), 0);
+  std::filesystem::resize_file(raft::snapshotPath(folder, metadata_->snapshot()), 100);
+  reopen();
+  EXPECT_EQ(controller_->image()->topics().size(), 4U);
 }
 
 TEST_F(QuorumControllerTest, RefusesTheStateOfAnotherQuorum) {

@@ -149,12 +149,12 @@ TEST_F(TopicsControl, WarnsOfASettingThatDoesNotActYet) {
   EXPECT_NE(warnings_[0].find("cleanup.policy=compact"), std::string::npos);
 }
 
-TEST_F(TopicsControlOfThree, SpreadsPartitionsAndRefusesASecondReplicaThatNobodyWouldFill) {
-  EXPECT_EQ(create(topic("orders", 6, 2)), ErrorCode::InvalidReplicationFactor);
-  ASSERT_EQ(create(topic("orders", 6, 1)), ErrorCode::None);
+TEST_F(TopicsControlOfThree, SpreadsPartitionsAndRefusesMoreReplicasThanBrokers) {
+  EXPECT_EQ(create(topic("orders", 6, 4)), ErrorCode::InvalidReplicationFactor);
+  ASSERT_EQ(create(topic("orders", 6, 2)), ErrorCode::None);
   std::map<std::int32_t, int> leaders;
   for (const auto& partition : image_->topic("orders")->partitions) {
-    EXPECT_EQ(partition.replicas, std::vector<std::int32_t>{partition.leader});
+    EXPECT_EQ(partition.isr, (std::vector<std::int32_t>{partition.leader, partition.leader % 3 + 1}));
     ++leaders[partition.leader];
   }
   EXPECT_EQ(leaders, (std::map<std::int32_t, int>{{1, 2}, {2, 2}, {3, 2}}));

@@ -26,7 +26,8 @@ TEST(ImageWriter, GivesBackEveryFieldThatWasReplayed) {
   const Uuid id{1, 2};
   const std::vector<Buffer> records = encoded(
       FeatureLevelRecord{"metadata.version", 33}, FeatureLevelRecord{"group.version", 1},
-      RegisterBrokerRecord{1, false, id, 7, {{"SSL", "host", 9092, 1}}, {{"f", 1, 2}}, "rack", false, true, {id}, std::vector{id}},
+      RegisterBrokerRecord{
+          1, false, id, 7, {{"SSL", "host", 9092, 1}}, {{"f", 1, 2}}, "rack", false, true, {id}, std::vector{id}},
       RegisterControllerRecord{2, id, false, {{"C", "host", 9093, 1}}, {{"f", 1, 2}}}, TopicRecord{"orders", id},
       PartitionRecord{0, id, {1, 2, 3}, {1}, {2}, {3}, 1, 1, 4, 5, {id, id, id}, std::vector{2}, std::vector{3}},
       ConfigRecord{2, "orders", "retention.ms", "1"}, ProducerIdsRecord{-1, -1, 3000}, AccessControlEntryRecord{id});

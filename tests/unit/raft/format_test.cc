@@ -70,7 +70,7 @@ TEST(FormatFolder, LeavesAFolderThatIsReadBack) {
   ASSERT_TRUE(folders);
   EXPECT_EQ((*folders)[0].owner->directoryId, directory);
   EXPECT_FALSE((*folders)[1].owner);
-  const auto snapshot = newestSnapshot(disk, "/data/__cluster_metadata-0", 0, 0);
+  const auto snapshot = loadSnapshot(disk, snapshotPath("/data/__cluster_metadata-0", {}), {});
   ASSERT_TRUE(snapshot && *snapshot);
   EXPECT_EQ(recordsIn(**snapshot), (std::vector<std::string>{"metadata.version=33", "group.version=1"}));
 }

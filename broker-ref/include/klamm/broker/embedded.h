@@ -58,8 +58,8 @@ class Embedded {
   /// Of the first node.
   [[nodiscard]] std::uint16_t port() const noexcept;
   [[nodiscard]] const std::string& dataFolder() const noexcept;
-  /// True while all nodes run: false after stop() and kill(), and when one has stopped by itself because its data folder
-  /// failed.
+  /// True while all nodes run: false after stop() and kill(), and when one has stopped by itself because its data
+  /// folder failed.
   [[nodiscard]] bool isRunning() const noexcept;
 
   /// Stops cleanly, within some seconds: what was answered is on the disk. Does nothing when it is stopped already.

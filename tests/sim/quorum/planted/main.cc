@@ -4,5 +4,6 @@
 #include "sim/quorum/run.h"
 
 int main(int argc, char** argv) {
-  return klamm::sim::findPlanted(argc, argv, "tests/sim/quorum/planted/recorded.txt", klamm::quorum::forSearch(klamm::quorum::run));
+  return klamm::sim::findPlanted(argc, argv, "tests/sim/quorum/planted/recorded.txt",
+                                 klamm::quorum::forSearch(klamm::quorum::run));
 }
