@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cmath>
 #include <fstream>
+#include <limits>
 #include <regex>
 
 #include "common/terminal.h"
@@ -136,7 +137,8 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
       if (found == committed.end())
         throw UsageError("Cannot shift offset for partition " + partition.toString() +
                          " since there is no current committed offset");
-      offsets[partition] = found->second.offset + *shift;
+      const std::int64_t current = std::max<std::int64_t>(found->second.offset, 0);
+      offsets[partition] = current + std::min(*shift, std::numeric_limits<std::int64_t>::max() - current);
     }
     keepWithinLog(admin, offsets);
   } else if (const auto time = arguments.text("to-datetime")) {
@@ -166,8 +168,8 @@ Plan readPlan(const std::string& path, const std::vector<std::string>& groups) {
     TopicPartition partition;
     std::int64_t offset = 0;
     const auto parsed = [](const std::string& text, auto& to) {
-      return std::from_chars(text.data(), text.data() + text.size(), to).ptr == text.data() + text.size() &&
-             !text.empty();
+      const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), to);
+      return error == std::errc() && end == text.data() + text.size();
     };
     if ((!named && (fields.size() != 3 || groups.size() != 1)) ||
         !parsed(fields[fields.size() - 2], partition.partition) || !parsed(fields.back(), offset))

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 #include <klamm/admin.h>
+#include <unistd.h>
+
+#include <fstream>
 
 #include "common/tools.h"
 #include "groups/reset.h"
@@ -113,6 +116,16 @@ TEST(ResetOffsets, StayWithinALogWhoseFirstRecordsAreDeleted) {
   EXPECT_EQ(resetTo({"--shift-by", "-1"}), 6);
   EXPECT_EQ(resetTo({"--shift-by", "-3"}), kFirst);
   EXPECT_EQ(resetTo({"--shift-by", "3"}), kEnd);
+  EXPECT_EQ(resetTo({"--shift-by", "9223372036854775807"}), kEnd);
+}
+
+TEST(ResetOffsets, ANumberOutOfRangeInAFileIsRefused) {
+  const std::string path = ::testing::TempDir() + "offsets-" + std::to_string(::getpid()) + ".csv";
+  for (const char* line : {"t,0,99999999999999999999", "t,4294967297,6"}) {
+    std::ofstream(path) << line << '\n';
+    EXPECT_THROW(resetTo({"--from-file", path}), UsageError) << line;
+  }
+  ::unlink(path.c_str());
 }
 
 TEST(ResetOffsets, AreRefusedAtOnceForAPartitionWithoutLeader) {
