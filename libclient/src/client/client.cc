@@ -11,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/mutex.h"
 #include "base/process.h"
 #include "base/random.h"
 #include "base/thread.h"
@@ -56,6 +57,7 @@ class IoClient final : public Client {
   }
 
   void close() override {
+    const MutexLock lock(closeMutex_);
     if (!thread_.joinable()) return;
     try {
       // Each by itself: what one of them throws, for want of memory say, must not keep the thread from ending.
@@ -117,6 +119,7 @@ class IoClient final : public Client {
   MetadataDriver metadata_{settings_, *loop_, network_, systemRandom(), log_};
   CoordinatorDriver coordinators_{settings_, *loop_, network_, systemRandom(), log_};
   std::function<void()> resume_;  ///< I/O thread only
+  Mutex closeMutex_;              ///< only one thread may join thread_
   Thread thread_;
 };
 

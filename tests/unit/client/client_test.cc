@@ -100,6 +100,15 @@ TEST(Client, ClosesThoughACallbackThrows) {
   EXPECT_EQ(ended.get_future().get().code(), ErrorCode::Closed);
 }
 
+TEST(Client, SeveralThreadsMayCloseIt) {
+  SilentBroker broker;
+  const auto client = clientOf(broker.address());
+  client->loop().post([] { std::this_thread::sleep_for(Millis(100)); });  // so that both wait for the I/O thread
+  std::thread other([&] { EXPECT_NO_THROW(client->close()); });
+  EXPECT_NO_THROW(client->close());
+  other.join();
+}
+
 TEST(Client, SaysWithinTheDeadlineThatNobodyListens) {
   net::Endpoint nobody;
   {
