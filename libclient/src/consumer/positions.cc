@@ -213,8 +213,8 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
     if (!client::mayPass(protocol::ApiKey::ListOffsets, found.error))
       raise(*state, found.error, "resetting the offset of " + pending.partition.toString());
   } else if (found.offset >= 0) {
-    subscriptions.startAt(*state, {found.offset, {}, found.leaderEpoch.value_or(leaderEpoch(pending.partition))},
-                          false);
+    // The response has the epoch in which the record was written. A later leader refuses a fetch with it.
+    subscriptions.startAt(*state, {found.offset, {}, leaderEpoch(pending.partition)}, false);
   } else if (state->resetTo.kind == ResetPolicy::Kind::ByDuration) {  // nothing that young: begin at the end
     subscriptions.requestReset(*state, {ResetPolicy::Kind::Latest, {}});
   } else {

@@ -41,6 +41,24 @@ TEST(Assignment, APartitionHoldsNobodyBackFromTheMomentThatItIsPaused) {
   EXPECT_EQ(bench.poll(), Offsets{0}) << "of t-1";
 }
 
+TEST(Assignment, AfterAResetTheFetchNamesTheEpochOfTheLeaderAndNotOfTheRecord) {
+  CoreBench bench(earliest(), false);
+  bench.metadata.setTopic("t", 1, ErrorCode::None, 9);
+  bench.broker.silent = true;
+  ASSERT_FALSE(bench.core->assign({kT0}));
+  auto reset = bench.network.find<protocol::ListOffsetsRequest>();
+  ASSERT_TRUE(reset);
+  protocol::ListOffsetsResponse response;
+  response.topics.emplace_back().name = "t";
+  auto& first = response.topics.back().partitions.emplace_back();
+  first.offset = 0;
+  first.leaderEpoch = 2;
+  reset.respond(response);
+  auto fetch = bench.network.find<protocol::FetchRequest>();
+  ASSERT_TRUE(fetch);
+  EXPECT_EQ(fetch.request.topics.at(0).partitions.at(0).currentLeaderEpoch, 9);
+}
+
 TEST(Assignment, PartitionsThatAreLostWhileTheyWaitToBeRevokedAreReportedAsLost) {
   CoreBench bench(earliest());
   bench.broker.append(kT0, 2);
