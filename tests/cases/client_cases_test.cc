@@ -6,7 +6,9 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -284,6 +286,134 @@ TEST_F(ClientCases, TheLogNamesWhatIsWrongWithinASecond) {
     EXPECT_TRUE(consumer.poll(1s).empty());
     EXPECT_NE(lines.find("cannot reach broker-1:9092"), std::string::npos) << lines;
     cluster_->broker(1).link().heal();
+  });
+}
+
+struct Hooks final : RebalanceListener {
+  void onPartitionsAssigned(const TopicPartitions&) override {}
+  void onPartitionsRevoked(const TopicPartitions&) override {
+    if (++revocations < 5) revoked();  // bounds a recursion
+  }
+  std::function<void()> revoked = [] {};
+  int revocations = 0;
+};
+
+/// Listeners and callbacks that call their own consumer. Threading: the World's.
+class ListenerCases : public ClientCases {
+ protected:
+  void SetUp() override {
+    start({.brokers = 1});
+    cluster_->createTopic("t", 1);
+  }
+  /// Returns the only member of a new group, after it has read the topic.
+  TextConsumer member() {
+    fill("t");
+    TextConsumer consumer(readerConfig({{"group.id", std::to_string(++groups_)}, {"enable.auto.commit", "false"}}));
+    hooks_ = std::make_shared<Hooks>();
+    consumer.subscribe({"t"}, hooks_);
+    EXPECT_FALSE(consumer.poll(30s).empty());
+    return consumer;
+  }
+  std::shared_ptr<Hooks> hooks_;
+  int groups_ = 0;
+};
+
+TEST_F(ListenerCases, ACommitInsideUnsubscribeIsStored) {
+  play([&] {
+    TextConsumer consumer = member();
+    hooks_->revoked = [&] { consumer.commitSync(); };
+    consumer.unsubscribe();
+    OffsetMap committed = consumer.committed({{"t", 0}});
+    EXPECT_EQ((committed[{"t", 0}].offset), 1);
+  });
+}
+
+TEST_F(ListenerCases, UnsubscribeEndsTheSubscriptionThoughTheListenerThrows) {
+  play([&] {
+    TextConsumer consumer = member();
+    hooks_->revoked = [] { throw std::logic_error("of the listener"); };
+    EXPECT_THROW(consumer.unsubscribe(), std::logic_error);
+    EXPECT_TRUE(consumer.subscription().empty());
+  });
+}
+
+TEST_F(ListenerCases, AListenerThatUnsubscribesOrClosesIsCalledOnce) {
+  using Step = void (*)(TextConsumer&);
+  const Step unsubscribe = [](TextConsumer& consumer) { consumer.unsubscribe(); };
+  const Step close = [](TextConsumer& consumer) { consumer.close(); };
+  const Step rebalance = [](TextConsumer& consumer) {
+    consumer.enforceRebalance();
+    EXPECT_TRUE(consumer.poll(1s).empty());
+  };
+  play([&] {
+    for (const Step outer : {rebalance, unsubscribe, close}) {
+      for (const Step inner : {unsubscribe, close}) {
+        TextConsumer consumer = member();
+        hooks_->revoked = [&] { inner(consumer); };
+        const TimePoint began = world_.now();
+        outer(consumer);
+        consumer.close();
+        EXPECT_EQ(hooks_->revocations, 1) << "case " << groups_;
+        EXPECT_LT(world_.now() - began, 5s) << "case " << groups_;
+      }
+    }
+  });
+}
+
+TEST_F(ListenerCases, ACallEndsWhenItsCallbackClosesTheConsumer) {
+  using Step = void (*)(TextConsumer&);
+  const Step poll = [](TextConsumer& consumer) { EXPECT_TRUE(consumer.poll(1min).empty()); };
+  const Step commit = [](TextConsumer& consumer) { EXPECT_THROW(consumer.commitSync(), IllegalStateException); };
+  const Step close = [](TextConsumer& consumer) { consumer.close(); };
+  play([&] {
+    for (const Step call : {poll, commit, close}) {
+      TextConsumer consumer = member();
+      consumer.commitAsync([&](const OffsetMap&, const Error&) { consumer.close(); });
+      world_.sleep(1s);
+      const TimePoint began = world_.now();
+      call(consumer);
+      EXPECT_LT(world_.now() - began, 5s) << "case " << groups_;
+    }
+  });
+}
+
+TEST_F(ClientCases, PartitionsForAnswersFromCurrentMetadata) {
+  start({.brokers = 1});
+  play([&] {
+    TextConsumer consumer(readerConfig());
+    const TimePoint began = world_.now();
+    for (int i = 0; i < 20; ++i) EXPECT_TRUE(consumer.partitionsFor("t").empty());
+    EXPECT_LT(world_.now() - began, 3s);
+    cluster_->createTopic("t", 3);
+    world_.sleep(30ms);
+    EXPECT_EQ(consumer.partitionsFor("t").size(), 3U);
+
+    TextProducer producer(config());
+    EXPECT_EQ(producer.partitionsFor("t").size(), 3U);
+    world_.sleep(11min);  // past metadata.max.idle.ms and the refresh after it
+    EXPECT_EQ(producer.partitionsFor("t").size(), 3U);
+  });
+}
+
+TEST_F(ClientCases, EveryTimeoutOfAConsumerNamesTheBrokerThatCannotBeReached) {
+  start({.brokers = 1});
+  cluster_->broker(1).link().cut();
+  play([&] {
+    const TopicPartition partition{"t", 0};
+    TextConsumer consumer(readerConfig({{"group.id", "g"}, {"default.api.timeout.ms", "15000"}}));
+    consumer.assign({partition});
+    const std::function<void()> calls[] = {
+        [&] { (void)consumer.partitionsFor("t"); },     [&] { (void)consumer.listTopics(); },
+        [&] { (void)consumer.position(partition); },    [&] { (void)consumer.endOffsets({partition}); },
+        [&] { (void)consumer.committed({partition}); }, [&] { consumer.commitSync({{partition, {.offset = 1}}}); }};
+    for (const auto& call : calls) {
+      try {
+        call();
+        ADD_FAILURE() << "no timeout";
+      } catch (const TimeoutException& timeout) {
+        EXPECT_NE(std::string(timeout.what()).find("broker-1:9092"), std::string::npos) << timeout.what();
+      }
+    }
   });
 }
 

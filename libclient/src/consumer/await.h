@@ -26,12 +26,14 @@ Result<T> Core::await(TimePoint deadline, Start start, bool interruptible) {
   for (;;) {
     {
       const MutexLock lock(shared_->mutex);
-      if (awaited->result) return std::move(*awaited->result);
+      if (awaited->result) break;
     }
     const TimePoint now = clock_.now();
-    if (now >= deadline) return klamm::fail(ErrorCode::RequestTimedOut, "the time is up");
+    if (now >= deadline) return klamm::fail(withCause({ErrorCode::RequestTimedOut, "the time is up"}));
     if (Error error = waitForChange(seen, deadline, interruptible)) return klamm::fail(std::move(error));
   }
+  if (!*awaited->result) return klamm::fail(withCause(awaited->result->error()));
+  return std::move(*awaited->result);
 }
 
 }  // namespace klamm::consumer

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/time_limit.h"
+#include "client/cause.h"
 #include "client/config_table.h"
 #include "consumer/await.h"
 #include "consumer/core_guard.h"
@@ -15,6 +16,16 @@ namespace {
 
 /// Kafka's default of close().
 constexpr Millis kCloseTimeout{30'000};
+
+/// Runs one of several steps that must all run, whatever a listener or callback throws.
+template <class Step>
+void keepFirstException(std::exception_ptr& first, Step step) {
+  try {
+    step();
+  } catch (...) {
+    if (!first) first = std::current_exception();
+  }
+}
 
 }  // namespace
 
@@ -52,6 +63,15 @@ Error Core::takeWakeup() {
       !shared_->wakeupRequested.exchange(false, std::memory_order_acq_rel))
     return {};
   return Error(ErrorCode::Wakeup);
+}
+
+Error Core::withCause(Error error) {
+  if (error.code() != ErrorCode::RequestTimedOut) return error;
+  const Error failure = thread_->engine().lastConnectionFailure();
+  if (!failure) return error;
+  const std::string cause = client::causeOf(failure);
+  if (error.context().find(cause) != std::string::npos) return error;
+  return Error(error.code(), client::causeOf(error) + "; last failure: " + cause);
 }
 
 Error Core::waitForChange(std::uint64_t& seen, TimePoint deadline, bool interruptible) {
@@ -167,22 +187,22 @@ void Core::dropSubscription(const std::string& reason) {
   thread_->post([engine = &thread_->engine(), text = reason, departures] { engine->leave(text, departures); });
 }
 
-Error Core::unsubscribe() {
-  const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  TopicPartitions partitions;
-  bool byGroup = false;
+void Core::notifyLeaving() {
   bool lost = false;
   {
     const MutexLock lock(shared_->mutex);
-    byGroup = shared_->subscriptions.type() == SubscriptionType::Topics ||
-              shared_->subscriptions.type() == SubscriptionType::Pattern;
-    partitions = shared_->subscriptions.assigned();
     lost = shared_->groupMetadata.generationId < 0;
   }
-  const auto listener = listener_;
-  dropSubscription("the consumer unsubscribed from all topics");
-  if (byGroup) tellOfTheEnd(listener, partitions, lost);
+  notifyRevoked(lost);
+}
+
+Error Core::unsubscribe() {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  std::exception_ptr thrown;
+  keepFirstException(thrown, [&] { notifyLeaving(); });  // while the listener can still commit
+  if (!closed_) dropSubscription("the consumer unsubscribed from all topics");
+  if (thrown) std::rethrow_exception(thrown);
   return {};
 }
 
@@ -260,13 +280,10 @@ Error Core::metrics(Metrics& out) {
 /// As in Java, an automatic commit that fails is logged: the application has not asked for it.
 void Core::closeGroup(TimePoint deadline) {
   OffsetMap offsets;
-  TopicPartitions partitions;
-  bool byGroup = false;
   {
     const MutexLock lock(shared_->mutex);
     const SubscriptionType type = shared_->subscriptions.type();
-    byGroup = type == SubscriptionType::Topics || type == SubscriptionType::Pattern;
-    partitions = shared_->subscriptions.assigned();
+    const bool byGroup = type == SubscriptionType::Topics || type == SubscriptionType::Pattern;
     offsets = shared_->subscriptions.allConsumed();
     if (!settings_.autoCommit || offsets == shared_->lastCommitted) offsets.clear();
     // A member whose generation is void has nothing to commit with.
@@ -285,47 +302,36 @@ void Core::closeGroup(TimePoint deadline) {
     if (pending) static_cast<void>(waitForChange(seen, deadline, false));  // neither interrupted nor failing
   }
   runCommitCallbacks();
-  if (!byGroup) return;
-  bool lost = false;
-  {
-    const MutexLock lock(shared_->mutex);
-    lost = shared_->groupMetadata.generationId < 0;
-  }
-  tellOfTheEnd(listener_, partitions, lost);
+}
+
+void Core::closeEngine(TimePoint deadline) {
+  const auto left = await<void>(
+      deadline,
+      [this](std::function<void(Result<void>)> done) {
+        auto held = std::make_shared<std::function<void(Result<void>)>>(std::move(done));
+        thread_->post([engine = &thread_->engine(), held] { engine->close([held] { (*held)({}); }); });
+      },
+      false);
+  if (!left) thread_->log().warn("closing the consumer: the group was not told in time");
 }
 
 Error Core::close(Millis timeout) {
   if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
-  {
-    const Guard guard(*this);
-    if (guard.error().code() == ErrorCode::Closed) return {};
-    if (guard.error()) return guard.error();
-    if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
-    const TimePoint deadline = deadlineOf(timeout);
-    std::exception_ptr thrown;
-    try {
-      closeGroup(deadline);
-    } catch (...) {  // of a listener or callback: the rest of the way is gone all the same
-      thrown = std::current_exception();
-    }
-    const auto left = await<void>(
-        deadline,
-        [this](std::function<void(Result<void>)> done) {
-          auto held = std::make_shared<std::function<void(Result<void>)>>(std::move(done));
-          thread_->post([engine = &thread_->engine(), held] { engine->close([held] { (*held)({}); }); });
-        },
-        false);
-    if (!left) thread_->log().warn("closing the consumer: the group was not told in time");
-    thread_->stop();
-    closed_ = true;
-    try {
-      runCommitCallbacks();
-    } catch (...) {
-      if (!thrown) thrown = std::current_exception();
-    }
-    if (thrown) std::rethrow_exception(thrown);
-    return {};
-  }
+  const Guard guard(*this);
+  if (guard.error().code() == ErrorCode::Closed) return {};
+  if (guard.error()) return guard.error();
+  if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
+  if (std::exchange(closing_, true)) return {};  // called by a listener or callback that close() runs
+  const TimePoint deadline = deadlineOf(timeout);
+  std::exception_ptr thrown;
+  keepFirstException(thrown, [&] { closeGroup(deadline); });
+  keepFirstException(thrown, [&] { notifyLeaving(); });
+  keepFirstException(thrown, [&] { closeEngine(deadline); });
+  thread_->stop();
+  closed_ = true;
+  keepFirstException(thrown, [&] { runCommitCallbacks(); });
+  if (thrown) std::rethrow_exception(thrown);
+  return {};
 }
 
 }  // namespace klamm::consumer

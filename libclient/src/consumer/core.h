@@ -111,8 +111,10 @@ class Core final : public detail::ConsumerCore {
   void giveUpPartitions(bool lost);
   void release() noexcept;
   void postReleased() noexcept;
-  /// By value: the listener may unsubscribe, and must live until it returns.
-  static void tellOfTheEnd(std::shared_ptr<RebalanceListener> listener, const TopicPartitions& partitions, bool lost);
+  /// Calls the listener for the assigned partitions, unless it is being called for them already.
+  void notifyRevoked(bool lost);
+  /// The same before the member leaves its group.
+  void notifyLeaving();
   /// Takes the next event off the queue; an assignment's partitions are the consumer's then.
   [[nodiscard]] std::optional<GroupEvent> nextGroupEvent();
   void adopt(const GroupEvent& assignment);
@@ -134,6 +136,8 @@ class Core final : public detail::ConsumerCore {
   static constexpr Millis kLastWord{100};
   [[nodiscard]] TimePoint deadlineOf(Timeout timeout) const;
   [[nodiscard]] Error takeWakeup();
+  /// Adds the last connection failure to a timeout; returns other errors unchanged.
+  [[nodiscard]] Error withCause(Error error);
   /// Until something changed since `seen`, or the deadline; Wakeup if that was asked for.
   [[nodiscard]] Error waitForChange(std::uint64_t& seen, TimePoint deadline, bool interruptible = true);
   template <class T, class Start>
@@ -155,6 +159,7 @@ class Core final : public detail::ConsumerCore {
                                   std::map<TopicPartition, std::int64_t>& out);
   void dropSubscription(const std::string& reason);
   void closeGroup(TimePoint deadline);
+  void closeEngine(TimePoint deadline);
 
   const ConsumerSettings settings_;
   const HomeProcess home_;
@@ -165,7 +170,9 @@ class Core final : public detail::ConsumerCore {
   std::atomic<std::thread::id> user_{};
   const std::shared_ptr<detail::Rewinds> rewinds_ = std::make_shared<detail::Rewinds>();
   int depth_ = 0;  ///< calls inside calls: listeners and callbacks
+  bool closing_ = false;
   bool closed_ = false;
+  bool notifyingRevoked_ = false;
   bool runIsDue_ = false;       ///< postRun() found no memory
   bool releasedIsDue_ = false;  ///< postReleased() found no memory
   std::shared_ptr<RebalanceListener> listener_;

@@ -91,6 +91,7 @@ Error Core::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
       return Error(ErrorCode::IllegalArgument, "invalid negative offset for " + partition.toString());
   }
   runCommitCallbacks();
+  if (closed_) return Error(ErrorCode::Closed, "a commit callback has closed the consumer");
   if (offsets->empty()) return {};
   if (Error error = commitNow(std::move(*offsets), all, deadlineOf(timeout), true)) return error;
   runCommitCallbacks();
@@ -204,8 +205,8 @@ Error Core::position(const TopicPartition& partition, Timeout timeout, std::int6
     }
     if (clock_.now() >= deadline) {
       const std::string cause = client::whyMissing(*thread_->metadata().snapshot(), partition);
-      return Error(ErrorCode::RequestTimedOut,
-                   "no position of " + partition.toString() + " yet" + (cause.empty() ? "" : ": " + cause));
+      return withCause({ErrorCode::RequestTimedOut,
+                        "no position of " + partition.toString() + " yet" + (cause.empty() ? "" : ": " + cause)});
     }
     if (Error error = waitForChange(seen, deadline)) return error;
   }

@@ -24,6 +24,12 @@ class AtEnd {
   Action action_;
 };
 
+/// False for failures of an automatic commit that the next commit, a rebalance or close() takes care of.
+bool isWorthAWarning(const Error& error) {
+  return error && !error.retriable() && error.code() != ErrorCode::RebalanceInProgress &&
+         error.code() != ErrorCode::Closed;
+}
+
 }  // namespace
 
 void Core::notePoll(TimePoint now) noexcept {
@@ -77,7 +83,7 @@ Error Core::poll(Millis timeout, detail::FetchedRecords& out) {
   }
   // A long poll is no silence: the member is told that the application lives while it waits.
   const Duration slice = std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
-  while (seen.now < deadline) {
+  while (seen.now < deadline && !closed_) {
     const TimePoint due = revocation_ ? revocation_->giveUpAt  // nothing else is done while partitions are given up
                                       : std::max(nextAutoCommit_, repeatAutoCommitAt_);
     const Duration most = runIsDue_ || releasedIsDue_ ? std::min<Duration>(slice, settings_.group.retryBackoff) : slice;
@@ -119,13 +125,17 @@ void Core::runCommitCallbacks() {
       done = std::move(shared_->commitsDone.front());
       shared_->commitsDone.pop_front();
     }
-    if (done.callback) done.callback(done.offsets, done.error);
+    if (done.callback)
+      done.callback(done.offsets, done.error);
+    else if (done.error)
+      thread_->log().warn("commitAsync() failed: {}", done.error.message());
   }
 }
 
 Core::Turn Core::runGroupEvents(TimePoint now) {
   for (;;) {
-    if (revocation_ && !finishRevocation(now)) return Turn::Blocked;
+    if (!closed_ && revocation_ && !finishRevocation(now)) return Turn::Blocked;
+    if (closed_) return Turn::Blocked;  // by a listener or callback
     const std::optional<GroupEvent> event = nextGroupEvent();
     if (!event) return Turn::Go;
     if (event->kind == GroupEvent::Kind::Assign)
@@ -181,13 +191,8 @@ bool Core::finishRevocation(TimePoint now) {
 }
 
 void Core::giveUpPartitions(bool lost) {
-  TopicPartitions partitions;
-  {
-    const MutexLock lock(shared_->mutex);
-    partitions = shared_->subscriptions.assigned();
-  }
   const AtEnd released([this] { release(); });
-  tellOfTheEnd(listener_, partitions, lost);
+  notifyRevoked(lost);
 }
 
 void Core::release() noexcept {
@@ -214,8 +219,17 @@ void Core::postReleased() noexcept {
   }
 }
 
-void Core::tellOfTheEnd(std::shared_ptr<RebalanceListener> listener, const TopicPartitions& partitions, bool lost) {
-  if (!listener || partitions.empty()) return;
+void Core::notifyRevoked(bool lost) {
+  const auto listener = listener_;  // held: it may unsubscribe
+  if (!listener || notifyingRevoked_) return;
+  TopicPartitions partitions;
+  {
+    const MutexLock lock(shared_->mutex);
+    partitions = shared_->subscriptions.assigned();
+  }
+  if (partitions.empty()) return;
+  notifyingRevoked_ = true;
+  const AtEnd notified([this] { notifyingRevoked_ = false; });
   if (lost)
     listener->onPartitionsLost(partitions);
   else
@@ -254,7 +268,8 @@ void Core::maybeAutoCommit(TimePoint now) {
   startCommit({.offsets = std::move(offsets),
                .deadline = now + settings_.group.requestTimeout,
                .done =
-                   [shared = shared_.get()](const Error& error) {
+                   [shared = shared_.get(), log = thread_->log()](const Error& error) {
+                     if (isWorthAWarning(error)) log.warn("the automatic commit failed: {}", error.message());
                      const MutexLock lock(shared->mutex);
                      if (error.retriable()) shared->autoCommitFailed = true;
                    }},

@@ -374,7 +374,7 @@ void Engine::refuseAll(const Error& error) {
 }
 
 void Engine::askTopic(std::string topic, TimePoint deadline, TopicDone done) {
-  topicQuestions_.push_back({std::move(topic), deadline, std::move(done)});
+  topicQuestions_.push_back({std::move(topic), deadline, std::move(done), parts_.metadata.version()});
   run();
 }
 
@@ -384,13 +384,16 @@ void Engine::runTopicQuestions(TimePoint now) {
   std::vector<TopicQuestion> open;
   for (TopicQuestion& question : std::exchange(topicQuestions_, {})) {
     const client::TopicMetadata* topic = cluster->topic(question.topic);
-    if (topic != nullptr && topic->error != ErrorCode::LeaderNotAvailable) {
+    const bool mayExistByNow = topic != nullptr && topic->error == ErrorCode::UnknownTopicOrPartition &&
+                               cluster->version == question.askedAtVersion && now < question.deadline;
+    if (topic != nullptr && topic->error != ErrorCode::LeaderNotAvailable && !mayExistByNow) {
       question.done(cluster);
+      again_ = true;  // ends the interest in the topic, so that the next question is sent without a back-off
     } else if (question.deadline <= now) {
       question.done(
           klamm::fail(ErrorCode::RequestTimedOut, "no metadata of topic '" + question.topic + "' came in time"));
     } else {
-      if (topic != nullptr) parts_.metadata.requestUpdate("topic '" + question.topic + "' has no leader yet");
+      if (topic != nullptr) parts_.metadata.requestUpdate("topic '" + question.topic + "' is not available yet");
       wantBy(question.deadline);
       open.push_back(std::move(question));
     }

@@ -55,6 +55,10 @@ class Engine {
 
   /// Everything that is due.
   void run();
+  /// Returns why the last attempt to reach a broker failed; nothing once a connection succeeds. Any thread may call it.
+  [[nodiscard]] Error lastConnectionFailure() const {
+    return parts_.network.status(client::kAnyNode, client::Channel::General).lastFailure;
+  }
 
   // Tasks of the application.
 
@@ -84,6 +88,7 @@ class Engine {
     std::string topic = {};
     TimePoint deadline = {};
     TopicDone done = {};
+    std::uint64_t askedAtVersion = 0;  ///< of the metadata
   };
 
   void listenToMetadata();

@@ -77,6 +77,10 @@ Status addCommitted(const Topics& topics, OffsetMap& offsets) {
 
 Error notSent() { return Error(ErrorCode::RetriableCommitFailed, "the commit could not be sent"); }
 
+Error timedOut(const std::string& what, const Error& cause) {
+  return Error(ErrorCode::RequestTimedOut, cause ? what + ": " + cause.message() : what);
+}
+
 }  // namespace
 
 Error commitError(const protocol::OffsetCommitResponse& response) {
@@ -142,19 +146,20 @@ bool OffsetCommits::expire(TimePoint now) {
   const auto split = [now](auto& queue, auto deadlineOf) {
     std::remove_reference_t<decltype(queue)> late;
     std::remove_reference_t<decltype(queue)> rest;
-    for (auto& one : queue) (deadlineOf(one) <= now ? late : rest).push_back(std::move(one));
+    // Copied: a failed allocation must leave no null entries in the queue.
+    for (const auto& one : queue) (deadlineOf(one) <= now ? late : rest).push_back(one);
     queue = std::move(rest);
     return late;
   };
   for (const CommitPtr& commit : split(commits_, [](const CommitPtr& commit) { return (*commit)->deadline; })) {
     any = true;
     commit->finish((*commit)->untilDeadline
-                       ? Error(ErrorCode::RequestTimedOut, "the offsets could not be committed in time")
+                       ? timedOut("the offsets could not be committed in time", lastRefusal_)
                        : Error(ErrorCode::RetriableCommitFailed, "the coordinator could not be reached in time"));
   }
   for (const LookupPtr& lookup : split(lookups_, [](const LookupPtr& lookup) { return lookup->deadline; })) {
     any = true;
-    lookup->done(klamm::fail(ErrorCode::RequestTimedOut, "the committed offsets could not be looked up in time"));
+    lookup->done(klamm::fail(timedOut("the committed offsets could not be looked up in time", lastRefusal_)));
   }
   return any;
 }
@@ -162,7 +167,10 @@ bool OffsetCommits::expire(TimePoint now) {
 TimePoint OffsetCommits::run(TimePoint now) {
   while (expire(now)) {
   }
-  if (commits_.empty() && lookups_.empty()) return TimePoint::max();
+  if (commits_.empty() && lookups_.empty()) {
+    if (unsettled_.expired()) lastRefusal_ = {};
+    return TimePoint::max();
+  }
   TimePoint wakeAt = TimePoint::max();
   for (const CommitPtr& commit : commits_) wakeAt = std::min(wakeAt, (*commit)->deadline);
   for (const LookupPtr& lookup : lookups_) wakeAt = std::min(wakeAt, lookup->deadline);
@@ -228,6 +236,7 @@ void OffsetCommits::commitAnswered(client::NodeId node, const CommitPtr& commit,
                                    Result<protocol::OffsetCommitResponse> response) {
   if (unsettled_.lock() == commit) unsettled_.reset();
   const Error error = response ? commitError(*response) : response.error();
+  if (response) lastRefusal_ = error;
   const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetCommit, error.code());
   if (reaction == Reaction::FindCoordinator) coordinator_.wrong(node);
   if (!error)
@@ -281,6 +290,7 @@ void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup, Tim
 void OffsetCommits::lookupAnswered(client::NodeId node, const LookupPtr& lookup,
                                    Result<protocol::OffsetFetchResponse> response) {
   Result<OffsetMap> offsets = response ? committedOffsets(*response) : Result<OffsetMap>(klamm::fail(response.error()));
+  if (response) lastRefusal_ = offsets ? Error() : offsets.error();
   if (offsets) {
     lookup->done(std::move(offsets));
   } else if (const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetFetch, offsets.error().code());

@@ -117,6 +117,7 @@ class OffsetCommits {
   /// The commit that has no answer yet and may be sent again: it holds back those after it, as long as it lives.
   std::weak_ptr<OpenCommit> unsettled_;
   TimePoint retryAt_ = {};
+  Error lastRefusal_;  ///< the error in the coordinator's last response; it explains a timeout
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

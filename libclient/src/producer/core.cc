@@ -26,6 +26,12 @@ std::int32_t partitionOfKey(BytesView key, const PartitionTable& table) noexcept
   return toPositive(murmur2(key)) % static_cast<std::int32_t>(table.queues.size());
 }
 
+/// The metadata arrive on the I/O thread: they cannot come while a callback waits.
+Error cannotWaitFor(std::string_view topic) {
+  return {ErrorCode::RequestTimedOut,
+          fmt::format("topic '{}' is not known yet, and inside a callback nobody can wait for it", topic)};
+}
+
 std::string nextClientId() {
   static std::atomic<int> count = 0;  // as Java: distinct names in the broker's log and quotas
   return fmt::format("producer-{}", count.fetch_add(1, std::memory_order_relaxed) + 1);
@@ -153,10 +159,7 @@ Result<Topic*> Core::awaitTopic(std::string_view name, std::int32_t partition, T
     const ErrorCode error = known != nullptr ? known->error : ErrorCode::None;
     if (error != ErrorCode::None && !isRetriable(error)) return fail(error, fmt::format("topic '{}'", name));
     if (known != nullptr) metadata.requestUpdate("a topic or partition to send to is not there");
-    if (client_->loop().runsHere()) {  // the metadata arrive on this thread: they cannot come while it waits
-      return fail(ErrorCode::RequestTimedOut,
-                  fmt::format("topic '{}' is not known yet, and inside a callback nobody can wait for it", name));
-    }
+    if (client_->loop().runsHere()) return fail(cannotWaitFor(name));
     Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);
     if (next) {
       snapshot = *std::move(next);
@@ -266,6 +269,7 @@ void Core::wakeSender(const Accumulator::Appended& appended) {
 }
 
 Error Core::flush() {
+  if (!home_.isHere()) return {};  // an exit handler in a forked child: the records are the parent's
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "flush() inside a callback would wait for itself"};
   accumulator_.beginHurry();
   const std::uint64_t next = accumulator_.outstanding().cut();
@@ -305,9 +309,19 @@ void Core::end() {
 
 Error Core::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) {
   if (closing_.load(std::memory_order_acquire)) return {ErrorCode::Closed, "partitionsFor() after close()"};
-  const Result<Topic*> usable = awaitTopic(topic, -1, clock_.now() + settings_.maxBlock);
+  const TimePoint deadline = clock_.now() + settings_.maxBlock;
+  const Result<Topic*> usable = awaitTopic(topic, -1, deadline);
   if (!usable) return usable.error();
-  partitions = client_->metadata().snapshot()->partitionInfos(topic);
+  // A topic that was idle for metadata.max.idle.ms keeps its queues, but has left the metadata.
+  client::Snapshot snapshot = client_->metadata().snapshot();
+  while (snapshot->topic(topic) == nullptr) {
+    if (client_->loop().runsHere()) return cannotWaitFor(topic);
+    client_->metadata().touch(topic);
+    Result<client::Snapshot> next = client::awaitUpdate(client_->metadata(), snapshot->version, deadline);
+    if (!next) return next.error();
+    snapshot = *std::move(next);
+  }
+  partitions = snapshot->partitionInfos(topic);
   return {};
 }
 

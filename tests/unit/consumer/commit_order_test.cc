@@ -179,6 +179,23 @@ TEST(LostPartitions, GiveNoRecordsFromTheMomentTheCoordinatorSaysSo) {
   EXPECT_EQ(listener->lines.at(1), "lost t-0");
 }
 
+TEST(FailedCommits, AreLoggedWhenNoCallerLearnsOfThem) {
+  ConsumerSettings settings = byHand();
+  settings.autoCommit = true;
+  std::string lines;
+  CoreBench bench(settings);
+  bench.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); }, LogLevel::Warn);
+  bench.broker.append(kT0, 2);
+  ASSERT_FALSE(bench.core->assign({kT0}));
+  EXPECT_EQ(bench.poll().size(), 2U);
+  bench.broker.commitErrors = {ErrorCode::OffsetMetadataTooLarge, ErrorCode::GroupAuthorizationFailed};
+  ASSERT_FALSE(bench.core->commitAsync(std::nullopt, {}));
+  bench.advance(6s);
+  (void)bench.poll();
+  EXPECT_NE(lines.find("OFFSET_METADATA_TOO_LARGE"), std::string::npos) << lines;
+  EXPECT_NE(lines.find("GROUP_AUTHORIZATION_FAILED"), std::string::npos) << lines;
+}
+
 TEST(Close, LogsWhatTheApplicationHasNotAskedFor) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
