@@ -58,6 +58,8 @@ void test_arguments(void) {
   FAILS(illegal, klamm_consumer_assign(consumer, NULL, &error));
   FAILS(illegal, klamm_consumer_poll(consumer, 0, NULL, &error));
   FAILS(illegal, klamm_consumer_poll(consumer, -5, &records, &error));
+  FAILS(illegal, klamm_consumer_commit_sync(consumer, NULL, -5, &error));
+  FAILS(illegal, klamm_producer_close(producer, -5, &error));
   FAILS(illegal, klamm_consumer_pause(consumer, NULL, &error));
   FAILS(illegal, klamm_consumer_seek(consumer, NULL, 0, 0, &error));
   FAILS(illegal, klamm_consumer_seek(consumer, "t", 0, -1, &error));
@@ -65,6 +67,11 @@ void test_arguments(void) {
   FAILS(illegal, klamm_consumer_position(consumer, NULL, 0, 0, &offset, &error));
   FAILS(illegal, klamm_consumer_committed(consumer, NULL, 0, &partitions, &error));
   FAILS(illegal, klamm_consumer_assignment(consumer, NULL, &error));
+  klamm_header_t header = {"key", 3, NULL, 5};
+  klamm_producer_record_t with_header = {
+      .struct_size = sizeof record, .topic = "", .headers = &header, .header_count = 1};
+  FAILS(illegal, klamm_producer_send(producer, &with_header, &error));
+  topics = (klamm_topics_t*)list; /* callers free *topics after an error too, so it must be overwritten */
   FAILS(illegal, klamm_admin_create_topics(admin, NULL, 1, NULL, &topics, &error));
   FAILS(illegal, klamm_admin_delete_topics(admin, NULL, 1, NULL, &topics, &error));
   FAILS(illegal, klamm_admin_list_topics(admin, NULL, NULL, &error));

@@ -58,6 +58,8 @@ void test_kept_deliveries(void);
 void test_refused_sends(void);
 void test_two_takers(void);
 void test_close_ends_taking(void);
+void test_close_during_sends(void);
+void test_cleanup_in_a_forked_child(void);
 void test_free_in_a_callback(void);
 void test_fields_of_records(void);
 void test_group_of_two(void);

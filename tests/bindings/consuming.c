@@ -217,6 +217,13 @@ void test_commits(void) {
         strcmp(klamm_partitions_at(committed, 0)->metadata, "as far as this") == 0);
   klamm_partitions_free(committed);
 
+  klamm_partitions_t* missing = one(new_name("missing"), 0, 1);
+  klamm_error_t* timeout = NULL;
+  CHECK(klamm_consumer_commit_sync(consumer, missing, 2000, &timeout) == KLAMM_REQUEST_TIMED_OUT);
+  CHECK(strstr(klamm_error_message(timeout), "UNKNOWN_TOPIC_OR_PARTITION") != NULL);
+  klamm_error_free(timeout);
+  klamm_partitions_free(missing);
+
   static int64_t told = -1;
   OK(klamm_consumer_commit_async(consumer, NULL, on_commit, &told, &error)); /* the position: behind all ten */
   CHECK(told == -1);
@@ -263,6 +270,11 @@ void test_positions(void) {
   OK(klamm_consumer_position(consumer, topic, 0, 20000, &position, &error));
   CHECK(position == NUMBERS);
   FAILS(KLAMM_ILLEGAL_STATE, klamm_consumer_seek(consumer, "another", 0, 0, &error));
+  klamm_partitions_t* half = one(topic, 0, 7); /* the list's order counts, not that of the names */
+  OK(klamm_partitions_add(half, "another", 0, 0, &error));
+  FAILS(KLAMM_ILLEGAL_STATE, klamm_consumer_seek_all(consumer, half, &error));
+  CHECK(first_offset(consumer) == 7);
+  klamm_partitions_free(half);
 
   OK(klamm_consumer_beginning_offsets(consumer, list, KLAMM_DEFAULT_TIMEOUT, &found, &error));
   CHECK(klamm_partitions_at(found, 0)->offset == 0);

@@ -115,6 +115,8 @@ int main(int argc, char** argv) {
       {"sends that are refused", test_refused_sends},
       {"two threads that take deliveries", test_two_takers},
       {"close ends the wait for deliveries", test_close_ends_taking},
+      {"close during sends", test_close_during_sends},
+      {"cleanup in a forked child", test_cleanup_in_a_forked_child},
       {"free in a callback", test_free_in_a_callback},
       {"fields of records", test_fields_of_records},
       {"a group of two members", test_group_of_two},

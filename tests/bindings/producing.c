@@ -1,6 +1,10 @@
 /* Records out, and what becomes of them. */
+#define _POSIX_C_SOURCE 200809L
+
 #include <pthread.h>
+#include <sys/wait.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "check.h"
 
@@ -281,6 +285,80 @@ void test_close_ends_taking(void) {
   CHECK(klamm_deliveries_count(deliveries) == 1);
   klamm_deliveries_free(deliveries);
   klamm_producer_free(producer);
+}
+
+static void pause_ms(long ms) {
+  struct timespec time = {0, ms * 1000 * 1000};
+  nanosleep(&time, NULL);
+}
+
+static klamm_producer_t* keeping_producer(const char* key, const char* value, size_t limit) {
+  const char* pairs[] = {key, value, NULL};
+  klamm_config_t* config = config_with(pairs);
+  klamm_producer_options_t options = {.struct_size = sizeof options, .delivery_queue_limit = limit};
+  klamm_producer_t* producer = NULL;
+  OK(klamm_config_set_log(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
+  OK(klamm_producer_new(config, &options, &producer, &error));
+  klamm_config_free(config);
+  return producer;
+}
+
+/* Returns NULL unless the record was accepted. */
+static void* send_one(void* producer) {
+  klamm_producer_record_t record = {.struct_size = sizeof record, .topic = "t"};
+  return klamm_producer_send(producer, &record, NULL) == KLAMM_OK ? producer : NULL;
+}
+
+/* A send that close interrupts has its delivery before KLAMM_CLOSED. */
+void test_close_during_sends(void) {
+  enum { SENDERS = 16 };
+  for (int round = 0; round < 30; round++) {
+    taker_t taker = {keeping_producer("bootstrap.servers", "127.0.0.1:1", SENDERS), 0};
+    pthread_t senders[SENDERS];
+    size_t accepted = 0;
+    for (int i = 0; i < SENDERS; i++) CHECK(pthread_create(&senders[i], NULL, send_one, taker.producer) == 0);
+    pause_ms(10);
+    OK(klamm_producer_close(taker.producer, 0, &error));
+    take_all(&taker);
+    for (int i = 0; i < SENDERS; i++) {
+      void* result = NULL;
+      CHECK(pthread_join(senders[i], &result) == 0);
+      accepted += result != NULL;
+    }
+    CHECK(taker.count == accepted);
+    klamm_producer_free(taker.producer);
+  }
+  /* A full queue does not hide that the producer is closed. */
+  klamm_producer_t* full = keeping_producer("linger.ms", "0", 1);
+  klamm_producer_record_t record = {.struct_size = sizeof record, .topic = ""};
+  OK(klamm_producer_send(full, &record, &error));
+  OK(klamm_producer_close(full, 0, &error));
+  FAILS(KLAMM_CLOSED, klamm_producer_send(full, &record, &error));
+  klamm_producer_free(full);
+}
+
+/* The child does what an exit handler does, while a record lingers and a thread of the parent waits for it. */
+void test_cleanup_in_a_forked_child(void) {
+  taker_t taker = {keeping_producer("linger.ms", "60000", 1), 0};
+  klamm_producer_record_t record = {.struct_size = sizeof record, .topic = new_name("forked")};
+  pthread_t thread;
+  int status = -1;
+  create_topic(record.topic, 1);
+  CHECK(pthread_create(&thread, NULL, take_all, &taker) == 0);
+  OK(klamm_producer_send(taker.producer, &record, &error));
+  pause_ms(100);
+  const pid_t child = fork();
+  if (child == 0) {
+    alarm(10); /* a hang is a failure */
+    OK(klamm_producer_flush(taker.producer, &error));
+    OK(klamm_producer_close(taker.producer, KLAMM_DEFAULT_TIMEOUT, &error));
+    klamm_producer_free(taker.producer);
+    _exit(0);
+  }
+  CHECK(waitpid(child, &status, 0) == child && status == 0);
+  OK(klamm_producer_close(taker.producer, KLAMM_DEFAULT_TIMEOUT, &error));
+  CHECK(pthread_join(thread, NULL) == 0 && taker.count == 1);
+  klamm_producer_free(taker.producer);
 }
 
 static void free_it(const klamm_delivery_t* delivery, void* user) {

@@ -115,6 +115,23 @@ static void starve_new(void) {
   if (no_config != NULL || no_list != NULL) exit(6);
 }
 
+/* Freeing a client ends its thread and returns, however little memory there is. */
+static void starve_free(void) {
+  once = 0;
+  for (long allowed = 0; allowed < 12; allowed++) {
+    klamm_admin_t* admin = NULL;
+    if (make_producer(NULL) != KLAMM_OK || make_consumer(NULL) != KLAMM_OK) exit(2);
+    if (klamm_admin_new(config, &admin, NULL) != KLAMM_OK) exit(2);
+    left = allowed;
+    klamm_producer_free(producer);
+    left = allowed;
+    klamm_consumer_free(consumer);
+    left = allowed;
+    klamm_admin_free(admin);
+    left = -1;
+  }
+}
+
 /* Its sends fail at once: there is no broker. */
 static void make_keeping(void) {
   klamm_config_t* impatient = klamm_config_new();
@@ -151,6 +168,7 @@ int main(void) {
   config = klamm_config_new();
   list = klamm_partitions_new();
   if (klamm_config_set(config, "bootstrap.servers", "127.0.0.1:1", NULL) != KLAMM_OK) return 2;
+  starve_free();
   starved += starve("set a configuration", set_config, 0);
   starved += starve("refuse a configuration", refuse_config, 0);
   for (int i = 0; i < 5; i++) starved += starve("add a partition", add_partition, 0);

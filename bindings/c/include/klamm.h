@@ -5,21 +5,29 @@
  *     #include <klamm.h>
  *     #include <stdio.h>
  *
+ *     static void report(const klamm_delivery_t *delivery, void *lost) {
+ *       if (delivery->error == NULL) return;
+ *       fprintf(stderr, "%s\n", klamm_error_message(delivery->error));
+ *       *(int *)lost = 1;
+ *     }
+ *
  *     int main(void) {
+ *       int lost = 0;
+ *       klamm_producer_options_t options = {.struct_size = sizeof options, .on_delivery = report, .user = &lost};
  *       klamm_error_t *error = NULL;
  *       klamm_config_t *config = klamm_config_new();
  *       klamm_producer_t *producer = NULL;
  *       klamm_producer_record_t record = {
  *           .struct_size = sizeof record, .topic = "orders", .value = "tea", .value_size = 3};
  *       int failed = klamm_config_set(config, "bootstrap.servers", "localhost:9092", &error) != KLAMM_OK ||
- *                    klamm_producer_new(config, NULL, &producer, &error) != KLAMM_OK ||
+ *                    klamm_producer_new(config, &options, &producer, &error) != KLAMM_OK ||
  *                    klamm_producer_send(producer, &record, &error) != KLAMM_OK ||
  *                    klamm_producer_flush(producer, &error) != KLAMM_OK;
  *       if (failed) fprintf(stderr, "%s\n", klamm_error_message(error));
  *       klamm_error_free(error);
  *       klamm_producer_free(producer);
  *       klamm_config_free(config);
- *       return failed;
+ *       return failed || lost;
  *     }
  *
  * ERRORS. Every call that can fail returns an int32_t: KLAMM_OK (0), or a code of klamm_errors.h: Kafka's number, or
@@ -203,7 +211,7 @@ typedef struct klamm_producer_options {
   klamm_delivery_fn on_delivery; /* NULL: nobody is called */
   void* user;                    /* on_delivery's second argument */
   /* Instead of on_delivery: keep deliveries for klamm_producer_take_deliveries(), so that no foreign thread calls into
-   * a language that minds. At most so many records may be under way or not taken; with more, sends end with
+   * a language that minds. This is the limit of records in flight or not taken; past it, sends end with
    * KLAMM_BUFFER_EXHAUSTED. 0: deliveries are not kept. */
   size_t delivery_queue_limit;
 } klamm_producer_options_t;
@@ -225,7 +233,7 @@ KLAMM_API int32_t klamm_producer_send(klamm_producer_t* producer, const klamm_pr
 KLAMM_API int32_t klamm_producer_send_batch(klamm_producer_t* producer, const klamm_producer_record_t* records,
                                             size_t count, size_t* sent, klamm_error_t** error);
 /* Sends what was sent before without lingering, and waits until it has its deliveries; delivery.timeout.ms limits that.
- */
+ * KLAMM_OK does not mean that the records were stored: only their deliveries say that. */
 KLAMM_API int32_t klamm_producer_flush(klamm_producer_t* producer, klamm_error_t** error);
 /* The number of partitions of a topic. Blocks for at most max.block.ms. */
 KLAMM_API int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
@@ -441,7 +449,7 @@ KLAMM_API void klamm_admin_free(klamm_admin_t* admin);
 
 /* These calls wait for their answer. `options` may be NULL. `topics` may be NULL where nobody wants to know of each
  * topic; when it is not, *topics is a list in the order of the names, also when the call returns the first topic's
- * error. */
+ * error. After any other error *topics is NULL, so it is always safe to free. */
 KLAMM_API int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t* new_topics, size_t count,
                                             const klamm_admin_options_t* options, klamm_topics_t** topics,
                                             klamm_error_t** error);

@@ -114,6 +114,7 @@ void klamm_admin_free(klamm_admin_t* admin) {
 int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t* new_topics, size_t count,
                                   const klamm_admin_options_t* options, klamm_topics_t** topics,
                                   klamm_error_t** error) {
+  if (topics != nullptr) *topics = nullptr;
   return c::guarded(admin, error, [&]() -> Error {
     if (new_topics == nullptr && count != 0) return c::illegalArgument("the topics are NULL");
     AdminOptions how;
@@ -138,6 +139,7 @@ int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t*
 int32_t klamm_admin_delete_topics(klamm_admin_t* admin, const char* const* names, size_t count,
                                   const klamm_admin_options_t* options, klamm_topics_t** topics,
                                   klamm_error_t** error) {
+  if (topics != nullptr) *topics = nullptr;
   return askAbout(
       admin, names, count, options, error, [&](const std::vector<std::string>& asked, const AdminOptions& how) {
         using Outcomes = detail::Outcomes<std::string, detail::Nothing>;
@@ -149,6 +151,7 @@ int32_t klamm_admin_delete_topics(klamm_admin_t* admin, const char* const* names
 int32_t klamm_admin_describe_topics(klamm_admin_t* admin, const char* const* names, size_t count,
                                     const klamm_admin_options_t* options, klamm_topics_t** topics,
                                     klamm_error_t** error) {
+  if (topics != nullptr) *topics = nullptr;
   return askAbout(admin, names, count, options, error,
                   [&](const std::vector<std::string>& asked, const AdminOptions& how) {
                     using Outcomes = detail::Outcomes<std::string, TopicDescription>;
@@ -161,6 +164,7 @@ int32_t klamm_admin_describe_topics(klamm_admin_t* admin, const char* const* nam
 
 int32_t klamm_admin_list_topics(klamm_admin_t* admin, const klamm_admin_options_t* options, klamm_topics_t** topics,
                                 klamm_error_t** error) {
+  if (topics != nullptr) *topics = nullptr;
   return c::guarded(admin, error, [&]() -> Error {
     if (topics == nullptr) return c::illegalArgument("nowhere to put the topics");
     AdminOptions how;

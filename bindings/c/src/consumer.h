@@ -30,7 +30,7 @@ class InCallback {
   klamm_consumer& consumer_;
 };
 
-[[nodiscard]] inline detail::ConsumerCore::Timeout timeoutOf(std::int64_t milliseconds) noexcept {
+[[nodiscard]] inline detail::ConsumerCore::Timeout timeoutOf(std::int64_t milliseconds) {
   if (milliseconds == KLAMM_DEFAULT_TIMEOUT) return std::nullopt;
   return millis(milliseconds);
 }

@@ -24,6 +24,16 @@ bool DeliveryQueue::enter() noexcept {
   return false;
 }
 
+void DeliveryQueue::leave() noexcept {
+  const MutexLock lock(mutex_);
+  release(1);
+}
+
+void DeliveryQueue::release(std::size_t count) noexcept {
+  open_.fetch_sub(count, std::memory_order_relaxed);
+  if (isFinished()) arrived_.notifyAll();
+}
+
 void DeliveryQueue::push(const RecordMetadata& sent, const Error& error, void* user) noexcept {
   const MutexLock lock(mutex_);
   const bool first = nothing();  // whoever is woken takes all, and who waits beside him sees the next first one
@@ -39,15 +49,15 @@ std::unique_ptr<klamm_deliveries> DeliveryQueue::take(TimePoint deadline) {
   auto next = std::make_unique<klamm_deliveries>();
   const MutexLock lock(mutex_);
   ++waiting_;
-  arrived_.waitUntil(mutex_, deadline, [this]() KLAMM_REQUIRES(mutex_) { return closed_ || !nothing(); });
+  arrived_.waitUntil(mutex_, deadline, [this]() KLAMM_REQUIRES(mutex_) { return isFinished() || !nothing(); });
   --waiting_;
   if (const std::size_t lost = std::exchange(lost_, 0); lost > 0) {
-    leave(lost);
+    release(lost);
     if (!nothing()) arrived_.notifyOne();
     throw std::bad_alloc();
   }
-  if (closed_ && filling_->rows.empty()) return nullptr;
-  leave(filling_->rows.size());
+  if (isFinished()) return nullptr;
+  release(filling_->rows.size());
   return std::exchange(filling_, std::move(next));
 }
 
@@ -55,6 +65,11 @@ void DeliveryQueue::close() noexcept {
   const MutexLock lock(mutex_);
   closed_ = true;
   arrived_.notifyAll();
+}
+
+bool DeliveryQueue::isClosed() noexcept {
+  const MutexLock lock(mutex_);
+  return closed_;
 }
 
 }  // namespace klamm::c

@@ -51,15 +51,18 @@ class DeliveryQueue {
 
   /// False when so many records are under way or not taken already; else leave() or push() gives the place back.
   [[nodiscard]] bool enter() noexcept;
-  void leave(std::size_t count = 1) noexcept { open_.fetch_sub(count, std::memory_order_relaxed); }
+  void leave() noexcept;
   void push(const RecordMetadata& sent, const Error& error, void* user) noexcept;
   /// What is there as soon as something is, or nothing at the deadline. NULL when it is closed and all was taken.
   [[nodiscard]] std::unique_ptr<klamm_deliveries> take(TimePoint deadline);
-  /// Nobody waits in take() any more, neither who does now nor who comes later.
+  /// Ends every wait in take(), now and later, once the sends that are still running have their deliveries.
   void close() noexcept;
+  [[nodiscard]] bool isClosed() noexcept;
 
  private:
   [[nodiscard]] bool nothing() const noexcept KLAMM_REQUIRES(mutex_) { return filling_->rows.empty() && lost_ == 0; }
+  [[nodiscard]] bool isFinished() const noexcept KLAMM_REQUIRES(mutex_) { return closed_ && open_.load() == 0; }
+  void release(std::size_t count) noexcept KLAMM_REQUIRES(mutex_);
 
   const std::size_t limit_;
   std::atomic<std::size_t> open_ = 0;

@@ -44,14 +44,16 @@ TopicPartitions partitionsIn(const klamm_partitions_t& list) {
   return partitions;
 }
 
+OffsetAndMetadata offsetIn(const klamm_partition_t& row) {
+  return {.offset = row.offset,
+          .leaderEpoch = row.has_leader_epoch != 0 ? std::optional(row.leader_epoch) : std::nullopt,
+          .metadata = row.metadata};
+}
+
 OffsetMap offsetsIn(const klamm_partitions_t& list) {
   OffsetMap offsets;
-  for (const klamm_partition_t& row : list.rows) {
-    OffsetAndMetadata& offset = offsets[{.topic = row.topic, .partition = row.partition}];
-    offset.offset = row.offset;
-    offset.leaderEpoch = row.has_leader_epoch != 0 ? std::optional(row.leader_epoch) : std::nullopt;
-    offset.metadata = row.metadata;
-  }
+  for (const klamm_partition_t& row : list.rows)
+    offsets[{.topic = row.topic, .partition = row.partition}] = offsetIn(row);
   return offsets;
 }
 

@@ -29,6 +29,7 @@ struct klamm_partitions : klamm::c::Handle<klamm::c::Kind::Partitions> {
 namespace klamm::c {
 
 [[nodiscard]] TopicPartitions partitionsIn(const klamm_partitions_t& list);
+[[nodiscard]] OffsetAndMetadata offsetIn(const klamm_partition_t& row);
 [[nodiscard]] OffsetMap offsetsIn(const klamm_partitions_t& list);
 
 void add(klamm_partitions& list, const TopicPartition& partition);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/process.h"
 #include "config.h"
 #include "deliveries.h"
 #include "sized.h"
@@ -16,6 +17,7 @@ using namespace klamm;
 
 /// What klamm_producer_t is. Threading: any thread; immutable but for what its members guard themselves.
 struct klamm_producer : c::Handle<c::Kind::Producer> {
+  HomeProcess home;  // a forked child must not touch the queue: a thread of the parent may be waiting on it
   klamm_delivery_fn onDelivery = nullptr;
   void* user = nullptr;
   std::unique_ptr<c::DeliveryQueue> queue = {};
@@ -69,6 +71,8 @@ constexpr std::size_t kLargestSize = INT32_MAX;
   for (std::size_t i = 0; i < record.header_count; ++i) {
     const klamm_header_t& header = record.headers[i];
     if (header.key == nullptr) return c::illegalArgument("the key of a header is NULL");
+    if (header.value == nullptr && header.value_size != 0)
+      return c::illegalArgument("the value of a header is NULL and its value_size is not 0");
     if (header.key_size > kLargestSize || header.value_size > kLargestSize)
       return c::illegalArgument("a size in a header is larger than INT32_MAX");
     headers.push_back({.key = {header.key, header.key_size}, .value = bytesOf(header.value, header.value_size)});
@@ -137,8 +141,10 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
     bytes.headers = headers;
   }
   if (!queue) return core->send(bytes, callbackFor(record.user));
-  if (!queue->enter())
+  if (!queue->enter()) {
+    if (queue->isClosed()) return {ErrorCode::Closed, "send() after close()"};
     return {ErrorCode::BufferExhausted, "delivery_queue_limit records are under way or their deliveries not taken"};
+  }
   Entered entered{.queue = *queue, .callback = callbackFor(record.user)};
   Error error = core->send(bytes, std::move(entered.callback));
   entered.accepted = !error;
@@ -167,7 +173,7 @@ int32_t klamm_producer_new(const klamm_config_t* config, const klamm_producer_op
 }
 
 void klamm_producer_free(klamm_producer_t* producer) {
-  if (c::isA(producer) && !isDelivering(producer)) delete producer;
+  if (c::isA(producer) && !isDelivering(producer) && producer->home.isHere()) delete producer;
 }
 
 int32_t klamm_producer_send(klamm_producer_t* producer, const klamm_producer_record_t* record, klamm_error_t** error) {
@@ -222,7 +228,7 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
 int32_t klamm_producer_close(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(producer, error, [&] {
     Error wrong = producer->core->close(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? Millis::max() : c::millis(timeout_ms));
-    if (!wrong && producer->queue) producer->queue->close();  // after the last delivery
+    if (!wrong && producer->queue && producer->home.isHere()) producer->queue->close();  // after the last delivery
     return wrong;
   });
 }

@@ -3,6 +3,7 @@
 
 #include <klamm.h>
 #include <klamm/bytes.h>
+#include <klamm/exceptions.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -12,7 +13,10 @@ namespace klamm::c {
 /// Without end, for people: nanoseconds of it still fit into a clock's 64 bits.
 inline constexpr std::int64_t kForever = std::int64_t{100} * 365 * 24 * 3600 * 1000;
 
-/// Negative ones stay as they are: the client refuses them.
-[[nodiscard]] inline Millis millis(std::int64_t timeout) noexcept { return Millis(std::min(timeout, kForever)); }
+/// Throws IllegalArgumentException for a negative timeout.
+[[nodiscard]] inline Millis millis(std::int64_t timeout) {
+  if (timeout < 0) throwError(Error(ErrorCode::IllegalArgument, "the timeout is negative"));
+  return Millis(std::min(timeout, kForever));
+}
 
 }  // namespace klamm::c
