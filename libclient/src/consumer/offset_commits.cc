@@ -160,9 +160,10 @@ bool OffsetCommits::expire(TimePoint now) {
 }
 
 TimePoint OffsetCommits::run(TimePoint now) {
-  while (expire(now)) {
+  const auto isIdle = [this] { return commits_.empty() && lookups_.empty(); };
+  while (!isIdle() && expire(now)) {
   }
-  if (commits_.empty() && lookups_.empty()) return TimePoint::max();
+  if (isIdle()) return TimePoint::max();
   TimePoint wakeAt = TimePoint::max();
   for (const CommitPtr& commit : commits_) wakeAt = std::min(wakeAt, (*commit)->deadline);
   for (const LookupPtr& lookup : lookups_) wakeAt = std::min(wakeAt, lookup->deadline);

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 #include <string>
+#include <utility>
 
 #include "base/simulation.h"
 
@@ -22,15 +23,19 @@ Wakeup::Wakeup(const Clock& clock) : clock_(clock), descriptor_(::eventfd(0, EFD
 Wakeup::~Wakeup() { ::close(descriptor_); }
 
 void Wakeup::signal() noexcept {
+  if (Simulation* simulation = Simulation::current()) [[unlikely]] {
+    isSignalled_ = true;
+    return simulation->wake(this);
+  }
   const int before = errno;  // a signal handler must leave it as it was
   const std::uint64_t one = 1;
   [[maybe_unused]] const auto written = ::write(descriptor_, &one, sizeof(one));
   errno = before;
-  if (Simulation* simulation = Simulation::current()) [[unlikely]]
-    simulation->wake(this);
 }
 
 bool Wakeup::consume() noexcept {
+  if (Simulation::current() != nullptr) [[unlikely]]
+    return std::exchange(isSignalled_, false);
   std::uint64_t count = 0;
   return ::read(descriptor_, &count, sizeof(count)) == sizeof(count);
 }

@@ -29,6 +29,7 @@ class Wakeup {
  private:
   const Clock& clock_;
   int descriptor_;
+  bool isSignalled_ = false;  ///< replaces the descriptor in a simulation, whose threads run one at a time
 };
 
 }  // namespace klamm::net
