@@ -370,7 +370,7 @@ void Sender::onProducerId(Result<protocol::InitProducerIdResponse> result) {
   }
   if (error && error.code() != ErrorCode::Closed)
     log_.warn("InitProducerId failed: {}", error.message());
-  else
+  else if (!error)
     log_.info("producer id {} with epoch {}", result->producerId, result->producerEpoch);
   if (isFatal)
     tick();
