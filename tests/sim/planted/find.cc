@@ -58,18 +58,21 @@ void write(const Recorded& recorded, const std::string& file) {
   for (const auto& [name, found] : recorded) out << fmt::format("{} {} {}\n", name, found.seed, found.rule);
 }
 
-/// Takes the faults away whose recorded seeds still find them, and those that have none.
-void replay(const Recorded& recorded, const RunSeed& run, std::set<int>& faults) {
+/// Takes the faults away whose recorded seeds still find them. Returns false when a fault has no recorded seed.
+bool replay(const Recorded& recorded, const RunSeed& run, std::set<int>& faults) {
+  bool isComplete = true;
   std::erase_if(faults, [&](int fault) {
     const auto before = recorded.find(nameOf(fault));
     if (before == recorded.end()) {
-      say(fmt::format("{:<26} {:>9}", nameOf(fault), "no seed"));
+      say(fmt::format("{:<26}   NO SEED  find one with --missing --record", nameOf(fault)));
+      isComplete = false;
       return true;
     }
     const std::string rule = ruleWith(fault, before->second.seed, run);
     if (!rule.empty()) say(fmt::format("{:<26} {:>9}  {}", nameOf(fault), before->second.seed, rule));
     return !rule.empty();
   });
+  return isComplete;
 }
 
 }  // namespace
@@ -95,7 +98,7 @@ int klamm::sim::findPlanted(int argc, char** argv, const std::string& recordedFi
                                                  : std::ranges::count(arguments.only, nameOf(fault)) != 0;
     if (isWanted) search.faults.insert(fault);
   }
-  if (arguments.replays) replay(recorded, run, search.faults);
+  const bool isComplete = !arguments.replays || replay(recorded, run, search.faults);
   search.onFound = [&](int fault, std::uint64_t seed, const std::string& rule) {
     say(fmt::format("{:<26} {:>9}  {}", nameOf(fault), seed, rule));
     recorded[nameOf(fault)] = {seed, rule};
@@ -105,5 +108,5 @@ int klamm::sim::findPlanted(int argc, char** argv, const std::string& recordedFi
   for (const auto& [fault, seeds] : missed)
     say(fmt::format("{:<26} NOT FOUND  {} seeds met it: {}", nameOf(fault), seeds,
                     kPlantedFaults[static_cast<std::size_t>(fault) - 1].description));
-  return missed.empty() ? 0 : 1;
+  return missed.empty() && isComplete ? 0 : 1;
 }
