@@ -68,17 +68,30 @@ int tell(const Arguments& arguments) {
   return outcome.rule.empty() ? 0 : 1;
 }
 
-/// Each seed twice.
+bool compresses(const Plan& plan) {
+  return std::any_of(plan.apps.begin(), plan.apps.end(), [](const App& app) {
+    return app.kind == AppKind::Writer && !app.has("compression.type", "none");
+  });
+}
+
+/// Runs each seed twice. Also prints a hash to compare with other machines, whose codecs may write other bytes.
 int compare(const Arguments& arguments) {
   int different = 0;
+  int hashed = 0;
+  std::uint64_t hash = 0;
   for (std::uint64_t seed = arguments.first; seed < arguments.first + arguments.seeds; ++seed) {
-    const std::string difference =
-        differenceOf(without(planOf(seed), {arguments.dropped.begin(), arguments.dropped.end()}));
+    const Plan plan = without(planOf(seed), {arguments.dropped.begin(), arguments.dropped.end()});
+    const auto [fingerprint, difference] = runTwice(plan);
+    if (!compresses(plan)) {
+      hash = hash * 31 + fingerprint;
+      ++hashed;
+    }
     if (difference.empty()) continue;
     say(fmt::format("seed {}: two runs differ: {}", seed, difference));
     ++different;
   }
   say(fmt::format("sim: {} seeds, twice each: {} differ", arguments.seeds, different));
+  say(fmt::format("sim: hash of the {} traces without compression: {:016x}", hashed, hash));
   return different == 0 ? 0 : 1;
 }
 

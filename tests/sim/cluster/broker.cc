@@ -16,6 +16,12 @@ void Broker::onNews() {
   retryFetches();
 }
 
+void Broker::onReplicated(std::int32_t index) {
+  if (!isWell()) return;
+  settleProduced();
+  retryFetches(index);
+}
+
 // ---- life -----------------------------------------------------------------------------------------------------------
 
 void Broker::end() {
@@ -49,6 +55,8 @@ void Broker::onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) {
   readNext(channel);
 }
 
+void Broker::onWritten(const Buffer& frame) { cluster_.onWritten(frame); }
+
 void Broker::readNext(const ChannelPtr& channel) {
   if (frozen_ || channel->isBusy || channel->waiting.empty()) return;
   if (const TimePoint now = cluster_.world().now(); channel->mutedUntil > now) {
@@ -69,8 +77,9 @@ void Broker::readNext(const ChannelPtr& channel) {
 }
 
 void Broker::dispatch(const RequestPtr& request) {
-  cluster_.world().trace().say("{} asks broker {}: {} v{}", request->client(), id_,
-                               protocol::apiInfo(request->api()).name, request->version());
+  if (Trace& trace = cluster_.world().trace(); trace.isHeard())
+    trace.say("{} asks broker {}: {} v{}", request->client(), id_, protocol::apiInfo(request->api()).name,
+              request->version());
   switch (request->api()) {
     case ApiKey::ApiVersions:
       return onApiVersions(request);
@@ -133,8 +142,8 @@ std::int32_t Broker::throttle(const Request& request) {
 ErrorCode Broker::whim(ApiKey api) {
   if (!once(manners.errorOnceIn)) return ErrorCode::None;
   using enum ErrorCode;
-  static constexpr ErrorCode kOfProduce[] = {NotEnoughReplicas, KafkaStorageError, NotLeaderOrFollower,
-                                             RequestTimedOut};
+  static constexpr ErrorCode kOfProduce[] = {NotEnoughReplicas, KafkaStorageError, NotLeaderOrFollower, RequestTimedOut,
+                                             TopicAuthorizationFailed};
   static constexpr ErrorCode kOfFetch[] = {KafkaStorageError, NotLeaderOrFollower, UnknownServerError,
                                            OffsetNotAvailable};
   static constexpr ErrorCode kOfOffsets[] = {KafkaStorageError, NotLeaderOrFollower, OffsetNotAvailable,
@@ -176,7 +185,7 @@ Broker::Led Broker::led(const Topic* topic, std::int32_t index, std::int32_t epo
 
 bool Broker::isDeposed(const Uuid& topic, std::int32_t index) const {
   const Partition* now = cluster_.image().partition(topic, index);
-  return now == nullptr || now->leader != id_;
+  return now == nullptr || now->leader != id_ || now->epoch != image_->partition(topic, index)->epoch;
 }
 
 }  // namespace klamm::sim

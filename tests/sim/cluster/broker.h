@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "protocol/00_produce.h"
@@ -29,9 +30,12 @@ class Broker final : public Server {
   void learn(std::shared_ptr<const Image> image) {
     if (image_ == nullptr || image->version > image_->version) image_ = std::move(image);
   }
-  /// Followers have caught up, or somebody has learnt of another leader.
+  /// Some broker has learnt of a decision of the controller.
   void onNews();
+  /// The followers of a partition with this index have caught up.
+  void onReplicated(std::int32_t index);
   void onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) override;
+  void onWritten(const Buffer& frame) override;
 
   // Life.
   void end();
@@ -101,7 +105,8 @@ class Broker final : public Server {
                                                                      const FetchWait& wait, std::size_t taken);
   void add(protocol::FetchResponse& response, const FetchSession::Partition& of,
            protocol::FetchResponse::PartitionData data, std::int16_t version) const;
-  void retryFetches();
+  /// Only those that read a partition with this index, if there is one.
+  void retryFetches(std::optional<std::int32_t> index = {});
 
   // offsets.cc
   void onListOffsets(const RequestPtr& request);

@@ -199,7 +199,7 @@ void Cluster::replicate(const Uuid& topic, std::int32_t index) {
               const Partition* now = image_->partition(topic, index);
               if (now == nullptr || now->epoch != epoch) return;
               now->log->replicate(upTo);
-              tellNews();
+              for (const auto& broker : brokers_) broker->onReplicated(index);
             });
 }
 

@@ -22,6 +22,7 @@ struct CommitSeen {
   Uuid topic = {};
   std::int32_t partition = -1;
   std::int64_t offset = -1;
+  std::string metadata = {};
 };
 
 /// Threading: the World's.
@@ -66,6 +67,12 @@ class Cluster {
   void replicate(const Uuid& topic, std::int32_t partition);
   /// Hears of each offset that is stored.
   std::function<void(const CommitSeen&)> onCommit = [](const CommitSeen&) {};
+  /// Hears of each frame that a client writes to a connection.
+  std::function<void(const Buffer&)> onWritten = [](const Buffer&) {};
+  /// Hears of each Fetch request, with all the partitions that it reads.
+  std::function<void(const Request&, const FetchSession&)> onFetch = [](const Request&, const FetchSession&) {};
+  /// Hears of each request for a coordinator, and of each request of a member that gets NOT_COORDINATOR.
+  std::function<void(const Request&)> onSeeksCoordinator = [](const Request&) {};
   [[nodiscard]] std::int64_t nextProducerId() noexcept { return ++lastProducerId_; }
 
  private:

@@ -22,6 +22,7 @@ void Broker::onFetch(const RequestPtr& request) {
   if (once(manners.errorOnceIn)) sessions_.clear();  // as when others have filled its cache of sessions
   const FetchSessions::Opened opened = sessions_.open(*asked, cluster_.settings().hasSessions);
   if (opened.error != ErrorCode::None) return answer(request, FetchResponse{.errorCode = opened.error});
+  cluster_.onFetch(*request, *opened.session);
   const TimePoint deadline = cluster_.world().now() + Millis(asked->maxWaitMs);
   auto wait = std::make_shared<FetchWait>(FetchWait{request, *std::move(asked), opened, deadline});
   if (tryFetch(*wait, wait->opened.session->partitions.empty())) return;
@@ -33,9 +34,12 @@ void Broker::onFetch(const RequestPtr& request) {
   });
 }
 
-void Broker::retryFetches() {
+void Broker::retryFetches(std::optional<std::int32_t> index) {
+  const auto isConcerned = [index](const FetchSession::Partition& one) { return one.asked.partition == index; };
   const auto waiting = fetches_;
   for (const auto& wait : waiting) {
+    const auto& partitions = wait->opened.session->partitions;
+    if (index && std::none_of(partitions.begin(), partitions.end(), isConcerned)) continue;
     const bool isLate = cluster_.world().now() >= wait->deadline;  // it was due while the broker was frozen
     if (tryFetch(*wait, isLate)) std::erase(fetches_, wait);
   }
@@ -46,6 +50,7 @@ bool Broker::tryFetch(FetchWait& wait, bool isLast) {
   std::size_t bytes = 0;
   bool isUrgent = isLast;
   std::vector<FetchResponse::PartitionData> read;
+  read.reserve(session.partitions.size());
   for (const FetchSession::Partition& one : session.partitions) {
     read.push_back(readPartition(one, wait, bytes));
     const FetchResponse::PartitionData& data = read.back();
@@ -57,6 +62,7 @@ bool Broker::tryFetch(FetchWait& wait, bool isLast) {
   response.sessionId = session.id;
   std::vector<FetchSession::Partition> served;
   std::vector<FetchSession::Partition> others;
+  others.reserve(read.size());
   for (std::size_t i = 0; i < read.size(); ++i) {
     FetchSession::Partition& of = session.partitions[i];
     const bool hasRecords = !read[i].records->empty();

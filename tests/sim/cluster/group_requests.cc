@@ -62,6 +62,7 @@ void Broker::onMember(const RequestPtr& request, Serve serve) {
   const auto asked = request->body<Asked>();
   if (!asked) return request->from()->reset(asked.error().message());
   const ErrorCode error = coordinates(request->api());
+  if (error == ErrorCode::NotCoordinator) cluster_.onSeeksCoordinator(*request);
   if (error != ErrorCode::None) return answer(request, failed<typename Asked::Response>(error));
   serve(*asked, cluster_.groups().at(asked->groupId));
 }
@@ -92,7 +93,8 @@ void Broker::onOffsetCommit(const RequestPtr& request) {
                          .generation = asked->generationIdOrMemberEpoch,
                          .topic = known->id,
                          .partition = one.partitionIndex,
-                         .offset = one.committedOffset});
+                         .offset = one.committedOffset,
+                         .metadata = one.committedMetadata.value_or("")});
       cluster_.world().trace().say("{} commits {} for {}-{}", request->client(), one.committedOffset, known->name,
                                    one.partitionIndex);
     }

@@ -72,6 +72,7 @@ void Broker::onMetadata(const RequestPtr& request) {
 void Broker::onFindCoordinator(const RequestPtr& request) {
   const auto asked = request->body<protocol::FindCoordinatorRequest>();
   if (!asked) return request->from()->reset(asked.error().message());
+  cluster_.onSeeksCoordinator(*request);
   protocol::FindCoordinatorResponse response;
   const ErrorCode whim = this->whim(request->api());
   for (const std::string& key : asked->coordinatorKeys) {

@@ -12,6 +12,7 @@ constexpr std::size_t kRemembered = 5;
 
 std::vector<const record::BatchHeader*> PartitionLog::lastOf(std::int64_t producerId) const {
   std::vector<const record::BatchHeader*> found;
+  found.reserve(kRemembered);
   for (auto at = batches_.rbegin(); at != batches_.rend() && found.size() < kRemembered; ++at) {
     if (at->header.producerId == producerId) found.push_back(&at->header);
   }
@@ -51,7 +52,10 @@ PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leader
 }
 
 void PartitionLog::truncate() {
-  while (!batches_.empty() && batches_.back().header.baseOffset >= highWatermark_) batches_.pop_back();
+  while (!batches_.empty() && batches_.back().header.baseOffset >= highWatermark_) {
+    lose(batches_.back().bytes);
+    batches_.pop_back();
+  }
   end_ = batches_.empty() ? 0 : batches_.back().header.nextOffset();
 }
 

@@ -30,6 +30,10 @@ class PartitionLog {
   void replicate(std::int64_t upTo) noexcept { highWatermark_ = std::max(highWatermark_, std::min(upTo, end_)); }
   /// What is above the high watermark is gone.
   void truncate();
+  /// A deposed leader has accepted this batch: it never reaches the log.
+  void lose(Buffer batch) { lost_.push_back(std::move(batch)); }
+  /// The batches that were lost with a leader.
+  [[nodiscard]] const std::vector<Buffer>& lost() const noexcept { return lost_; }
 
   /// Whole batches from the one that holds `offset`, below `limit`, as many as fit; the first one also if it does not,
   /// when there must be one.
@@ -54,6 +58,7 @@ class PartitionLog {
   [[nodiscard]] std::optional<Appended> judge(const record::BatchHeader& batch) const;
 
   std::vector<Batch> batches_;
+  std::vector<Buffer> lost_;
   std::int64_t end_ = 0;
   std::int64_t highWatermark_ = 0;
 };

@@ -73,6 +73,7 @@ void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_
   const bool deposed = isDeposed(topic->id, result.index);  // what it writes now will be gone when it learns of it
   const PartitionLog::Appended appended = deposed ? PartitionLog::Appended{ErrorCode::None, led.partition->log->end()}
                                                   : led.partition->log->append(batch.view(), led.partition->epoch);
+  if (deposed) led.partition->log->lose(batch);
   result.errorCode = appended.error;
   result.baseOffset = appended.baseOffset;
   if (appended.error != ErrorCode::None) return;

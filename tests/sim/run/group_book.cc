@@ -13,21 +13,43 @@ void GroupBook::read(const std::string& member, std::int32_t partition, std::int
   reached = std::max(reached, offset + 1);
 }
 
-std::uint64_t GroupBook::beginCommit(std::int32_t partition, std::int64_t offset) {
+std::uint64_t GroupBook::beginCommit(std::int32_t partition, std::int64_t offset, std::int32_t generation) {
   const std::uint64_t number = ++lastCommit_;
-  partitions_[partition].commits[number] = {.number = number, .offset = offset};
+  partitions_[partition].commits[number] = {.number = number, .offset = offset, .generation = generation};
   return number;
 }
 
 void GroupBook::stored(const CommitSeen& commit) {
   if (stage_.plan.has(TroubleKind::Recreate)) return;  // offsets begin again
-  const CommitSeen before = std::exchange(lastStored_[commit.partition], commit);
-  const bool isSameMember = before.connection == commit.connection && before.member == commit.member &&
-                            before.generation == commit.generation && before.topic == commit.topic;
-  if (isSameMember && commit.offset < before.offset)
-    stage_.blame("an older commit replaces a newer one",
-                 fmt::format("{}: offset {} of partition {} after {}", commit.member, commit.offset, commit.partition,
-                             before.offset));
+  Partition& book = partitions_[commit.partition];
+  if (const char* rule = judge(book, commit))
+    stage_.blame(rule, fmt::format("{}: offset {} of partition {} after {}; the group has read up to {}", commit.member,
+                                   commit.offset, commit.partition, book.last.offset, book.reached));
+  book.last = commit;
+  book.isLastAbandoned = !commit.connection->isOpen();
+}
+
+const char* GroupBook::judge(const Partition& book, const CommitSeen& commit) {
+  if (commit.offset > book.reached) return "an offset is committed past what was returned";
+  const CommitSeen& last = book.last;
+  const bool isAutomatic = commit.metadata.empty();
+  if (!isAutomatic && book.commits.at(std::stoull(commit.metadata)).generation != commit.generation)
+    return "a commit crosses a rebalance";
+  if (last.member != commit.member || last.generation != commit.generation) return nullptr;
+  // No client can take back a request that it has written to a connection that it had to give up.
+  if (last.connection != commit.connection && (!commit.connection->isOpen() || book.isLastAbandoned)) return nullptr;
+  const bool isOlder = isAutomatic || last.metadata.empty() ? commit.offset < last.offset
+                                                            : std::stoull(commit.metadata) < std::stoull(last.metadata);
+  return isOlder ? "an older commit replaces a newer one" : nullptr;
+}
+
+void GroupBook::seeksCoordinator(const Request& request) {
+  constexpr int kUnderWay = 5;  // more than a member sends without waiting for a response
+  int& count = misdirected_[request.client()];
+  if (request.api() == protocol::ApiKey::FindCoordinator)
+    count = 0;
+  else if (request.from()->isOpen() && ++count > kUnderWay)
+    stage_.blame("a member ignores NOT_COORDINATOR", request.client());
 }
 
 void GroupBook::commitSucceeded(std::int32_t partition, std::uint64_t number) {
@@ -39,10 +61,15 @@ std::int64_t GroupBook::reached(std::int32_t partition) const {
   return at == partitions_.end() ? 0 : at->second.reached;
 }
 
+bool GroupBook::hasUnread(std::int32_t partition) const {
+  const auto& partitions = stage_.cluster.image().topic(Stage::kTopic)->partitions;
+  const auto at = static_cast<std::size_t>(partition);
+  return at < partitions.size() && reached(partition) < partitions[at].log->highWatermark();
+}
+
 std::int32_t GroupBook::behind() const {
-  const Topic* topic = stage_.cluster.image().topic(Stage::kTopic);
   for (std::int32_t i = 0; i < stage_.plan.partitions; ++i) {
-    if (reached(i) < topic->partitions[static_cast<std::size_t>(i)].log->highWatermark()) return i;
+    if (hasUnread(i)) return i;
   }
   return -1;
 }
@@ -56,11 +83,7 @@ void GroupBook::checkCommitted(const std::string& group) {
     const auto& offsets = stage_.cluster.groups().at(group).offsets;
     const auto stored = offsets.find({topic->id, partition});
     const std::int64_t offset = stored == offsets.end() ? -1 : stored->second.offset;
-    if (offset > book.reached)
-      return stage_.blame(
-          "an offset is committed past what was returned",
-          fmt::format("{} of partition {}, the group has read up to {}", offset, partition, book.reached));
-    if (commitsByItself) continue;
+    if (commitsByItself || book.isLastAbandoned) continue;
     bool isExplained = true;  // by a commit that is not older than the last successful one
     for (const auto& [number, commit] : book.commits) {
       if (commit.hasSucceeded) isExplained = false;

@@ -13,6 +13,7 @@ namespace klamm::sim {
 struct CommitCall {
   std::uint64_t number = 0;  ///< in the order of the calls of all members
   std::int64_t offset = -1;
+  std::int32_t generation = -1;  ///< of the member at the call
   bool hasSucceeded = false;
 };
 
@@ -21,16 +22,17 @@ class GroupBook {
  public:
   explicit GroupBook(Stage& stage) : stage_(stage) {
     stage_.cluster.onCommit = [this](const CommitSeen& commit) { stored(commit); };
+    stage_.cluster.onSeeksCoordinator = [this](const Request& request) { seeksCoordinator(request); };
   }
 
   /// A member returned this record; `isFirst`: the first one since it owns the partition.
   void read(const std::string& member, std::int32_t partition, std::int64_t offset, bool isFirst);
-  [[nodiscard]] std::uint64_t beginCommit(std::int32_t partition, std::int64_t offset);
-  /// The coordinator stores an offset. What one member sends on one connection keeps the order of its calls.
-  void stored(const CommitSeen& commit);
+  /// Returns the number of the call. The commit must carry it as its metadata.
+  [[nodiscard]] std::uint64_t beginCommit(std::int32_t partition, std::int64_t offset, std::int32_t generation);
   void commitSucceeded(std::int32_t partition, std::uint64_t number);
   /// The position that the group has reached.
   [[nodiscard]] std::int64_t reached(std::int32_t partition) const;
+  [[nodiscard]] bool hasUnread(std::int32_t partition) const;
   /// The first partition with records that no member has read, or -1.
   [[nodiscard]] std::int32_t behind() const;
   /// At the end: the committed offsets are those of the latest successful commits.
@@ -40,11 +42,19 @@ class GroupBook {
   struct Partition {
     std::int64_t reached = 0;
     std::map<std::uint64_t, CommitCall> commits = {};
+    CommitSeen last = {};          ///< that was stored
+    bool isLastAbandoned = false;  ///< it came from a connection that was closed by then
   };
+  /// The coordinator stores an offset.
+  void stored(const CommitSeen& commit);
+  /// Returns the rule that this commit breaks, or null.
+  [[nodiscard]] static const char* judge(const Partition& book, const CommitSeen& commit);
+  void seeksCoordinator(const Request& request);
+
   Stage& stage_;
   std::map<std::int32_t, Partition> partitions_;
   std::uint64_t lastCommit_ = 0;
-  std::map<std::int32_t, CommitSeen> lastStored_;  ///< by partition
+  std::map<std::string, int> misdirected_;  ///< requests of each client since it last asked for its coordinator
 };
 
 }  // namespace klamm::sim

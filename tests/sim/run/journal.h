@@ -4,14 +4,15 @@
 #include <klamm/error.h>
 #include <klamm/record.h>
 
+#include <charconv>
 #include <cstdint>
+#include <deque>
 #include <map>
-#include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/buffer.h"
 #include "base/clock.h"
 #include "sim/run/plan.h"
 
@@ -28,19 +29,38 @@ struct Sent {
   Error error = {};
   std::int64_t offset = -1;
   bool isRefused = false;  ///< by send() itself: it must not be written
+  bool isHeld = false;     ///< send() returned before the result
+  std::string value = {};
+  // Found out at the end of the run.
+  bool isInLog = false;
+  bool isLostWithLeader = false;
+  bool hasLeftClient = false;
 
-  /// "writer-1:17", and then whatever makes it longer.
-  [[nodiscard]] static std::string nameOf(std::string_view value) {
-    return std::string(value.substr(0, value.find(' ')));
-  }
   [[nodiscard]] std::string name() const { return writer + ":" + std::to_string(number); }
+};
+
+/// A record that a consumer has returned.
+struct Returned {
+  const App* app = nullptr;
+  std::int32_t partition = -1;
+  std::int64_t offset = -1;
+  const Sent* sent = nullptr;  ///< null: nobody has sent it
 };
 
 /// Threading: the World's.
 struct Journal {
-  std::map<std::string, Sent> sent = {};  ///< by name
-  /// What each group, or each reader alone, was given: partition, offset, name.
-  std::map<std::string, std::map<std::int32_t, std::map<std::int64_t, std::string>>> read = {};
+  std::deque<Sent> sent = {};
+  std::vector<Returned> returned = {};
+  std::vector<Buffer> frames = {};  ///< all that clients wrote to connections; only in runs with acks=0
+  /// By reader and partition: the offset after the furthest record that it has returned.
+  std::map<std::string, std::map<std::int32_t, std::int64_t>> furthest = {};
+
+  /// Returns the record that has exactly this value, or null. A value begins with the index of its record.
+  [[nodiscard]] Sent* find(std::string_view value) {
+    std::size_t index = sent.size();
+    std::from_chars(value.data(), value.data() + value.size(), index);
+    return index < sent.size() && sent[index].value == value ? &sent[index] : nullptr;
+  }
 };
 
 }  // namespace klamm::sim

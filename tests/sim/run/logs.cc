@@ -1,7 +1,6 @@
 #include "sim/run/logs.h"
 
 #include <algorithm>
-#include <set>
 
 #include "record/batch.h"
 
@@ -10,104 +9,128 @@ namespace {
 
 constexpr std::size_t kMostBytes = std::size_t{64} << 20;
 
-/// Names by offset.
-using Names = std::map<std::int64_t, std::string>;
+/// The records of a partition by offset; null for one that nobody has sent.
+using Records = std::vector<Sent*>;
 
-Names namesIn(const PartitionLog& log) {
-  Names names;
-  for (const PartitionLog::Batch& batch : log.batches()) {
-    auto reader = record::RecordBatchView::parse(batch.bytes)->records(kMostBytes);
-    record::RecordView record;
-    while (reader->next(record)) names[record.offset] = Sent::nameOf(asText(*record.value));
+void addRecords(Journal& journal, const Buffer& batch, Records& to) {
+  auto reader = record::RecordBatchView::parse(batch)->records(kMostBytes);
+  for (record::RecordView record; reader->next(record);) to.push_back(journal.find(asText(*record.value)));
+}
+
+void mark(const Records& records, bool Sent::*flag) {
+  for (Sent* sent : records) {
+    if (sent != nullptr) sent->*flag = true;
   }
-  return names;
+}
+
+const Sent* recordAt(const std::vector<Records>& logs, std::int32_t partition, std::int64_t offset) {
+  const Records& log = logs.at(static_cast<std::size_t>(partition));
+  return offset < std::ssize(log) ? log[static_cast<std::size_t>(offset)] : nullptr;
 }
 
 bool isIdempotent(const App& app) { return app.has("enable.idempotence", "true"); }
-/// Without acknowledgements nothing does: a broker may handle the rest of a broken connection after the next one's
-/// requests.
-bool keepsOrder(const App& app) {
-  return isIdempotent(app) || (app.has("max.in.flight.requests.per.connection", "1") && !app.has("acks", "0"));
+/// Without idempotence only acknowledged records do: a broker may handle the rest of a broken connection after the next
+/// one's requests.
+bool keepsOrder(const Sent& sent) {
+  const App& app = *sent.app;
+  const bool isAcknowledged = !sent.error && !app.has("acks", "0");
+  return isIdempotent(app) || (isAcknowledged && app.has("max.in.flight.requests.per.connection", "1"));
 }
 
-/// What is in the log of one partition.
-void checkLog(Stage& stage, std::int32_t partition, const Names& log) {
-  std::map<std::string, std::int64_t> seen;
-  std::map<std::string, int> last;  ///< number by writer
-  for (const auto& [offset, name] : log) {
-    const auto sent = stage.journal.sent.find(name);
-    const std::string where = fmt::format("{} at offset {} of partition {}", name, offset, partition);
-    if (sent == stage.journal.sent.end()) return stage.blame("a record was invented", where);
-    if (sent->second.isRefused) return stage.blame("a record that send() refused was written", where);
-    const App& writer = *sent->second.app;
-    if (!seen.emplace(name, offset).second) {
-      if (isIdempotent(writer)) return stage.blame("an idempotent producer wrote a record twice", where);
-      continue;
-    }
-    int& before = last[sent->second.writer];
-    if (sent->second.number < before && keepsOrder(writer)) return stage.blame("records changed their order", where);
-    before = std::max(before, sent->second.number);
+/// Returns the rule that the next record of a log breaks, or null. `last` has the highest number of each writer.
+const char* judgeNext(Sent* sent, std::map<std::string, int>& last) {
+  if (sent == nullptr) return "a record was invented";
+  if (sent->isRefused) return "a record that send() refused was written";
+  if (std::exchange(sent->isInLog, true))
+    return isIdempotent(*sent->app) ? "an idempotent producer wrote a record twice" : nullptr;
+  int& before = last[sent->writer];
+  before = std::max(before, sent->number);
+  return sent->number < before && keepsOrder(*sent) ? "records changed their order" : nullptr;
+}
+
+void checkLog(Stage& stage, std::size_t partition, const Records& log) {
+  std::map<std::string, int> last;
+  for (std::size_t offset = 0; offset < log.size(); ++offset) {
+    const char* rule = judgeNext(log[offset], last);
+    if (rule == nullptr) continue;
+    const std::string name = log[offset] == nullptr ? "a record" : log[offset]->name();
+    return stage.blame(rule, fmt::format("{} at offset {} of partition {}", name, offset, partition));
   }
 }
 
-/// A leader that dies may take records along that nobody else had: acks=all is the promise against it. With acks=0
-/// nobody hears that a leader does not know the new topic yet.
-bool mayBeLost(const Stage& stage, const Sent& sent) {
-  if (sent.app->has("acks", "all")) return false;
-  const bool isEarly = sent.at - stage.world.start() < stage.plan.brokersLearnWithin;
-  return !stage.plan.troubles.empty() || (isEarly && sent.app->has("acks", "0"));
+/// Marks the records of all Produce requests. Only the first call has work to do.
+void readFrames(Journal& journal) {
+  Records records;
+  for (const Buffer& frame : std::exchange(journal.frames, {})) {
+    const auto request = protocol::parseRequest(frame);
+    if (request->api->key != protocol::ApiKey::Produce) continue;
+    const auto produce = protocol::decode<protocol::ProduceRequest>(request->body, request->version());
+    for (const auto& topic : produce->topicData) {
+      for (const auto& partition : topic.partitionData) addRecords(journal, partition.records->buffer(), records);
+    }
+  }
+  mark(records, &Sent::hasLeftClient);
 }
 
-void checkAcknowledged(Stage& stage, const std::vector<Names>& logs) {
-  for (const auto& [name, sent] : stage.journal.sent) {
-    if (sent.results == 0) return stage.blame("a record has no result", name);
+/// A leader that is replaced may take records along that nobody else had: acks=all is the promise against it. With
+/// acks=0 a record is done when it is written to a connection. Nobody hears that the connection breaks, or that the
+/// broker refuses the record.
+bool mayBeLost(Stage& stage, const Sent& sent) {
+  if (sent.app->has("acks", "all")) return false;
+  if (sent.isLostWithLeader) return true;
+  if (sent.app->has("acks", "1")) return false;
+  const auto concernsLeaders = [](const Trouble& one) {
+    return one.kind != TroubleKind::MoveCoordinator && one.kind != TroubleKind::NoMemory;
+  };
+  const auto& troubles = stage.plan.troubles;
+  const bool isEarly = sent.at - World::start() < stage.plan.brokersLearnWithin;
+  readFrames(stage.journal);
+  return sent.hasLeftClient && (isEarly || std::any_of(troubles.begin(), troubles.end(), concernsLeaders));
+}
+
+void checkAcknowledged(Stage& stage, const std::vector<Records>& logs) {
+  for (const Sent& sent : stage.journal.sent) {
+    if (sent.results == 0) return stage.blame("a record has no result", sent.name());
     if (sent.error) continue;
-    const Names& log = logs.at(static_cast<std::size_t>(sent.partition));
-    const bool isThere = sent.offset >= 0 ? log.contains(sent.offset) && log.at(sent.offset) == name
-                                          : std::any_of(log.begin(), log.end(),
-                                                        [&name = name](const auto& one) { return one.second == name; });
+    const bool isThere = sent.offset >= 0 ? recordAt(logs, sent.partition, sent.offset) == &sent : sent.isInLog;
     if (!isThere && !mayBeLost(stage, sent))
       return stage.blame("an acknowledged record is not in the log",
-                         fmt::format("{}, offset {} of partition {}", name, sent.offset, sent.partition));
+                         fmt::format("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
   }
 }
 
 /// It has what was sent when all was well again.
-void checkNewTopic(Stage& stage, const std::vector<Names>& logs) {
-  std::set<std::string> written;
-  for (const Names& log : logs) {
-    for (const auto& [offset, name] : log) written.insert(name);
-  }
-  for (const auto& [name, sent] : stage.journal.sent) {
-    if (!sent.error && sent.at - World::start() > stage.wellAt && !written.contains(name))
-      return stage.blame("a record is not in the topic that was created again", name);
+void checkNewTopic(Stage& stage, const std::vector<Records>& logs) {
+  for (const Records& log : logs) mark(log, &Sent::isInLog);
+  for (const Sent& sent : stage.journal.sent) {
+    if (!sent.error && sent.at - World::start() > stage.wellAt && !sent.isInLog)
+      return stage.blame("a record is not in the topic that was created again", sent.name());
   }
 }
 
-void checkRead(Stage& stage, const std::vector<Names>& logs) {
-  for (const auto& [reader, partitions] : stage.journal.read) {
-    for (const auto& [partition, records] : partitions) {
-      const Names& log = logs.at(static_cast<std::size_t>(partition));
-      for (const auto& [offset, name] : records) {
-        const auto at = log.find(offset);
-        if (at == log.end() || at->second != name)
-          return stage.blame("a consumer returned what is not in the log",
-                             fmt::format("{}: {} at offset {} of partition {}", reader, name, offset, partition));
-      }
-    }
+void checkReturned(Stage& stage, const std::vector<Records>& logs) {
+  for (const Returned& one : stage.journal.returned) {
+    if (one.sent == nullptr || recordAt(logs, one.partition, one.offset) != one.sent)
+      return stage.blame("a consumer returned what is not in the log",
+                         fmt::format("{}: offset {} of partition {}", one.app->name, one.offset, one.partition));
   }
 }
 
 }  // namespace
 
 void checkLogs(Stage& stage) {
-  std::vector<Names> logs;
-  for (const Partition& partition : stage.cluster.image().topic(Stage::kTopic)->partitions)
-    logs.push_back(namesIn(*partition.log));
+  std::vector<Records> logs;
+  Records lost;
+  for (const Partition& partition : stage.cluster.image().topic(Stage::kTopic)->partitions) {
+    Records& log = logs.emplace_back();
+    for (const PartitionLog::Batch& batch : partition.log->batches()) addRecords(stage.journal, batch.bytes, log);
+    for (const Buffer& batch : partition.log->lost()) addRecords(stage.journal, batch, lost);
+  }
   if (stage.plan.has(TroubleKind::Recreate)) return checkNewTopic(stage, logs);  // the first logs are gone
-  for (std::size_t i = 0; i < logs.size(); ++i) checkLog(stage, static_cast<std::int32_t>(i), logs[i]);
+  mark(lost, &Sent::isLostWithLeader);
+  for (std::size_t i = 0; i < logs.size(); ++i) checkLog(stage, i, logs[i]);
   if (!stage.isOver()) checkAcknowledged(stage, logs);
-  if (!stage.isOver()) checkRead(stage, logs);
+  if (!stage.isOver()) checkReturned(stage, logs);
 }
 
 }  // namespace klamm::sim

@@ -25,7 +25,7 @@ bool Manager::succeeds(const std::string& call, T future) {
   const Duration began = stage_.awake();
   // A future blocks threads of the system: here nobody else could run then.
   while (future.wait_for(Millis(0)) != std::future_status::ready) {
-    stage_.world.sleep(Millis(1));
+    stage_.world.sleep(stage_.awake() - began < Millis(5) ? Millis(1) : Millis(10));
     if (stage_.awake() > began + kTimeout + Stage::kSlack) {
       stage_.blame("a call of the admin client takes longer than its time limit", call);
       return false;

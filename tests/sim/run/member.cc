@@ -34,7 +34,14 @@ void Member::run() {
   }
 }
 
-bool Member::isDone() const { return stage_.writersAtWork == 0 && book_.behind() < 0; }
+bool Member::isDone() const { return stage_.writersAtWork == 0 && behind() < 0; }
+
+std::int32_t Member::behind() const {
+  for (const std::int32_t partition : owned_) {
+    if (book_.hasUnread(partition)) return partition;
+  }
+  return book_.behind();
+}
 
 bool Member::isCalm() const { return stage_.world.sinceStart() > stage_.calmAt; }
 
@@ -42,7 +49,7 @@ void Member::live(Consumer& consumer, Wakeups& wakeups) {
   while (!stage_.isOver() && !isDone()) {
     if (stage_.writersAtWork > 0 && dice_->below(50) == 0) wakeups.in(Millis(dice_->below(200)));
     try {
-      if (std::exchange(wasWoken_, false)) commit(consumer);  // as applications do that are about to end
+      if (std::exchange(wasWoken_, false)) commitAfterWakeup(consumer);
       pollOnce(consumer);
       if (dice_->below(4) == 0) {
         if (!isCalm() && dice_->below(4) == 0) wakeups.in(Millis(dice_->below(20)));  // in the middle of a commitSync()
@@ -55,9 +62,9 @@ void Member::live(Consumer& consumer, Wakeups& wakeups) {
       wasWoken_ = true;
     }
     const bool isLast = stage_.writersAtWork == 0;
-    if (isLast && stage_.world.sinceStart() > stage_.writtenAt + stage_.plan.groupRecovery() && book_.behind() >= 0)
+    if (isLast && stage_.world.sinceStart() > stage_.writtenAt + stage_.plan.groupRecovery() && behind() >= 0)
       return stage_.blame("a group does not read a partition though all is well",
-                          fmt::format("partition {}", book_.behind()));
+                          fmt::format("partition {}", behind()));
     if (isLast) continue;
     if (dice_->below(20) == 0) stage_.world.sleep(Millis(dice_->below(300)));
     if (dice_->below(100) == 0) stage_.world.sleep(app_.time("max.poll.interval.ms") + Millis(dice_->below(1000)));
@@ -92,28 +99,39 @@ void Member::pollOnce(Consumer& consumer) {
 }
 
 void Member::take(const ConsumerRecord<std::string, std::string>& record) {
-  const std::string where = fmt::format("{}: offset {} of partition {}", app_.name, record.offset, record.partition);
-  if (mustLose_) return stage_.blame("a member returns records though it was silent for too long", where);
-  if (!owned_.contains(record.partition)) return stage_.blame("a member returns records that are not its own", where);
+  const auto where = [&] {
+    return fmt::format("{}: offset {} of partition {}", app_.name, record.offset, record.partition);
+  };
+  if (mustLose_) return stage_.blame("a member returns records though it was silent for too long", where());
+  if (!owned_.contains(record.partition)) return stage_.blame("a member returns records that are not its own", where());
   const auto next = next_.find(record.partition);
   const bool isFirst = next == next_.end();
   if (stage_.plan.has(TroubleKind::Recreate)) next_[record.partition] = record.offset;  // offsets begin again
-  if (!isFirst && next->second != record.offset) return stage_.blame("a member skips or repeats records", where);
+  if (!isFirst && next->second != record.offset) return stage_.blame("a member skips or repeats records", where());
   next_[record.partition] = record.offset + 1;
   book_.read(app_.name, record.partition, record.offset, isFirst);
-  stage_.journal.read[app_.name][record.partition][record.offset] = Sent::nameOf(*record.value);
+  stage_.journal.returned.push_back({&app_, record.partition, record.offset, stage_.journal.find(*record.value)});
 }
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
+/// Applications wake a consumer to end it or to change what it reads, and commit first.
+void Member::commitAfterWakeup(Consumer& consumer) {
+  commit(consumer);
+  if (isCalm() || dice_->below(3) != 0) return;
+  stage_.world.trace().say("{} enforces a rebalance", app_.name);
+  consumer.enforceRebalance();
+}
+
 void Member::commit(Consumer& consumer) {
   OffsetMap offsets;
   std::map<std::int32_t, std::uint64_t> calls;
+  if (next_.empty()) return;
+  const std::int32_t generation = consumer.groupMetadata().generationId;
   for (const auto& [partition, next] : next_) {
-    offsets[{Stage::kTopic, partition}] = {.offset = next};
-    calls[partition] = book_.beginCommit(partition, next);
+    calls[partition] = book_.beginCommit(partition, next, generation);
+    offsets[{Stage::kTopic, partition}] = {.offset = next, .metadata = std::to_string(calls[partition])};
   }
-  if (offsets.empty()) return;
   const auto succeed = [this, calls] {
     for (const auto& [partition, number] : calls) book_.commitSucceeded(partition, number);
   };
@@ -122,6 +140,7 @@ void Member::commit(Consumer& consumer) {
       if (!error) succeed();
     });
   const Millis timeout(1 + dice_->below(2000));
+  const bool hasTime = stage_.world.sinceStart() > stage_.wellAt && timeout > Stage::kSlack;
   stage_.within(timeout, app_.name, "commitSync()", [&] {
     try {
       consumer.commitSync(offsets, timeout);
@@ -130,6 +149,8 @@ void Member::commit(Consumer& consumer) {
       throw;
     } catch (const KafkaException& error) {
       stage_.world.trace().say("{}: commitSync() fails: {}", app_.name, error.what());
+      if (hasTime && error.error().code() == ErrorCode::RequestTimedOut)
+        stage_.blame("a commit times out though all was well for long enough", app_.name);
     }
   });
 }
@@ -159,11 +180,9 @@ bool Member::isKept() const {
   const auto& troubles = stage_.plan.troubles;
   if (stage_.world.suspendedFor() != Duration::zero()) return false;  // all clients were silent
   return app_.time("session.timeout.ms") > Millis(2000) && longestPause_ < app_.time("max.poll.interval.ms") / 2 &&
-         std::all_of(
-             troubles.begin(), troubles.end(),
-             [](const Trouble& one) {
-               return one.kind == TroubleKind::MoveCoordinator || one.kind == TroubleKind::MoveLeaders;
-             });
+         std::all_of(troubles.begin(), troubles.end(), [](const Trouble& one) {
+           return one.kind == TroubleKind::MoveCoordinator || one.kind == TroubleKind::MoveLeaders;
+         });
 }
 
 void Member::giveUp(const TopicPartitions& partitions, const char* call) {

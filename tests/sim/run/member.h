@@ -36,7 +36,10 @@ class Member final : public RebalanceListener {
   void notePause();
   void take(const ConsumerRecord<std::string, std::string>& record);
   void commit(Consumer& consumer);
+  void commitAfterWakeup(Consumer& consumer);
   void giveUp(const TopicPartitions& partitions, const char* call);
+  /// A partition with unread records, or -1. One that was added later counts when this member owns it.
+  [[nodiscard]] std::int32_t behind() const;
   [[nodiscard]] bool isDone() const;
   [[nodiscard]] bool isCalm() const;
   /// The time after which a member that does not poll has lost its partitions.

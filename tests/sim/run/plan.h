@@ -68,6 +68,7 @@ struct App {
   [[nodiscard]] Millis time(const std::string& key) const {
     return withinLimit(Millis(std::stoll(config.at(key).value)));
   }
+  [[nodiscard]] std::size_t bytes(const std::string& key) const { return std::stoull(config.at(key).value); }
   [[nodiscard]] bool has(const std::string& key, const std::string& value) const {
     const auto at = config.find(key);
     return at != config.end() && at->second.value == value;
@@ -96,6 +97,8 @@ struct Plan {
     }
     return false;
   }
+  /// The topic may grow, and then be created again with fewer partitions.
+  [[nodiscard]] bool mayLosePartitions() const { return has(TroubleKind::Recreate) && has(TroubleKind::AddPartitions); }
   /// No trouble has begun or ended for this long, nor has the run.
   [[nodiscard]] bool isQuiet(Millis now, Millis since) const;
   /// When the last trouble is over.

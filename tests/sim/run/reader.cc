@@ -47,7 +47,9 @@ void Reader::take(const ConsumerRecord<std::string, std::string>& record) {
     stage_.blame("a consumer returns records of a paused partition",
                  fmt::format("{}: partition {}", app_.name, record.partition));
   next = record.offset + 1;
-  stage_.journal.read[app_.name][record.partition][record.offset] = Sent::nameOf(*record.value);
+  std::int64_t& furthest = stage_.journal.furthest[app_.name][record.partition];
+  furthest = std::max(furthest, next);
+  stage_.journal.returned.push_back({&app_, record.partition, record.offset, stage_.journal.find(*record.value)});
 }
 
 // ---- what else applications do --------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "record/batch_builder.h"
+#include "sim/run/budgets.h"
 #include "sim/run/logs.h"
 #include "sim/run/manager.h"
 #include "sim/run/member.h"
@@ -43,6 +44,19 @@ void startApps(Stage& stage, GroupBook& group) {
       }
     });
   }
+}
+
+/// Connects the rules that look at requests.
+void watchRequests(Stage& stage) {
+  const auto& apps = stage.plan.apps;
+  if (stage.plan.has(TroubleKind::Recreate)) return;  // they compare with logs that are gone
+  if (std::any_of(apps.begin(), apps.end(), [](const App& app) { return app.has("acks", "0"); }))
+    stage.cluster.onWritten = [&stage](const Buffer& frame) { stage.journal.frames.push_back(frame); };
+  stage.cluster.onFetch = [&stage](const Request& request, const FetchSession& session) {
+    for (const App& app : stage.plan.apps) {
+      if (app.kind == AppKind::Reader && app.name == request.client()) checkFetchBudget(stage, app, session);
+    }
+  };
 }
 
 /// The library keeps memory for its next batch in each thread of the system. A run must not see whether there was one
@@ -98,6 +112,7 @@ Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
   world.yieldOnceIn(plan.yieldOnceIn);
   cluster.createTopic(Stage::kTopic, plan.partitions);
   arrange(stage);
+  watchRequests(stage);
   startApps(stage, group);
   World::End end = world.run(kLongest);
   if (end == World::End::AllDone && !stage.isOver()) {  // what was sent last is still on its way

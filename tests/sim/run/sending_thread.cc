@@ -5,8 +5,8 @@
 namespace klamm::sim {
 namespace {
 
-/// Allocations inside one send(), roughly: one of them fails.
-constexpr std::uint64_t kAllocations = 12;
+/// Allocations inside a send() that writes a request, roughly. One of them fails, most often an early one.
+constexpr std::uint64_t kAllocations = 40;
 /// Long after something has happened little goes wrong: such times shall cost little.
 constexpr Millis kBusyFor{1000};
 constexpr int kCalmer = 5;
@@ -29,26 +29,35 @@ void SendingThread::sendBurst() {
     sendOne(dice_->below(2) == 0 ? -1 : static_cast<std::int32_t>(dice_->below(partitions)));
 }
 
+Sent& SendingThread::nextRecord(std::int32_t partition) {
+  std::string value = std::to_string(stage_.journal.sent.size());
+  value.append(dice_->below(8) == 0 ? dice_->below(3000) : dice_->below(50), '.');
+  open_.insert(++count_);
+  return stage_.journal.sent.emplace_back(Sent{.app = &app_,
+                                               .writer = name_,
+                                               .number = count_,
+                                               .partition = partition,
+                                               .at = stage_.world.now(),
+                                               .value = std::move(value)});
+}
+
 void SendingThread::sendOne(std::int32_t partition) {
-  SimProducer::Record record{.topic = Stage::kTopic};
-  Sent sent{.app = &app_, .writer = name_, .number = ++count_, .partition = partition, .at = stage_.world.now()};
-  const std::string name = sent.name();
+  Sent& sent = nextRecord(partition);
+  SimProducer::Record record{.topic = Stage::kTopic, .value = sent.value};
   if (partition >= 0) record.partition = partition;
   if (partition < 0 && dice_->below(2) == 0) record.key = std::to_string(dice_->below(10));
-  record.value = name + " " + std::string(dice_->below(8) == 0 ? dice_->below(3000) : dice_->below(40), '.');
-  stage_.journal.sent[name] = std::move(sent);
-  open_.insert(count_);
-  SendCallback callback = [this, name](const RecordMetadata& where, const Error& error) { heard(name, where, error); };
+  SendCallback callback = [this, &sent](const RecordMetadata& where, const Error& error) { heard(sent, where, error); };
   stage_.within(maxBlock_, name_, "send()", [&] {
-    if (stage_.isShortOfMemory && dice_->below(4) == 0) Memory::failAfter(dice_->below(kAllocations));
+    if (stage_.isShortOfMemory && dice_->below(4) == 0) Memory::failAfter(dice_->below(1 + dice_->below(kAllocations)));
     try {
       producer_.send(record, std::move(callback));
       Memory::calm();
     } catch (const std::bad_alloc&) {
       Memory::calm();
-      refused(name, Error(ErrorCode::BufferExhausted, "an allocation failed"));
+      refused(sent, Error(ErrorCode::BufferExhausted, "an allocation failed"));
     }
   });
+  if (sent.results == 0) budget_.hold(sent);
 }
 
 void SendingThread::flush(Millis limit) {
@@ -60,22 +69,22 @@ void SendingThread::flush(Millis limit) {
 
 // ---- results --------------------------------------------------------------------------------------------------------
 
-void SendingThread::refused(const std::string& name, const Error& error) {
-  stage_.journal.sent.at(name).isRefused = true;
-  heard(name, {}, error);
+void SendingThread::refused(Sent& sent, const Error& error) {
+  sent.isRefused = true;
+  heard(sent, {}, error);
 }
 
-void SendingThread::heard(const std::string& name, const RecordMetadata& where, const Error& error) {
+void SendingThread::heard(Sent& sent, const RecordMetadata& where, const Error& error) {
   const Memory::Safe safe;  // it may run inside send()
-  Sent& sent = stage_.journal.sent.at(name);
-  if (++sent.results > 1) return stage_.blame("a record has two results", name);
+  if (++sent.results > 1) return stage_.blame("a record has two results", sent.name());
+  budget_.release(sent);
   open_.erase(sent.number);
   sent.error = error;
   sent.partition = where.partition;
   sent.offset = where.offset;
   if (error) {
     ++failures_;
-    stage_.world.trace().say("{} has failed: {}", name, error.message());
+    stage_.world.trace().say("{} has failed: {}", sent.name(), error.message());
   }
   checkResult(sent);
 }
@@ -92,6 +101,9 @@ void SendingThread::checkResult(const Sent& sent) {
   const auto waited = stage_.world.now() - sent.at - stage_.world.suspendedFor();
   if (waited > maxBlock_ + deliveryTimeout_ + Stage::kSlack)
     stage_.blame("a result comes later than delivery.timeout.ms", sent.name());
+  const TimePoint due = std::max(sent.at, World::start() + stage_.wellAt) + linger_ + kDelivery;
+  if (stage_.world.now() > due && !stage_.plan.mayLosePartitions())
+    stage_.blame("a record waits though all was well for long enough", sent.name());
   const bool isCalm = sent.at - stage_.world.start() > stage_.wellAt;
   if (sent.error && isCalm && !lacksMetadata(sent))
     stage_.blame("a record fails though all was well for long enough", sent.name() + ": " + sent.error.message());

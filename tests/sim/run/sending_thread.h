@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "sim/run/budgets.h"
 #include "sim/run/stage.h"
 
 namespace klamm::sim {
@@ -17,12 +18,18 @@ using SimProducer = Producer<std::string, std::string>;
 /// Several may share a producer. Threading: a thread of the World.
 class SendingThread {
  public:
-  SendingThread(Stage& stage, const App& app, SimProducer& producer, std::string name, std::uint64_t dice)
+  /// When all is well, a record that does not linger has its result within this time.
+  static constexpr Millis kDelivery{500};
+
+  SendingThread(Stage& stage, const App& app, SimProducer& producer, SendBudget& budget, std::string name,
+                std::uint64_t dice)
       : stage_(stage),
         app_(app),
         producer_(producer),
+        budget_(budget),
         name_(std::move(name)),
         dice_(seededRandom(dice)),
+        linger_(app.time("linger.ms")),
         maxBlock_(app.time("max.block.ms")),
         deliveryTimeout_(app.time("delivery.timeout.ms")) {}
 
@@ -37,16 +44,19 @@ class SendingThread {
 
  private:
   void sendBurst();
-  void refused(const std::string& name, const Error& error);
-  void heard(const std::string& name, const RecordMetadata& where, const Error& error);
+  [[nodiscard]] Sent& nextRecord(std::int32_t partition);
+  void refused(Sent& sent, const Error& error);
+  void heard(Sent& sent, const RecordMetadata& where, const Error& error);
   [[nodiscard]] bool lacksMetadata(const Sent& sent) const;
   void checkResult(const Sent& sent);
 
   Stage& stage_;
   const App& app_;
   SimProducer& producer_;
+  SendBudget& budget_;
   const std::string name_;
   std::unique_ptr<Random> dice_;
+  const Millis linger_;
   const Millis maxBlock_;
   const Millis deliveryTimeout_;
   int count_ = 0;

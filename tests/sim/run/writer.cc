@@ -7,10 +7,10 @@ namespace klamm::sim {
 void Writer::run() {
   stage_.world.sleep(app_.begins);
   SimProducer producer(configOf(stage_, app_));
-  SendingThread self(stage_, app_, producer, app_.name, app_.dice);
+  SendingThread self(stage_, app_, producer, budget_, app_.name, app_.dice);
   work(producer, self);
   if (stage_.isOver()) return;
-  const bool leavesRecords = app_.dice % 5 < 2 && !mayHaveLostPartitions();
+  const bool leavesRecords = app_.dice % 5 < 2 && !stage_.plan.mayLosePartitions();
   if (leavesRecords) sendToAll(self);
   const int failures = self.failures();
   stage_.within(app_.time("delivery.timeout.ms"), app_.name, "close()", [&] { producer.close(); });
@@ -19,7 +19,7 @@ void Writer::run() {
 }
 
 void Writer::work(SimProducer& producer, SendingThread& self) {
-  SendingThread second(stage_, app_, producer, app_.name + "b", app_.dice + 1);
+  SendingThread second(stage_, app_, producer, budget_, app_.name + "b", app_.dice + 1);
   bool isFlushed = false;
   World::ThreadId thread = 0;
   if (app_.dice % 3 == 0)
@@ -28,20 +28,27 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
   self.workWhile([&] { return stage_.world.sinceStart() < calm; });
   awaitRecovery(self);
   if (isPatient()) self.workWhile([&] { return stage_.world.sinceStart() < stage_.wellAt; });
-  if (!stage_.isOver()) sendLast(self);
+  if (!stage_.isOver()) sendToAll(self);
+  self.flush(flushLimit());
   isFlushed = true;
   if (thread != 0) stage_.world.join(thread);
   if (!stage_.isOver()) self.flush(app_.time("delivery.timeout.ms"));
   if (second.open() != 0) second.flush(app_.time("delivery.timeout.ms"));
+  if (stage_.plan.yieldOnceIn != 0 && !stage_.isOver()) flushWhileSending(self, second);
+}
+
+/// Threads that pause for random times almost never meet. These two begin at the same moment.
+void Writer::flushWhileSending(SendingThread& self, SendingThread& second) {
+  const World::ThreadId thread = stage_.world.start(app_.name + "b", [&] { second.sendOne(0); });
+  stage_.world.giveWay();
+  self.flush(flushLimit());
+  stage_.world.join(thread);
+  second.flush(flushLimit());
 }
 
 /// Without acknowledgements nobody hears that a new topic does not get its records yet.
 bool Writer::isPatient() const {
   return stage_.plan.isPatient || (app_.has("acks", "0") && stage_.plan.has(TroubleKind::Recreate));
-}
-
-bool Writer::mayHaveLostPartitions() const {
-  return stage_.plan.has(TroubleKind::Recreate) && stage_.plan.has(TroubleKind::AddPartitions);
 }
 
 void Writer::sendToAll(SendingThread& self) {
@@ -50,19 +57,22 @@ void Writer::sendToAll(SendingThread& self) {
 }
 
 void Writer::awaitRecovery(SendingThread& self) {
-  const auto mayWait = [this] { return !stage_.isOver() && stage_.world.sinceStart() < stage_.wellAt; };
-  for (int failures = -1; failures != self.failures() && mayWait();) {
+  const auto isBefore = [this](Millis end) { return !stage_.isOver() && stage_.world.sinceStart() < end; };
+  // No flush() before the records are overdue: it would hide a producer that no longer sends by itself.
+  const Millis overdue = stage_.wellAt + app_.time("linger.ms") + 2 * SendingThread::kDelivery;
+  for (int failures = -1; failures != self.failures() && isBefore(stage_.wellAt);) {
     failures = self.failures();
     sendToAll(self);
-    while (self.open() != 0 && mayWait()) stage_.world.sleep(kLook);
+    while (self.open() != 0 && isBefore(overdue)) stage_.world.sleep(kLook);
   }
 }
 
-/// Everything is well: they take two ways through the network and no lingering. Only what was sent to a partition that
-/// the topic no longer has, since it was created again, waits for delivery.timeout.ms, as in Java.
-void Writer::sendLast(SendingThread& self) {
-  sendToAll(self);
-  self.flush(mayHaveLostPartitions() ? app_.time("delivery.timeout.ms") : Millis(500));
+/// When all is well, records take two ways through the network and do not linger. Records for a partition that the
+/// topic no longer has wait for delivery.timeout.ms, as in Java.
+Millis Writer::flushLimit() const {
+  if (stage_.plan.mayLosePartitions()) return app_.time("delivery.timeout.ms");
+  const Millis recovery = stage_.plan.troubles.empty() ? Millis(0) : stage_.wellAt - stage_.world.sinceStart();
+  return std::max(recovery, Millis(0)) + SendingThread::kDelivery;
 }
 
 }  // namespace klamm::sim

@@ -9,7 +9,7 @@ namespace klamm::sim {
 /// arrive soon. Some have a second thread that sends with the same producer. Threading: a thread of the World.
 class Writer {
  public:
-  Writer(Stage& stage, const App& app) : stage_(stage), app_(app) {}
+  Writer(Stage& stage, const App& app) : stage_(stage), app_(app), budget_(stage, app) {}
   void run();
 
  private:
@@ -19,12 +19,13 @@ class Writer {
   void sendToAll(SendingThread& self);
   /// Returns when the records of one round have all succeeded, and at the latest when they must.
   void awaitRecovery(SendingThread& self);
-  void sendLast(SendingThread& self);
+  void flushWhileSending(SendingThread& self, SendingThread& second);
+  [[nodiscard]] Millis flushLimit() const;
   [[nodiscard]] bool isPatient() const;
-  [[nodiscard]] bool mayHaveLostPartitions() const;
 
   Stage& stage_;
   const App& app_;
+  SendBudget budget_;
 };
 
 }  // namespace klamm::sim

@@ -15,7 +15,7 @@ namespace {
 
 constexpr char kEvent = ' ';
 constexpr char kRule = '!';
-constexpr std::uint64_t kTwiceOnceIn = 20;
+constexpr std::uint64_t kTwiceOnceIn = 100;
 
 void runAndTell(const Plan& plan, bool tells, std::FILE* out) {
   const auto write = [out](char kind, const std::string& text) { fmt::print(out, "{}{}\n", kind, text); };

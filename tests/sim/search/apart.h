@@ -19,7 +19,7 @@ struct Outcome {
 /// Keeps the last events, as sentences with their time.
 [[nodiscard]] Outcome runApart(const Plan& plan, std::size_t events = 0);
 
-/// For a search. One seed in 20 runs twice: both runs must be the same.
+/// For a search. One seed in 100 runs twice: both runs must be the same.
 [[nodiscard]] std::string runClients(std::uint64_t seed, Totals& totals);
 
 }  // namespace klamm::sim

@@ -24,18 +24,21 @@ Heard hear(const Plan& plan, StackPool& stacks) {
   return heard;
 }
 
-}  // namespace
-
-std::string differenceOf(const Plan& plan) {
-  StackPool stacks;
-  const Heard first = hear(plan, stacks);
-  const Heard second = hear(plan, stacks);
+std::string differenceOf(const Heard& first, const Heard& second) {
   const auto [one, other] =
       std::mismatch(first.events.begin(), first.events.end(), second.events.begin(), second.events.end());
   const auto text = [](const Heard& of, auto at) { return at == of.events.end() ? std::string("(the end)") : *at; };
   if (one != first.events.end() || other != second.events.end())
     return fmt::format("event {}: {} | {}", one - first.events.begin(), text(first, one), text(second, other));
   return first.fingerprint == second.fingerprint ? "" : "bytes or the order of threads";
+}
+
+}  // namespace
+
+Twice runTwice(const Plan& plan) {
+  StackPool stacks;
+  const Heard first = hear(plan, stacks);
+  return {first.fingerprint, differenceOf(first, hear(plan, stacks))};
 }
 
 }  // namespace klamm::sim

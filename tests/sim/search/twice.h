@@ -7,7 +7,13 @@
 
 namespace klamm::sim {
 
-/// Runs it twice in this process. The first event that differs, or an empty string.
-[[nodiscard]] std::string differenceOf(const Plan& plan);
+/// Threading: a value.
+struct Twice {
+  std::uint64_t fingerprint = 0;  ///< of the first run
+  std::string difference = {};    ///< the first event that differs; empty: none
+};
+
+/// Runs it twice in this process.
+[[nodiscard]] Twice runTwice(const Plan& plan);
 
 }  // namespace klamm::sim

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -91,6 +92,7 @@ class Workers {
   void start(std::size_t at) {
     processes_[at] = ::fork();
     if (processes_[at] == 0) {
+      ::prctl(PR_SET_PDEATHSIG, SIGKILL);
       work(*board_, search_.run, at, end_, pipe_[1]);
       ::_exit(0);
     }

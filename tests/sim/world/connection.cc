@@ -88,6 +88,7 @@ Status SimConnection::send(Parts frame) {
   lastActive_ = world_.now();
   Buffer bytes = joined(frame);
   world_.trace().mix(bytes);
+  link_.server_.onWritten(bytes);
   link_.pass(arrival(lastToServer_), [self = shared_from_this(), bytes = std::move(bytes)] {
     if (self->isForgotten_) return self->reset("Connection reset by peer");  // another process listens there now
     if (self->open_ && !self->isReset_)

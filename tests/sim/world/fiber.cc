@@ -5,17 +5,13 @@
 #include <cxxabi.h>
 #include <sys/mman.h>
 
-#if defined(__SANITIZE_ADDRESS__)
-#define KLAMM_ADDRESS_SANITIZER 1
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define KLAMM_ADDRESS_SANITIZER 1
-#endif
-#endif
+#include "sim/world/sanitizer.h"
+
 #ifdef KLAMM_ADDRESS_SANITIZER
 #include <sanitizer/common_interface_defs.h>
 #endif
 
+#include <csignal>
 #include <cstdint>
 #include <new>
 #include <utility>
@@ -59,6 +55,8 @@ void* StackPool::take() {
 Fiber::Fiber(StackPool& stacks, std::function<void()> run)
     : stacks_(stacks), stack_(stacks.take()), run_(std::move(run)) {
   ::getcontext(&start_);
+  // The library blocks all signals for the threads that it starts. Here that would block them for the whole process.
+  ::sigemptyset(&start_.uc_sigmask);
   start_.uc_stack.ss_sp = stack_;
   start_.uc_stack.ss_size = StackPool::kSize;
   start_.uc_link = nullptr;

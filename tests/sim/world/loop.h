@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <new>
 #include <utility>
 
 #include "net/loop.h"
@@ -33,6 +34,7 @@ class SimLoop final : public net::Loop {
   }
   bool post(net::Task task) override {
     if (stopped_) return false;
+    if (Memory::fails()) throw std::bad_alloc();  // the real loop allocates for each task
     posted_.push_back(std::move(task));
     world_.wake(this);
     return true;

@@ -28,6 +28,8 @@ class Server {
   virtual ~Server() = default;
   /// A frame without its length.
   virtual void onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) = 0;
+  /// A client has written this frame. It may never arrive.
+  virtual void onWritten(const Buffer& frame) = 0;
 };
 
 /// The way to one server, and what is wrong with it. Threading: the World's.

@@ -1,0 +1,57 @@
+#include "sim/run/budgets.h"
+
+#include <algorithm>
+
+namespace klamm::sim {
+namespace {
+
+/// Returns the bytes of the batches between two offsets, without the first: one batch may exceed any limit.
+std::size_t bytesBetween(const PartitionLog& log, std::int64_t from, std::int64_t to) {
+  const auto& batches = log.batches();
+  const auto hasBegun = [from](const PartitionLog::Batch& one) { return one.header.baseOffset <= from; };
+  std::size_t bytes = 0;
+  auto at = std::partition_point(batches.begin(), batches.end(), hasBegun);
+  for (; at != batches.end() && at->header.lastOffset() < to; ++at) bytes += at->bytes.size();
+  return bytes;
+}
+
+}  // namespace
+
+// The size of compressed records cannot be seen from outside.
+SendBudget::SendBudget(Stage& stage, const App& app)
+    : stage_(stage), app_(app), limit_(app.has("compression.type", "none") ? app.bytes("buffer.memory") : SIZE_MAX) {}
+
+void SendBudget::hold(Sent& sent) {
+  sent.isHeld = true;
+  *held_ += sent.value.size();
+  if (*held_ <= limit_) return;
+  // The producer frees a batch just before it calls the callbacks.
+  stage_.world.in(Millis(10), [&stage = stage_, &app = app_, held = held_, limit = limit_] {
+    if (*held > limit && stage.world.isAtRest())
+      stage.blame("a producer holds more than buffer.memory", fmt::format("{}: {} bytes", app.name, *held));
+  });
+}
+
+void SendBudget::release(const Sent& sent) noexcept {
+  if (sent.isHeld) *held_ -= sent.value.size();
+}
+
+/// The consumer may ask while less than fetch.max.bytes is buffered and one more response is arriving.
+void checkFetchBudget(Stage& stage, const App& reader, const FetchSession& session) {
+  if (!stage.world.isAtRest()) return;  // a poll() may be about to return records
+  const Topic& topic = *stage.cluster.image().topic(Stage::kTopic);
+  auto& furthest = stage.journal.furthest[reader.name];
+  std::size_t all = 0;
+  std::size_t most = 0;
+  for (const FetchSession::Partition& one : session.partitions) {
+    const PartitionLog& log = *topic.partitions[static_cast<std::size_t>(one.asked.partition)].log;
+    const std::size_t bytes = bytesBetween(log, furthest[one.asked.partition], one.asked.fetchOffset);
+    all += bytes;
+    most = std::max(most, bytes);
+  }
+  if (all != 0 && (most > reader.bytes("max.partition.fetch.bytes") || all > 2 * reader.bytes("fetch.max.bytes")))
+    stage.blame("a consumer fetches though its buffer is full",
+                fmt::format("{}: {} bytes, {} of one partition", reader.name, all, most));
+}
+
+}  // namespace klamm::sim

@@ -1,0 +1,26 @@
+#pragma once
+// The clients' memory, as seen from outside.
+
+#include "sim/run/stage.h"
+
+namespace klamm::sim {
+
+/// Checks that the records that a producer holds fit into buffer.memory. Threading: the World's.
+class SendBudget {
+ public:
+  SendBudget(Stage& stage, const App& app);
+  /// send() has returned, and the record has no result yet.
+  void hold(Sent& sent);
+  void release(const Sent& sent) noexcept;
+
+ private:
+  Stage& stage_;
+  const App& app_;
+  const std::size_t limit_;
+  std::shared_ptr<std::size_t> held_ = std::make_shared<std::size_t>(0);  ///< bytes
+};
+
+/// Checks how far a Fetch request of a reader is ahead of what its application has taken.
+void checkFetchBudget(Stage& stage, const App& reader, const FetchSession& session);
+
+}  // namespace klamm::sim
