@@ -165,9 +165,10 @@ bool OffsetCommits::expire(TimePoint now) {
 }
 
 TimePoint OffsetCommits::run(TimePoint now) {
-  while (expire(now)) {
+  const auto isIdle = [this] { return commits_.empty() && lookups_.empty(); };
+  while (!isIdle() && expire(now)) {
   }
-  if (commits_.empty() && lookups_.empty()) {
+  if (isIdle()) {
     if (unsettled_.expired()) lastRefusal_ = {};
     return TimePoint::max();
   }
