@@ -66,14 +66,15 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
   return ::gethostname(name, sizeof(name) - 1) == 0 && name[0] != '\0' ? name : "localhost";
 }
 
-/// The host of a listener that advertises none stays empty, unless `needsHosts`.
+/// The host of a listener with several addresses that advertises none stays empty, unless `needsHosts`.
 [[nodiscard]] std::vector<image::BrokerEndpoint> endpointsOf(const server::Server* server, bool needsHosts) {
   std::vector<image::BrokerEndpoint> endpoints;
   if (!server) return endpoints;
   for (const server::ListenerConfig& listener : server->listeners()) {
     const net::Endpoint* bound = server->boundAddress(listener.name);
     const std::uint16_t port = bound == nullptr ? listener.port : bound->port;
-    const std::string host = needsHosts ? advertisedHost(listener.hosts.front()) : std::string();
+    const bool hasOneAddress = listener.hosts == std::vector{advertisedHost(listener.hosts.front())};
+    const std::string host = needsHosts || hasOneAddress ? advertisedHost(listener.hosts.front()) : std::string();
     image::BrokerEndpoint endpoint{listener.name, host, port, static_cast<std::int16_t>(listener.protocol)};
     if (listener.advertised) {
       endpoint.host = listener.advertised->host;
@@ -101,6 +102,7 @@ struct Broker::Parts {
         transport(net::makeTransport(*loop, options.log)),
         worker(makeWorker()),
         compute(makeWorker()),
+        quorumWorker(makeWorker()),
         log(server::limitLines(options.log, loop->clock())) {}
 
   [[nodiscard]] std::unique_ptr<log::DiskWorker> makeWorker() {
@@ -114,6 +116,7 @@ struct Broker::Parts {
   std::unique_ptr<net::Transport> transport;
   std::unique_ptr<log::DiskWorker> worker;
   std::unique_ptr<log::DiskWorker> compute;  ///< for what takes much CPU time
+  std::unique_ptr<log::DiskWorker> quorumWorker;
   Log log;
   std::unique_ptr<Node> node;
   BrokerContext* context = nullptr;
@@ -222,6 +225,7 @@ Status Broker::run(const std::string& voters) {
                                             .loop = *parts.loop,
                                             .random = systemRandom(),
                                             .compute = parts.compute.get(),
+                                            .quorumWorker = hasPeers ? parts.quorumWorker.get() : nullptr,
                                             .log = parts.log,
                                             .endpoints = endpointsOf(parts.server.get(), false),
                                             .defaultHosts = std::move(hosts),
@@ -315,6 +319,7 @@ Status Broker::stop(bool handsOver) {
   parts.server.reset();
   parts.controllerServer.reset();
   parts.compute.reset();
+  parts.quorumWorker.reset();
   parts.worker.reset();  // finishes what is queued
   const Status closed = parts.node->closeLogs();
   parts_.reset();
@@ -333,6 +338,7 @@ void Broker::abandon() {
   parts_->server.reset();
   parts_->controllerServer.reset();
   parts_->compute.reset();  // their threads must not meet a node that is gone
+  parts_->quorumWorker.reset();
   parts_->worker.reset();
   parts_.reset();
 }

@@ -82,9 +82,22 @@ class VotersTest(InteropTest):
         self.create_topics(3)
         quorum.kill(1)
         shutil.rmtree(quorum.data(1))
+        file = quorum.properties(1)  # names only itself, as the first node's file often does: it must wait for the leader's word
+        file.write_text(file.read_text().replace(quorum.controllers, quorum.controllers.split(",")[0]))
         self.start(1, "--no-initial-controllers")
         self.expect_voters(1, 2, 3)
         self.create_topics(1)
+
+    def test_a_sole_voter_with_other_brokers_returns_on_another_port(self):
+        quorum = self.make(dynamic=True)
+        self.start(1, "--standalone")
+        self.start(2, "--no-initial-controllers")
+        quorum.kill(1)
+        file = quorum.properties(1)
+        file.write_text(file.read_text().replace(f":{quorum.ports[1]},", f":{quorum.ports[3]},"))
+        quorum.launch(1)
+        quorum.await_ready(1)
+        self.create_topics(2)
 
     def test_feature_levels_rise_and_static_voters_become_dynamic(self):
         quorum = self.make()

@@ -128,15 +128,25 @@ std::vector<Node> givenFiles(const std::vector<std::string>& files) {
   return nodes;
 }
 
-/// Returns the id that one of the nodes was formatted with.
+/// Returns the id that the nodes were formatted with. A controller with an empty folder has forgotten its votes, so it
+/// is formatted only together with all others.
 std::optional<std::string> clusterIdOf(const std::vector<Node>& nodes) {
+  std::optional<std::string> id;
+  const Node* empty = nullptr;
   for (const Node& node : nodes) {
-    const std::filesystem::path folder = node.data.empty() ? metadataFolder(readServerConfig(node.file)) : node.data;
+    const PropertyMap properties = readServerConfig(node.file);
+    const std::filesystem::path folder = node.data.empty() ? metadataFolder(properties) : node.data;
     const std::filesystem::path file = folder / "meta.properties";
-    if (!std::filesystem::exists(file)) continue;
-    if (const auto id = valueOf(readServerConfig(file.string()), "cluster.id")) return *id;
+    if (std::filesystem::exists(file))
+      id = valueOf(readServerConfig(file.string()), "cluster.id");
+    else if (hasRole(properties, "controller"))
+      empty = &node;
   }
-  return std::nullopt;
+  if (!id || empty == nullptr) return id;
+  throw ToolError(
+      fmt::format("the folder of controller {} is not formatted, but those of other nodes are. If the cluster has "
+                  "never run, empty all of them. Otherwise run 'klamm storage format --cluster-id {} --config {}'",
+                  empty->id, *id, empty->file));
 }
 
 /// Runs another command of this program, with its output on stderr.

@@ -116,10 +116,16 @@ Result<RecordList> bootstrapRecords(const ControlContext& context, const std::ve
   if (context.image.featureLevel(image::kMetadataVersion) != 0) return records;
   for (const Buffer& value : formatted) {
     KLAMM_TRY_ASSIGN(const protocol::MetadataFrame frame, protocol::parseMetadataFrame(value));
-    if (frame.type != protocol::FeatureLevelRecord::kApiKey) continue;
+    if (frame.type != protocol::FeatureLevelRecord::kApiKey) {
+      context.log.warn("a formatted record of type {} is not supported and is left out", frame.type);
+      continue;
+    }
     KLAMM_TRY_ASSIGN(const auto chosen, protocol::decodeMetadata<protocol::FeatureLevelRecord>(frame));
     const image::FeatureRange range = supportedHere(chosen.name);
     const std::int16_t level = std::clamp(chosen.featureLevel, range.min, range.max);
+    if (level != chosen.featureLevel)
+      context.log.info("{} is set to {}: the formatted level {} is not supported", chosen.name, level,
+                       chosen.featureLevel);
     if (level > 0) KLAMM_TRY(addLevel(context, records, chosen.name, level));
   }
   if (!records.empty()) return records;

@@ -46,12 +46,6 @@ void PartitionChange::setIsr(std::vector<std::int32_t> isr) {
   isIsrSet_ = true;
 }
 
-void PartitionChange::setDirectory(std::int32_t broker, const Uuid& directory) {
-  next_.directories.resize(next_.replicas.size());
-  for (std::size_t i = 0; i < next_.replicas.size(); ++i)
-    if (next_.replicas[i] == broker) next_.directories[i] = directory;
-}
-
 bool PartitionChange::isAvailable(std::int32_t id) const {
   const image::BrokerImage* broker = image_.broker(id);
   if (broker == nullptr || id == offline_ || !(broker->isActive() || id == online_)) return false;
@@ -86,6 +80,18 @@ void PartitionChange::elect() {
   if (std::erase(elr, next_.leader) == 0) elr.clear();  // after an unclean election the leader's log is the truth
 }
 
+/// A replica whose disk is gone is copied to another one, once there is a leader to copy from.
+void PartitionChange::replaceLostDirectories() {
+  for (std::size_t i = 0; i < std::min(next_.replicas.size(), next_.directories.size()); ++i) {
+    const image::BrokerImage* broker = image_.broker(next_.replicas[i]);
+    Uuid& directory = next_.directories[i];
+    if (broker == nullptr || broker->logDirs.empty() || directory.isZero() || contains(broker->logDirs, directory))
+      continue;
+    if (contains(next_.isr, broker->id) || contains(next_.eligibleLeaderReplicas, broker->id)) continue;
+    directory = broker->logDirs[static_cast<std::size_t>(index_) % broker->logDirs.size()];
+  }
+}
+
 Status PartitionChange::finish(RecordList& records) {
   updateElr();
   elect();
@@ -94,6 +100,7 @@ Status PartitionChange::finish(RecordList& records) {
     next_.lastKnownElr.clear();
   else if (rules_.hasElr && before_.leader != kNoLeader)
     next_.lastKnownElr = {before_.leader};
+  if (next_.leader != kNoLeader) replaceLostDirectories();
   if (next_ == before_ && !isIsrSet_) return {};
 
   protocol::PartitionChangeRecord record;

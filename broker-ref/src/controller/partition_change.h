@@ -45,7 +45,6 @@ class PartitionChange {
   void bringOnline(std::int32_t broker) noexcept { online_ = broker; }
   /// Begins a new partition epoch even with the same replicas, which fences the leader's earlier proposals.
   void setIsr(std::vector<std::int32_t> isr);
-  void setDirectory(std::int32_t broker, const Uuid& directory);
   void preferFirstReplica() noexcept { prefersFirst_ = true; }
 
   /// Elects the leader and adds a record if anything has changed. Call it once.
@@ -58,6 +57,7 @@ class PartitionChange {
   [[nodiscard]] std::int32_t firstAvailable(const std::vector<std::int32_t>& among) const;
   void updateElr();
   void elect();
+  void replaceLostDirectories();
 
   const image::ClusterImage& image_;
   Uuid topicId_;

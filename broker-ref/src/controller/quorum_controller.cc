@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <tuple>
+#include <type_traits>
 
 #include "controller/configs_control.h"
 #include "controller/features_control.h"
 #include "controller/replication_control.h"
 #include "controller/topics_control.h"
 #include "protocol/records/abort_transaction_record.h"
+#include "protocol/records/no_op_record.h"
 #include "protocol/records/remove_topic_record.h"
 #include "protocol/stored_record.h"
 
@@ -47,6 +49,12 @@ struct ProducerIdAllocation {
   Outcome<protocol::AllocateProducerIdsResponse> outcome;
 };
 
+/// Changes that nodes repeat by themselves. An outdated answer to them does no harm.
+template <class Change>
+constexpr bool kIsRoutine = std::is_same_v<Change, HeartbeatOfBroker> || std::is_same_v<Change, RegistrationOfBroker> ||
+                            std::is_same_v<Change, FencingOfBroker> || std::is_same_v<Change, IsrChange> ||
+                            std::is_same_v<Change, VoterUpdate> || std::is_same_v<Change, PeriodicElection>;
+
 }  // namespace
 
 QuorumController::QuorumController(const Options& options, raft::MetadataLog& metadata, raft::RaftDriver& raft)
@@ -65,6 +73,9 @@ ControlContext QuorumController::context() const {
 
 Result<bool> QuorumController::knowsOtherBrokers() {
   KLAMM_TRY(buildUpTo(metadata_.end().offset));
+  for (const auto& topic : working_->topics())
+    for (const image::PartitionImage& partition : topic->partitions)
+      if (partition.replicas.size() > 1) return true;
   return working_->brokers().size() > working_->brokers().count(options_.nodeId);
 }
 
@@ -105,6 +116,8 @@ void QuorumController::leaderChanged() {
   if (raft_.isActive()) {
     if (const Status active = activate(); !active) return failed(active.error());
     options_.log.info("node {} is the active controller of epoch {}", options_.nodeId, leaderEpoch_);
+    const image::BrokerImage* own = working_->broker(options_.nodeId);
+    if (own != nullptr && own->incarnation != incarnation_) fence(own->id, own->epoch, "its process has ended");
     if (deadlineChanged_) deadlineChanged_();
   }
   if (leaderChanged_) leaderChanged_();
@@ -230,6 +243,7 @@ struct QuorumController::ChangeWork final : Work {
     const auto& records = change->outcome.records.values();
     if (controller.closed_ || leaderEpoch == -1 || leaderEpoch != controller.leaderEpoch_)
       return refuse(ErrorCode::NotController);
+    const std::int64_t endBefore = controller.builtEnd_;
     if constexpr (requires { change->voters; }) {
       if (const auto voters = std::exchange(change->voters, std::nullopt))
         if (const Status written = controller.write(*voters); !written) return refuse(written.error());
@@ -238,6 +252,10 @@ struct QuorumController::ChangeWork final : Work {
     if constexpr (requires { request.ackWhenCommitted; }) {
       if (!request.ackWhenCommitted) return answer();
     }
+    // Only a commit proves that this node still leads, and so that there really is nothing to change.
+    if (!kIsRoutine<Change> && records.empty() && controller.builtEnd_ == endBefore &&
+        !controller.raft_.core().isSoleVoter())
+      (void)change->outcome.records.add(protocol::NoOpRecord(), 0);
     if (records.empty()) return answerUnchanged();
     // Replayed first: what cannot be replayed must not get into the log.
     if (!builder) builder = std::make_unique<image::ImageBuilder>(controller.working_);

@@ -53,7 +53,7 @@ class QuorumController final : public ControllerClient {
   QuorumController(const Options& options, raft::MetadataLog& metadata, raft::RaftDriver& raft);
   ~QuorumController() override;
 
-  /// Replays the log of a sole voter, and returns whether other brokers are registered in it.
+  /// Replays the log of a sole voter, and returns whether it names other brokers.
   [[nodiscard]] Result<bool> knowsOtherBrokers();
   /// Replays the log, becomes its leader, registers this broker and gives its partitions a new leader epoch; all of it
   /// is durable and in the image when this returns.
@@ -69,6 +69,8 @@ class QuorumController final : public ControllerClient {
   [[nodiscard]] std::int64_t imageEnd() const noexcept { return publishedEnd_; }
   /// Called when the quorum has another leader or epoch.
   void onLeaderChanged(std::function<void()> listener) { leaderChanged_ = std::move(listener); }
+  /// Names this process's broker. The active controller fences any other registration of its own node id.
+  void setIncarnation(const Uuid& incarnation) noexcept { incarnation_ = incarnation; }
   /// Log directories that have failed since the start get no new partitions.
   void setOfflineDirectories(std::vector<Uuid> directories) { offlineDirectories_ = std::move(directories); }
   /// Topics whose deletion was read in the log since the start.
@@ -156,6 +158,7 @@ class QuorumController final : public ControllerClient {
   std::unordered_set<Uuid> deletedTopics_;
   bool collectsDeleted_ = true;
   std::vector<Uuid> offlineDirectories_;
+  Uuid incarnation_ = {};
   std::int64_t brokerEpoch_ = -1;
   std::int64_t committedEnd_ = -1;                   ///< offsets below it are committed
   std::int64_t publishedEnd_ = 0;                    ///< those below it are in committedImage_

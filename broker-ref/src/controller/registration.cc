@@ -30,26 +30,15 @@ using image::PartitionImage;
 
 /// The broker is back: it leads the partitions that have waited for it.
 [[nodiscard]] Status giveLeadership(const ControlContext& context, std::int32_t broker, RecordList& records) {
-  const auto waits = [](const PartitionImage& partition) { return partition.leader == kNoLeader; };
-  return changePartitions(context, records, waits, [&](auto& change) { change.bringOnline(broker); });
+  return changePartitions(context, records, hasReplicaOn(broker), [&](auto& change) { change.bringOnline(broker); });
 }
 
-/// A broker whose disks are all new copies the partitions again that another broker leads.
 [[nodiscard]] Status restartReplicas(const ControlContext& context, const protocol::BrokerRegistrationRequest& request,
                                      RecordList& records) {
   const std::int32_t id = request.brokerId;
   const image::BrokerImage* before = context.image.broker(id);
-  const auto& directories = request.logDirs;
-  const auto isOld = [&](const Uuid& directory) { return before != nullptr && contains(before->logDirs, directory); };
-  const bool hasNewDisks = !directories.empty() && std::none_of(directories.begin(), directories.end(), isOld);
   if (before != nullptr && request.previousBrokerEpoch == before->epoch) return takeLeadership(context, id, records);
-  std::size_t turn = 0;
-  return changePartitions(context, records, hasReplicaOn(id), [&](PartitionChange& change) {
-    change.distrust(id);
-    const PartitionImage& next = change.next();
-    if (hasNewDisks && !next.isr.empty() && !contains(next.isr, id) && !contains(directories, next.directoryOf(id)))
-      change.setDirectory(id, directories[turn++ % directories.size()]);
-  });
+  return changePartitions(context, records, hasReplicaOn(id), [&](auto& change) { change.distrust(id); });
 }
 
 /// Adds nothing if the failures are known already.
@@ -184,6 +173,11 @@ RemovalOfBroker::RemovalOfBroker(const ControlContext& context, const Request& r
   if (broker == nullptr) {
     outcome.response.errorCode = ErrorCode::BrokerIdNotRegistered;
     outcome.response.errorMessage = "Broker ID " + std::to_string(request.brokerId) + " is not currently registered";
+    return;
+  }
+  if (broker->id == context.brokerId && !broker->fenced && context.image.brokers().size() == 1) {
+    setError(outcome.response,
+             Error(ErrorCode::InvalidRequest, "the only broker cannot be unregistered while it runs"));
     return;
   }
   protocol::UnregisterBrokerRecord record;

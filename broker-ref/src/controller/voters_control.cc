@@ -1,5 +1,7 @@
 #include "controller/voters_control.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "raft/quorum_core.h"
@@ -23,7 +25,12 @@ void decide(Change& change, Result<raft::VoterSet> next) {
 }  // namespace
 
 VoterAddition::VoterAddition(const ControlContext& context, const Request& request) {
-  decide(*this, context.quorum->withVoterAdded(voterOf(request), context.now));
+  auto next = context.quorum->withVoterAdded(voterOf(request), context.now);
+  if (next && !context.image.controllers().contains(request.voterId))
+    next =
+        fail(ErrorCode::RequestTimedOut,
+             fmt::format("node {} has not registered as a controller: start it with that role first", request.voterId));
+  decide(*this, std::move(next));
 }
 
 VoterRemoval::VoterRemoval(const ControlContext& context, const Request& request) {

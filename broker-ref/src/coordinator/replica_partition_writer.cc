@@ -32,25 +32,15 @@ Result<Partition*> ReplicaPartitionWriter::find(std::int32_t partition) const {
 
 Result<std::int64_t> ReplicaPartitionWriter::append(std::int32_t partition, const Buffer& batch) {
   KLAMM_TRY_ASSIGN(Partition* const found, find(partition));
-  // Answered at once, unless other replicas are waited for: then it is in the log already.
-  struct Outcome {
-    Error error;
-    std::int64_t lastOffset = -1;
-  };
-  const auto outcome = std::make_shared<std::optional<Outcome>>();
-  const std::int64_t before = found->logEndOffset();
-  const AppendParams params{.requiredAcks = -1, .timeout = Millis(0), .origin = log::AppendOrigin::Coordinator};
-  replicas_.append(TopicPartition{topic_, partition}, batch, params, [outcome](const log::AppendResult& result) {
-    *outcome = Outcome{.error = result.error, .lastOffset = result.lastOffset};
-  });
-  const auto header = record::BatchHeader::parse(batch);
-  if (!header) return fail(header.error());
-  if (!*outcome) return before + header->lastOffsetDelta + 1;
-  const Error& error = (*outcome)->error;
-  const bool isWritten =
-      !error || error.code() == ErrorCode::NotEnoughReplicasAfterAppend || error.code() == ErrorCode::RequestTimedOut;
-  if (!isWritten) return fail(error);
-  return before + header->lastOffsetDelta + 1;
+  if (found->isLeader() && found->assignment().isr.size() < found->minInSyncReplicas())
+    return fail(ErrorCode::NotEnoughReplicas, found->log().name());
+  // An uncompressed batch with acks=1 is answered inside the call. The coordinator waits for the commit by itself.
+  log::AppendResult result;
+  replicas_.append(TopicPartition{topic_, partition}, batch,
+                   {.requiredAcks = 1, .origin = log::AppendOrigin::Coordinator},
+                   [&result](log::AppendResult appended) { result = std::move(appended); });
+  if (result.error) return fail(result.error);
+  return result.lastOffset + 1;
 }
 
 void ReplicaPartitionWriter::listen(std::int32_t partition, CommitListener* listener) {

@@ -247,7 +247,10 @@ Status LogLoader::findLogEnd() {
 
 Status LogLoader::completeEpochs(bool hasFile) {
   LeaderEpochs& epochs = *log_.epochs_;
-  if (!hasFile && log_.logEndOffset_ > log_.segments_.begin()->first) {
+  // The file may have been saved when the log began later: at a snapshot that is damaged now, for example.
+  const bool coversStart = log_.logStartOffset_ == log_.logEndOffset_ || epochs.epochOf(log_.logStartOffset_) >= 0;
+  if (!(hasFile && coversStart) && log_.logEndOffset_ > log_.segments_.begin()->first) {
+    epochs.clear();
     log_.log_.info("{}: leader-epoch-checkpoint is absent or damaged: built from the batches", log_.name_);
     for (auto place = log_.placeOf(log_.logStartOffset_); place != log_.segments_.end(); ++place) {
       KLAMM_TRY(place->second->forEachHeader(0, [&](const BatchHeader& header, std::uint64_t) {

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "log/checkpoint.h"
-#include "log/directory_marks.h"
 #include "log/log_loader.h"
 
 namespace klamm::broker::log {
@@ -22,6 +21,11 @@ constexpr const char* kStray = "-stray";
 constexpr const char* kMetadataTopic = "__cluster_metadata";
 /// So many logs are flushed together: more would hold up the loop while their jobs are made.
 constexpr std::size_t kLogsPerFlush = 1'000;
+
+[[nodiscard]] bool hasLostRecords(const PartitionLog& log, const CheckpointedOffsets& offsets) {
+  const bool isEmptied = log.sizeInBytes() == 0 && log.logEndOffset() > offsets.logStart.value_or(0);
+  return isEmptied || log.logEndOffset() < offsets.recoveryPoint;
+}
 
 }  // namespace
 
@@ -42,15 +46,6 @@ struct LogManager::Checkpoints {
     return {};
   }
 };
-
-std::optional<TopicPartition> partitionOfFolder(std::string_view name) {
-  const std::size_t dash = name.rfind('-');
-  if (dash == std::string_view::npos || dash == 0) return std::nullopt;
-  const auto partition = parseNumber(name.substr(dash + 1));
-  if (!partition || *partition < 0 || *partition > INT32_MAX) return std::nullopt;
-  if (fmt::format("{}", *partition) != name.substr(dash + 1)) return std::nullopt;
-  return TopicPartition{std::string(name.substr(0, dash)), static_cast<std::int32_t>(*partition)};
-}
 
 LogManager::LogManager(const Options& options) : options_(options) {}
 
@@ -123,6 +118,7 @@ Status LogManager::readCheckpoints(LogDirectory& directory) {
       const auto partition = partitionOfFolder(name);
       if (!partition) continue;
       const auto folder = directory.folders.find(*partition);
+      if (folder == directory.folders.end()) directory.cleanEpoch = -1;  // somebody has removed it
       if (folder != directory.folders.end())
         set(folder->second, offset);
       else if (partition->topic != kMetadataTopic)
@@ -233,6 +229,8 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
                                     .nowMillis = options_.clock->wallMillis(),
                                     .log = options_.log};
   auto log = PartitionLog::open(options);
+  if (log ? hasLostRecords(**log, offsets) : log.error().code() != ErrorCode::InconsistentTopicId)
+    directory.cleanEpoch = -1;
   if (!log) {
     unclean_.insert(index);
     // A folder that was made for it must be found when the topic is deleted. Where nobody can tell, it counts as made:

@@ -17,6 +17,7 @@
 #include "base/logging.h"
 #include "base/random.h"
 #include "base/uuid.h"
+#include "log/directory_names.h"
 #include "log/disk.h"
 #include "log/disk_worker.h"
 #include "log/partition_log.h"
@@ -124,7 +125,8 @@ class LogManager {
   [[nodiscard]] CheckpointedOffsets metadataOffsets() const;
   /// The metadata log could not be closed: its directory is not marked clean.
   void doubtMetadata() { unclean_.insert(metadataDirectory_); }
-  /// Returns the broker epoch in which all directories were closed cleanly, or -1.
+  /// Returns the broker epoch in which all directories were closed cleanly, or -1. It becomes -1 when a log turns out
+  /// to be damaged.
   [[nodiscard]] std::int64_t cleanBrokerEpoch() const;
   /// Sets the epoch that the mark of a clean stop will name.
   void setBrokerEpoch(std::int64_t epoch) noexcept { brokerEpoch_ = epoch; }
@@ -179,8 +181,5 @@ class LogManager {
   bool removing_ = false;  ///< the worker removes left-overs
   bool closed_ = false;
 };
-
-/// The parts of a partition folder's name: "orders-0" -> {orders, 0}; nullopt for other folders.
-[[nodiscard]] std::optional<TopicPartition> partitionOfFolder(std::string_view name);
 
 }  // namespace klamm::broker::log

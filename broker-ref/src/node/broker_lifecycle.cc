@@ -24,7 +24,14 @@ void BrokerLifecycle::imageChanged() {
   if (epoch_ >= 0 && isFenced_ && !isAsking_ && options_.metadataOffset() >= epoch_) speakAfter({});
 }
 
-void BrokerLifecycle::waitForLeader() {
+void BrokerLifecycle::retractCleanStop(Random& random) {
+  if (std::exchange(options_.registration.previousBrokerEpoch, -1) == -1) return;
+  options_.registration.incarnationId = Uuid::random(random);
+  epoch_ = -1;
+  speakAfter({});
+}
+
+void BrokerLifecycle::noteSilence() {
   const TimePoint now = options_.loop->now();
   if (!tellAt_) tellAt_ = now + kTellAfter;
   if (now >= *tellAt_) {
@@ -38,13 +45,15 @@ void BrokerLifecycle::waitForLeader() {
 template <class Request, class Local, class Heard>
 void BrokerLifecycle::ask(Request request, Local local, Heard heard) {
   const std::int32_t leader = raft_.core().leaderId();
-  if (leader < 0) return waitForLeader();
-  tellAt_.reset();
+  if (leader < 0) return noteSilence();
   isAsking_ = true;
-  const auto hear = [this, alive = alive_, heard](Result<typename Request::Response> response) {
+  const auto hear = [this, alive = alive_, heard, asker = incarnation()](Result<typename Request::Response> response) {
     if (!*alive) return;
     isAsking_ = false;
-    (this->*heard)(response);
+    if (!response) return noteSilence();
+    tellAt_.reset();
+    if (asker != incarnation()) return speakAfter({});
+    (this->*heard)(*response);
   };
   if (local_.isActive()) return (local_.*local)(std::move(request), hear);
   channel_.ask(leader, client::Channel::Coordinator, std::move(request), {.timeout = kTimeout}, hear);
@@ -64,31 +73,31 @@ void BrokerLifecycle::speak() {
   ask(std::move(request), &controller::QuorumController::heartbeat, &BrokerLifecycle::answered);
 }
 
-void BrokerLifecycle::registered(const Result<protocol::BrokerRegistrationResponse>& response) {
-  if (response && response->errorCode == ErrorCode::None) {
-    epoch_ = response->brokerEpoch;
+void BrokerLifecycle::registered(const protocol::BrokerRegistrationResponse& response) {
+  if (response.errorCode == ErrorCode::None) {
+    epoch_ = response.brokerEpoch;
     isFenced_ = true;
     return speakAfter(options_.metadataOffset() >= epoch_ ? Duration() : Duration(kSoon));
   }
-  const bool isNews = response && response->errorCode != ErrorCode::NotController;
+  const bool isNews = response.errorCode != ErrorCode::NotController;
   if (isNews) {
-    const bool lacksFeature = response->errorCode == ErrorCode::UnsupportedVersion;
+    const bool lacksFeature = response.errorCode == ErrorCode::UnsupportedVersion;
     options_.log.warn("the controller refuses to register this broker: {}",
                       lacksFeature ? "the cluster uses a feature level that it lacks (see 'klamm features describe')"
-                                   : errorName(response->errorCode));
+                                   : errorName(response.errorCode));
   }
   speakAfter(isNews ? Duration(kTimeout) : Duration(kSoon));
 }
 
-void BrokerLifecycle::answered(const Result<protocol::BrokerHeartbeatResponse>& response) {
-  const ErrorCode error = response ? response->errorCode : ErrorCode::NetworkException;
+void BrokerLifecycle::answered(const protocol::BrokerHeartbeatResponse& response) {
+  const ErrorCode error = response.errorCode;
   if (error == ErrorCode::BrokerIdNotRegistered || error == ErrorCode::StaleBrokerEpoch) {
     epoch_ = -1;
     return speakAfter({});
   }
   if (error != ErrorCode::None) return speakAfter(kSoon);
-  isFenced_ = response->isFenced;
-  if (left_ && response->shouldShutDown) return left_();
+  isFenced_ = response.isFenced;
+  if (left_ && response.shouldShutDown) return left_();
   speakAfter(isFenced_ || left_ ? Duration(kSoon) : options_.interval);
 }
 

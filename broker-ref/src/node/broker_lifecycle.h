@@ -48,17 +48,20 @@ class BrokerLifecycle {
   /// The metadata have moved on: a broker that waits to become live says so at once.
   void imageChanged();
   [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }
+  /// Registers again under a new incarnation, if the registration has claimed a clean stop.
+  void retractCleanStop(Random& random);
+  [[nodiscard]] const Uuid& incarnation() const noexcept { return options_.registration.incarnationId; }
   /// Asks to be fenced; `done` comes when that is so, or when nobody answers for `limit`.
   void leave(Duration limit, std::function<void()> done);
 
  private:
   void speak();
   void speakAfter(Duration time);
-  void waitForLeader();
+  void noteSilence();
   template <class Request, class Local, class Heard>
   void ask(Request request, Local local, Heard heard);
-  void registered(const Result<protocol::BrokerRegistrationResponse>& response);
-  void answered(const Result<protocol::BrokerHeartbeatResponse>& response);
+  void registered(const protocol::BrokerRegistrationResponse& response);
+  void answered(const protocol::BrokerHeartbeatResponse& response);
 
   Options options_;
   controller::QuorumController& local_;

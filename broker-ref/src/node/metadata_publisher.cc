@@ -130,11 +130,18 @@ void MetadataPublisher::saveCheckpoints() {
 
 void MetadataPublisher::apply(const image::TopicImage& topic, std::int32_t p, const log::LogConfig& config) {
   const image::PartitionImage& partition = topic.partitions[static_cast<std::size_t>(p)];
-  const PartitionAssignment assignment{
-      {topic.name, p},          topic.id,           partition.leader, partition.leaderEpoch,
-      partition.partitionEpoch, partition.replicas, partition.isr,    partition.directoryOf(context_.nodeId)};
+  const PartitionAssignment assignment{{topic.name, p},
+                                       topic.id,
+                                       partition.leader,
+                                       partition.leaderEpoch,
+                                       partition.partitionEpoch,
+                                       partition.replicas,
+                                       partition.isr,
+                                       partition.directoryOf(context_.nodeId),
+                                       image::contains(partition.eligibleLeaderReplicas, context_.nodeId)};
   if (isMissing(assignment.directory, context_.logs)) {
     context_.replicas.takeOffline({assignment.partition});
+    if (partition.leader >= 0 && partition.leader != context_.nodeId) return;  // the controller assigns another one
     context_.log.error(
         "{} is offline: its log directory is missing. Start with this directory in log.dirs, or delete "
         "the topic",

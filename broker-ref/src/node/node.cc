@@ -111,7 +111,7 @@ Status Node::Parts::openMetadata() {
   how.powerLost = directory.powerLost;
   how.recoveryPoint = logs->metadataOffsets().recoveryPoint;
   how.clock = &options.loop.clock();
-  how.worker = &options.worker;
+  how.worker = options.quorumWorker;
   how.log = options.log;
   KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(how));
   logs->setMetadataLog(&metadata->partitionLog());
@@ -140,7 +140,7 @@ Status Node::Parts::openQuorum() {
         .snapshotBytes =
             static_cast<std::int32_t>(options.config.number("controller.quorum.fetch.snapshot.max.bytes"))});
   }
-  const raft::RaftDriver::Options driver{quorum.core,     &options.loop, &options.worker,
+  const raft::RaftDriver::Options driver{quorum.core,     &options.loop, options.quorumWorker,
                                          &options.random, channel.get(), options.log};
   KLAMM_TRY_ASSIGN(raft, raft::RaftDriver::open(driver, *metadata));
   if (channel) {
@@ -154,6 +154,7 @@ Status Node::Parts::openQuorum() {
       controller::QuorumController::Options{nodeId, &options.config, &options.loop.clock(), &options.random,
                                             options.log, &slices},
       *metadata, *raft);
+  controller->setIncarnation(incarnation);
   snapshots = std::make_unique<SnapshotScheduler>(options.config, *controller, *metadata, options.loop);
   return {};
 }
@@ -265,6 +266,10 @@ void Node::Parts::publish(std::shared_ptr<const image::ClusterImage> image, imag
 void Node::Parts::imageApplied() {
   if (proxy) proxy->imageChanged();
   if (!lifecycle) return;
+  if (!isLive && logs->cleanBrokerEpoch() == -1) {  // a damaged replica must not stay eligible to lead
+    lifecycle->retractCleanStop(options.random);
+    controller->setIncarnation(lifecycle->incarnation());
+  }
   lifecycle->imageChanged();
   const image::BrokerImage* self = context->image->broker(nodeId);
   if (!isLive && self != nullptr && !self->fenced && self->epoch == lifecycle->epoch()) becomeLive();
@@ -324,7 +329,7 @@ void Node::Parts::wirePeers() {
   brokerPeers =
       std::make_unique<PeerClient>(PeerClient::Options{options.transport, &options.random, nodeId, options.brokerTls});
   replication = std::make_unique<Replication>(
-      ReplicaFetcher::Options{*context, *brokerPeers, options.worker, options.brokerListener});
+      ReplicaFetcher::Options{*context, *brokerPeers, options.disk, options.worker, options.brokerListener});
   if (quorum.isController)
     brokerWatch = std::make_unique<BrokerWatch>(*controllerContext, *brokerPeers, options.brokerListener);
   controller->onLeaderChanged([this] {
@@ -366,6 +371,7 @@ Result<std::int32_t> Node::idOf(const config::BrokerConfig& config) {
 }
 
 Result<std::unique_ptr<Node>> Node::start(Options options) {
+  if (options.quorumWorker == nullptr) options.quorumWorker = &options.worker;
   auto parts = std::make_unique<Parts>(std::move(options));
   KLAMM_TRY_ASSIGN(parts->nodeId, idOf(parts->options.config));
   const Options& given = parts->options;

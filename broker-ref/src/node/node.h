@@ -39,7 +39,8 @@ class Node {
     log::DiskWorker& worker;
     net::Loop& loop;
     Random& random;
-    log::DiskWorker* compute = nullptr;  ///< for what takes much CPU time; null: `worker`
+    log::DiskWorker* compute = nullptr;       ///< for what takes much CPU time; null: `worker`
+    log::DiskWorker* quorumWorker = nullptr;  ///< so that no vote waits for a partition; null: `worker`
     Log log = {};
     std::vector<image::BrokerEndpoint> endpoints = {};  ///< where clients find it
     /// Hosts by listener, for endpoints that advertise none. A sole voter names the address that a client has used.

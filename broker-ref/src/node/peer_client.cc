@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <cerrno>
+#include <system_error>
+
 namespace klamm::broker {
 namespace {
 
@@ -21,7 +24,9 @@ namespace {
 
 }  // namespace
 
-bool isRefusal(const Error& error) { return error.context().find("refused") != std::string::npos; }
+bool isRefusal(const Error& error) {
+  return error.context().find(std::generic_category().message(ECONNREFUSED)) != std::string::npos;
+}
 
 PeerClient::PeerClient(const Options& options)
     : settings_(settingsFor(options)), network_(settings_, *options.transport, *options.random, {}) {}

@@ -98,7 +98,8 @@ Result<QuorumConfig> QuorumConfig::read(const config::BrokerConfig& config, std:
                  .electionBackoffMax = time(config.number("controller.quorum.election.backoff.max.ms")),
                  .fetchTimeout = time(config.number("controller.quorum.fetch.timeout.ms")),
                  .retryBackoff = time(config.number("controller.quorum.retry.backoff.ms")),
-                 .bootstrapServers = quorum.bootstrapServers.size()};
+                 .bootstrapServers = quorum.bootstrapServers.size(),
+                 .isController = quorum.isController};
   quorum.requestTimeout = time(config.number("controller.quorum.request.timeout.ms"));
   return quorum;
 }

@@ -13,6 +13,18 @@ constexpr std::int16_t kFirstWithReplicaState = 15;
 constexpr Millis kFirstBackoff{2};
 constexpr int kFailuresUntilWarning = 12;
 
+/// Syncs these folders and the last segment of each, all at once.
+[[nodiscard]] Status syncEnds(log::Disk& disk, const std::vector<std::string>& folders) {
+  std::vector<std::string> paths = folders;
+  for (const std::string& folder : folders) {
+    const auto entries = disk.list(folder).value_or(std::vector<log::FolderEntry>());  // its topic may be deleted
+    const auto last =
+        std::find_if(entries.rbegin(), entries.rend(), [](const auto& one) { return one.name.ends_with(".log"); });
+    if (last != entries.rend()) paths.push_back(folder + "/" + last->name);
+  }
+  return disk.sync(paths);
+}
+
 }  // namespace
 
 ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
@@ -50,7 +62,7 @@ TimePoint ReplicaFetcher::addPartitions(protocol::FetchRequest& request) {
   const auto maxBytes = static_cast<std::int32_t>(context_.config.number("replica.fetch.max.bytes"));
   const TimePoint now = context_.loop.now();
   TimePoint next = TimePoint::max();
-  auto at = partitions_.upper_bound(lastServed_);
+  auto at = partitions_.upper_bound(firstServed_);
   for (std::size_t left = partitions_.size(); left > 0; --left) {
     if (at == partitions_.end()) at = partitions_.begin();
     Partition* partition = find(at->first, at->second);
@@ -75,6 +87,7 @@ TimePoint ReplicaFetcher::addPartitions(protocol::FetchRequest& request) {
 
 void ReplicaFetcher::fetch() {
   timer_.cancel();
+  state_ = State::Idle;
   protocol::FetchRequest request;
   const TimePoint next = addPartitions(request);
   if (request.topics.empty()) {
@@ -111,6 +124,7 @@ void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
     return timer_.setAfter(mayPoll_ ? backoff(failures_) : Duration());
   }
   failures_ = 0;
+  isServed_ = false;
   state_ = State::Fetching;
   context_.slices.run(
       [this, alive = alive_, topics = std::move(response->responses), cursor = TopicCursor()]() mutable {
@@ -120,8 +134,7 @@ void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
         };
         if (cursor.step(topics, &protocol::FetchResponse::FetchableTopicResponse::partitions, [](const auto&) {}, each))
           return true;
-        state_ = State::Idle;
-        fetch();
+        syncTruncations();
         return false;
       });
 }
@@ -132,6 +145,7 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   Following& following = found->second;
   Partition* partition = find(key, following);
   if (partition == nullptr) return;
+  const std::int64_t committed = partition->highWatermark();
   const auto followed = follow(partition->log(), following.leaderEpoch, answer, context_.clock.wallMillis());
   if (!followed) {
     if (following.failures == kFailuresUntilWarning)
@@ -141,23 +155,27 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
     return;
   }
   following.failures = 0;
-  if (answer.records && !answer.records->empty()) lastServed_ = key;
-  if (*followed == Followed::Truncated) syncTruncation(key, *partition);
+  if (answer.records && !answer.records->empty() && !std::exchange(isServed_, true)) firstServed_ = key;
+  if (*followed != Followed::Truncated) return;
+  const log::PartitionLog& log = partition->log();
+  truncatedFolders_.push_back(log.folder());
+  context_.log.info("{}: truncated to offset {} to match broker {}", log.name(), log.logEndOffset(), leader_);
+  if (log.logEndOffset() < committed)
+    context_.log.warn("{}: the committed records from {} to {} are lost: broker {} was elected without them",
+                      log.name(), log.logEndOffset(), committed - 1, leader_);
 }
 
-/// The checkpoints follow the cut: the recovery point and the start of the log may have gone back.
-void ReplicaFetcher::syncTruncation(const Key& key, Partition& partition) {
-  context_.log.info("{}: truncated to offset {} to match broker {}", partition.log().name(), partition.logEndOffset(),
-                    leader_);
-  partitions_.at(key).notBefore = TimePoint::max();
-  options_.worker.run(partition.log().syncCut(),
-                      [this, alive = alive_, key, epoch = partition.leaderEpoch()](const Status&) {
-                        if (!*alive) return;  // a failed sync takes the partition offline
-                        context_.logs.saveCheckpoints(options_.worker, [this, alive, key, epoch] {
-                          if (!*alive) return;
-                          if (const Partition* still = find(key, {.leaderEpoch = epoch})) add(*still);
-                        });
-                      });
+/// The checkpoints follow the cuts: recovery points and log start offsets may have gone back.
+void ReplicaFetcher::syncTruncations() {
+  if (truncatedFolders_.empty()) return fetch();
+  options_.worker.run(
+      [&disk = options_.disk, folders = std::exchange(truncatedFolders_, {})] { return syncEnds(disk, folders); },
+      [this, alive = alive_](const Status&) {
+        if (!*alive) return;  // a failed sync takes its directory offline
+        context_.logs.saveCheckpoints(options_.worker, [this, alive] {
+          if (*alive) fetch();
+        });
+      });
 }
 
 }  // namespace klamm::broker

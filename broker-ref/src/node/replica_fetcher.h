@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "handlers/broker_context.h"
 #include "node/peer_client.h"
@@ -15,7 +16,8 @@
 namespace klamm::broker {
 
 /// Keeps one Fetch under way for all partitions that follow this leader. A partition sits out while it backs off after
-/// an error, or while its truncation is made durable. It is forgotten when it has another leader epoch or is gone.
+/// an error, and is forgotten when it has another leader epoch or is gone. Truncations are made durable before the next
+/// Fetch.
 ///
 /// Threading: the loop.
 class ReplicaFetcher {
@@ -23,6 +25,7 @@ class ReplicaFetcher {
   struct Options {
     BrokerContext& context;
     PeerClient& peers;
+    log::Disk& disk;
     log::DiskWorker& worker;
     std::string listener;  ///< the one that brokers use among themselves
   };
@@ -53,14 +56,17 @@ class ReplicaFetcher {
   [[nodiscard]] TimePoint addPartitions(protocol::FetchRequest& request);
   void onAnswer(Result<protocol::FetchResponse> response);
   void apply(const Key& key, const protocol::FetchResponse::PartitionData& answer);
-  void syncTruncation(const Key& key, Partition& partition);
+  void syncTruncations();
   [[nodiscard]] Duration backoff(int& failures) const;
 
   Options options_;
   BrokerContext& context_;
   std::int32_t leader_;
   std::map<Key, Following> partitions_;
-  Key lastServed_ = {};  ///< the next Fetch begins after it, so that a full response starves nobody
+  /// The next Fetch begins after it. Only the first partition with records gets a batch that is above the limits.
+  Key firstServed_ = {};
+  bool isServed_ = false;  ///< by the present answer
+  std::vector<std::string> truncatedFolders_;
   State state_ = State::Idle;
   bool mayPoll_ = true;
   int failures_ = 0;

@@ -39,7 +39,9 @@ void MetadataLog::beginAt(const LogEnd& snapshot, VoterSet voters) {
   start_ = snapshot_ = snapshot;
   durableEnd_ = snapshot.offset;
   bytesSinceSnapshot_ = 0;
-  voters_ = VoterHistory(voters.voters.empty() ? VoterSet{.voters = options_.voters} : std::move(voters));
+  // A folder that was formatted to join has no voters at all: it must not begin a quorum of its own.
+  if (voters.voters.empty()) voters = voters.isDynamic() ? VoterSet() : VoterSet{.voters = options_.voters};
+  voters_ = VoterHistory(std::move(voters));
 }
 
 /// The process may have ended between storing the leader's snapshot and dropping the log that it replaces.
@@ -55,7 +57,8 @@ Status MetadataLog::alignWithSnapshot() {
     log_->leaderEpochs().clear();
     return {};
   }
-  const bool isReplaced = log_->leaderEpochs().epochOf(start_.offset) < start_.epoch;
+  const std::int32_t epoch = log_->leaderEpochs().epochOf(start_.offset);
+  const bool isReplaced = epoch >= 0 && epoch < start_.epoch;
   return isReplaced ? log_->truncateFullyAndStartAt(start_.offset) : Status();
 }
 
@@ -130,6 +133,10 @@ Result<MetadataLog::SnapshotPiece> MetadataLog::readSnapshot(const LogEnd& snaps
   const std::string path = snapshotPath(options_.folder, snapshot);
   KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(path));
   if (!exists) return fail(ErrorCode::SnapshotNotFound, path);
+  if (position == 0 && snapshot == snapshot_) {
+    KLAMM_TRY_ASSIGN(const auto whole, loadSnapshot(*options_.disk, path, snapshot));
+    if (!whole) return fail(ErrorCode::CorruptMessage, path + " is damaged: start again to use the previous one");
+  }
   KLAMM_TRY_ASSIGN(const auto file, options_.disk->open(path, log::OpenMode::Read));
   KLAMM_TRY_ASSIGN(const std::uint64_t size, file->size());
   if (position < 0 || static_cast<std::uint64_t>(position) >= size) return fail(ErrorCode::PositionOutOfRange, path);

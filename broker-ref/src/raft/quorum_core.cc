@@ -27,6 +27,7 @@ bool QuorumCore::isVoter() const { return voterSet().contains(options_.self); }
 
 /// A removed voter may lead until its removal is committed: it may be the only one with the newest log.
 bool QuorumCore::isElectable() const {
+  if (!options_.isController) return false;
   const std::int64_t changedAt = voterSet().offset;
   return isVoter() || (changedAt >= highWatermark_ && log_.voterHistory().before(changedAt).contains(options_.self));
 }
@@ -162,10 +163,10 @@ void QuorumCore::tick(TimePoint now) {
       return;
     case Role::Prospective:
       if (now >= deadline_) {
+        if (options_.bootstrapServers > 0) askAnybody();  // the voters that it knows may have been replaced
         // Others may still hear the leader that this node has lost.
         if (state_.leaderId != -1 && state_.leaderId != options_.self.id)
           return becomeFollower({state_.leaderId, epoch()}, now);
-        if (options_.bootstrapServers > 0) askAnybody();  // the voters that it knows may have been replaced
         return becomeProspective(now);
       }
       if (now >= retryAt_) askForVotes(now);

@@ -109,6 +109,7 @@ class QuorumCore {
     Duration fetchTimeout = std::chrono::milliseconds(2000);        ///< controller.quorum.fetch.timeout.ms
     Duration retryBackoff = std::chrono::milliseconds(20);          ///< controller.quorum.retry.backoff.ms
     std::size_t bootstrapServers = 0;  ///< the number of controller.quorum.bootstrap.servers
+    bool isController = true;          ///< a broker never leads, whatever the log says
   };
 
   /// `persisted` is what quorum-state held.
@@ -122,7 +123,7 @@ class QuorumCore {
   [[nodiscard]] EpochResponse onBeginEpoch(const BeginEpochRequest& request, TimePoint now);
   [[nodiscard]] EpochResponse onEndEpoch(const EndEpochRequest& request, TimePoint now);
   /// The answer's records are the caller's business: those from request.end on, if there is neither an error nor a
-  /// diverging epoch nor a snapshot.
+  /// diverging epoch nor a snapshot. A request that waits comes again with the time of its arrival.
   [[nodiscard]] FetchResponse onFetch(const FetchRequest& request, TimePoint now);
   /// The answer lacks the bytes: they are the caller's business, if there is no error.
   [[nodiscard]] SnapshotResponse onSnapshotRequest(const SnapshotRequest& request, TimePoint now);

@@ -32,7 +32,12 @@ ReplicaProgress* QuorumCore::track(const ReplicaKey& key, TimePoint now) {
   });
   if (progress_.size() >= kMaxObservers && !progress_.contains(key.id) && !voterSet().contains(key)) return nullptr;
   ReplicaProgress& replica = progress_[key.id];
-  if (replica.key != key) replica = {.key = key};
+  if (replica.lastFetch > now) return nullptr;  // a later request has come since
+  if (replica.key == key) return &replica;
+  // A second node with a voter's id does not take its place while that one fetches.
+  if (!voterSet().contains(key) && voterSet().contains(replica.key) && replica.lastFetch > now - options_.fetchTimeout)
+    return nullptr;
+  replica = {.key = key};
   return &replica;
 }
 

@@ -63,7 +63,7 @@ Result<VoterSet> QuorumCore::withVoterAdded(const Voter& voter, TimePoint now) c
                                                        describe(voter.key()), describe(next)));
   // Nothing may be committed without the new voter from now on.
   const ReplicaProgress* replica = progressOf(voter);
-  if (replica == nullptr || !replica->lastCaughtUp || now - *replica->lastCaughtUp > options_.fetchTimeout)
+  if (replica == nullptr || !replica->lastCaughtUp || now - *replica->lastCaughtUp > options_.fetchTimeout / 2)
     return fail(ErrorCode::RequestTimedOut,
                 fmt::format("node {} with directory {} has not caught up with the metadata log: start it first",
                             voter.id, voter.directory.toString()));

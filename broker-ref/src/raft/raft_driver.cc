@@ -294,7 +294,7 @@ void RaftDriver::serve(const EndEpochRequest& request, Done<EpochResponse> done)
 
 void RaftDriver::serve(const FetchRequest& request, std::size_t maxBytes, Duration wait, Done<FetchResponse> done) {
   handle([this, request, maxBytes, wait, done = std::move(done)] {
-    WaitingFetch fetch{request, maxBytes, options_.loop->now() + wait, done};
+    WaitingFetch fetch{request, maxBytes, options_.loop->now(), options_.loop->now() + wait, done};
     if (!answer(fetch)) fetches_.push_back(std::move(fetch));
   });
 }
@@ -309,6 +309,7 @@ void RaftDriver::serve(const SnapshotRequest& request, std::size_t maxBytes, Don
         response.size = piece->fileSize;
       } else {
         response.error = piece.error().code();
+        if (response.error == ErrorCode::CorruptMessage) return fail(piece.error());  // nobody could ever join
       }
     }
     steps_.emplace_back([done, response = std::move(response)] { done(response); });
@@ -316,7 +317,7 @@ void RaftDriver::serve(const SnapshotRequest& request, std::size_t maxBytes, Don
 }
 
 bool RaftDriver::answer(WaitingFetch& fetch) {
-  FetchResponse response = core_.onFetch(fetch.request, options_.loop->now());
+  FetchResponse response = core_.onFetch(fetch.request, fetch.arrived);
   const bool isOther = response.error != ErrorCode::None || response.snapshot || response.diverging;
   if (!isOther && log_.end().offset > fetch.request.end.offset) {
     auto records = log_.read(fetch.request.end.offset, fetch.maxBytes);
@@ -356,7 +357,10 @@ void RaftDriver::takeSnapshot(std::int32_t from, const SnapshotRequest& request,
 void RaftDriver::completeSnapshot(const LogEnd& snapshot) {
   const auto voters = std::make_shared<Result<VoterSet>>();
   steps_.emplace_front(Event([this, snapshot, voters] {
-    if (!*voters) return core_.onRecordsRefused(options_.loop->now());
+    if (!*voters) {
+      options_.log.warn("metadata log: {}", voters->error().context());
+      return core_.onRecordsRefused(options_.loop->now());
+    }
     if (const Status begun = log_.startAfter(snapshot, **voters); !begun) return fail(begun.error());
     steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
     waitForDisk(log_.syncCut());

@@ -103,6 +103,7 @@ class RaftDriver {
   struct WaitingFetch {
     FetchRequest request = {};
     std::size_t maxBytes = 0;
+    TimePoint arrived = {};  ///< its sender may have died since
     TimePoint until = {};
     Done<FetchResponse> done = {};
   };

@@ -24,7 +24,10 @@ namespace {
   const std::int64_t end = own.epoch < 0 ? leadersEnd : std::min(leadersEnd, own.startOffset);
   if (end < 0 || end >= log.logEndOffset())
     return fail(ErrorCode::CorruptMessage, fmt::format("the leader says that the logs diverge at {}", leadersEnd));
-  KLAMM_TRY(log.truncateTo(end));
+  if (const Status cut = log.truncateTo(end); !cut) {
+    log.takeOffline(cut.error());  // its producer state may be incomplete
+    return fail(cut.error());
+  }
   return log.logEndOffset() < log.logStartOffset() ? startAt(log, log.logEndOffset()) : Followed::Truncated;
 }
 

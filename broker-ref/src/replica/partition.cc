@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "image/cluster_image.h"
+
 namespace klamm::broker {
 
 Partition::Partition(std::int32_t localBroker, TopicPartition partition, const Uuid& topicId, log::PartitionLog& log)
@@ -25,6 +27,10 @@ Status Partition::apply(const PartitionAssignment& assignment, TimePoint now) {
   if (!isLeader()) {
     (void)log_.leaderEpochs().truncateFromEnd(log_.logEndOffset());  // an epoch that it led without a record
     if (led) resign();
+    // A log whose files were removed goes on at its old end. It must not join the ISR from there, without records.
+    const bool mustCatchUp = newEpoch && assignment_.leader >= 0 && !image::contains(assignment_.isr, localBroker_);
+    if (mustCatchUp && log_.sizeInBytes() == 0 && log_.logEndOffset() > 0 && !assignment_.isEligible)
+      return log_.truncateFullyAndStartAt(0);
     return {};
   }
   if (newEpoch) {

@@ -28,7 +28,8 @@ struct PartitionAssignment {
   std::int32_t partitionEpoch = 0;
   std::vector<std::int32_t> replicas = {};
   std::vector<std::int32_t> isr = {};
-  Uuid directory = {};  ///< the log directory to which this broker's replica is assigned; zero: any
+  Uuid directory = {};      ///< the log directory to which this broker's replica is assigned; zero: any
+  bool isEligible = false;  ///< this broker's replica is an eligible leader replica
 };
 
 /// Told of a partition's fate, e.g. by a coordinator that waits until its records are committed.

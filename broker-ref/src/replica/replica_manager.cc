@@ -101,7 +101,11 @@ Status ReplicaManager::open(const PartitionAssignment& assignment, const log::Lo
 
 Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::LogConfig& config) {
   const auto& replicas = assignment.replicas;
-  if (std::find(replicas.begin(), replicas.end(), options_.brokerId) == replicas.end()) return {};
+  if (std::find(replicas.begin(), replicas.end(), options_.brokerId) == replicas.end()) {
+    elsewhere_.insert(assignment.partition);
+    return {};
+  }
+  elsewhere_.erase(assignment.partition);
   Partition* found = find(assignment.partition);
   if (found != nullptr && found->topicId() != assignment.topicId) {
     // The topic was deleted and created again while nobody looked.
@@ -119,6 +123,7 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   Partition& partition = *found;
   const std::int32_t epoch = partition.leaderEpoch();
   const bool led = partition.isLeader();
+  partition.log().setConfig(config);  // the controller has chosen this ISR with this min.insync.replicas
   KLAMM_TRY(partition.apply(assignment, loop_.now()));
   if (replication_ != nullptr && replicas.size() > 1 && partition.leaderEpoch() != epoch)
     replication_->onLeaderChanged(partition);
@@ -146,6 +151,7 @@ void ReplicaManager::drop(const TopicPartition& partition) {
 
 Status ReplicaManager::remove(const TopicPartition& partition) {
   offline_.erase(partition);
+  elsewhere_.erase(partition);
   drop(partition);
   return logs_.remove(partition, worker_);
 }
@@ -267,7 +273,7 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
 Purgatory::Id ReplicaManager::fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done) {
   const Purgatory::Id id = purgatory_.newId();
   auto fetch = std::make_unique<DelayedFetch>(*this, id, params, std::move(wanted), std::move(done));
-  if (purgatory_.size() >= options_.maxWaitingFetches) fetch->endWait();
+  if (purgatory_.size() >= options_.maxWaitingFetches && !params.mayJoinIsr) fetch->endWait();
   read(std::move(fetch));
   return id;
 }

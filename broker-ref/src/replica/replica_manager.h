@@ -143,6 +143,7 @@ class ReplicaManager {
   [[nodiscard]] Partition* find(const TopicPartition& partition) noexcept;
   /// What to answer for a partition that find() does not find: KAFKA_STORAGE_ERROR when its disk is the reason.
   [[nodiscard]] ErrorCode whyMissing(const TopicPartition& partition) const noexcept {
+    if (elsewhere_.contains(partition)) return ErrorCode::NotLeaderOrFollower;
     return offline_.contains(partition) ? ErrorCode::KafkaStorageError : ErrorCode::UnknownTopicOrPartition;
   }
   /// Nullptr also when the id is not that of the topic's present incarnation.
@@ -213,7 +214,8 @@ class ReplicaManager {
   Slices ownSlices_;
   Slices& slices_;
   std::map<TopicPartition, std::unique_ptr<Partition>> partitions_;
-  std::set<TopicPartition> offline_;  ///< have a replica here that cannot be opened or read
+  std::set<TopicPartition> offline_;    ///< have a replica here that cannot be opened or read
+  std::set<TopicPartition> elsewhere_;  ///< exist, but have no replica here
   std::unordered_map<Uuid, std::string> topicOfId_;
   Purgatory purgatory_;
   std::unordered_map<Purgatory::Id, DelayedFetch*> reading_;  ///< fetches that are being read in slices

@@ -159,6 +159,8 @@ void Cluster::freeze(std::int32_t id, Duration time) {
 
 broker::Node* Cluster::node(std::int32_t id) { return machine(id).running ? machine(id).running->node.get() : nullptr; }
 
+broker::log::Disk& Cluster::disk(std::int32_t id) { return machine(id).disk; }
+
 bool Cluster::serves(std::int32_t id) {
   return node(id) != nullptr && node(id)->isLive() && machine(id).running->process->frozenUntil < events.now();
 }

@@ -39,6 +39,7 @@ class Cluster {
   /// True if the broker serves clients: it is live and not frozen.
   [[nodiscard]] bool serves(std::int32_t id);
   [[nodiscard]] broker::Partition* replica(std::int32_t id, const TopicPartition& partition);
+  [[nodiscard]] broker::log::Disk& disk(std::int32_t id);
   /// Returns the node that leads the latest epoch of the quorum, or 0.
   [[nodiscard]] std::int32_t controller();
 

@@ -74,6 +74,11 @@ class Schedule : public testing::Test {
     cluster.network.hold(
         [isResponse](const auto& one) { return one.api == ApiKey::AlterPartition && one.isResponse == isResponse; });
   }
+  static void setMinInSync(broker::BrokerContext& node, const char* value, std::optional<ErrorCode>& answer) {
+    node.controller.incrementalAlterConfigs(
+        {{{2, "orders", {{"min.insync.replicas", 0, value}}}}},
+        [&answer](const auto& response) { answer = response.responses.at(0).errorCode; });
+  }
   ErrorCode elect(bool isUnclean) {
     std::optional<ErrorCode> error;
     controller().controller.electLeaders({isUnclean, {{{"orders", {0}}}}}, [&](const auto& response) {
@@ -278,6 +283,50 @@ TEST_F(Schedule, AReplicaThatIsOutOfSyncLeadsOnlyOnRequest) {
   EXPECT_EQ(elect(true), ErrorCode::None);
   EXPECT_EQ(state().leader, 2);
 }
+
+TEST_F(Schedule, ADeposedControllerDoesNotSayThatNothingHadToChange) {
+  createTopic({1, 2});
+  cluster.network.isolate(cluster.controller());
+  std::optional<ErrorCode> answer;
+  setMinInSync(controller(), "1", answer);
+  await("it answers", [&] { return answer.has_value(); });
+  EXPECT_EQ(answer, ErrorCode::NotController);
+}
+
+TEST_F(Schedule, ASmallerIsrArrivesTogetherWithALargerMinimum) {
+  createTopic({1, 2});
+  cluster.network.cut(2, 1);
+  produce(1, "only on 1");
+  cluster.freeze(1, 2s);
+  cluster.pass(600ms);
+  std::optional<ErrorCode> answer;
+  setMinInSync(controller(), "2", answer);
+  cluster.kill(2);
+  cluster.pass(3s);
+  EXPECT_EQ(state().eligibleLeaderReplicas, Ids{2});
+  EXPECT_EQ(replica(1).highWatermark(), 0);
+}
+
+/// Broker 2 stops cleanly and is eligible to lead, but loses this path. It returns before broker 1.
+class ScheduleWithLostFiles : public Schedule, public testing::WithParamInterface<std::string> {};
+
+TEST_P(ScheduleWithLostFiles, TheReplicaIsCopiedAgainBeforeItLeads) {
+  createTopic({1, 2}, "min.insync.replicas", "2");
+  produce(1, "kept");
+  stop(2);
+  stop(1);
+  ASSERT_TRUE(GetParam().ends_with(".log") ? cluster.disk(2).remove(GetParam())
+                                           : cluster.disk(2).removeAll(GetParam()));
+  cluster.start(2);
+  cluster.pass(2s);
+  EXPECT_EQ(state().leader, -1);
+  cluster.start(1);
+  settle();
+  EXPECT_THAT(logOf(2), ElementsAre("kept"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Paths, ScheduleWithLostFiles,
+                         testing::Values("/data", "/data/orders-0", "/data/orders-0/00000000000000000000.log"));
 
 }  // namespace
 }  // namespace klamm::nodes

@@ -17,7 +17,7 @@ void addRecords(Journal& journal, const Buffer& batch, Records& to) {
   for (record::RecordView record; reader->next(record);) to.push_back(journal.find(asText(*record.value)));
 }
 
-void mark(const Records& records, bool Sent::*flag) {
+void mark(const Records& records, bool Sent::* flag) {
   for (Sent* sent : records) {
     if (sent != nullptr) sent->*flag = true;
   }

@@ -180,9 +180,11 @@ bool Member::isKept() const {
   const auto& troubles = stage_.plan.troubles;
   if (stage_.world.suspendedFor() != Duration::zero()) return false;  // all clients were silent
   return app_.time("session.timeout.ms") > Millis(2000) && longestPause_ < app_.time("max.poll.interval.ms") / 2 &&
-         std::all_of(troubles.begin(), troubles.end(), [](const Trouble& one) {
-           return one.kind == TroubleKind::MoveCoordinator || one.kind == TroubleKind::MoveLeaders;
-         });
+         std::all_of(
+             troubles.begin(), troubles.end(),
+             [](const Trouble& one) {
+               return one.kind == TroubleKind::MoveCoordinator || one.kind == TroubleKind::MoveLeaders;
+             });
 }
 
 void Member::giveUp(const TopicPartitions& partitions, const char* call) {

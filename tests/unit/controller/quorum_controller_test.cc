@@ -342,6 +342,7 @@ TEST_F(QuorumControllerTest, StartsFromThePreviousSnapshotWhenTheNewestIsDamaged
   const std::string folder = metadata_->partitionLog().folder();
   EXPECT_EQ(raft::listSnapshots(log::systemDisk(), folder)->size(), 2U);
   EXPECT_GT(metadata_->partitionLog().firstSegmentOffset(), 0);
+  reopen();  // forgets the epochs below the newest snapshot
   std::filesystem::resize_file(raft::snapshotPath(folder, metadata_->snapshot()), 100);
   reopen();
   EXPECT_EQ(controller_->image()->topics().size(), 4U);

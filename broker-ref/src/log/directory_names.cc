@@ -1,5 +1,4 @@
-#pragma once
-// The marks that a broker leaves in a log directory for its next start.
+#include "log/directory_names.h"
 
 #include <fmt/format.h>
 
@@ -8,10 +7,20 @@
 #include <string>
 #include <string_view>
 
+#include "log/checkpoint.h"
+
 namespace klamm::broker::log {
 
-/// "NAME.<32 hex digits>-delete": nobody but a broker gives such names.
-[[nodiscard]] inline bool isDeleted(std::string_view folder) noexcept {
+std::optional<TopicPartition> partitionOfFolder(std::string_view name) {
+  const std::size_t dash = name.rfind('-');
+  if (dash == std::string_view::npos || dash == 0) return std::nullopt;
+  const auto partition = parseNumber(name.substr(dash + 1));
+  if (!partition || *partition < 0 || *partition > INT32_MAX) return std::nullopt;
+  if (fmt::format("{}", *partition) != name.substr(dash + 1)) return std::nullopt;
+  return TopicPartition{std::string(name.substr(0, dash)), static_cast<std::int32_t>(*partition)};
+}
+
+bool isDeleted(std::string_view folder) noexcept {
   constexpr std::string_view kSuffix = "-delete";
   constexpr std::size_t kDigits = 32;
   if (folder.size() <= 1 + kDigits + kSuffix.size() || !folder.ends_with(kSuffix)) return false;
@@ -21,13 +30,11 @@ namespace klamm::broker::log {
          unique.find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos;
 }
 
-/// Returns the content of .kafka_cleanshutdown.
-[[nodiscard]] inline std::string cleanMark(std::int64_t brokerEpoch) {
+std::string cleanMark(std::int64_t brokerEpoch) {
   return fmt::format(R"({{"version":0,"brokerEpoch":{}}})", brokerEpoch);
 }
 
-/// Returns -1 if the mark names no broker epoch.
-[[nodiscard]] inline std::int64_t epochOfCleanMark(std::string_view mark) noexcept {
+std::int64_t epochOfCleanMark(std::string_view mark) noexcept {
   constexpr std::string_view kField = "\"brokerEpoch\":";
   std::int64_t epoch = -1;
   if (const std::size_t at = mark.find(kField); at != std::string_view::npos)

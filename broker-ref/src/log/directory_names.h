@@ -1,0 +1,23 @@
+#pragma once
+// The names of the folders in a log directory, and its mark of a clean stop.
+
+#include <klamm/record.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace klamm::broker::log {
+
+/// The parts of a partition folder's name: "orders-0" -> {orders, 0}; nullopt for other folders.
+[[nodiscard]] std::optional<TopicPartition> partitionOfFolder(std::string_view name);
+
+/// "NAME.<32 hex digits>-delete": nobody but a broker gives such names.
+[[nodiscard]] bool isDeleted(std::string_view folder) noexcept;
+/// Returns the content of .kafka_cleanshutdown.
+[[nodiscard]] std::string cleanMark(std::int64_t brokerEpoch);
+/// Returns -1 if the mark names no broker epoch.
+[[nodiscard]] std::int64_t epochOfCleanMark(std::string_view mark) noexcept;
+
+}  // namespace klamm::broker::log
