@@ -49,7 +49,7 @@ void Member::live(Consumer& consumer, Wakeups& wakeups) {
   while (!stage_.isOver() && !isDone()) {
     if (stage_.writersAtWork > 0 && dice_->below(50) == 0) wakeups.in(Millis(dice_->below(200)));
     try {
-      if (std::exchange(wasWoken_, false)) commitAfterWakeup(consumer);
+      if (std::exchange(wasWoken_, false)) commit(consumer);  // as applications do that are about to end
       pollOnce(consumer);
       if (dice_->below(4) == 0) {
         if (!isCalm() && dice_->below(4) == 0) wakeups.in(Millis(dice_->below(20)));  // in the middle of a commitSync()
@@ -115,44 +115,60 @@ void Member::take(const ConsumerRecord<std::string, std::string>& record) {
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-/// Applications wake a consumer to end it or to change what it reads, and commit first.
-void Member::commitAfterWakeup(Consumer& consumer) {
-  commit(consumer);
-  if (isCalm() || dice_->below(3) != 0) return;
-  stage_.world.trace().say("{} enforces a rebalance", app_.name);
-  consumer.enforceRebalance();
-}
-
-void Member::commit(Consumer& consumer) {
+Member::Commit Member::beginCommit(Consumer& consumer) {
   OffsetMap offsets;
   std::map<std::int32_t, std::uint64_t> calls;
-  if (next_.empty()) return;
   const std::int32_t generation = consumer.groupMetadata().generationId;
   for (const auto& [partition, next] : next_) {
     calls[partition] = book_.beginCommit(partition, next, generation);
     offsets[{Stage::kTopic, partition}] = {.offset = next, .metadata = std::to_string(calls[partition])};
   }
-  const auto succeed = [this, calls] {
-    for (const auto& [partition, number] : calls) book_.commitSucceeded(partition, number);
-  };
-  if (dice_->below(2) == 0)
-    return consumer.commitAsync(offsets, [succeed](const OffsetMap&, const Error& error) {
-      if (!error) succeed();
-    });
-  const Millis timeout(1 + dice_->below(2000));
+  return {std::move(offsets), [this, calls = std::move(calls)] {
+            for (const auto& [partition, number] : calls) book_.commitSucceeded(partition, number);
+          }};
+}
+
+void Member::commit(Consumer& consumer) {
+  if (next_.empty()) return;
+  if (app_.dice % 2 == 0 && !isCalm()) return commitImpatiently(consumer);
+  if (dice_->below(2) == 0) return commitAsync(consumer);
+  (void)commitSync(consumer, Millis(1 + dice_->below(2000)));
+}
+
+/// Gives up within one back-off, so that the next commit is still in the queue when the rebalance begins.
+void Member::commitImpatiently(Consumer& consumer) {
+  if (commitSync(consumer, Millis(5 + dice_->below(20)))) return;
+  commitAsync(consumer);
+  stage_.world.trace().say("{} enforces a rebalance", app_.name);
+  consumer.enforceRebalance();
+}
+
+void Member::commitAsync(Consumer& consumer) {
+  Commit commit = beginCommit(consumer);
+  consumer.commitAsync(std::move(commit.offsets),
+                       [succeed = std::move(commit.succeed)](const OffsetMap&, const Error& error) {
+                         if (!error) succeed();
+                       });
+}
+
+bool Member::commitSync(Consumer& consumer, Millis timeout) {
+  Commit commit = beginCommit(consumer);
   const bool hasTime = stage_.world.sinceStart() > stage_.wellAt && timeout > Stage::kSlack;
+  Error error;
   stage_.within(timeout, app_.name, "commitSync()", [&] {
     try {
-      consumer.commitSync(offsets, timeout);
-      succeed();
+      consumer.commitSync(std::move(commit.offsets), timeout);
+      commit.succeed();
     } catch (const WakeupException&) {
       throw;
-    } catch (const KafkaException& error) {
-      stage_.world.trace().say("{}: commitSync() fails: {}", app_.name, error.what());
-      if (hasTime && error.error().code() == ErrorCode::RequestTimedOut)
-        stage_.blame("a commit times out though all was well for long enough", app_.name);
+    } catch (const KafkaException& failure) {
+      stage_.world.trace().say("{}: commitSync() fails: {}", app_.name, failure.what());
+      error = failure.error();
     }
   });
+  if (hasTime && error.code() == ErrorCode::RequestTimedOut)
+    stage_.blame("a commit times out though all was well for long enough", app_.name);
+  return !error;
 }
 
 // ---- rebalances -----------------------------------------------------------------------------------------------------

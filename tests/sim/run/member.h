@@ -3,6 +3,7 @@
 
 #include <klamm/consumer.h>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -29,6 +30,10 @@ class Member final : public RebalanceListener {
 
  private:
   using Consumer = klamm::Consumer<std::string, std::string>;
+  struct Commit {
+    OffsetMap offsets;
+    std::function<void()> succeed;  ///< notes the success in the group's book
+  };
   /// Polls until the work is done, or until the application restarts.
   void live(Consumer& consumer, Wakeups& wakeups);
   void pollOnce(Consumer& consumer);
@@ -36,7 +41,10 @@ class Member final : public RebalanceListener {
   void notePause();
   void take(const ConsumerRecord<std::string, std::string>& record);
   void commit(Consumer& consumer);
-  void commitAfterWakeup(Consumer& consumer);
+  [[nodiscard]] Commit beginCommit(Consumer& consumer);
+  void commitImpatiently(Consumer& consumer);
+  void commitAsync(Consumer& consumer);
+  [[nodiscard]] bool commitSync(Consumer& consumer, Millis timeout);
   void giveUp(const TopicPartitions& partitions, const char* call);
   /// A partition with unread records, or -1. One that was added later counts when this member owns it.
   [[nodiscard]] std::int32_t behind() const;

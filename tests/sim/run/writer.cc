@@ -34,7 +34,8 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
   if (thread != 0) stage_.world.join(thread);
   if (!stage_.isOver()) self.flush(app_.time("delivery.timeout.ms"));
   if (second.open() != 0) second.flush(app_.time("delivery.timeout.ms"));
-  if (stage_.plan.yieldOnceIn != 0 && !stage_.isOver()) flushWhileSending(self, second);
+  const bool mayRace = stage_.plan.yieldOnceIn != 0 && app_.time("linger.ms") > flushLimit();
+  for (int i = 0; i < (mayRace ? kRaces : 1) && !stage_.isOver(); ++i) flushWhileSending(self, second);
 }
 
 /// Threads that pause for random times almost never meet. These two begin at the same moment.

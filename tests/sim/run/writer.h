@@ -15,6 +15,8 @@ class Writer {
  private:
   /// How often it looks whether its records have their results.
   static constexpr Millis kLook{20};
+  /// Attempts to make flush() meet send(), in a run where lingering would show.
+  static constexpr int kRaces = 20;
   void work(SimProducer& producer, SendingThread& self);
   void sendToAll(SendingThread& self);
   /// Returns when the records of one round have all succeeded, and at the latest when they must.
