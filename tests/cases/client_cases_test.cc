@@ -6,8 +6,10 @@
 
 #include <functional>
 #include <map>
+#include <new>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/cluster/cluster.h"
@@ -235,6 +237,52 @@ TEST_F(ClientCases, AConsumerReadsOnAfterEachRestartOfItsBroker) {
       for (int polls = 0; polls < 30 && read == 0; ++polls) read = consumer.poll(100ms).count();
       EXPECT_EQ(read, 1U) << "restart " << restart;
     }
+  });
+}
+
+TEST_F(ClientCases, ARecordThatNeedsANewConnectionIsSentWhicheverAllocationFails) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"linger.ms", "0"}, {"connections.max.idle.ms", "1000"}}));
+    Error error;
+    deliver(producer, "t", error);
+    for (std::uint32_t allocation = 0; allocation < 40 && !error; ++allocation) {
+      world_.sleep(2s);
+      Memory::failAfter(allocation);
+      try {
+        producer.send({.topic = "t", .value = "x"}, nullptr);
+      } catch (const std::bad_alloc&) {
+      }
+      Memory::calm();
+      EXPECT_LT(deliver(producer, "t", error), 1.0) << "allocation " << allocation;
+    }
+    EXPECT_FALSE(error);
+  });
+}
+
+TEST_F(ClientCases, ASilentMemberReturnsNothingWhileItsIoThreadIsStalled) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 2);
+  play([&] {
+    fill("t");
+    Duration stall{};
+    Config settings = readerConfig({{"group.id", "g"},
+                                    {"max.poll.records", "1"},
+                                    {"max.poll.interval.ms", "3000"},
+                                    {"request.timeout.ms", "1000"}});
+    settings.setLogger([&](LogLevel, std::string_view) { world_.sleep(std::exchange(stall, {})); });
+    TextConsumer consumer(settings);
+    consumer.subscribe({"t"});
+    ASSERT_FALSE(consumer.poll(5s).empty());
+    world_.sleep(1s);  // the second record is buffered
+    stall = 10s;
+    cluster_->broker(1).link().resetAll("Connection reset by peer");  // the I/O thread logs it
+    world_.sleep(4s);
+    EXPECT_TRUE(consumer.poll(0s).empty());
+    EXPECT_TRUE(consumer.poll(0s).empty());
+    world_.sleep(10s);
+    EXPECT_FALSE(consumer.poll(60s).empty());  // it has joined again
   });
 }
 

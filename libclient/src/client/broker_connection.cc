@@ -73,7 +73,13 @@ void BrokerConnection::submit(Submission submission) {
           {std::move(submission.call), Error(ErrorCode::NetworkException, "too many requests wait for one broker")});
     } else {
       waiting_.push_back(std::move(submission));
-      wakeByLocked(nextWakeLocked());
+      try {
+        wakeByLocked(nextWakeLocked());
+      } catch (...) {  // nothing would send the call or end it: drop it, after the lock is released
+        submission = std::move(waiting_.back());
+        waiting_.pop_back();
+        throw;
+      }
     }
   }
   if (endings.empty()) return;

@@ -116,8 +116,8 @@ class Core final : public detail::ConsumerCore {
   /// Takes the next event off the queue; an assignment's partitions are the consumer's then.
   [[nodiscard]] std::optional<GroupEvent> nextGroupEvent();
   void adopt(const GroupEvent& assignment);
-  /// Lets the membership judge a long silence before this poll ends it.
-  void checkSilence(TimePoint now);
+  /// Lets the membership judge a long silence before this poll ends it. False when it has not done so in time.
+  [[nodiscard]] bool checkSilence(TimePoint now);
   void maybeAutoCommit(TimePoint now);
   /// All or nothing: when it throws, for want of memory, the positions are where they were.
   [[nodiscard]] Error drain(detail::FetchedRecords& out);

@@ -42,10 +42,10 @@ Core::Glance Core::glance(TimePoint now) {
           .changes = shared_->changes};
 }
 
-void Core::checkSilence(TimePoint now) {
+bool Core::checkSilence(TimePoint now) {
   const TimePoint last{TimePoint::duration(shared_->lastPoll.load(std::memory_order_relaxed))};
-  if (now < last || now - last < settings_.group.maxPollInterval) return;
-  (void)await<void>(
+  if (now < last || now - last < settings_.group.maxPollInterval) return true;
+  const Result<void> judged = await<void>(
       now + settings_.group.requestTimeout,
       [this](std::function<void(Result<void>)> done) {
         thread_->post([engine = &thread_->engine(), done = std::move(done)] {
@@ -54,6 +54,7 @@ void Core::checkSilence(TimePoint now) {
         });
       },
       false);
+  return judged.has_value();
 }
 
 Error Core::poll(Millis timeout, detail::FetchedRecords& out) {
@@ -61,7 +62,7 @@ Error Core::poll(Millis timeout, detail::FetchedRecords& out) {
   if (guard.error()) return guard.error();
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout must not be negative");
   const TimePoint begun = clock_.coarseNow();
-  if (generation_ >= 0) checkSilence(begun);
+  if (generation_ >= 0 && !checkSilence(begun)) return takeWakeup();  // the partitions may be lost
   Glance seen = glance(begun);
   if (!seen.isPollable)
     return Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics or assigned any partitions");
