@@ -103,7 +103,8 @@ void checkAcknowledged(Stage& stage, const std::vector<Records>& logs) {
 void checkNewTopic(Stage& stage, const std::vector<Records>& logs) {
   for (const Records& log : logs) mark(log, &Sent::isInLog);
   for (const Sent& sent : stage.journal.sent) {
-    if (!sent.error && sent.at - World::start() > stage.wellAt && !sent.isInLog)
+    if (!sent.error && sent.at - World::start() > stage.wellAt && !sent.isInLog &&
+        !stage.plan.hidesDeadLeaderFrom(*sent.app))
       return stage.blame("a record is not in the topic that was created again", sent.name());
   }
 }

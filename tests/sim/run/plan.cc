@@ -30,6 +30,15 @@ void addTroubles(Draw& draw, Plan& plan) {
 
 }  // namespace
 
+bool Plan::hidesDeadLeaderFrom(const App& writer) const {
+  const auto isSilentEnd = [](const Trouble& one) { return one.isForever && one.kind != TroubleKind::Crash; };
+  return std::any_of(troubles.begin(), troubles.end(), isSilentEnd) && writer.has("acks", "0");
+}
+
+bool Plan::mayStrandRecordsOf(const App& writer) const {
+  return hidesDeadLeaderFrom(writer) || (has(TroubleKind::Recreate) && has(TroubleKind::AddPartitions));
+}
+
 bool Plan::isQuiet(Millis now, Millis since) const {
   const auto isFresh = [&](Millis event) { return event <= now && now < event + since; };
   return !isFresh(Millis(0)) && std::none_of(troubles.begin(), troubles.end(), [&](const Trouble& one) {

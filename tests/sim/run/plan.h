@@ -97,8 +97,11 @@ struct Plan {
     }
     return false;
   }
-  /// The topic may grow, and then be created again with fewer partitions.
-  [[nodiscard]] bool mayLosePartitions() const { return has(TroubleKind::Recreate) && has(TroubleKind::AddPartitions); }
+  /// A broker is gone without closing its connections, and this writer awaits no responses that it could miss.
+  [[nodiscard]] bool hidesDeadLeaderFrom(const App& writer) const;
+  /// Records of this writer may wait for a time-out long after the troubles: for a dead leader, or for a partition that
+  /// the topic lost when it was created again.
+  [[nodiscard]] bool mayStrandRecordsOf(const App& writer) const;
   /// No trouble has begun or ended for this long, nor has the run.
   [[nodiscard]] bool isQuiet(Millis now, Millis since) const;
   /// When the last trouble is over.

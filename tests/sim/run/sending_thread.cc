@@ -102,10 +102,10 @@ void SendingThread::checkResult(const Sent& sent) {
   if (waited > maxBlock_ + deliveryTimeout_ + Stage::kSlack)
     stage_.blame("a result comes later than delivery.timeout.ms", sent.name());
   const TimePoint due = std::max(sent.at, World::start() + stage_.wellAt) + linger_ + kDelivery;
-  if (stage_.world.now() > due && !stage_.plan.mayLosePartitions())
+  if (stage_.world.now() > due && !stage_.plan.mayStrandRecordsOf(app_))
     stage_.blame("a record waits though all was well for long enough", sent.name());
   const bool isCalm = sent.at - stage_.world.start() > stage_.wellAt;
-  if (sent.error && isCalm && !lacksMetadata(sent))
+  if (sent.error && isCalm && !lacksMetadata(sent) && !stage_.plan.hidesDeadLeaderFrom(app_))
     stage_.blame("a record fails though all was well for long enough", sent.name() + ": " + sent.error.message());
 }
 

@@ -10,7 +10,7 @@ void Writer::run() {
   SendingThread self(stage_, app_, producer, budget_, app_.name, app_.dice);
   work(producer, self);
   if (stage_.isOver()) return;
-  const bool leavesRecords = app_.dice % 5 < 2 && !stage_.plan.mayLosePartitions();
+  const bool leavesRecords = app_.dice % 5 < 2 && !stage_.plan.mayStrandRecordsOf(app_);
   if (leavesRecords) sendToAll(self);
   const int failures = self.failures();
   stage_.within(app_.time("delivery.timeout.ms"), app_.name, "close()", [&] { producer.close(); });
@@ -68,10 +68,9 @@ void Writer::awaitRecovery(SendingThread& self) {
   }
 }
 
-/// When all is well, records take two ways through the network and do not linger. Records for a partition that the
-/// topic no longer has wait for delivery.timeout.ms, as in Java.
+/// When all is well, records take two ways through the network and do not linger.
 Millis Writer::flushLimit() const {
-  if (stage_.plan.mayLosePartitions()) return app_.time("delivery.timeout.ms");
+  if (stage_.plan.mayStrandRecordsOf(app_)) return app_.time("delivery.timeout.ms");
   const Millis recovery = stage_.plan.troubles.empty() ? Millis(0) : stage_.wellAt - stage_.world.sinceStart();
   return std::max(recovery, Millis(0)) + SendingThread::kDelivery;
 }
