@@ -17,6 +17,7 @@
 #include "protocol/18_api_versions.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
+#include "protocol/37_create_partitions.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/57_update_features.h"
 #include "protocol/60_describe_cluster.h"
@@ -179,6 +180,17 @@ TEST_F(AdminCoreTest, ATopicThatIsNamedTwiceIsDeletedOnce) {
   core_->deleteTopics({"x", "y", "x"}, {}, [](auto) {});
   giveMetadata();
   EXPECT_EQ(network().take<protocol::DeleteTopicsRequest>().request.topics.size(), 2U);
+}
+
+TEST_F(AdminCoreTest, CreatingPartitionsPassesOnValidateOnly) {
+  for (const bool validateOnly : {false, true}) {
+    connect(false);
+    core_->createPartitions({{"t", {.totalCount = 4}}}, {.validateOnly = validateOnly}, [](auto) {});
+    giveMetadata();
+    auto sent = network().take<protocol::CreatePartitionsRequest>();
+    EXPECT_EQ(sent.request.validateOnly, validateOnly);
+    sent.respond({});
+  }
 }
 
 TEST_F(AdminCoreTest, ANegativeOffsetIsRefusedBeforeAnythingIsCommitted) {

@@ -338,6 +338,25 @@ TEST_F(NetworkClientTest, IsQuietForAsLongAsTheBrokerAsks) {
   EXPECT_EQ(connection.unread(), 1U);
 }
 
+TEST_F(NetworkClientTest, SendsRequestsThatWereAlreadyWaitingWhenAThrottleEnds) {
+  for (const char* name : {"a", "b", "c", "d"}) ask(1, name);
+  ApiVersionsResponse versions = versionsOf({{3, 0, 13}});
+  versions.throttleTimeMs = 100;
+  FakeConnection& connection = negotiate(versions);
+  loop_.advance(Millis(99));
+  EXPECT_EQ(connection.unread(), 0U);
+  loop_.advance(Millis(1));
+  ASSERT_EQ(connection.unread(), 3U);
+
+  MetadataResponse throttled;
+  throttled.throttleTimeMs = 250;
+  for (int i = 0; i < 3; ++i) connection.respond(connection.takeRequest(), throttled);
+  loop_.advance(Millis(249));
+  EXPECT_EQ(connection.unread(), 0U);
+  loop_.advance(Millis(1));
+  EXPECT_EQ(connection.unread(), 1U);
+}
+
 TEST_F(NetworkClientTest, ClosesAConnectionThatNobodyUses) {
   ask(1, "a");
   FakeConnection& connection = negotiate();
@@ -348,6 +367,24 @@ TEST_F(NetworkClientTest, ClosesAConnectionThatNobodyUses) {
   EXPECT_TRUE(connection.isClosed());
   ask(1, "b");  // no back-off after that
   EXPECT_EQ(transport_.connections.size(), 2U);
+}
+
+TEST_F(NetworkClientTest, AConnectionIsNotIdleWhileARequestIsInFlightOrWaiting) {
+  settings_.connectionsMaxIdle = Millis(100);
+  ask(1, "a");
+  FakeConnection& connection = negotiate();
+  loop_.advance(Millis(200));
+  ASSERT_FALSE(connection.isClosed());
+  MetadataResponse throttled;
+  throttled.throttleTimeMs = 200;
+  connection.respond(connection.takeRequest(), throttled);
+  ask(1, "b");
+  loop_.advance(Millis(200));
+  ASSERT_FALSE(connection.isClosed());
+  connection.respond(connection.takeRequest(), MetadataResponse());
+  EXPECT_EQ(ended_, (Ended{"a ok", "b ok"}));
+  loop_.advance(Millis(100));
+  EXPECT_TRUE(connection.isClosed());
 }
 
 TEST_F(NetworkClientTest, ARequestThatTheBrokerCannotServeFailsWithoutBeingSent) {

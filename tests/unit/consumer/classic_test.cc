@@ -165,6 +165,23 @@ TEST_F(ClassicMembershipTest, TheLeaderAssignsByRange) {
   EXPECT_EQ(*decodeAssignment(sync.assignments[1].assignment), (TopicPartitions{{"t", 2}, {"t", 3}}));
 }
 
+TEST_F(ClassicMembershipTest, JoinAndSyncOutlastARebalanceButAHeartbeatEndsWithinTheSession) {
+  const GroupSettings settings;
+  const auto nextTimeout = [this] {
+    const GroupRequest request = poll().requests.at(0);
+    token_ = request.ticket;
+    return request.timeout;
+  };
+  member_->subscribe({"t"}, now_);
+  member_->coordinatorFound(now_);
+  EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "JoinGroup";
+  answer(joined("me", "other"));
+  EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "SyncGroup";
+  answer(assigned({{"t", 0}}));
+  now_ += settings.heartbeatInterval;
+  EXPECT_LE(nextTimeout(), settings.sessionTimeout) << "Heartbeat";
+}
+
 TEST_F(ClassicMembershipTest, TheLeaderWaitsForTheMetadataOfOthersTopicsButNotForever) {
   member_->subscribe({"t"}, now_);
   member_->coordinatorFound(now_);
@@ -427,6 +444,28 @@ TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {
   member_->clusterChanged(clusterOf({{"t", 9}}), now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
+}
+
+TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrowsOrDisappears) {
+  member_->subscribe({"t"}, now_);
+  member_->coordinatorFound(now_);
+  member_->clusterChanged(clusterOf({{"t", 4}, {"u", 0}}), now_);
+  JoinGroupResponse response = joined("me", "me");
+  response.members[1].metadata = *encodeSubscription({.topics = {"u"}});
+  for (const int partitions : {2, 3, 0}) {
+    SCOPED_TRACE(partitions);
+    (void)expect<JoinGroupRequest>();
+    ++response.generationId;
+    answer(response);
+    (void)expect<SyncGroupRequest>();
+    answer(assigned({{"t", 0}}));
+    (void)poll();
+    ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
+    member_->clusterChanged(clusterOf({{"t", 4}, {"u", partitions}}), now_);
+    (void)poll();
+    ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
+    member_->released(now_);
+  }
 }
 
 TEST_F(ClassicMembershipTest, JoinsAgainWhenTheGroupRebalancesWhileItSynchronises) {

@@ -62,6 +62,34 @@ TEST(ConsumerCore, ReadsAnAssignedPartitionFromWhereItsPolicySays) {
   }
 }
 
+TEST(ConsumerCore, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
+  for (const bool readCommitted : {false, true}) {
+    ConsumerSettings settings = withReset(ResetPolicy::Kind::Latest);
+    settings.fetch.readCommitted = readCommitted;
+    CoreBench bench(settings);
+    bench.broker.silent = true;
+    ASSERT_FALSE(bench.core->assign({kT0}));
+    EXPECT_TRUE(bench.poll().empty());
+    auto committed = bench.network.find<protocol::OffsetFetchRequest>();
+    ASSERT_TRUE(committed);
+    EXPECT_EQ(committed.request.requireStable, readCommitted);
+    committed.respond({});
+
+    auto reset = bench.network.find<protocol::ListOffsetsRequest>();
+    ASSERT_TRUE(reset);
+    EXPECT_EQ(reset.request.isolationLevel, readCommitted ? 1 : 0);
+    protocol::ListOffsetsResponse response;
+    response.topics.emplace_back().name = "t";
+    response.topics[0].partitions.emplace_back().offset = 0;
+    reset.respond(response);
+
+    auto fetch = bench.network.find<protocol::FetchRequest>();
+    ASSERT_TRUE(fetch);
+    EXPECT_EQ(fetch.request.isolationLevel, readCommitted ? 1 : 0);
+    fetch.respond({});
+  }
+}
+
 TEST(ConsumerCore, PolicyNoneThrowsUntilTheApplicationSeeks) {
   CoreBench bench(withReset(ResetPolicy::Kind::None), false);
   bench.broker.append(kT0, 3);
@@ -90,6 +118,19 @@ TEST(ConsumerCore, GivesAtMostMaxPollRecordsAndGoesOnBehindThem) {
   EXPECT_EQ(bench.poll(), (Offsets{0, 1, 2, 3}));
   EXPECT_EQ(bench.poll(), (Offsets{4, 5}));
   EXPECT_TRUE(bench.poll().empty());
+}
+
+TEST(ConsumerCore, MaxPollRecordsLimitsTheSumOfAllPartitions) {
+  const TopicPartitions partitions{kT0, {"t", 1}, {"t", 2}};
+  for (std::size_t limit = 1; limit <= 10; ++limit) {
+    ConsumerSettings settings = earliest();
+    settings.maxPollRecords = limit;
+    CoreBench bench(settings, false);
+    for (const TopicPartition& partition : partitions) bench.broker.append(partition, 3);
+    ASSERT_FALSE(bench.core->assign(partitions));
+    for (std::size_t read = 0; read < 9; read += limit)
+      EXPECT_EQ(bench.poll().size(), std::min(limit, 9 - read)) << "limit " << limit;
+  }
 }
 
 TEST(ConsumerCore, CountsWhatPollReturnedAndWhatItFetched) {
@@ -224,6 +265,20 @@ TEST(ConsumerCore, StepsBackToWhereTheNewLeadersLogEnds) {
   EXPECT_EQ(position, 3);
 }
 
+TEST(ConsumerCore, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {
+  for (const std::int64_t epochEnd : {4, 5, 6}) {
+    CoreBench bench(withReset(ResetPolicy::Kind::None), false);
+    bench.broker.append(kT0, 5);
+    ASSERT_FALSE(bench.core->assign({kT0}));
+    ASSERT_FALSE(bench.core->seek(kT0, {.offset = 0}));
+    ASSERT_EQ(bench.poll().size(), 5U);
+    bench.broker.epochEnd = epochEnd;
+    bench.metadata.setTopic("t", 4, ErrorCode::None, 6);
+    bench.run();
+    EXPECT_EQ(bench.pollError().code(), epochEnd < 5 ? ErrorCode::OffsetOutOfRange : ErrorCode::None) << epochEnd;
+  }
+}
+
 // ---- groups ---------------------------------------------------------------------------------------------------------
 
 TEST(ConsumerCore, JoinsReadsFromTheCommittedOffsetAndCommitsWhatItReturned) {
@@ -248,6 +303,18 @@ TEST(ConsumerCore, JoinsReadsFromTheCommittedOffsetAndCommitsWhatItReturned) {
   ASSERT_FALSE(bench.core->groupMetadata(metadata));
   EXPECT_EQ(metadata.memberId, "m1");
   EXPECT_EQ(metadata.generationId, 1);
+}
+
+TEST(ConsumerCore, ACommittedOffsetAtEitherEndOfTheLogOverridesEveryResetPolicy) {
+  for (const auto kind : {ResetPolicy::Kind::Earliest, ResetPolicy::Kind::Latest, ResetPolicy::Kind::None}) {
+    for (const auto& [offset, expected] : std::map<std::int64_t, Offsets>{{0, {0, 1}}, {1, {1}}, {2, {}}}) {
+      CoreBench bench(withReset(kind));
+      bench.broker.append(kT0, 2);
+      bench.broker.committed[kT0] = {offset, {}, ""};
+      ASSERT_FALSE(bench.core->assign({kT0}));
+      EXPECT_EQ(bench.poll(), expected) << "committed offset " << offset;
+    }
+  }
 }
 
 TEST(ConsumerCore, CommitsBeforeItGivesUpItsPartitionsAndLetsTheListenerCommitToo) {

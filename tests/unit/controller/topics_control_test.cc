@@ -234,5 +234,26 @@ TEST_F(TopicsControl, AddsPartitionsButNeverTakesAny) {
   EXPECT_EQ(image_->topic("a")->partitions.size(), 5U);
 }
 
+TEST_F(TopicsControl, ChecksTheAssignmentsOfAddedPartitions) {
+  ASSERT_EQ(create(topic("a", 1)), ErrorCode::None);
+  const auto growToThree = [&](const std::vector<std::vector<std::int32_t>>& replicas) {
+    protocol::CreatePartitionsRequest request;
+    request.topics.emplace_back().name = "a";
+    request.topics[0].count = 3;
+    auto& assignments = request.topics[0].assignments.emplace();
+    for (const auto& brokers : replicas) assignments.emplace_back().brokerIds = brokers;
+    const auto outcome = createPartitions(context(), request);
+    apply(outcome.records);
+    return outcome.response.results[0].errorCode;
+  };
+  EXPECT_EQ(growToThree({{1}, {99}}), ErrorCode::InvalidReplicaAssignment) << "unknown broker";
+  EXPECT_EQ(growToThree({{1}, {}}), ErrorCode::InvalidReplicaAssignment) << "no replica";
+  EXPECT_EQ(growToThree({{1}, {1, 1}}), ErrorCode::InvalidReplicaAssignment) << "duplicate replica";
+  EXPECT_EQ(growToThree({{1}}), ErrorCode::InvalidReplicaAssignment) << "too few";
+  EXPECT_EQ(growToThree({{1}, {1}, {1}}), ErrorCode::InvalidReplicaAssignment) << "too many";
+  EXPECT_EQ(growToThree({{1}, {1}}), ErrorCode::None);
+  EXPECT_EQ(image_->topic("a")->partitions.size(), 3U);
+}
+
 }  // namespace
 }  // namespace klamm::broker::controller

@@ -224,6 +224,21 @@ TEST_F(Sync, AnswersEachOfSeveralLeavingMembers) {
   EXPECT_EQ(call->members[3].errorCode, ErrorCode::UnknownMemberId);
 }
 
+TEST_F(Sync, ALeaveOfSeveralMembersRebalancesIfAnyOfThemIsKnown) {
+  const auto [leader, follower] = stablePair();
+  const auto leaveAll = [this](const std::vector<std::string>& ids) {
+    LeaveGroupRequest request;
+    request.groupId = "g";
+    for (const std::string& id : ids) request.members.emplace_back().memberId = id;
+    Call<LeaveGroupResponse> call;
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.leave(request, call.answer(), now); });
+  };
+  leaveAll({"ghost", "stranger"});
+  EXPECT_EQ(heartbeat(leader.id, leader.generation), ErrorCode::None);
+  leaveAll({"ghost", follower.id, "stranger"});
+  EXPECT_EQ(heartbeat(leader.id, leader.generation), ErrorCode::RebalanceInProgress);
+}
+
 TEST_F(Sync, AnswersTheParkedRequestsOfAMemberThatIsRemoved) {
   const Joined first = stableMember();
   const auto second = joinTwice({});

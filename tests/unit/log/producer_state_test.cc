@@ -93,6 +93,21 @@ TEST(ProducerState, SilentProducersExpireByTheBrokersClock) {
   EXPECT_TRUE(states.all().empty());
 }
 
+TEST(ProducerState, EveryAppendRenewsItsOwnProducerOnly) {
+  MemoryDisk disk;
+  ProducerStates states(disk, "/data");
+  states.update(headerOf(2, 0, 0, 1));
+  for (int i = 0; i < 5; ++i) {
+    const auto batch = headerOf(1, 0, i, 1, i + 1);
+    states.update(batch);
+    states.expire(kNow + 600 * i, 1000);
+    EXPECT_TRUE(states.check(batch).duplicate) << "a retry of batch " << i;
+    EXPECT_EQ(states.all().contains(2), i < 2);
+  }
+  states.expire(kNow + 600 * 4 + 1000, 1000);
+  EXPECT_TRUE(states.all().empty());
+}
+
 TEST(ProducerState, ASnapshotHasKafkasBytes) {
   MemoryDisk disk;
   ProducerStates states(disk, "/data");

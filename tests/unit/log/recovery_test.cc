@@ -90,6 +90,29 @@ TEST(Recovery, EndsBeforeASegmentThatALossOfPowerTook) {
   EXPECT_EQ(again.append(batchOf({.records = 5})).baseOffset, lost);
 }
 
+TEST(Recovery, ASegmentRolledAfterACleanRestartSurvivesALossOfPowerOnceFlushed) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    klamm::test::FaultyDisk disk(seed);
+    const auto open = [&](bool clean) {
+      return PartitionLog::open({.disk = &disk, .folder = kFolder, .name = "orders-0", .cleanShutdown = clean}).value();
+    };
+    auto log = open(false);
+    ASSERT_FALSE(log->appendAsLeader(batchOf({}), {.leaderEpoch = 0, .nowMillis = kNow}).error);
+    ASSERT_TRUE(log->close());
+    const std::string above[] = {"/data", "/"};
+    ASSERT_TRUE(disk.sync(above));
+
+    // The old segment is already durable, so the new file is the only reason to sync the folder.
+    log = open(true);
+    ASSERT_TRUE(log->roll(kNow));
+    ASSERT_FALSE(log->appendAsLeader(batchOf({}), {.leaderEpoch = 0, .nowMillis = kNow}).error);
+    ASSERT_TRUE(log->flush());
+    log.reset();
+    disk.losePower();
+    EXPECT_EQ(open(false)->logEndOffset(), 2) << "seed " << seed;
+  }
+}
+
 TEST(Recovery, FindsRecordsThatWereAppendedAfterANewSegmentCouldNotBeMade) {
   MemoryDisk disk;
   LogConfig config;
@@ -116,6 +139,25 @@ TEST(Recovery, ALaterProducerSnapshotStaysRemovedWhenThePowerFailsAgain) {
     ASSERT_TRUE(PartitionLog::open({.disk = &disk, .folder = kFolder, .name = "orders-0", .topicId = kTopicId}));
     disk.losePower();
     EXPECT_FALSE(disk.peek(snapshot)) << "seed " << seed;
+  }
+}
+
+TEST(Recovery, ATruncatedTailAndLaterSegmentsStayRemovedWhenThePowerFailsAgain) {
+  const Buffer batch = batchOf({.records = 5});
+  const std::string whole(asText(batch.view()));
+  const std::string torn = whole + whole.substr(0, 30);
+  const std::string later = inFolder("00000000000000000010.log");
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    klamm::test::FaultyDisk disk(seed);
+    ASSERT_TRUE(disk.createFolder(kFolder));
+    ASSERT_TRUE(disk.replace(inFolder(kLog0), asBytes(torn)));
+    ASSERT_TRUE(disk.replace(later, {}));
+    const std::string above[] = {"/data", "/"};
+    ASSERT_TRUE(disk.sync(above));
+    ASSERT_TRUE(PartitionLog::open({.disk = &disk, .folder = kFolder, .name = "orders-0"}));
+    disk.losePower();
+    EXPECT_EQ(disk.peek(inFolder(kLog0)), whole) << "seed " << seed;
+    EXPECT_FALSE(disk.peek(later)) << "seed " << seed;
   }
 }
 
@@ -332,6 +374,19 @@ TEST(Restart, TheEpochsAreWrittenByAFlushWhenTheyHaveRecords) {
     ASSERT_TRUE(log->flush());
   }
   EXPECT_EQ(disk.text(inFolder("leader-epoch-checkpoint")), "0\n1\n3 0\n");
+}
+
+TEST(Recovery, DropsLeaderEpochsOutsideTheLog) {
+  MemoryDisk disk;
+  {
+    const LogUnderTest log(disk);
+    for (const int epoch : {1, 2}) ASSERT_FALSE(log.append(batchOf({.records = 5}), epoch).error);
+  }
+  // The checkpoint reached the disk, but the records of epochs 3 and 4 did not.
+  ASSERT_TRUE(disk.replace(inFolder("leader-epoch-checkpoint"), asBytes("0\n4\n1 0\n2 5\n3 10\n4 15\n")));
+  constexpr std::int64_t kLogStartOffset = 7;
+  const LogUnderTest again(disk, {}, false, 0, kLogStartOffset);
+  EXPECT_EQ(again->leaderEpochs().text(), "0\n1\n2 7\n");
 }
 
 TEST(Recovery, ADamagedCheckpointOrSnapshotIsBuiltFromTheRecords) {

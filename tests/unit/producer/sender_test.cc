@@ -146,6 +146,22 @@ TEST_F(Sender, ARequestStaysBelowMaxRequestSizeButTakesOneBatchAnyway) {
   EXPECT_EQ(waiting(), 3U);
 }
 
+TEST_F(Sender, MaxRequestSizeLimitsTheSumOfAllBatches) {
+  settings.linger = 5ms;
+  settings.batchSize = 2000;
+  settings.maxRequestSize = 4000;
+  startPlain({1, 1, 1, 1, 1, 1, 1});
+  for (std::int32_t partition = 0; partition < 7; ++partition) send(std::string(1000, 'x'), partition);
+  advance(5ms);
+  std::vector<std::size_t> batchCounts;
+  while (waiting() > 0) {
+    auto request = take();
+    batchCounts.push_back(batchesOf(request).size());
+    succeed(std::move(request));
+  }
+  EXPECT_EQ(batchCounts, (std::vector<std::size_t>{3, 3, 1}));
+}
+
 TEST_F(Sender, ConnectsWithOneRequestWhileTheBrokerIsNotReady) {
   startPlain();
   network.setReady(1, false);
@@ -314,6 +330,17 @@ TEST_F(Sender, ATimeOutAsksForTheMetadataAndGoesToTheNewLeader) {
   EXPECT_EQ(results, Strings{"a@0"});
 }
 
+TEST_F(Sender, ATimeOutAsksForTheMetadataEvenIfEveryBatchHasExpired) {
+  startPlain();
+  send("a");
+  auto request = take();
+  advance(settings.deliveryTimeout);
+  ASSERT_EQ(results, Strings{"a!REQUEST_TIMED_OUT"});
+  const int before = metadata.updatesRequested;
+  request.fail(Error(ErrorCode::RequestTimedOut, "no answer in time"));
+  EXPECT_GT(metadata.updatesRequested, before);
+}
+
 TEST_F(Sender, AsksForMetadataAndGoesToTheNewLeaderWithoutBackoff) {
   startPlain({1});
   send("a");
@@ -416,6 +443,44 @@ TEST_F(Sender, SplitsABatchThatTheBrokerFindsTooLarge) {
   ASSERT_EQ(results.size(), 4U);
   for (int i = 0; i < 4; ++i) EXPECT_TRUE(results[static_cast<std::size_t>(i)].ends_with("@" + std::to_string(i)));
   EXPECT_TRUE(accumulator->outstanding().empty());
+}
+
+TEST_F(Sender, ASplitKeepsEveryFieldOfEveryRecord) {
+  startPlain();
+  const Header headers[] = {{"trace", asBytes("17")}, {"null", std::nullopt}, {"empty", asBytes("")}};
+  const std::string value(100, '.');
+  for (std::size_t i = 0; i < 4; ++i) {
+    detail::BytesRecord record{.topic = "t", .timestamp = 9000 - static_cast<std::int64_t>(i), .headers = {headers, i}};
+    if (i != 1) record.key = asBytes("key");
+    if (i != 2) record.value = asBytes(value);
+    SendCallback callback = remember("record");
+    TimePoint deadline = clock.now();
+    ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, record, callback, deadline));
+  }
+  const auto describe = [](const Taken& taken, Strings& lines) {
+    const auto text = [](std::optional<BytesView> bytes) { return std::string(bytes ? asText(*bytes) : "(null)"); };
+    const auto batch =
+        record::RecordBatchView::parse(taken.request.topicData.at(0).partitionData.at(0).records->buffer());
+    auto reader = batch->records(1 << 20);
+    for (record::RecordView record; reader->next(record);) {
+      lines.push_back(std::to_string(record.timestamp) + " " + text(record.key) + " " + text(record.value));
+      for (const auto& header : record.headers)
+        lines.back() += " " + std::string(header.key) + "=" + text(header.value);
+    }
+  };
+  sender->drive();
+  Strings before;
+  auto whole = take();
+  describe(whole, before);
+  refuse(std::move(whole), ErrorCode::MessageTooLarge);
+  Strings after;
+  while (waiting() > 0) {
+    auto part = take();
+    describe(part, after);
+    succeed(std::move(part));
+  }
+  EXPECT_EQ(before.size(), 4U);
+  EXPECT_EQ(after, before);
 }
 
 TEST_F(Sender, ARecordThatIsTooLargeByItselfFails) {

@@ -154,6 +154,33 @@ TEST_F(QuorumCoreTest, NothingIsCommittedThatTheLeaderAloneHasOnItsDisk) {
   EXPECT_EQ(core->highWatermark(), 5);
 }
 
+TEST_F(QuorumCoreTest, ElectionsAndCommitsNeedMoreThanHalfOfAnyNumberOfVoters) {
+  for (int count = 2; count <= 7; ++count) {
+    SCOPED_TRACE(count);
+    all.clear();
+    for (int id = 1; id <= count; ++id) all.push_back({.id = id});
+    epochs.clear();
+    last = {};
+    durable = 0;
+    restart();
+    core->start(now);
+    const int majority = count / 2 + 1;
+    for (const bool isPreVote : {true, false}) {
+      for (int id = 2; id <= majority; ++id) {
+        ASSERT_EQ(core->role(), isPreVote ? Role::Prospective : Role::Candidate);
+        core->onAnswer(id, vote(1, core->epoch(), isPreVote), {.isGranted = true}, now);
+      }
+    }
+    ASSERT_TRUE(core->isLeader());
+    grow(5, 1);
+    for (int id = 2; id <= majority; ++id) {
+      EXPECT_EQ(core->highWatermark(), 0);
+      (void)fetch(id, 5, 1);
+    }
+    EXPECT_EQ(core->highWatermark(), 5);
+  }
+}
+
 TEST_F(QuorumCoreTest, AVoterThatCameBackWithAnotherDiskDoesNotCount) {
   all = {{1, {}}, {2, Uuid{1, 1}}, {3, {}}};
   lead(1);

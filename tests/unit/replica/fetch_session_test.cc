@@ -62,6 +62,21 @@ TEST_F(FetchSessionTest, AnIncrementalFetchReadsAllAndTellsOnlyWhatChanged) {
   EXPECT_EQ(context.partitions.back().fetchOffset, 20);
 }
 
+TEST_F(FetchSessionTest, AnIncrementalFetchUpdatesEveryFieldOfAPartition) {
+  const std::int32_t id = open({{0, 10}});
+  protocol::FetchRequest changed = request(id, 1, {{0, 20}});
+  changed.topics[0].partitions[0].partitionMaxBytes = 77;
+  changed.topics[0].partitions[0].currentLeaderEpoch = 5;
+  changed.topics[0].partitions[0].lastFetchedEpoch = 4;
+  for (const auto& fetch : {changed, request(id, 2, {})}) {
+    const SessionPartition partition = sessions_.begin(fetch, false, at(1)).partitions.at(0);
+    EXPECT_EQ(partition.fetchOffset, 20);
+    EXPECT_EQ(partition.maxBytes, 77);
+    EXPECT_EQ(partition.currentLeaderEpoch, 5);
+    EXPECT_EQ(partition.lastFetchedEpoch, 4);
+  }
+}
+
 TEST_F(FetchSessionTest, AFullFetchReadsEachPartitionOnceAsItWasNamedLast) {
   const FetchContext context = sessions_.begin(request(0, 0, {{1, 5}, {0, 1}, {1, 7}, {2, 3}}), false, at(0));
   EXPECT_THAT(numbers(context), ElementsAre(1, 0, 2));

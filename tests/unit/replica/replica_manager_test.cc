@@ -307,6 +307,30 @@ TEST_F(ReplicaManagerTest, TheByteLimitsHoldButForTheFirstBatch) {
   EXPECT_EQ(fetched_[3][0].records.size(), batch.size());
 }
 
+TEST_F(ReplicaManagerTest, OnlyTheFirstPartitionWithRecordsMayExceedTheByteLimits) {
+  const Buffer batch = batchOf({.records = 10});
+  const auto size = static_cast<std::int32_t>(batch.size());
+  for (int i = 0; i < 4; ++i) {
+    ASSERT_TRUE(manager_->apply(
+        {.partition = {"orders", i}, .topicId = kTopicId, .leader = 1, .leaderEpoch = 0, .replicas = {1}, .isr = {1}},
+        {}));
+    if (i > 0) manager_->append({"orders", i}, batch, {}, [](log::AppendResult) {});
+  }
+  const auto sizes = [&](std::int32_t maxBytes, std::int32_t partitionMaxBytes) {
+    std::vector<FetchPartition> wanted;
+    for (int i = 0; i < 4; ++i) wanted.push_back({.partition = {"orders", i}, .maxBytes = partitionMaxBytes});
+    std::vector<std::int32_t> result;
+    manager_->fetch({.maxWait = Millis(0), .maxBytes = maxBytes}, wanted, [&](std::vector<FetchedPartition> found) {
+      for (const auto& one : found) result.push_back(static_cast<std::int32_t>(one.records.size()));
+    });
+    return result;
+  };
+  EXPECT_EQ(sizes(1, size), (std::vector{0, size, 0, 0}));
+  EXPECT_EQ(sizes(3 * size, 1), (std::vector{0, size, 0, 0}));
+  EXPECT_EQ(sizes(3 * size - 1, size), (std::vector{0, size, size, 0}));
+  EXPECT_EQ(sizes(3 * size, size), (std::vector{0, size, size, size}));
+}
+
 TEST_F(ReplicaManagerTest, AsMuchAsTheLimitAllowsIsEnough) {
   lead();
   const Buffer batch = batchOf({.records = 10});
