@@ -93,7 +93,8 @@ Controller controllerOf(const PropertyMap& properties) {
   Controller controller;
   const std::string id = valueOf(properties, "node.id").value_or("");
   if (id.empty()) fail("node.id not found in");
-  if (std::from_chars(id.data(), id.data() + id.size(), controller.id).ptr != id.data() + id.size())
+  if (std::from_chars(id.data(), id.data() + id.size(), controller.id) !=
+      std::from_chars_result{id.data() + id.size(), {}})
     throw ToolError("For input string: \"" + id + "\"");
   if (controller.id < 0) fail("node.id was negative in");
   if (!hasRole(properties, "controller")) fail("process.roles did not contain 'controller' in");

@@ -25,7 +25,8 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
     const std::size_t colon = entry.rfind(':');
     std::uint64_t count = 0;
     const char* end = entry.data() + entry.size();
-    const bool parsed = colon != std::string::npos && std::from_chars(entry.data() + colon + 1, end, count).ptr == end;
+    const bool parsed = colon != std::string::npos &&
+                        std::from_chars(entry.data() + colon + 1, end, count) == std::from_chars_result{end, {}};
     if (!parsed) {
       return fail(
           ErrorCode::InvalidConfig,

@@ -17,7 +17,7 @@ RaftVoterEndpoint endpointOf(const std::string& text) {
   RaftVoterEndpoint endpoint;
   const char* const end = text.data() + text.size();
   if (scheme == std::string::npos || colon < scheme + 3 ||
-      std::from_chars(text.data() + colon + 1, end, endpoint.port).ptr != end)
+      std::from_chars(text.data() + colon + 1, end, endpoint.port) != std::from_chars_result{end, {}})
     throw ToolError("Unable to parse '" + text + "' to an endpoint");
   endpoint.listener = upper(text.substr(0, scheme));
   endpoint.host = text.substr(scheme + 3, colon - scheme - 3);

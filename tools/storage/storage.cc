@@ -80,7 +80,9 @@ PropertyMap readNode(const Arguments& arguments) {
 std::int32_t nodeIdOf(const PropertyMap& node) {
   const std::string text = *valueOf(node, "node.id");
   std::int32_t id = -1;
-  if (std::from_chars(text.data(), text.data() + text.size(), id).ptr != text.data() + text.size() || id < 0)
+  if (std::from_chars(text.data(), text.data() + text.size(), id) !=
+          std::from_chars_result{text.data() + text.size(), {}} ||
+      id < 0)
     throw ToolError("Invalid value " + text + " for configuration node.id");
   return id;
 }

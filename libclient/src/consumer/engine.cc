@@ -39,8 +39,8 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Eng
   };
   hooks.changed = std::move(changed);
   return std::make_unique<OffsetCommits>(
-      OffsetCommits::Settings{settings.group.groupId, settings.group.instanceId, settings.fetch.readCommitted,
-                              settings.group.requestTimeout, settings.group.retryBackoff},
+      OffsetCommits::Settings{settings.group.groupId, settings.group.instanceId, settings.group.requestTimeout,
+                              settings.group.retryBackoff},
       parts.network, coordinator, parts.clock, std::move(hooks));
 }
 

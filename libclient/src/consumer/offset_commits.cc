@@ -38,10 +38,10 @@ std::map<std::string, std::vector<std::int32_t>> byTopic(const TopicPartitions& 
   return topics;
 }
 
-protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const TopicPartitions& partitions, bool stable,
+protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const TopicPartitions& partitions,
                                            std::int16_t version) {
   protocol::OffsetFetchRequest request;
-  request.requireStable = stable && version >= kFirstStableVersion;
+  request.requireStable = version >= kFirstStableVersion;  // at every isolation level, as in Java
   const auto ask = [&](auto& ofGroup) {
     ofGroup.groupId = groupId;
     ofGroup.topics.emplace();
@@ -278,9 +278,8 @@ void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup, Tim
   options.maxVersion = kLastVersionWithNames;
   network_.sendBuilt<protocol::OffsetFetchRequest>(
       node, client::Channel::Coordinator,
-      [groupId = settings_.groupId, stable = settings_.requireStable,
-       lookup](std::int16_t version) -> Result<protocol::OffsetFetchRequest> {
-        return lookupRequest(groupId, lookup->partitions, stable, version);
+      [groupId = settings_.groupId, lookup](std::int16_t version) -> Result<protocol::OffsetFetchRequest> {
+        return lookupRequest(groupId, lookup->partitions, version);
       },
       options,
       [this, alive = std::weak_ptr<bool>(alive_), node, lookup](Result<protocol::OffsetFetchResponse> response) {

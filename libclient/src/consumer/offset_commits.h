@@ -37,7 +37,6 @@ class OffsetCommits {
   struct Settings {
     std::string groupId = {};
     std::optional<std::string> instanceId = {};
-    bool requireStable = false;  ///< isolation.level=read_committed
     Duration requestTimeout = std::chrono::seconds(30);
     Duration retryBackoff = std::chrono::milliseconds(100);
   };

@@ -198,6 +198,7 @@ struct FakeBroker {
       return true;
     }
     if (auto call = network.find<protocol::OffsetFetchRequest>()) {
+      EXPECT_TRUE(call.request.requireStable);
       protocol::OffsetFetchResponse response;
       auto& answer = response.groups.emplace_back();
       for (const auto& topic : *call.request.groups.at(0).topics) {

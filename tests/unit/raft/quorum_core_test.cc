@@ -161,8 +161,9 @@ TEST_F(QuorumCoreTest, NothingIsCommittedThatTheLeaderAloneHasOnItsDisk) {
 TEST_F(QuorumCoreTest, ElectionsAndCommitsNeedMoreThanHalfOfAnyNumberOfVoters) {
   for (int count = 2; count <= 7; ++count) {
     SCOPED_TRACE(count);
-    all.clear();
+    std::vector<Voter> all;
     for (int id = 1; id <= count; ++id) all.push_back({.id = id});
+    setVoters(all);
     epochs.clear();
     last = {};
     durable = 0;
