@@ -9,6 +9,15 @@
 namespace klamm::hostile {
 namespace {
 
+/// Waits for a call that an honest broker refuses with this exception.
+template <class Refusal, class Future>
+void allow(Future result) {
+  try {
+    result.get();
+  } catch (const Refusal&) {
+  }
+}
+
 using namespace std::chrono_literals;
 using TextProducer = Producer<std::string, std::string>;
 using TextConsumer = Consumer<std::string, std::string>;
@@ -162,21 +171,23 @@ const std::vector<Step>& clientSteps() {
       {"describeMetadataQuorum", kCall,
        [](const Stage& stage) { (void)adminOf(stage).describeMetadataQuorum().get(); }},
       {"unregisterBroker", kCall,
+       [](const Stage& stage) { allow<BrokerIdNotRegisteredException>(adminOf(stage).unregisterBroker(kNobody)); }},
+      {"unregisterController", kCall,
        [](const Stage& stage) {
-         try {
-           adminOf(stage).unregisterBroker(kNobody).get();
-         } catch (const BrokerIdNotRegisteredException&) {  // as it should be
-         }
+         allow<ControllerIdNotRegisteredException>(adminOf(stage).unregisterController(kNobody));
        }},
-      {"unregisterController", kCall, [](const Stage& stage) { adminOf(stage).unregisterController(kNobody).get(); }},
       {"addRaftVoter", kCall,
        [](const Stage& stage) {
-         adminOf(stage).addRaftVoter(kNobody, kDirectory, {{"CONTROLLER", "localhost", 1}}).get();
+         allow<UnsupportedVersionException>(
+             adminOf(stage).addRaftVoter(kNobody, kDirectory, {{"CONTROLLER", "localhost", 1}}));
        }},
-      {"removeRaftVoter", kCall, [](const Stage& stage) { adminOf(stage).removeRaftVoter(kNobody, kDirectory).get(); }},
+      {"removeRaftVoter", kCall,
+       [](const Stage& stage) {
+         allow<UnsupportedVersionException>(adminOf(stage).removeRaftVoter(kNobody, kDirectory));
+       }},
       {"updateFeatures", kCall,
        [](const Stage& stage) {
-         adminOf(stage).updateFeatures({{"group.version", {.maxVersionLevel = 1}}}).all.get();
+         adminOf(stage).updateFeatures({{"metadata.version", {.maxVersionLevel = 33}}}).all.get();
        }},
       {"listGroups", 2 * kCall,
        [](const Stage& stage) {

@@ -43,7 +43,8 @@ class ThreeNodes final : public TestCluster {
   }
 
  private:
-  broker::Embedded cluster_ = broker::Embedded::start({.brokers = 3});
+  broker::Embedded cluster_ = broker::Embedded::start(
+      {.brokers = 3, .config = {{"default.replication.factor", "3"}, {"min.insync.replicas", "2"}}});
 };
 
 /// A broker of ours in this process that speaks TLS alone and wants to know who comes. Threading: one thread at a time.

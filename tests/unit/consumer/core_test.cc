@@ -72,7 +72,7 @@ TEST(ConsumerCore, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
     EXPECT_TRUE(bench.poll().empty());
     auto committed = bench.network.find<protocol::OffsetFetchRequest>();
     ASSERT_TRUE(committed);
-    EXPECT_EQ(committed.request.requireStable, readCommitted);
+    EXPECT_TRUE(committed.request.requireStable) << "at every level, as in Java";
     committed.respond({});
 
     auto reset = bench.network.find<protocol::ListOffsetsRequest>();
