@@ -23,10 +23,10 @@ endforeach()
 
 # Kinds that need nothing from outside: each case is an entry of its own, with a broker of its own.
 add_dependencies(checked clients_tests cluster_tests)
-gtest_discover_tests(cluster_tests TEST_PREFIX "cluster.klamm3." PROPERTIES TIMEOUT 120 LABELS checked DISCOVERY_TIMEOUT 600
+gtest_discover_tests(cluster_tests TEST_PREFIX "cluster.klamm3." DISCOVERY_TIMEOUT 600 PROPERTIES TIMEOUT 120 LABELS checked
                      ENVIRONMENT "KLAMM_TEST_CLUSTER=klamm3")
 foreach(kind klamm klamm3 klamm_tls)
-  gtest_discover_tests(clients_tests TEST_PREFIX "clients.${kind}." PROPERTIES TIMEOUT 120 LABELS checked DISCOVERY_TIMEOUT 600
+  gtest_discover_tests(clients_tests TEST_PREFIX "clients.${kind}." DISCOVERY_TIMEOUT 600 PROPERTIES TIMEOUT 120 LABELS checked
                        ENVIRONMENT "KLAMM_TEST_CLUSTER=${kind}")
 endforeach()
 
