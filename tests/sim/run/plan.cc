@@ -30,9 +30,9 @@ void addTroubles(Draw& draw, Plan& plan) {
 
 }  // namespace
 
-bool Plan::hidesDeadLeaderFrom(const App& writer) const {
+bool Plan::hasSilentDeath() const {
   const auto isSilentEnd = [](const Trouble& one) { return one.isForever && one.kind != TroubleKind::Crash; };
-  return std::any_of(troubles.begin(), troubles.end(), isSilentEnd) && writer.has("acks", "0");
+  return std::any_of(troubles.begin(), troubles.end(), isSilentEnd);
 }
 
 bool Plan::mayStrandRecordsOf(const App& writer) const {

@@ -97,8 +97,11 @@ struct Plan {
     }
     return false;
   }
-  /// A broker is gone without closing its connections, and this writer awaits no responses that it could miss.
-  [[nodiscard]] bool hidesDeadLeaderFrom(const App& writer) const;
+  /// A broker goes without closing its connections and does not come back: only a time-out tells a client.
+  [[nodiscard]] bool hasSilentDeath() const;
+  [[nodiscard]] bool hidesDeadLeaderFrom(const App& writer) const {
+    return hasSilentDeath() && writer.has("acks", "0");
+  }
   /// Records of this writer may wait for a time-out long after the troubles: for a dead leader, or for a partition that
   /// the topic lost when it was created again.
   [[nodiscard]] bool mayStrandRecordsOf(const App& writer) const;

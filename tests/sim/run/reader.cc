@@ -19,7 +19,7 @@ void Reader::run() {
       distract(consumer);
     } else if (!paused_.empty()) {
       pauseOrResume(consumer, *paused_.begin());
-    } else if (stage_.world.sinceStart() > std::max(stage_.writtenAt, stage_.wellAt) + kDrain && behind() >= 0) {
+    } else if (stage_.world.sinceStart() > std::max(stage_.writtenAt, wellAt_) + kDrain && behind() >= 0) {
       return blameBehind();
     }
   }
@@ -73,6 +73,8 @@ void Reader::pauseOrResume(Consumer& consumer, std::int32_t partition) {
   if (paused_.insert(partition).second) return consumer.pause(one);
   paused_.erase(partition);
   consumer.resume(one);
+  // Its leader may have died during the pause.
+  if (stage_.plan.hasSilentDeath()) wellAt_ = std::max(wellAt_, stage_.world.sinceStart() + stage_.plan.recovery());
 }
 
 void Reader::blameBehind() {

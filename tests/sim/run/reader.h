@@ -38,6 +38,7 @@ class Reader {
   std::unique_ptr<Random> dice_;
   std::map<std::int32_t, std::int64_t> next_;  ///< offsets
   std::set<std::int32_t> paused_;
+  Millis wellAt_ = stage_.wellAt;
 };
 
 }  // namespace klamm::sim
