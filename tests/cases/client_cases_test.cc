@@ -286,6 +286,20 @@ TEST_F(ClientCases, ASilentMemberReturnsNothingWhileItsIoThreadIsStalled) {
   });
 }
 
+TEST_F(ClientCases, AFrozenBrokerIsNotAskedAgainWhileAnotherWasNeverTried) {
+  start({.brokers = 2});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    cluster_->freeze(2);
+    world_.sleep(1s);
+    for (int attempt = 0; attempt < 30; ++attempt) {
+      TextProducer producer(config({{"request.timeout.ms", "1000"}}));
+      Error error;
+      EXPECT_LT(deliver(producer, "t", error), 2.0) << "attempt " << attempt;
+    }
+  });
+}
+
 TEST_F(ClientCases, TheLargestTimeMeansNoLimit) {
   start({.brokers = 1});
   cluster_->createTopic("t", 1);

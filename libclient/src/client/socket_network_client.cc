@@ -235,9 +235,10 @@ SocketNetworkClient::Candidates SocketNetworkClient::candidates() const {
   return found;
 }
 
-/// Best first: a ready connection with the fewest requests, one being set up, one that may be tried, the one whose
-/// back-off ends first. Chance decides among equals. When every known broker fails, the bootstrap addresses are
-/// candidates again (metadata.recovery.strategy=rebootstrap).
+/// Best first: a ready connection with the fewest requests, one being set up for a broker that has not failed, any
+/// other that has not failed, the one whose back-off ends (or ended) first. So brokers that fail take turns. Chance
+/// decides among equals. When every known broker fails, the bootstrap addresses are candidates again
+/// (metadata.recovery.strategy=rebootstrap).
 NodeId SocketNetworkClient::leastLoaded() {
   Candidates known = candidates();
   const bool allFail =
@@ -262,10 +263,10 @@ NodeId SocketNetworkClient::leastLoaded() {
       const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
       if (status.ready)
         rank = {0, load, random_.next()};
+      else if (status.retryAt > now || connection->failing())
+        rank = {3, status.retryAt.time_since_epoch().count(), 0};
       else if (connection->state() != ConnectionState::State::Disconnected)
         rank = {1, load, random_.next()};
-      else if (status.retryAt > now)
-        rank = {3, status.retryAt.time_since_epoch().count(), 0};
     }
     if (!bestRank || rank < *bestRank) {
       bestRank = rank;
