@@ -36,10 +36,13 @@ std::optional<PartitionLog::Appended> PartitionLog::judge(const record::BatchHea
   return std::nullopt;
 }
 
-PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leaderEpoch) {
+PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leaderEpoch, bool isAbandoned) {
   auto header = record::BatchHeader::parse(batch);
   if (!header || header->crc != record::computeCrc(batch)) return {ErrorCode::CorruptMessage, -1};
-  if (const auto settled = judge(*header)) return *settled;
+  if (const auto settled = judge(*header)) {
+    if (settled->error == ErrorCode::OutOfOrderSequenceNumber) outOfOrder_.insert(header->crc);
+    return *settled;
+  }
   auto memory = std::make_shared_for_overwrite<std::byte[]>(batch.size());
   std::copy(batch.begin(), batch.end(), memory.get());
   record::stampOffsets(memory.get(), end_, leaderEpoch);
@@ -47,7 +50,7 @@ PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leader
   header->baseOffset = end_;
   header->partitionLeaderEpoch = leaderEpoch;
   end_ = header->nextOffset();
-  batches_.push_back({*header, Buffer(std::move(memory), bytes)});
+  batches_.push_back({*header, Buffer(std::move(memory), bytes), isAbandoned && outOfOrder_.contains(header->crc)});
   return {ErrorCode::None, header->baseOffset};
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/buffer.h"
@@ -19,14 +20,16 @@ class PartitionLog {
   struct Batch {
     record::BatchHeader header;
     Buffer bytes;
+    /// It came from a closed connection, after another copy had been refused as out of order.
+    bool isLateCopy = false;
   };
   struct Appended {
     ErrorCode error = ErrorCode::None;
     std::int64_t baseOffset = -1;
   };
   /// As Kafka's ProducerStateManager: a batch among the last five of its producer is not written again, one that leaves
-  /// a gap is refused.
-  [[nodiscard]] Appended append(BytesView batch, std::int32_t leaderEpoch);
+  /// a gap is refused. `isAbandoned`: its connection is closed.
+  [[nodiscard]] Appended append(BytesView batch, std::int32_t leaderEpoch, bool isAbandoned);
   void replicate(std::int64_t upTo) noexcept { highWatermark_ = std::max(highWatermark_, std::min(upTo, end_)); }
   /// What is above the high watermark is gone.
   void truncate();
@@ -59,6 +62,7 @@ class PartitionLog {
 
   std::vector<Batch> batches_;
   std::vector<Buffer> lost_;
+  std::set<std::uint32_t> outOfOrder_;  ///< checksums of refused batches
   std::int64_t end_ = 0;
   std::int64_t highWatermark_ = 0;
 };

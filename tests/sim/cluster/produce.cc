@@ -71,8 +71,9 @@ void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_
   }
   if (result.errorCode != ErrorCode::None) return;
   const bool deposed = isDeposed(topic->id, result.index);  // what it writes now will be gone when it learns of it
-  const PartitionLog::Appended appended = deposed ? PartitionLog::Appended{ErrorCode::None, led.partition->log->end()}
-                                                  : led.partition->log->append(batch.view(), led.partition->epoch);
+  const PartitionLog::Appended appended =
+      deposed ? PartitionLog::Appended{ErrorCode::None, led.partition->log->end()}
+              : led.partition->log->append(batch.view(), led.partition->epoch, !production->request->from()->isOpen());
   if (deposed) led.partition->log->lose(batch);
   result.errorCode = appended.error;
   result.baseOffset = appended.baseOffset;

@@ -48,9 +48,18 @@ const char* judgeNext(Sent* sent, std::map<std::string, int>& last) {
   return sent->number < before && keepsOrder(*sent) ? "records changed their order" : nullptr;
 }
 
+/// The producer had heard that such a batch was not written, and may have sent it again under a new epoch, as Java
+/// does.
+bool isLateCopy(const PartitionLog& log, std::int64_t offset) {
+  const auto isBefore = [offset](const PartitionLog::Batch& one) { return one.header.lastOffset() < offset; };
+  return std::partition_point(log.batches().begin(), log.batches().end(), isBefore)->isLateCopy;
+}
+
 void checkLog(Stage& stage, std::size_t partition, const Records& log) {
+  const PartitionLog& stored = *stage.cluster.image().topic(Stage::kTopic)->partitions[partition].log;
   std::map<std::string, int> last;
   for (std::size_t offset = 0; offset < log.size(); ++offset) {
+    if (log[offset] != nullptr && isLateCopy(stored, static_cast<std::int64_t>(offset))) continue;
     const char* rule = judgeNext(log[offset], last);
     if (rule == nullptr) continue;
     const std::string name = log[offset] == nullptr ? "a record" : log[offset]->name();
