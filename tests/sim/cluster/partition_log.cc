@@ -19,6 +19,12 @@ std::vector<const record::BatchHeader*> PartitionLog::lastOf(std::int64_t produc
   return found;
 }
 
+bool PartitionLog::followsLateCopy(const record::BatchHeader& batch) const {
+  const auto isSameProducer = [&](const Batch& one) { return one.header.producerId == batch.producerId; };
+  const auto before = std::find_if(batches_.rbegin(), batches_.rend(), isSameProducer);
+  return before != batches_.rend() && before->isLateCopy && before->header.producerEpoch == batch.producerEpoch;
+}
+
 std::optional<PartitionLog::Appended> PartitionLog::judge(const record::BatchHeader& batch) const {
   if (!batch.hasProducerId()) return std::nullopt;
   const auto earlier = lastOf(batch.producerId);
@@ -50,7 +56,8 @@ PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leader
   header->baseOffset = end_;
   header->partitionLeaderEpoch = leaderEpoch;
   end_ = header->nextOffset();
-  batches_.push_back({*header, Buffer(std::move(memory), bytes), isAbandoned && outOfOrder_.contains(header->crc)});
+  const bool isLateCopy = isAbandoned && (outOfOrder_.contains(header->crc) || followsLateCopy(*header));
+  batches_.push_back({*header, Buffer(std::move(memory), bytes), isLateCopy});
   return {ErrorCode::None, header->baseOffset};
 }
 

@@ -20,7 +20,7 @@ class PartitionLog {
   struct Batch {
     record::BatchHeader header;
     Buffer bytes;
-    /// It came from a closed connection, after another copy had been refused as out of order.
+    /// It came from a closed connection, after a copy of it, or of a batch before it, was refused as out of order.
     bool isLateCopy = false;
   };
   struct Appended {
@@ -57,6 +57,7 @@ class PartitionLog {
 
  private:
   [[nodiscard]] std::vector<const record::BatchHeader*> lastOf(std::int64_t producerId) const;
+  [[nodiscard]] bool followsLateCopy(const record::BatchHeader& batch) const;
   /// The answer to a batch that is not to be written.
   [[nodiscard]] std::optional<Appended> judge(const record::BatchHeader& batch) const;
 
