@@ -225,10 +225,9 @@ Result<std::unique_ptr<Batch>> Accumulator::openBatch(PartitionQueue& queue, std
   Result<MemoryPool::Lease> lease = pool_->take(bytes, MemoryPool::kNoWait);
   if (!lease && lease.error().code() == ErrorCode::BufferExhausted) {
     if (deadline == kNotSetOut) deadline = clock_.now() + settings_.maxBlock;
-    beginHurry();
+    const Hurry hurry(*this);
     if (onExhausted_) onExhausted_();
     lease = pool_->take(bytes, deadline);
-    endHurry();
   }
   if (!lease) return fail(std::move(lease).error());
   record::BatchMemory memory = pool_->memory(bytes);

@@ -63,6 +63,17 @@ class Accumulator {
   [[nodiscard]] bool sendsAtOnce() const noexcept { return hurrying_.load(std::memory_order_acquire) > 0; }
   void beginHurry() noexcept { hurrying_.fetch_add(1, std::memory_order_acq_rel); }
   void endHurry() noexcept { hurrying_.fetch_sub(1, std::memory_order_acq_rel); }
+  /// A hurry that ends with its scope, also when a wait in it runs out of memory. Threading: one thread.
+  class Hurry {
+   public:
+    explicit Hurry(Accumulator& accumulator) noexcept : accumulator_(accumulator) { accumulator_.beginHurry(); }
+    ~Hurry() { accumulator_.endHurry(); }
+    Hurry(const Hurry&) = delete;
+    Hurry& operator=(const Hurry&) = delete;
+
+   private:
+    Accumulator& accumulator_;
+  };
 
   /// From now on append() fails with Closed, waiting ones too; nothing is added to any queue after this has returned
   /// and the queue's lock has been taken once.

@@ -271,11 +271,10 @@ void Core::wakeSender(const Accumulator::Appended& appended) {
 Error Core::flush() {
   if (!home_.isHere()) return {};  // an exit handler in a forked child: the records are the parent's
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "flush() inside a callback would wait for itself"};
-  accumulator_.beginHurry();
+  const Accumulator::Hurry hurry(accumulator_);
   const std::uint64_t next = accumulator_.outstanding().cut();
   sender_.drive();
   accumulator_.outstanding().waitForBefore(next, TimePoint::max());
-  accumulator_.endHurry();
   return {};
 }
 

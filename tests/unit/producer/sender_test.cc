@@ -67,6 +67,16 @@ TEST_F(Sender, ABatchThatIsOpenedDuringAFlushDoesNotLinger) {
   accumulator->endHurry();
 }
 
+TEST_F(Sender, BatchesLingerAgainAfterAWaitForMemoryHasThrown) {
+  settings.batchSize = 256;
+  settings.bufferMemory = 300;
+  startPlain();
+  send(std::string(150, 'x'));
+  accumulator->onExhausted([] { throw std::bad_alloc(); });
+  EXPECT_THROW(send(std::string(150, 'y')), std::bad_alloc);
+  EXPECT_FALSE(accumulator->sendsAtOnce());
+}
+
 TEST_F(Sender, NobodyWaitsForTheAnswerOfALeaderThatHasMoved) {
   settings.maxInFlight = 1;
   startPlain({1, 1});
