@@ -35,13 +35,20 @@ endfunction()
 function(klamm_precompiled_headers target)
   target_precompile_headers(${target} PRIVATE <algorithm> <atomic> <chrono> <cstring> <deque> <functional> <map> <memory> <mutex> <optional> <set>
                             <span> <string> <thread> <unordered_map> <variant> <vector> <fmt/format.h> <tl/expected.hpp> ${ARGN})
-  target_compile_options(${target} PRIVATE "SHELL:$<$<COMPILE_LANG_AND_ID:CXX,Clang>:-Xclang -fno-pch-timestamp>")  # otherwise ccache never hits
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    # Clang stores absolute paths in the result, so another clone must not get it from ccache. For the sources that use it, ccache
+    # hashes this constant file instead (pch_external_checksum), and the headers themselves, which Clang lists as dependencies.
+    set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")
+    file(CONFIGURE OUTPUT CMakeFiles/${target}.dir/cmake_pch.hxx.pch.sum CONTENT "${target}\n")
+  endif()
 endfunction()
+if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")  # CMake also names the header, by a path that ccache leaves absolute
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
+endif()
 
 # klamm_use_precompiled(TARGET OWNER): reuses OWNER's precompiled headers. Both targets need the same compile options.
 function(klamm_use_precompiled target owner)
   set_target_properties(${target} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM ${owner})
-  target_compile_options(${target} PRIVATE "SHELL:$<$<COMPILE_LANG_AND_ID:CXX,Clang>:-Xclang -fno-pch-timestamp>")
 endfunction()
 
 # klamm_optimize_less(TARGET [HOT_SOURCES...]): for code that runs per request or less often. In the release preset, GCC compiles it

@@ -1,5 +1,4 @@
 # Klamm and librdkafka clients for the ./dev bench measurements that the perf tools do not cover.
-find_package(Threads REQUIRED)
 add_executable(bench-rdkafka clients/rdkafka_client.cc)
 klamm_compile_settings(bench-rdkafka)
 target_link_libraries(bench-rdkafka PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
@@ -12,6 +11,7 @@ add_custom_target(bench_programs DEPENDS bench-rdkafka bench-klamm)
 add_executable(bench-producer-forms micro/producer_forms.cc)
 klamm_compile_settings(bench-producer-forms)
 target_link_libraries(bench-producer-forms PRIVATE klamm_producer)
+add_dependencies(bench_programs bench-producer-forms)
 
 # The micro-benchmarks are skipped if Google Benchmark is not installed.
 find_package(benchmark QUIET)
@@ -22,7 +22,7 @@ if(benchmark_FOUND AND NOT KLAMM_THREADS_ONLY)
   add_dependencies(bench_programs bench-micro)
 endif()
 
-add_test(NAME bench.rules COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
+klamm_test(bench.rules TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 
 # A short run that checks the harness and every peer. It asserts nothing about timing.
 # Prefer Debian's Python, which can import Debian's matplotlib.
@@ -31,9 +31,6 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
   if(NOT KLAMM_BENCH_PYTHON)
     set(KLAMM_BENCH_PYTHON ${Python3_EXECUTABLE})
   endif()
-  add_test(NAME bench.quick COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  set_tests_properties(bench.quick PROPERTIES TIMEOUT 900 COST 150)
-  if(NOT "$ENV{CI}" STREQUAL "")
-    set_tests_properties(bench.quick PROPERTIES RUN_SERIAL ON COST 0)
-  endif()
+  klamm_test(bench.quick TIER bench TARGETS programs bench_programs NEEDS kafka confluent franz namespaces benchmark plots TIMEOUT 900
+             COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endif()

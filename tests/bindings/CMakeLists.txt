@@ -1,8 +1,7 @@
 # Tests the library from strict, warning-free C and from Python, and checks its exported ABI.
-find_package(Threads REQUIRED)
 set(header ${PROJECT_SOURCE_DIR}/bindings/c/include/klamm.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header})
-execute_process(COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/header_example.py ${header}
+execute_process(COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/header_example.py ${header}
                 OUTPUT_VARIABLE example COMMAND_ERROR_IS_FATAL ANY)
 file(CONFIGURE OUTPUT header_example.c CONTENT "${example}" @ONLY)
 
@@ -17,37 +16,28 @@ foreach(program c_client c_layout c_starved c_header_example)
   target_link_libraries(${program} PRIVATE klamm::c Threads::Threads)
 endforeach()
 
-set(python ${Python3_EXECUTABLE} -B)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-if(NOT sanitizers EQUAL -1)
-  # The other tests use Python or a custom malloc, which do not work with sanitizers.
-  if(KLAMM_BUILD_BROKER)
-    add_dependencies(checked c_client klamm-broker)
-    add_test(NAME bindings.c.klamm COMMAND ${python} ${here}/test_c.py)
-    set_tests_properties(bindings.c.klamm PROPERTIES TIMEOUT 300 LABELS checked
-                         ENVIRONMENT "KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};KLAMM_TEST_CLUSTER=klamm")
-  endif()
-  return()
-endif()
-add_test(NAME bindings.abi COMMAND ${python} ${here}/check_abi.py $<TARGET_FILE:klamm-c> $<TARGET_FILE:c_layout>)
-add_test(NAME bindings.starved COMMAND c_starved)
+klamm_test(bindings.abi TIER full TARGETS c_layout c_header_example COMMAND ${python} ${here}/check_abi.py $<TARGET_FILE:klamm-c> $<TARGET_FILE:c_layout>)
+klamm_test(bindings.starved TIER full TARGETS c_starved TIMEOUT 300 COMMAND c_starved)
 # Loads the library at run time. Exports its symbols, because one of them overrides a libc function.
 add_executable(c_unload unload.c)
 set_target_properties(c_unload PROPERTIES C_STANDARD 99 C_STANDARD_REQUIRED ON C_EXTENSIONS OFF ENABLE_EXPORTS ON)
 target_include_directories(c_unload PRIVATE ${PROJECT_SOURCE_DIR}/bindings/c/include)
 target_link_libraries(c_unload PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies(c_unload klamm-c)
-add_test(NAME bindings.unload COMMAND c_unload $<TARGET_FILE:klamm-c>)
-if(NOT (KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS))
+klamm_test(bindings.unload TIER full TARGETS c_unload COMMAND c_unload $<TARGET_FILE:klamm-c>)
+if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
-set(environment "KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};KLAMM_C_LIBRARY=$<TARGET_FILE:klamm-c>")
+
+# The other tests use Python or a custom malloc, which do not work with sanitizers.
+set(options_c_klamm SANITIZED)
+set(targets_c c_client)
+set(targets_ctypes klamm-c)
 foreach(name c ctypes)
-  foreach(kind klamm klamm_tls)
-    add_test(NAME bindings.${name}.${kind} COMMAND ${python} ${here}/test_${name}.py)
-    set_tests_properties(bindings.${name}.${kind} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT "${environment};KLAMM_TEST_CLUSTER=${kind}")
-  endforeach()
-  add_test(NAME bindings.${name}.kafka COMMAND ${python} ${here}/test_${name}.py)
-  set_tests_properties(bindings.${name}.kafka PROPERTIES FIXTURES_REQUIRED kafka TIMEOUT 300 SKIP_RETURN_CODE 77 RESOURCE_LOCK kafka
-                       ENVIRONMENT "${environment};KLAMM_TEST_CLUSTER=kafka;KLAMM_TEST_KAFKA_HOME=${CMAKE_BINARY_DIR}/peers/kafka")
+  set(test COMMAND ${python} ${here}/test_${name}.py TARGETS programs ${targets_${name}})
+  set(library ENVIRONMENT KLAMM_C_LIBRARY=$<TARGET_FILE:klamm-c>)
+  klamm_test(bindings.${name}.klamm TIER full TIMEOUT 300 ${test} ${library} KLAMM_TEST_CLUSTER=klamm ${options_${name}_klamm})
+  klamm_test(bindings.${name}.klamm_tls TIER full TIMEOUT 300 ${test} klamm-test-certificates ${library} KLAMM_TEST_CLUSTER=klamm_tls)
+  klamm_on_kafka(bindings.${name} kafka ${test} ${library})
 endforeach()

@@ -1,13 +1,9 @@
 # Tests every fault on embedded and multi-process clusters, through the C++ API, HTTP and scenario files.
-add_executable(faults_tests faults_test.cc injector_test.cc language_test.cc)
-klamm_test_settings(faults_tests)
-target_link_libraries(faults_tests PRIVATE klamm_broker klamm::klamm GTest::gtest GTest::gmock GTest::gtest_main)
-add_dependencies(checked faults_tests)
-gtest_discover_tests(faults_tests TEST_PREFIX faults. TEST_FILTER -Processes/* NO_PRETTY_VALUES DISCOVERY_TIMEOUT 600
-                     PROPERTIES TIMEOUT 120 LABELS checked)
+klamm_test_program(faults_tests . klamm_broker klamm::klamm)
+klamm_cases(faults PROGRAM faults_tests TIER quick DISCOVERY TEST_FILTER -Processes/* NO_PRETTY_VALUES)
 
 if(KLAMM_BUILD_TOOLS)
-  add_test(NAME faults.processes COMMAND faults_tests --gtest_filter=Processes/*)
-  add_test(NAME faults.cluster_tool COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cluster_tool.py)
-  set_tests_properties(faults.processes faults.cluster_tool PROPERTIES TIMEOUT 300 ENVIRONMENT "KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+  klamm_test(faults.processes TIER quick TARGETS faults_tests programs TIMEOUT 300 COMMAND faults_tests --gtest_filter=Processes/* PROPERTIES COST 100)
+  klamm_test(faults.cluster_tool TIER quick TARGETS programs TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_cluster_tool.py
+             PROPERTIES COST 100)
 endif()

@@ -1,24 +1,24 @@
-# The fuzz targets are always built, so that they keep compiling. Each replays its seeds and committed corpus as a
-# test. With KLAMM_LIBFUZZER (the asan-ubsan preset), ./dev fuzz runs them under libFuzzer.
+# Each fuzz target replays its seeds and committed corpus as a test. With KLAMM_LIBFUZZER (the asan and fuzz presets), ./dev fuzz
+# runs them under libFuzzer.
 set(seeds ${CMAKE_CURRENT_BINARY_DIR}/seeds)
 
 add_custom_target(fuzz_targets)
 add_custom_target(fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
 add_executable(fuzz_make_seeds make_seeds.cc)
 klamm_harness_settings(fuzz_make_seeds)
-target_include_directories(fuzz_make_seeds PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/..)
 target_link_libraries(fuzz_make_seeds PRIVATE klamm_protocol klamm_record)
-add_dependencies(checked-short fuzz_make_seeds)
 add_dependencies(fuzz_targets fuzz_seeds)
-add_test(NAME fuzz.make_seeds COMMAND fuzz_make_seeds ${seeds})
-set_tests_properties(fuzz.make_seeds PROPERTIES FIXTURES_SETUP fuzz_seeds LABELS checked-short)
+klamm_test(fuzz.make_seeds TIER full SANITIZED TARGETS fuzz_make_seeds PROVIDES fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
 
 if(KLAMM_LIBFUZZER)
-  # The sanitizer build does not use Java. run.py reads the Kafka seeds that ./dev test wrote.
-  set(seed_makers fuzz_seeds)
+  # Only the code that the targets reach reports its coverage, because that slows all other tests.
+  add_compile_options(-fsanitize=fuzzer-no-link)
+  foreach(layer base compress record protocol client producer consumer log config tools)
+    if(TARGET klamm_${layer})
+      target_compile_options(klamm_${layer} PRIVATE -fsanitize=fuzzer-no-link)
+    endif()
+  endforeach()
   # Optimize only the code where the targets spend their time. It cannot use headers precompiled without -O1.
-  find_package(fmt REQUIRED)
-  find_package(tl-expected REQUIRED)
   add_library(klamm_precompiled_optimised OBJECT ${CMAKE_BINARY_DIR}/precompiled.cc)
   klamm_compile_settings(klamm_precompiled_optimised)
   target_compile_options(klamm_precompiled_optimised PRIVATE -O1)
@@ -34,25 +34,25 @@ if(KLAMM_LIBFUZZER)
     set_source_files_properties(${PROJECT_SOURCE_DIR}/libclient/src/protocol/${source}.cc TARGET_DIRECTORY klamm_protocol
                                 PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
   endforeach()
-else()
-  set(seed_makers fuzz_seeds golden_seeds)
 endif()
 
 # klamm_fuzz_target(NAME libraries...): builds fuzz_NAME from NAME_fuzz.cc and adds the test fuzz.NAME.
 function(klamm_fuzz_target name)
   add_executable(fuzz_${name} ${name}_fuzz.cc entry.cc)
   klamm_harness_settings(fuzz_${name})
-  target_include_directories(fuzz_${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/..)
   target_link_libraries(fuzz_${name} PRIVATE ${ARGN})
   if(KLAMM_LIBFUZZER)
     target_compile_definitions(fuzz_${name} PRIVATE KLAMM_LIBFUZZER)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   endif()
-  add_dependencies(checked-short fuzz_${name})
   add_dependencies(fuzz_targets fuzz_${name})
-  add_test(NAME fuzz.${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --replay ${name} --program $<TARGET_FILE:fuzz_${name}>
-           --seeds ${seeds} --golden ${CMAKE_BINARY_DIR}/golden/seeds)
-  set_tests_properties(fuzz.${name} PROPERTIES FIXTURES_REQUIRED "${seed_makers}" TIMEOUT 300 LABELS checked-short)
+  set(seed_makers fuzz_seeds)
+  if(name MATCHES "^(request|response|stored|batch)$" AND NOT KLAMM_LIBFUZZER)  # a sanitized tree reads the release tree's seeds
+    list(APPEND seed_makers golden_seeds)
+  endif()
+  klamm_test(fuzz.${name} TIER full SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers} TIMEOUT 300
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --replay ${name} --program $<TARGET_FILE:fuzz_${name}> --seeds ${seeds}
+                     --golden ${CMAKE_BINARY_DIR}/golden/seeds)
 endfunction()
 
 klamm_fuzz_target(request klamm_protocol)

@@ -1,6 +1,4 @@
 # Comparison with what Apache Kafka's own classes write and read.
-find_package(fmt REQUIRED)
-find_package(nlohmann_json REQUIRED)
 
 # golden_program(NAME SOURCES... LIBRARIES libraries...)
 function(golden_program name)
@@ -8,7 +6,6 @@ function(golden_program name)
   add_executable(${name} ${arg_UNPARSED_ARGUMENTS})
   klamm_harness_settings(${name})
   target_compile_options(${name} PRIVATE ${compile_quickly})
-  target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/..)
   target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} fmt::fmt nlohmann_json::nlohmann_json)
 endfunction()
 
@@ -18,17 +15,14 @@ if(KLAMM_BUILD_BROKER)
   golden_program(golden_configs golden_configs.cc LIBRARIES klamm_client klamm_config)
   golden_program(golden_evictions golden_evictions.cc LIBRARIES klamm_replica)
   foreach(name configs evictions)
-    add_test(NAME golden.${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-    set_tests_properties(golden.${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT "KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+    klamm_test(golden.${name} TIER full TARGETS golden_${name} NEEDS kafka TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   endforeach()
 endif()
 
-add_test(NAME golden.errors COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_errors.py)
-set_tests_properties(golden.errors PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+klamm_test(golden.errors TIER full NEEDS kafka TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_errors.py)
 
-# These tests save Kafka's output in golden/seeds. Fuzz targets get it with FIXTURES_REQUIRED golden_seeds.
+# These tests save Kafka's output in golden/seeds, for the fuzz targets.
 foreach(name messages batches)
-  add_test(NAME golden.${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-  set_tests_properties(golden.${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 FIXTURES_SETUP golden_seeds
-                       ENVIRONMENT "KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};KLAMM_GOLDEN_SEEDS=${CMAKE_BINARY_DIR}/golden/seeds")
+  klamm_test(golden.${name} TIER full TARGETS golden_${name} NEEDS kafka PROVIDES golden_seeds TIMEOUT 600
+             ENVIRONMENT KLAMM_GOLDEN_SEEDS=${CMAKE_BINARY_DIR}/golden/seeds COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach()

@@ -1,14 +1,38 @@
-# One CTest entry per file: its cases share brokers. `./dev test interop` runs only these.
-set(starts_kafka quorum_tools quorum_kafka voters dump_log kafka_broker verifiable_kafka mixed_groups_kafka tls_kafka transactions_kafka)
-foreach(name tools replica_tools perf console clients java_admin bad_input tools_under_stress verifiable_rules verifiable mixed_groups tls follower_reads quorum replication growing
-        transaction_clients transaction_tools exactly_once ${starts_kafka})
-  add_test(NAME interop.${name} COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-  set_tests_properties(interop.${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 COST 100  # the long ones first, many short ones at the end
-                       ENVIRONMENT "KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+# klamm_interop(NAME options...): the suite interop.NAME runs test_NAME.py, whose cases share brokers. A cost starts the long ones first.
+function(klamm_interop name)
+  cmake_parse_arguments(arg "STARTS_KAFKA" "" "" ${ARGN})
+  set(properties COST 100)
+  if(arg_STARTS_KAFKA)  # these run one after another, so they go first
+    set(properties COST 200 RESOURCE_LOCK private_kafka)
+  endif()
+  klamm_test(interop.${name} TIMEOUT 600 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py PROPERTIES ${properties}
+             ${arg_UNPARSED_ARGUMENTS})
+endfunction()
+
+klamm_interop(tools TIER quick TARGETS programs)
+klamm_interop(bad_input TIER quick TARGETS programs)
+klamm_interop(verifiable_rules TIER full)
+klamm_interop(growing TIER full TARGETS programs klamm-chaos)
+foreach(name replica_tools perf console java_admin tools_under_stress verifiable mixed_groups quorum)
+  klamm_interop(${name} TIER full TARGETS programs NEEDS kafka)
 endforeach()
-foreach(name ${starts_kafka})  # these run one after another, so they go first
-  set_tests_properties(interop.${name} PROPERTIES RESOURCE_LOCK private_kafka COST 200)
+klamm_interop(replication TIER full TARGETS programs klamm-chaos NEEDS kafka)
+klamm_interop(follower_reads TIER full TARGETS programs NEEDS kafka kcat)
+klamm_interop(tls TIER full TARGETS programs klamm-test-certificates NEEDS kafka kcat)
+klamm_interop(clients TIER full TARGETS programs klamm-peer NEEDS kcat confluent franz)
+klamm_interop(transaction_clients TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams kcat confluent aiokafka kafkajs)
+klamm_interop(transaction_tools TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams)
+klamm_interop(exactly_once TIER full TARGETS programs exactly-once NEEDS kafka streams kcat)
+
+foreach(name quorum_tools quorum_kafka voters kafka_broker verifiable_kafka mixed_groups_kafka)
+  klamm_interop(${name} STARTS_KAFKA TIER full TARGETS programs NEEDS kafka)
 endforeach()
-add_test(NAME tools.klamm_tls COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_tools.py)
-set_tests_properties(tools.klamm_tls PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77
-                     ENVIRONMENT "KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};KLAMM_TEST_CLUSTER=klamm_tls")
+klamm_interop(dump_log STARTS_KAFKA TIER full TARGETS programs NEEDS kafka kcat)
+klamm_interop(tls_kafka STARTS_KAFKA TIER full TARGETS programs klamm-test-certificates NEEDS kafka)
+klamm_interop(transactions_kafka STARTS_KAFKA TIER full TARGETS programs klamm-transaction-peer exactly-once NEEDS kafka streams kcat)
+
+# interop.tools on the other kinds of cluster.
+set(tools COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_tools.py TARGETS programs)
+klamm_test(tools.klamm_tls ${tools} klamm-test-certificates TIER full TIMEOUT 600 ENVIRONMENT KLAMM_TEST_CLUSTER=klamm_tls)
+klamm_on_kafka(tools kafka ${tools})
+klamm_on_kafka(tools kafka3 ${tools})

@@ -1,17 +1,36 @@
-# Tests the package as a new user gets it: installed once, then used from outside the tree.
-add_test(NAME package.structure COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_structure.py ${PROJECT_SOURCE_DIR})
-if(CMAKE_EXPORT_COMPILE_COMMANDS AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
-  add_test(NAME package.style COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/check_style.py ${CMAKE_BINARY_DIR})
-endif()
-add_test(NAME package.recipes COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/recipes.py)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+klamm_test(package.structure TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_structure.py ${PROJECT_SOURCE_DIR} PROPERTIES COST 100)
+klamm_test(package.tiers TIER quick COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/support/dev/suites.py check ${CMAKE_BINARY_DIR})
+klamm_test(package.recipes TIER full COMMAND ${python} ${here}/recipes.py)
 if(NOT (KLAMM_INSTALL AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS))
   return()
 endif()
+if(CMAKE_EXPORT_COMPILE_COMMANDS)
+  klamm_test(package.style TIER full NEEDS linters sqlite benchmark TIMEOUT 300 COMMAND ${python} ${here}/check_style.py ${CMAKE_BINARY_DIR})
+endif()
+
+# Each public header must compile on its own.
+foreach(include libclient/include broker-ref/include)
+  file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/${include} ${PROJECT_SOURCE_DIR}/${include}/*.h)
+  foreach(header ${headers})
+    string(MAKE_C_IDENTIFIER ${header} name)
+    file(CONFIGURE OUTPUT headers/${name}.cc CONTENT "#include \"${header}\"\n")
+    list(APPEND header_sources ${CMAKE_CURRENT_BINARY_DIR}/headers/${name}.cc)
+  endforeach()
+endforeach()
+add_library(package_headers OBJECT ${header_sources})
+klamm_compile_settings(package_headers)
+target_include_directories(package_headers PRIVATE ${PROJECT_SOURCE_DIR}/libclient/include ${PROJECT_SOURCE_DIR}/broker-ref/include)
+
+# The tests build these sources as a project of their own. This target only gives editors their compile commands.
+add_library(package_downstream OBJECT EXCLUDE_FROM_ALL stranger/client.cc stranger/embedded_test.cc)
+target_link_libraries(package_downstream PRIVATE klamm::klamm klamm::broker)
+
+# Tests the package as a new user gets it: installed once, then used from outside the tree.
 set(prefix ${CMAKE_BINARY_DIR}/package/prefix)
-add_test(NAME package.remove_old COMMAND ${CMAKE_COMMAND} -E rm -rf ${prefix})
-add_test(NAME package.install COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${prefix})
-set_tests_properties(package.remove_old PROPERTIES FIXTURES_SETUP empty_prefix)
-set_tests_properties(package.install PROPERTIES FIXTURES_REQUIRED empty_prefix FIXTURES_SETUP installed TIMEOUT 120)
+klamm_test(package.remove_old TIER full PROVIDES empty_prefix COMMAND ${CMAKE_COMMAND} -E rm -rf ${prefix})
+klamm_test(package.install TIER full TARGETS installed REQUIRES empty_prefix PROVIDES installed
+           COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${prefix})
 set(common --prefix ${prefix} --tree ${CMAKE_BINARY_DIR} --cxx ${CMAKE_CXX_COMPILER} --define "CMAKE_EXE_LINKER_FLAGS=${CMAKE_EXE_LINKER_FLAGS}")
 if(CMAKE_CXX_COMPILER_LAUNCHER)
   list(APPEND common --define CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER})
@@ -19,8 +38,11 @@ endif()
 if(NOT "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-DNDEBUG")
   list(APPEND common --debug)
 endif()
+set(options_headers TARGETS package_headers)
+set(options_examples NEEDS sqlite)
+set(options_fetch_content PROPERTIES COST 150)  # it compiles the library
 foreach(check find_package find_package_static pkg_config c headers symbols quiet tools habits completion manual examples absolute_folders add_subdirectory
               fetch_content)
-  add_test(NAME package.${check} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/installed.py ${check} ${common})
-  set_tests_properties(package.${check} PROPERTIES FIXTURES_REQUIRED installed TIMEOUT 1200 COST 50)
+  klamm_test(package.${check} TIER full REQUIRES installed TIMEOUT 1200 COMMAND ${python} ${here}/installed.py ${check} ${common}
+             NEEDS debugger PROPERTIES COST 50 ${options_${check}})
 endforeach()

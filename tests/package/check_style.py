@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Fails on a C++ file that is not formatted, has a line over the limit, or is not built.
+"""Runs the formatters and linters. Also fails on a C++ line over the limit, and on a source that editors have no command for.
 
-usage: check_style.py BUILD_FOLDER | --fix
+usage: check_style.py BUILD_TREE | --fix
 """
 import json
 import pathlib
@@ -13,20 +13,27 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "peers"))
 import fetch  # noqa: E402
 
-FOLDERS = ("libclient", "broker-ref", "tools", "bindings", "examples", "tests")
 LINE_LIMIT = int(re.search(r"ColumnLimit: (\d+)", (ROOT / ".clang-format").read_text())[1])
-# The package tests build these as projects of their own.
-BUILT_ELSEWHERE = ("tests/package/",)
 
 
-def sources():
-    return sorted(path.relative_to(ROOT).as_posix() for folder in FOLDERS for path in (ROOT / folder).rglob("*") if path.suffix in (".h", ".cc"))
+def output_of(*command):
+    return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def files(*patterns):
+    listed = output_of("git", "ls-files", "--cached", "--others", "--exclude-standard", *patterns).splitlines()
+    return [path for path in listed if (ROOT / path).exists()]
+
+
+def complaints(*command):
+    done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return (done.stdout.strip().splitlines() or [f"{command[0]} failed"]) if done.returncode else []
 
 
 def unformatted(paths):
-    done = subprocess.run([fetch.clang_format(), "--dry-run", *paths], cwd=ROOT, capture_output=True, text=True, check=True)
-    for path in sorted(set(re.findall(r"^(\S+):\d+:\d+: warning:", done.stderr, re.M))):
-        yield f"{path}: is not formatted; run ./dev format"
+    report = "\n".join(complaints(fetch.clang_format(), "--dry-run", "--Werror", *paths))
+    names = sorted(set(re.findall(r"^(\S+):\d+:\d+: error:", report, re.M)))
+    return [f"{path}: is not formatted; run ./dev lint --fix" for path in names] or report.splitlines()
 
 
 def long_lines(paths):
@@ -36,23 +43,24 @@ def long_lines(paths):
                 yield f"{path}:{number}: has {len(line)} characters; the limit is {LINE_LIMIT}"
 
 
-def unbuilt(paths, build):
-    built = {pathlib.Path(command["file"]).resolve() for command in json.loads((build / "compile_commands.json").read_text())}
-    for unity in [path for path in built if path.parent.name == "Unity"]:
-        built.update(pathlib.Path(name).resolve() for name in re.findall(r'#include "(.+)"', unity.read_text()))
-    for path in paths:
-        if path.endswith(".cc") and not path.startswith(BUILT_ELSEWHERE) and ROOT / path not in built:
-            yield f"{path}: no target builds it"
+def unbuilt(paths, tree):
+    commands = json.loads(output_of(sys.executable, "libclient/cmake/batches.py", "commands", tree))
+    built = {pathlib.Path(command["file"]).resolve() for command in commands}
+    return [f"{path}: no target builds it" for path in paths if ROOT / path not in built]
 
 
 def main():
     if len(sys.argv) != 2 or sys.argv[1] == "--help":
         sys.exit(__doc__)
-    paths = sources()
+    cpp = files("*.h", "*.cc")
     if sys.argv[1] == "--fix":
-        sys.exit(subprocess.call([fetch.clang_format(), "-i", *paths], cwd=ROOT))
-    problems = [*unformatted(paths), *long_lines(paths), *unbuilt(paths, pathlib.Path(sys.argv[1]))]
-    print(*problems, f"style: {len(paths)} files, {len(problems)} problems", sep="\n")
+        sys.exit(subprocess.call([fetch.clang_format(), "-i", *cpp], cwd=ROOT))
+    problems = [
+        *unformatted(cpp),
+        *long_lines(cpp),
+        *unbuilt(files("*.cc"), pathlib.Path(sys.argv[1]).resolve()),
+    ]
+    print(*problems, f"style: {len(cpp)} files, {len(problems)} problems", sep="\n")
     sys.exit(1 if problems else 0)
 
 

@@ -27,12 +27,12 @@ class Failure(Exception):
     pass
 
 
-def run(*words, input=None, **more):
+def run(*words, input=None, slow_after=120, **more):
     """Runs a command that must succeed, and returns its output."""
     words = [str(word) for word in words]
     process = subprocess.Popen(words, stdin=subprocess.PIPE if input else None, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **more)
     try:
-        said, _ = process.communicate(input, timeout=120)
+        said, _ = process.communicate(input, timeout=slow_after)
     except subprocess.TimeoutExpired:  # the machine may just be slow; otherwise this report shows the cause
         stuck.report(words, process.pid)
         said, _ = process.communicate(timeout=900)
@@ -372,31 +372,32 @@ def check_examples(installed, work):
 
 def inside(installed, work, *words):
     """Checks that a parent project builds only the library and installs none of it. Returns the project's program directory."""
-    launcher = f"{sys.executable};-ISB;{HERE / 'reuse_objects.py'};{installed.tree}"  # reuse the objects of the main build
-    build_type = re.search(r"^CMAKE_BUILD_TYPE:\w+=(.*)$", (installed.tree / "CMakeCache.txt").read_text(), re.M)[1]
-    installed.configure(HERE / "inside", work / "build", f"-DKLAMM_SOURCE={ROOT}", f"-DSTRANGER={HERE / 'stranger'}", "-DCMAKE_CXX_STANDARD=20",
-                        f"-DCMAKE_BUILD_TYPE={build_type}", f"-DCMAKE_CXX_COMPILER_LAUNCHER={launcher}", *words)
+    installed.configure(HERE / "inside", work / "build", f"-DKLAMM_SOURCE={ROOT}", f"-DSTRANGER={HERE / 'stranger'}", "-DCMAKE_CXX_STANDARD=20", *words)
     targets = run("ninja", "-C", work / "build", "-t", "targets", "all")
     unasked = () if "-DKLAMM_BUILD_BROKER=ON" in words else ("klamm-broker", "klamm_handlers")
     for word in ("klamm_tools", "unit_", "libklamm_shared", "libklamm-c", "simple-producer", *unasked):
         expect(word not in targets, f"a project with Klamm inside would build {word}")
     script = "\n".join(path.read_text() for path in (work / "build").rglob("cmake_install.cmake"))
     expect("klamm.pc" not in script, "a project with Klamm inside would install Klamm's files")
-    run("ninja", "-C", work / "build", "client")
+    run("ninja", "-C", work / "build", "-j", os.cpu_count(), "client", slow_after=900)
     with installed.broker() as address:
         run(work / "build" / "client", address)
     return work / "build"
 
 
 def check_add_subdirectory(installed, work):
-    build = inside(installed, work)
-    expect(not any("klamm" in name for name in needed(build / "client")), "the client needs a shared library of ours")
+    """Links the client and the broker into a parent project. To save minutes, it reuses the objects of the main build."""
+    launcher = f"{sys.executable};-ISB;{HERE / 'reuse_objects.py'};{installed.tree}"
+    build_type = re.search(r"^CMAKE_BUILD_TYPE:\w+=(.*)$", (installed.tree / "CMakeCache.txt").read_text(), re.M)[1]
+    build = inside(installed, work, "-DKLAMM_BUILD_BROKER=ON", f"-DCMAKE_BUILD_TYPE={build_type}", f"-DCMAKE_CXX_COMPILER_LAUNCHER={launcher}")
+    run("ninja", "-C", build, "embedded")
+    run(build / "embedded")
 
 
 def check_fetch_content(installed, work):
-    build = inside(installed, work, "-DFETCH=ON", "-DKLAMM_BUILD_BROKER=ON")
-    run("ninja", "-C", build, "embedded")
-    run(build / "embedded")
+    """Really compiles the client library inside a parent project, with Klamm's default options and without a cache."""
+    build = inside(installed, work, "-DFETCH=ON", "-DCMAKE_CXX_COMPILER_LAUNCHER=")
+    expect(not any("klamm" in name for name in needed(build / "client")), "the client needs a shared library of ours")
 
 
 def check_absolute_folders(installed, work):

@@ -6,55 +6,58 @@ minutes.
 
 usage: reuse_objects.py TREE COMPILER ARGS...
 """
+import functools
 import json
 import os
-import re
+import pathlib
 import shlex
 import sys
 
+SOURCE_DIRECTORIES = ("/libclient/", "/broker-ref/")
 
-def name_of(source):
-    """Returns a tree-independent name for a Klamm source, generated or not. Returns "" for other sources."""
-    for part in ("/libclient/", "/broker-ref/"):
-        if part in source:
-            return source[source.rindex(part):]
-    return ""
+
+def klamm_sources(path):
+    """Returns tree-independent names for the Klamm sources, generated or not, that a file or batch stands for."""
+    paths = [path]
+    if pathlib.Path(path).parent.name == "batches":
+        paths = ["/" + line.split('"')[1] for line in pathlib.Path(path).read_text().splitlines()]
+    return [path[path.rindex(part) :] for path in paths for part in SOURCE_DIRECTORIES if part in path]
 
 
 def definitions(words):
     return {word for word in words if word.startswith("-D")}
 
 
-def sources_of(path):
-    """Returns the file itself and, for a unity file, the sources it includes."""
-    if "/Unity/" not in path:
-        return [path]
-    with open(path) as batch:
-        return [path, *re.findall(r'#include "(.+)"', batch.read())]
+@functools.cache
+def compiled(tree):
+    """Returns {source: (its command, its object file)}. The object of a batch goes with its first source only."""
+    found = {}
+    for entry in json.loads(pathlib.Path(tree, "compile_commands.json").read_text()):
+        sources = klamm_sources(entry["file"])
+        words = shlex.split(entry["command"]) if sources else None
+        for position, source in enumerate(sources):
+            found[source] = words, None if position else os.path.join(entry["directory"], words[words.index("-o") + 1])
+    return found
 
 
-def built(tree, name, command):
-    """Returns the source's object file. In a unity batch, the first source gets it and the others get None."""
-    with open(os.path.join(tree, "compile_commands.json")) as commands:
-        for entry in json.load(commands):
-            for position, source in enumerate(sources_of(entry["file"])):
-                if source.endswith(name) and definitions(words := shlex.split(entry["command"])) == definitions(command):
-                    return os.path.join(entry["directory"], words[words.index("-o") + 1]) if position < 2 else None
-    sys.exit(f"{tree} did not compile {name} with {' '.join(sorted(definitions(command)))}")
+def objects(tree, sources, command):
+    for source in sources:
+        words, path = compiled(tree).get(source, (None, None))
+        if words is None or definitions(words) != definitions(command):
+            sys.exit(f"{tree} did not compile {source} with {' '.join(sorted(definitions(command)))}")
+        if path:
+            yield path
 
 
 def main():
     tree, *command = sys.argv[1:]
     if "-c" in command:
         source, target, depends = (command[command.index(option) + 1] for option in ("-c", "-o", "-MF"))
-        if name := name_of(source):
-            with open(depends, "w") as rule:
-                rule.write(f"{target}: {source}\n")
-            if path := built(tree, name, command):
-                with open(path, "rb") as there, open(target, "wb") as here:
-                    here.write(there.read())
-                return
-            command = [command[0], "-x", "c++", "-c", os.devnull, "-o", target]
+        if sources := klamm_sources(source):
+            pathlib.Path(depends).write_text(f"{target}: {source}\n")
+            found = list(objects(tree, sources, command))
+            command = ["ld", "-r", *found] if found else [command[0], "-x", "c++", "-c", os.devnull]
+            command += ["-o", target]
     os.execvp(command[0], command)
 
 

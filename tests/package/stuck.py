@@ -28,7 +28,7 @@ def stacks(pid):
 
 def report(words, pid):
     """Writes a diagnostic report for the command to a file."""
-    lines = [f"{' '.join(words)[:300]}: not done after 120 s, {time.strftime('%H:%M:%S')}, load {os.getloadavg()[0]:.1f}"]
+    lines = [f"{' '.join(words)[:300]}: takes too long, {time.strftime('%H:%M:%S')}, load {os.getloadavg()[0]:.1f}"]
     processes = descendants(pid)
     lines += ["  " + " ".join(map(str, process))[:300] for process in processes]
     if processes:

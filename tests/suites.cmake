@@ -1,0 +1,61 @@
+# How tests are declared. Every CTest entry belongs to a suite, and every suite to a tier:
+#   quick    ./dev test. It needs only the compiler and Python, and runs unoptimized.
+#   full     CI and ./dev test all. It runs on the optimized programs.
+#   bench    ./dev test all: a short form of the benchmark.
+#   mutants  ./dev test all: the simulations must find each mutant. These programs have a build tree of their own.
+# ./dev reads the list of suites (support/dev/suites.py), so that it builds and fetches only what the selected tests need.
+include(GoogleTest)
+
+set(klamm_suites ${PROJECT_BINARY_DIR}/suites.txt)
+file(WRITE ${klamm_suites} "")
+set(python ${Python3_EXECUTABLE} -B)
+
+# The options of klamm_test and klamm_cases:
+#   TIER tier
+#   TARGETS targets...  what must be built
+#   NEEDS names...      what must be installed or fetched; the keys of `packages` in ./dev
+#   REQUIRES fixtures..., PROVIDES fixture  CTest's fixtures. A suite also needs whatever their providers need.
+#   SANITIZED           the suite also runs under the sanitizers, as the quick tier always does
+#   SINGLE_THREADED     the thread sanitizer has nothing to check
+#   TIMEOUT seconds (120), ENVIRONMENT name=value..., PROPERTIES further CTest properties...
+# Returns from the calling function if this tree does not run the suite.
+macro(klamm_parse_suite)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "SANITIZED;SINGLE_THREADED" "TIER;TIMEOUT;PROVIDES;PROGRAM"
+                        "TARGETS;NEEDS;REQUIRES;ENVIRONMENT;PROPERTIES;COMMAND;DISCOVERY")
+  if(NOT arg_TIER MATCHES "^(quick|full|bench|mutants)$" OR DEFINED arg_UNPARSED_ARGUMENTS)
+    message(FATAL_ERROR "the test ${name} needs a TIER, and only the options that tests/suites.cmake lists")
+  endif()
+  if((NOT sanitizers EQUAL -1 AND NOT (arg_SANITIZED OR arg_TIER STREQUAL quick)) OR (KLAMM_THREADS_ONLY AND arg_SINGLE_THREADED))
+    return()
+  endif()
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 120)
+  endif()
+  set(sources "")
+  if(arg_PROGRAM)
+    get_target_property(sources ${arg_PROGRAM} SOURCES)
+    list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")
+    list(APPEND arg_TARGETS ${arg_PROGRAM})
+  endif()
+  file(APPEND ${klamm_suites} "${name}\t${arg_TIER}\t${arg_TARGETS}\t${arg_NEEDS}\t${arg_REQUIRES}\t${arg_PROVIDES}\t${sources}\n")
+endmacro()
+
+# klamm_test(NAME COMMAND words... options...): a suite of one CTest entry. Exit code 77 means that it was skipped.
+function(klamm_test name)
+  klamm_parse_suite()
+  add_test(NAME ${name} COMMAND ${arg_COMMAND})
+  set(environment KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support/python ${arg_ENVIRONMENT})
+  set_tests_properties(${name} PROPERTIES LABELS ${name} TIMEOUT ${arg_TIMEOUT} SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}"
+                       FIXTURES_REQUIRED "${arg_REQUIRES}" FIXTURES_SETUP "${arg_PROVIDES}" ${arg_PROPERTIES})
+endfunction()
+
+# klamm_cases(NAME PROGRAM target [DISCOVERY options of gtest_discover_tests...] options...): a suite with a CTest entry,
+# NAME.Suite.Case, for each case of a GoogleTest program. It takes at most one ENVIRONMENT variable.
+function(klamm_cases name)
+  klamm_parse_suite()
+  if(arg_ENVIRONMENT)
+    list(APPEND arg_PROPERTIES ENVIRONMENT ${arg_ENVIRONMENT})
+  endif()
+  gtest_discover_tests(${arg_PROGRAM} TEST_PREFIX ${name}. DISCOVERY_TIMEOUT 600 ${arg_DISCOVERY}
+                       PROPERTIES LABELS ${name} TIMEOUT ${arg_TIMEOUT} ${arg_PROPERTIES})
+endfunction()
