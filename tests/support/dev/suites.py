@@ -20,7 +20,8 @@ from progress import Progress, duration, record_time, start
 
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
 PRESET_OF_TIER = {"quick": "debug", "full": "release", "bench": "release", "mutants": "mutants"}
-RESULT = re.compile(r" *(?:(\d+)/(\d+) )?Test +#\d+: (.+?) \.*(?: +|\*\*\*)(Passed|Skipped|\w.*?) +([\d.]+) sec$")
+RESULT = re.compile(r" *(?:(\d+)/(\d+) )?Test +#\d+: (.+?) \.*(?: +|\*\*\*)(\w.*?) +([\d.]+) sec$")
+GOOD = {"Passed": "Passed", "Skipped": "Skipped", "Not Run (Disabled)": "Skipped"}
 NOISE = re.compile(r" *Start +\d+: |Test project |Internal ctest changing|\d+% tests passed|Total Test time|$")
 CRASH = re.compile(r"Sanitizer:|runtime error:|libFuzzer:|\*\*\*Exception")
 
@@ -105,7 +106,7 @@ class Results:
         test = f"{name} ({preset})"
         if test in self.outcomes and outcome == "Passed":
             self.flaky.append(test)
-        self.outcomes[test] = outcome if outcome in ("Passed", "Skipped") else "Failed"
+        self.outcomes[test] = GOOD.get(outcome, "Failed")
         record_time(test, float(seconds))
 
     def run(self, preset, command):
@@ -119,7 +120,7 @@ class Results:
                         done, total = result[1], result[2]
                 if preset in ("asan", "tsan") and CRASH.search(line):  # a retry never excuses these
                     self.ok = False
-                if result and result[4] == "Passed":
+                if result and result[4] in GOOD:
                     progress.show(done, total)
                 elif not NOISE.match(line):
                     progress.say(line)
