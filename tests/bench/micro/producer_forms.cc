@@ -1,5 +1,5 @@
 // Compares the producer's hand-optimized code with its plain form. Prints the CPU time per record, as the median of
-// interleaved rounds. The results are in docs/bench/tried.md.
+// interleaved rounds.
 
 #include <klamm/producer.h>
 
