@@ -11,11 +11,13 @@ add_dependencies(fuzz_targets fuzz_seeds)
 klamm_test(fuzz.make_seeds TIER full SANITIZED TARGETS fuzz_make_seeds PROVIDES fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
 
 if(KLAMM_LIBFUZZER)
-  # Only the code that the targets reach reports its coverage, because that slows all other tests.
-  add_compile_options(-fsanitize=fuzzer-no-link)
+  # Only the code that the targets reach reports its coverage, because that slows all other tests. Unlike
+  # -fsanitize=fuzzer-no-link, this option leaves the precompiled headers valid.
+  set(coverage -fsanitize-coverage=inline-8bit-counters,pc-table,indirect-calls,trace-cmp)
+  add_compile_options(${coverage})
   foreach(layer base compress record protocol client producer consumer log config tools)
     if(TARGET klamm_${layer})
-      target_compile_options(klamm_${layer} PRIVATE -fsanitize=fuzzer-no-link)
+      target_compile_options(klamm_${layer} PRIVATE ${coverage})
     endif()
   endforeach()
   # Optimize only the code where the targets spend their time. It cannot use headers precompiled without -O1.
