@@ -20,6 +20,7 @@ string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
 string(FIND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" "-fsanitize=" sanitizers)  # -1: none
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/libclient/cmake)
+include(klamm_dependencies)
 include(klamm_layer)
 
 # All user-facing programs, built by `./dev build`. Add one with add_dependencies(programs <target>).
@@ -46,7 +47,6 @@ if(KLAMM_BUILD_EXAMPLES)
   add_subdirectory(examples)
 endif()
 if(KLAMM_BATCH)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
   include(klamm_batches)
   klamm_batch_project()
 endif()

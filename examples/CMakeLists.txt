@@ -4,7 +4,12 @@ add_executable(klamm-demo demo/demo.cc)
 klamm_compile_settings(klamm-demo)
 target_link_libraries(klamm-demo PRIVATE klamm_producer klamm_consumer)  # ./dev demo need not build the admin client
 
-set(examples simple-producer simple-consumer commit-patterns sqlite-offsets graceful-shutdown worker-pool exactly-once)
+set(examples simple-producer simple-consumer commit-patterns graceful-shutdown worker-pool exactly-once)
+if(TARGET SQLite::SQLite3)
+  list(APPEND examples sqlite-offsets)
+else()
+  message(STATUS "Skipping the example sqlite-offsets: it needs SQLite (libsqlite3-dev)")
+endif()
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TESTS)
   list(APPEND examples embedded-test)
 endif()

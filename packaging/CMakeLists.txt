@@ -1,7 +1,6 @@
 # The files that `cmake --install` installs. Components are named after the Debian packages that contain them.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
-include(klamm_dependencies)
 include(klamm_pkg_config)
 
 # The ABI version of the shared libraries. Increment it in any release that removes an exported symbol or changes its meaning
@@ -69,7 +68,6 @@ if(KLAMM_BUILD_BROKER)
     set(httplib_module cpp-httplib)
     list(JOIN KLAMM_HTTPLIB_STATIC_LDFLAGS " " httplib_libs)  # Requires.private would pass httplib's macros on to every user
   else()
-    find_package(httplib REQUIRED)
     list(APPEND system_libraries httplib::httplib)
   endif()
   klamm_installed(klamm_broker_archive STATIC klamm_broker EXPORT broker OBJECTS ${broker_layers})

@@ -1,8 +1,3 @@
-include(klamm_dependencies)
-find_package(CLI11 REQUIRED)
-find_package(fmt REQUIRED)
-find_package(nlohmann_json REQUIRED)
-
 # Everything except main(), so that tests can link it. Tools that use internal headers have their own directories.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/manual_main.cc)
@@ -63,7 +58,6 @@ foreach(script klamm=bash _klamm=zsh klamm.fish=fish)
                      COMMAND klamm-cli completion ${shell} > ${completions}/${file} DEPENDS klamm-cli VERBATIM)
   list(APPEND scripts ${completions}/${file})
 endforeach()
-find_program(KLAMM_GZIP gzip REQUIRED)
 set(man ${CMAKE_CURRENT_BINARY_DIR}/man)
 add_custom_command(OUTPUT ${man}/klamm.1.gz COMMAND ${CMAKE_COMMAND} -E rm -rf ${man} COMMAND klamm-manual ${man}
                    COMMAND ${KLAMM_GZIP} -9nr ${man} DEPENDS klamm-manual VERBATIM)

@@ -1,5 +1,4 @@
 # Generates the protocol from schema/*.kdef: KLAMM_PROTOCOL_SOURCES and KLAMM_PROTOCOL_INCLUDE.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(KLAMM_PROTOCOL_INCLUDE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 
 set(klamm_codegen ${CMAKE_CURRENT_LIST_DIR}/../codegen)

@@ -1,13 +1,91 @@
-# The library's dependencies. packaging/klammConfig.cmake.in lists the ones that users of the static library must also link.
-find_package(Threads REQUIRED)
-find_package(fmt REQUIRED)
-find_package(tl-expected REQUIRED)
-find_package(ZLIB REQUIRED)
-find_package(OpenSSL REQUIRED)
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
-pkg_check_modules(DEFLATE REQUIRED IMPORTED_TARGET libdeflate)
-pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
-set_property(TARGET PkgConfig::RE2 PROPERTY INTERFACE_COMPILE_OPTIONS)  # -pthread would disable the precompiled headers
-find_package(Snappy REQUIRED)
+# Finds everything that the enabled parts need, and reports all that is missing in one message. The top-level CMakeLists.txt includes
+# this once, so every directory sees the imported targets. packaging/klammConfig.cmake.in lists the libraries that users of the
+# static library must also link.
+set(klamm_missing_names "")
+set(klamm_missing_packages "")
+
+# klamm_require(NAME DEBIAN_PACKAGE CONDITION...): reports NAME as missing unless CONDITION holds.
+macro(klamm_require name package)
+  if(NOT (${ARGN}))
+    string(APPEND klamm_missing_names "  ${name} (${package})\n")
+    string(APPEND klamm_missing_packages " ${package}")
+  endif()
+endmacro()
+
+# klamm_require_module(NAME DEBIAN_PACKAGE PREFIX MODULE): requires a pkg-config module, as the target PkgConfig::PREFIX.
+macro(klamm_require_module name package prefix module)
+  if(PKG_CONFIG_FOUND)
+    pkg_check_modules(${prefix} QUIET IMPORTED_TARGET ${module})
+    klamm_require(${name} ${package} TARGET PkgConfig::${prefix})
+  else()
+    klamm_require("${name}, which cannot be found without pkg-config" ${package} FALSE)
+  endif()
+endmacro()
+
+# vcpkg and Conan ship Asio with a CMake package. Debian ships only the headers.
+find_package(asio CONFIG QUIET)
+if(NOT TARGET asio::asio)
+  find_path(KLAMM_ASIO_INCLUDE_DIR asio.hpp DOC "The directory that contains asio.hpp")
+  if(EXISTS "${KLAMM_ASIO_INCLUDE_DIR}/asio.hpp")
+    add_library(asio::asio INTERFACE IMPORTED)
+    target_include_directories(asio::asio INTERFACE ${KLAMM_ASIO_INCLUDE_DIR})
+  endif()
+endif()
+klamm_require(Asio libasio-dev TARGET asio::asio)
+
+find_package(Threads REQUIRED)  # part of the C library
+find_package(fmt QUIET)
+klamm_require(fmt libfmt-dev TARGET fmt::fmt)
+find_package(tl-expected QUIET)
+klamm_require(tl-expected libexpected-dev TARGET tl::expected)
+find_package(OpenSSL QUIET)
+klamm_require(OpenSSL libssl-dev TARGET OpenSSL::SSL)
+find_package(ZLIB QUIET)
+klamm_require(zlib zlib1g-dev TARGET ZLIB::ZLIB)
+find_package(Snappy QUIET)
+klamm_require(Snappy libsnappy-dev TARGET Snappy::snappy)
+find_package(Python3 QUIET COMPONENTS Interpreter)
+klamm_require("Python 3" python3 Python3_Interpreter_FOUND)
+find_package(PkgConfig QUIET)
+klamm_require(pkg-config pkg-config PKG_CONFIG_FOUND)
+klamm_require_module(zstd libzstd-dev ZSTD libzstd)
+klamm_require_module(LZ4 liblz4-dev LZ4 liblz4)
+klamm_require_module(libdeflate libdeflate-dev DEFLATE libdeflate)
+klamm_require_module(RE2 libre2-dev RE2 re2)
+
+if(KLAMM_BUILD_BROKER OR KLAMM_BUILD_TOOLS OR KLAMM_BUILD_TESTS)
+  find_package(CLI11 QUIET)
+  klamm_require(CLI11 libcli11-dev TARGET CLI11::CLI11)
+  find_package(nlohmann_json QUIET)
+  klamm_require(nlohmann-json nlohmann-json3-dev TARGET nlohmann_json::nlohmann_json)
+endif()
+if(KLAMM_BUILD_BROKER)
+  # vcpkg and Conan ship cpp-httplib as a header with a CMake package. Debian ships a shared library with a pkg-config file.
+  find_package(httplib QUIET)
+  if(NOT TARGET httplib::httplib)
+    klamm_require_module(cpp-httplib libcpp-httplib-dev KLAMM_HTTPLIB cpp-httplib)
+  endif()
+endif()
+if(KLAMM_BUILD_TOOLS)
+  find_program(KLAMM_GZIP gzip)
+  klamm_require(gzip gzip KLAMM_GZIP)
+endif()
+if(KLAMM_BUILD_TESTS)
+  find_package(GTest QUIET)
+  klamm_require(GoogleTest libgtest-dev TARGET GTest::gtest)
+  klamm_require(GoogleMock libgmock-dev TARGET GTest::gmock)
+endif()
+if(KLAMM_BUILD_EXAMPLES)
+  find_package(SQLite3 QUIET)  # optional: only one example uses it
+endif()
+
+if(klamm_missing_packages)
+  message(FATAL_ERROR "Klamm cannot find these dependencies:\n${klamm_missing_names}"
+                      "On Debian, install them with:\n  sudo apt-get install${klamm_missing_packages}\n")
+endif()
+
+foreach(module RE2 KLAMM_HTTPLIB)
+  if(TARGET PkgConfig::${module})  # their options, such as -pthread, would disable the precompiled headers
+    set_property(TARGET PkgConfig::${module} PROPERTY INTERFACE_COMPILE_OPTIONS)
+  endif()
+endforeach()

@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -19,8 +20,9 @@ VERSION = re.search(r"project\(klamm VERSION (\S+)", (ROOT / "CMakeLists.txt").r
 LIBRARIES = {"fmt": ("fmt", "fmt"), "tl-expected": ("tl-expected", "tl-expected"), "ZLIB": ("zlib", "zlib"), "OpenSSL": ("openssl", "openssl"),
              "ZSTD": ("zstd", "zstd"), "LZ4": ("lz4", "lz4"), "DEFLATE": ("libdeflate", "libdeflate"), "RE2": ("re2", "re2"), "Snappy": ("snappy", "snappy"),
              "CLI11": ("cli11", "cli11"), "nlohmann_json": ("nlohmann-json", "nlohmann_json"),
-             "httplib": ("cpp-httplib", "cpp-httplib"), "KLAMM_HTTPLIB": ("cpp-httplib", "cpp-httplib")}
+             "httplib": ("cpp-httplib", "cpp-httplib"), "KLAMM_HTTPLIB": ("cpp-httplib", "cpp-httplib"), "asio": ("asio", "asio")}
 OF_THE_SYSTEM = {"Threads", "PkgConfig", "Python3"}
+NOT_PACKAGED = {"GTest", "SQLite3"}  # the recipes build neither tests nor examples
 
 
 class Recipes(unittest.TestCase):
@@ -37,10 +39,10 @@ class Recipes(unittest.TestCase):
             self.assertRegex(known, rf"(option|set)\({option} ")
 
     def test_recipes_require_every_build_dependency(self):
-        files = [ROOT / "libclient" / "cmake" / "klamm_dependencies.cmake", ROOT / "broker-ref" / "CMakeLists.txt", ROOT / "tools" / "CMakeLists.txt"]
+        files = [ROOT / "libclient" / "cmake" / "klamm_dependencies.cmake", *(ROOT / part / "CMakeLists.txt" for part in (".", "libclient", "broker-ref", "tools"))]
         text = "".join(path.read_text() for path in files)
-        wanted = set(re.findall(r"find_package\((\S+)|pkg_check_modules\((\S+)", text))
-        wanted = {a or b for a, b in wanted} - OF_THE_SYSTEM
+        wanted = set(re.findall(r"^ *(?:find_package\(|pkg_check_modules\(|klamm_require_module\(\S+ \S+ )([\w-]+)", text, re.M))
+        wanted -= OF_THE_SYSTEM | NOT_PACKAGED
         self.assertEqual(wanted, set(LIBRARIES))
         features = [feature["dependencies"] for feature in PORT["features"].values()]
         port = {entry if isinstance(entry, str) else entry["name"] for group in (PORT["dependencies"], *features) for entry in group}
@@ -48,7 +50,15 @@ class Recipes(unittest.TestCase):
         for name, (in_vcpkg, in_conan) in LIBRARIES.items():
             self.assertIn(in_vcpkg, port, name)
             self.assertIn(in_conan, recipe, name)
-        self.assertIn("asio", port & recipe)
+
+    def test_one_message_names_every_missing_package(self):
+        with tempfile.TemporaryDirectory() as empty:
+            hidden = ["-DCMAKE_DISABLE_FIND_PACKAGE_asio=ON", f"-DKLAMM_ASIO_INCLUDE_DIR={empty}", "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON"]
+            done = subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", empty, *hidden], capture_output=True, text=True)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertEqual(done.stderr.count("CMake Error"), 1, done.stderr)
+        self.assertIn("Asio (libasio-dev)", done.stderr)
+        self.assertIn("apt-get install libasio-dev libcli11-dev\n", done.stderr)
 
     def test_vcpkg_manifest_has_canonical_formatting(self):
         self.assertEqual((PACKAGING / "vcpkg" / "klamm" / "vcpkg.json").read_text(), json.dumps(PORT, indent=2) + "\n")
