@@ -1,8 +1,10 @@
 # Each example is one program that uses only the public headers. The tests of docs/guide/examples.md and
 # transactions.md run all of them except the demo.
-add_executable(klamm-demo demo/demo.cc)
-klamm_compile_settings(klamm-demo)
-target_link_libraries(klamm-demo PRIVATE klamm_producer klamm_consumer)  # ./dev demo need not build the admin client
+if(KLAMM_BUILD_BROKER)
+  add_executable(klamm-demo demo/demo.cc)
+  klamm_compile_settings(klamm-demo)
+  target_link_libraries(klamm-demo PRIVATE klamm_broker klamm_producer klamm_consumer)  # ./dev demo need not build the admin client
+endif()
 
 set(examples simple-producer simple-consumer commit-patterns graceful-shutdown worker-pool exactly-once)
 if(TARGET SQLite::SQLite3)

@@ -1,317 +1,259 @@
-// Sends real data through klamm-broker to a group of two consumers, and checks each partition against what was sent.
-// Prints one table. Run it with `./dev demo [FILE]`.
+// Sends a text through three replicated nodes, kills the leader halfway, and checks that every record arrived once and
+// in order. Run it with `./dev demo [FILE]`.
 
-#include <fcntl.h>
+#include <klamm/broker/embedded.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
-#include <spawn.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
-#include <functional>
-#include <iostream>
-#include <sstream>
+#include <cstring>
+#include <future>
+#include <memory>
+#include <stdexcept>
 #include <string>
-#include <thread>
-#include <vector>
-
-extern char** environ;
+#include <string_view>
 
 namespace {
 
 using namespace std::chrono_literals;
-using klamm::BytesView;
-using WallClock = std::chrono::steady_clock;
+using Clock = std::chrono::steady_clock;
+using klamm::broker::Embedded;
 
+constexpr const char* kUsage = R"(usage: klamm-demo [FILE]
+
+Sends each line of FILE as a record through three replicated nodes, kills the
+leader halfway, and checks that every record arrived once and in order.
+Without FILE, sends Debian's package database, repeated to 100 MB.
+
+example: ./dev demo /etc/services
+)";
 constexpr const char* kTopic = "demo";
-constexpr std::size_t kPartitions = 4;
 constexpr std::size_t kDefaultBytes = 100'000'000;
+constexpr std::size_t kMaxBytes = 1'000'000'000;  // the text stays in memory for the comparison
+constexpr std::size_t kMaxRecordBytes = 65'536;   // a binary file may have no line breaks
 
-std::atomic<pid_t> brokerPid = 0;
+// The report.
 
-/// Ends the demo, and the broker with it.
-[[noreturn]] void die(const std::string& why) {
-  if (const pid_t pid = brokerPid.exchange(0); pid != 0) kill(pid, SIGTERM);
-  std::fprintf(stderr, "demo: %s\n", why.c_str());
-  std::exit(1);
+const bool isTerminal = isatty(STDOUT_FILENO) != 0;
+const bool hasColor = isTerminal && std::getenv("NO_COLOR") == nullptr;
+const char* const clearLine = isTerminal ? "\r\033[K" : "";
+enum Color { Red = 31, Green = 32, Cyan = 36 };
+
+void report(Color color, const char* verb, const std::string& text, char end = '\n') {
+  if (hasColor)
+    std::printf("%s\033[1;%dm%9s\033[0m  %s%c", clearLine, color, verb, text.c_str(), end);
+  else
+    std::printf("%s%9s  %s%c", clearLine, verb, text.c_str(), end);
+  std::fflush(stdout);
 }
 
-double secondsSince(WallClock::time_point start) {
-  return std::chrono::duration<double>(WallClock::now() - start).count();
+std::string number(std::int64_t value) {
+  std::string digits = std::to_string(value);
+  for (auto at = std::ssize(digits) - 3; at > 0; at -= 3) digits.insert(digits.begin() + at, ',');
+  return digits;
 }
 
-/// Returns the user and system time that this process has used.
-double ownCpuSeconds() {
-  rusage usage{};
-  getrusage(RUSAGE_SELF, &usage);
-  const auto seconds = [](const timeval& time) {
-    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
-  };
-  return seconds(usage.ru_utime) + seconds(usage.ru_stime);
+std::string megabytes(std::uint64_t bytes) { return number(static_cast<std::int64_t>(bytes / 1'000'000)) + " MB"; }
+std::string milliseconds(Clock::duration time) { return number((time + 500us) / 1ms) + " ms"; }
+
+std::atomic<int> caughtSignal = 0;
+
+/// Shows the progress on a terminal. Throws after Ctrl-C, so that the cluster's destructor removes its data.
+void progress(const char* verb, std::int64_t done, std::int64_t total) {
+  if (caughtSignal != 0) throw std::runtime_error("interrupted");
+  if (isTerminal && done % 50'000 == 0) report(Cyan, verb, std::to_string(100 * done / total) + " %", '\r');
 }
 
-/// Runs klamm-broker as a child process on a free port with a temporary folder.
-class BrokerProcess {
- public:
-  explicit BrokerProcess(const std::string& program) {
-    int pipeEnds[2];
-    if (pipe2(pipeEnds, O_CLOEXEC) != 0) die("cannot create a pipe");
-    const std::string log = "/tmp/klamm-demo-broker-" + std::to_string(getuid()) + ".log";
-    posix_spawn_file_actions_t actions;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, pipeEnds[1], STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, log.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0644);
-    std::string name = program, port = "--port", zero = "0";
-    std::string partitions = "--override=num.partitions=" + std::to_string(kPartitions);
-    char* argv[] = {name.data(), port.data(), zero.data(), partitions.data(), nullptr};
-    const auto start = WallClock::now();
-    if (posix_spawn(&pid_, program.c_str(), &actions, nullptr, argv, environ) != 0) die("cannot start " + program);
-    posix_spawn_file_actions_destroy(&actions);
-    brokerPid = pid_;
-    close(pipeEnds[1]);
-    std::string line;
-    for (char c = 0; read(pipeEnds[0], &c, 1) == 1 && c != '\n';) line += c;
-    close(pipeEnds[0]);
-    startSeconds_ = secondsSince(start);
-    if (line.rfind("ready ", 0) != 0) die("klamm-broker did not start: it said '" + line + "'; its log is " + log);
-    address_ = line.substr(6);
-  }
-  BrokerProcess(const BrokerProcess&) = delete;
-  BrokerProcess& operator=(const BrokerProcess&) = delete;
-  ~BrokerProcess() {
-    brokerPid = 0;
-    kill(pid_, SIGTERM);
-    waitpid(pid_, nullptr, 0);
-  }
+// The input.
 
-  const std::string& address() const { return address_; }
-  double startSeconds() const { return startSeconds_; }
-
-  double cpuSeconds() const {
-    std::ifstream stat("/proc/" + std::to_string(pid_) + "/stat");
-    std::string text;
-    std::getline(stat, text);
-    std::istringstream fields(text.substr(text.rfind(')') + 2));
-    std::string word;
-    for (int i = 0; i < 11; ++i) fields >> word;  // skip the state and ten counters before utime
-    double user = 0, system = 0;
-    fields >> user >> system;
-    return (user + system) / static_cast<double>(sysconf(_SC_CLK_TCK));
-  }
-
-  /// Reads the resident or peak memory from /proc, in MB.
-  double memory(const std::string& field) const {
-    std::ifstream status("/proc/" + std::to_string(pid_) + "/status");
-    for (std::string word; status >> word;) {
-      double kilobytes = 0;
-      if (word == field + ":" && status >> kilobytes) return kilobytes / 1e3;
-    }
-    return 0;
-  }
-
- private:
-  pid_t pid_ = 0;
-  std::string address_;
-  double startSeconds_ = 0;
+struct Input {
+  std::string text;
+  std::int64_t records = 0;
 };
 
-/// Order-dependent fingerprint of the lines of one partition.
-struct Fingerprint {
-  std::uint64_t lines = 0;
-  std::uint64_t value = 14695981039346656037ULL;
-  void add(std::string_view line) {
-    ++lines;
-    value = (value ^ std::hash<std::string_view>()(line)) * 1099511628211ULL;
+/// Removes the next line from `text` and returns it.
+std::string_view takeRecord(std::string_view& text) {
+  std::string_view record = text.substr(0, kMaxRecordBytes);
+  if (const std::size_t end = record.find('\n'); end != std::string_view::npos) record = record.substr(0, end + 1);
+  text.remove_prefix(record.size());
+  return record;
+}
+
+std::string readFile(const std::string& path) {
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rb"), std::fclose);
+  std::string text;
+  for (char block[65'536]; file && text.size() < kMaxBytes;) {
+    const std::size_t size = std::fread(block, 1, std::min(sizeof block, kMaxBytes - text.size()), file.get());
+    if (size == 0) break;
+    text.append(block, size);
   }
-  friend bool operator==(const Fingerprint&, const Fingerprint&) = default;
-};
-using Fingerprints = std::vector<Fingerprint>;
-
-struct Phase {
-  double seconds = 0, clientCpu = 0, brokerCpu = 0;
-};
-
-/// Measures wall time and the CPU time of both processes, from construction to stop().
-class Stopwatch {
- public:
-  explicit Stopwatch(const BrokerProcess& broker)
-      : broker_(broker), start_(WallClock::now()), client_(ownCpuSeconds()), brokerCpu_(broker.cpuSeconds()) {}
-  Phase stop() const { return {secondsSince(start_), ownCpuSeconds() - client_, broker_.cpuSeconds() - brokerCpu_}; }
-
- private:
-  const BrokerProcess& broker_;
-  WallClock::time_point start_;
-  double client_, brokerCpu_;
-};
-
-/// Loads the user's file, or this machine's package database repeated to about 100 MB.
-std::string loadText(const char* path) {
-  std::ifstream file(path != nullptr ? path : "/var/lib/dpkg/status", std::ios::binary);
-  std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
-  if (!file || text.empty())
-    die(std::string("cannot read ") + (path != nullptr ? path : "/var/lib/dpkg/status") + ", or it is empty");
-  if (text.back() != '\n') text += '\n';
-  if (path == nullptr) {
-    const std::string once = text;
-    text.reserve(kDefaultBytes + once.size());
-    while (text.size() < kDefaultBytes) text += once;
-  }
+  if (!file || std::ferror(file.get()) != 0)
+    throw std::runtime_error("cannot read " + path + ": " + std::strerror(errno) + "; pass a readable FILE");
+  if (text.empty()) throw std::runtime_error(path + " is empty: pass a FILE with at least one line");
   return text;
 }
 
-template <class Use>
-void forEachLine(std::string_view text, Use use) {
-  while (!text.empty()) {
-    const std::size_t end = text.find('\n');
-    use(text.substr(0, end));
-    text.remove_prefix(end + 1);
-  }
+/// Reads a file and repeats it until it has `minBytes`, and a record for each side of the kill.
+Input load(const std::string& path, std::size_t minBytes) {
+  Input input{readFile(path)};
+  std::string source = input.text.size() == kMaxBytes ? "the start of " + path : path;
+  if (input.text.size() < kMaxBytes && input.text.back() != '\n') input.text += '\n';
+  for (std::string_view rest = input.text; !rest.empty(); takeRecord(rest)) ++input.records;
+
+  const std::size_t size = input.text.size();
+  std::int64_t copies = 1;
+  for (; input.text.size() < minBytes || input.records * copies < 2; ++copies) input.text.append(input.text, 0, size);
+  input.records *= copies;
+  if (copies > 1) source = number(copies) + " copies of " + source;
+  if (input.text.size() >= 1'000'000) source += " (" + megabytes(input.text.size()) + ")";
+  report(Green, "Loaded", number(input.records) + " records from " + source);
+  return input;
 }
 
-/// Shows a progress line, but only on a terminal.
-void progress(const char* what, std::uint64_t done, std::uint64_t of) {
-  static const bool terminal = isatty(STDERR_FILENO) != 0;
-  if (terminal)
-    std::fprintf(stderr, "\r%s %3.0f %%%s", what,
-                 of == 0 ? 100.0 : 100.0 * static_cast<double>(done) / static_cast<double>(of),
-                 done == of ? "\r              \r" : "");
+void requireDiskSpace(const std::string& directory, const Input& input) {
+  constexpr std::uint64_t kRecordOverhead = 20;  // bytes for the key and the record's header
+  const std::uint64_t needed = 3 * (input.text.size() + kRecordOverhead * static_cast<std::uint64_t>(input.records));
+  struct statvfs disk = {};
+  if (statvfs(directory.c_str(), &disk) != 0 || disk.f_bavail * disk.f_frsize >= needed) return;
+  throw std::runtime_error("three replicas need " + megabytes(needed) + " in " + directory +
+                           ": pass a smaller FILE, or set TMPDIR to a disk with more space");
 }
 
-/// Sends every line. Callbacks run in order within a partition, so they compute the fingerprints.
-Fingerprints produce(const std::string& bootstrap, std::string_view text, std::uint64_t lines) {
-  Fingerprints sent(kPartitions);
-  klamm::Producer<std::string_view, std::string_view> producer(
-      klamm::Config{{"bootstrap.servers", bootstrap}, {"client.id", "demo"}});
-  std::uint64_t count = 0;
-  forEachLine(text, [&](std::string_view line) {
-    producer.send({.topic = kTopic, .value = line},
-                  [&sent, line](const klamm::RecordMetadata& where, const klamm::Error& error) {
-                    if (error) die("a record was not accepted: " + error.message());
-                    sent.at(static_cast<std::size_t>(where.partition)).add(line);
-                  });
-    if (++count % 65536 == 0) progress("producing", count, lines);
-  });
-  producer.close();
-  progress("producing", lines, lines);
-  return sent;
-}
+// The demo.
 
-/// One member of the group. It joins before any records exist, so no rebalance interrupts the reading.
-class Member {
+/// Sends the records in order, each with its number as the key.
+class Sender {
  public:
-  explicit Member(const std::string& bootstrap)
-      : consumer_(klamm::Config{{"bootstrap.servers", bootstrap},
-                                {"group.id", "demo"},
-                                {"auto.offset.reset", "earliest"},
-                                {"heartbeat.interval.ms", "100"},
-                                {"client.id", "demo"}}) {
-    consumer_.subscribe({kTopic});
-  }
+  Sender(const std::string& servers, const Input& input)
+      : rest_(input.text),
+        total_(input.records),
+        producer_({{"bootstrap.servers", servers}, {"acks", "all"}, {"batch.size", "262144"}}) {}
 
-  /// Polls once. Returns true if this member owns its half of the partitions.
-  bool join() {
-    for ([[maybe_unused]] const auto& record : consumer_.poll(10ms)) die("there was a record before any was sent");
-    return consumer_.assignment().size() == kPartitions / 2;
-  }
-
-  /// Reads until all members together have read every line.
-  void consume(std::uint64_t lines, std::atomic<std::uint64_t>& read, Fingerprints& got) {
-    const auto deadline = WallClock::now() + 120s;
-    while (read.load() < lines) {
-      if (WallClock::now() > deadline)
-        die("only " + std::to_string(read.load()) + " of " + std::to_string(lines) + " records came within 120 s");
-      std::uint64_t fresh = 0;
-      for (const auto& record : consumer_.poll(100ms)) {
-        got.at(static_cast<std::size_t>(record.partition)).add(klamm::asText(record.value.value_or(BytesView())));
-        ++fresh;
-      }
-      if (fresh != 0) progress("consuming", read += fresh, lines);
+  /// Sends the records before number `end` and waits for their acknowledgements. Returns the longest gap between two
+  /// acknowledgements, starting with the last one of the previous call.
+  Clock::duration sendUpTo(std::int64_t end) {
+    longestGap_ = {};
+    while (next_ < end && !hasFailed_) {
+      producer_.send({.topic = kTopic, .key = next_, .value = takeRecord(rest_)},
+                     [this](const klamm::RecordMetadata&, const klamm::Error& error) { onAcknowledged(error); });
+      progress("Sending", next_++, total_);
     }
-    consumer_.close();
+    producer_.flush();
+    if (hasFailed_) throw std::runtime_error("cannot send a record: " + firstError_);
+    return longestGap_;
   }
 
  private:
-  klamm::Consumer<BytesView, BytesView> consumer_;
+  void onAcknowledged(const klamm::Error& error) {
+    if (error) {
+      if (!hasFailed_.exchange(true)) firstError_ = error.message();
+      return;
+    }
+    const auto now = Clock::now();
+    longestGap_ = std::max(longestGap_, now - lastAcknowledged_);
+    lastAcknowledged_ = now;
+  }
+
+  std::string_view rest_;
+  std::int64_t total_;
+  std::int64_t next_ = 0;
+  Clock::time_point lastAcknowledged_ = Clock::now();
+  Clock::duration longestGap_ = {};
+  std::atomic<bool> hasFailed_ = false;
+  std::string firstError_;
+  klamm::Producer<std::int64_t, std::string_view> producer_;  // last, because its callbacks use the other members
 };
 
-/// Waits until each member owns two partitions.
-void joinGroup(Member& one, Member& other) {
-  const auto deadline = WallClock::now() + 30s;
-  for (bool joined = false; !joined;) {
-    if (WallClock::now() > deadline) die("the group of two did not form within 30 s");
-    const bool oneReady = one.join(), otherReady = other.join();
-    joined = oneReady && otherReady;
+/// Waits until the leader has replicated a write, and kills it before it can respond.
+void killLeader(Embedded& cluster) {
+  const int leader = cluster.awaitHeld("Produce");
+  cluster.kill(leader);
+  report(Red, "Killed", "node " + number(leader) + ", the leader, between a write and its acknowledgement");
+  report(Red, "", "(a simulated crash: its threads stop without a flush or a handover)");
+}
+
+void produce(Embedded& cluster, const Input& input) {
+  Sender sender(cluster.bootstrapServers(), input);
+  const auto start = Clock::now();
+  sender.sendUpTo(input.records / 2);
+  report(Green, "Sent", "the first half with acks=all in " + milliseconds(Clock::now() - start));
+
+  cluster.holdResponses("Produce");
+  auto killed = std::async(std::launch::async, killLeader, std::ref(cluster));
+  const Clock::duration pause = sender.sendUpTo(input.records);
+  killed.get();
+  const int leader = cluster.leader(kTopic, 0);
+  report(Green, "Resumed",
+         "on node " + number(leader) + " after a pause of " + milliseconds(pause) + ", and sent the rest");
+}
+
+/// Reads the whole partition and compares each record with the one that was sent.
+void verify(const std::string& servers, const Input& input) {
+  klamm::Consumer<std::int64_t, std::string_view> consumer(
+      {{"bootstrap.servers", servers}, {"auto.offset.reset", "earliest"}});
+  const klamm::TopicPartition partition{kTopic, 0};
+  consumer.assign({partition});
+  const std::int64_t end = consumer.endOffsets({partition}).at(partition);
+  std::string_view rest = input.text;
+  std::int64_t received = 0;
+  for (auto deadline = Clock::now() + 30s; consumer.position(partition) < end && caughtSignal == 0;) {
+    if (Clock::now() > deadline) throw std::runtime_error("record " + number(received) + " did not arrive within 30 s");
+    const std::int64_t before = received;
+    for (const auto& record : consumer.poll(100ms)) {
+      if (record.key != received)
+        throw std::runtime_error("expected record " + number(received) + ", got " + number(record.key.value_or(-1)));
+      if (record.value != takeRecord(rest)) throw std::runtime_error("record " + number(received) + " has changed");
+      progress("Reading", received++, input.records);
+    }
+    if (received > before) deadline = Clock::now() + 30s;
   }
+  if (received != input.records)
+    throw std::runtime_error("sent " + number(input.records) + " records, but received " + number(received));
+  report(Green, "Verified", "all " + number(received) + " records arrived once and in order");
 }
 
-void printRow(const char* what, const Phase& phase, std::uint64_t lines, std::size_t bytes) {
-  const auto count = static_cast<double>(lines);
-  std::printf("%-9s %10llu %9.1f %12.0f %14.0f %14.0f\n", what, static_cast<unsigned long long>(lines),
-              static_cast<double>(bytes) / 1e6 / phase.seconds, count / phase.seconds, phase.clientCpu / count * 1e9,
-              phase.brokerCpu / count * 1e9);
-}
-
-void compare(const Fingerprints& sent, const Fingerprints& got) {
-  for (std::size_t p = 0; p < kPartitions; ++p) {
-    if (sent[p] == got[p]) continue;
-    die("partition " + std::to_string(p) + ": sent " + std::to_string(sent[p].lines) + " records, received " +
-        std::to_string(got[p].lines) + ", and they are not the same");
-  }
-}
-
-void demo(const std::string& folder, const char* path) {
-  const std::string text = loadText(path);
-  const auto lines = static_cast<std::uint64_t>(std::count(text.begin(), text.end(), '\n'));
-  const BrokerProcess broker(folder + "/klamm-broker");
-  const double idleMemory = broker.memory("VmRSS");
-
-  // The broker creates the topic when the consumers subscribe.
-  Member one(broker.address()), other(broker.address());
-  joinGroup(one, other);
-
-  const Stopwatch producing(broker);
-  const Fingerprints sent = produce(broker.address(), text, lines);
-  const Phase produced = producing.stop();
-
-  Fingerprints got(kPartitions);  // each partition has one owner, so each element has one writer
-  std::atomic<std::uint64_t> read = 0;
-  const Stopwatch consuming(broker);
-  std::thread otherThread([&] { other.consume(lines, read, got); });
-  one.consume(lines, read, got);
-  otherThread.join();
-  const Phase consumed = consuming.stop();
-  compare(sent, got);
-
-  const std::size_t bytes = text.size() - lines;
-  std::printf("%-9s %10s %9s %12s %14s %14s\n", "", "records", "MB/s", "records/s", "client ns/rec", "broker ns/rec");
-  printRow("produce", produced, lines, bytes);
-  printRow("consume", consumed, lines, bytes);
-  std::printf("broker: ready after %.1f ms; memory %.1f MB idle, %.1f MB at most. ", broker.startSeconds() * 1e3,
-              idleMemory, broker.memory("VmHWM"));
-  std::printf("All %zu partitions arrived as they were sent.\n", kPartitions);
+void demo(const Input& input) {
+  const auto start = Clock::now();
+  auto cluster =
+      Embedded::start({.brokers = 3, .config = {{"default.replication.factor", "3"}, {"min.insync.replicas", "2"}}});
+  report(Green, "Started", "3 nodes inside this process in " + milliseconds(Clock::now() - start));
+  report(Green, "", "(one partition, 3 replicas, min.insync.replicas=2)");
+  requireDiskSpace(cluster.dataFolder(), input);
+  produce(cluster, input);
+  verify(cluster.bootstrapServers(), input);
+  std::printf("\nNext, start a broker on localhost:9092 for any Kafka client, or run the tests:\n\n");
+  report(Cyan, "Broker", "./dev build klamm-broker && build/release/bin/klamm-broker");
+  report(Cyan, "Tests", "./dev test");
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc > 2 || (argc == 2 && std::string_view(argv[1]).substr(0, 1) == "-")) {
-    std::fprintf(stderr, "usage: klamm-demo [FILE]\nexample: klamm-demo /etc/services\n");
-    return 2;
+  const std::string_view argument = argc > 1 ? argv[1] : "";
+  if (argc > 2 || argument.starts_with('-')) {
+    const bool isHelp = argument == "--help" || argument == "-h";
+    std::fputs(kUsage, isHelp ? stdout : stderr);
+    return isHelp ? 0 : 2;
   }
-  const std::string program = argv[0];
-  const std::size_t slash = program.rfind('/');
   try {
-    demo(slash == std::string::npos ? "." : program.substr(0, slash), argc == 2 ? argv[1] : nullptr);
+    const Input input = argc > 1 ? load(argv[1], 0) : load("/var/lib/dpkg/status", kDefaultBytes);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, [](int caught) { caughtSignal = caught; });
+    std::signal(SIGPIPE, SIG_IGN);  // a closed pipe must not skip the cleanup either
+    demo(input);
   } catch (const std::exception& failure) {
-    die(failure.what());
+    std::fputs(clearLine, stdout);
+    std::fflush(stdout);
+    std::fprintf(stderr, "klamm-demo: %s\n", caughtSignal != 0 ? "interrupted" : failure.what());
+    return caughtSignal != 0 ? 128 + caughtSignal : 1;
   }
   return 0;
 }
