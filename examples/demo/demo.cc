@@ -130,13 +130,19 @@ void requireDiskSpace(const std::string& directory, const Input& input) {
 
 // The demo.
 
+klamm::Config clientConfig(const Embedded& cluster, klamm::Config config) {
+  config.set("bootstrap.servers", cluster.bootstrapServers());
+  config.setLogger([](klamm::LogLevel, std::string_view) {});  // the clients would warn about the dead node
+  return config;
+}
+
 /// Sends the records in order, each with its number as the key.
 class Sender {
  public:
-  Sender(const std::string& servers, const Input& input)
+  Sender(const Embedded& cluster, const Input& input)
       : rest_(input.text),
         total_(input.records),
-        producer_({{"bootstrap.servers", servers}, {"acks", "all"}, {"batch.size", "262144"}}) {}
+        producer_(clientConfig(cluster, {{"acks", "all"}, {"batch.size", "262144"}})) {}
 
   /// Sends the records before number `end` and waits for their acknowledgements. Returns the longest gap between two
   /// acknowledgements, starting with the last one of the previous call.
@@ -182,13 +188,16 @@ void killLeader(Embedded& cluster) {
 }
 
 void produce(Embedded& cluster, const Input& input) {
-  Sender sender(cluster.bootstrapServers(), input);
+  Sender sender(cluster, input);
   const auto start = Clock::now();
-  sender.sendUpTo(input.records / 2);
-  report(Green, "Sent", "the first half with acks=all in " + milliseconds(Clock::now() - start));
+  const std::int64_t half = input.records / 2;
+  sender.sendUpTo(half);
+  const Clock::duration time = Clock::now() - start;
+  const std::string rate = half >= 100'000 ? " (" + number(half * 1s / time) + " records/s)" : "";
+  report(Green, "Sent", "the first half with acks=all in " + milliseconds(time) + rate);
 
   cluster.holdResponses("Produce");
-  auto killed = std::async(std::launch::async, killLeader, std::ref(cluster));
+  auto killed = std::async(std::launch::async, [&cluster] { killLeader(cluster); });
   const Clock::duration pause = sender.sendUpTo(input.records);
   killed.get();
   const int leader = cluster.leader(kTopic, 0);
@@ -197,11 +206,11 @@ void produce(Embedded& cluster, const Input& input) {
 }
 
 /// Reads the whole partition and compares each record with the one that was sent.
-void verify(const std::string& servers, const Input& input) {
-  klamm::Consumer<std::int64_t, std::string_view> consumer(
-      {{"bootstrap.servers", servers}, {"auto.offset.reset", "earliest"}});
+void verify(const Embedded& cluster, const Input& input) {
+  klamm::Consumer<std::int64_t, std::string_view> consumer(clientConfig(cluster, {}));
   const klamm::TopicPartition partition{kTopic, 0};
   consumer.assign({partition});
+  consumer.seek(partition, 0);
   const std::int64_t end = consumer.endOffsets({partition}).at(partition);
   std::string_view rest = input.text;
   std::int64_t received = 0;
@@ -229,7 +238,7 @@ void demo(const Input& input) {
   report(Green, "", "(one partition, 3 replicas, min.insync.replicas=2)");
   requireDiskSpace(cluster.dataFolder(), input);
   produce(cluster, input);
-  verify(cluster.bootstrapServers(), input);
+  verify(cluster, input);
   std::printf("\nNext, start a broker on localhost:9092 for any Kafka client, or run the tests:\n\n");
   report(Cyan, "Broker", "./dev build klamm-broker && build/release/bin/klamm-broker");
   report(Cyan, "Tests", "./dev test");

@@ -61,4 +61,8 @@ klamm_test(docs.api TIER full NEEDS doxygen COMMAND ${python} ${pages}/api_refer
 
 if(KLAMM_BUILD_EXAMPLES)
   klamm_test(examples.embedded-test TIER full TARGETS embedded-test COMMAND embedded-test)
+  # CTest ignores the exit code of a test that has an expected output, so the shell prints it.
+  klamm_test(examples.demo TIER full TARGETS klamm-demo
+             COMMAND sh -c [["$0" "$1" && echo "exit code 0"]] $<TARGET_FILE:klamm-demo> ${PROJECT_SOURCE_DIR}/LICENSE
+             PROPERTIES PASS_REGULAR_EXPRESSION "Killed  node [1-3].* pause of [0-9,]+ ms.* all [0-9]+ records arrived once and in order.*exit code 0")
 endif()
