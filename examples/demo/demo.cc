@@ -21,6 +21,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <thread>
 
 namespace {
 
@@ -98,7 +99,7 @@ std::string readFile(const std::string& path) {
   }
   if (!file || std::ferror(file.get()) != 0)
     throw std::runtime_error("cannot read " + path + ": " + std::strerror(errno) + "; pass a readable FILE");
-  if (text.empty()) throw std::runtime_error(path + " is empty: pass a FILE with at least one line");
+  if (text.empty()) throw std::runtime_error("cannot send " + path + ": it is empty; pass a FILE with some text");
   return text;
 }
 
@@ -237,6 +238,9 @@ void demo(const Input& input) {
   report(Green, "Started", "3 nodes inside this process in " + milliseconds(Clock::now() - start));
   report(Green, "", "(one partition, 3 replicas, min.insync.replicas=2)");
   requireDiskSpace(cluster.dataFolder(), input);
+  // The nodes notice a crash immediately only once they have connected to each other. A tiny input would be too fast
+  // for that, and the pause would last until broker.session.timeout.ms.
+  std::this_thread::sleep_for(250ms);
   produce(cluster, input);
   verify(cluster, input);
   std::printf("\nNext, start a broker on localhost:9092 for any Kafka client, or run the tests:\n\n");
