@@ -81,7 +81,7 @@ TEST_F(TransactionalProduce, RejectsAPlainBatchDuringATransaction) {
   EXPECT_EQ(produce(produceRequest(plain)).errorCode, ErrorCode::InvalidTxnState);
 }
 
-TEST_F(TransactionalProduce, Trap1LateRequestsCannotJoinTheNextTransaction) {
+TEST_F(TransactionalProduce, LateRequestsCannotJoinTheNextTransaction) {
   const Identity late = producer_;
   EXPECT_EQ(write(producer_), ErrorCode::None);
   finish(producer_, kCommit);
@@ -94,7 +94,7 @@ TEST_F(TransactionalProduce, Trap1LateRequestsCannotJoinTheNextTransaction) {
   EXPECT_EQ(log(), "data@0 COMMIT@1 data@1");
 }
 
-TEST_F(TransactionalProduce, Trap1V2StartsEachEpochAtSequenceZero) {
+TEST_F(TransactionalProduce, V2StartsEachEpochAtSequenceZero) {
   EXPECT_EQ(write(producer_, 3), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(write(producer_, 0), ErrorCode::None);
   finish(producer_, kCommit);
@@ -102,7 +102,7 @@ TEST_F(TransactionalProduce, Trap1V2StartsEachEpochAtSequenceZero) {
   EXPECT_EQ(write(producer_, 0), ErrorCode::None);
 }
 
-TEST_F(TransactionalProduce, Trap1V1RejectsALateBatchAfterTheMarker) {
+TEST_F(TransactionalProduce, V1RejectsALateBatchAfterTheMarker) {
   append();
   EXPECT_EQ(addPartition(producer_), ErrorCode::None);
   EXPECT_EQ(write(producer_, 3, kProduceV1), ErrorCode::None) << "V1 may start at any sequence";

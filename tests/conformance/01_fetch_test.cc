@@ -83,7 +83,7 @@ TEST_F(TransactionalFetch, AMarkerSmallerThanMinBytesStillWakesAWaitingFetch) {
   EXPECT_EQ(batchesOf(consumer.receive<protocol::FetchRequest>(12).responses.at(0).partitions.at(0)).size(), 6U);
 }
 
-TEST_F(TransactionalFetch, Trap7TheOldestTransactionHoldsTheLastStableOffsetButNotBelowTheLogStart) {
+TEST_F(TransactionalFetch, TheOldestTransactionHoldsTheLastStableOffsetButNotBelowTheLogStart) {
   Identity second = newProducer();
   append();
   EXPECT_EQ(write(producer_), ErrorCode::None);

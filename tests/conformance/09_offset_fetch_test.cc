@@ -89,7 +89,7 @@ TEST_F(OffsetFetch, ReportsAnUnknownTopicId) {
 
 class TransactionalOffsetFetch : public Transactions {};
 
-TEST_F(TransactionalOffsetFetch, Trap9APendingOffsetIsUnstableEvenAfterItsMemberLeaves) {
+TEST_F(TransactionalOffsetFetch, APendingOffsetIsUnstableEvenAfterItsMemberLeaves) {
   const std::string member = stableMember();
   EXPECT_EQ(commit(member, 1), ErrorCode::None);
   auto request = offsetRequest(producer_, 9);

@@ -53,7 +53,7 @@ TEST_F(InitProducerId, IgnoresTheIdentityIfTheTransactionalIdIsUnknown) {
   EXPECT_EQ(response.producerEpoch, 0);
 }
 
-TEST_F(InitProducerId, Trap6ReportsFencingFromVersion4) {
+TEST_F(InitProducerId, ReportsFencingFromVersion4) {
   EXPECT_EQ(init({producer_.name}).producerEpoch, 1);
   for (std::int16_t version = 3; version <= 5; ++version) {
     SCOPED_TRACE(version);

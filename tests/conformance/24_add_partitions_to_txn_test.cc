@@ -27,7 +27,7 @@ TEST_F(AddPartitionsToTxn, AddsNothingIfOnePartitionIsUnknown) {
   EXPECT_EQ(state(), "Empty");
 }
 
-TEST_F(AddPartitionsToTxn, Trap6RejectsAWrongIdentityAndReportsFencingFromVersion2) {
+TEST_F(AddPartitionsToTxn, RejectsAWrongIdentityAndReportsFencingFromVersion2) {
   for (std::int16_t version = 0; version <= 5; ++version) {
     SCOPED_TRACE(version);
     EXPECT_EQ(addPartition(producer_.withName(""), version), ErrorCode::InvalidRequest);

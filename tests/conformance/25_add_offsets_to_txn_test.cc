@@ -18,7 +18,7 @@ TEST_F(AddOffsetsToTxn, AddsTheGroupsPartitionInEveryVersion) {
   }
 }
 
-TEST_F(AddOffsetsToTxn, Trap6RejectsAWrongIdentityAndReportsFencingFromVersion2) {
+TEST_F(AddOffsetsToTxn, RejectsAWrongIdentityAndReportsFencingFromVersion2) {
   for (std::int16_t version = 0; version <= 4; ++version) {
     SCOPED_TRACE(version);
     EXPECT_EQ(addOffsets(producer_.withName(""), version), ErrorCode::InvalidRequest);

@@ -71,7 +71,7 @@ TEST_F(EndTxn, StoresEachState) {
                   "v1 status=5 epoch=2 client=2 topics=0 started", "v1 status=0 epoch=3 client=2"));
 }
 
-TEST_F(EndTxn, Trap6RejectsAWrongIdentityAndReportsFencingFromVersion2) {
+TEST_F(EndTxn, RejectsAWrongIdentityAndReportsFencingFromVersion2) {
   EXPECT_EQ(addPartition(producer_), ErrorCode::None);
   for (std::int16_t version = 0; version <= 5; ++version) {
     SCOPED_TRACE(version);
@@ -86,7 +86,7 @@ TEST_F(EndTxn, Trap6RejectsAWrongIdentityAndReportsFencingFromVersion2) {
   }
 }
 
-TEST_F(EndTxn, Trap4ARetrySucceedsOnlyWithTheSameDecision) {
+TEST_F(EndTxn, ARetrySucceedsOnlyWithTheSameDecision) {
   for (std::int16_t version = 4; version <= 5; ++version) {
     SCOPED_TRACE(version);
     for (const bool decision : {kCommit, kAbort}) {
@@ -103,7 +103,7 @@ TEST_F(EndTxn, Trap4ARetrySucceedsOnlyWithTheSameDecision) {
   EXPECT_EQ(log(), "COMMIT@0 ABORT@0 COMMIT@1 ABORT@2");
 }
 
-TEST_F(EndTxn, Trap4OnlyAV2AbortMayEndAnEmptyTransactionAndItBumpsTheEpoch) {
+TEST_F(EndTxn, OnlyAV2AbortMayEndAnEmptyTransactionAndItBumpsTheEpoch) {
   EXPECT_EQ(endTxn(producer_, kCommit, kEndTxnV1).errorCode, ErrorCode::InvalidTxnState);
   EXPECT_EQ(endTxn(producer_, kAbort, kEndTxnV1).errorCode, ErrorCode::InvalidTxnState);
   for (const int epoch : {1, 2}) {
@@ -118,13 +118,13 @@ TEST_F(EndTxn, Trap4OnlyAV2AbortMayEndAnEmptyTransactionAndItBumpsTheEpoch) {
   EXPECT_EQ(producer_.epoch, 4);
 }
 
-TEST_F(EndTxn, Trap4AFencedInstanceIsNotMistakenForARetry) {
+TEST_F(EndTxn, AFencedInstanceIsNotMistakenForARetry) {
   EXPECT_EQ(init({producer_.name}).producerEpoch, 1);
   EXPECT_EQ(endTxn(producer_, kAbort).errorCode, ErrorCode::ProducerFenced);
   EXPECT_EQ(endTxn(producer_, kCommit).errorCode, ErrorCode::ProducerFenced);
 }
 
-TEST_F(EndTxn, Trap6AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
+TEST_F(EndTxn, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
   const Identity v1 = newProducer(1);
   const Identity v2 = newProducer(1);
   EXPECT_EQ(addPartition(v1, 3), ErrorCode::None);

@@ -45,7 +45,7 @@ TEST_F(WriteTxnMarkers, HandlesUnknownPartitionsAndEmptyRequests) {
   EXPECT_EQ(client_.call(protocol::WriteTxnMarkersRequest(), 1).markers.size(), 0U);
 }
 
-TEST_F(WriteTxnMarkers, Trap5FencesOlderCoordinatorsAndProducers) {
+TEST_F(WriteTxnMarkers, FencesOlderCoordinatorsAndProducers) {
   EXPECT_EQ(mark({.epoch = 3, .coordinatorEpoch = 5}), ErrorCode::None);
   EXPECT_EQ(mark({.epoch = 3, .coordinatorEpoch = 4}), ErrorCode::TransactionCoordinatorFenced);
   EXPECT_EQ(mark({.epoch = 4, .coordinatorEpoch = 4}), ErrorCode::TransactionCoordinatorFenced);
@@ -55,7 +55,7 @@ TEST_F(WriteTxnMarkers, Trap5FencesOlderCoordinatorsAndProducers) {
   EXPECT_EQ(log(), "ABORT@3 ABORT@3");
 }
 
-TEST_F(WriteTxnMarkers, Trap5AV2MarkerNeedsANewEpochUnlessNothingIsOpen) {
+TEST_F(WriteTxnMarkers, AV2MarkerNeedsANewEpochUnlessNothingIsOpen) {
   EXPECT_EQ(write(producer_), ErrorCode::None);
   EXPECT_EQ(mark({.epoch = 0, .transactionVersion = 2}), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(mark({.epoch = 1, .transactionVersion = 2}), ErrorCode::None);

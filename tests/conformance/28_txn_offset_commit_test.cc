@@ -74,7 +74,7 @@ TEST_F(TxnOffsetCommit, AMemberCannotCommitToAnUnknownGroup) {
   EXPECT_EQ(sendAs("member", 1, 6), ErrorCode::GroupIdNotFound);
 }
 
-TEST_F(TxnOffsetCommit, Trap9ValidatesTheMemberButAcceptsACommitWhileTheRebalanceCompletes) {
+TEST_F(TxnOffsetCommit, ValidatesTheMemberButAcceptsACommitWhileTheRebalanceCompletes) {
   const std::string member = joinFully({.instance = "static"}).memberId;
   EXPECT_EQ(commit(member, 1), ErrorCode::RebalanceInProgress);
   EXPECT_EQ(addOffsets(producer_), ErrorCode::None);
@@ -89,7 +89,7 @@ TEST_F(TxnOffsetCommit, Trap9ValidatesTheMemberButAcceptsACommitWhileTheRebalanc
   }
 }
 
-TEST_F(TxnOffsetCommit, Trap9TheLaterRecordWinsWhicheverCommitsFirst) {
+TEST_F(TxnOffsetCommit, TheLaterRecordWinsWhicheverCommitsFirst) {
   EXPECT_EQ(sendOffset(offsetRequest(producer_, 9)), ErrorCode::None);
   EXPECT_EQ(commit("", -1), ErrorCode::None);
   finish(producer_, kCommit);

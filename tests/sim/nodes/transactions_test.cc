@@ -50,7 +50,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
              [response](Response received) { response->emplace(std::move(received)); });
     cluster.pass(40ms);
     return [this, response] {
-      await("the request is answered", [&] { return response->has_value(); });
+      await("the response arrives", [&] { return response->has_value(); });
       return response->value().value();
     };
   }
@@ -138,7 +138,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
 
 INSTANTIATE_TEST_SUITE_P(Protocol, TransactionSchedule, testing::Values(1, 2), testing::PrintToStringParamName());
 
-TEST_P(TransactionSchedule, Trap2AnAbortInvalidatesAVerificationInProgress) {
+TEST_P(TransactionSchedule, AnAbortInvalidatesAVerificationInProgress) {
   ASSERT_EQ(add(kOrders), ErrorCode::None);
   hold(ApiKey::AddPartitionsToTxn, true);
   const auto written = startWrite();
@@ -148,7 +148,7 @@ TEST_P(TransactionSchedule, Trap2AnAbortInvalidatesAVerificationInProgress) {
   EXPECT_THAT(kinds(), ElementsAre(Kind::Abort));
 }
 
-TEST_P(TransactionSchedule, Trap2ATimeoutInvalidatesAVerificationInProgress) {
+TEST_P(TransactionSchedule, ATimeoutInvalidatesAVerificationInProgress) {
   init(500ms);
   ASSERT_EQ(add(kOrders), ErrorCode::None);
   hold(ApiKey::AddPartitionsToTxn, true);
@@ -159,7 +159,7 @@ TEST_P(TransactionSchedule, Trap2ATimeoutInvalidatesAVerificationInProgress) {
   EXPECT_THAT(kinds(), ElementsAre(Kind::Abort));
 }
 
-TEST_P(TransactionSchedule, Trap3TheNextTransactionWaitsForTheOldMarkers) {
+TEST_P(TransactionSchedule, TheNextTransactionWaitsForTheOldMarkers) {
   write();
   hold(ApiKey::WriteTxnMarkers, false);
   ASSERT_EQ(end(true), ErrorCode::None);
@@ -175,7 +175,7 @@ TEST_P(TransactionSchedule, Trap3TheNextTransactionWaitsForTheOldMarkers) {
   EXPECT_THAT(kinds(), ElementsAre(Kind::Transactional, Kind::Commit, Kind::Transactional));
 }
 
-TEST_P(TransactionSchedule, Trap4ANewCoordinatorRecognizesARepeatedEndTxn) {
+TEST_P(TransactionSchedule, ANewCoordinatorRecognizesARepeatedEndTxn) {
   write();
   hold(ApiKey::WriteTxnMarkers, false);
   const auto lost = startEnd(true)();
@@ -191,7 +191,7 @@ TEST_P(TransactionSchedule, Trap4ANewCoordinatorRecognizesARepeatedEndTxn) {
   EXPECT_EQ(epoch, isV2() ? 2 : 0);
 }
 
-TEST_P(TransactionSchedule, Trap5MarkersAreSentOnlyAfterTheDecisionIsReplicated) {
+TEST_P(TransactionSchedule, MarkersAreSentOnlyAfterTheDecisionIsReplicated) {
   write();
   cluster.network.cut(1, 2);
   (void)startEnd(true);
@@ -201,7 +201,7 @@ TEST_P(TransactionSchedule, Trap5MarkersAreSentOnlyAfterTheDecisionIsReplicated)
   EXPECT_THAT(kinds(), ElementsAre(Kind::Transactional, Kind::Abort));
 }
 
-TEST_P(TransactionSchedule, Trap5ALateMarkerOfADeposedCoordinatorDoesNotEndTheNextTransaction) {
+TEST_P(TransactionSchedule, ALateMarkerOfADeposedCoordinatorDoesNotEndTheNextTransaction) {
   write();
   cluster.network.hold([](const auto& one) { return one.api == ApiKey::WriteTxnMarkers && one.from == 1; });
   ASSERT_EQ(end(true), ErrorCode::None);
@@ -211,7 +211,7 @@ TEST_P(TransactionSchedule, Trap5ALateMarkerOfADeposedCoordinatorDoesNotEndTheNe
   EXPECT_THAT(kinds(), ElementsAre(Kind::Transactional, Kind::Commit, Kind::Transactional));
 }
 
-TEST_P(TransactionSchedule, Trap9OffsetsStayPendingWhenTheGroupMoves) {
+TEST_P(TransactionSchedule, OffsetsStayPendingWhenTheGroupMoves) {
   sendOffset(5);
   replace(groupCoordinator);
   EXPECT_EQ(fetchOffset().errorCode, ErrorCode::UnstableOffsetCommit);
@@ -223,7 +223,7 @@ TEST_P(TransactionSchedule, Trap9OffsetsStayPendingWhenTheGroupMoves) {
   EXPECT_EQ(fetchOffset().committedOffset, 5);
 }
 
-TEST_P(TransactionSchedule, Trap9ALaterPlainCommitWinsOverAPendingOffset) {
+TEST_P(TransactionSchedule, ALaterPlainCommitWinsOverAPendingOffset) {
   sendOffset(5);
   protocol::OffsetCommitRequest plain{"group"};
   plain.topics.push_back({"orders", {}, {{0, 3}}});

@@ -70,7 +70,7 @@ TEST_F(TransactionShardTest, TheChartMatchesTheTable) {
   EXPECT_TRUE(test::chartMatches(kTransactionStates, "broker-ref/src/coordinator/transaction/transaction_records.h"));
 }
 
-TEST_F(TransactionShardTest, Trap3TheNextTransactionWaitsForTheMarkers) {
+TEST_F(TransactionShardTest, TheNextTransactionWaitsForTheMarkers) {
   const ProducerIdentity first = begin();
   const ProducerIdentity next = end(first, true)->producer;
   EXPECT_EQ(add(next)->error, ErrorCode::ConcurrentTransactions);
@@ -79,7 +79,7 @@ TEST_F(TransactionShardTest, Trap3TheNextTransactionWaitsForTheMarkers) {
   EXPECT_EQ(end(first, true)->error, ErrorCode::ProducerFenced);
 }
 
-TEST_F(TransactionShardTest, Trap4ARetriedEndTxnIsRecognizedAfterFailoverEvenAtTheMaximumEpoch) {
+TEST_F(TransactionShardTest, ARetriedEndTxnIsRecognizedAfterFailoverEvenAtTheMaximumEpoch) {
   for (const std::int16_t epoch : {std::int16_t{5}, kLastProducerEpoch}) {
     const ProducerIdentity sent{7, epoch};
     runtime_.shard().replay({"t", Transaction{.producer = sent, .timeoutMs = 60'000}});
@@ -99,7 +99,7 @@ TEST_F(TransactionShardTest, Trap4ARetriedEndTxnIsRecognizedAfterFailoverEvenAtT
   }
 }
 
-TEST_F(TransactionShardTest, Trap5MarkersWaitForTheCommitEvenIfTheReplyDoesNot) {
+TEST_F(TransactionShardTest, MarkersWaitForTheCommitEvenIfTheReplyDoesNot) {
   const ProducerIdentity producer = begin();
   writer_.autoCommit = false;
   const auto reply = end(producer, true);
@@ -112,7 +112,7 @@ TEST_F(TransactionShardTest, Trap5MarkersWaitForTheCommitEvenIfTheReplyDoesNot) 
   EXPECT_EQ(orders_.size(), 1U);
 }
 
-TEST_F(TransactionShardTest, Trap6AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
+TEST_F(TransactionShardTest, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
   for (const bool isV2 : {true, false}) {
     isV2_ = isV2;
     config_.featureLevel = isV2 ? 2 : 0;
@@ -190,7 +190,7 @@ TEST_F(TransactionShardTest, RejectedWritesAreRetriedAndAnIdleIdExpires) {
   EXPECT_EQ(add(producer)->error, ErrorCode::InvalidProducerIdMapping);
 }
 
-TEST(PendingOffsets, Trap9TheLaterRecordWins) {
+TEST(PendingOffsets, TheLaterRecordWins) {
   const auto offset = [](std::int64_t value) { return OffsetRecord{"g", "t", 0, OffsetAndMetadata{value}}; };
   PendingOffsets pending;
   pending.add(offset(10), 1);

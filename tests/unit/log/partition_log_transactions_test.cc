@@ -52,7 +52,7 @@ class LogTransactions : public testing::Test {
   std::uint64_t guards_ = 0;
 };
 
-TEST_F(LogTransactions, Trap1ALateBatchFromThePreviousTransactionIsRejected) {
+TEST_F(LogTransactions, ALateBatchFromThePreviousTransactionIsRejected) {
   const std::uint64_t guard = verify(7, 5, 0, true);
   EXPECT_EQ(append(7, 5, 1, guard), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(append(7, 5, 0, guard), ErrorCode::None);
@@ -61,7 +61,7 @@ TEST_F(LogTransactions, Trap1ALateBatchFromThePreviousTransactionIsRejected) {
   EXPECT_EQ(append(7, 5, 1, guard), ErrorCode::InvalidProducerEpoch);
 }
 
-TEST_F(LogTransactions, Trap2AMarkerInvalidatesAVerificationUnlessItIsForTheNextEpoch) {
+TEST_F(LogTransactions, AMarkerInvalidatesAVerificationUnlessItIsForTheNextEpoch) {
   EXPECT_EQ(append(7, 0, 0, 0), ErrorCode::InvalidTxnState);
   const std::uint64_t voided = verify(7, 0);
   EXPECT_EQ(mark({7, 0, false}), ErrorCode::None);
@@ -79,7 +79,7 @@ TEST_F(LogTransactions, ABatchCannotOvertakeOneWhoseVerificationFailed) {
   EXPECT_EQ(log_->appendAsLeader(idempotent(7, 0, 4), {.nowMillis = kNow}).error.code(), ErrorCode::InvalidTxnState);
 }
 
-TEST_F(LogTransactions, Trap5StaleMarkersAreRejected) {
+TEST_F(LogTransactions, StaleMarkersAreRejected) {
   write(7);
   EXPECT_EQ(mark({7, 1, true, 4}, true), ErrorCode::None);
   EXPECT_EQ(mark({7, 1, true, 4}, true), ErrorCode::None);
@@ -89,7 +89,7 @@ TEST_F(LogTransactions, Trap5StaleMarkersAreRejected) {
   EXPECT_EQ(mark({7, 1, true, 4}, true), ErrorCode::InvalidProducerEpoch);
 }
 
-TEST_F(LogTransactions, Trap7TheLastStableOffsetWaitsForTheOldestReplicatedMarker) {
+TEST_F(LogTransactions, TheLastStableOffsetWaitsForTheOldestReplicatedMarker) {
   fillTo(10);
   write(1);
   fillTo(20);
@@ -106,7 +106,7 @@ TEST_F(LogTransactions, Trap7TheLastStableOffsetWaitsForTheOldestReplicatedMarke
   EXPECT_EQ(log_->lastStableOffset(), 23);
 }
 
-TEST_F(LogTransactions, Trap8AnAbortIsFoundFromAnEarlierSegment) {
+TEST_F(LogTransactions, AnAbortIsFoundFromAnEarlierSegment) {
   write(1);
   ASSERT_TRUE(log_->roll(kNow));
   write(1);
