@@ -142,12 +142,12 @@ TEST_F(ClientCases, LateLeaderHintForDeletedTopicDoesNotAffectRecreatedTopic) {
     TextConsumer consumer(readerConfig({{"metadata.max.age.ms", "1000"}}));
     consumer.assign({{"t", 0}});
     EXPECT_TRUE(consumer.poll(1250ms).empty());
-    Manners& manners = cluster_->broker(leaderOf("t")).manners;
-    manners.lateOnceIn = 1;
-    manners.lateBy = 5s;
+    BrokerCondition& condition = cluster_->broker(leaderOf("t")).condition;
+    condition.lateOnceIn = 1;
+    condition.lateBy = 5s;
     cluster_->moveLeader("t", 0);  // the pending Fetch fails with a hint: new leader, epoch 1
     world_.sleep(100ms);
-    manners = {};
+    condition = {};
     cluster_->deleteTopic("t");
     cluster_->createTopic("t", 1);
     EXPECT_TRUE(consumer.poll(10s).empty());

@@ -1,5 +1,5 @@
 # Random histories of a broker on a disk that fails, in virtual time. The long form is ./dev stress sim-disk.
-add_library(klamm_faulty_disk STATIC ../support/disk_lie.cc ../support/faulty_disk.cc ../support/paged_file.cc)
+add_library(klamm_faulty_disk STATIC ../support/disk_fault.cc ../support/faulty_disk.cc ../support/paged_file.cc)
 klamm_harness_settings(klamm_faulty_disk)
 target_link_libraries(klamm_faulty_disk PUBLIC klamm_log)
 target_link_libraries(unit_log PRIVATE klamm_faulty_disk)
@@ -14,6 +14,5 @@ klamm_unit_tests(histories TIER full LIBRARIES klamm_histories)
 
 add_executable(klamm-histories main.cc)
 klamm_harness_settings(klamm-histories)
-target_compile_options(klamm-histories PRIVATE ${compile_quickly})
-target_link_libraries(klamm-histories PRIVATE klamm_histories CLI11::CLI11)
+target_link_libraries(klamm-histories PRIVATE klamm_histories klamm_sim_runner)
 klamm_test(sim.disk TIER full TARGETS klamm-histories COMMAND klamm-histories --runs 100)

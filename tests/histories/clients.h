@@ -6,24 +6,24 @@
 #include <utility>
 
 #include "base/random.h"
-#include "histories/stage.h"
+#include "histories/context.h"
 
 namespace klamm::histories {
 
 /// Threading: one thread.
 class Clients {
  public:
-  explicit Clients(Stage& stage) : stage_(stage) {}
+  explicit Clients(Context& context) : context_(context) {}
 
-  void createTopic(Random& dice);
-  void deleteTopic(Random& dice);
-  void produce(Random& dice);
+  void createTopic(Random& random);
+  void deleteTopic(Random& random);
+  void produce(Random& random);
   /// Resends one of an idempotent producer's recent batches.
-  void retry(Random& dice);
-  void deleteRecords(Random& dice);
-  void commitOffset(Random& dice);
+  void retry(Random& random);
+  void deleteRecords(Random& random);
+  void commitOffset(Random& random);
   /// Compares all of the broker's data with the expected state.
-  void compareAll(Random& dice);
+  void compareAll(Random& random);
 
  private:
   struct Target {
@@ -33,16 +33,16 @@ class Clients {
     [[nodiscard]] TopicPartition name() const { return {topic, index}; }
   };
   /// Picks a partition of an existing topic. The result is empty if there are no topics.
-  [[nodiscard]] Target choose(Random& dice);
-  [[nodiscard]] SentBatch nextBatch(Random& dice, ExpectedProducer* producer);
-  [[nodiscard]] bool produceOne(const Target& target, Random& dice, bool idempotent);
-  void compareLog(const Target& target, Random& dice);
+  [[nodiscard]] Target choose(Random& random);
+  [[nodiscard]] SentBatch nextBatch(Random& random, ExpectedProducer* producer);
+  [[nodiscard]] bool produceOne(const Target& target, Random& random, bool idempotent);
+  void compareLog(const Target& target, Random& random);
   void compareOffsets(const std::string& group);
   [[nodiscard]] bool hasOffsetsTopic();
   /// Reports a failed request as a bug, unless the disk is the cause.
-  void refused(const std::string& what, const Error& error);
+  void rejected(const std::string& what, const Error& error);
 
-  Stage& stage_;
+  Context& context_;
   std::int64_t lastBatch_ = 0;
   std::int64_t lastProducer_ = 1000;
   std::int64_t lastOffset_ = 0;

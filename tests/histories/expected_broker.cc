@@ -31,7 +31,7 @@ std::optional<std::string> ExpectedBroker::compareTopics(const broker::image::Cl
       known->second.mayBeGone = false;
       continue;
     }
-    if (!asked.contains(topic->name) && !uncertain.contains(topic->name))
+    if (!requested.contains(topic->name) && !uncertain.contains(topic->name))
       return fmt::format("topic {} is there, though it was deleted or never created", topic->name);
     topics[topic->name] = {.id = topic->id, .partitions = std::vector<ExpectedPartition>(topic->partitions.size())};
   }
@@ -43,7 +43,7 @@ std::optional<std::string> ExpectedBroker::compareTopics(const broker::image::Cl
     if (!topic->second.mayBeGone) return fmt::format("topic {} is gone", topic->first);
     topic = topics.erase(topic);
   }
-  asked.clear();
+  requested.clear();
   uncertain.clear();
   return std::nullopt;
 }

@@ -37,7 +37,7 @@ struct ExpectedTopic {
 class ExpectedBroker {
  public:
   std::map<std::string, ExpectedTopic> topics = {};
-  std::set<std::string> asked = {};      ///< topics whose creation got no response
+  std::set<std::string> requested = {};  ///< topics whose creation got no response
   std::set<std::string> uncertain = {};  ///< topics whose creation failed; they may exist after a restart
   ExpectedOffsets offsets = {};
 

@@ -64,8 +64,8 @@ void ExpectedLog::powerLost(std::int64_t recoveryPoint) {
 }
 
 std::optional<std::string> ExpectedLog::compare(const ReadLog& read) {
-  if (auto wrong = compareEnds(read)) return wrong;
-  if (auto wrong = compareBatches(read)) return wrong;
+  if (auto mismatch = compareEnds(read)) return mismatch;
+  if (auto mismatch = compareBatches(read)) return mismatch;
   if (minEnd_) gapsBefore_ = std::max(gapsBefore_, read.start);
   std::erase_if(batches_, [&](const auto& item) { return item.first + item.second.records > read.end; });
   start_ = latestStart_ = read.start;

@@ -73,7 +73,7 @@ class ExpectedLog {
   std::vector<SentBatch> uncertain_;
   std::int64_t start_ = 0;
   std::int64_t end_ = 0;
-  std::int64_t latestStart_ = 0;        ///< highest possible log start, counting unanswered deletions
+  std::int64_t latestStart_ = 0;        ///< highest possible log start, counting deletions without a response
   std::int64_t gapsBefore_ = 0;         ///< deleted batches below this offset may be missing
   std::optional<std::int64_t> minEnd_;  ///< the lowest valid end offset after a power loss
   bool restarted_ = false;

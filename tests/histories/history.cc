@@ -51,9 +51,9 @@ History historyOf(std::uint64_t seed) {
                   .namesMetadataFolder = random->below(2) == 0};
   const Weights weights = weightsOf(*random);
   const std::uint64_t length = 10 + random->below(50);
-  history.events.push_back({.act = Act::CreateTopic, .dice = random->next()});
+  history.events.push_back({.act = Act::CreateTopic, .seed = random->next()});
   while (history.events.size() < length)
-    history.events.push_back({.act = choose(weights, *random), .dice = random->next()});
+    history.events.push_back({.act = choose(weights, *random), .seed = random->next()});
   return history;
 }
 

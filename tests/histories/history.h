@@ -39,11 +39,11 @@ enum class Act : std::uint8_t {
 };
 inline constexpr std::size_t kActs = static_cast<std::size_t>(Act::Heal) + 1;
 
-/// One step. Its details (which topic, how long) derive from `dice` and the state of the run, so it keeps its meaning
+/// One step. Its details (which topic, how long) derive from `seed` and the state of the run, so it keeps its meaning
 /// when other events are removed. Threading: value type.
 struct Event {
   Act act = Act::Wait;
-  std::uint64_t dice = 0;
+  std::uint64_t seed = 0;
 };
 
 /// Threading: value type.

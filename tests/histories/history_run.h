@@ -13,16 +13,16 @@
 
 namespace klamm::histories {
 
-/// Faults planted to verify that a run detects them.
-struct Planted {
-  test::DiskLie lie = test::DiskLie::None;
-  bool hidesLossOfPower = false;  ///< the broker is told that the machine was not restarted
+/// A deliberate bug that a run must detect.
+struct Mutation {
+  test::DiskFault diskFault = test::DiskFault::None;
+  bool hidesLossOfPower = false;  ///< the broker sees the same boot id after a power loss
 };
 
 struct RunOptions {
-  Planted planted = {};
-  Log log = {};                                      ///< receives the broker's log lines
-  std::function<void(const std::string&)> say = {};  ///< receives a description of each event
+  Mutation mutation = {};
+  Log log = {};                                          ///< receives the broker's log lines
+  std::function<void(const std::string&)> onEvent = {};  ///< receives a description of each event
 };
 
 /// What must hold:
@@ -35,17 +35,17 @@ struct RunOptions {
 ///
 /// Threading: value type.
 struct RunReport {
-  std::string wrong = {};               ///< the rule that was broken; empty: none
-  std::vector<std::string> story = {};  ///< what happened, one sentence each
+  std::string violation = {};           ///< the violated invariant, or empty
+  std::vector<std::string> trace = {};  ///< what happened, one line per event
   int starts = 0;
   int failedStarts = 0;
   int failures = 0;  ///< number of failed disk calls
-  [[nodiscard]] bool isGood() const noexcept { return wrong.empty(); }
+  [[nodiscard]] bool isGood() const noexcept { return violation.empty(); }
 };
 
 [[nodiscard]] RunReport run(const History& history, const RunOptions& options = {});
 
-/// Returns the shortest history found that still breaks the same rule.
+/// Returns the shortest history found that still violates the same invariant.
 [[nodiscard]] History shrink(History history, const RunOptions& options = {});
 
 }  // namespace klamm::histories

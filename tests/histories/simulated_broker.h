@@ -55,7 +55,7 @@ class SimulatedBroker {
     return isDone();
   }
 
-  // --- requests that are answered at once ---
+  // --- requests that complete at once ---
   struct Appended {
     Error error = {};
     std::int64_t offset = -1;

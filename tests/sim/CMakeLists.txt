@@ -1,35 +1,40 @@
-# The clients in a simulated world. The long form is ./dev stress sim-clients.
-file(GLOB sources CONFIGURE_DEPENDS world/*.cc cluster/*.cc run/*.cc search/*.cc)
-add_library(klamm_sim STATIC ${sources})
-klamm_harness_settings(klamm_sim)
-target_link_libraries(klamm_sim PUBLIC klamm_producer klamm_consumer klamm_admin klamm_record)
+# The seed runner of all simulations, including ../histories.
+add_library(klamm_sim_runner STATIC search/command_line.cc search/runner.cc search/workers.cc)
+klamm_harness_settings(klamm_sim_runner)
+target_link_libraries(klamm_sim_runner PRIVATE klamm_protocol CLI11::CLI11)
+set_source_files_properties(search/command_line.cc PROPERTIES COMPILE_OPTIONS ${compile_quickly})  # mostly CLI11
 
-set_source_files_properties(main.cc planted/find.cc quorum/command.cc PROPERTIES COMPILE_OPTIONS ${compile_quickly})  # mostly CLI11
+# The clients in a simulated world. The long form is ./dev stress sim-clients.
+file(GLOB sources CONFIGURE_DEPENDS world/*.cc cluster/*.cc run/*.cc)
+add_library(klamm_sim STATIC ${sources} search/subprocess.cc search/twice.cc)
+klamm_harness_settings(klamm_sim)
+target_link_libraries(klamm_sim PUBLIC klamm_producer klamm_consumer klamm_admin klamm_record klamm_sim_runner)
+
 add_executable(klamm-sim main.cc)
 klamm_harness_settings(klamm-sim)
-target_link_libraries(klamm-sim PRIVATE klamm_sim CLI11::CLI11)
+target_link_libraries(klamm-sim PRIVATE klamm_sim)
 
-add_library(klamm_sim_search OBJECT planted/find.cc planted/hunt.cc)
+add_library(klamm_sim_search OBJECT mutants/command.cc mutants/search.cc)
 klamm_harness_settings(klamm_sim_search)
-target_link_libraries(klamm_sim_search PRIVATE klamm_protocol CLI11::CLI11)
+target_link_libraries(klamm_sim_search PRIVATE klamm_protocol klamm_sim_runner)
 
-# klamm_planted(TARGET FAULTS SOURCES LIBRARY): builds a program in which each fault in a directory can be switched on. Its patched
-# copies of sources take precedence over the library's at link time. Without KLAMM_MUTANTS, only editors see its main().
-function(klamm_planted target folder sources library)
+# klamm_mutants(TARGET MUTANTS SOURCES LIBRARIES...): builds a program in which each mutant in a directory can be switched on. Its
+# patched copies of sources take precedence over the library's at link time. Without KLAMM_MUTANTS, only editors see its main().
+function(klamm_mutants target folder sources)
   if(NOT KLAMM_MUTANTS)
     add_library(${target}-main OBJECT EXCLUDE_FROM_ALL ${folder}/main.cc)
-    target_link_libraries(${target}-main PRIVATE ${library})
+    target_link_libraries(${target}-main PRIVATE ${ARGN})
     return()
   endif()
-  set(planted ${CMAKE_CURRENT_BINARY_DIR}/${target})
+  set(patched ${CMAKE_CURRENT_BINARY_DIR}/${target})
   set(changed names.cc)
-  file(GLOB faults CONFIGURE_DEPENDS ${folder}/*.fault)
-  foreach(fault ${faults})
-    file(STRINGS ${fault} lines REGEX "^file ")
+  file(GLOB mutants CONFIGURE_DEPENDS ${folder}/*.mutant)
+  foreach(mutant ${mutants})
+    file(STRINGS ${mutant} lines REGEX "^file ")
     list(TRANSFORM lines REPLACE "^file " "")
     list(APPEND changed ${lines})
     foreach(line ${lines})
-      set_source_files_properties(${planted}/${line} PROPERTIES KLAMM_COPY_OF ${sources}/${line})
+      set_source_files_properties(${patched}/${line} PROPERTIES KLAMM_COPY_OF ${sources}/${line})
     endforeach()
     list(TRANSFORM lines PREPEND ${sources}/)
     list(APPEND originals ${lines})
@@ -39,49 +44,59 @@ function(klamm_planted target folder sources library)
     set_property(GLOBAL APPEND PROPERTY KLAMM_PATCHED_${original} ${target})  # for klamm_batches.cmake
   endforeach()
   list(REMOVE_DUPLICATES changed)
-  list(TRANSFORM changed PREPEND ${planted}/)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${faults})
-  add_custom_command(OUTPUT ${changed} DEPENDS ${faults} ${originals} planted/plant.py
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/planted/plant.py ${folder} ${sources} ${planted})
+  list(TRANSFORM changed PREPEND ${patched}/)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutants})
+  add_custom_command(OUTPUT ${changed} DEPENDS ${mutants} ${originals} mutants/mutate.py
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/mutants/mutate.py ${folder} ${sources} ${patched})
   add_executable(${target} ${folder}/main.cc ${changed})
   klamm_harness_settings(${target})
   klamm_optimize_less(${target})
-  target_link_libraries(${target} PRIVATE klamm_sim_search ${library})
+  target_link_libraries(${target} PRIVATE klamm_sim_search ${ARGN})
 endfunction()
 
-klamm_planted(klamm-sim-planted ${CMAKE_CURRENT_SOURCE_DIR}/planted ${PROJECT_SOURCE_DIR}/libclient/src klamm_sim)
+klamm_mutants(klamm-sim-mutants ${CMAKE_CURRENT_SOURCE_DIR}/mutants ${PROJECT_SOURCE_DIR}/libclient/src klamm_sim)
 
-# Known faults of the clients on clusters of several brokers, each with its schedule.
+# Known bugs of the clients on clusters of several brokers, each with its schedule.
 klamm_test_program(client_cases ../cases klamm_sim)
 
 set(sanitized TIER full SANITIZED SINGLE_THREADED TIMEOUT 300)  # everything runs on one OS thread
 set(long TIMEOUT 1200 PROPERTIES PROCESSORS 2)
 set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 klamm_test(client_cases ${sanitized} TARGETS client_cases COMMAND client_cases)
-klamm_test(sim.few ${sanitized} TARGETS klamm-sim COMMAND klamm-sim --seeds 6)  # each seed takes seconds under a sanitizer
-klamm_test(sim.seeds TIER full TARGETS klamm-sim ${long} COMMAND klamm-sim --seeds 1000 --failures 3)
-klamm_test(sim.deterministic TIER full TARGETS klamm-sim TIMEOUT 300 COMMAND klamm-sim --twice --seeds 100 --first 1000000)
-klamm_test(sim.planted TIER mutants TARGETS klamm-sim-planted ${long}
-           COMMAND ${bin}/klamm-sim-planted --replay --seeds 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/planted/recorded.txt)
+klamm_test(sim.few ${sanitized} TARGETS klamm-sim COMMAND klamm-sim --runs 6)  # each seed takes seconds under a sanitizer
+klamm_test(sim.seeds TIER full TARGETS klamm-sim ${long} COMMAND klamm-sim --runs 1000 --failures 3)
+klamm_test(sim.deterministic TIER full TARGETS klamm-sim TIMEOUT 300 COMMAND klamm-sim --twice --runs 100 --seed 1000000)
+klamm_test(sim.mutants TIER mutants TARGETS klamm-sim-mutants ${long}
+           COMMAND ${bin}/klamm-sim-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/mutants/recorded.txt)
+set(client_sources ${PROJECT_SOURCE_DIR}/libclient/src)
+set(broker_sources ${PROJECT_SOURCE_DIR}/broker-ref/src)
+klamm_test(sim.mutants_apply TIER full PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+           COMMAND ${python} mutants/mutate.py --check mutants ${client_sources} quorum/mutants ${broker_sources} nodes/mutants ${broker_sources})
+klamm_test(sim.mutate_script TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/mutants/test_mutate.py)
 
 # The metadata quorum in a simulated world: the real driver, core and log of several nodes. The long form is ./dev stress sim-quorum.
 if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
-add_library(klamm_sim_quorum STATIC quorum/command.cc quorum/replica.cc quorum/rules.cc quorum/run.cc quorum/sentences.cc search/workers.cc)
+add_library(klamm_sim_quorum STATIC quorum/describe.cc quorum/invariants.cc quorum/replica.cc quorum/run.cc)
 klamm_harness_settings(klamm_sim_quorum)
-target_link_libraries(klamm_sim_quorum PUBLIC klamm_raft klamm_faulty_disk PRIVATE CLI11::CLI11)
+target_link_libraries(klamm_sim_quorum PUBLIC klamm_raft klamm_faulty_disk)
 target_link_libraries(unit_raft PRIVATE klamm_sim_quorum)
 
+# A separate library, so that unit_raft does not need the runner.
+add_library(klamm_sim_command STATIC quorum/command.cc)
+klamm_harness_settings(klamm_sim_command)
+target_link_libraries(klamm_sim_command PRIVATE klamm_protocol klamm_sim_runner)
+
 # Whole nodes that replicate partitions, and known schedules for them.
-add_library(klamm_sim_cluster STATIC nodes/cluster.cc nodes/network.cc nodes/partition_history.cc nodes/rules.cc)
+add_library(klamm_sim_cluster STATIC nodes/cluster.cc nodes/network.cc nodes/partition_history.cc nodes/invariants.cc)
 klamm_harness_settings(klamm_sim_cluster)
 target_link_libraries(klamm_sim_cluster PUBLIC klamm_node klamm_sim_quorum)
 klamm_test_program(cluster_schedules nodes klamm_sim_cluster)
 klamm_cases(sim.schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
-add_library(klamm_sim_nodes STATIC nodes/applications.cc nodes/client_machine.cc nodes/requests.cc nodes/run.cc nodes/troubles.cc
+add_library(klamm_sim_nodes STATIC nodes/applications.cc nodes/client_machine.cc nodes/requests.cc nodes/run.cc nodes/faults.cc
   nodes/transaction_ledger.cc nodes/transactions.cc nodes/workload.cc world/fiber.cc world/memory.cc)
 klamm_harness_settings(klamm_sim_nodes)
 target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_cluster klamm_producer klamm_consumer)
@@ -90,17 +105,17 @@ target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_cluster klamm_producer kl
 # FEW seeds run under the sanitizers.
 function(klamm_broker_simulation name seeds few)
   set(program klamm-sim-${name})
-  set(planted ${CMAKE_CURRENT_SOURCE_DIR}/${name}/planted)
+  set(mutants ${CMAKE_CURRENT_SOURCE_DIR}/${name}/mutants)
   add_executable(${program} ${name}/main.cc)
   klamm_harness_settings(${program})
-  target_link_libraries(${program} PRIVATE klamm_sim_${name})
-  klamm_planted(${program}-planted ${planted} ${PROJECT_SOURCE_DIR}/broker-ref/src klamm_sim_${name})
+  target_link_libraries(${program} PRIVATE klamm_sim_command klamm_sim_${name})
+  klamm_mutants(${program}-mutants ${mutants} ${PROJECT_SOURCE_DIR}/broker-ref/src klamm_sim_command klamm_sim_${name})
 
-  klamm_test(sim.${name}_few ${sanitized} TARGETS ${program} COMMAND ${program} --seeds ${few} --jobs 1)
-  klamm_test(sim.${name} TIER full TARGETS ${program} ${long} COMMAND ${program} --seeds ${seeds})
-  klamm_test(sim.${name}_deterministic TIER full TARGETS ${program} TIMEOUT 300 COMMAND ${program} --twice --seeds 20 --first 1000000)
-  klamm_test(sim.${name}_planted TIER mutants TARGETS ${program}-planted ${long}
-             COMMAND ${bin}/${program}-planted --replay --file ${planted}/recorded.txt)
+  klamm_test(sim.${name}_few ${sanitized} TARGETS ${program} COMMAND ${program} --runs ${few} --jobs 1)
+  klamm_test(sim.${name} TIER full TARGETS ${program} ${long} COMMAND ${program} --runs ${seeds})
+  klamm_test(sim.${name}_deterministic TIER full TARGETS ${program} TIMEOUT 300 COMMAND ${program} --twice --runs 20 --seed 1000000)
+  klamm_test(sim.${name}_mutants TIER mutants TARGETS ${program}-mutants ${long}
+             COMMAND ${bin}/${program}-mutants --replay --file ${mutants}/recorded.txt)
 endfunction()
 klamm_broker_simulation(quorum 2000 30)
 klamm_broker_simulation(nodes 300 4)

@@ -45,8 +45,8 @@ class FaultyDisk::OpenFile final : public File {
       : disk_(disk), path_(std::move(path)), node_(std::move(node)) {}
 
   Result<std::size_t> readAt(std::uint64_t offset, std::span<std::byte> into) const override {
-    const bool seesTheEnd = disk_.lie_ == DiskLie::UnreadableIsTheEnd;
-    if (const int reason = disk_.refusalOf(DiskCall::Read, path_)) {
+    const bool seesTheEnd = disk_.fault_ == DiskFault::UnreadableIsTheEnd;
+    if (const int reason = disk_.errorFor(DiskCall::Read, path_)) {
       if (seesTheEnd && reason == EIO) return 0;
       return disk_.failed("cannot read", path_, reason);
     }
@@ -55,7 +55,7 @@ class FaultyDisk::OpenFile final : public File {
     const std::size_t page = disk_.spoiled_->second;
     if (page < offset / PagedFile::kPage || page > (offset + count - 1) / PagedFile::kPage) return count;
     if (seesTheEnd) return std::max<std::uint64_t>(page * PagedFile::kPage, offset) - offset;
-    if (disk_.lie_ != DiskLie::UnreadableSectorsAreZero) return disk_.failed("cannot read", path_, EIO);
+    if (disk_.fault_ != DiskFault::UnreadableSectorsAreZero) return disk_.failed("cannot read", path_, EIO);
     for (std::size_t i = 0; i < count; ++i)
       if ((offset + i) / PagedFile::kPage == page) into[i] = std::byte{0};
     return count;
@@ -63,7 +63,7 @@ class FaultyDisk::OpenFile final : public File {
 
   Status writeAt(std::uint64_t offset, std::span<const BytesView> pieces) override {
     const bool wasRunning = !disk_.hasProcessEnded();
-    const int reason = disk_.refusalOf(DiskCall::Write, path_);
+    const int reason = disk_.errorFor(DiskCall::Write, path_);
     std::uint64_t room = disk_.space_.value_or(std::numeric_limits<std::uint64_t>::max());
     if (reason != 0) {
       // An interrupted write may stop at a page boundary.
@@ -83,23 +83,23 @@ class FaultyDisk::OpenFile final : public File {
   }
 
   Status truncate(std::uint64_t size) override {
-    if (const int reason = disk_.refusalOf(DiskCall::Write, path_))
+    if (const int reason = disk_.errorFor(DiskCall::Write, path_))
       return disk_.failed("cannot truncate", path_, reason);
-    if (disk_.lie_ != DiskLie::CutsDoNothing) node_->file.truncate(size);
+    if (disk_.fault_ != DiskFault::CutsDoNothing) node_->file.truncate(size);
     return {};
   }
   Result<std::uint64_t> size() const override {
-    if (const int reason = disk_.refusalOf(DiskCall::Read, path_)) return disk_.failed("cannot stat", path_, reason);
+    if (const int reason = disk_.errorFor(DiskCall::Read, path_)) return disk_.failed("cannot stat", path_, reason);
     return node_->file.size();
   }
   Status sync() override {
-    if (const int reason = disk_.refusalOf(DiskCall::Sync, path_)) {
+    if (const int reason = disk_.errorFor(DiskCall::Sync, path_)) {
       if (reason != kEnded) node_->file.failSync(*disk_.random_);
       disk_.lostPages_ |= node_->file.hasLostPages();
       return disk_.failed("cannot sync", path_, reason);
     }
-    const bool isForgotten = disk_.lie_ == DiskLie::FilesAreNotSynced ||
-                             (disk_.lie_ == DiskLie::SegmentsAreNotSynced && path_.ends_with(".log"));
+    const bool isForgotten = disk_.fault_ == DiskFault::FilesAreNotSynced ||
+                             (disk_.fault_ == DiskFault::SegmentsAreNotSynced && path_.ends_with(".log"));
     if (!isForgotten) node_->file.sync();
     return {};
   }
@@ -107,7 +107,7 @@ class FaultyDisk::OpenFile final : public File {
 
  private:
   void store(std::uint64_t offset, BytesView bytes) {
-    const bool isWrong = disk_.lie_ == DiskLie::TimeIndexesAreWrong && path_.ends_with(".timeindex");
+    const bool isWrong = disk_.fault_ == DiskFault::TimeIndexesAreWrong && path_.ends_with(".timeindex");
     node_->file.write(offset, isWrong ? BytesView(agedTimeIndex(bytes)) : bytes);
   }
 
@@ -116,8 +116,8 @@ class FaultyDisk::OpenFile final : public File {
   NodePtr node_;
 };
 
-FaultyDisk::FaultyDisk(std::uint64_t seed, DiskLie lie)
-    : random_(seededRandom(seed)), lie_(lie), root_(std::make_shared<Node>(Node{.isFolder = true})) {}
+FaultyDisk::FaultyDisk(std::uint64_t seed, DiskFault fault)
+    : random_(seededRandom(seed)), fault_(fault), root_(std::make_shared<Node>(Node{.isFolder = true})) {}
 
 FaultyDisk::~FaultyDisk() = default;
 
@@ -153,7 +153,7 @@ void FaultyDisk::heal() {
   tooManyFiles_ = false;
 }
 
-int FaultyDisk::refusalOf(DiskCall call, const std::string& path) {
+int FaultyDisk::errorFor(DiskCall call, const std::string& path) {
   if (endAfter_ && *endAfter_ > 0 && call != DiskCall::Read) --*endAfter_;
   if (hasProcessEnded()) return kEnded;
   for (auto planned = planned_.begin(); planned != planned_.end(); ++planned) {
@@ -171,7 +171,7 @@ tl::unexpected<Error> FaultyDisk::failed(const char* what, const std::string& pa
   if (reason == ENOSPC || reason == EMFILE) ++transient_;
   if (reason == EIO) {
     ++permanent_;
-    if (watcher_ && lie_ != DiskLie::FailuresAreNotTold) watcher_(path, error);
+    if (watcher_ && fault_ != DiskFault::FailuresAreNotReported) watcher_(path, error);
   }
   return tl::unexpected(std::move(error));
 }
@@ -180,8 +180,8 @@ tl::unexpected<Error> FaultyDisk::failed(const char* what, const std::string& pa
 
 void FaultyDisk::restartProcess() {
   endAfter_.reset();
-  if (lie_ == DiskLie::KillLosesPages) losePower();
-  if (lie_ == DiskLie::MiddleSegmentsAreCut) cutMiddleSegments(root_);
+  if (fault_ == DiskFault::KillLosesPages) losePower();
+  if (fault_ == DiskFault::MiddleSegmentsAreCut) cutMiddleSegments(root_);
 }
 
 void FaultyDisk::cutMiddleSegments(const NodePtr& folder) {
@@ -282,7 +282,7 @@ void FaultyDisk::change(NameChange change) {
 Result<std::shared_ptr<File>> FaultyDisk::open(const std::string& path, OpenMode mode) {
   NodePtr node = find(path);
   const bool isNew = node == nullptr && mode == OpenMode::Create;
-  if (const int reason = refusalOf(isNew ? DiskCall::Name : DiskCall::Read, path))
+  if (const int reason = errorFor(isNew ? DiskCall::Name : DiskCall::Read, path))
     return failed("cannot open", path, reason);
   if (tooManyFiles_) return failed("cannot open", path, EMFILE);
   if (isNew) {
@@ -298,9 +298,9 @@ Result<std::shared_ptr<File>> FaultyDisk::open(const std::string& path, OpenMode
 
 Status FaultyDisk::replace(const std::string& path, BytesView content) {
   std::string checkpoint;
-  if (lie_ != DiskLie::None && path.ends_with("-checkpoint")) {
-    if (lie_ == DiskLie::CheckpointsAreNotSaved) return {};
-    checkpoint = falsifiedCheckpoint(lie_, path, asText(content), peek(path).value_or(""));
+  if (fault_ != DiskFault::None && path.ends_with("-checkpoint")) {
+    if (fault_ == DiskFault::CheckpointsAreNotSaved) return {};
+    checkpoint = falsifiedCheckpoint(fault_, path, asText(content), peek(path).value_or(""));
     content = asBytes(checkpoint);
   }
   const std::string temporary = path + ".tmp";
@@ -309,7 +309,7 @@ Status FaultyDisk::replace(const std::string& path, BytesView content) {
     KLAMM_TRY(file->truncate(0));
     const BytesView pieces[] = {content};
     KLAMM_TRY(file->writeAt(0, pieces));
-    if (lie_ != DiskLie::ReplaceDoesNotSync) KLAMM_TRY(file->sync());
+    if (fault_ != DiskFault::ReplaceDoesNotSync) KLAMM_TRY(file->sync());
   }
   KLAMM_TRY(rename(temporary, path));
   const std::string folder = folderOf(path);
@@ -326,11 +326,11 @@ Status FaultyDisk::syncOne(const std::string& path) {
   if (node == nullptr) return {};
   if (tooManyFiles_) return failed("cannot open", path, EMFILE);
   if (!node->isFolder) return OpenFile(*this, path, node).sync();
-  if (const int reason = refusalOf(DiskCall::Sync, path)) return failed("cannot sync", path, reason);
-  if (lie_ == DiskLie::FoldersAreNotSynced) return {};
+  if (const int reason = errorFor(DiskCall::Sync, path)) return failed("cannot sync", path, reason);
+  if (fault_ == DiskFault::FoldersAreNotSynced) return {};
   std::erase_if(changes_, [&](const NameChange& change) {
     if (change.from.folder != node && change.to.folder != node) return false;
-    if (lie_ == DiskLie::RenamesAreNotSynced && change.from.folder != nullptr && change.to.folder != nullptr)
+    if (fault_ == DiskFault::RenamesAreNotSynced && change.from.folder != nullptr && change.to.folder != nullptr)
       return false;
     store(change);
     return true;
@@ -339,7 +339,7 @@ Status FaultyDisk::syncOne(const std::string& path) {
 }
 
 Status FaultyDisk::rename(const std::string& from, const std::string& to) {
-  if (const int reason = refusalOf(DiskCall::Name, from)) return failed("cannot rename", from, reason);
+  if (const int reason = errorFor(DiskCall::Name, from)) return failed("cannot rename", from, reason);
   const NodePtr node = find(from);
   if (node == nullptr) return failed("cannot rename", from, ENOENT);
   change({.from = placeOf(from), .to = placeOf(to), .node = node});
@@ -349,9 +349,9 @@ Status FaultyDisk::rename(const std::string& from, const std::string& to) {
 Status FaultyDisk::remove(const std::string& path) {
   const NodePtr node = find(path);
   if (node == nullptr) return {};
-  if (lie_ == DiskLie::CleanMarkStays && path.ends_with("/.kafka_cleanshutdown")) return {};
-  if (lie_ == DiskLie::IndexesAreOverwritten && path.ends_with("index")) return {};
-  if (const int reason = refusalOf(DiskCall::Name, path)) return failed("cannot remove", path, reason);
+  if (fault_ == DiskFault::CleanMarkStays && path.ends_with("/.kafka_cleanshutdown")) return {};
+  if (fault_ == DiskFault::IndexesAreOverwritten && path.ends_with("index")) return {};
+  if (const int reason = errorFor(DiskCall::Name, path)) return failed("cannot remove", path, reason);
   change({.from = placeOf(path), .node = node});
   return {};
 }
@@ -365,7 +365,7 @@ void FaultyDisk::removeTree(const Place& place) {
 }
 
 Status FaultyDisk::removeAll(const std::string& path) {
-  if (const int reason = refusalOf(DiskCall::Name, path)) return failed("cannot remove", path, reason);
+  if (const int reason = errorFor(DiskCall::Name, path)) return failed("cannot remove", path, reason);
   if (find(path) != nullptr) removeTree(placeOf(path));
   return {};
 }
@@ -374,7 +374,7 @@ Status FaultyDisk::createFolder(const std::string& path) {
   for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
     const std::string folder = path.substr(0, end);
     if (find(folder) == nullptr) {
-      if (const int reason = refusalOf(DiskCall::Name, folder))
+      if (const int reason = errorFor(DiskCall::Name, folder))
         return failed("cannot create the directory", folder, reason);
       if (space_ == 0) return failed("cannot create the directory", folder, ENOSPC);
       change({.to = placeOf(folder), .node = std::make_shared<Node>(Node{.isFolder = true})});
@@ -384,7 +384,7 @@ Status FaultyDisk::createFolder(const std::string& path) {
 }
 
 Result<std::vector<FolderEntry>> FaultyDisk::list(const std::string& path) {
-  if (const int reason = refusalOf(DiskCall::Read, path)) return failed("cannot list", path, reason);
+  if (const int reason = errorFor(DiskCall::Read, path)) return failed("cannot list", path, reason);
   const NodePtr folder = find(path);
   if (folder == nullptr) return failed("cannot list", path, ENOENT);
   std::vector<FolderEntry> entries;
@@ -394,7 +394,7 @@ Result<std::vector<FolderEntry>> FaultyDisk::list(const std::string& path) {
 }
 
 Result<bool> FaultyDisk::exists(const std::string& path) {
-  if (const int reason = refusalOf(DiskCall::Read, path)) return failed("cannot stat", path, reason);
+  if (const int reason = errorFor(DiskCall::Read, path)) return failed("cannot stat", path, reason);
   return find(path) != nullptr;
 }
 

@@ -14,7 +14,7 @@
 
 #include "base/random.h"
 #include "log/disk.h"
-#include "support/disk_lie.h"
+#include "support/disk_fault.h"
 #include "support/paged_file.h"
 
 namespace klamm::test {
@@ -33,7 +33,7 @@ enum class DiskCall : std::uint8_t { Read, Write, Sync, Name };
 /// Threading: one thread.
 class FaultyDisk final : public broker::log::Disk {
  public:
-  explicit FaultyDisk(std::uint64_t seed, DiskLie lie = DiskLie::None);
+  explicit FaultyDisk(std::uint64_t seed, DiskFault fault = DiskFault::None);
   ~FaultyDisk() override;
 
   // --- faults ---
@@ -102,7 +102,7 @@ class FaultyDisk final : public broker::log::Disk {
   };
 
   /// Returns the error for this call, or 0 if it should succeed.
-  [[nodiscard]] int refusalOf(DiskCall call, const std::string& path);
+  [[nodiscard]] int errorFor(DiskCall call, const std::string& path);
   [[nodiscard]] tl::unexpected<Error> failed(const char* what, const std::string& path, int reason);
   [[nodiscard]] NodePtr find(std::string_view path) const;
   [[nodiscard]] Place placeOf(const std::string& path) const;
@@ -116,7 +116,7 @@ class FaultyDisk final : public broker::log::Disk {
   static void forEachFile(const NodePtr& node, const std::string& path, const Visit& visit);
 
   std::unique_ptr<Random> random_;
-  DiskLie lie_;
+  DiskFault fault_;
   NodePtr root_;
   std::vector<NameChange> changes_;
   std::shared_ptr<std::set<std::string>> locks_ = std::make_shared<std::set<std::string>>();

@@ -37,7 +37,7 @@ void Broker::thaw() {
   frozen_ = false;
   const auto channels = channels_;
   for (const ChannelPtr& channel : channels) {
-    for (auto& answer : std::exchange(channel->answers, {})) send(channel, std::move(answer));
+    for (auto& response : std::exchange(channel->responses, {})) send(channel, std::move(response));
     readNext(channel);
   }
   onMetadataChanged();
@@ -73,14 +73,15 @@ void Broker::readNext(const ChannelPtr& channel) {
   if (!parsed || parsed->api == nullptr) return channel->end->reset("a request that cannot be read");
   channel->isBusy = true;
   ++requests_;
-  dispatch(std::make_shared<const Request>(
-      channel->end, *std::move(parsed), [this, channel](Result<Parts> answer) { send(channel, std::move(answer)); }));
+  dispatch(std::make_shared<const Request>(channel->end, *std::move(parsed), [this, channel](Result<Parts> response) {
+    send(channel, std::move(response));
+  }));
 }
 
 void Broker::dispatch(const RequestPtr& request) {
-  if (Trace& trace = cluster_.world().trace(); trace.isHeard())
-    trace.say("{} asks broker {}: {} v{}", request->client(), id_, protocol::apiInfo(request->api()).name,
-              request->version());
+  if (Trace& trace = cluster_.world().trace(); trace.hasListener())
+    trace.logEvent("{} to broker {}: {} v{}", request->client(), id_, protocol::apiInfo(request->api()).name,
+                   request->version());
   switch (request->api()) {
     case ApiKey::ApiVersions:
       return onApiVersions(request);
@@ -109,39 +110,39 @@ void Broker::dispatch(const RequestPtr& request) {
   }
 }
 
-// ---- answers --------------------------------------------------------------------------------------------------------
+// ---- responses ------------------------------------------------------------------------------------------------------
 
-bool Broker::once(std::uint32_t in) { return in != 0 && cluster_.world().dice().below(in) == 0; }
+bool Broker::once(std::uint32_t in) { return in != 0 && cluster_.world().scenarioRandom().below(in) == 0; }
 
 void Broker::send(const ChannelPtr& channel, Result<Parts> frame) {
-  if (frozen_) return channel->answers.push_back(std::move(frame));
-  if (!frame) return channel->end->reset("an answer that cannot be written: " + frame.error().message());
+  if (frozen_) return channel->responses.push_back(std::move(frame));
+  if (!frame) return channel->end->reset("cannot encode the response: " + frame.error().message());
   // A client does not wait for a response with acks=0, so it would never notice the stalled connection.
-  if (!frame->empty() && once(manners.silentOnceIn)) return;
-  if (once(manners.resetOnceIn)) return channel->end->reset("Connection reset by peer");
-  const Duration delay = once(manners.lateOnceIn) ? manners.lateBy : Duration::zero();
+  if (!frame->empty() && once(condition.silentOnceIn)) return;
+  if (once(condition.resetOnceIn)) return channel->end->reset("Connection reset by peer");
+  const Duration delay = once(condition.lateOnceIn) ? condition.lateBy : Duration::zero();
   if (delay == Duration::zero()) return sendNow(channel, *frame);
   cluster_.world().in(delay, [this, channel, parts = *std::move(frame)] { sendNow(channel, parts); });
 }
 
 void Broker::sendNow(const ChannelPtr& channel, const Parts& frame) {
-  if (!frame.empty()) channel->end->answer(frame);
-  if (!frame.empty() && once(manners.twiceOnceIn)) channel->end->answer(frame);
+  if (!frame.empty()) channel->end->respond(frame);
+  if (!frame.empty() && once(condition.duplicateOnceIn)) channel->end->respond(frame);
   channel->isBusy = false;
   readNext(channel);
 }
 
 /// Asks the client to pause, and delays reading its next request.
 std::int32_t Broker::throttle(const Request& request) {
-  if (!once(manners.throttleOnceIn)) return 0;
+  if (!once(condition.throttleOnceIn)) return 0;
   for (const ChannelPtr& channel : channels_) {
-    if (channel->end == request.from()) channel->mutedUntil = cluster_.world().now() + manners.throttleFor;
+    if (channel->end == request.from()) channel->mutedUntil = cluster_.world().now() + condition.throttleFor;
   }
-  return static_cast<std::int32_t>(manners.throttleFor.count());
+  return static_cast<std::int32_t>(condition.throttleFor.count());
 }
 
 ErrorCode Broker::injectedError(ApiKey api) {
-  if (!once(manners.errorOnceIn)) return ErrorCode::None;
+  if (!once(condition.errorOnceIn)) return ErrorCode::None;
   using enum ErrorCode;
   static constexpr ErrorCode kProduceErrors[] = {NotEnoughReplicas, KafkaStorageError, NotLeaderOrFollower,
                                                  RequestTimedOut, TopicAuthorizationFailed};
@@ -151,7 +152,9 @@ ErrorCode Broker::injectedError(ApiKey api) {
                                                 LeaderNotAvailable};
   static constexpr ErrorCode kCoordinatorErrors[] = {CoordinatorLoadInProgress, CoordinatorNotAvailable,
                                                      NotCoordinator};
-  const auto pick = [&](std::span<const ErrorCode> from) { return from[cluster_.world().dice().below(from.size())]; };
+  const auto pick = [&](std::span<const ErrorCode> from) {
+    return from[cluster_.world().scenarioRandom().below(from.size())];
+  };
   switch (api) {
     case ApiKey::Produce:
       return pick(kProduceErrors);

@@ -11,9 +11,9 @@
 #include "protocol/01_fetch.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/23_offset_for_leader_epoch.h"
+#include "sim/cluster/broker_condition.h"
 #include "sim/cluster/fetch_sessions.h"
 #include "sim/cluster/image.h"
-#include "sim/cluster/manners.h"
 #include "sim/cluster/request.h"
 
 namespace klamm::sim {
@@ -47,14 +47,14 @@ class Broker final : public Server {
 
   [[nodiscard]] int id() const noexcept { return id_; }
   [[nodiscard]] Link& link() noexcept { return *link_; }
-  Manners manners = {};
+  BrokerCondition condition = {};
   [[nodiscard]] std::uint64_t requests() const noexcept { return requests_; }
 
-  /// Sends the response, subject to the current `manners`.
+  /// Sends the response, subject to the current `condition`.
   template <class M>
-  void answer(const RequestPtr& request, M response) {
+  void respond(const RequestPtr& request, M response) {
     if constexpr (requires { response.throttleTimeMs; }) response.throttleTimeMs = throttle(*request);
-    request->answer(response);
+    request->respond(response);
   }
 
  private:
@@ -62,7 +62,7 @@ class Broker final : public Server {
   struct Channel {
     std::shared_ptr<ServerEnd> end;
     std::deque<Buffer> waiting = {};
-    std::deque<Result<Parts>> answers = {};  ///< held while the broker is frozen
+    std::deque<Result<Parts>> responses = {};  ///< held while the broker is frozen
     bool isBusy = false;
     TimePoint mutedUntil = {};
   };
@@ -74,7 +74,7 @@ class Broker final : public Server {
   void dispatch(const RequestPtr& request);
   [[nodiscard]] std::int32_t throttle(const Request& request);
   [[nodiscard]] bool once(std::uint32_t in);
-  /// Returns a transient error that is valid for this API if `manners` injects one, otherwise None.
+  /// Returns a transient error that is valid for this API if `condition` injects one, otherwise None.
   [[nodiscard]] ErrorCode injectedError(protocol::ApiKey api);
 
   // metadata.cc
@@ -115,7 +115,7 @@ class Broker final : public Server {
   // group_requests.cc
   [[nodiscard]] ErrorCode coordinates(protocol::ApiKey api);
   void onGroupRequest(const RequestPtr& request);
-  template <class Asked, class Serve>
+  template <class Body, class Serve>
   void onMember(const RequestPtr& request, Serve serve);
   void onOffsetCommit(const RequestPtr& request);
   void onOffsetFetch(const RequestPtr& request);

@@ -10,7 +10,8 @@ Cluster::Cluster(World& world, Network& network, Settings settings)
   auto first = std::make_shared<Image>();
   for (int id = 1; id <= settings_.brokers; ++id) first->alive.insert(id);
   first->controller = 1;
-  first->coordinator = 1 + static_cast<int>(world.dice().below(static_cast<std::uint64_t>(settings_.brokers)));
+  first->coordinator =
+      1 + static_cast<int>(world.scenarioRandom().below(static_cast<std::uint64_t>(settings_.brokers)));
   image_ = first;
   for (int id = 1; id <= settings_.brokers; ++id) {
     brokers_.push_back(std::make_unique<Broker>(*this, id));
@@ -35,7 +36,7 @@ void Cluster::publish(std::shared_ptr<Image> image) {
   if (coordinatorMoves) groups_.moved();
   for (const auto& broker : brokers_) {
     const auto within = static_cast<std::uint64_t>(settings_.learnsWithin.count()) + 1;
-    world_.in(Duration(static_cast<std::int64_t>(world_.dice().below(within))),
+    world_.in(Duration(static_cast<std::int64_t>(world_.scenarioRandom().below(within))),
               [this, learner = broker.get(), news = image_] {
                 learner->learn(news);
                 notifyBrokers();
@@ -51,7 +52,7 @@ void Cluster::notifyBrokers() {
 void Cluster::lead(Partition& partition, int leader) {
   partition.leader = leader;
   ++partition.epoch;
-  if (world_.dice().below(2) == 0)
+  if (world_.scenarioRandom().below(2) == 0)
     partition.log->truncate();
   else
     partition.log->replicate(partition.log->end());
@@ -62,7 +63,7 @@ int Cluster::anyAlive(const Image& image, int except) {
   for (const int one : image.alive) {
     if (one != except) able.push_back(one);
   }
-  return able.empty() ? kNoBroker : able[world_.dice().below(able.size())];
+  return able.empty() ? kNoBroker : able[world_.scenarioRandom().below(able.size())];
 }
 
 int Cluster::anyReplica(const Image& image, const Partition& partition, int except) {
@@ -70,7 +71,7 @@ int Cluster::anyReplica(const Image& image, const Partition& partition, int exce
   for (const int one : partition.replicas) {
     if (one != except && image.alive.contains(one)) able.push_back(one);
   }
-  return able.empty() ? kNoBroker : able[world_.dice().below(able.size())];
+  return able.empty() ? kNoBroker : able[world_.scenarioRandom().below(able.size())];
 }
 
 void Cluster::grow(const Image& image, Topic& topic, int partitions) {
@@ -84,9 +85,9 @@ void Cluster::grow(const Image& image, Topic& topic, int partitions) {
 
 void Cluster::createTopic(const std::string& name, int partitions) {
   auto next = edit();
-  Topic& topic = next->topics[name] = {.name = name, .id = Uuid::random(world_.dice())};
+  Topic& topic = next->topics[name] = {.name = name, .id = Uuid::random(world_.scenarioRandom())};
   grow(*next, topic, partitions);
-  world_.trace().say("topic {} is created with {} partitions, id {}", name, partitions, topic.id.toString());
+  world_.trace().logEvent("topic {} is created with {} partitions, id {}", name, partitions, topic.id.toString());
   publish(std::move(next));
 }
 
@@ -95,14 +96,14 @@ void Cluster::addPartitions(const std::string& name, int more) {
   const auto topic = next->topics.find(name);
   if (topic == next->topics.end()) return;
   grow(*next, topic->second, more);
-  world_.trace().say("topic {} gets {} more partitions", name, more);
+  world_.trace().logEvent("topic {} gets {} more partitions", name, more);
   publish(std::move(next));
 }
 
 void Cluster::deleteTopic(const std::string& name) {
   auto next = edit();
   if (next->topics.erase(name) == 0) return;
-  world_.trace().say("topic {} is deleted", name);
+  world_.trace().logEvent("topic {} is deleted", name);
   publish(std::move(next));
 }
 
@@ -114,7 +115,7 @@ void Cluster::moveLeader(const std::string& name, std::int32_t index) {
   const int to = anyReplica(*next, partition, partition.leader);
   if (to == kNoBroker) return;
   lead(partition, to);
-  world_.trace().say("broker {} becomes the leader of {}-{}, epoch {}", to, name, index, partition.epoch);
+  world_.trace().logEvent("broker {} becomes the leader of {}-{}, epoch {}", to, name, index, partition.epoch);
   publish(std::move(next));
 }
 
@@ -123,7 +124,7 @@ void Cluster::moveCoordinator() {
   const int to = anyAlive(*next, next->coordinator);
   if (to == kNoBroker) return;
   next->coordinator = to;
-  world_.trace().say("broker {} becomes the coordinator", to);
+  world_.trace().logEvent("broker {} becomes the coordinator", to);
   publish(std::move(next));
 }
 
@@ -138,7 +139,7 @@ void Cluster::notice(int id) {
       next->alive.insert(id);
     else
       next->alive.erase(id);
-    world_.trace().say("the controller notices that broker {} {}", id, lives ? "is back" : "is gone");
+    world_.trace().logEvent("the controller notices that broker {} {}", id, lives ? "is back" : "is gone");
     if (next->controller == id || next->controller == kNoBroker) next->controller = anyAlive(*next, kNoBroker);
     if (next->coordinator == id || next->coordinator == kNoBroker) next->coordinator = anyAlive(*next, kNoBroker);
     for (auto& [name, topic] : next->topics) {
@@ -153,7 +154,7 @@ void Cluster::notice(int id) {
 
 void Cluster::crash(int id) {
   if (!broker(id).isHealthy()) return;
-  world_.trace().say("broker {} crashes", id);
+  world_.trace().logEvent("broker {} crashes", id);
   broker(id).end();
   broker(id).link().refuse();
   notice(id);
@@ -161,7 +162,7 @@ void Cluster::crash(int id) {
 
 void Cluster::losePower(int id) {
   if (!broker(id).isHealthy()) return;
-  world_.trace().say("broker {} loses power: its connections go silent", id);
+  world_.trace().logEvent("broker {} loses power: its connections go silent", id);
   broker(id).end();
   broker(id).link().forgetAll();
   broker(id).link().cut();
@@ -170,7 +171,7 @@ void Cluster::losePower(int id) {
 
 void Cluster::restart(int id) {
   if (broker(id).isRunning()) return;
-  world_.trace().say("broker {} starts again", id);
+  world_.trace().logEvent("broker {} starts again", id);
   broker(id).begin();
   broker(id).link().listen();
   broker(id).link().heal();
@@ -179,14 +180,14 @@ void Cluster::restart(int id) {
 
 void Cluster::freeze(int id) {
   if (!broker(id).isHealthy()) return;
-  world_.trace().say("broker {} freezes", id);
+  world_.trace().logEvent("broker {} freezes", id);
   broker(id).freeze();
   notice(id);
 }
 
 void Cluster::thaw(int id) {
   if (!broker(id).isRunning() || broker(id).isHealthy()) return;
-  world_.trace().say("broker {} resumes", id);
+  world_.trace().logEvent("broker {} resumes", id);
   broker(id).thaw();
   notice(id);
 }
@@ -194,7 +195,7 @@ void Cluster::thaw(int id) {
 void Cluster::replicate(const Uuid& topic, std::int32_t index) {
   const Partition* partition = image_->partition(topic, index);
   const auto within = static_cast<std::uint64_t>(settings_.replicatesWithin.count()) + 1;
-  world_.in(Duration(static_cast<std::int64_t>(world_.dice().below(within))),
+  world_.in(Duration(static_cast<std::int64_t>(world_.scenarioRandom().below(within))),
             [this, topic, index, epoch = partition->epoch, upTo = partition->log->end()] {
               const Partition* now = image_->partition(topic, index);
               if (now == nullptr || now->epoch != epoch) return;

@@ -11,20 +11,20 @@ using protocol::FetchResponse;
 
 struct Broker::FetchWait {
   RequestPtr request;
-  protocol::FetchRequest asked;
+  protocol::FetchRequest body;
   FetchSessions::Opened opened;
   TimePoint deadline;
 };
 
 void Broker::onFetch(const RequestPtr& request) {
-  auto asked = request->body<protocol::FetchRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
-  if (once(manners.errorOnceIn)) sessions_.clear();  // simulates eviction by other clients
-  const FetchSessions::Opened opened = sessions_.open(*asked, cluster_.settings().hasSessions);
-  if (opened.error != ErrorCode::None) return answer(request, FetchResponse{.errorCode = opened.error});
+  auto body = request->body<protocol::FetchRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  if (once(condition.errorOnceIn)) sessions_.clear();  // simulates eviction by other clients
+  const FetchSessions::Opened opened = sessions_.open(*body, cluster_.settings().hasSessions);
+  if (opened.error != ErrorCode::None) return respond(request, FetchResponse{.errorCode = opened.error});
   cluster_.onFetch(*request, *opened.session);
-  const TimePoint deadline = cluster_.world().now() + Millis(asked->maxWaitMs);
-  auto wait = std::make_shared<FetchWait>(FetchWait{request, *std::move(asked), opened, deadline});
+  const TimePoint deadline = cluster_.world().now() + Millis(body->maxWaitMs);
+  auto wait = std::make_shared<FetchWait>(FetchWait{request, *std::move(body), opened, deadline});
   if (tryFetch(*wait, wait->opened.session->partitions.empty())) return;
   fetches_.push_back(wait);
   cluster_.world().at(deadline, [this, weak = std::weak_ptr(wait)] {
@@ -35,7 +35,7 @@ void Broker::onFetch(const RequestPtr& request) {
 }
 
 void Broker::retryFetches(std::optional<std::int32_t> index) {
-  const auto isConcerned = [index](const FetchSession::Partition& one) { return one.asked.partition == index; };
+  const auto isConcerned = [index](const FetchSession::Partition& one) { return one.requested.partition == index; };
   const auto waiting = fetches_;
   for (const auto& wait : waiting) {
     const auto& partitions = wait->opened.session->partitions;
@@ -57,7 +57,7 @@ bool Broker::tryFetch(FetchWait& wait, bool isLast) {
     bytes += data.records->size();
     isUrgent = isUrgent || data.errorCode != ErrorCode::None || data.preferredReadReplica >= 0;
   }
-  if (!isUrgent && bytes < static_cast<std::size_t>(std::max(wait.asked.minBytes, 1))) return false;
+  if (!isUrgent && bytes < static_cast<std::size_t>(std::max(wait.body.minBytes, 1))) return false;
   FetchResponse response;
   response.sessionId = session.id;
   std::vector<FetchSession::Partition> served;
@@ -74,7 +74,7 @@ bool Broker::tryFetch(FetchWait& wait, bool isLast) {
   }
   others.insert(others.end(), served.begin(), served.end());  // served partitions go last next time
   session.partitions = std::move(others);
-  answer(wait.request, std::move(response));
+  respond(wait.request, std::move(response));
   return true;
 }
 
@@ -91,12 +91,12 @@ void Broker::add(FetchResponse& response, const FetchSession::Partition& of, Fet
 FetchResponse::PartitionData Broker::readPartition(const FetchSession::Partition& of, const FetchWait& wait,
                                                    std::size_t taken) {
   FetchResponse::PartitionData data;
-  data.partitionIndex = of.asked.partition;
+  data.partitionIndex = of.requested.partition;
   data.highWatermark = -1;
   data.records = Parts();
   const bool byId = wait.request->version() >= 13;
   const Topic* topic = byId ? image_->topic(of.topicId) : image_->topic(of.topic);
-  const Led led = this->led(topic, of.asked.partition, of.asked.currentLeaderEpoch, byId);
+  const Led led = this->led(topic, of.requested.partition, of.requested.currentLeaderEpoch, byId);
   data.errorCode = led.error;
   const bool isFollower = led.error == ErrorCode::NotLeaderOrFollower && cluster_.settings().hasRacks;
   if (isFollower) data.errorCode = ErrorCode::None;  // consumers may read from any replica
@@ -105,26 +105,26 @@ FetchResponse::PartitionData Broker::readPartition(const FetchSession::Partition
     data.currentLeader = {.leaderId = led.partition->leader, .leaderEpoch = led.partition->epoch};
   if (data.errorCode != ErrorCode::None) return data;
   const PartitionLog& log = *led.partition->log;
-  const bool lags = isFollower && once(manners.errorOnceIn);  // it was down and has not caught up yet
-  if (lags || of.asked.fetchOffset < log.start() || of.asked.fetchOffset > log.end()) {
+  const bool lags = isFollower && once(condition.errorOnceIn);  // it was down and has not caught up yet
+  if (lags || of.requested.fetchOffset < log.start() || of.requested.fetchOffset > log.end()) {
     data.errorCode = ErrorCode::OffsetOutOfRange;
     return data;
   }
   data.highWatermark = data.lastStableOffset = log.highWatermark();
   data.logStartOffset = log.start();
-  if (!isFollower && !wait.asked.rackId.empty() && wait.asked.rackId != std::to_string(id_)) {
+  if (!isFollower && !wait.body.rackId.empty() && wait.body.rackId != std::to_string(id_)) {
     for (const int replica : led.partition->replicas) {
-      if (std::to_string(replica) == wait.asked.rackId && image_->alive.contains(replica) &&
+      if (std::to_string(replica) == wait.body.rackId && image_->alive.contains(replica) &&
           cluster_.settings().hasRacks) {
         data.preferredReadReplica = replica;
         return data;
       }
     }
   }
-  const auto limit = static_cast<std::size_t>(std::max(wait.asked.maxBytes, 0));
+  const auto limit = static_cast<std::size_t>(std::max(wait.body.maxBytes, 0));
   const std::size_t room =
-      std::min(static_cast<std::size_t>(of.asked.partitionMaxBytes), limit - std::min(limit, taken));
-  data.records = log.read(of.asked.fetchOffset, log.highWatermark(), room, taken == 0);
+      std::min(static_cast<std::size_t>(of.requested.partitionMaxBytes), limit - std::min(limit, taken));
+  data.records = log.read(of.requested.fetchOffset, log.highWatermark(), room, taken == 0);
   return data;
 }
 

@@ -17,14 +17,14 @@ bool isSameTopic(const FetchSession::Partition& one, const Topic& topic) {
 
 void FetchSession::take(const std::vector<protocol::FetchRequest::FetchTopic>& topics) {
   for (const auto& topic : topics) {
-    for (const auto& asked : topic.partitions) {
+    for (const auto& requested : topic.partitions) {
       const auto at = std::find_if(partitions.begin(), partitions.end(), [&](const Partition& one) {
-        return isSameTopic(one, topic) && one.asked.partition == asked.partition;
+        return isSameTopic(one, topic) && one.requested.partition == requested.partition;
       });
       if (at != partitions.end())
-        at->asked = asked;
+        at->requested = requested;
       else
-        partitions.push_back({topic.topic, topic.topicId, asked});
+        partitions.push_back({topic.topic, topic.topicId, requested});
     }
   }
 }
@@ -33,7 +33,7 @@ void FetchSession::forget(const std::vector<protocol::FetchRequest::ForgottenTop
   for (const auto& topic : topics) {
     std::erase_if(partitions, [&](const Partition& one) {
       return isSameTopic(one, topic) &&
-             std::count(topic.partitions.begin(), topic.partitions.end(), one.asked.partition) != 0;
+             std::count(topic.partitions.begin(), topic.partitions.end(), one.requested.partition) != 0;
     });
   }
 }

@@ -16,7 +16,7 @@ struct FetchSession {
   struct Partition {
     std::string topic = {};
     Uuid topicId = {};
-    protocol::FetchRequest::FetchPartition asked = {};
+    protocol::FetchRequest::FetchPartition requested = {};
     std::int64_t lastHighWatermark = -1;
   };
   std::int32_t id = 0;  ///< 0 for a sessionless fetch

@@ -30,24 +30,24 @@ ErrorCode Broker::coordinates(ApiKey api) {
 void Broker::onGroupRequest(const RequestPtr& request) {
   switch (request->api()) {
     case ApiKey::JoinGroup:
-      return onMember<protocol::JoinGroupRequest>(request, [this, request](const auto& asked, Group& group) {
-        group.join(asked, request->client(),
-                   [this, request](auto response) { this->answer(request, std::move(response)); });
+      return onMember<protocol::JoinGroupRequest>(request, [this, request](const auto& body, Group& group) {
+        group.join(body, request->client(),
+                   [this, request](auto response) { this->respond(request, std::move(response)); });
       });
     case ApiKey::SyncGroup:
-      return onMember<protocol::SyncGroupRequest>(request, [this, request](const auto& asked, Group& group) {
-        group.sync(asked, [this, request](auto response) { this->answer(request, std::move(response)); });
+      return onMember<protocol::SyncGroupRequest>(request, [this, request](const auto& body, Group& group) {
+        group.sync(body, [this, request](auto response) { this->respond(request, std::move(response)); });
       });
     case ApiKey::Heartbeat:
-      return onMember<protocol::HeartbeatRequest>(request, [this, request](const auto& asked, Group& group) {
-        answer(request, failed<protocol::HeartbeatResponse>(group.heartbeat(asked.memberId, asked.generationId)));
+      return onMember<protocol::HeartbeatRequest>(request, [this, request](const auto& body, Group& group) {
+        respond(request, failed<protocol::HeartbeatResponse>(group.heartbeat(body.memberId, body.generationId)));
       });
     case ApiKey::LeaveGroup:
-      return onMember<protocol::LeaveGroupRequest>(request, [this, request](const auto& asked, Group& group) {
+      return onMember<protocol::LeaveGroupRequest>(request, [this, request](const auto& body, Group& group) {
         protocol::LeaveGroupResponse response;
-        for (const auto& member : asked.members)
+        for (const auto& member : body.members)
           response.members.push_back({.memberId = member.memberId, .errorCode = group.leave(member.memberId)});
-        answer(request, std::move(response));
+        respond(request, std::move(response));
       });
     case ApiKey::OffsetCommit:
       return onOffsetCommit(request);
@@ -58,65 +58,65 @@ void Broker::onGroupRequest(const RequestPtr& request) {
   }
 }
 
-template <class Asked, class Serve>
+template <class Body, class Serve>
 void Broker::onMember(const RequestPtr& request, Serve serve) {
-  const auto asked = request->body<Asked>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<Body>();
+  if (!body) return request->from()->reset(body.error().message());
   const ErrorCode error = coordinates(request->api());
   if (error == ErrorCode::NotCoordinator) cluster_.onSeeksCoordinator(*request);
-  if (error != ErrorCode::None) return answer(request, failed<typename Asked::Response>(error));
-  serve(*asked, cluster_.groups().at(asked->groupId));
+  if (error != ErrorCode::None) return respond(request, failed<typename Body::Response>(error));
+  serve(*body, cluster_.groups().at(body->groupId));
 }
 
 void Broker::onOffsetCommit(const RequestPtr& request) {
-  const auto asked = request->body<protocol::OffsetCommitRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
-  Group& group = cluster_.groups().at(asked->groupId);
+  const auto body = request->body<protocol::OffsetCommitRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  Group& group = cluster_.groups().at(body->groupId);
   ErrorCode error = coordinates(request->api());
-  if (error == ErrorCode::None) error = group.mayCommit(asked->memberId, asked->generationIdOrMemberEpoch);
+  if (error == ErrorCode::None) error = group.mayCommit(body->memberId, body->generationIdOrMemberEpoch);
   const bool byId = request->version() >= 10;
   protocol::OffsetCommitResponse response;
-  for (const auto& topic : asked->topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = topic.name;
-    answered.topicId = topic.topicId;
+  for (const auto& topic : body->topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    out.topicId = topic.topicId;
     const Topic* known = byId ? image_->topic(topic.topicId) : image_->topic(topic.name);
     for (const auto& one : topic.partitions) {
       ErrorCode result = error;
       if (result == ErrorCode::None && known == nullptr)
         result = byId ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition;
-      answered.partitions.push_back({.partitionIndex = one.partitionIndex, .errorCode = result});
+      out.partitions.push_back({.partitionIndex = one.partitionIndex, .errorCode = result});
       if (result != ErrorCode::None) continue;
       group.offsets[{known->id, one.partitionIndex}] = {one.committedOffset, one.committedLeaderEpoch,
                                                         one.committedMetadata.value_or("")};
       cluster_.onCommit({.connection = request->from(),
-                         .member = asked->memberId,
-                         .generation = asked->generationIdOrMemberEpoch,
+                         .member = body->memberId,
+                         .generation = body->generationIdOrMemberEpoch,
                          .topic = known->id,
                          .partition = one.partitionIndex,
                          .offset = one.committedOffset,
                          .metadata = one.committedMetadata.value_or("")});
-      cluster_.world().trace().say("{} commits {} for {}-{}", request->client(), one.committedOffset, known->name,
-                                   one.partitionIndex);
+      cluster_.world().trace().logEvent("{} commits {} for {}-{}", request->client(), one.committedOffset, known->name,
+                                        one.partitionIndex);
     }
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 void Broker::onOffsetFetch(const RequestPtr& request) {
-  const auto asked = request->body<protocol::OffsetFetchRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::OffsetFetchRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   const bool byId = request->version() >= 10;
   const ErrorCode error = coordinates(request->api());
   protocol::OffsetFetchResponse response;
-  for (const auto& one : asked->groups) {
-    auto& answered = response.groups.emplace_back();
-    answered.groupId = one.groupId;
-    answered.errorCode = error;
+  for (const auto& one : body->groups) {
+    auto& out = response.groups.emplace_back();
+    out.groupId = one.groupId;
+    out.errorCode = error;
     if (error != ErrorCode::None || !one.topics) continue;
     const Group& group = cluster_.groups().at(one.groupId);
     for (const auto& topic : *one.topics) {
-      auto& offsets = answered.topics.emplace_back();
+      auto& offsets = out.topics.emplace_back();
       offsets.name = topic.name;
       offsets.topicId = topic.topicId;
       const Topic* known = byId ? image_->topic(topic.topicId) : image_->topic(topic.name);
@@ -133,7 +133,7 @@ void Broker::onOffsetFetch(const RequestPtr& request) {
       }
     }
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 }  // namespace klamm::sim

@@ -35,25 +35,25 @@ void Group::join(const protocol::JoinGroupRequest& request, const std::string& c
   member.protocols = request.protocols;
   member.sessionTimeout = Millis(request.sessionTimeoutMs);
   member.rebalanceTimeout = Millis(request.rebalanceTimeoutMs);
-  member.heardAt = world_.now();
+  member.lastHeartbeat = world_.now();
   member.joining = std::move(reply);
   if (!isKnown) watch(request.memberId);
   const bool mustRebalance = !isSame || (state_ == State::Stable && request.memberId == leader_);
   if ((state_ == State::Stable || state_ == State::Completing) && !mustRebalance)
-    return answerJoin(request.memberId, member);  // the member missed the earlier response
+    return respondToJoin(request.memberId, member);  // the member missed the earlier response
   if (state_ != State::Preparing) prepare(request.memberId + " joins");
   completeIfAllJoined();
 }
 
 void Group::prepare(const std::string& why) {
-  world_.trace().say("group {} rebalances: {}", name_, why);
+  world_.trace().logEvent("group {} rebalances: {}", name_, why);
   state_ = State::Preparing;
-  Duration patience = {};
+  Duration timeout = {};
   for (auto& [id, member] : members_) {
-    patience = std::max(patience, member.rebalanceTimeout);
+    timeout = std::max(timeout, member.rebalanceTimeout);
     if (const auto reply = std::exchange(member.syncing, nullptr)) reply({.errorCode = ErrorCode::RebalanceInProgress});
   }
-  world_.in(patience, [this, number = ++rebalances_] {
+  world_.in(timeout, [this, number = ++rebalances_] {
     if (number == rebalances_ && state_ == State::Preparing) complete();
   });
 }
@@ -70,7 +70,7 @@ void Group::completeIfAllJoined() {
 void Group::complete() {
   std::erase_if(members_, [this](const auto& one) {
     if (one.second.joining != nullptr) return false;
-    world_.trace().say("group {} goes on without {}, which has not joined in time", name_, one.first);
+    world_.trace().logEvent("group {} goes on without {}, which has not joined in time", name_, one.first);
     dropped_.insert(one.first);
     return true;
   });
@@ -80,19 +80,19 @@ void Group::complete() {
   if (members_.empty()) return;
   if (!members_.contains(leader_)) leader_ = members_.begin()->first;
   protocol_ = members_.begin()->second.protocols.front().name;
-  world_.trace().say("group {} has generation {} with {} members, {} leads", name_, generation_, members_.size(),
-                     leader_);
-  for (auto& [id, member] : members_) answerJoin(id, member);
+  world_.trace().logEvent("group {} has generation {} with {} members, {} leads", name_, generation_, members_.size(),
+                          leader_);
+  for (auto& [id, member] : members_) respondToJoin(id, member);
 }
 
-void Group::answerJoin(const std::string& id, Member& member) {
+void Group::respondToJoin(const std::string& id, Member& member) {
   protocol::JoinGroupResponse response;
   response.generationId = generation_;
   response.protocolType = "consumer";
   response.protocolName = protocol_;
   response.leader = leader_;
   response.memberId = id;
-  member.heardAt = world_.now();
+  member.lastHeartbeat = world_.now();
   if (id == leader_) {
     for (const auto& [other, one] : members_)
       response.members.push_back({.memberId = other, .metadata = one.protocols.front().metadata});
@@ -107,7 +107,7 @@ void Group::sync(const protocol::SyncGroupRequest& request, Reply<protocol::Sync
   if (error == ErrorCode::None && state_ == State::Preparing) error = ErrorCode::RebalanceInProgress;
   if (error != ErrorCode::None) return reply({.errorCode = error});
   Member& self = members_[request.memberId];
-  self.heardAt = world_.now();
+  self.lastHeartbeat = world_.now();
   self.syncing = std::move(reply);
   if (state_ == State::Completing && request.memberId != leader_) return;
   if (state_ == State::Completing) {
@@ -118,10 +118,10 @@ void Group::sync(const protocol::SyncGroupRequest& request, Reply<protocol::Sync
     state_ = State::Stable;
   }
   for (auto& [id, member] : members_) {
-    const auto answer = std::exchange(member.syncing, nullptr);
-    if (answer == nullptr) continue;
-    member.heardAt = world_.now();
-    answer({.protocolType = "consumer", .protocolName = protocol_, .assignment = member.assignment});
+    const auto respond = std::exchange(member.syncing, nullptr);
+    if (respond == nullptr) continue;
+    member.lastHeartbeat = world_.now();
+    respond({.protocolType = "consumer", .protocolName = protocol_, .assignment = member.assignment});
   }
   stored_ = members_;
   storedGeneration_ = generation_;
@@ -132,7 +132,7 @@ void Group::sync(const protocol::SyncGroupRequest& request, Reply<protocol::Sync
 ErrorCode Group::heartbeat(const std::string& member, std::int32_t generation) {
   const ErrorCode error = check(member, generation);
   if (error != ErrorCode::None) return error;
-  members_[member].heardAt = world_.now();
+  members_[member].lastHeartbeat = world_.now();
   return state_ == State::Preparing ? ErrorCode::RebalanceInProgress : ErrorCode::None;
 }
 
@@ -161,9 +161,9 @@ void Group::watch(const std::string& id) {
   const auto at = members_.find(id);
   if (at == members_.end()) return;
   Member& member = at->second;
-  if (member.joining != nullptr) member.heardAt = world_.now();
-  if (member.heardAt + member.sessionTimeout <= world_.now()) return remove(id, "is silent");
-  world_.at(member.heardAt + member.sessionTimeout, [this, id] { watch(id); });
+  if (member.joining != nullptr) member.lastHeartbeat = world_.now();
+  if (member.lastHeartbeat + member.sessionTimeout <= world_.now()) return remove(id, "is silent");
+  world_.at(member.lastHeartbeat + member.sessionTimeout, [this, id] { watch(id); });
 }
 
 void Group::moved() {
@@ -176,7 +176,7 @@ void Group::moved() {
   state_ = members_.empty() ? State::Empty : State::Stable;
   ++rebalances_;
   for (auto& [id, member] : members_) {
-    member.heardAt = world_.now();
+    member.lastHeartbeat = world_.now();
     watch(id);
   }
 }
@@ -185,7 +185,7 @@ ErrorCode Group::mayCommit(const std::string& member, std::int32_t generation) {
   if (members_.empty() && generation < 0) return ErrorCode::None;
   const ErrorCode error = check(member, generation);
   if (error != ErrorCode::None) return error;
-  members_[member].heardAt = world_.now();
+  members_[member].lastHeartbeat = world_.now();
   return state_ == State::Completing ? ErrorCode::RebalanceInProgress : ErrorCode::None;
 }
 

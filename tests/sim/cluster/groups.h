@@ -23,7 +23,7 @@ struct Committed {
   std::string metadata = {};
 };
 
-/// Answers a group request. The broker then applies its injected faults.
+/// Responds to a group request. The broker then applies its injected faults.
 template <class Response>
 using Reply = std::function<void(Response)>;
 
@@ -57,7 +57,7 @@ class Group {
     Duration sessionTimeout = {};
     Duration rebalanceTimeout = {};
     Buffer assignment = {};
-    TimePoint heardAt = {};
+    TimePoint lastHeartbeat = {};
     Reply<protocol::JoinGroupResponse> joining = {};
     Reply<protocol::SyncGroupResponse> syncing = {};
   };
@@ -65,7 +65,7 @@ class Group {
   void prepare(const std::string& why);
   void completeIfAllJoined();
   void complete();
-  void answerJoin(const std::string& id, Member& member);
+  void respondToJoin(const std::string& id, Member& member);
   void remove(const std::string& id, const std::string& why);
   void watch(const std::string& id);
   [[nodiscard]] ErrorCode check(const std::string& member, std::int32_t generation) const;

@@ -17,7 +17,7 @@ void Broker::onApiVersions(const RequestPtr& request) {
       response.apiKeys.push_back({static_cast<std::int16_t>(api.key), static_cast<std::int16_t>(versions.first),
                                   static_cast<std::int16_t>(versions.last)});
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 namespace {
@@ -45,8 +45,8 @@ Response::MetadataResponseTopic describe(const Image& image, const Topic& topic)
 }  // namespace
 
 void Broker::onMetadata(const RequestPtr& request) {
-  const auto asked = request->body<protocol::MetadataRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::MetadataRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   Response response;
   response.clusterId = "simulated";
   response.controllerId = image_->controller;
@@ -56,33 +56,33 @@ void Broker::onMetadata(const RequestPtr& request) {
          .host = Cluster::hostOf(id),
          .port = Cluster::kPort,
          .rack = cluster_.settings().hasRacks ? std::optional(std::to_string(id)) : std::nullopt});
-  if (!asked->topics) {
+  if (!body->topics) {
     for (const auto& [name, topic] : image_->topics) response.topics.push_back(describe(*image_, topic));
   } else {
-    for (const auto& one : *asked->topics) {
+    for (const auto& one : *body->topics) {
       if (const Topic* topic = image_->topic(one.name.value_or("")))
         response.topics.push_back(describe(*image_, *topic));
       else
         response.topics.push_back({.errorCode = ErrorCode::UnknownTopicOrPartition, .name = one.name});
     }
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 void Broker::onFindCoordinator(const RequestPtr& request) {
-  const auto asked = request->body<protocol::FindCoordinatorRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::FindCoordinatorRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   cluster_.onSeeksCoordinator(*request);
   protocol::FindCoordinatorResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
-  for (const std::string& key : asked->coordinatorKeys) {
+  for (const std::string& key : body->coordinatorKeys) {
     auto& one = response.coordinators.emplace_back();
     one.key = key;
     one.errorCode = image_->coordinator == kNoBroker ? ErrorCode::CoordinatorNotAvailable : injectedError;
     one.nodeId = one.errorCode == ErrorCode::None ? image_->coordinator : kNoBroker;
     if (one.errorCode == ErrorCode::None) one.host = Cluster::hostOf(image_->coordinator), one.port = Cluster::kPort;
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 void Broker::onInitProducerId(const RequestPtr& request) {
@@ -90,7 +90,7 @@ void Broker::onInitProducerId(const RequestPtr& request) {
   response.errorCode = injectedError(request->api());
   if (response.errorCode == ErrorCode::None)
     response.producerId = cluster_.nextProducerId(), response.producerEpoch = 0;
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 }  // namespace klamm::sim

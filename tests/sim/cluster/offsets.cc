@@ -11,14 +11,14 @@ constexpr std::int64_t kEarliest = -2;
 }  // namespace
 
 void Broker::onListOffsets(const RequestPtr& request) {
-  const auto asked = request->body<protocol::ListOffsetsRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::ListOffsetsRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   protocol::ListOffsetsResponse response;
-  for (const auto& topic : asked->topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = topic.name;
+  for (const auto& topic : body->topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
     for (const auto& one : topic.partitions) {
-      auto& result = answered.partitions.emplace_back();
+      auto& result = out.partitions.emplace_back();
       result.partitionIndex = one.partitionIndex;
       const Led led = this->led(image_->topic(topic.name), one.partitionIndex, one.currentLeaderEpoch, false);
       result.errorCode = led.error == ErrorCode::None ? injectedError(request->api()) : led.error;
@@ -31,18 +31,18 @@ void Broker::onListOffsets(const RequestPtr& request) {
       result.leaderEpoch = log.epochAt(result.offset, led.partition->epoch);
     }
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 void Broker::onLeaderEpoch(const RequestPtr& request) {
-  const auto asked = request->body<protocol::OffsetForLeaderEpochRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::OffsetForLeaderEpochRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   protocol::OffsetForLeaderEpochResponse response;
-  for (const auto& topic : asked->topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.topic = topic.topic;
+  for (const auto& topic : body->topics) {
+    auto& out = response.topics.emplace_back();
+    out.topic = topic.topic;
     for (const auto& one : topic.partitions) {
-      auto& result = answered.partitions.emplace_back();
+      auto& result = out.partitions.emplace_back();
       result.partition = one.partition;
       const Led led = this->led(image_->topic(topic.topic), one.partition, one.currentLeaderEpoch, false);
       result.errorCode = led.error == ErrorCode::None ? injectedError(request->api()) : led.error;
@@ -52,7 +52,7 @@ void Broker::onLeaderEpoch(const RequestPtr& request) {
       result.endOffset = end.offset;
     }
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 }  // namespace klamm::sim

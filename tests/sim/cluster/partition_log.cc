@@ -25,7 +25,7 @@ bool PartitionLog::followsLateCopy(const record::BatchHeader& batch) const {
   return before != batches_.rend() && before->isLateCopy && before->header.producerEpoch == batch.producerEpoch;
 }
 
-std::optional<PartitionLog::Appended> PartitionLog::judge(const record::BatchHeader& batch) const {
+std::optional<PartitionLog::Appended> PartitionLog::checkSequence(const record::BatchHeader& batch) const {
   if (!batch.hasProducerId()) return std::nullopt;
   const auto earlier = lastOf(batch.producerId);
   if (earlier.empty()) return std::nullopt;  // an unknown producer may use any sequence
@@ -45,7 +45,7 @@ std::optional<PartitionLog::Appended> PartitionLog::judge(const record::BatchHea
 PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leaderEpoch, bool isAbandoned) {
   auto header = record::BatchHeader::parse(batch);
   if (!header || header->crc != record::computeCrc(batch)) return {ErrorCode::CorruptMessage, -1};
-  if (const auto settled = judge(*header)) {
+  if (const auto settled = checkSequence(*header)) {
     if (settled->error == ErrorCode::OutOfOrderSequenceNumber) outOfOrder_.insert(header->crc);
     return *settled;
   }

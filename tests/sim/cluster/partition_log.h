@@ -60,11 +60,11 @@ class PartitionLog {
   [[nodiscard]] std::vector<const record::BatchHeader*> lastOf(std::int64_t producerId) const;
   [[nodiscard]] bool followsLateCopy(const record::BatchHeader& batch) const;
   /// Returns the result for a batch that must not be written.
-  [[nodiscard]] std::optional<Appended> judge(const record::BatchHeader& batch) const;
+  [[nodiscard]] std::optional<Appended> checkSequence(const record::BatchHeader& batch) const;
 
   std::vector<Batch> batches_;
   std::vector<Buffer> lost_;
-  std::set<std::uint32_t> outOfOrder_;  ///< checksums of refused batches
+  std::set<std::uint32_t> outOfOrder_;  ///< checksums of rejected batches
   std::int64_t end_ = 0;
   std::int64_t highWatermark_ = 0;
 };

@@ -28,11 +28,11 @@ struct Broker::Unreplicated {
 };
 
 void Broker::onProduce(const RequestPtr& request) {
-  const auto asked = request->body<protocol::ProduceRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
-  auto production = std::make_shared<Production>(Production{request, asked->acks});
-  for (std::size_t topicAt = 0; topicAt < asked->topicData.size(); ++topicAt) {
-    const auto& topic = asked->topicData[topicAt];
+  const auto body = request->body<protocol::ProduceRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  auto production = std::make_shared<Production>(Production{request, body->acks});
+  for (std::size_t topicAt = 0; topicAt < body->topicData.size(); ++topicAt) {
+    const auto& topic = body->topicData[topicAt];
     production->response.responses.push_back({.name = topic.name, .topicId = topic.topicId});
     for (std::size_t at = 0; at < topic.partitionData.size(); ++at) {
       production->response.responses.back().partitionResponses.emplace_back().index = topic.partitionData[at].index;
@@ -44,22 +44,22 @@ void Broker::onProduce(const RequestPtr& request) {
 
 void Broker::finish(Production& production) {
   if (--production.open != 0) return;
-  if (production.acks != 0) return answer(production.request, std::move(production.response));
+  if (production.acks != 0) return respond(production.request, std::move(production.response));
   for (const auto& topic : production.response.responses) {
     for (const auto& partition : topic.partitionResponses) {
       if (partition.errorCode != ErrorCode::None)
-        return production.request->from()->reset("the broker refuses a batch of acks=0");
+        return production.request->from()->reset("the broker rejects a batch of acks=0");
     }
   }
-  production.request->answerNothing();
+  production.request->finishWithoutResponse();
 }
 
 void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_t topicAt, std::size_t partitionAt,
                        const Buffer& batch) {
-  auto& answered = production->response.responses[topicAt];
-  auto& result = answered.partitionResponses[partitionAt];
+  auto& out = production->response.responses[topicAt];
+  auto& result = out.partitionResponses[partitionAt];
   const bool byId = production->request->version() >= 13;
-  const Topic* topic = byId ? image_->topic(answered.topicId) : image_->topic(answered.name);
+  const Topic* topic = byId ? image_->topic(out.topicId) : image_->topic(out.name);
   const Led led = this->led(topic, result.index, -1, byId);
   result.baseOffset = -1;
   result.errorCode = led.error == ErrorCode::None ? injectedError(production->request->api()) : led.error;
@@ -97,7 +97,7 @@ void Broker::settleProduced() {
     }
     if (!leads)
       one->result().errorCode = ErrorCode::NotLeaderOrFollower;
-    else if (once(manners.errorOnceIn))
+    else if (once(condition.errorOnceIn))
       one->result().errorCode = ErrorCode::NotEnoughReplicasAfterAppend;
     if (one->result().errorCode != ErrorCode::None) one->result().baseOffset = -1;
     finish(*one->of);

@@ -10,13 +10,13 @@
 
 namespace klamm::sim {
 
-/// Held by whoever will answer it. As in Kafka, the broker reads a connection's next request only after it has answered
-/// this one. Threading: only the simulation's thread.
+/// Held until the response is sent. As in Kafka, the broker reads a connection's next request only after it has
+/// responded to this one. Threading: only the simulation's thread.
 class Request {
  public:
-  using Answered = std::function<void(Result<Parts>)>;
-  Request(std::shared_ptr<ServerEnd> from, protocol::RequestFrame frame, Answered answered)
-      : from_(std::move(from)), frame_(std::move(frame)), answered_(std::move(answered)) {}
+  using OnResponse = std::function<void(Result<Parts>)>;
+  Request(std::shared_ptr<ServerEnd> from, protocol::RequestFrame frame, OnResponse onResponse)
+      : from_(std::move(from)), frame_(std::move(frame)), onResponse_(std::move(onResponse)) {}
 
   [[nodiscard]] protocol::ApiKey api() const noexcept { return frame_.api->key; }
   [[nodiscard]] std::int16_t version() const noexcept { return frame_.version(); }
@@ -26,17 +26,17 @@ class Request {
     return protocol::decode<M>(frame_.body, version());
   }
   template <class M>
-  void answer(const M& response) const {
-    answered_(protocol::encodeResponse(response, version(), frame_.header.correlationId));
+  void respond(const M& response) const {
+    onResponse_(protocol::encodeResponse(response, version(), frame_.header.correlationId));
   }
   /// Completes the request without a response, for acks=0.
-  void answerNothing() const { answered_(Parts()); }
+  void finishWithoutResponse() const { onResponse_(Parts()); }
   [[nodiscard]] const std::shared_ptr<ServerEnd>& from() const noexcept { return from_; }
 
  private:
   const std::shared_ptr<ServerEnd> from_;
   const protocol::RequestFrame frame_;
-  const Answered answered_;
+  const OnResponse onResponse_;
 };
 using RequestPtr = std::shared_ptr<const Request>;
 

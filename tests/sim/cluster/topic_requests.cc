@@ -8,11 +8,11 @@
 namespace klamm::sim {
 
 void Broker::onCreateTopics(const RequestPtr& request) {
-  const auto asked = request->body<protocol::CreateTopicsRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::CreateTopicsRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   protocol::CreateTopicsResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
-  for (const auto& topic : asked->topics) {
+  for (const auto& topic : body->topics) {
     auto& result = response.topics.emplace_back();
     result.name = topic.name;
     result.errorCode = injectedError;
@@ -22,15 +22,15 @@ void Broker::onCreateTopics(const RequestPtr& request) {
     else
       cluster_.createTopic(topic.name, topic.numPartitions);
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 void Broker::onDeleteTopics(const RequestPtr& request) {
-  const auto asked = request->body<protocol::DeleteTopicsRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::DeleteTopicsRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   protocol::DeleteTopicsResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
-  for (const auto& topic : asked->topics) {
+  for (const auto& topic : body->topics) {
     auto& result = response.responses.emplace_back();
     result.name = topic.name;
     result.errorCode = injectedError;
@@ -40,15 +40,15 @@ void Broker::onDeleteTopics(const RequestPtr& request) {
     else
       cluster_.deleteTopic(*topic.name);
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 void Broker::onCreatePartitions(const RequestPtr& request) {
-  const auto asked = request->body<protocol::CreatePartitionsRequest>();
-  if (!asked) return request->from()->reset(asked.error().message());
+  const auto body = request->body<protocol::CreatePartitionsRequest>();
+  if (!body) return request->from()->reset(body.error().message());
   protocol::CreatePartitionsResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
-  for (const auto& topic : asked->topics) {
+  for (const auto& topic : body->topics) {
     auto& result = response.results.emplace_back();
     result.name = topic.name;
     result.errorCode = injectedError;
@@ -62,7 +62,7 @@ void Broker::onCreatePartitions(const RequestPtr& request) {
     else
       cluster_.addPartitions(topic.name, more);
   }
-  answer(request, std::move(response));
+  respond(request, std::move(response));
 }
 
 }  // namespace klamm::sim

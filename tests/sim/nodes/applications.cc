@@ -28,7 +28,7 @@ class Applications::Member final : public RebalanceListener {
         if (cluster_.onceIn(2)) commit();
         if (cluster_.onceIn(3) || owner_.isFinishing_) checkCommitted();
       } catch (const KafkaException& failure) {
-        cluster_.say("{}: {}", name_, failure.what());
+        cluster_.logEvent("{}: {}", name_, failure.what());
       }
     }
     consumer_.close(1s);
@@ -46,13 +46,14 @@ class Applications::Member final : public RebalanceListener {
   }
 
   void take(std::int32_t partition, std::int64_t offset, const std::string& value) {
-    owner_.rules_.history({kTopic, partition})
+    owner_.invariants_.history({kTopic, partition})
         .expectCommitted(offset, value, "a consumer reads past the high watermark");
     std::int64_t& read = owner_.progress(partition).read;
     std::int64_t& next = next_.try_emplace(partition, offset).first->second;
     if (offset != next || offset > read || value != std::to_string(offset))
-      cluster_.blame("a consumer skips or repeats records", "{}: record {} at offset {} of partition {}; next is {}",
-                     name_, value, offset, partition, std::min(next, read));
+      cluster_.reportViolation("a consumer skips or repeats records",
+                               "{}: record {} at offset {} of partition {}; next is {}", name_, value, offset,
+                               partition, std::min(next, read));
     read = std::max(read, ++next);
   }
 
@@ -68,9 +69,9 @@ class Applications::Member final : public RebalanceListener {
 
   /// Returns where the commit is in the offsets topic. After retries it may be there several times.
   std::int64_t noteCommitted(std::int32_t partition, const OffsetAndMetadata& offset) {
-    const auto records = owner_.rules_.history(kOffsets).find(offset.metadata);
+    const auto records = owner_.invariants_.history(kOffsets).find(offset.metadata);
     if (records.empty() || !offset.metadata.ends_with(fmt::format(":{}>", offset.offset))) {
-      cluster_.blame("a committed offset is not replicated", "{}: {}", name_, offset.metadata);
+      cluster_.reportViolation("a committed offset is not replicated", "{}: {}", name_, offset.metadata);
       return -1;
     }
     Progress& progress = owner_.progress(partition);
@@ -82,11 +83,12 @@ class Applications::Member final : public RebalanceListener {
   void checkCommitted() {
     const TopicPartition partition{kTopic, cluster_.below(kPartitions)};
     const std::int64_t least =
-        owner_.mayAskReplacedCoordinator() ? -1 : owner_.progress(partition.partition).commitRecord;
+        owner_.mayReachReplacedCoordinator() ? -1 : owner_.progress(partition.partition).commitRecord;
     const OffsetMap found = consumer_.committed({partition}, 500ms);
     const std::int64_t record = found.empty() ? -1 : noteCommitted(partition.partition, found.at(partition));
     if (record < least)
-      cluster_.blame("a committed offset is lost", "{}: commit record {} instead of {}", name_, record, least);
+      cluster_.reportViolation("a committed offset is lost", "{}: commit record {} instead of {}", name_, record,
+                               least);
   }
 
   Applications& owner_;
@@ -122,12 +124,12 @@ void Applications::produce() {
 
 /// No fault lasts as long as delivery.timeout.ms, so every record must arrive.
 void Applications::onSent(std::int32_t partition, std::int64_t number, std::int64_t offset, const Error& error) {
-  if (error) return cluster_.blame("a record is not delivered", "{}", error.message());
-  rules_.history({kTopic, partition})
+  if (error) return cluster_.reportViolation("a record is not delivered", "{}", error.message());
+  invariants_.history({kTopic, partition})
       .expectCommitted(offset, std::to_string(number), "an acknowledged record is not committed");
   if (offset != number)
-    cluster_.blame("records are duplicated or reordered", "partition {}: record {} has offset {}", partition, number,
-                   offset);
+    cluster_.reportViolation("records are duplicated or reordered", "partition {}: record {} has offset {}", partition,
+                             number, offset);
   ++progress(partition).acknowledged;
 }
 

@@ -63,7 +63,7 @@ struct Cluster::Machine {
 
 Cluster::Cluster(Options options)
     : random(seededRandom(options.seed)),
-      journal(events, options.keptEvents),
+      trace(events, options.keptEvents),
       network(events, *random),
       options_(std::move(options)) {
   for (std::int32_t id = 1; id <= size(); ++id)
@@ -95,15 +95,15 @@ BrokerConfig Cluster::configOf(std::int32_t id) const {
 void Cluster::start(std::int32_t id) {
   Machine& host = machine(id);
   if (host.running) return;
-  journal.say(fmt::format("node {} starts", id));
+  trace.logEvent(fmt::format("node {} starts", id));
   host.running = std::make_unique<Running>(*this, id);
   ++host.starts;
   Running& run = *host.running;
   run.process->afterEvent = [this, id] { noteEvent(id); };
   broker::Node::Options options{host.config, host.disk, run.worker, run.loop, *random};
-  if (journal.isKept())
+  if (trace.isKept())
     options.log =
-        Log([this, id](LogLevel, std::string_view line) { journal.say(fmt::format("node {}: {}", id, line)); });
+        Log([this, id](LogLevel, std::string_view line) { trace.logEvent(fmt::format("node {}: {}", id, line)); });
   if (id <= options_.brokers)
     options.endpoints = {run.listen(run.brokerServer, "PLAINTEXT", Network::brokerPort(id),
                                     broker::handlers::handlerTable(), run.context)};
@@ -111,14 +111,14 @@ void Cluster::start(std::int32_t id) {
     options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", Network::controllerPort(id),
                                               broker::handlers::controllerTable(), run.controllerContext)};
   options.bootId = std::to_string(host.boots);
-  options.failed = [this](const Error&) { journal.wrong("a node failed without a disk fault"); };
+  options.failed = [this](const Error&) { trace.reportViolation("a node failed without a disk fault"); };
   options.transport = run.transport.get();
   options.clusterId = "klammTestKafkaCluster0";
   options.live = [&run] { run.brokerServer->start(); };
   auto started = broker::Node::start(std::move(options));
   if (!started) {
-    journal.say(started.error().context());
-    journal.wrong("a node does not start");
+    trace.logEvent(started.error().context());
+    trace.reportViolation("a node does not start");
     return end(id);
   }
   run.node = *std::move(started);
@@ -152,7 +152,7 @@ void Cluster::noteEvent(std::int32_t id) {
 }
 
 void Cluster::kill(std::int32_t id, bool losesPower) {
-  journal.say(fmt::format("node {} {}", id, losesPower ? "loses power" : "is killed"));
+  trace.logEvent(fmt::format("node {} {}", id, losesPower ? "loses power" : "is killed"));
   end(id);
   if (!losesPower) return;
   machine(id).disk.losePower();
@@ -162,11 +162,11 @@ void Cluster::kill(std::int32_t id, bool losesPower) {
 void Cluster::stop(std::int32_t id) {
   Running* run = machine(id).running.get();
   if (run == nullptr || std::exchange(run->isStopping, true)) return;
-  journal.say(fmt::format("node {} stops", id));
+  trace.logEvent(fmt::format("node {} stops", id));
   const auto close = [this, id, run] {
     run->node->close();
     run->worker.finish();
-    if (!run->node->closeLogs() && !run->hasFailingDirectory) journal.wrong("a node cannot close its logs");
+    if (!run->node->closeLogs() && !run->hasFailingDirectory) trace.reportViolation("a node cannot close its logs");
     end(id);
   };
   run->loop.post([run, close] { run->node->leave([run, close] { run->loop.post(close); }); });
@@ -174,7 +174,7 @@ void Cluster::stop(std::int32_t id) {
 
 void Cluster::freeze(std::int32_t id, Duration time) {
   if (!machine(id).running) return;
-  journal.say(fmt::format("node {} is frozen for {} ms", id, std::chrono::duration_cast<Millis>(time).count()));
+  trace.logEvent(fmt::format("node {} is frozen for {} ms", id, std::chrono::duration_cast<Millis>(time).count()));
   TimePoint& until = machine(id).running->process->frozenUntil;
   until = std::max(until, events.now() + time);
 }
@@ -189,14 +189,14 @@ void Cluster::fence(std::int32_t id) {
 
 void Cluster::slowDisk(std::int32_t id, Duration time) {
   if (!machine(id).running) return;
-  say("the disk of node {} is slow", id);
+  logEvent("the disk of node {} is slow", id);
   machine(id).running->worker.slowUntil(events.now() + time);
 }
 
 void Cluster::failDirectory(std::int32_t id, bool isReplaced) {
   Running* run = machine(id).running.get();
   if (!options_.hasSecondDirectory || run == nullptr || std::exchange(run->hasFailingDirectory, true)) return;
-  say("a log directory of node {} begins to fail{}", id, isReplaced ? " and will be replaced" : "");
+  logEvent("a log directory of node {} begins to fail{}", id, isReplaced ? " and will be replaced" : "");
   run->isDirectoryReplaced = isReplaced;
   machine(id).disk.failCall(test::DiskCall::Write, "/more", 0);
 }
@@ -229,12 +229,12 @@ std::int32_t Cluster::controller() {
 }
 
 void Cluster::pass(Duration time) {
-  if (!events.runUntil(events.now() + time)) journal.wrong("the nodes never rest");
+  if (!events.runUntil(events.now() + time)) trace.reportViolation("the nodes never rest");
 }
 
 bool Cluster::await(const std::function<bool()>& holds, Duration limit) {
   for (const TimePoint until = events.now() + limit; !holds(); pass(Millis(10)))
-    if (events.now() >= until || !journal.isGood()) return false;
+    if (events.now() >= until || !trace.isGood()) return false;
   return true;
 }
 

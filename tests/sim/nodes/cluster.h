@@ -11,7 +11,7 @@
 #include "node/node.h"
 #include "replica/replica_manager.h"
 #include "sim/nodes/network.h"
-#include "sim/quorum/journal.h"
+#include "sim/quorum/trace.h"
 
 namespace klamm::nodes {
 
@@ -84,14 +84,14 @@ class Cluster {
     return all.at(random->below(all.size()));
   }
   template <class... Args>
-  void say(fmt::format_string<Args...> format, Args&&... args) {
-    if (journal.isKept()) journal.say(fmt::format(format, std::forward<Args>(args)...));
+  void logEvent(fmt::format_string<Args...> format, Args&&... args) {
+    if (trace.isKept()) trace.logEvent(fmt::format(format, std::forward<Args>(args)...));
   }
-  /// Reports a broken rule and its details.
+  /// Reports a violation and its details.
   template <class... Args>
-  void blame(const char* rule, fmt::format_string<Args...> format, Args&&... args) {
-    say(format, std::forward<Args>(args)...);
-    journal.wrong(rule);
+  void reportViolation(const char* invariant, fmt::format_string<Args...> format, Args&&... args) {
+    logEvent(format, std::forward<Args>(args)...);
+    trace.reportViolation(invariant);
   }
 
   void pass(Duration time);
@@ -105,7 +105,7 @@ class Cluster {
 
   std::unique_ptr<Random> random;
   quorum::Events events;
-  quorum::Journal journal;
+  quorum::Trace trace;
   Network network;
   std::function<void(std::int32_t id)> afterEvent;  ///< called after each event of a node
 

@@ -37,11 +37,11 @@ void PartitionHistory::observe(std::int32_t id, broker::Partition& replica) {
   Copy& copy = copies_[id];
   if (state == copy.state || log.failure()) return;
   name_ = log.name();
-  cluster_.say("{} on node {}: epoch {}, start {}, high watermark {}, end {}", name_, id, state.leaderEpoch,
-               state.start, state.highWatermark, state.end);
+  cluster_.logEvent("{} on node {}: epoch {}, start {}, high watermark {}, end {}", name_, id, state.leaderEpoch,
+                    state.start, state.highWatermark, state.end);
   copy.highestStart = std::max(copy.highestStart, state.start);
   read(copy, state, replica);
-  if (!cluster_.journal.isGood()) return;
+  if (!cluster_.trace.isGood()) return;
   commit(id, copy);
   checkTransactions(id, copy, replica.log());
   checkEligibleLeaders();
@@ -61,11 +61,11 @@ void PartitionHistory::read(Copy& copy, const State& state, broker::Partition& r
   for (Record& record : Cluster::read(replica, hasOnlyGrown ? before.end : state.start)) {
     const std::int32_t noted = replica.log().leaderEpochs().epochOf(record.offset);
     if (noted != record.leaderEpoch)
-      cluster_.blame("the leader epoch cache contradicts the log", "{}: offset {} has epoch {}, not {}", name_,
-                     record.offset, record.leaderEpoch, noted);
+      cluster_.reportViolation("the leader epoch cache contradicts the log", "{}: offset {} has epoch {}, not {}",
+                               name_, record.offset, record.leaderEpoch, noted);
     copy.records.push_back(std::move(record));
   }
-  if (std::ssize(copy.records) != state.end - state.start) cluster_.journal.wrong("a log has a gap");
+  if (std::ssize(copy.records) != state.end - state.start) cluster_.trace.reportViolation("a log has a gap");
 }
 
 std::int64_t PartitionHistory::match(Copy& copy) const {
@@ -78,28 +78,28 @@ void PartitionHistory::commit(std::int32_t id, Copy& copy) {
   if (copy.records.empty()) return;
   while (match(copy) < copy.state.highWatermark) {
     if (copy.matched != end())
-      return cluster_.blame("logs differ below the high watermark", "{} on node {}: offset {}", name_, id,
-                            copy.matched);
+      return cluster_.reportViolation("logs differ below the high watermark", "{} on node {}: offset {}", name_, id,
+                                      copy.matched);
     committed_.push_back(at(copy.records, end()));
     leaderEpoch_ = std::max(leaderEpoch_, copy.state.leaderEpoch);
-    ++cluster_.journal.report.committed;
+    ++cluster_.trace.report.committed;
   }
 }
 
 void PartitionHistory::checkEligibleLeaders() {
   const broker::image::TopicImage* topic = cluster_.image()->topic(topic_);
-  if (topic == nullptr || !cluster_.journal.isGood()) return;
+  if (topic == nullptr || !cluster_.trace.isGood()) return;
   const broker::image::PartitionImage& now = topic->partitions.at(static_cast<std::size_t>(partition_));
   if (std::exchange(partitionEpoch_, now.partitionEpoch) != now.partitionEpoch)
-    cluster_.say("{}: leader {} in epoch {}, replicas {}, ISR {}, ELR {}", name_, now.leader, now.leaderEpoch,
-                 now.replicas, now.isr, now.eligibleLeaderReplicas);
+    cluster_.logEvent("{}: leader {} in epoch {}, replicas {}, ISR {}, ELR {}", name_, now.leader, now.leaderEpoch,
+                      now.replicas, now.isr, now.eligibleLeaderReplicas);
   for (const auto* eligible : {&now.isr, &now.eligibleLeaderReplicas}) {
     for (const std::int32_t id : *eligible) {
       // A starting broker that finds a damaged replica gives up its eligibility before it becomes live.
       Copy& copy = copies_[id];
       if (copy.state.isLive && (match(copy) < end() || copy.state.start > deletedBelow_))
-        cluster_.blame("an eligible leader lacks a committed record", "{} on node {}: offset {}", name_, id,
-                       copy.matched);
+        cluster_.reportViolation("an eligible leader lacks a committed record", "{} on node {}: offset {}", name_, id,
+                                 copy.matched);
     }
   }
 }
@@ -112,14 +112,14 @@ void PartitionHistory::checkTransactions(std::int32_t id, const Copy& copy, brok
   for (const auto& one : log.abortedTransactions(0, copy.state.end))
     indexed.push_back({one.producerId, one.firstOffset, one.lastOffset});
   if (indexed != expected.aborted)
-    cluster_.blame("the aborted ranges contradict the log", "{} on node {}: {} instead of {}", name_, id, indexed,
-                   expected.aborted);
+    cluster_.reportViolation("the aborted ranges contradict the log", "{} on node {}: {} instead of {}", name_, id,
+                             indexed, expected.aborted);
   std::int64_t stable = copy.state.highWatermark;
   for (const auto& [producer, first] : expected.open) stable = std::min(stable, first);
   const bool mayAwaitMarker = copy.state.highWatermark < copy.state.end;
   if (log.lastStableOffset() > stable || (log.lastStableOffset() < stable && !mayAwaitMarker))
-    cluster_.blame("the last stable offset contradicts the log", "{} on node {}: {} instead of {}", name_, id,
-                   log.lastStableOffset(), stable);
+    cluster_.reportViolation("the last stable offset contradicts the log", "{} on node {}: {} instead of {}", name_, id,
+                             log.lastStableOffset(), stable);
 }
 
 bool PartitionHistory::hasOpenTransaction() const { return !LoggedTransactions(committed_).open.empty(); }
@@ -129,17 +129,18 @@ void PartitionHistory::checkListedEnd(std::int32_t id, const broker::Partition& 
   const auto listed = cluster_.node(id)->context().replicas.listOffset(leader.topicPartition(), -1,
                                                                        broker::IsolationLevel::ReadUncommitted, {});
   if (listed && listed->offset < end())
-    cluster_.blame("the end offset goes back after an election", "{}: from {} to {}", name_, end(), listed->offset);
+    cluster_.reportViolation("the end offset goes back after an election", "{}: from {} to {}", name_, end(),
+                             listed->offset);
 }
 
-void PartitionHistory::expectCommitted(std::int64_t offset, const std::string& value, const char* rule) {
+void PartitionHistory::expectCommitted(std::int64_t offset, const std::string& value, const char* invariant) {
   if (offset < 0 || offset >= end() || at(committed_, offset).value != value)
-    cluster_.blame(rule, "{}: '{}' at offset {}; {} records are committed", name_, value, offset, end());
+    cluster_.reportViolation(invariant, "{}: '{}' at offset {}; {} records are committed", name_, value, offset, end());
 }
 
 void PartitionHistory::expectDeleted(std::int32_t id, std::int64_t offset) {
   if (copies_[id].highestStart < offset)
-    cluster_.blame("an in-sync replica keeps deleted records", "{} on node {}: below {}", name_, id, offset);
+    cluster_.reportViolation("an in-sync replica keeps deleted records", "{} on node {}: below {}", name_, id, offset);
 }
 
 std::vector<std::int64_t> PartitionHistory::find(const std::string& text) const {

@@ -1,5 +1,5 @@
 #pragma once
-// The committed records of one partition, and the rules that compare replicas and clients with them.
+// The committed records of one partition, and the invariants that compare replicas and clients with them.
 
 #include <cstdint>
 #include <map>
@@ -20,8 +20,8 @@ class PartitionHistory {
   void observe(std::int32_t id, broker::Partition& replica);
   /// Checks that every replica which the controller may elect has all committed records, even if its broker is down.
   void checkEligibleLeaders();
-  /// Reports `rule` as broken unless this value is committed at this offset.
-  void expectCommitted(std::int64_t offset, const std::string& value, const char* rule);
+  /// Reports a violation of `invariant` unless this value is committed at this offset.
+  void expectCommitted(std::int64_t offset, const std::string& value, const char* invariant);
   /// Checks that the broker has deleted the records below this offset. A crash may have brought them back since.
   void expectDeleted(std::int32_t id, std::int64_t offset);
   void allowDeletionBelow(std::int64_t offset) { deletedBelow_ = std::max(deletedBelow_, offset); }
@@ -67,7 +67,7 @@ class PartitionHistory {
   std::string name_;
   std::vector<Record> committed_;
   std::int32_t leaderEpoch_ = 0;
-  std::int32_t partitionEpoch_ = -1;  ///< the last epoch written to the journal
+  std::int32_t partitionEpoch_ = -1;  ///< the last epoch written to the trace
   std::int64_t deletedBelow_ = 0;
   std::map<std::int32_t, Copy> copies_;
 };

@@ -13,7 +13,7 @@ class Reassign : public Schedule {
     controller().controller.alterPartitionReassignments(
         {5000, allowsOtherFactor, {{"orders", {{0, target}}}}},
         [&](const auto& response) { error = response.responses.at(0).partitions.at(0).errorCode; });
-    await("the reassignment is answered", [&] { return error.has_value(); });
+    await("the reassignment has a response", [&] { return error.has_value(); });
     cluster.pass(200ms);
     return *error;
   }
@@ -193,7 +193,7 @@ TEST_P(Throttle, ANewReplicaIsCopiedAtTheThrottledRate) {
 }
 
 TEST_P(Throttle, EnforcesARateFarBelowTheFetchSize) {
-  rules.history(kOrders).allowDeletionBelow(replica(1).highWatermark());
+  invariants.history(kOrders).allowDeletionBelow(replica(1).highWatermark());
   ASSERT_TRUE(cluster.node(1)->context().replicas.deleteRecords(kOrders, -1));
   for (int i = 0; i < 40; ++i) produce(1, std::string(1000, 'x'));
   throttle("*");
@@ -227,16 +227,16 @@ TEST_F(Schedule, DeletingRecordsWaitsForTheInSyncReplicas) {
   produce(1, "deleted");
   cluster.network.cut(1, 3);
   auto& leader = cluster.node(1)->context().replicas;
-  rules.history(kOrders).allowDeletionBelow(1);
+  invariants.history(kOrders).allowDeletionBelow(1);
   ASSERT_EQ(leader.deleteRecords(kOrders, 1).value(), 1);
-  std::vector<ErrorCode> answers;
+  std::vector<ErrorCode> results;
   for (const Millis limit : {50ms, 5000ms})
-    leader.awaitLowWatermark(kOrders, 1, limit, [&](ErrorCode error) { answers.push_back(error); });
+    leader.awaitLowWatermark(kOrders, 1, limit, [&](ErrorCode error) { results.push_back(error); });
   cluster.pass(100ms);
-  EXPECT_THAT(answers, ElementsAre(ErrorCode::RequestTimedOut));
+  EXPECT_THAT(results, ElementsAre(ErrorCode::RequestTimedOut));
   cluster.network.heal();
   cluster.pass(20ms);
-  EXPECT_THAT(answers, ElementsAre(ErrorCode::RequestTimedOut, ErrorCode::None));
+  EXPECT_THAT(results, ElementsAre(ErrorCode::RequestTimedOut, ErrorCode::None));
   EXPECT_EQ(replica(3).logStartOffset(), 1);
 }
 

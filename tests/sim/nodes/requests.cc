@@ -65,20 +65,21 @@ void Requests::produce(BrokerContext& broker, const broker::Partition& leader) {
     broker::Partition* replica = broker.replicas.find(topic, 0);
     if (replica == nullptr || replica->highWatermark() <= result.baseOffset ||
         Cluster::read(*replica, result.baseOffset).at(0).value != std::to_string(value))
-      cluster_.blame("an acknowledged record is not committed", "node {}: offset {}", broker.nodeId, result.baseOffset);
+      cluster_.reportViolation("an acknowledged record is not committed", "node {}: offset {}", broker.nodeId,
+                               result.baseOffset);
   };
   cluster_.produce(broker.nodeId, leader.topicPartition(), std::to_string(lastValue_), check);
 }
 
 void Requests::deleteRecords(BrokerContext& broker, const broker::Partition& leader) {
   const std::int64_t offset = std::max<std::int64_t>(0, leader.highWatermark() - cluster_.below(3));
-  rules_.history(leader.topicId(), 0).allowDeletionBelow(offset);
+  invariants_.history(leader.topicId(), 0).allowDeletionBelow(offset);
   if (!broker.replicas.deleteRecords(leader.topicPartition(), offset)) return;
   const auto check = [this, &broker, topic = leader.topicId(), offset](ErrorCode error) {
     const broker::Partition* replica = broker.replicas.find(topic, 0);
     if (error != ErrorCode::None || replica == nullptr) return;
     for (const std::int32_t id : replica->assignment().isr)
-      if (id != broker.nodeId) rules_.history(topic, 0).expectDeleted(id, offset);
+      if (id != broker.nodeId) invariants_.history(topic, 0).expectDeleted(id, offset);
   };
   broker.replicas.awaitLowWatermark(leader.topicPartition(), offset, Millis(3000), check);
 }
@@ -90,13 +91,13 @@ void Requests::reassign(BrokerContext& broker) {
   std::vector<std::int32_t> target;
   for (std::int32_t id = 1; id <= cluster_.brokers(); ++id) target.insert(target.begin() + cluster_.below(id), id);
   target.resize(cluster_.onceIn(3) ? 2 : 3);
-  cluster_.say("node {} is asked to move {}-{} to {}", broker.nodeId, topic->name, index, target);
+  cluster_.logEvent("node {} is asked to move {}-{} to {}", broker.nodeId, topic->name, index, target);
   broker.controller.alterPartitionReassignments({1000, true, {{topic->name, {{index, target}}}}}, [](const auto&) {});
   if (cluster_.onceIn(4)) throttle(broker, topic->name, cluster_.onceIn(2) ? "leader" : "follower");
   if (!cancels_ || cluster_.onceIn(2)) return;
   const Millis delay(cluster_.below(cluster_.onceIn(2) ? 50 : 1000));
   broker.loop.schedule(broker.loop.now() + delay, [this, &broker, topic, index] {
-    cluster_.say("node {} is asked to cancel the move of {}-{}", broker.nodeId, topic->name, index);
+    cluster_.logEvent("node {} is asked to cancel the move of {}-{}", broker.nodeId, topic->name, index);
     broker.controller.alterPartitionReassignments({1000, true, {{topic->name, {{index, std::nullopt}}}}},
                                                   [](const auto&) {});
   });
@@ -106,7 +107,7 @@ void Requests::allocateProducerIds(BrokerContext& broker) {
   broker.controller.allocateProducerIds({broker.nodeId, broker.image->broker(broker.nodeId)->epoch},
                                         [this](const auto& block) {
                                           if (block.errorCode == ErrorCode::None)
-                                            rules_.producerIdsGiven(block.producerIdStart);
+                                            invariants_.producerIdsGiven(block.producerIdStart);
                                         });
 }
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "sim/nodes/rules.h"
+#include "sim/nodes/invariants.h"
 
 namespace klamm::nodes {
 
@@ -13,8 +13,8 @@ class Requests {
   /// This class writes and deletes this topic's records; the applications do not.
   static constexpr const char* kTopic = "direct";
 
-  Requests(Cluster& cluster, Rules& rules, bool cancels)
-      : cluster_(cluster), rules_(rules), cancels_(cancels), reassigns_(cancels || cluster.onceIn(2)) {}
+  Requests(Cluster& cluster, Invariants& invariants, bool cancels)
+      : cluster_(cluster), invariants_(invariants), cancels_(cancels), reassigns_(cancels || cluster.onceIn(2)) {}
 
   static void createTopic(broker::BrokerContext& broker, const char* name, std::int32_t partitions);
   /// Sends requests at random times until stop().
@@ -29,7 +29,7 @@ class Requests {
   void allocateProducerIds(broker::BrokerContext& broker);
 
   Cluster& cluster_;
-  Rules& rules_;
+  Invariants& invariants_;
   bool cancels_;  ///< whether to cancel some reassignments
   bool reassigns_;
   std::uint64_t next_ = 0;  ///< id of the next scheduled event

@@ -1,16 +1,16 @@
 #include "sim/nodes/run.h"
 
 #include "sim/nodes/applications.h"
+#include "sim/nodes/faults.h"
 #include "sim/nodes/requests.h"
 #include "sim/nodes/transactions.h"
-#include "sim/nodes/troubles.h"
 
 namespace klamm::nodes {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto kTroubleDuration = 10s;
+constexpr auto kFaultDuration = 10s;
 constexpr auto kSettlesWithin = 20s;
 /// Throttled replicas need up to a minute to copy the longer logs of a run with transactions.
 constexpr auto kLongerCopy = 60s;
@@ -47,68 +47,68 @@ class Run {
   Run(std::uint64_t seed, std::size_t events) : cluster_(optionsFor(seed, events)) {
     if (seed % 10 == 4 || seed >= kOnlyTransactionsFrom) {
       copyTime_ = kLongerCopy;
-      workload_ = std::make_unique<Transactions>(cluster_, rules_, machine_);
-      troubles_.includeTransactions();
+      workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
+      faults_.includeTransactions();
     } else {
-      workload_ = std::make_unique<Applications>(cluster_, rules_, machine_);
+      workload_ = std::make_unique<Applications>(cluster_, invariants_, machine_);
     }
   }
 
   quorum::Report run() {
-    if (start()) causeTroubles();
-    if (journal_.isGood()) recover();
-    return std::move(journal_.report);
+    if (start()) injectFaults();
+    if (trace_.isGood()) recover();
+    return std::move(trace_.report);
   }
   /// A failed run may leave clients in the middle of a call, still referring to this object.
   [[nodiscard]] bool canBeDestroyed() const { return !machine_.hasThreads(); }
 
  private:
   bool expect(const char* otherwise, const std::function<bool()>& holds) {
-    if (!cluster_.await(holds, kSettlesWithin)) journal_.wrong(otherwise);
-    return journal_.isGood();
+    if (!cluster_.await(holds, kSettlesWithin)) trace_.reportViolation(otherwise);
+    return trace_.isGood();
   }
 
   bool start() {
-    if (!expect("the cluster does not start", [this] { return rules_.isSettled(); })) return false;
+    if (!expect("the cluster does not start", [this] { return invariants_.isSettled(); })) return false;
     Requests::createTopic(cluster_.node(1)->context(), Workload::kTopic, Workload::kPartitions);
     Requests::createTopic(cluster_.node(1)->context(), Requests::kTopic, 1);
     return expect("the topics are not created",
-                  [this] { return cluster_.image()->topics().size() == 2 && rules_.isSettled(); });
+                  [this] { return cluster_.image()->topics().size() == 2 && invariants_.isSettled(); });
   }
 
-  void causeTroubles() {
+  void injectFaults() {
     workload_->start();
     requests_.start();
-    const TimePoint until = cluster_.events.now() + kTroubleDuration;
-    while (cluster_.events.now() < until && journal_.isGood()) {
-      troubles_.step();
-      if (cluster_.onceIn(8)) rules_.checkImages();
+    const TimePoint until = cluster_.events.now() + kFaultDuration;
+    while (cluster_.events.now() < until && trace_.isGood()) {
+      faults_.step();
+      if (cluster_.onceIn(8)) invariants_.checkImages();
     }
   }
 
   void recover() {
     requests_.stop();
-    troubles_.end();
+    faults_.end();
     workload_->finish();
     expect("the clients do not finish after the faults", [this] { return !machine_.hasThreads(); });
-    (void)cluster_.await([this] { return rules_.isSettled(); }, copyTime_);
-    if (!expect("the cluster does not settle after the faults", [this] { return rules_.isSettled(); })) return;
-    rules_.checkImages();
+    (void)cluster_.await([this] { return invariants_.isSettled(); }, copyTime_);
+    if (!expect("the cluster does not settle after the faults", [this] { return invariants_.isSettled(); })) return;
+    invariants_.checkImages();
     for (const auto& topic : cluster_.image()->topics())
       for (const auto& partition : topic->partitions)
-        journal_.report.elections += static_cast<std::uint64_t>(partition.leaderEpoch);
+        trace_.report.elections += static_cast<std::uint64_t>(partition.leaderEpoch);
   }
 
   Cluster cluster_;
-  quorum::Journal& journal_ = cluster_.journal;
-  Rules rules_{cluster_};
+  quorum::Trace& trace_ = cluster_.trace;
+  Invariants invariants_{cluster_};
   ClientMachine machine_{cluster_.events, cluster_.network, *cluster_.random};
   std::unique_ptr<Workload> workload_;
   Duration copyTime_ = {};
   /// As in Apache Kafka, cancelling a reassignment may leave one complete copy. So such runs lose no disk contents.
   bool cancelsReassignments_ = cluster_.onceIn(4);
-  Requests requests_{cluster_, rules_, cancelsReassignments_};
-  Troubles troubles_{cluster_, !cancelsReassignments_};
+  Requests requests_{cluster_, invariants_, cancelsReassignments_};
+  Faults faults_{cluster_, !cancelsReassignments_};
 };
 
 }  // namespace

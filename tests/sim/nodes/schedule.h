@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "controller/quorum_controller.h"
-#include "sim/nodes/rules.h"
+#include "sim/nodes/invariants.h"
 
 namespace klamm::nodes {
 
@@ -29,15 +29,15 @@ class Schedule : public testing::Test {
     settle();
   }
   ~Schedule() override {
-    EXPECT_EQ(cluster.journal.report.wrong, "");
-    if (HasFailure()) fmt::print("{}\n", fmt::join(cluster.journal.report.events, "\n"));
+    EXPECT_EQ(cluster.trace.report.violation, "");
+    if (HasFailure()) fmt::print("{}\n", fmt::join(cluster.trace.report.events, "\n"));
   }
 
   void await(const std::string& what, const std::function<bool()>& holds) {
     if (!cluster.await(holds)) throw std::runtime_error("timed out waiting until " + what);
   }
   void settle() {
-    await("the cluster settles", [this] { return rules.isSettled(); });
+    await("the cluster settles", [this] { return invariants.isSettled(); });
   }
   broker::BrokerContext& controller() {
     await("a controller leads", [this] { return cluster.controller() != 0; });
@@ -80,23 +80,23 @@ class Schedule : public testing::Test {
     cluster.network.hold(
         [isResponse](const auto& one) { return one.api == ApiKey::AlterPartition && one.isResponse == isResponse; });
   }
-  static void setMinInSync(broker::BrokerContext& node, const char* value, std::optional<ErrorCode>& answer) {
+  static void setMinInSync(broker::BrokerContext& node, const char* value, std::optional<ErrorCode>& result) {
     node.controller.incrementalAlterConfigs(
         {{{2, "orders", {{"min.insync.replicas", 0, value}}}}},
-        [&answer](const auto& response) { answer = response.responses.at(0).errorCode; });
+        [&result](const auto& response) { result = response.responses.at(0).errorCode; });
   }
   ErrorCode elect(bool isUnclean) {
     std::optional<ErrorCode> error;
     controller().controller.electLeaders({isUnclean, {{{"orders", {0}}}}}, [&](const auto& response) {
       error = response.replicaElectionResults.at(0).partitionResult.at(0).errorCode;
     });
-    await("the election is answered", [&] { return error.has_value(); });
+    await("the election has a response", [&] { return error.has_value(); });
     return *error;
   }
 
   std::vector<std::string> acknowledged;
   Cluster cluster;
-  Rules rules{cluster};
+  Invariants invariants{cluster};
 };
 
 }  // namespace klamm::nodes

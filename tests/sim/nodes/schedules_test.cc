@@ -14,13 +14,13 @@ TEST_F(Schedule, DoubleVoteAfterTheLeaderRestarts) {
   const raft::VoteRequest again{
       .epoch = led.epoch, .candidate = {.id = led.leaderId == 4 ? 5 : 4}, .end = {1000, led.epoch}};
   cluster.node(led.leaderId)->context().raft.serve(again, [&](const auto& response) { vote = response; });
-  await("the node answers", [&] { return vote.has_value(); });
+  await("the node responds", [&] { return vote.has_value(); });
   EXPECT_EQ(vote->error, ErrorCode::None);
   EXPECT_FALSE(vote->isGranted);
 }
 
 TEST_F(Schedule, TruncationWhenEachReplicaHasItsOwnEpoch) {
-  rules.allowDataLoss();
+  invariants.allowDataLoss();
   createTopic({1, 2}, "unclean.leader.election.enable", "true");
   produce(1, "both");
   stop(2);
@@ -155,20 +155,20 @@ TEST_F(Schedule, PreVoteOfAVoterThatWasCutOffForAMinute) {
 }
 
 TEST_F(Schedule, ControllerFailoverWithAnUncommittedProducerIdBlock) {
-  std::map<std::int32_t, ErrorCode> answers;
+  std::map<std::int32_t, ErrorCode> results;
   const auto allocate = [&] {
     controller().controller.allocateProducerIds(
         {1, controller().image->broker(1)->epoch},
-        [&, id = controller().nodeId](const auto& block) { answers[id] = block.errorCode; });
+        [&, id = controller().nodeId](const auto& block) { results[id] = block.errorCode; });
   };
   const std::int32_t old = cluster.controller();
   cluster.network.isolate(old);
   allocate();
   await("another controller leads", [&] { return controller().nodeId != old; });
   allocate();
-  await("both answer", [&] { return answers.size() == 2; });
-  EXPECT_EQ(answers[old], ErrorCode::NotController);
-  EXPECT_EQ(answers[cluster.controller()], ErrorCode::None);
+  await("both respond", [&] { return results.size() == 2; });
+  EXPECT_EQ(results[old], ErrorCode::NotController);
+  EXPECT_EQ(results[cluster.controller()], ErrorCode::None);
   EXPECT_FALSE(cluster.await([&] { return controller().image->liveBrokers().size() < 3; }, 15s))
       << "broker sessions should stay alive";
 }
@@ -186,7 +186,7 @@ TEST_F(Schedule, AKilledLeaderIsReplacedImmediatelyAndWinsAPreferredElectionAfte
 }
 
 TEST_F(Schedule, AnOutOfSyncReplicaLeadsOnlyAfterAnUncleanElection) {
-  rules.allowDataLoss();
+  invariants.allowDataLoss();
   createTopic({1, 2});
   cluster.network.cut(2, 1);
   produce(1, "given up");
@@ -200,10 +200,10 @@ TEST_F(Schedule, AnOutOfSyncReplicaLeadsOnlyAfterAnUncleanElection) {
 TEST_F(Schedule, ADeposedControllerDoesNotAcknowledgeANoOp) {
   createTopic({1, 2});
   cluster.network.isolate(cluster.controller());
-  std::optional<ErrorCode> answer;
-  setMinInSync(controller(), "1", answer);
-  await("it answers", [&] { return answer.has_value(); });
-  EXPECT_EQ(answer, ErrorCode::NotController);
+  std::optional<ErrorCode> result;
+  setMinInSync(controller(), "1", result);
+  await("it responds", [&] { return result.has_value(); });
+  EXPECT_EQ(result, ErrorCode::NotController);
 }
 
 TEST_F(Schedule, IsrShrinkArrivesTogetherWithAMinIsrIncrease) {
@@ -212,8 +212,8 @@ TEST_F(Schedule, IsrShrinkArrivesTogetherWithAMinIsrIncrease) {
   produce(1, "only on 1");
   cluster.freeze(1, 2s);
   cluster.pass(600ms);
-  std::optional<ErrorCode> answer;
-  setMinInSync(controller(), "2", answer);
+  std::optional<ErrorCode> result;
+  setMinInSync(controller(), "2", result);
   cluster.kill(2);
   cluster.pass(3s);
   EXPECT_EQ(state().eligibleLeaderReplicas, Ids{2});
@@ -298,7 +298,7 @@ TEST_F(Schedule, ALostFirstSegmentIsRememberedWhileThePartitionHasNoLeader) {
 TEST_F(Schedule, SegmentsRemovedByDeleteRecordsDoNotCountAsLost) {
   createTopic({1, 2}, "segment.ms", "1");
   for (const char* value : {"one", "two", "three"}) produce(1, value);
-  rules.history(kOrders).allowDeletionBelow(2);
+  invariants.history(kOrders).allowDeletionBelow(2);
   ASSERT_EQ(cluster.node(1)->context().replicas.deleteRecords(kOrders, 2).value(), 2);
   await("broker 2 removes the segments", [&] { return replica(2).log().firstSegmentOffset() == 2; });
   cluster.kill(2);

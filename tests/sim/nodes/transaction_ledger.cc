@@ -15,9 +15,9 @@ void TransactionLedger::onRead(std::int64_t offset, const std::string& value) {
   Entry& entry = at(std::stoll(value));
   entry.isVisible = true;
   if (entry.outcome == Outcome::Uncommitted)
-    cluster_.blame("an uncommitted transaction is visible", "record {} at offset {}", value, offset);
+    cluster_.reportViolation("an uncommitted transaction is visible", "record {} at offset {}", value, offset);
   if (entry.read.try_emplace(value, offset).first->second != offset)
-    cluster_.blame("a transactional record is visible twice", "record {} at offset {}", value, offset);
+    cluster_.reportViolation("a transactional record is visible twice", "record {} at offset {}", value, offset);
 }
 
 std::int64_t TransactionLedger::committedOffset(std::int32_t writer) const {
@@ -28,21 +28,23 @@ std::int64_t TransactionLedger::committedOffset(std::int32_t writer) const {
 }
 
 void TransactionLedger::onOffsetFetched(std::int64_t offset, std::int64_t least) {
-  if (offset < least) cluster_.blame("an offset lags behind its transaction", "{} instead of {}", offset, least);
+  if (offset < least)
+    cluster_.reportViolation("an offset lags behind its transaction", "{} instead of {}", offset, least);
   if (offset < 0) return;
   at(offset).isVisible = true;
   if (at(offset).outcome == Outcome::Uncommitted)
-    cluster_.blame("an offset moves without its transaction", "offset {}", offset);
+    cluster_.reportViolation("an offset moves without its transaction", "offset {}", offset);
 }
 
 void TransactionLedger::checkComplete() {
   for (std::int64_t number = 0; number < std::ssize(entries_); ++number) {
     const Entry& entry = at(number);
     if (entry.isVisible && entry.outcome == Outcome::Uncommitted)
-      cluster_.blame("an uncommitted transaction is visible", "transaction {}", number);
+      cluster_.reportViolation("an uncommitted transaction is visible", "transaction {}", number);
     if (entry.read.size() == entry.records || !(entry.isVisible || entry.outcome == Outcome::Committed)) continue;
-    cluster_.blame(entry.isVisible ? "only a part of a transaction is visible" : "a committed transaction is lost",
-                   "transaction {}: {} of {} records", number, entry.read.size(), entry.records);
+    cluster_.reportViolation(
+        entry.isVisible ? "only a part of a transaction is visible" : "a committed transaction is lost",
+        "transaction {}: {} of {} records", number, entry.read.size(), entry.records);
   }
 }
 

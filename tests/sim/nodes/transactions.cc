@@ -67,10 +67,10 @@ class Transactions::Writer {
       call();
       return {};
     } catch (const KafkaException& failure) {
-      cluster_.say("{}: {}", name_, failure.what());
+      cluster_.logEvent("{}: {}", name_, failure.what());
       const ErrorCode code = failure.error().code();
       if (code != ErrorCode::TransactionAbortable && code != ErrorCode::ProducerFenced)
-        cluster_.journal.wrong(fmt::format("a transactional producer fails with {}", errorName(code)));
+        cluster_.trace.reportViolation(fmt::format("a transactional producer fails with {}", errorName(code)));
       return failure.error();
     }
   }
@@ -84,7 +84,7 @@ class Transactions::Writer {
     if (cluster_.onceIn(4)) config.set("request.timeout.ms", "400").set("delivery.timeout.ms", "800");
     producer_ = std::make_unique<TextProducer>(config);
     repeat([this] { producer_->initTransactions(); });
-    cluster_.say("{}: a new producer is ready", name_);
+    cluster_.logEvent("{}: a new producer is ready", name_);
   }
 
   void transact() {
@@ -98,7 +98,7 @@ class Transactions::Writer {
     if (cluster_.onceIn(2)) sendOffset();
     if (cluster_.onceIn(15)) owner_.machine_.sleep(1200ms);  // may time out
     if (cluster_.onceIn(owner_.isFinishing_ ? 4 : 10)) {
-      cluster_.say("{}: leaves transaction {} to a zombie", name_, number_);
+      cluster_.logEvent("{}: leaves transaction {} to a zombie", name_, number_);
       zombie_ = std::move(producer_);
       zombieNumber_ = number_;
       return;
@@ -109,27 +109,27 @@ class Transactions::Writer {
   void send(TextProducer& producer, std::int64_t number) {
     TextProducer::Record record{.topic = kTopic, .value = ledger_.addRecord(number)};
     record.partition = cluster_.below(kPartitions);
-    cluster_.say("{}: sends {} to partition {}", name_, *record.value, *record.partition);
+    cluster_.logEvent("{}: sends {} to partition {}", name_, *record.value, *record.partition);
     producer.send(record, [](const RecordMetadata&, const Error&) {});
   }
 
   void sendOffset() {
-    cluster_.say("{}: sends offset {}", name_, number_);
+    cluster_.logEvent("{}: sends offset {}", name_, number_);
     ledger_.addOffset(number_);
     const OffsetMap offsets{{{kTopic, index_}, {.offset = number_}}};
     repeat([&] { producer_->sendOffsetsToTransaction(offsets, {.groupId = kGroup}); });
   }
 
   void commit() {
-    cluster_.say("{}: commits {}", name_, number_);
+    cluster_.logEvent("{}: commits {}", name_, number_);
     ledger_.setOutcome(number_, Outcome::Unknown);
     repeat([this] { producer_->commitTransaction(); });
     ledger_.setOutcome(number_, Outcome::Committed);
-    cluster_.say("{}: has committed {}", name_, number_);
+    cluster_.logEvent("{}: has committed {}", name_, number_);
   }
 
   void abort() {
-    cluster_.say("{}: aborts {}", name_, number_);
+    cluster_.logEvent("{}: aborts {}", name_, number_);
     ledger_.setOutcome(number_, Outcome::Uncommitted);
     repeat([this] { producer_->abortTransaction(); });
   }
@@ -140,7 +140,7 @@ class Transactions::Writer {
       if (cluster_.onceIn(2)) send(*zombie_, zombieNumber_);
       repeat([this] { zombie_->commitTransaction(); });
     });
-    if (!error) cluster_.blame("a replaced producer commits", "transaction {}", zombieNumber_);
+    if (!error) cluster_.reportViolation("a replaced producer commits", "transaction {}", zombieNumber_);
     abandon(zombie_);
   }
 
@@ -191,7 +191,7 @@ class Transactions::Reader {
 
   void poll() {
     for (const auto& record : consumer_.poll(300ms)) {
-      owner_.rules_.history({kTopic, record.partition})
+      owner_.invariants_.history({kTopic, record.partition})
           .expectCommitted(record.offset, *record.value, "a consumer reads past the high watermark");
       ledger_.onRead(record.offset, *record.value);
       lastRead_[record.partition] = record.offset;
@@ -199,7 +199,7 @@ class Transactions::Reader {
   }
 
   void checkOffset(std::int32_t writer) {
-    const std::int64_t least = owner_.mayAskReplacedCoordinator() ? -1 : ledger_.committedOffset(writer);
+    const std::int64_t least = owner_.mayReachReplacedCoordinator() ? -1 : ledger_.committedOffset(writer);
     const OffsetMap found = consumer_.committed({{kTopic, writer}}, 300ms);
     ledger_.onOffsetFetched(found.empty() ? -1 : found.begin()->second.offset, least);
   }
@@ -207,10 +207,10 @@ class Transactions::Reader {
   void readRest() {
     const TimePoint deadline = cluster_.events.now() + kEndsWithin;
     for (const TopicPartition& partition : {TopicPartition{kTopic, 0}, TopicPartition{kTopic, 1}, kOffsets}) {
-      const PartitionHistory& history = owner_.rules_.history(partition);
+      const PartitionHistory& history = owner_.invariants_.history(partition);
       while (history.hasOpenTransaction() || (partition != kOffsets && consumer_.position(partition) < history.end())) {
         if (history.hasOpenTransaction() && cluster_.events.now() > deadline)
-          return cluster_.blame("a transaction hangs", "in {}", partition.toString());
+          return cluster_.reportViolation("a transaction hangs", "in {}", partition.toString());
         poll();
       }
     }
@@ -227,16 +227,16 @@ void Transactions::start() {
   using broker::image::kTransactionVersion;
   constexpr std::int8_t kSafeDowngrade = 2;
   const auto version = cluster_.anyOf<std::int16_t>({0, 1, 2, 2});
-  cluster_.say("transaction.version is {}", version);
+  cluster_.logEvent("transaction.version is {}", version);
   broker::BrokerContext& node = cluster_.node(1)->context();
   node.controller.updateFeatures({3000, {{std::string(kTransactionVersion), version, false, kSafeDowngrade}}},
                                  [](const auto&) {});
   node.topicCreator.create({kOffsets.topic, kTransactionLog.topic}, {});
   const auto isReady = [&] {
     return node.image->featureLevel(kTransactionVersion) == version && node.image->topic(kOffsets.topic) != nullptr &&
-           node.image->topic(kTransactionLog.topic) != nullptr && rules_.isSettled();
+           node.image->topic(kTransactionLog.topic) != nullptr && invariants_.isSettled();
   };
-  if (!cluster_.await(isReady)) return cluster_.journal.wrong("the cluster is not ready for transactions");
+  if (!cluster_.await(isReady)) return cluster_.trace.reportViolation("the cluster is not ready for transactions");
   for (std::int32_t index = 0; index < kPartitions; ++index) {
     startThread([this, index] {
       Writer(*this, index).run();

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "sim/nodes/client_machine.h"
-#include "sim/nodes/rules.h"
+#include "sim/nodes/invariants.h"
 
 namespace klamm::nodes {
 
@@ -18,8 +18,8 @@ class Workload {
   static constexpr const char* kTopic = "orders";
   static constexpr std::int32_t kPartitions = 2;
 
-  Workload(Cluster& cluster, Rules& rules, ClientMachine& machine)
-      : cluster_(cluster), rules_(rules), machine_(machine) {}
+  Workload(Cluster& cluster, Invariants& invariants, ClientMachine& machine)
+      : cluster_(cluster), invariants_(invariants), machine_(machine) {}
   virtual ~Workload() = default;
 
   virtual void start() = 0;
@@ -29,11 +29,11 @@ class Workload {
  protected:
   void startThread(std::function<void()> run);
   [[nodiscard]] Config configOf(const std::string& name);
-  /// As in Apache Kafka, a coordinator answers OffsetFetch from memory until it learns that it was replaced.
-  [[nodiscard]] bool mayAskReplacedCoordinator();
+  /// As in Apache Kafka, a coordinator serves OffsetFetch from memory until it learns that it was replaced.
+  [[nodiscard]] bool mayReachReplacedCoordinator();
 
   Cluster& cluster_;
-  Rules& rules_;
+  Invariants& invariants_;
   ClientMachine& machine_;
   bool isFinishing_ = false;
 };

@@ -1,5 +1,5 @@
 // klamm-sim-quorum: the metadata quorum under simulation, for a range of seeds.
 
-#include "sim/quorum/run.h"
+#include "sim/quorum/command.h"
 
-int main(int argc, char** argv) { return klamm::quorum::runCommand(argc, argv, "quorum", klamm::quorum::run); }
+int main(int argc, char** argv) { return klamm::quorum::runCommand(argc, argv, "sim-quorum", klamm::quorum::run); }

@@ -8,10 +8,10 @@
 #include <memory>
 #include <vector>
 
-#include "sim/quorum/journal.h"
+#include "sim/quorum/describe.h"
+#include "sim/quorum/invariants.h"
 #include "sim/quorum/replica.h"
-#include "sim/quorum/rules.h"
-#include "sim/quorum/sentences.h"
+#include "sim/quorum/trace.h"
 
 namespace klamm::quorum {
 namespace {
@@ -22,19 +22,19 @@ using broker::raft::FetchRequest;
 using broker::raft::FetchResponse;
 using broker::raft::VoteResponse;
 
-constexpr auto kTroubles = std::chrono::seconds(20);
+constexpr auto kFaultDuration = std::chrono::seconds(20);
 /// Enough time after the last fault to detect a frozen leader, get through a few split votes, and catch up.
 constexpr auto kRecovery = std::chrono::seconds(15);
 constexpr auto kRequestTimeout = std::chrono::seconds(2);
 constexpr std::size_t kFetchBytes = 2048;
 constexpr std::size_t kSnapshotBytes = 200;
 
-enum class Trouble : std::uint8_t {
+enum class Fault : std::uint8_t {
   Kill,
   KillInWrite,
   LosePower,
   LoseAllPower,
-  Doom,
+  LosePowerSoon,
   Freeze,
   CutLink,
   CutNode,
@@ -42,24 +42,24 @@ enum class Trouble : std::uint8_t {
   SlowDisk,
   SlowNetwork
 };
-constexpr std::size_t kTroubleKinds = 11;
+constexpr std::size_t kFaultKinds = 11;
 
 /// Threading: one thread.
 class Quorum {
  public:
-  Quorum(std::uint64_t seed, std::size_t events) : random_(seededRandom(seed)), journal_(events_, events) {
+  Quorum(std::uint64_t seed, std::size_t events) : random_(seededRandom(seed)), trace_(events_, events) {
     const std::int32_t voters = std::array{1, 2, 3, 3, 3, 3, 5, 5}[random_->below(8)];
     const auto observers = static_cast<std::int32_t>(random_->below(3));
     isDynamic_ = random_->below(2) == 0;
     snapshotOnceIn_ = std::array{0U, 0U, 4U, 15U}[random_->below(4)];
     addNodes(voters, observers);
     // A few fault kinds per run find more bugs than all kinds together.
-    for (std::size_t kind = 0; kind < kTroubleKinds; ++kind) {
-      if (random_->below(2) == 0) troubles_.push_back(static_cast<Trouble>(kind));
+    for (std::size_t kind = 0; kind < kFaultKinds; ++kind) {
+      if (random_->below(2) == 0) faults_.push_back(static_cast<Fault>(kind));
     }
     isHasty_ = random_->below(4) == 0;
     sendsSingly_ = random_->below(2) == 0;
-    journal_.say(fmt::format("{} {} voters, {} observers", voters, isDynamic_ ? "dynamic" : "static", observers));
+    trace_.logEvent(fmt::format("{} {} voters, {} observers", voters, isDynamic_ ? "dynamic" : "static", observers));
   }
   ~Quorum() {
     for (const auto& node : nodes_) node->replica->kill(false);
@@ -70,24 +70,24 @@ class Quorum {
   Report run() {
     for (std::size_t i = 0; i < nodes_.size(); ++i)
       events_.add(events_.now() + Millis(random_->below(100)), [this, i] { start(i); });
-    const TimePoint calm = events_.now() + kTroubles;
-    while (events_.now() < calm && journal_.isGood()) {
+    const TimePoint calm = events_.now() + kFaultDuration;
+    while (events_.now() < calm && trace_.isGood()) {
       pass(Millis(random_->below(isHasty_ ? 100 : 400)));
-      buryEnded();
-      random_->below(3) == 0 ? trouble() : append();
+      reapEnded();
+      random_->below(3) == 0 ? injectFault() : append();
       changeVoters();
-      rules_.look(replicas_, events_.now());
+      invariants_.checkLeaders(replicas_, events_.now());
     }
-    if (journal_.isGood()) recover();
-    return std::move(journal_.report);
+    if (trace_.isGood()) recover();
+    return std::move(trace_.report);
   }
 
  private:
   struct Node final : QuorumNetwork {
     Quorum* quorum = nullptr;
     std::unique_ptr<Replica> replica;
-    bool isDoomed = false;  ///< loses power at one of its next steps
-    bool isEnding = false;  ///< dies between two upcoming disk accesses
+    bool losesPowerSoon = false;  ///< loses power at one of its next steps
+    bool isEnding = false;        ///< dies between two upcoming disk accesses
     void send(std::int32_t to, const Request& request, Done done) override {
       quorum->carry(*this, std::abs(to), request, std::move(done));  // every node is a bootstrap server
     }
@@ -95,7 +95,7 @@ class Quorum {
   /// A request in flight. It gets one response or times out.
   struct Call {
     QuorumNetwork::Done done = {};
-    std::shared_ptr<Process> asker = {};
+    std::shared_ptr<Process> sender = {};
     std::int32_t from = 0;
     std::int32_t to = 0;
   };
@@ -121,7 +121,7 @@ class Quorum {
     options.network = self;
     options.listener = {.committed =
                             [this, self](std::int64_t end) {
-                              if (const Status read = rules_.committed(*self->replica, end); !read)
+                              if (const Status read = invariants_.committed(*self->replica, end); !read)
                                 return failed(*self, read.error());
                               if (snapshotOnceIn_ != 0 && random_->below(snapshotOnceIn_) == 0)
                                 takeSnapshot(*self->replica, end);
@@ -129,44 +129,44 @@ class Quorum {
                             },
                         .leaderChanged =
                             [this, self](const Leadership& now) {
-                              rules_.leaderChanged(*self->replica, now);
+                              invariants_.leaderChanged(*self->replica, now);
                               if (now.leaderId == self->replica->id())
                                 events_.add(events_.now(), [this] { changeVoters(); });
                               step(*self);
                             },
                         .failed = [this, self](const Error& error) { failed(*self, error); }};
-    options.log = Log([this, id](LogLevel, std::string_view line) { say(fmt::format("node {}: {}", id, line)); });
+    options.log = Log([this, id](LogLevel, std::string_view line) { logEvent(fmt::format("node {}: {}", id, line)); });
     node->replica = std::make_unique<Replica>(options);
     replicas_.push_back(node->replica.get());
     nodes_.push_back(std::move(node));
   }
 
   void pass(Duration time) {
-    if (!events_.runUntil(events_.now() + time)) journal_.wrong("the nodes never rest");
+    if (!events_.runUntil(events_.now() + time)) trace_.reportViolation("the nodes never rest");
   }
   void failed(Node& node, const Error& error) {
     if (node.replica->disk().hasProcessEnded()) return;
-    rules_.gaveUp(*node.replica, error);
+    invariants_.gaveUp(*node.replica, error);
     events_.add(events_.now(), [this, &node] { kill(node, true); });
   }
 
-  // --- troubles ------------------------------------------------------------------------------------------------------
+  // --- faults --------------------------------------------------------------------------------------------------------
   Node& any() { return *nodes_[random_->below(nodes_.size())]; }
-  void say(const std::string& event) { journal_.say(event); }
+  void logEvent(const std::string& event) { trace_.logEvent(event); }
 
   void start(std::size_t i) {
     Replica& replica = *nodes_[i]->replica;
     if (replica.isUp()) return;
-    rules_.starts(replica);
-    say(fmt::format("node {} starts", replica.id()));
-    if (replica.start()) return rules_.started(replica);
+    invariants_.starts(replica);
+    logEvent(fmt::format("node {} starts", replica.id()));
+    if (replica.start()) return invariants_.started(replica);
     events_.add(events_.now() + std::chrono::seconds(1), [this, i] { start(i); });
   }
   void kill(Node& node, bool losesPower) {
-    node.isDoomed = node.isEnding = false;
+    node.losesPowerSoon = node.isEnding = false;
     if (!node.replica->isUp()) return;
-    say(fmt::format("node {} {}", node.replica->id(), losesPower ? "loses power" : "is killed"));
-    if (node.replica->hasDiskFailed()) rules_.mayEndAnywhere(*node.replica);
+    logEvent(fmt::format("node {} {}", node.replica->id(), losesPower ? "loses power" : "is killed"));
+    if (node.replica->hasDiskFailed()) invariants_.mayEndAnywhere(*node.replica);
     node.replica->disk().heal();
     node.replica->kill(losesPower);
     const auto i = static_cast<std::size_t>(node.replica->id() - 1);
@@ -174,63 +174,64 @@ class Quorum {
     events_.add(events_.now() + away, [this, i] { start(i); });
   }
   /// Cleans up processes that were killed between two disk accesses. Often the power fails soon afterwards.
-  void buryEnded() {
+  void reapEnded() {
     for (const auto& node : nodes_) {
       if (!node->replica->isUp() || !node->replica->disk().hasProcessEnded()) continue;
       kill(*node, false);
-      node->isDoomed = random_->below(2) == 0;
+      node->losesPowerSoon = random_->below(2) == 0;
     }
   }
   /// Called right after the node has promised or learned something, when a crash does the most harm.
   void step(Node& node) {
-    if (!node.isDoomed || random_->below(4) != 0) return;
-    node.isDoomed = false;
+    if (!node.losesPowerSoon || random_->below(4) != 0) return;
+    node.losesPowerSoon = false;
     events_.add(events_.now(), [this, &node] { kill(node, true); });
   }
-  void trouble() {
-    if (troubles_.empty()) return;
+  void injectFault() {
+    if (faults_.empty()) return;
     Node& node = any();
     const std::int32_t id = node.replica->id();
-    switch (troubles_[random_->below(troubles_.size())]) {
-      case Trouble::Kill:
+    switch (faults_[random_->below(faults_.size())]) {
+      case Fault::Kill:
         return kill(node, false);
-      case Trouble::KillInWrite:
+      case Fault::KillInWrite:
         if (!node.replica->isUp()) return;
         node.isEnding = true;
         return node.replica->disk().endProcessAfter(static_cast<int>(random_->below(12)));
-      case Trouble::LosePower:
+      case Fault::LosePower:
         return kill(node, true);
-      case Trouble::LoseAllPower:
+      case Fault::LoseAllPower:
         if (random_->below(4) != 0) return;
         for (const auto& one : nodes_) kill(*one, true);
         return;
-      case Trouble::Doom:
-        node.isDoomed = true;
+      case Fault::LosePowerSoon:
+        node.losesPowerSoon = true;
         return;
-      case Trouble::Freeze: {
+      case Fault::Freeze: {
         const Millis time(random_->below(2) == 0 ? random_->below(5000) : random_->below(300));
-        say(fmt::format("node {} is frozen for {} ms", id, time.count()));
+        logEvent(fmt::format("node {} is frozen for {} ms", id, time.count()));
         return node.replica->freeze(time);
       }
-      case Trouble::CutLink:  // one direction
+      case Fault::CutLink:  // one direction
         return cut(id, any().replica->id());
-      case Trouble::CutNode:
+      case Fault::CutNode:
         return cut(id, 0);
-      case Trouble::FailDisk:
+      case Fault::FailDisk:
         if (random_->below(4) != 0 || !node.replica->isUp()) return;
-        say(fmt::format("the disk of node {} will fail", id));
+        logEvent(fmt::format("the disk of node {} will fail", id));
         return node.replica->disk().failCall(test::DiskCall::Sync, "/data", static_cast<int>(random_->below(5)));
-      case Trouble::SlowDisk:
-        say(fmt::format("the disk of node {} is slow", id));
+      case Fault::SlowDisk:
+        logEvent(fmt::format("the disk of node {} is slow", id));
         return node.replica->slowDisk(Millis(random_->below(3000)));
-      case Trouble::SlowNetwork:
+      case Fault::SlowNetwork:
         slowUntil_ = events_.now() + Millis(random_->below(3000));
         return;
     }
   }
   void cut(std::int32_t from, std::int32_t to) {
     const Millis time(random_->below(6000));
-    say(fmt::format("link from {} to {} is cut for {} ms", from, to == 0 ? "all" : std::to_string(to), time.count()));
+    logEvent(
+        fmt::format("link from {} to {} is cut for {} ms", from, to == 0 ? "all" : std::to_string(to), time.count()));
     cuts_[{from, to}] = events_.now() + time;
   }
   void append() {
@@ -246,14 +247,14 @@ class Quorum {
       const auto last = replica.driver().append(buffers);
       if (!last) continue;
       const std::int64_t first = *last - static_cast<std::int64_t>(values.size()) + 1;
-      say(fmt::format("node {} appends offsets {} to {}", replica.id(), first, *last));
-      rules_.appended(replica, first, values);
+      logEvent(fmt::format("node {} appends offsets {} to {}", replica.id(), first, *last));
+      invariants_.appended(replica, first, values);
     }
   }
   void takeSnapshot(Replica& replica, std::int64_t end) {
-    say(fmt::format("node {} begins a snapshot up to {}", replica.id(), end));
+    logEvent(fmt::format("node {} begins a snapshot up to {}", replica.id(), end));
     replica.log().takeSnapshot(
-        end, [digest = rules_.digestBelow(end)] { return std::vector{Buffer::copyOf(asBytes(digest))}; });
+        end, [digest = invariants_.digestBelow(end)] { return std::vector{Buffer::copyOf(asBytes(digest))}; });
   }
   /// Sometimes asks each leader to add or remove some nodes, one right after the other.
   void changeVoters() {
@@ -266,7 +267,7 @@ class Quorum {
         const bool removes = core.voterSet().contains(voter.key());
         const auto next = removes ? core.withVoterRemoved(voter.key()) : core.withVoterAdded(voter, events_.now());
         if (!next) continue;
-        say(fmt::format("node {} {} voter {}", leader->id(), removes ? "removes" : "adds", voter.id));
+        logEvent(fmt::format("node {} {} voter {}", leader->id(), removes ? "removes" : "adds", voter.id));
         (void)leader->driver().append(*next);
       }
     }
@@ -285,10 +286,11 @@ class Quorum {
     return std::chrono::microseconds(random_->below(10) == 0 ? random_->below(50'000) : 100 + random_->below(2000));
   }
   void carry(Node& from, std::int32_t to, const Request& request, QuorumNetwork::Done done) {
-    rules_.sends(*from.replica, request);
+    invariants_.sends(*from.replica, request);
     step(from);
     const auto call = std::make_shared<Call>(Call{std::move(done), from.replica->process(), from.replica->id(), to});
-    events_.add(events_.now() + kRequestTimeout, [this, call] { finish(call, QuorumNetwork::Silence{}); }, call->asker);
+    events_.add(
+        events_.now() + kRequestTimeout, [this, call] { finish(call, QuorumNetwork::Silence{}); }, call->sender);
     if (isCut(call->from, to)) return;
     events_.add(events_.now() + delay(), [this, call, request = std::make_shared<Request>(request)] {
       Node& node = *nodes_[static_cast<std::size_t>(call->to - 1)];
@@ -298,27 +300,27 @@ class Quorum {
   }
   void serve(const std::shared_ptr<Call>& call, const Request& request) {
     Node& node = *nodes_[static_cast<std::size_t>(call->to - 1)];
-    const auto answer = [this, call, &node](auto response) {
-      rules_.answers(*node.replica, response.known);
+    const auto respond = [this, call, &node](auto response) {
+      invariants_.responds(*node.replica, response.known);
       step(node);
       if (!isCut(call->to, call->from)) finishLater(call, std::move(response));
     };
-    if (journal_.isKept()) say(fmt::format("  {} to {}: {}", call->from, call->to, sentence(request)));
+    if (trace_.isKept()) logEvent(fmt::format("  {} to {}: {}", call->from, call->to, describe(request)));
     auto& driver = node.replica->driver();
     if (const auto* vote = std::get_if<VoteRequest>(&request)) {
-      driver.serve(*vote, [this, answer, &node, vote = *vote](const VoteResponse& response) {
-        if (response.isGranted) rules_.votes(*node.replica, vote);
-        answer(response);
+      driver.serve(*vote, [this, respond, &node, vote = *vote](const VoteResponse& response) {
+        if (response.isGranted) invariants_.votes(*node.replica, vote);
+        respond(response);
       });
     }
-    if (const auto* begin = std::get_if<BeginEpochRequest>(&request)) driver.serve(*begin, answer);
-    if (const auto* end = std::get_if<EndEpochRequest>(&request)) driver.serve(*end, answer);
+    if (const auto* begin = std::get_if<BeginEpochRequest>(&request)) driver.serve(*begin, respond);
+    if (const auto* end = std::get_if<EndEpochRequest>(&request)) driver.serve(*end, respond);
     if (const auto* piece = std::get_if<broker::raft::SnapshotRequest>(&request))
-      driver.serve(*piece, kSnapshotBytes, answer);
+      driver.serve(*piece, kSnapshotBytes, respond);
     if (const auto* fetch = std::get_if<FetchRequest>(&request)) {
-      driver.serve(*fetch, sendsSingly_ ? 1 : kFetchBytes, Millis(500), [answer](FetchResponse response) {
+      driver.serve(*fetch, sendsSingly_ ? 1 : kFetchBytes, Millis(500), [respond](FetchResponse response) {
         response.records = joined(response.records);
-        answer(std::move(response));
+        respond(std::move(response));
       });
     }
   }
@@ -328,52 +330,52 @@ class Quorum {
     for (const Part& part : parts.list()) bytes += asText(std::get<Buffer>(part).view());
     return Buffer::copyOf(asBytes(bytes));
   }
-  void finishLater(const std::shared_ptr<Call>& call, QuorumNetwork::Answer answer) {
+  void finishLater(const std::shared_ptr<Call>& call, QuorumNetwork::Answer response) {
     events_.add(
         events_.now() + delay(),
-        [this, call, answer = std::make_shared<QuorumNetwork::Answer>(std::move(answer))] {
-          finish(call, std::move(*answer));
+        [this, call, response = std::make_shared<QuorumNetwork::Answer>(std::move(response))] {
+          finish(call, std::move(*response));
         },
-        call->asker);
+        call->sender);
   }
-  void finish(const std::shared_ptr<Call>& call, QuorumNetwork::Answer answer) {
+  void finish(const std::shared_ptr<Call>& call, QuorumNetwork::Answer response) {
     const auto done = std::exchange(call->done, nullptr);
     if (!done) return;
-    if (journal_.isKept()) say(fmt::format("  {} to {}: {}", call->to, call->from, sentence(answer)));
-    rules_.hears(*nodes_[static_cast<std::size_t>(call->from - 1)]->replica, answer);
-    done(std::move(answer));
+    if (trace_.isKept()) logEvent(fmt::format("  {} to {}: {}", call->to, call->from, describe(response)));
+    invariants_.receives(*nodes_[static_cast<std::size_t>(call->from - 1)]->replica, response);
+    done(std::move(response));
   }
 
   // --- afterwards ----------------------------------------------------------------------------------------------------
   void recover() {
-    say("all faults end");
+    logEvent("all faults end");
     isCalm_ = true;
     cuts_.clear();
     slowUntil_ = {};
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       if (nodes_[i]->isEnding) kill(*nodes_[i], false);
-      nodes_[i]->isDoomed = false;
+      nodes_[i]->losesPowerSoon = false;
       nodes_[i]->replica->disk().heal();
       nodes_[i]->replica->freeze({});
       nodes_[i]->replica->slowDisk({});
       start(i);
     }
     pass(kRecovery);
-    if (!journal_.isGood()) return;
+    if (!trace_.isGood()) return;
     const std::uint64_t before = lastValue_;
     append();
     pass(std::chrono::seconds(2));
-    if (lastValue_ == before) return journal_.wrong("nobody leads after the faults");
-    rules_.recovered(replicas_, fmt::format("value {}", lastValue_));
+    if (lastValue_ == before) return trace_.reportViolation("nobody leads after the faults");
+    invariants_.recovered(replicas_, fmt::format("value {}", lastValue_));
   }
 
   std::unique_ptr<Random> random_;
   Events events_;
-  Journal journal_;
-  Rules rules_{journal_};
+  Trace trace_;
+  Invariants invariants_{trace_};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Replica*> replicas_;
-  std::vector<Trouble> troubles_;    ///< the fault kinds of this run
+  std::vector<Fault> faults_;        ///< the fault kinds of this run
   bool isDynamic_ = false;           ///< voters are added and removed
   unsigned int snapshotOnceIn_ = 0;  ///< snapshot after one in this many commits; 0 means never
   bool isCalm_ = false;              ///< the faults have ended

@@ -65,7 +65,7 @@ void addApp(Draw& draw, Plan& plan, AppKind kind, const std::string& name) {
   app.kind = kind;
   app.name = name;
   app.begins = draw.time(0, 300);
-  app.dice = draw.dice();
+  app.seed = draw.nextSeed();
   configureClient(draw, app);
   if (kind == AppKind::Writer) configureWriter(draw, app);
   if (kind == AppKind::Reader || kind == AppKind::Member) configureReader(draw, app);

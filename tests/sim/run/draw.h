@@ -22,7 +22,7 @@ class Draw {
   [[nodiscard]] T one(std::initializer_list<T> of) {
     return of.begin()[random_->below(of.size())];
   }
-  [[nodiscard]] std::uint64_t dice() { return random_->next(); }
+  [[nodiscard]] std::uint64_t nextSeed() { return random_->next(); }
 
  private:
   std::unique_ptr<Random> random_;

@@ -12,9 +12,9 @@ constexpr std::size_t kByteLimit = std::size_t{64} << 20;
 /// The records of a partition by offset; null for one that nobody has sent.
 using Records = std::vector<Sent*>;
 
-void addRecords(Journal& journal, const Buffer& batch, Records& to) {
+void addRecords(ClientHistory& history, const Buffer& batch, Records& to) {
   auto reader = record::RecordBatchView::parse(batch)->records(kByteLimit);
-  for (record::RecordView record; reader->next(record);) to.push_back(journal.find(asText(*record.value)));
+  for (record::RecordView record; reader->next(record);) to.push_back(history.find(asText(*record.value)));
 }
 
 void mark(const Records& records, bool Sent::* flag) {
@@ -37,10 +37,10 @@ bool keepsOrder(const Sent& sent) {
   return isIdempotent(app) || (isAcknowledged && app.has("max.in.flight.requests.per.connection", "1"));
 }
 
-/// Returns the rule that the next record of a log breaks, or null. `last` has the highest number of each writer.
-const char* judgeNext(Sent* sent, std::map<std::string, int>& last) {
+/// Returns the invariant that a log's next record violates, or null. `last` has the highest number of each writer.
+const char* violationOfNext(Sent* sent, std::map<std::string, int>& last) {
   if (sent == nullptr) return "a record was invented";
-  if (sent->isRefused) return "a record that send() refused was written";
+  if (sent->isRejected) return "a record that send() rejected was written";
   if (std::exchange(sent->isInLog, true))
     return isIdempotent(*sent->app) ? "an idempotent producer wrote a record twice" : nullptr;
   int& before = last[sent->writer];
@@ -54,27 +54,27 @@ bool isLateCopy(const PartitionLog& log, std::int64_t offset) {
   return std::partition_point(log.batches().begin(), log.batches().end(), isBefore)->isLateCopy;
 }
 
-void checkLog(Stage& stage, std::size_t partition, const Records& log) {
-  const PartitionLog& stored = *stage.cluster.image().topic(Stage::kTopic)->partitions[partition].log;
+void checkLog(Context& context, std::size_t partition, const Records& log) {
+  const PartitionLog& stored = *context.cluster.image().topic(Context::kTopic)->partitions[partition].log;
   std::map<std::string, int> last;
   for (std::size_t offset = 0; offset < log.size(); ++offset) {
     if (log[offset] != nullptr && isLateCopy(stored, static_cast<std::int64_t>(offset))) continue;
-    const char* rule = judgeNext(log[offset], last);
-    if (rule == nullptr) continue;
+    const char* invariant = violationOfNext(log[offset], last);
+    if (invariant == nullptr) continue;
     const std::string name = log[offset] == nullptr ? "a record" : log[offset]->name();
-    return stage.blame(rule, fmt::format("{} at offset {} of partition {}", name, offset, partition));
+    return context.reportViolation(invariant, fmt::format("{} at offset {} of partition {}", name, offset, partition));
   }
 }
 
 /// Marks the records of all Produce requests. Later calls do nothing, because it consumes the frames.
-void readFrames(Journal& journal) {
+void readFrames(ClientHistory& history) {
   Records records;
-  for (const Buffer& frame : std::exchange(journal.frames, {})) {
+  for (const Buffer& frame : std::exchange(history.frames, {})) {
     const auto request = protocol::parseRequest(frame);
     if (request->api->key != protocol::ApiKey::Produce) continue;
     const auto produce = protocol::decode<protocol::ProduceRequest>(request->body, request->version());
     for (const auto& topic : produce->topicData) {
-      for (const auto& partition : topic.partitionData) addRecords(journal, partition.records->buffer(), records);
+      for (const auto& partition : topic.partitionData) addRecords(history, partition.records->buffer(), records);
     }
   }
   mark(records, &Sent::hasLeftClient);
@@ -82,63 +82,65 @@ void readFrames(Journal& journal) {
 
 /// Without acks=all, a leader change may lose unreplicated records. With acks=0, a record succeeds once it is written
 /// to a connection, even if the connection then breaks or the broker rejects the record.
-bool mayBeLost(Stage& stage, const Sent& sent) {
+bool mayBeLost(Context& context, const Sent& sent) {
   if (sent.app->has("acks", "all")) return false;
   if (sent.isLostWithLeader) return true;
   if (sent.app->has("acks", "1")) return false;
-  const auto concernsLeaders = [](const Trouble& one) {
-    return one.kind != TroubleKind::MoveCoordinator && one.kind != TroubleKind::NoMemory;
+  const auto concernsLeaders = [](const Fault& one) {
+    return one.kind != FaultKind::MoveCoordinator && one.kind != FaultKind::NoMemory;
   };
-  const auto& troubles = stage.plan.troubles;
-  const bool isEarly = sent.at - World::start() < stage.plan.brokersLearnWithin;
-  readFrames(stage.journal);
-  return sent.hasLeftClient && (isEarly || std::any_of(troubles.begin(), troubles.end(), concernsLeaders));
+  const auto& faults = context.plan.faults;
+  const bool isEarly = sent.at - World::start() < context.plan.brokersLearnWithin;
+  readFrames(context.history);
+  return sent.hasLeftClient && (isEarly || std::any_of(faults.begin(), faults.end(), concernsLeaders));
 }
 
-void checkAcknowledged(Stage& stage, const std::vector<Records>& logs) {
-  for (const Sent& sent : stage.journal.sent) {
-    if (sent.results == 0) return stage.blame("a record has no result", sent.name());
+void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
+  for (const Sent& sent : context.history.sent) {
+    if (sent.results == 0) return context.reportViolation("a record has no result", sent.name());
     if (sent.error) continue;
     const bool isThere = sent.offset >= 0 ? recordAt(logs, sent.partition, sent.offset) == &sent : sent.isInLog;
-    if (!isThere && !mayBeLost(stage, sent))
-      return stage.blame("an acknowledged record is not in the log",
-                         fmt::format("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
+    if (!isThere && !mayBeLost(context, sent))
+      return context.reportViolation(
+          "an acknowledged record is not in the log",
+          fmt::format("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
   }
 }
 
 /// The new topic must contain everything that was sent after recovery.
-void checkNewTopic(Stage& stage, const std::vector<Records>& logs) {
+void checkNewTopic(Context& context, const std::vector<Records>& logs) {
   for (const Records& log : logs) mark(log, &Sent::isInLog);
-  for (const Sent& sent : stage.journal.sent) {
-    if (!sent.error && sent.at - World::start() > stage.healthyAt && !sent.isInLog &&
-        !stage.plan.hidesDeadLeaderFrom(*sent.app))
-      return stage.blame("a record is not in the topic that was created again", sent.name());
+  for (const Sent& sent : context.history.sent) {
+    if (!sent.error && sent.at - World::start() > context.healthyAt && !sent.isInLog &&
+        !context.plan.hidesDeadLeaderFrom(*sent.app))
+      return context.reportViolation("a record is not in the topic that was created again", sent.name());
   }
 }
 
-void checkReturned(Stage& stage, const std::vector<Records>& logs) {
-  for (const Returned& one : stage.journal.returned) {
+void checkReturned(Context& context, const std::vector<Records>& logs) {
+  for (const Returned& one : context.history.returned) {
     if (one.sent == nullptr || recordAt(logs, one.partition, one.offset) != one.sent)
-      return stage.blame("a consumer returned what is not in the log",
-                         fmt::format("{}: offset {} of partition {}", one.app->name, one.offset, one.partition));
+      return context.reportViolation(
+          "a consumer returned what is not in the log",
+          fmt::format("{}: offset {} of partition {}", one.app->name, one.offset, one.partition));
   }
 }
 
 }  // namespace
 
-void checkLogs(Stage& stage) {
+void checkLogs(Context& context) {
   std::vector<Records> logs;
   Records lost;
-  for (const Partition& partition : stage.cluster.image().topic(Stage::kTopic)->partitions) {
+  for (const Partition& partition : context.cluster.image().topic(Context::kTopic)->partitions) {
     Records& log = logs.emplace_back();
-    for (const PartitionLog::Batch& batch : partition.log->batches()) addRecords(stage.journal, batch.bytes, log);
-    for (const Buffer& batch : partition.log->lost()) addRecords(stage.journal, batch, lost);
+    for (const PartitionLog::Batch& batch : partition.log->batches()) addRecords(context.history, batch.bytes, log);
+    for (const Buffer& batch : partition.log->lost()) addRecords(context.history, batch, lost);
   }
-  if (stage.plan.has(TroubleKind::Recreate)) return checkNewTopic(stage, logs);  // the first logs are gone
+  if (context.plan.has(FaultKind::Recreate)) return checkNewTopic(context, logs);  // the first logs are gone
   mark(lost, &Sent::isLostWithLeader);
-  for (std::size_t i = 0; i < logs.size(); ++i) checkLog(stage, i, logs[i]);
-  if (!stage.isOver()) checkAcknowledged(stage, logs);
-  if (!stage.isOver()) checkReturned(stage, logs);
+  for (std::size_t i = 0; i < logs.size(); ++i) checkLog(context, i, logs[i]);
+  if (!context.isOver()) checkAcknowledged(context, logs);
+  if (!context.isOver()) checkReturned(context, logs);
 }
 
 }  // namespace klamm::sim

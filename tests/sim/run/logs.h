@@ -1,11 +1,11 @@
 #pragma once
 // Compares the applications' results with the logs.
 
-#include "sim/run/stage.h"
+#include "sim/run/context.h"
 
 namespace klamm::sim {
 
 /// Runs at the end. Each producer's guarantees depend on its configuration.
-void checkLogs(Stage& stage);
+void checkLogs(Context& context);
 
 }  // namespace klamm::sim

@@ -7,14 +7,14 @@
 #include <memory>
 #include <string>
 
-#include "sim/run/stage.h"
+#include "sim/run/context.h"
 
 namespace klamm::sim {
 
 /// Creates, expands, describes and deletes its own topics while the writers run. Threading: one simulated thread.
 class Manager {
  public:
-  Manager(Stage& stage, const App& app) : stage_(stage), app_(app), dice_(seededRandom(app.dice)) {}
+  Manager(Context& context, const App& app) : context_(context), app_(app), random_(seededRandom(app.seed)) {}
   void run();
 
  private:
@@ -23,9 +23,9 @@ class Manager {
   template <class T>
   bool succeeds(const std::string& call, T future);
 
-  Stage& stage_;
+  Context& context_;
   const App& app_;
-  std::unique_ptr<Random> dice_;
+  std::unique_ptr<Random> random_;
 };
 
 }  // namespace klamm::sim

@@ -9,8 +9,8 @@
 #include <set>
 #include <string>
 
-#include "sim/run/group_book.h"
-#include "sim/run/stage.h"
+#include "sim/run/context.h"
+#include "sim/run/group_history.h"
 #include "sim/run/wakeups.h"
 
 namespace klamm::sim {
@@ -20,8 +20,8 @@ namespace klamm::sim {
 class Member final : public RebalanceListener {
  public:
   static constexpr const char* kGroup = "billing";
-  Member(Stage& stage, const App& app, GroupBook& book)
-      : stage_(stage), app_(app), book_(book), dice_(seededRandom(app.dice)) {}
+  Member(Context& context, const App& app, GroupHistory& group)
+      : context_(context), app_(app), group_(group), random_(seededRandom(app.seed)) {}
   void run();
 
   void onPartitionsAssigned(const TopicPartitions& partitions) override;
@@ -32,7 +32,7 @@ class Member final : public RebalanceListener {
   using Consumer = klamm::Consumer<std::string, std::string>;
   struct Commit {
     OffsetMap offsets;
-    std::function<void()> succeed;  ///< records the successful commit in the GroupBook
+    std::function<void()> succeed;  ///< records the successful commit in the GroupHistory
   };
   /// Polls until the work is done, or until the application restarts.
   void live(Consumer& consumer, Wakeups& wakeups);
@@ -42,7 +42,7 @@ class Member final : public RebalanceListener {
   void take(const ConsumerRecord<std::string, std::string>& record);
   void commit(Consumer& consumer);
   [[nodiscard]] Commit beginCommit(Consumer& consumer);
-  void commitImpatiently(Consumer& consumer);
+  void commitWithShortTimeout(Consumer& consumer);
   void commitAsync(Consumer& consumer);
   [[nodiscard]] bool commitSync(Consumer& consumer, Millis timeout);
   void giveUp(const TopicPartitions& partitions, const char* call);
@@ -55,10 +55,10 @@ class Member final : public RebalanceListener {
   [[nodiscard]] bool wasSilent() const;
   [[nodiscard]] bool isKept() const;
 
-  Stage& stage_;
+  Context& context_;
   const App& app_;
-  GroupBook& book_;
-  std::unique_ptr<Random> dice_;
+  GroupHistory& group_;
+  std::unique_ptr<Random> random_;
   std::set<std::int32_t> owned_;
   std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition
   TimePoint lastPolled_ = {};

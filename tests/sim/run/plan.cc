@@ -8,48 +8,48 @@
 namespace klamm::sim {
 namespace {
 
-bool endsBroker(const Trouble& one) {
-  return one.kind == TroubleKind::Crash || one.kind == TroubleKind::LosePower || one.kind == TroubleKind::Freeze;
+bool endsBroker(const Fault& one) {
+  return one.kind == FaultKind::Crash || one.kind == FaultKind::LosePower || one.kind == FaultKind::Freeze;
 }
 
-void addTroubles(Draw& draw, Plan& plan) {
-  const auto anyKind = [&] { return static_cast<TroubleKind>(draw.from(0, kTroubleKinds - 1)); };
-  const TroubleKind kinds[] = {anyKind(), anyKind()};
+void addFaults(Draw& draw, Plan& plan) {
+  const auto anyKind = [&] { return static_cast<FaultKind>(draw.from(0, kFaultKinds - 1)); };
+  const FaultKind kinds[] = {anyKind(), anyKind()};
   const int count = draw.from(0, 4);
   for (int i = 0; i < count; ++i) {
-    Trouble& trouble = plan.troubles.emplace_back();
-    trouble.kind = kinds[draw.from(0, 1)];
-    trouble.at = draw.time(300, 2500);
-    trouble.lasts = draw.once(3) ? draw.time(1, 100) : draw.time(100, draw.once(4) ? 4000 : 1500);
-    trouble.dice = draw.dice();
+    Fault& fault = plan.faults.emplace_back();
+    fault.kind = kinds[draw.from(0, 1)];
+    fault.at = draw.time(300, 2500);
+    fault.lasts = draw.once(3) ? draw.time(1, 100) : draw.time(100, draw.once(4) ? 4000 : 1500);
+    fault.seed = draw.nextSeed();
   }
-  std::sort(plan.troubles.begin(), plan.troubles.end(), [](const Trouble& a, const Trouble& b) { return a.at < b.at; });
-  const auto gone = std::find_if(plan.troubles.begin(), plan.troubles.end(), endsBroker);
-  if (gone != plan.troubles.end() && plan.brokers >= 3 && draw.once(3)) gone->isForever = true;
+  std::sort(plan.faults.begin(), plan.faults.end(), [](const Fault& a, const Fault& b) { return a.at < b.at; });
+  const auto gone = std::find_if(plan.faults.begin(), plan.faults.end(), endsBroker);
+  if (gone != plan.faults.end() && plan.brokers >= 3 && draw.once(3)) gone->isForever = true;
 }
 
 }  // namespace
 
 bool Plan::hasSilentDeath() const {
-  const auto isSilentEnd = [](const Trouble& one) { return one.isForever && one.kind != TroubleKind::Crash; };
-  return std::any_of(troubles.begin(), troubles.end(), isSilentEnd);
+  const auto isSilentEnd = [](const Fault& one) { return one.isForever && one.kind != FaultKind::Crash; };
+  return std::any_of(faults.begin(), faults.end(), isSilentEnd);
 }
 
 bool Plan::mayStrandRecordsOf(const App& writer) const {
-  return hidesDeadLeaderFrom(writer) || (has(TroubleKind::Recreate) && has(TroubleKind::AddPartitions));
+  return hidesDeadLeaderFrom(writer) || (has(FaultKind::Recreate) && has(FaultKind::AddPartitions));
 }
 
 bool Plan::isQuiet(Millis now, Millis since) const {
   const auto isFresh = [&](Millis event) { return event <= now && now < event + since; };
-  return !isFresh(Millis(0)) && std::none_of(troubles.begin(), troubles.end(), [&](const Trouble& one) {
+  return !isFresh(Millis(0)) && std::none_of(faults.begin(), faults.end(), [&](const Fault& one) {
     return isFresh(one.at) || isFresh(one.isOverAt());
   });
 }
 
 Millis Plan::calmAt() const {
   Millis calm{0};
-  for (const Trouble& one : troubles) calm = std::max(calm, one.isOverAt());
-  return calm + (troubles.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
+  for (const Fault& one : faults) calm = std::max(calm, one.isOverAt());
+  return calm + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 
 /// In the worst case, a request sent just before a fault ends times out, and so does the one queued after it. Then the
@@ -60,7 +60,7 @@ Millis Plan::recovery() const {
     const Millis backoffs = app.time("reconnect.backoff.max.ms") + 2 * app.time("retry.backoff.max.ms");
     const Millis connecting = app.time("socket.connection.setup.timeout.max.ms");
     const Millis timeouts = 2 * app.time("request.timeout.ms") + connecting * 6 / 5;
-    longest = std::max(longest, (troubles.empty() ? Millis(0) : timeouts) + backoffs * 6 / 5);
+    longest = std::max(longest, (faults.empty() ? Millis(0) : timeouts) + backoffs * 6 / 5);
   }
   return longest + Millis(1000);
 }
@@ -87,8 +87,8 @@ Plan planOf(std::uint64_t seed) {
   plan.yieldOnceIn = draw.one({0U, 0U, 3U, 20U});
   plan.works = draw.time(200, 2000);
   addApps(draw, plan);
-  addTroubles(draw, plan);
-  plan.isPatient = draw.once(5);
+  addFaults(draw, plan);
+  plan.writesUntilDeadline = draw.once(5);
   return plan;
 }
 

@@ -12,7 +12,7 @@
 
 namespace klamm::sim {
 
-enum class TroubleKind : std::uint8_t {
+enum class FaultKind : std::uint8_t {
   Crash,            ///< a broker exits and restarts
   LosePower,        ///< the same, but its connections are not reset
   Freeze,           ///< a broker stops for a while in the middle of its work
@@ -21,23 +21,23 @@ enum class TroubleKind : std::uint8_t {
   Reset,            ///< all connections of a broker are reset
   MoveLeaders,      ///< some partitions get other leaders
   MoveCoordinator,  ///< another broker coordinates the groups
-  LateAnswers,
-  NoAnswers,
-  DoubleAnswers,
+  LateResponses,
+  NoResponses,
+  DuplicateResponses,
   Errors,  ///< retriable errors in responses
   Throttle,
   Recreate,       ///< the topic is deleted and created again
   AddPartitions,  ///< the topic grows
   NoMemory,       ///< some allocations of the clients fail
 };
-inline constexpr std::size_t kTroubleKinds = static_cast<std::size_t>(TroubleKind::NoMemory) + 1;
+inline constexpr std::size_t kFaultKinds = static_cast<std::size_t>(FaultKind::NoMemory) + 1;
 
-/// A fault. Its details come from its own `dice`, so dropping other faults does not change it. Threading: value type.
-struct Trouble {
-  TroubleKind kind = TroubleKind::Reset;
+/// A fault. Its details come from its own `seed`, so dropping other faults does not change it. Threading: value type.
+struct Fault {
+  FaultKind kind = FaultKind::Reset;
   Millis at{0};
   Millis lasts{0};
-  std::uint64_t dice = 0;
+  std::uint64_t seed = 0;
   bool isForever = false;  ///< the broker never returns
   /// Returns the time from which the cluster works again.
   [[nodiscard]] Millis isOverAt() const { return isForever ? at : at + lasts; }
@@ -62,7 +62,7 @@ struct App {
   std::string name = {};
   Millis begins{0};
   std::map<std::string, Option> config = {};
-  std::uint64_t dice = 0;
+  std::uint64_t seed = 0;
 
   [[nodiscard]] Millis time(const std::string& key) const {
     return withinLimit(Millis(std::stoll(config.at(key).value)));
@@ -86,12 +86,12 @@ struct Plan {
   std::uint32_t yieldOnceIn = 0;  ///< yield at one in this many lock acquisitions
   Millis works{2000};             ///< writers write for at least this long
   /// If true, writers continue until the recovery deadline. Otherwise they stop as soon as everything works again.
-  bool isPatient = false;
+  bool writesUntilDeadline = false;
   std::vector<App> apps = {};
-  std::vector<Trouble> troubles = {};
+  std::vector<Fault> faults = {};
 
-  [[nodiscard]] bool has(TroubleKind kind) const {
-    for (const Trouble& one : troubles) {
+  [[nodiscard]] bool has(FaultKind kind) const {
+    for (const Fault& one : faults) {
       if (one.kind == kind) return true;
     }
     return false;

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "sim/run/stage.h"
+#include "sim/run/context.h"
 #include "sim/run/wakeups.h"
 
 namespace klamm::sim {
@@ -17,7 +17,7 @@ namespace klamm::sim {
 /// partitions and gets woken up. Threading: one simulated thread.
 class Reader {
  public:
-  Reader(Stage& stage, const App& app) : stage_(stage), app_(app), dice_(seededRandom(app.dice)) {}
+  Reader(Context& context, const App& app) : context_(context), app_(app), random_(seededRandom(app.seed)) {}
   void run();
 
  private:
@@ -31,14 +31,14 @@ class Reader {
   void pauseOrResume(Consumer& consumer, std::int32_t partition);
   /// Returns the first partition with unread records, or -1.
   [[nodiscard]] std::int32_t behind() const;
-  void blameLag();
+  void reportLag();
 
-  Stage& stage_;
+  Context& context_;
   const App& app_;
-  std::unique_ptr<Random> dice_;
+  std::unique_ptr<Random> random_;
   std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition
   std::set<std::int32_t> paused_;
-  Millis healthyAt_ = stage_.healthyAt;
+  Millis healthyAt_ = context_.healthyAt;
 };
 
 }  // namespace klamm::sim

@@ -4,12 +4,12 @@
 
 #include "record/batch_builder.h"
 #include "sim/run/budgets.h"
+#include "sim/run/context.h"
+#include "sim/run/faults.h"
 #include "sim/run/logs.h"
 #include "sim/run/manager.h"
 #include "sim/run/member.h"
 #include "sim/run/reader.h"
-#include "sim/run/stage.h"
-#include "sim/run/troubles.h"
 #include "sim/run/writer.h"
 
 namespace klamm::sim {
@@ -18,43 +18,43 @@ namespace {
 /// More than any run needs.
 constexpr std::chrono::minutes kLongest{30};
 
-void runApp(Stage& stage, GroupBook& group, const App& app) {
+void runApp(Context& context, GroupHistory& group, const App& app) {
   switch (app.kind) {
     case AppKind::Writer:
-      Writer(stage, app).run();
-      if (--stage.activeWriters == 0) stage.writtenAt = stage.world.sinceStart();
+      Writer(context, app).run();
+      if (--context.activeWriters == 0) context.writtenAt = context.world.sinceStart();
       return;
     case AppKind::Reader:
-      return Reader(stage, app).run();
+      return Reader(context, app).run();
     case AppKind::Member:
-      return Member(stage, app, group).run();
+      return Member(context, app, group).run();
     case AppKind::Manager:
-      return Manager(stage, app).run();
+      return Manager(context, app).run();
   }
 }
 
-void startApps(Stage& stage, GroupBook& group) {
-  for (const App& app : stage.plan.apps) {
-    if (app.kind == AppKind::Writer) ++stage.activeWriters;
-    stage.world.start(app.name, [&stage, &group, &app] {
+void startApps(Context& context, GroupHistory& group) {
+  for (const App& app : context.plan.apps) {
+    if (app.kind == AppKind::Writer) ++context.activeWriters;
+    context.world.start(app.name, [&context, &group, &app] {
       try {
-        runApp(stage, group, app);
+        runApp(context, group, app);
       } catch (const std::exception& error) {
-        stage.blame("an unexpected exception", fmt::format("{}: {}", app.name, error.what()));
+        context.reportViolation("an unexpected exception", fmt::format("{}: {}", app.name, error.what()));
       }
     });
   }
 }
 
-/// Installs the rules that check requests.
-void watchRequests(Stage& stage) {
-  const auto& apps = stage.plan.apps;
-  if (stage.plan.has(TroubleKind::Recreate)) return;  // these rules would need the deleted logs
+/// Installs the checks of requests.
+void watchRequests(Context& context) {
+  const auto& apps = context.plan.apps;
+  if (context.plan.has(FaultKind::Recreate)) return;  // these checks would need the deleted logs
   if (std::any_of(apps.begin(), apps.end(), [](const App& app) { return app.has("acks", "0"); }))
-    stage.cluster.onWritten = [&stage](const Buffer& frame) { stage.journal.frames.push_back(frame); };
-  stage.cluster.onFetch = [&stage](const Request& request, const FetchSession& session) {
-    for (const App& app : stage.plan.apps) {
-      if (app.kind == AppKind::Reader && app.name == request.client()) checkFetchBudget(stage, app, session);
+    context.cluster.onWritten = [&context](const Buffer& frame) { context.history.frames.push_back(frame); };
+  context.cluster.onFetch = [&context](const Request& request, const FetchSession& session) {
+    for (const App& app : context.plan.apps) {
+      if (app.kind == AppKind::Reader && app.name == request.client()) checkFetchBudget(context, app, session);
     }
   };
 }
@@ -75,8 +75,8 @@ struct Running {
       : world(plan.seed, stacks, std::move(listener)),
         network(world),
         cluster(world, network, settingsOf(plan)),
-        stage{plan, world, cluster},
-        group(stage) {}
+        context{plan, world, cluster},
+        group(context) {}
 
   static Cluster::Settings settingsOf(const Plan& plan) {
     return {.brokers = plan.brokers,
@@ -89,17 +89,17 @@ struct Running {
   World world;
   Network network;
   Cluster cluster;
-  Stage stage;
-  GroupBook group;
+  Context context;
+  GroupHistory group;
 };
 
-void judge(Stage& stage, GroupBook& group, World::End end) {
-  if (stage.isOver()) return;
-  if (end == World::End::Stuck) return stage.blame("threads wait for ever", stage.world.whoWaits());
-  if (end == World::End::TooLate) return stage.blame("the run does not end", stage.world.whoWaits());
-  if (end == World::End::TooBusy) return stage.blame("threads are in a livelock", stage.world.whoWaits());
-  checkLogs(stage);
-  if (!stage.isOver() && !stage.plan.has(TroubleKind::Recreate)) group.checkCommitted(Member::kGroup);
+void checkEnd(Context& context, GroupHistory& group, World::End end) {
+  if (context.isOver()) return;
+  if (end == World::End::Stuck) return context.reportViolation("threads wait for ever", context.world.whoWaits());
+  if (end == World::End::TooLate) return context.reportViolation("the run does not end", context.world.whoWaits());
+  if (end == World::End::TooBusy) return context.reportViolation("threads are in a livelock", context.world.whoWaits());
+  checkLogs(context);
+  if (!context.isOver() && !context.plan.has(FaultKind::Recreate)) group.checkCommitted(Member::kGroup);
 }
 
 }  // namespace
@@ -107,21 +107,21 @@ void judge(Stage& stage, GroupBook& group, World::End end) {
 Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
   keepMemory();
   auto running = std::make_unique<Running>(plan, stacks, std::move(listener));
-  auto& [world, network, cluster, stage, group] = *running;
+  auto& [world, network, cluster, context, group] = *running;
   world.yieldOnceIn(plan.yieldOnceIn);
-  cluster.createTopic(Stage::kTopic, plan.partitions);
-  arrange(stage);
-  watchRequests(stage);
-  startApps(stage, group);
+  cluster.createTopic(Context::kTopic, plan.partitions);
+  scheduleFaults(context);
+  watchRequests(context);
+  startApps(context, group);
   World::End end = world.run(kLongest);
-  if (end == World::End::AllDone && !stage.isOver()) {  // the last records are still in flight
+  if (end == World::End::AllDone && !context.isOver()) {  // the last records are still in flight
     world.start("network", [&world = world] { world.sleep(seconds(1)); });
     end = world.run(kLongest);
   }
-  judge(stage, group, end);
-  Report report{.wrong = stage.wrong, .fingerprint = world.trace().fingerprint(), .took = world.sinceStart()};
+  checkEnd(context, group, end);
+  Report report{.violation = context.violation, .fingerprint = world.trace().fingerprint(), .took = world.sinceStart()};
   for (const auto& broker : cluster.brokers()) report.requests += broker->requests();
-  report.records = stage.journal.sent.size();
+  report.records = context.history.sent.size();
   if (report.isGood()) return report;
   // A failed run leaves threads stopped in the middle of calls, holding locks, so it cannot be destroyed.
   static_cast<void>(running.release());

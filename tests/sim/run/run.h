@@ -11,12 +11,12 @@ namespace klamm::sim {
 
 /// Threading: value type.
 struct Report {
-  std::string wrong = {};  ///< the broken rule, or empty
+  std::string violation = {};  ///< the violated invariant, or empty
   std::uint64_t fingerprint = 0;
   Millis took{0};  ///< elapsed virtual time
   std::uint64_t requests = 0;
   std::size_t records = 0;
-  [[nodiscard]] bool isGood() const noexcept { return wrong.empty(); }
+  [[nodiscard]] bool isGood() const noexcept { return violation.empty(); }
 };
 
 /// `listener` receives each event as text, including the clients' log lines.

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "sim/run/budgets.h"
-#include "sim/run/stage.h"
+#include "sim/run/context.h"
 
 namespace klamm::sim {
 
@@ -21,14 +21,14 @@ class SendingThread {
   /// Without faults or lingering, a record completes within this time.
   static constexpr Millis kDelivery{500};
 
-  SendingThread(Stage& stage, const App& app, SimProducer& producer, SendBudget& budget, std::string name,
-                std::uint64_t dice)
-      : stage_(stage),
+  SendingThread(Context& context, const App& app, SimProducer& producer, SendBudget& budget, std::string name,
+                std::uint64_t seed)
+      : context_(context),
         app_(app),
         producer_(producer),
         budget_(budget),
         name_(std::move(name)),
-        dice_(seededRandom(dice)),
+        random_(seededRandom(seed)),
         linger_(app.time("linger.ms")),
         maxBlock_(app.time("max.block.ms")),
         deliveryTimeout_(app.time("delivery.timeout.ms")) {}
@@ -45,17 +45,17 @@ class SendingThread {
  private:
   void sendBurst();
   [[nodiscard]] Sent& nextRecord(std::int32_t partition);
-  void refused(Sent& sent, const Error& error);
-  void heard(Sent& sent, const RecordMetadata& where, const Error& error);
+  void onRejected(Sent& sent, const Error& error);
+  void onResult(Sent& sent, const RecordMetadata& where, const Error& error);
   [[nodiscard]] bool lacksMetadata(const Sent& sent) const;
   void checkResult(const Sent& sent);
 
-  Stage& stage_;
+  Context& context_;
   const App& app_;
   SimProducer& producer_;
   SendBudget& budget_;
   const std::string name_;
-  std::unique_ptr<Random> dice_;
+  std::unique_ptr<Random> random_;
   const Millis linger_;
   const Millis maxBlock_;
   const Millis deliveryTimeout_;

@@ -8,8 +8,8 @@ namespace {
 
 /// Calls `part(take)` for each part. `take` removes that part from the plan.
 template <class Visit>
-void visitParts(Plan& plan, std::vector<bool>& keepsTrouble, std::vector<bool>& keepsApp, Visit part) {
-  for (std::size_t i = 0; i < plan.troubles.size(); ++i) part([&, i] { keepsTrouble[i] = false; });
+void visitParts(Plan& plan, std::vector<bool>& keepsFault, std::vector<bool>& keepsApp, Visit part) {
+  for (std::size_t i = 0; i < plan.faults.size(); ++i) part([&, i] { keepsFault[i] = false; });
   for (std::size_t i = 0; i < plan.apps.size(); ++i) part([&, i] { keepsApp[i] = false; });
   part([&] { plan.yieldOnceIn = 0; });
   part([&] { plan.hasSessions = true; });
@@ -37,21 +37,21 @@ void keep(std::vector<T>& all, const std::vector<bool>& kept) {
 
 std::size_t partsOf(const Plan& plan) {
   Plan copy = plan;
-  std::vector<bool> troubles(plan.troubles.size(), true), apps(plan.apps.size(), true);
+  std::vector<bool> faults(plan.faults.size(), true), apps(plan.apps.size(), true);
   std::size_t count = 0;
-  visitParts(copy, troubles, apps, [&](const auto&) { ++count; });
+  visitParts(copy, faults, apps, [&](const auto&) { ++count; });
   return count;
 }
 
 Plan without(const Plan& plan, const Dropped& dropped) {
   Plan smaller = plan;
-  std::vector<bool> troubles(plan.troubles.size(), true), apps(plan.apps.size(), true);
+  std::vector<bool> faults(plan.faults.size(), true), apps(plan.apps.size(), true);
   std::vector<std::function<void()>> drops;
-  visitParts(smaller, troubles, apps, [&](std::function<void()> drop) { drops.push_back(std::move(drop)); });
+  visitParts(smaller, faults, apps, [&](std::function<void()> drop) { drops.push_back(std::move(drop)); });
   for (const std::size_t part : dropped) {
     if (part < drops.size()) drops[part]();
   }
-  keep(smaller.troubles, troubles);
+  keep(smaller.faults, faults);
   keep(smaller.apps, apps);
   return smaller;
 }

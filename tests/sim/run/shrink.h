@@ -11,7 +11,7 @@ namespace klamm::sim {
 /// Numbers of the parts that are left out, see without().
 using Dropped = std::set<std::size_t>;
 
-/// Troubles, applications and unusual settings are numbered in this order.
+/// Faults, applications and unusual settings are numbered in this order.
 [[nodiscard]] std::size_t partsOf(const Plan& plan);
 /// A dropped setting gets its usual value.
 [[nodiscard]] Plan without(const Plan& plan, const Dropped& dropped);

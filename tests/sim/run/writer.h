@@ -9,12 +9,12 @@ namespace klamm::sim {
 /// arrive soon. Some writers have a second thread that sends with the same producer. Threading: one simulated thread.
 class Writer {
  public:
-  Writer(Stage& stage, const App& app) : stage_(stage), app_(app), budget_(stage, app) {}
+  Writer(Context& context, const App& app) : context_(context), app_(app), budget_(context, app) {}
   void run();
 
  private:
   /// The interval between checks for results.
-  static constexpr Millis kLook{20};
+  static constexpr Millis kPollInterval{20};
   /// Number of attempts to race flush() against send(), in runs where lingering would be detectable.
   static constexpr int kRaces = 20;
   void work(SimProducer& producer, SendingThread& self);
@@ -23,9 +23,9 @@ class Writer {
   void awaitRecovery(SendingThread& self);
   void flushWhileSending(SendingThread& self, SendingThread& second);
   [[nodiscard]] Millis flushLimit() const;
-  [[nodiscard]] bool isPatient() const;
+  [[nodiscard]] bool writesUntilDeadline() const;
 
-  Stage& stage_;
+  Context& context_;
   const App& app_;
   SendBudget budget_;
 };

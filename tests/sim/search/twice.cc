@@ -10,24 +10,24 @@
 namespace klamm::sim {
 namespace {
 
-struct Heard {
+struct Recording {
   std::uint64_t fingerprint = 0;
   std::vector<std::string> events = {};
 };
 
-Heard hear(const Plan& plan, StackPool& stacks) {
-  Heard heard;
-  const auto listener = [&heard](Duration at, const std::string& event) {
-    heard.events.push_back(fmt::format("{} ns: {}", at.count(), event));
+Recording recordRun(const Plan& plan, StackPool& stacks) {
+  Recording recording;
+  const auto listener = [&recording](Duration at, const std::string& event) {
+    recording.events.push_back(fmt::format("{} ns: {}", at.count(), event));
   };
-  heard.fingerprint = run(plan, stacks, listener).fingerprint;
-  return heard;
+  recording.fingerprint = run(plan, stacks, listener).fingerprint;
+  return recording;
 }
 
-std::string differenceOf(const Heard& first, const Heard& second) {
+std::string differenceOf(const Recording& first, const Recording& second) {
   const auto [one, other] =
       std::mismatch(first.events.begin(), first.events.end(), second.events.begin(), second.events.end());
-  const auto text = [](const Heard& of, auto at) { return at == of.events.end() ? std::string("(the end)") : *at; };
+  const auto text = [](const Recording& of, auto at) { return at == of.events.end() ? std::string("(the end)") : *at; };
   if (one != first.events.end() || other != second.events.end())
     return fmt::format("event {}: {} | {}", one - first.events.begin(), text(first, one), text(second, other));
   return first.fingerprint == second.fingerprint ? "" : "bytes or the order of threads";
@@ -37,8 +37,8 @@ std::string differenceOf(const Heard& first, const Heard& second) {
 
 Twice runTwice(const Plan& plan) {
   StackPool stacks;
-  const Heard first = hear(plan, stacks);
-  return {first.fingerprint, differenceOf(first, hear(plan, stacks))};
+  const Recording first = recordRun(plan, stacks);
+  return {first.fingerprint, differenceOf(first, recordRun(plan, stacks))};
 }
 
 }  // namespace klamm::sim

@@ -31,7 +31,7 @@ struct Board {
 /// A message that a process writes to the pipe atomically.
 struct Failure {
   std::uint64_t seed;
-  char rule[200];
+  char violation[200];
 };
 
 void work(Board& board, const RunSeed& run, std::size_t self, std::uint64_t end, int pipe) {
@@ -40,12 +40,12 @@ void work(Board& board, const RunSeed& run, std::size_t self, std::uint64_t end,
     if (seed >= end) return;
     board.current[self] = seed;
     limitTime();
-    const std::string rule = run(seed, board.totals);
+    const std::string violation = run(seed, board.totals);
     board.current[self] = 0;
     ++board.totals.runs;
-    if (rule.empty()) continue;
-    Failure failure{.seed = seed, .rule = {}};
-    rule.copy(failure.rule, sizeof(failure.rule) - 1);
+    if (violation.empty()) continue;
+    Failure failure{.seed = seed, .violation = {}};
+    violation.copy(failure.violation, sizeof(failure.violation) - 1);
     if (::write(pipe, &failure, sizeof(failure)) != sizeof(failure)) return;
   }
 }
@@ -75,7 +75,7 @@ class Workers {
     const auto begun = std::chrono::steady_clock::now();
     auto lastReport = begun;
     while (alive_ > 0 && goesOn_) {
-      hear(kLookEveryMillis);
+      readFailures(kLookEveryMillis);
       reap();
       const auto now = std::chrono::steady_clock::now();
       if (now - begun > search_.atMost) board_->totals.next = end_;
@@ -83,7 +83,7 @@ class Workers {
       lastReport = now;
       if (search_.onProgress) search_.onProgress(board_->totals);
     }
-    hear(0);
+    readFailures(0);
     if (search_.onProgress) search_.onProgress(board_->totals);
     return search_.first + board_->totals.runs;
   }
@@ -98,12 +98,12 @@ class Workers {
     }
     ++alive_;
   }
-  void hear(int millis) {
+  void readFailures(int millis) {
     pollfd waiting{pipe_[0], POLLIN, 0};
     while (goesOn_ && ::poll(&waiting, 1, millis) > 0) {
       Failure failure{};
       if (::read(pipe_[0], &failure, sizeof(failure)) != sizeof(failure)) return;
-      goesOn_ = search_.onFailure(failure.seed, failure.rule);
+      goesOn_ = search_.onFailure(failure.seed, failure.violation);
       millis = 0;
     }
   }
@@ -116,7 +116,7 @@ class Workers {
       const std::uint64_t seed = board_->current[i].exchange(0);
       if (seed == 0) continue;
       ++board_->totals.runs;
-      goesOn_ = goesOn_ && search_.onFailure(seed, ruleOf(WTERMSIG(status)));
+      goesOn_ = goesOn_ && search_.onFailure(seed, violationOfSignal(WTERMSIG(status)));
       if (goesOn_) start(i);
     }
   }
@@ -137,17 +137,17 @@ void limitTime(int seconds) {
   ::setitimer(ITIMER_PROF, &limit, nullptr);
 }
 
-std::string ruleOf(int signal) {
+std::string violationOfSignal(int signal) {
   if (signal == SIGPROF) return "a thread does not give way";
   return fmt::format("the process ends: {}", ::strsignal(signal));
 }
 
 std::uint64_t search(const Search& search) { return Workers(search).run(); }
 
-std::string ruleBrokenBy(std::uint64_t seed, const RunSeed& run) {
+std::string runSeedInSubprocess(std::uint64_t seed, const RunSeed& run) {
   std::string broken;
-  search({.run = run, .first = seed, .seeds = 1, .onFailure = [&](std::uint64_t, const std::string& rule) {
-            broken = rule;
+  search({.run = run, .first = seed, .seeds = 1, .onFailure = [&](std::uint64_t, const std::string& violation) {
+            broken = violation;
             return false;
           }});
   return broken;

@@ -40,7 +40,7 @@ SimConnection::SimConnection(World& world, net::Loop& loop, Link& link, net::End
 void SimConnection::connect(TimePoint deadline) {
   const auto self = shared_from_this();
   world_.at(deadline, [self] {
-    if (!self->open_) self->refused(ErrorCode::RequestTimedOut, "no answer in time");
+    if (!self->open_) self->refused(ErrorCode::RequestTimedOut, "no response in time");
   });
   link_.pass(world_.now() + link_.delay() + link_.delay(), [self] {
     if (self->link_.refuses_) return self->refused(ErrorCode::NetworkException, "Connection refused");
@@ -97,12 +97,12 @@ Status SimConnection::send(Parts frame) {
   return {};
 }
 
-void SimConnection::answer(const Parts& frame) {
+void SimConnection::respond(const Parts& frame) {
   if (!isOpen()) return;
   Buffer bytes = joined(frame);
   world_.trace().mix(bytes);
   if (bytes.size() > kLarge) {
-    const std::size_t front = 1 + world_.dice().below(bytes.size() - 1);
+    const std::size_t front = 1 + world_.scenarioRandom().below(bytes.size() - 1);
     link_.pass(arrival(lastToClient_), [self = shared_from_this(), bytes, front] {
       self->post([self, bytes, front] { self->begun(bytes, front); });
     });

@@ -40,7 +40,7 @@ class SimConnection final : public net::Connection,
   [[nodiscard]] const net::Endpoint& local() const override { return to_; }
 
   // The server's end.
-  void answer(const Parts& frame) override;
+  void respond(const Parts& frame) override;
   void reset(const std::string& why) override;
   [[nodiscard]] bool isOpen() const override { return open_ && !closed_ && !isForgotten_; }
 

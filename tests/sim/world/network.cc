@@ -45,7 +45,7 @@ class SimTransport final : public net::Transport {
 
 Duration Link::delay() {
   const auto range = static_cast<std::uint64_t>((maximum_ - minimum_).count()) + 1;
-  return minimum_ + Duration(static_cast<std::int64_t>(world_.dice().below(range)));
+  return minimum_ + Duration(static_cast<std::int64_t>(world_.scenarioRandom().below(range)));
 }
 
 void Link::pass(TimePoint when, std::function<void()> arrive) {
@@ -58,18 +58,18 @@ void Link::pass(TimePoint when, std::function<void()> arrive) {
 }
 
 void Link::setDelay(Duration minimum, Duration maximum) {
-  say(fmt::format("is {} ms away", std::chrono::duration_cast<Millis>(maximum).count()));
+  logEvent(fmt::format("is {} ms away", std::chrono::duration_cast<Millis>(maximum).count()));
   minimum_ = minimum;
   maximum_ = maximum;
 }
 
 void Link::cut() {
-  say("cannot be reached");
+  logEvent("cannot be reached");
   isCut_ = true;
 }
 
 void Link::heal() {
-  if (isCut_) say("can be reached again");
+  if (isCut_) logEvent("can be reached again");
   isCut_ = false;
   for (const auto& arrive : std::exchange(held_, {})) arrive();
 }
@@ -80,7 +80,7 @@ void Link::refuse() {
 }
 
 void Link::resetAll(const std::string& why) {
-  say("resets its connections");
+  logEvent("resets its connections");
   for (const auto& one : std::exchange(connections_, {})) {
     if (const auto connection = one.lock()) connection->reset(why);
   }

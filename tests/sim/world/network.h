@@ -18,7 +18,7 @@ class ServerEnd {
  public:
   virtual ~ServerEnd() = default;
   /// Sends a frame, which must include its length prefix.
-  virtual void answer(const Parts& frame) = 0;
+  virtual void respond(const Parts& frame) = 0;
   virtual void reset(const std::string& why) = 0;
   [[nodiscard]] virtual bool isOpen() const = 0;
 };
@@ -51,7 +51,7 @@ class Link {
   /// Silently drops all current connections, as after a power loss.
   void forgetAll();
 
-  void say(const std::string& what) { world_.trace().say("{} {}", name_, what); }
+  void logEvent(const std::string& what) { world_.trace().logEvent("{} {}", name_, what); }
 
  private:
   friend class SimConnection;

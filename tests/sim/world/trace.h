@@ -25,12 +25,12 @@ class Trace {
   void mix(BytesView bytes) noexcept { mix(std::uint64_t{crc32c(bytes)}); }
 
   template <class... Args>
-  void say(fmt::format_string<Args...> format, Args&&... args) {
+  void logEvent(fmt::format_string<Args...> format, Args&&... args) {
     if (!listener_) return;
     const Memory::Safe safe;
     listener_(clock_.coarseNow() - start_, fmt::format(format, std::forward<Args>(args)...));
   }
-  [[nodiscard]] bool isHeard() const noexcept { return static_cast<bool>(listener_); }
+  [[nodiscard]] bool hasListener() const noexcept { return static_cast<bool>(listener_); }
   [[nodiscard]] std::uint64_t fingerprint() const noexcept { return fingerprint_; }
 
  private:

@@ -21,7 +21,7 @@ World::World(std::uint64_t seed, StackPool& stacks, Trace::Listener listener)
     : trace_(clock_, std::move(listener)),
       stacks_(stacks),
       libraryRandom_(seededRandom(seed)),
-      dice_(seededRandom(seed ^ 0x9E3779B97F4A7C15ULL)),
+      scenarioRandom_(seededRandom(seed ^ 0x9E3779B97F4A7C15ULL)),
       schedule_(seededRandom(seed ^ 0xD1B54A32D192ED03ULL)) {
   Simulation::install(this);
 }

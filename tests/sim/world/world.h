@@ -59,7 +59,7 @@ class World final : public Simulation {
   [[nodiscard]] bool isAtRest() const noexcept;
   [[nodiscard]] Trace& trace() noexcept { return trace_; }
   /// Randomness for everything except the library, so that scenarios do not disturb the library's sequence.
-  [[nodiscard]] Random& dice() noexcept { return *dice_; }
+  [[nodiscard]] Random& scenarioRandom() noexcept { return *scenarioRandom_; }
   /// Yields to other threads at one in `locks` lock acquisitions. 0 means never.
   void yieldOnceIn(std::uint32_t locks) noexcept { yieldOnceIn_ = locks; }
 
@@ -113,7 +113,7 @@ class World final : public Simulation {
   Trace trace_;
   StackPool& stacks_;
   std::unique_ptr<Random> libraryRandom_;
-  std::unique_ptr<Random> dice_;
+  std::unique_ptr<Random> scenarioRandom_;
   std::unique_ptr<Random> schedule_;
   std::vector<std::unique_ptr<SimThread>> threads_;
   std::vector<SimThread*> ready_;

@@ -2,23 +2,23 @@
 
 #include <gtest/gtest.h>
 
-#include "histories/planted_faults.h"
+#include "histories/mutants.h"
 
 namespace klamm::histories {
 namespace {
 
-std::string storyOf(const RunReport& report) {
-  std::string story = report.wrong;
-  for (const std::string& sentence : report.story) story += "\n  " + sentence;
-  return story;
+std::string traceOf(const RunReport& report) {
+  std::string trace = report.violation;
+  for (const std::string& event : report.trace) trace += "\n  " + event;
+  return trace;
 }
 
-/// For a longer run, use ./dev disk.
-TEST(Histories, KeepEveryRuleOnADiskThatFails) {
+/// For a longer run, use ./dev stress sim-disk.
+TEST(Histories, KeepEveryInvariantOnADiskThatFails) {
   int failures = 0, failedStarts = 0;
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     const RunReport report = run(historyOf(seed));
-    ASSERT_TRUE(report.isGood()) << "seed " << seed << ": " << storyOf(report);
+    ASSERT_TRUE(report.isGood()) << "seed " << seed << ": " << traceOf(report);
     failures += report.failures;
     failedStarts += report.failedStarts;
   }
@@ -28,20 +28,20 @@ TEST(Histories, KeepEveryRuleOnADiskThatFails) {
 
 TEST(Histories, AreTheSameForTheSameSeed) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed)
-    EXPECT_EQ(storyOf(run(historyOf(seed))), storyOf(run(historyOf(seed)))) << seed;
+    EXPECT_EQ(traceOf(run(historyOf(seed))), traceOf(run(historyOf(seed)))) << seed;
 }
 
-class PlantedFaults : public testing::TestWithParam<PlantedFault> {};
+class DiskMutants : public testing::TestWithParam<Mutant> {};
 
 /// One history is usually enough. If a broker change shifts the random numbers, a later history must find the fault.
-TEST_P(PlantedFaults, AreFound) {
+TEST_P(DiskMutants, AreFound) {
   constexpr std::uint64_t kMax = 500;
-  const PlantedFault& fault = GetParam();
-  EXPECT_TRUE(findPlanted(fault, fault.seed, kMax))
-      << kMax << " histories have passed although " << fault.asIf << "; ./dev disk --planted tells which do not";
+  const Mutant& mutant = GetParam();
+  EXPECT_TRUE(findMutant(mutant, mutant.seed, kMax)) << kMax << " histories have passed although " << mutant.description
+                                                     << "; ./dev stress sim-disk --mutants searches further";
 }
 
-INSTANTIATE_TEST_SUITE_P(Histories, PlantedFaults, testing::ValuesIn(plantedFaults().begin(), plantedFaults().end()),
+INSTANTIATE_TEST_SUITE_P(Histories, DiskMutants, testing::ValuesIn(mutants().begin(), mutants().end()),
                          [](const auto& instance) { return std::string(instance.param.name); });
 
 }  // namespace

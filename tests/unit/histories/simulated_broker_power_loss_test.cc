@@ -34,13 +34,13 @@ class Machine {
     topic.name = name;
     topic.numPartitions = 1;
     topic.replicationFactor = 1;
-    std::optional<ErrorCode> answer;
+    std::optional<ErrorCode> error;
     broker.context().controller.createTopics(std::move(request), [&](const protocol::CreateTopicsResponse& response) {
-      answer = response.topics.front().errorCode;
+      error = response.topics.front().errorCode;
     });
-    (void)broker.await([&] { return answer.has_value(); }, Millis(5'000));
-    if (answer == ErrorCode::None) broker.makeSegmentsTiny(name);
-    return answer.value_or(ErrorCode::RequestTimedOut);
+    (void)broker.await([&] { return error.has_value(); }, Millis(5'000));
+    if (error == ErrorCode::None) broker.makeSegmentsTiny(name);
+    return error.value_or(ErrorCode::RequestTimedOut);
   }
   void fill(const std::string& topic, int batches) {
     for (int i = 0; i < batches; ++i)
@@ -87,21 +87,21 @@ TEST(PowerLoss, LeavesNoGapBetweenRecordsEvenAfterACleanStopBeforeIt) {
 }
 
 TEST(PowerLoss, IsRememberedWhenTheNextStartIsKilled) {
-  int refused = 0;
+  int rejected = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     Machine machine(seed);
     ASSERT_EQ(machine.create("orders"), ErrorCode::None);
     machine.fill("orders", 30);
     machine.losePower();
     machine.disk.endProcessAfter(5);
-    refused += machine.broker.start(2) ? 0 : 1;
+    rejected += machine.broker.start(2) ? 0 : 1;
     machine.kill();
     machine.disk.restartProcess();
     machine.start();
     const auto log = machine.broker.readAll({"orders", 0});
     EXPECT_TRUE(log) << "seed " << seed << ": " << log.error().message();
   }
-  EXPECT_GT(refused, 30);
+  EXPECT_GT(rejected, 30);
 }
 
 TEST(PowerLoss, AfterACleanStopLeavesTheIndexesOfACheckedSegment) {

@@ -133,9 +133,9 @@ TEST(Recovery, ATruncatedTailAndLaterSegmentsStayRemovedWhenThePowerFailsAgain) 
 
 /// Runs a clean stop, a crash that rebuilds the indexes, a segment roll and a power loss. Returns whether a timestamp
 /// lookup then finds the newest record of the first segment.
-bool findsNewestAfter(std::uint64_t seed, klamm::test::DiskLie lie) {
+bool findsNewestAfter(std::uint64_t seed, klamm::test::DiskFault fault) {
   constexpr int kBatches = 60;
-  klamm::test::FaultyDisk disk(seed, lie);
+  klamm::test::FaultyDisk disk(seed, fault);
   PartitionLog::OpenOptions how{.disk = &disk, .folder = kFolder, .name = "orders-0", .topicId = kTopicId};
   how.config.indexIntervalBytes = 200;
   const auto append = [](PartitionLog& log, int batch) {
@@ -168,8 +168,8 @@ bool findsNewestAfter(std::uint64_t seed, klamm::test::DiskLie lie) {
 TEST(Recovery, TimestampLookupsSurviveAPowerLossDuringAnIndexRebuild) {
   int missed = 0;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    EXPECT_TRUE(findsNewestAfter(seed, klamm::test::DiskLie::None)) << "seed " << seed;
-    missed += findsNewestAfter(seed, klamm::test::DiskLie::IndexesAreOverwritten) ? 0 : 1;
+    EXPECT_TRUE(findsNewestAfter(seed, klamm::test::DiskFault::None)) << "seed " << seed;
+    missed += findsNewestAfter(seed, klamm::test::DiskFault::IndexesAreOverwritten) ? 0 : 1;
   }
   EXPECT_GT(missed, 0) << "the test should detect an index that is rebuilt in place";
 }

@@ -1,0 +1,45 @@
+#include "sim/quorum/describe.h"
+
+#include <fmt/format.h>
+
+namespace klamm::quorum {
+
+using namespace broker::raft;
+
+std::string describe(const Request& request) {
+  if (const auto* vote = std::get_if<VoteRequest>(&request))
+    return fmt::format("{} in epoch {}, log ends at {} of epoch {}",
+                       vote->isPreVote ? "pre-vote request" : "vote request", vote->epoch, vote->end.offset,
+                       vote->end.epoch);
+  if (const auto* begin = std::get_if<BeginEpochRequest>(&request))
+    return fmt::format("start of epoch {}", begin->leadership.epoch);
+  if (const auto* end = std::get_if<EndEpochRequest>(&request))
+    return fmt::format("end of epoch {}", end->leadership.epoch);
+  if (const auto* piece = std::get_if<SnapshotRequest>(&request))
+    return fmt::format("fetch snapshot {} from byte {}", piece->snapshot.offset, piece->position);
+  const auto& fetch = std::get<FetchRequest>(request);
+  return fmt::format("fetch after {} of epoch {}, in epoch {}", fetch.end.offset, fetch.end.epoch, fetch.epoch);
+}
+
+std::string describe(const QuorumNetwork::Answer& response) {
+  const auto knows = [](const Leadership& known) {
+    return fmt::format("epoch {}, leader {}", known.epoch, known.leaderId);
+  };
+  if (const auto* silence = std::get_if<QuorumNetwork::Silence>(&response))
+    return silence->isRefused ? "refused" : "no response";
+  if (const auto* vote = std::get_if<VoteResponse>(&response))
+    return fmt::format("{} ({})", vote->isGranted ? "yes" : "no", knows(vote->known));
+  if (const auto* epoch = std::get_if<EpochResponse>(&response))
+    return fmt::format("{} ({})", errorName(epoch->error), knows(epoch->known));
+  if (const auto* piece = std::get_if<SnapshotResponse>(&response))
+    return fmt::format("{}, {} of {} bytes ({})", errorName(piece->error), piece->bytes.size(), piece->size,
+                       knows(piece->known));
+  const auto& fetch = std::get<FetchResponse>(response);
+  std::string text = fmt::format("{}, {} bytes, high watermark {} ({})", errorName(fetch.error), fetch.records.size(),
+                                 fetch.highWatermark, knows(fetch.known));
+  if (fetch.diverging) text += fmt::format(", cut to {} of epoch {}", fetch.diverging->offset, fetch.diverging->epoch);
+  if (fetch.snapshot) text += fmt::format(", load snapshot {}", fetch.snapshot->offset);
+  return text;
+}
+
+}  // namespace klamm::quorum

@@ -1,0 +1,13 @@
+#pragma once
+// Formats quorum messages for failure reports.
+
+#include <string>
+
+#include "raft/raft_driver.h"
+
+namespace klamm::quorum {
+
+[[nodiscard]] std::string describe(const broker::raft::Request& request);
+[[nodiscard]] std::string describe(const broker::raft::QuorumNetwork::Answer& response);
+
+}  // namespace klamm::quorum

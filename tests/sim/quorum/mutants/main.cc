@@ -1,0 +1,9 @@
+// klamm-sim-quorum-mutants: checks that the simulation finds the mutants of the quorum.
+
+#include "sim/mutants/command.h"
+#include "sim/quorum/command.h"
+
+int main(int argc, char** argv) {
+  return klamm::sim::runMutantsCommand(argc, argv, "mutants-quorum", "tests/sim/quorum/mutants/recorded.txt",
+                                       klamm::quorum::forSearch(klamm::quorum::run));
+}
