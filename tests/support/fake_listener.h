@@ -8,60 +8,15 @@
 #include <vector>
 
 #include "net/transport.h"
-#include "support/manual_clock.h"
+#include "support/virtual_loop.h"
 
 namespace klamm::test {
-
-/// Runs tasks on request. Threading: one thread.
-class TaskLoop final : public net::Loop {
- public:
-  void run() override { runAll(); }
-  void stop() override { stopped_ = true; }
-  bool post(net::Task task) override {
-    tasks_.push_back(std::move(task));
-    return true;
-  }
-  net::TimerId schedule(TimePoint when, net::Task task) override {
-    timers_.emplace(std::pair{when, ++lastTimer_}, std::move(task));
-    return lastTimer_;
-  }
-  void cancel(net::TimerId timer) override {
-    std::erase_if(timers_, [timer](const auto& entry) { return entry.first.second == timer; });
-  }
-  bool runsHere() const noexcept override { return true; }
-  const Clock& clock() const noexcept override { return clock_; }
-
-  void runAll() {
-    while (!tasks_.empty()) {
-      net::Task task = std::move(tasks_.front());
-      tasks_.pop_front();
-      task();
-    }
-  }
-  void advance(Duration by) {
-    clock_.advance(by);
-    while (!timers_.empty() && timers_.begin()->first.first <= clock_.now()) {
-      net::Task task = std::move(timers_.begin()->second);
-      timers_.erase(timers_.begin());
-      task();
-    }
-    runAll();
-  }
-  [[nodiscard]] std::size_t timerCount() const noexcept { return timers_.size(); }
-  bool stopped_ = false;
-
- private:
-  ManualClock clock_;
-  std::deque<net::Task> tasks_;
-  std::map<std::pair<TimePoint, net::TimerId>, net::Task> timers_;
-  net::TimerId lastTimer_ = 0;
-};
 
 /// The broker's end of a connection. Records the sent data, whether reading is paused, and how it was closed.
 /// Threading: one thread.
 class AcceptedConnection final : public net::Connection, public std::enable_shared_from_this<AcceptedConnection> {
  public:
-  AcceptedConnection(TaskLoop& loop, std::string ip)
+  AcceptedConnection(VirtualLoop& loop, std::string ip)
       : loop_(loop), remote_{std::move(ip), 50000}, lastActive_(loop.now()) {}
 
   Status send(Parts frame) override {
@@ -105,7 +60,7 @@ class AcceptedConnection final : public net::Connection, public std::enable_shar
     }
   }
 
-  TaskLoop& loop_;
+  VirtualLoop& loop_;
   std::shared_ptr<net::ConnectionHandler> handler_;
   std::deque<Buffer> inbox_;
   std::vector<Parts> sent_;
@@ -122,7 +77,7 @@ class AcceptedConnection final : public net::Connection, public std::enable_shar
 /// Threading: one thread.
 class AcceptingTransport final : public net::Transport {
  public:
-  explicit AcceptingTransport(TaskLoop& loop) : loop_(loop) {}
+  explicit AcceptingTransport(VirtualLoop& loop) : loop_(loop) {}
   net::Loop& loop() override { return loop_; }
   std::shared_ptr<net::Connection> connect(const net::Endpoint&, const net::ConnectionOptions&, TimePoint,
                                            std::shared_ptr<net::ConnectionHandler>) override {
@@ -159,7 +114,7 @@ class AcceptingTransport final : public net::Transport {
    private:
     net::Endpoint at_;
   };
-  TaskLoop& loop_;
+  VirtualLoop& loop_;
   net::AcceptHandler accept_;
 };
 

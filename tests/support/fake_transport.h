@@ -11,7 +11,7 @@
 
 #include "net/transport.h"
 #include "protocol/frame.h"
-#include "support/manual_loop.h"
+#include "support/virtual_loop.h"
 
 namespace klamm::test {
 
@@ -28,7 +28,7 @@ inline Buffer joined(const Parts& parts) {
 /// A connection whose other end is the test. Threading: the test's thread.
 class FakeConnection final : public net::Connection {
  public:
-  FakeConnection(ManualLoop& loop, net::Endpoint to, TimePoint deadline,
+  FakeConnection(VirtualLoop& loop, net::Endpoint to, TimePoint deadline,
                  std::shared_ptr<net::ConnectionHandler> handler)
       : to(std::move(to)), deadline(deadline), loop_(loop), handler_(std::move(handler)), lastActive_(loop.now()) {}
 
@@ -106,7 +106,7 @@ class FakeConnection final : public net::Connection {
     if (const auto handler = std::move(handler_)) handler->onClosed(*this, reason);
   }
 
-  ManualLoop& loop_;
+  VirtualLoop& loop_;
   std::shared_ptr<net::ConnectionHandler> handler_;
   std::vector<Buffer> sent_;
   Error reason_;
@@ -118,7 +118,7 @@ class FakeConnection final : public net::Connection {
 /// Threading: the test's thread.
 class FakeTransport final : public net::Transport {
  public:
-  explicit FakeTransport(ManualLoop& loop) : loop_(loop) {}
+  explicit FakeTransport(VirtualLoop& loop) : loop_(loop) {}
   [[nodiscard]] net::Loop& loop() override { return loop_; }
   std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions& options,
                                            TimePoint deadline,
@@ -140,7 +140,7 @@ class FakeTransport final : public net::Transport {
   bool hasNoMemory = false;                                  ///< makes the next attempt run out of memory
 
  private:
-  ManualLoop& loop_;
+  VirtualLoop& loop_;
 };
 
 }  // namespace klamm::test

@@ -1,7 +1,9 @@
 #pragma once
 // A loop whose time advances only when the test advances it.
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <deque>
 #include <map>
 #include <utility>
@@ -10,9 +12,26 @@
 
 namespace klamm::test {
 
-/// Runs posted tasks and due timers inside advance() and runPosted(), on the test's thread. Threading: one thread.
+/// Runs posted tasks on request, and timers as the test advances time:
+///
+///     loop.runPosted();            // until no task is left
+///     loop.advance(Millis(50));    // runs each due timer at its own time, and the tasks that it posts
+///
+/// Threading: the test's thread.
 class VirtualLoop final : public net::Loop {
  public:
+  enum Timing : std::uint8_t {
+    Exact,      ///< time starts at zero, and timers run at exactly their time
+    Realistic,  ///< time starts at one minute, and advance() rounds up to milliseconds, as a system timer would
+  };
+
+  VirtualLoop() = default;
+  explicit VirtualLoop(Timing timing) : timing_(timing) {
+    if (timing == Realistic) virtual_.time = virtual_.start = TimePoint(std::chrono::minutes(1));
+  }
+  /// Uses `clock` instead of virtual time. Drive such a loop with runOne() and runTimer().
+  explicit VirtualLoop(const Clock& clock) : clock_(&clock) {}
+
   void run() override { runPosted(); }
   void stop() override {}
   bool post(net::Task task) override {
@@ -20,27 +39,17 @@ class VirtualLoop final : public net::Loop {
     return true;
   }
   net::TimerId schedule(TimePoint when, net::Task task) override {
-    const net::TimerId id = ++lastTimer_;
-    timers_.emplace(std::pair(when, id), std::move(task));
-    return id;
+    timers_.emplace(std::pair(when, ++lastTimer_), std::move(task));
+    return lastTimer_;
   }
   void cancel(net::TimerId timer) override {
-    for (auto place = timers_.begin(); place != timers_.end(); ++place) {
-      if (place->first.second != timer) continue;
-      timers_.erase(place);
-      return;
-    }
+    const auto isIt = [timer](const auto& entry) { return entry.first.second == timer; };
+    if (const auto found = std::find_if(timers_.begin(), timers_.end(), isIt); found != timers_.end())
+      timers_.erase(found);
   }
-  [[nodiscard]] bool runsHere() const noexcept override { return true; }
-  [[nodiscard]] const Clock& clock() const noexcept override { return clock_; }
+  [[nodiscard]] bool runsHere() const noexcept override { return !elsewhere_; }
+  [[nodiscard]] const Clock& clock() const noexcept override { return *clock_; }
 
-  void runPosted() {
-    while (!posted_.empty()) {
-      net::Task task = std::move(posted_.front());
-      posted_.pop_front();
-      task();
-    }
-  }
   /// Runs the oldest posted task. Returns false if there is none.
   bool runOne() {
     if (posted_.empty()) return false;
@@ -49,51 +58,78 @@ class VirtualLoop final : public net::Loop {
     task();
     return true;
   }
+  /// Runs the earliest timer if it is due at `time`. Returns false otherwise.
+  bool runTimer(TimePoint time) {
+    if (!hasTimerDue(time)) return false;
+    takeTimer()();
+    return true;
+  }
+  void runPosted() {
+    while (runOne()) {
+    }
+  }
   /// Imitates one iteration of a busy loop: one posted task, then the due timers. Returns false if nothing was posted.
   bool runRound() {
     const bool ran = runOne();
-    const TimePoint now = clock_.time;
-    while (!timers_.empty() && timers_.begin()->first.first <= now) {
-      net::Task task = std::move(timers_.begin()->second);
-      timers_.erase(timers_.begin());
-      task();
-    }
+    runTimers(virtual_.time);
     return ran;
   }
   /// Advances time, running each timer when it is due.
-  void advance(Millis by) {
-    const TimePoint until = clock_.time + by;
+  void advance(Duration by) {
+    const TimePoint until = virtual_.time + by;
     runPosted();
-    while (!timers_.empty() && timers_.begin()->first.first <= until) {
-      clock_.moveTo(timers_.begin()->first.first);
-      net::Task task = std::move(timers_.begin()->second);
-      timers_.erase(timers_.begin());
+    while (hasTimerDue(until)) {
+      moveTo(timers_.begin()->first.first);
+      net::Task task = takeTimer();
       task();
       runPosted();
     }
-    clock_.moveTo(until);
+    moveTo(until);
   }
+  /// Advances time in one step, as if the loop had stalled. Then runs the due timers and the posted tasks.
+  void jump(Duration by) {
+    runTimers(virtual_.time += by);
+    runPosted();
+  }
+
   [[nodiscard]] std::size_t timers() const noexcept { return timers_.size(); }
   /// Advances time by `tick` on each clock read, to simulate the work between reads.
-  void setTick(Duration tick) noexcept { clock_.tick = tick; }
+  void setTick(Duration tick) noexcept { virtual_.tick = tick; }
+  /// Pretends that later calls come from another thread.
+  void playAnotherThread(bool elsewhere) noexcept { elsewhere_ = elsewhere; }
 
  private:
   struct VirtualClock final : Clock {
     [[nodiscard]] TimePoint now() const noexcept override { return time += tick; }
     [[nodiscard]] std::int64_t wallMillis() const noexcept override {
-      return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(time.time_since_epoch()).count();
+      return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(time - start).count();
     }
-    void moveTo(TimePoint to) {
-      if (to > time) time = to;
-    }
+    TimePoint start = {};
     mutable TimePoint time = {};
     Duration tick = {};
   };
 
-  VirtualClock clock_;
+  [[nodiscard]] bool hasTimerDue(TimePoint time) const {
+    return !timers_.empty() && timers_.begin()->first.first <= time;
+  }
+  [[nodiscard]] net::Task takeTimer() { return std::move(timers_.extract(timers_.begin()).mapped()); }
+  void runTimers(TimePoint time) {
+    while (runTimer(time)) {
+    }
+  }
+  void moveTo(TimePoint to) {
+    if (to <= virtual_.time) return;
+    const Duration step = to - virtual_.time;
+    virtual_.time += timing_ == Realistic ? Duration(std::chrono::ceil<Millis>(step)) : step;
+  }
+
+  Timing timing_ = Exact;
+  VirtualClock virtual_;
+  const Clock* clock_ = &virtual_;
   std::deque<net::Task> posted_;
   std::map<std::pair<TimePoint, net::TimerId>, net::Task> timers_;
   net::TimerId lastTimer_ = 0;
+  bool elsewhere_ = false;
 };
 
 }  // namespace klamm::test

@@ -8,12 +8,12 @@
 #include "client/metadata_driver.h"
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
-#include "support/manual_loop.h"
+#include "support/virtual_loop.h"
 #include "support/mock_network_client.h"
 
 namespace klamm::admin {
 
-using klamm::test::ManualLoop;
+using klamm::test::VirtualLoop;
 using klamm::test::MockNetworkClient;
 
 class FakeClient final : public client::Client {
@@ -21,7 +21,7 @@ class FakeClient final : public client::Client {
   explicit FakeClient(bool toControllers = false) { settings_.toControllers = toControllers; }
   [[nodiscard]] const client::ClientSettings& settings() const override { return settings_; }
   [[nodiscard]] const Log& log() const override { return log_; }
-  [[nodiscard]] ManualLoop& loop() override { return loop_; }
+  [[nodiscard]] VirtualLoop& loop() override { return loop_; }
   [[nodiscard]] MockNetworkClient& network() override { return network_; }
   [[nodiscard]] client::Metadata& metadata() override { return metadata_; }
   [[nodiscard]] client::CoordinatorFinder& coordinators() override { return coordinators_; }
@@ -37,7 +37,7 @@ class FakeClient final : public client::Client {
   bool isClosed_ = false;
   client::ClientSettings settings_;
   Log log_;
-  ManualLoop loop_;
+  VirtualLoop loop_{VirtualLoop::Realistic};
   MockNetworkClient network_;
   std::unique_ptr<Random> random_ = seededRandom(4);
   client::MetadataDriver metadata_{settings_, loop_, network_, *random_, log_};

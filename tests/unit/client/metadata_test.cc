@@ -3,13 +3,13 @@
 #include "client/coordinator_driver.h"
 #include "client/metadata_core.h"
 #include "client/metadata_driver.h"
-#include "support/manual_loop.h"
+#include "support/virtual_loop.h"
 #include "support/mock_network_client.h"
 
 namespace klamm::client {
 namespace {
 
-using klamm::test::ManualLoop;
+using klamm::test::VirtualLoop;
 using klamm::test::MockNetworkClient;
 using protocol::FindCoordinatorRequest;
 using protocol::FindCoordinatorResponse;
@@ -246,7 +246,7 @@ class MetadataDriverTest : public ::testing::Test {
   }
   TimePoint in(Duration time) { return loop_.now() + time; }
 
-  ManualLoop loop_;
+  VirtualLoop loop_{VirtualLoop::Realistic};
   MockNetworkClient network_;
   ClientSettings settings_;
   std::unique_ptr<Random> random_ = seededRandom(6);
@@ -334,7 +334,7 @@ class CoordinatorDriverTest : public ::testing::Test {
     return response;
   }
 
-  ManualLoop loop_;
+  VirtualLoop loop_{VirtualLoop::Realistic};
   MockNetworkClient network_;
   ClientSettings settings_;
   std::unique_ptr<Random> random_ = seededRandom(6);

@@ -14,7 +14,7 @@ namespace klamm::client {
 
 using klamm::test::FakeConnection;
 using klamm::test::FakeTransport;
-using klamm::test::ManualLoop;
+using klamm::test::VirtualLoop;
 using protocol::ApiVersionsResponse;
 using protocol::MetadataRequest;
 using protocol::MetadataResponse;
@@ -65,7 +65,7 @@ class NetworkClientTest : public ::testing::Test {
 
   std::string identityOnNextConnect();
 
-  ManualLoop loop_;
+  VirtualLoop loop_{VirtualLoop::Realistic};
   FakeTransport transport_{loop_};
   std::unique_ptr<Random> random_ = seededRandom(3);
   ClientSettings settings_;

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "base/random.h"
-#include "support/manual_loop.h"
+#include "support/virtual_loop.h"
 #include "support/memory_partition_writer.h"
 #include "unit/coordinator/test_topics.h"
 
@@ -92,7 +92,7 @@ class Coordinator : public ::testing::Test {
   }
 
   GroupConfig config_;
-  test::ManualLoop loop_;
+  test::VirtualLoop loop_{test::VirtualLoop::Realistic};
   std::unique_ptr<Random> random_ = seededRandom(1);
   test::MemoryPartitionWriter* writer_ = nullptr;
   std::unique_ptr<GroupCoordinator> coordinator_;

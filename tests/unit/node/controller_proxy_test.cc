@@ -73,7 +73,7 @@ class ControllerProxyTest : public ::testing::Test {
     ASSERT_FALSE(controller_->isActive());
   }
 
-  klamm::test::ManualLoop loop_;
+  klamm::test::VirtualLoop loop_{klamm::test::VirtualLoop::Realistic};
   klamm::test::FakeTransport transport_{loop_};
   test::MemoryDisk disk_;
   test::LoopDiskWorker worker_{loop_};

@@ -2,22 +2,68 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <ctime>
 #include <iostream>
+#include <utility>
 
 #include "handlers/handler.h"
+#include "log/disk_worker.h"
 #include "node/node.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/decode_limits.h"
 #include "support/memory_disk.h"
-#include "support/timed_loop.h"
+#include "support/virtual_loop.h"
 #include "unit/protocol/random_message.h"
 
 namespace klamm::broker {
 namespace {
 
 using klamm::test::MemoryDisk;
-using klamm::test::TimedLoop;
 using protocol::test::AnyMessage;
+
+/// Measures a loop's longest busy period. The clock is this thread's CPU time, so slices are as long as on an idle
+/// machine. Worker jobs run immediately and are not counted. Threading: one thread.
+class LoopMeter final : public Clock, public log::DiskWorker {
+ public:
+  [[nodiscard]] TimePoint now() const noexcept override {
+    timespec spent{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &spent);
+    return TimePoint(std::chrono::seconds(spent.tv_sec) + std::chrono::nanoseconds(spent.tv_nsec) - inJobs_);
+  }
+  [[nodiscard]] std::int64_t wallMillis() const noexcept override {
+    return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(now().time_since_epoch()).count();
+  }
+  void run(Job job, Done done) override {
+    const TimePoint begin = now();
+    auto finished = std::make_unique<std::pair<Done, Status>>(std::move(done), job());
+    job = {};
+    inJobs_ += now() - begin;
+    (void)loop.post([finished = std::move(finished)] { finished->first(std::move(finished->second)); });
+  }
+
+  template <class Task>
+  void measure(const Task& task) {
+    const TimePoint begin = now();
+    task();
+    longest_ = std::max(longest_, now() - begin);
+  }
+  /// Runs posted tasks until none are left. Timers run when they are due.
+  void runPosted() {
+    for (bool ran = true; ran;) {
+      measure([&] { ran = loop.runOne(); });
+      for (bool due = ran; due;) measure([&] { due = loop.runTimer(now()); });
+    }
+  }
+  /// Returns the longest busy period since the last call.
+  [[nodiscard]] Duration takeLongest() noexcept { return std::exchange(longest_, {}); }
+
+  klamm::test::VirtualLoop loop{*this};
+
+ private:
+  Duration inJobs_ = {};
+  Duration longest_ = {};
+};
 
 /// Fills a new message. Its `target`-th list gets `length` entries. Enclosing and nested lists get one.
 /// Threading: one thread.
@@ -111,8 +157,8 @@ class LoopTime : public testing::Test {
     request_.local = {"10.0.0.7", 9092};
     auto started = Node::start({.config = config_,
                                 .disk = disk_,
-                                .worker = loop_,
-                                .loop = loop_,
+                                .worker = meter_,
+                                .loop = meter_.loop,
                                 .random = *random_,
                                 .endpoints = {{"PLAINTEXT", "", 9092, 0}}});
     EXPECT_TRUE(started) << started.error().message();
@@ -124,12 +170,12 @@ class LoopTime : public testing::Test {
     const auto answered = std::make_shared<Answered>();
     request_.api = handler.api;
     request_.apiVersion = version;
-    loop_.measure([&] {
+    meter_.measure([&] {
       server::ResponseSlot slot(answered);
       const Status served = handler.serve(node_->context(), request_, body, slot);
       if (!served) slot.close(served.error());
     });
-    loop_.runPosted();
+    meter_.runPosted();
     return answered;
   }
   template <class Request>
@@ -140,7 +186,7 @@ class LoopTime : public testing::Test {
 
   config::BrokerConfig config_;
   MemoryDisk disk_;
-  TimedLoop loop_;
+  LoopMeter meter_;
   std::unique_ptr<Random> random_ = seededRandom(11);
   server::RequestContext request_;
   std::unique_ptr<Node> node_;
@@ -174,9 +220,9 @@ TEST_F(LoopTime, DISABLED_EachListOfEachRequest) {
             if (protocol::decodeInto(decoded.get(), body, version)) break;
           }
           if (path.empty()) break;
-          (void)loop_.takeLongest();
+          (void)meter_.takeLongest();
           const auto answered = serve(*handler, version, body);
-          const double longest = std::chrono::duration<double, std::milli>(loop_.takeLongest()).count();
+          const double longest = std::chrono::duration<double, std::milli>(meter_.takeLongest()).count();
           std::cout << fmt::format("{:9.2f} ms  {} v{} {} x {} {}  ({} bytes, answer {} {})\n", longest, api.name,
                                    version, path, length, sameNames ? "same" : "unique", body.size(), answered->bytes,
                                    answered->closed ? answered->closed.message() : "");

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "support/manual_loop.h"
+#include "support/virtual_loop.h"
 
 namespace klamm::producer {
 namespace {
@@ -13,7 +13,7 @@ using std::chrono_literals::operator""ms;
 
 class LoopAlarm : public ::testing::Test {
  protected:
-  klamm::test::ManualLoop loop;
+  klamm::test::VirtualLoop loop{klamm::test::VirtualLoop::Realistic};
   const TimePoint start = loop.now();
   std::vector<Duration> rung;
   Alarm alarm{loop, [this] { rung.push_back(loop.now() - start); }};

@@ -77,10 +77,10 @@ class ServerTest : public testing::Test {
     ResponseSlot slot = std::move(parked.front());
     parked.erase(parked.begin());
     slot.answer(protocol::HeartbeatResponse{}, 0);
-    loop_.runAll();
+    loop_.runPosted();
   }
 
-  test::TaskLoop loop_;
+  test::VirtualLoop loop_{test::VirtualLoop::Realistic};
   test::AcceptingTransport transport_{loop_};
   Server::Options options_;
   std::vector<std::string> lines_;
@@ -111,15 +111,15 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
   for (std::size_t i = 0; i < 2; ++i) {
     ASSERT_EQ(parked.size(), i + 1);
     parked[i].admitNextProduce();
-    loop_.runAll();
+    loop_.runPosted();
   }
   parked.at(2).answer(protocol::HeartbeatResponse{}, 0);
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_TRUE(connection->sent_.empty());
   answer();
   EXPECT_EQ(served, 3);
   parked.front().answerNothing();
-  loop_.runAll();
+  loop_.runPosted();
   std::vector<std::int32_t> order;
   for (const Parts& sent : connection->sent_) order.push_back(correlationOf(sent));
   EXPECT_EQ(order, (std::vector{1, 3, 4}));
@@ -144,7 +144,7 @@ TEST_F(ServerTest, AtMostSixteenProduceRequestsOverlap) {
   for (int i = 1; i <= 20; ++i) {
     connection->receive(frame(ApiKey::Produce, 3, i));
     parked.back().admitNextProduce();
-    loop_.runAll();
+    loop_.runPosted();
   }
   EXPECT_EQ(served, 16);
   answer();
@@ -169,7 +169,7 @@ TEST_F(ServerTest, DropsAResponseToAClosedConnection) {
   const auto connection = client();
   connection->receive(heartbeat(1));
   connection->close(Error(ErrorCode::NetworkException, "the peer closed the connection"));
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_EQ(server().connectionCount(), 0U);
   answer();
   EXPECT_TRUE(connection->sent_.empty());
@@ -179,7 +179,7 @@ TEST_F(ServerTest, ToleratesAResponseAfterTheServerIsDestroyed) {
   const auto connection = client();
   connection->receive(heartbeat(1));
   server_.reset();
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_TRUE(connection->closed_);
   answer();
 }
@@ -192,13 +192,13 @@ TEST_F(ServerTest, ClosesAndLogsOnceOnUnknownUnsupportedOrTruncatedRequests) {
     lines_.clear();
     const auto connection = client();
     connection->receive(bad);
-    loop_.runAll();
+    loop_.runPosted();
     EXPECT_TRUE(connection->closed_);
     EXPECT_TRUE(connection->sent_.empty());
     ASSERT_EQ(lines_.size(), 1U);
     EXPECT_NE(lines_[0].find("closed connection from 10.0.0.1 on listener PLAINTEXT: "), std::string::npos)
         << lines_[0];
-    loop_.advance(std::chrono::seconds(2));
+    loop_.jump(std::chrono::seconds(2));
   }
   EXPECT_EQ(served, 0);
 }
@@ -225,9 +225,9 @@ TEST_F(ServerTest, ClosesIdleConnectionsUnlessARequestIsPending) {
   const auto idle = client();
   const auto waiting = client();
   waiting->receive(heartbeat(1));
-  loop_.advance(std::chrono::seconds(30));
+  loop_.jump(std::chrono::seconds(30));
   EXPECT_FALSE(idle->closed_);
-  loop_.advance(std::chrono::seconds(45));
+  loop_.jump(std::chrono::seconds(45));
   EXPECT_TRUE(idle->closed_);
   EXPECT_FALSE(waiting->closed_);
   EXPECT_EQ(server().connectionCount(), 1U);
@@ -238,10 +238,10 @@ TEST_F(ServerTest, NotifiesAPendingRequestWhenItsClientHalfCloses) {
   connection->receive(heartbeat(1));
   int ended = 0;
   parked.front().whenClientEnds([&ended] { ++ended; });
-  loop_.advance(std::chrono::seconds(10));
+  loop_.jump(std::chrono::seconds(10));
   EXPECT_EQ(ended, 0) << "the client is still connected";
   connection->peerEnded_ = true;
-  loop_.advance(std::chrono::seconds(10));
+  loop_.jump(std::chrono::seconds(10));
   EXPECT_EQ(ended, 1);
   EXPECT_FALSE(connection->closed_) << "the client may only have stopped sending";
   answer();
@@ -253,9 +253,9 @@ TEST_F(ServerTest, ClosesAHalfClosedConnectionAtTheIdleTimeoutDespiteAPendingReq
   const auto connection = client();
   connection->receive(heartbeat(1));
   connection->peerEnded_ = true;
-  for (int i = 0; i < 5; ++i) loop_.advance(std::chrono::seconds(10));
+  for (int i = 0; i < 5; ++i) loop_.jump(std::chrono::seconds(10));
   EXPECT_FALSE(connection->closed_);
-  for (int i = 0; i < 2; ++i) loop_.advance(std::chrono::seconds(10));
+  for (int i = 0; i < 2; ++i) loop_.jump(std::chrono::seconds(10));
   EXPECT_TRUE(connection->closed_);
 }
 
@@ -265,23 +265,23 @@ TEST_F(ServerTest, NotifiesAPendingRequestWhenItsConnectionIsReset) {
   int ended = 0;
   parked.front().whenClientEnds([&ended] { ++ended; });
   connection->close(Error(ErrorCode::NetworkException, "Connection reset by peer"));
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_EQ(ended, 1);
 }
 
 TEST_F(ServerTest, HasNoTimerWithoutConnections) {
   server();
-  EXPECT_EQ(loop_.timerCount(), 0U);
+  EXPECT_EQ(loop_.timers(), 0U);
 }
 
 TEST_F(ServerTest, RestartsTheIdleTimerAfterAPeriodWithoutConnections) {
   options_.limits.idle = std::chrono::seconds(60);
   for (int round = 0; round < 2; ++round) {
     const auto idle = client();
-    loop_.advance(std::chrono::seconds(75));
+    loop_.jump(std::chrono::seconds(75));
     EXPECT_TRUE(idle->closed_) << "round " << round;
-    loop_.advance(std::chrono::seconds(75));
-    EXPECT_EQ(loop_.timerCount(), 0U);
+    loop_.jump(std::chrono::seconds(75));
+    EXPECT_EQ(loop_.timers(), 0U);
   }
 }
 
@@ -291,7 +291,7 @@ TEST_F(ServerTest, LimitsConnectionsInTotalAndPerAddress) {
   const auto second = client("10.0.0.1");
   EXPECT_EQ(client("10.0.0.1"), nullptr);
   second->close(Error(ErrorCode::NetworkException, "gone"));
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_NE(client("10.0.0.1"), nullptr) << "a closed connection should free its slot";
   EXPECT_NE(client("10.0.0.9"), nullptr);
   EXPECT_NE(client("10.0.0.9"), nullptr);
@@ -302,22 +302,22 @@ TEST_F(ServerTest, LimitsConnectionsInTotalAndPerAddress) {
 TEST_F(ServerTest, ReportsTheNumberOfSuppressedLogLines) {
   for (int i = 0; i < 100; ++i) {
     client()->receive(Buffer());
-    loop_.runAll();
+    loop_.runPosted();
   }
   EXPECT_EQ(lines_.size(), 20U);
-  loop_.advance(std::chrono::seconds(2));
+  loop_.jump(std::chrono::seconds(2));
   client()->receive(Buffer());
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_NE(lines_.back().find("(80 similar lines suppressed)"), std::string::npos) << lines_.back();
 }
 
 TEST_F(ServerTest, RateLimitsLogLinesPerClient) {
   for (int i = 0; i < 100; ++i) {
     client("10.0.0.1")->receive(Buffer());
-    loop_.runAll();
+    loop_.runPosted();
   }
   client("10.0.0.2")->receive(Buffer());
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_EQ(lines_.size(), 21U);
   EXPECT_NE(lines_.back().find("10.0.0.2"), std::string::npos);
   for (int i = 0; i < 100; ++i) log_.info("of nobody's request");
@@ -342,7 +342,7 @@ TEST_F(ServerTest, HoldsRequestsBackUntilItStarts) {
   connection->receive(frame(ApiKey::ApiVersions, 0, 1));
   EXPECT_EQ(served, 0);
   server_->start();
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_EQ(connection->sent_.size(), 1U);
 }
 
@@ -375,7 +375,7 @@ TEST_F(ServerTest, LogsEachRequestIfEnabled) {
 TEST_F(ServerTest, ClosesEverythingWhenItStops) {
   const auto connection = client();
   server().close(loop_.now());
-  loop_.runAll();
+  loop_.runPosted();
   EXPECT_TRUE(connection->closed_);
   EXPECT_TRUE(server().isDrained());
   EXPECT_TRUE(lines_.empty()) << "stopping should not log anything";
