@@ -19,7 +19,7 @@
 #include "protocol/records/topic_record.h"
 #include "protocol/stored_record.h"
 #include "support/memory_disk.h"
-#include "unit/record/support.h"
+#include "support/fixtures/record_batches.h"
 
 namespace klamm::broker {
 namespace {

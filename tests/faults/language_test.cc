@@ -7,7 +7,7 @@
 #include "hostile/filled.h"
 #include "protocol/00_produce.h"
 #include "protocol/api_table.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::broker::faults {
 namespace {

@@ -9,7 +9,7 @@
 #include "protocol/api_table.h"
 #include "protocol/frame.h"
 #include "record/batch_builder.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace {
 

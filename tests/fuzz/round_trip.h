@@ -2,7 +2,7 @@
 // Invariants of every message that decodes.
 
 #include "fuzz/fuzz.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::fuzz {
 

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "record/batch_builder.h"
 #include "record/validate.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::golden {
 namespace {

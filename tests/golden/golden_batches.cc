@@ -14,7 +14,7 @@
 #include "golden/batches.h"
 #include "golden/columns.h"
 #include "record/control_record.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace {
 

@@ -16,7 +16,7 @@
 #include "base/bytes.h"
 #include "golden/columns.h"
 #include "golden/pairs.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 #include "golden/json_message.h"
 #include "protocol/frame.h"
 #include "protocol/stored_record.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::golden {
 namespace {

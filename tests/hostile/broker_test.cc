@@ -21,7 +21,7 @@
 #include "protocol/32_describe_configs.h"
 #include "protocol/decode_limits.h"
 #include "protocol/frame.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::hostile {
 namespace {

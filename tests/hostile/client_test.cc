@@ -22,7 +22,7 @@
 #include "hostile/proxy.h"
 #include "protocol/01_fetch.h"
 #include "protocol/18_api_versions.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::hostile {
 namespace {

@@ -15,7 +15,7 @@
 #include "protocol/12_heartbeat.h"
 #include "protocol/api_table.h"
 #include "protocol/decode_limits.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::hostile {
 namespace {

@@ -4,7 +4,7 @@
 #include "hostile/filled.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/frame.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::hostile {
 namespace {

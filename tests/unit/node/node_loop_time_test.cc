@@ -14,7 +14,7 @@
 #include "protocol/decode_limits.h"
 #include "support/memory_disk.h"
 #include "support/virtual_loop.h"
-#include "unit/protocol/random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::broker {
 namespace {

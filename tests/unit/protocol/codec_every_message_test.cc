@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "protocol/api_table.h"
-#include "random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::protocol::test {
 namespace {

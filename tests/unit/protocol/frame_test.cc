@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/18_api_versions.h"
-#include "random_message.h"
+#include "support/fixtures/random_message.h"
 
 namespace klamm::protocol::test {
 namespace {

@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "unit/record/kafka_batches.h"
-#include "unit/record/support.h"
+#include "support/fixtures/record_batches.h"
 
 namespace klamm::record {
 namespace {

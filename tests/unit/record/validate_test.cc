@@ -7,7 +7,7 @@
 
 #include "record/batch_builder.h"
 #include "unit/record/kafka_batches.h"
-#include "unit/record/support.h"
+#include "support/fixtures/record_batches.h"
 
 namespace klamm::record {
 namespace {

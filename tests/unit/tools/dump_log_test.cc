@@ -7,7 +7,7 @@
 
 #include "dump_log/dumpers.h"
 #include "unit/record/kafka_batches.h"
-#include "unit/record/support.h"
+#include "support/fixtures/record_batches.h"
 
 namespace klamm::tools::dump {
 namespace {
