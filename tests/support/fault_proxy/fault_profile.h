@@ -3,10 +3,8 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "base/clock.h"
-#include "base/result.h"
 
 namespace klamm::test {
 
@@ -22,9 +20,8 @@ struct FaultProfile {
   double blackHole = 0;             ///< fraction of frames interrupted by silence; the connection stays open
 
   [[nodiscard]] bool endsConnections() const noexcept { return cut > 0 || reset > 0 || blackHole > 0; }
-  /// Returns the non-zero fields, e.g. "delay=5 jitter=20 cut=0.01", or "clean". parse() accepts this format.
+  /// Returns the non-zero fields, e.g. "delay=5 jitter=20 cut=0.01", or "clean".
   [[nodiscard]] std::string toString() const;
-  [[nodiscard]] static Result<FaultProfile> parse(std::string_view text);
 };
 
 }  // namespace klamm::test

@@ -144,15 +144,11 @@ TEST(FaultyPipe, BoundsItsBufferForAnUnframedStream) {
   EXPECT_TRUE(pipe.wantsMore());
 }
 
-TEST(FaultProfile, ParsesItsOwnOutput) {
+TEST(FaultProfile, PrintsItsNonZeroFields) {
   const FaultProfile profile{
       .delay = 5ms, .jitter = 20ms, .bytesPerSecond = 1'000'000, .sliced = 0.5, .cut = 0.01, .blackHole = 0.25};
   EXPECT_EQ(profile.toString(), "delay=5 jitter=20 bandwidth=1e+06 sliced=0.5 cut=0.01 black-hole=0.25");
-  EXPECT_EQ(FaultProfile::parse(profile.toString())->toString(), profile.toString());
   EXPECT_EQ(FaultProfile().toString(), "clean");
-  EXPECT_EQ(FaultProfile::parse("clean")->toString(), "clean");
-  for (const char* bad : {"cut", "cut=", "cut=2", "cut=-1", "cuts=1", "delay=x", "delay=1x"})
-    EXPECT_FALSE(FaultProfile::parse(bad)) << bad;
 }
 
 }  // namespace
