@@ -14,7 +14,7 @@
 #include "base/bytes.h"
 #include "hostile/claims.h"
 #include "hostile/filled.h"
-#include "hostile/live_memory.h"
+#include "support/allocations.h"
 #include "hostile/wire.h"
 #include "protocol/03_metadata.h"
 #include "protocol/18_api_versions.h"
@@ -28,6 +28,7 @@ namespace {
 
 using namespace protocol;
 using namespace std::chrono_literals;
+using klamm::test::MemoryWatch;
 using protocol::test::AnyMessage;
 using protocol::test::joined;
 

@@ -11,7 +11,7 @@
 #include "hostile/bomb.h"
 #include "hostile/claims.h"
 #include "hostile/filled.h"
-#include "hostile/live_memory.h"
+#include "support/allocations.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/api_table.h"
 #include "protocol/decode_limits.h"
@@ -21,6 +21,7 @@ namespace klamm::hostile {
 namespace {
 
 using namespace protocol;
+using klamm::test::MemoryWatch;
 using protocol::test::AnyMessage;
 using protocol::test::encodeAny;
 

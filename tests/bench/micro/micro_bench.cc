@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "allocations.h"
+#include "support/allocations.h"
 #include "base/crc32c.h"
 #include "base/murmur2.h"
 #include "compress/codec.h"
@@ -25,10 +25,10 @@ constexpr std::int64_t kNow = 1'700'000'000'000;
 /// Reports the allocations per iteration during its lifetime.
 class Allocations {
  public:
-  explicit Allocations(State& state) : state_(state), before_(bench::allocations()) {}
+  explicit Allocations(State& state) : state_(state), before_(test::allocationCount()) {}
   ~Allocations() {
     state_.counters["allocations"] =
-        benchmark::Counter(static_cast<double>(bench::allocations() - before_), benchmark::Counter::kAvgIterations);
+        benchmark::Counter(static_cast<double>(test::allocationCount() - before_), benchmark::Counter::kAvgIterations);
   }
   Allocations(const Allocations&) = delete;
   Allocations& operator=(const Allocations&) = delete;

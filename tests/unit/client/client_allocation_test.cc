@@ -2,26 +2,15 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-#include <new>
 
 #include "tiny_broker.h"
-
-namespace {
-/// Number of allocations on this thread that succeed before one fails. If negative, none fails.
-thread_local int failingOne = -1;
-}  // namespace
-
-void* operator new(std::size_t size) {
-  if (failingOne >= 0 && failingOne-- == 0) throw std::bad_alloc();
-  if (void* memory = std::malloc(size != 0 ? size : 1)) return memory;
-  throw std::bad_alloc();
-}
-[[gnu::noinline]] void operator delete(void* memory) noexcept { std::free(memory); }
-[[gnu::noinline]] void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
+#include "support/allocations.h"
 
 namespace klamm::client {
 namespace {
+
+using klamm::test::failAllocations;
+using klamm::test::stopFailingAllocations;
 
 /// Fails each of the I/O thread's allocations in turn, until the first metadata arrives.
 TEST(Client, ContinuesAfterAnAllocationHasFailed) {
@@ -30,14 +19,14 @@ TEST(Client, ContinuesAfterAnAllocationHasFailed) {
   for (int allocation = 0; reached; ++allocation) {
     ASSERT_LT(allocation, 1000);
     const auto client = clientOf(broker.address());
-    client->loop().post([allocation] { failingOne = allocation; });
+    client->loop().post([allocation] { failAllocations(allocation); });
     const TimePoint before = systemClock().now();
     const auto snapshot = awaitUpdate(client->metadata(), 0, before + kPatience);
     EXPECT_TRUE(snapshot) << "allocation " << allocation;
     EXPECT_LT(systemClock().now() - before, kPatience / 2) << "allocation " << allocation;
-    std::promise<int> left;
-    client->loop().post([&] { left.set_value(std::exchange(failingOne, -1)); });
-    reached = left.get_future().get() < 0;
+    std::promise<bool> failed;
+    client->loop().post([&] { failed.set_value(stopFailingAllocations()); });
+    reached = failed.get_future().get();
   }
 }
 

@@ -3,29 +3,17 @@
 #include <gtest/gtest.h>
 #include <klamm/consumer_records.h>
 
-#include <atomic>
-#include <cstdlib>
 #include <new>
 
 #include "core_bench.h"
-
-namespace {
-std::atomic<std::size_t> allocations{0};
-/// Number of allocations on this thread that succeed before one fails. If negative, none fails.
-thread_local int failingOne = -1;
-}  // namespace
-
-void* operator new(std::size_t size) {
-  allocations.fetch_add(1, std::memory_order_relaxed);
-  if (failingOne >= 0 && failingOne-- == 0) throw std::bad_alloc();
-  if (void* memory = std::malloc(size != 0 ? size : 1)) return memory;
-  throw std::bad_alloc();
-}
-[[gnu::noinline]] void operator delete(void* memory) noexcept { std::free(memory); }
-[[gnu::noinline]] void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
+#include "support/allocations.h"
 
 namespace klamm::consumer {
 namespace {
+
+using klamm::test::allocationCount;
+using klamm::test::failAllocations;
+using klamm::test::stopFailingAllocations;
 
 using Records = ConsumerRecords<BytesView, BytesView>;
 
@@ -44,7 +32,7 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
     EXPECT_FALSE(bench.core->poll(Millis(0), out));
     EXPECT_EQ(out.count, perPoll);
   }
-  const std::size_t before = allocations.load();
+  const std::size_t before = allocationCount();
   std::size_t bytes = 0;
   {
     detail::FetchedRecords out;
@@ -57,7 +45,7 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
     }
   }
   EXPECT_GT(bytes, perPoll * 10);
-  return allocations.load() - before;
+  return allocationCount() - before;
 }
 
 TEST(ConsumerAllocations, DoNotDependOnRecordCount) {
@@ -116,14 +104,13 @@ bool readsEverythingThough(int poll, int allocation) {
   for (int n = 0; n < poll + 10; ++n) {
     detail::FetchedRecords out;
     bench.isBusy = true;  // keeps the I/O thread's allocations out of the count
-    failingOne = n == poll ? allocation : -1;
+    if (n == poll) failAllocations(allocation);
     try {
       (void)bench.core->poll(Millis(0), out);
     } catch (const std::bad_alloc&) {
       out = {};
     }
-    failed = failed || (n == poll && failingOne < 0);
-    failingOne = -1;
+    failed = stopFailingAllocations() || failed;
     bench.catchUp();
     bench.expireFetches();
     reading.look(std::move(out), when);
@@ -162,10 +149,9 @@ bool readsEverythingThoughTheIoThreadFails(int turn, int allocation) {
   EXPECT_FALSE(bench.core->subscribe({"t"}, {}));
   bool failed = false;
   for (int n = 0; n < turn + 20; ++n) {
-    failingOne = n == turn ? allocation : -1;
+    if (n == turn) failAllocations(allocation);
     runIoThread(bench);
-    failed = failed || (n == turn && failingOne < 0);
-    failingOne = -1;
+    failed = stopFailingAllocations() || failed;
     bench.clock.advance(Millis(200));  // longer than any back-off
     bench.isBusy = true;
     detail::FetchedRecords out;

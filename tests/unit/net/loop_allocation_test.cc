@@ -5,7 +5,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <memory>
 #include <new>
 #include <string_view>
@@ -13,26 +12,13 @@
 #include "loopback.h"
 #include "net/asio_loop.h"
 #include "net/watcher.h"
-
-namespace {
-/// This thread's next `before` allocations succeed, and then `failing` of them fail.
-thread_local int failing = 0;
-thread_local int before = 0;
-}  // namespace
-
-void* operator new(std::size_t size) {
-  if (failing > 0 && before-- <= 0) {
-    --failing;
-    throw std::bad_alloc();
-  }
-  if (void* memory = std::malloc(size != 0 ? size : 1)) return memory;
-  throw std::bad_alloc();
-}
-[[gnu::noinline]] void operator delete(void* memory) noexcept { std::free(memory); }
-[[gnu::noinline]] void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
+#include "support/allocations.h"
 
 namespace klamm::net {
 namespace {
+
+using klamm::test::failAllocations;
+using klamm::test::stopFailingAllocations;
 
 /// Either scheduling a timer throws or the timer fires, but never both.
 TEST(LoopAllocations, TimerFiresIfAndOnlyIfSchedulingSucceeded) {
@@ -43,14 +29,13 @@ TEST(LoopAllocations, TimerFiresIfAndOnlyIfSchedulingSucceeded) {
     // Stop through a second timer, so that the timer under test fires first even if the thread stalls.
     loop.schedule(loop.now() + Millis(20), [&] { loop.schedule(loop.now() + Millis(2), [&] { loop.stop(); }); });
     loop.post([&] {
-      before = good;
-      failing = 1;
+      failAllocations(good);
       try {
         loop.schedule(loop.now() + Millis(1), [&] { ++rang; });
       } catch (const std::bad_alloc&) {
         given = false;
       }
-      failing = 0;
+      stopFailingAllocations();
     });
     loop.run();
     EXPECT_EQ(rang, given ? 1 : 0) << "after " << good << " allocations";
@@ -78,11 +63,10 @@ TEST(LoopAllocations, WaitingForReadinessDoesNotAllocate) {
   ASSERT_TRUE(watcher);
   ASSERT_EQ(::write(sockets[1], "x", 1), 1);
   loop.post([&] {
-    before = 0;
-    failing = 1000;
+    failAllocations(0, 1000);
     EXPECT_NO_THROW((*watcher)->wantWrite());
     EXPECT_NO_THROW((*watcher)->wantRead());
-    failing = 0;
+    stopFailingAllocations();
   });
   loop.run();
   EXPECT_EQ(target.reads, 1);
@@ -99,10 +83,9 @@ TEST(LoopAllocations, ADescriptorThatCannotBeWatchedStaysOpen) {
   bool watched = false;
   for (int good = 0; !watched; ++good) {
     ASSERT_LT(good, 100);
-    before = good;
-    failing = 1;
+    failAllocations(good);
     EXPECT_NO_THROW(watched = Watcher::watch(loop, sockets[0], target).has_value());
-    failing = 0;
+    stopFailingAllocations();
     ASSERT_NE(::fcntl(sockets[0], F_GETFD), -1) << "after " << good << " allocations";
   }
   ::close(sockets[0]);
@@ -146,16 +129,14 @@ TEST(ConnectionAllocations, FailureNeverLeavesCallerWaiting) {
         return false;
       }
     };
-    before = good;
-    failing = 1;
+    failAllocations(good);
     const bool begun = attempt([&] {
       const auto connection = transport->connect(at, {}, loop.now() + kPatience, handler);
       (void)connection->send(Parts(framed("hello")));
     });
     while (begun && !attempt([&] { loop.run(); })) {
     }
-    reached = failing == 0;
-    failing = 0;
+    reached = stopFailingAllocations();
     EXPECT_FALSE(begun && handler->first == "nothing") << "after " << good << " allocations";
   }
 }

@@ -3,8 +3,6 @@
 #include <gtest/gtest.h>
 #include <klamm/producer.h>
 
-#include <atomic>
-#include <cstdlib>
 #include <functional>
 #include <new>
 #include <utility>
@@ -12,27 +10,14 @@
 
 #include "unit/producer/client_fixture.h"
 #include "unit/producer/sender_harness.h"
-
-namespace {
-std::atomic<std::size_t> allocations = 0;
-/// Number of allocations on this thread that succeed before one fails. If negative, none fails.
-thread_local int failingOne = -1;
-}  // namespace
-
-void* operator new(std::size_t size) {
-  allocations.fetch_add(1, std::memory_order_relaxed);
-  if (failingOne >= 0 && failingOne-- == 0) throw std::bad_alloc();
-  if (void* memory = std::malloc(size)) return memory;
-  throw std::bad_alloc();
-}
-void* operator new[](std::size_t size) { return operator new(size); }
-void operator delete(void* memory) noexcept { std::free(memory); }
-void operator delete[](void* memory) noexcept { std::free(memory); }
-void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
-void operator delete[](void* memory, std::size_t) noexcept { std::free(memory); }
+#include "support/allocations.h"
 
 namespace klamm::producer {
 namespace {
+
+using klamm::test::allocationCount;
+using klamm::test::failAllocations;
+using klamm::test::stopFailingAllocations;
 
 /// Maximum allocations for a batch and its request, across both threads.
 constexpr std::size_t kPerRequest = 80;
@@ -49,11 +34,11 @@ void expectNoAllocationPerRecord(const char* what, Send send) {
   constexpr std::size_t kRecords = 200'000;
   for (std::size_t i = 0; i < 10'000; ++i) send(producer, i);
   producer.flush();
-  const std::size_t allocationsBefore = allocations;
+  const std::size_t allocationsBefore = allocationCount();
   const std::size_t requestsBefore = client.network().requests;
   for (std::size_t i = 0; i < kRecords; ++i) send(producer, i);
   producer.flush();
-  const std::size_t made = allocations - allocationsBefore;
+  const std::size_t made = allocationCount() - allocationsBefore;
   const std::size_t requests = client.network().requests - requestsBefore;
   // A request holds at most two batches. Allow a few allocations per batch, but none per record.
   EXPECT_LT(made, requests * kPerRequest) << what << ": " << requests << " requests";
@@ -92,14 +77,13 @@ TEST(Allocations, FailureDoesNotStopTheProducer) {
               std::future_status::ready);
     bool wasTaken = true;
     std::atomic<int> reported = 0;
-    failingOne = at;
+    failAllocations(at);
     try {
       producer.send({.topic = "t", .value = "second"}, [&](const RecordMetadata&, const Error&) { ++reported; });
     } catch (const std::bad_alloc&) {
       wasTaken = false;
     }
-    reached = failingOne < 0 ? 1 : 0;
-    failingOne = -1;
+    reached = stopFailingAllocations() ? 1 : 0;
     auto next = producer.send({.topic = "t", .value = "third"});
     ASSERT_EQ(next.wait_for(std::chrono::seconds(10)), std::future_status::ready) << "allocation " << at << " failed";
     EXPECT_NO_THROW(next.get());
@@ -125,10 +109,9 @@ class StarvedAnswer : public SenderHarness {
       auto taken = take();
       auto response = answerFor(taken, answer);
       response.responses.at(0).partitionResponses.at(0).errorMessage = "The broker explains it in a whole sentence.";
-      failingOne = at;
+      failAllocations(at);
       taken.respond(std::move(response));
-      reached = failingOne < 0 ? 1 : 0;
-      failingOne = -1;
+      reached = stopFailingAllocations() ? 1 : 0;
       advance(1s);
       if (waiting() != 0) succeed(take());
       EXPECT_EQ(reported, 1) << "allocation " << at << " failed";
@@ -161,9 +144,9 @@ class StarvedSender : public SenderHarness {
     }
   }
   void starve(const std::function<void()>& call) {
-    failingOne = failing_;
+    failAllocations(failing_);
     call();
-    hasFailed_ = std::exchange(failingOne, -1) < 0;
+    hasFailed_ = stopFailingAllocations();
     advance(1s);
   }
   void acceptAll() {
