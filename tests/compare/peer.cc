@@ -11,7 +11,9 @@
 namespace klamm::compare {
 namespace {
 
-constexpr int kPatienceMillis = 30'000;
+using test::Socket;
+
+constexpr auto kResponseTimeout = std::chrono::seconds(30);
 constexpr std::size_t kJavaUuid = 36;  // 8-4-4-4-12 digits
 
 bool isJavaUuid(std::string_view text) {
@@ -37,13 +39,11 @@ void sortList(Json& list) {
 }
 
 /// Sends the frame and waits for the response. Returns nullopt if none arrives.
-std::optional<Buffer> exchangeOn(Connection& connection, const Parts& frame) {
-  if (!connection.send(frame)) return std::nullopt;
-  for (;;) {
-    if (auto answer = connection.receive()) return answer;
-    pollfd wait{.fd = connection.descriptor(), .events = POLLIN, .revents = 0};
-    if (connection.isClosed() || ::poll(&wait, 1, kPatienceMillis) != 1) return std::nullopt;
-  }
+std::optional<Buffer> exchangeOn(Socket& connection, const Parts& frame) {
+  if (!connection.sendParts(frame)) return std::nullopt;
+  Socket::Received received = connection.receive(kResponseTimeout);
+  if (received.end != Socket::End::Frame) return std::nullopt;
+  return std::move(received.frame);
 }
 
 }  // namespace
@@ -80,13 +80,13 @@ void Peer::send(const std::string& connection, const Parts& frame, std::function
   Line& line = lines_[connection];
   if (!line.connection) line.connection = connect();
   line.pending.push_back({nextLabel(), std::move(read)});
-  (void)line.connection->send(frame);  // reading the response detects a closed connection
+  (void)line.connection->sendParts(frame);  // reading the response detects a closed connection
 }
 
-std::unique_ptr<Connection> Peer::connect() const {
-  auto connection = std::make_unique<Connection>(broker_.port);
+Socket Peer::connect() const {
+  Socket connection = Socket::connect(broker_.port);
   const auto frame = protocol::encodeRequest(protocol::ApiVersionsRequest{}, 0, 0, "harness");
-  if (!frame || !exchangeOn(*connection, *frame)) throw std::runtime_error(broker_.name + " did not respond");
+  if (!frame || !exchangeOn(connection, *frame)) throw std::runtime_error(broker_.name + " did not respond");
   return connection;
 }
 
@@ -99,17 +99,17 @@ Buffer Peer::exchange(const Parts& frame) {
 
 void Peer::receiveOn(Line& line) {
   while (!line.pending.empty()) {
-    const auto frame = line.connection->receive();
-    if (!frame && !line.connection->isClosed()) return;
+    const auto [end, frame] = line.connection->receive(Duration::zero());
+    if (end == Socket::End::Silence) return;
     const Pending& oldest = line.pending.front();
-    answers_[oldest.label] = frame ? oldest.read(*frame) : Json("the connection is closed");
+    answers_[oldest.label] = end == Socket::End::Frame ? oldest.read(frame) : Json("the connection is closed");
     line.pending.pop_front();
-    if (!frame && line.pending.empty()) line.connection.reset();
+    if (end == Socket::End::Closed && line.pending.empty()) line.connection.reset();
   }
 }
 
 void Peer::awaitAnswers(const std::string& connection) {
-  const TimePoint deadline = systemClock().now() + std::chrono::milliseconds(kPatienceMillis);
+  const TimePoint deadline = systemClock().now() + kResponseTimeout;
   const auto isWaiting = [&] { return connection.empty() ? !waiting().empty() : isBusy(connection); };
   while (isWaiting() && systemClock().now() < deadline) receive(100);
 }
@@ -117,7 +117,7 @@ void Peer::awaitAnswers(const std::string& connection) {
 void Peer::receive(int millis) {
   std::vector<pollfd> waits;
   for (const auto& [name, line] : lines_)
-    if (!line.pending.empty()) waits.push_back({.fd = line.connection->descriptor(), .events = POLLIN, .revents = 0});
+    if (!line.pending.empty()) waits.push_back({.fd = line.connection->get(), .events = POLLIN, .revents = 0});
   if (waits.empty() || ::poll(waits.data(), waits.size(), millis) <= 0) return;
   for (auto& [name, line] : lines_)
     if (!line.pending.empty()) receiveOn(line);

@@ -5,15 +5,15 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "compare/connection.h"
+#include "support/net/socket.h"
 #include "protocol/codec.h"
 #include "protocol/frame.h"
 
@@ -104,7 +104,7 @@ class Peer {
     std::function<Json(const Buffer&)> read;
   };
   struct Line {
-    std::unique_ptr<Connection> connection;
+    std::optional<test::Socket> connection;
     std::deque<Pending> pending;
   };
 
@@ -119,7 +119,7 @@ class Peer {
   [[nodiscard]] Label nextLabel() { return {step_, count_++}; }
   void send(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read);
   /// Connects and waits until the broker reads from the connection, so that other connections cannot overtake it.
-  [[nodiscard]] std::unique_ptr<Connection> connect() const;
+  [[nodiscard]] test::Socket connect() const;
   [[nodiscard]] Buffer exchange(const Parts& frame);
   void receiveOn(Line& line);
   [[nodiscard]] std::string symbolised(std::string text);
@@ -127,7 +127,7 @@ class Peer {
   const Broker& broker_;
   const std::string prefix_;
   std::map<std::string, Line> lines_;
-  std::unique_ptr<Connection> harness_;
+  std::optional<test::Socket> harness_;
   std::size_t step_ = 0;
   std::size_t count_ = 0;
   std::map<Label, Json> answers_;

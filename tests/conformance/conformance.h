@@ -13,6 +13,7 @@
 #include "base/uuid.h"
 #include "protocol/codec.h"
 #include "protocol/frame.h"
+#include "support/net/socket.h"
 
 namespace klamm::conformance {
 
@@ -38,9 +39,6 @@ class RawClient {
  public:
   RawClient() : RawClient(bootstrap()) {}
   explicit RawClient(const std::string& address);
-  RawClient(const RawClient&) = delete;
-  RawClient& operator=(const RawClient&) = delete;
-  ~RawClient();
 
   template <class Request>
   typename Request::Response call(const Request& request, std::int16_t version) {
@@ -51,7 +49,7 @@ class RawClient {
   void send(const Request& request, std::int16_t version) {
     auto frame = protocol::encodeRequest(request, version, ++correlationId_, "conformance");
     ASSERT_TRUE(frame) << frame.error().message();
-    sendParts(*frame);
+    ASSERT_TRUE(socket_.sendParts(*frame)) << "the broker closed the connection";
   }
   /// Returns the response to the oldest outstanding request.
   template <class Request>
@@ -65,13 +63,12 @@ class RawClient {
     return decoded ? std::move(*decoded) : typename Request::Response();
   }
   /// Returns true if nothing arrives within `millis`.
-  [[nodiscard]] bool isSilentFor(int millis);
+  [[nodiscard]] bool isSilentFor(int millis) const { return socket_.isSilentFor(Millis(millis)); }
 
  private:
-  void sendParts(const Parts& parts);
   Buffer receiveFrame();
 
-  int socket_ = -1;
+  klamm::test::Socket socket_;
   std::int32_t correlationId_ = 0;
 };
 

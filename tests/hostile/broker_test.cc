@@ -15,7 +15,7 @@
 #include "hostile/claims.h"
 #include "hostile/filled.h"
 #include "support/allocations.h"
-#include "hostile/wire.h"
+#include "support/net/socket.h"
 #include "protocol/03_metadata.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/32_describe_configs.h"
@@ -29,6 +29,8 @@ namespace {
 using namespace protocol;
 using namespace std::chrono_literals;
 using klamm::test::MemoryWatch;
+using klamm::test::Socket;
+using klamm::test::withLength;
 using protocol::test::AnyMessage;
 using protocol::test::joined;
 
@@ -55,12 +57,12 @@ class Bystander {
 
  private:
   void run(std::uint16_t port) {
-    Wire wire = Wire::connect(port);
+    Socket socket = Socket::connect(port);
     for (std::int32_t id = 0; (!stop_ || answers_ == 0) && !harmed_; ++id) {
       const Buffer frame = joined(encodeRequest(MetadataRequest{}, 12, id, "bystander").value());
-      const bool sent = wire.send(frame);
-      const Wire::Received received = wire.receive(kPatience);
-      harmed_ = !sent || received.end != Wire::End::Frame || correlationIdOf(received.frame).value_or(-1) != id;
+      const bool sent = socket.send(frame);
+      const Socket::Received received = socket.receive(kPatience);
+      harmed_ = !sent || received.end != Socket::End::Frame || correlationIdOf(received.frame).value_or(-1) != id;
       ++answers_;
       std::this_thread::sleep_for(5ms);
     }
@@ -84,11 +86,11 @@ class HostileClients : public testing::Test {
 
   /// Returns the APIs that the broker advertises to clients.
   [[nodiscard]] std::vector<const ApiInfo*> servedApis() {
-    Wire wire = Wire::connect(broker_.port());
-    EXPECT_TRUE(wire.send(
+    Socket socket = Socket::connect(broker_.port());
+    EXPECT_TRUE(socket.send(
         joined(encodeRequest(ApiVersionsRequest{.clientSoftwareName = "t", .clientSoftwareVersion = "1"}, 4, 1, "t")
                    .value())));
-    const Buffer frame = wire.receive(kPatience).frame;
+    const Buffer frame = socket.receive(kPatience).frame;
     const auto body = decode<ApiVersionsResponse>(parseResponse(frame, ApiKey::ApiVersions, 4)->body, 4);
     std::vector<const ApiInfo*> apis;
     for (const auto& one : body->apiKeys) apis.push_back(findApi(one.apiKey));
@@ -108,10 +110,10 @@ class HostileClients : public testing::Test {
   }
 
   /// Sends the bytes on a new connection and returns the result.
-  Wire::Received sendAlone(const Buffer& bytes) {
-    Wire wire = Wire::connect(broker_.port());
-    wire.send(bytes);
-    return wire.receive(kPatience);
+  Socket::Received sendAlone(const Buffer& bytes) {
+    Socket socket = Socket::connect(broker_.port());
+    socket.send(bytes);
+    return socket.receive(kPatience);
   }
 
   LogSink lines() {
@@ -147,9 +149,9 @@ TEST_F(HostileClients, AreClosedForEveryWrongLength) {
           const Buffer frame = requestOf(*api, version, encodeWith(filled, version, {.claim = claim}));
           const MemoryWatch watch;
           const auto start = std::chrono::steady_clock::now();
-          const Wire::Received received = sendAlone(frame);
+          const Socket::Received received = sendAlone(frame);
           slowest = std::max<Duration>(slowest, std::chrono::steady_clock::now() - start);
-          ASSERT_EQ(received.end, Wire::End::Closed) << lengths[i].path << " as " << claim.toString();
+          ASSERT_EQ(received.end, Socket::End::Closed) << lengths[i].path << " as " << claim.toString();
           ASSERT_LE(watch.grown(), memoryAllowed(frame.size()) + kForConnections)
               << lengths[i].path << " as " << claim.toString();
           ++sent;
@@ -179,7 +181,7 @@ TEST_F(HostileClients, AreClosedForAMalformedHeader) {
     for (std::size_t i = 0; i < lengths.size(); ++i) {
       for (const Claim& claim : liesAbout(lengths[i], i)) {
         const auto bytes = encodeWith(std::as_const(header).get(), headerVersion, {.claim = claim});
-        EXPECT_EQ(sendAlone(withLength(bytes)).end, Wire::End::Closed) << lengths[i].path << " as " << claim.toString();
+        EXPECT_EQ(sendAlone(withLength(bytes)).end, Socket::End::Closed) << lengths[i].path << " as " << claim.toString();
       }
     }
   }
@@ -191,10 +193,10 @@ TEST_F(HostileClients, AreAnsweredWhenBytesArriveOneAtATime) {
       SCOPED_TRACE(std::string(api->name) + " v" + std::to_string(version));
       AnyMessage message(*api->request);
       Filled(version, *api->request).fill({message.get().object, api->request->ops});
-      Wire wire = Wire::connect(broker_.port());
-      ASSERT_TRUE(wire.sendByteByByte(requestOf(*api, version, encodeWith(std::as_const(message).get(), version))));
-      const Wire::Received received = wire.receive(kPatience);
-      ASSERT_EQ(received.end, Wire::End::Frame);
+      Socket socket = Socket::connect(broker_.port());
+      ASSERT_TRUE(socket.sendByteByByte(requestOf(*api, version, encodeWith(std::as_const(message).get(), version))));
+      const Socket::Received received = socket.receive(kPatience);
+      ASSERT_EQ(received.end, Socket::End::Frame);
       const auto parsed = parseResponse(received.frame, api->key, version);
       ASSERT_TRUE(parsed);
       EXPECT_EQ(parsed->correlationId, kCorrelationId);
@@ -219,11 +221,11 @@ TEST_F(HostileClients, AreAnsweredOrClosedForExtremeNumbers) {
     for (std::size_t which = 0; which < numbers.size(); ++which) {
       for (const std::int64_t extreme : {INT64_MIN, std::int64_t{-1}, std::int64_t{0}, INT64_MAX}) {
         SCOPED_TRACE(std::string(api->name) + " " + numbers[which] + " as " + std::to_string(extreme));
-        Wire wire = Wire::connect(broker_.port());
+        Socket socket = Socket::connect(broker_.port());
         ASSERT_TRUE(
-            wire.send(requestOf(*api, version, encodeWith(filled, version, {.number = NumberChange{which, extreme}}))));
-        const Wire::Received received = wire.receive(mayWait.contains(api->key) ? Duration(100ms) : kPatience);
-        EXPECT_TRUE(received.end != Wire::End::Silence || mayWait.contains(api->key));
+            socket.send(requestOf(*api, version, encodeWith(filled, version, {.number = NumberChange{which, extreme}}))));
+        const Socket::Received received = socket.receive(mayWait.contains(api->key) ? Duration(100ms) : kPatience);
+        EXPECT_TRUE(received.end != Socket::End::Silence || mayWait.contains(api->key));
         ++sent;
       }
     }
@@ -258,7 +260,7 @@ TEST_F(HostileClients, CannotEscapeTheDataFolderThroughNames) {
         AnyMessage message(*api->request);
         Filled(version, *api->request, name).fill({message.get().object, api->request->ops});
         EXPECT_NE(sendAlone(requestOf(*api, version, encodeWith(std::as_const(message).get(), version))).end,
-                  Wire::End::Silence);
+                  Socket::End::Silence);
       }
     }
   }
@@ -280,15 +282,15 @@ TEST_F(HostileClients, AreClosedForUnusableFrames) {
   };
   for (const std::int32_t claimed : {-1, 0, INT32_MIN, INT32_MAX, 100 * 1024 * 1024 + 1}) {
     const MemoryWatch watch;
-    EXPECT_EQ(sendAlone(length(claimed)).end, Wire::End::Closed) << claimed;
+    EXPECT_EQ(sendAlone(length(claimed)).end, Socket::End::Closed) << claimed;
     EXPECT_LE(watch.grown(), kForConnections);
   }
-  EXPECT_EQ(sendAlone(withLength(asBytes(std::string_view("abc")))).end, Wire::End::Closed)
+  EXPECT_EQ(sendAlone(withLength(asBytes(std::string_view("abc")))).end, Socket::End::Closed)
       << "three bytes should be rejected as too short for a header";
   EXPECT_EQ(sendAlone(Buffer::copyOf(std::string_view("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"))).end,
-            Wire::End::Closed);
+            Socket::End::Closed);
   const std::string hello("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 11);
-  EXPECT_EQ(sendAlone(Buffer::copyOf(hello + std::string(506, 'r'))).end, Wire::End::Closed) << "a TLS hello";
+  EXPECT_EQ(sendAlone(Buffer::copyOf(hello + std::string(506, 'r'))).end, Socket::End::Closed) << "a TLS hello";
 }
 
 TEST_F(HostileClients, AreClosedForUnsupportedApis) {
@@ -302,7 +304,7 @@ TEST_F(HostileClients, AreClosedForUnsupportedApis) {
       AnyMessage message(*api.request);
       Filled(version, *api.request).fill({message.get().object, api.request->ops});
       EXPECT_EQ(sendAlone(requestOf(api, version, encodeWith(std::as_const(message).get(), version))).end,
-                Wire::End::Closed);
+                Socket::End::Closed);
       ++notServed;
     }
   }
@@ -315,19 +317,19 @@ TEST_F(HostileClients, AreClosedForVersionsThatAreNotServed) {
     const std::string body(64, '\0');
     for (const int version : {-1, api.stableVersions.last + 1, 32767}) {
       if (api.key == ApiKey::ApiVersions) continue;
-      EXPECT_EQ(sendAlone(requestOf(api, static_cast<std::int16_t>(version), asBytes(body))).end, Wire::End::Closed)
+      EXPECT_EQ(sendAlone(requestOf(api, static_cast<std::int16_t>(version), asBytes(body))).end, Socket::End::Closed)
           << api.name << " v" << version;
     }
   }
   for (const std::int16_t key : {std::int16_t{-1}, std::int16_t{9999}, std::int16_t{32767}}) {
     const ApiInfo unknown{.key = static_cast<ApiKey>(key)};
-    EXPECT_EQ(sendAlone(requestOf(unknown, 0, {})).end, Wire::End::Closed) << key;
+    EXPECT_EQ(sendAlone(requestOf(unknown, 0, {})).end, Socket::End::Closed) << key;
   }
 }
 
 TEST_F(HostileClients, ReceiveTheVersionsWhenTheyAreNewer) {
-  const Wire::Received received = sendAlone(requestOf(apiInfo(ApiKey::ApiVersions), 99, {}));
-  ASSERT_EQ(received.end, Wire::End::Frame);
+  const Socket::Received received = sendAlone(requestOf(apiInfo(ApiKey::ApiVersions), 99, {}));
+  ASSERT_EQ(received.end, Socket::End::Frame);
   const auto body = decode<ApiVersionsResponse>(received.frame.slice(4), 0);
   ASSERT_TRUE(body);
   EXPECT_EQ(body->errorCode, ErrorCode::UnsupportedVersion);
@@ -337,9 +339,9 @@ TEST_F(HostileClients, ReceiveTheVersionsWhenTheyAreNewer) {
 TEST_F(HostileClients, MayLeaveInTheMiddleOfAFrame) {
   const Buffer frame = joined(encodeRequest(MetadataRequest{}, 12, 1, "t").value());
   for (std::size_t cut = 0; cut < frame.size(); ++cut) {
-    Wire orderly = Wire::connect(broker_.port());
+    Socket orderly = Socket::connect(broker_.port());
     orderly.send(frame.slice(0, cut));
-    Wire rude = Wire::connect(broker_.port());
+    Socket rude = Socket::connect(broker_.port());
     rude.send(frame.slice(0, cut));
     rude.reset();
   }
@@ -354,15 +356,15 @@ TEST_F(HostileClients, CannotFillTheMemoryWithAnswers) {
   ASSERT_GT(sendAlone(frame).frame.size(), 20'000U);
   std::vector<std::byte> many;
   for (int i = 0; i < 2000; ++i) many.insert(many.end(), frame.view().begin(), frame.view().end());
-  Wire wire = Wire::connect(broker_.port());
+  Socket socket = Socket::connect(broker_.port());
   std::thread writer([&] {
-    for (int i = 0; i < 4 && wire.send(many); ++i) {
+    for (int i = 0; i < 4 && socket.send(many); ++i) {
     }
   });
   const MemoryWatch watch;
   std::this_thread::sleep_for(3s);  // the writer keeps sending for as long as it can
   EXPECT_LE(watch.grown(), std::size_t{4} * 1024 * 1024);
-  wire.shutDown();
+  socket.shutDown();
   writer.join();
 }
 
@@ -374,12 +376,12 @@ class StallingClients : public HostileClients {
 
 TEST_F(StallingClients, AreClosedWhenTheyStopInTheMiddleOfAFrame) {
   const Buffer frame = joined(encodeRequest(MetadataRequest{}, 12, 1, "t").value());
-  std::vector<std::pair<std::size_t, Wire>> stalling;
+  std::vector<std::pair<std::size_t, Socket>> stalling;
   for (const std::size_t cut : {std::size_t{0}, std::size_t{2}, std::size_t{4}, frame.size() - 1}) {
-    Wire& wire = stalling.emplace_back(cut, Wire::connect(broker_.port())).second;
-    ASSERT_TRUE(wire.send(frame.slice(0, cut)));
+    Socket& socket = stalling.emplace_back(cut, Socket::connect(broker_.port())).second;
+    ASSERT_TRUE(socket.send(frame.slice(0, cut)));
   }
-  for (auto& [cut, wire] : stalling) EXPECT_EQ(wire.receive(kPatience).end, Wire::End::Closed) << cut << " bytes";
+  for (auto& [cut, socket] : stalling) EXPECT_EQ(socket.receive(kPatience).end, Socket::End::Closed) << cut << " bytes";
 }
 
 }  // namespace

@@ -92,7 +92,7 @@ class FaultyAnswers {
   explicit FaultyAnswers(Fault fault) : fault_(fault) {}
 
   bool operator()(const Answer& answer) {
-    Wire& client = *answer.client;
+    Socket& client = *answer.client;
     const Buffer honest = answer.frame();
     switch (fault_) {
       case Fault::WrongCorrelationId:
@@ -135,7 +135,7 @@ class FaultyAnswers {
     return answer.frameWith(body);
   }
   /// Holds a connection's first response and sends it after the second.
-  bool swapped(Wire& client, const Buffer& frame) {
+  bool swapped(Socket& client, const Buffer& frame) {
     const std::lock_guard lock(mutex_);
     Buffer& held = held_[&client];
     if (held.empty()) {
@@ -147,7 +147,7 @@ class FaultyAnswers {
 
   Fault fault_;
   std::mutex mutex_;
-  std::map<Wire*, Buffer> held_;
+  std::map<Socket*, Buffer> held_;
 };
 
 /// Returns the first occurrence of each path, ignoring array indexes.

@@ -23,10 +23,10 @@ struct Proxy::Link {
     std::int32_t correlationId;
     bool hidesFeatures;
   };
-  Link(Wire toClient, Wire toBroker) : client(std::move(toClient)), broker(std::move(toBroker)) {}
+  Link(Socket toClient, Socket toBroker) : client(std::move(toClient)), broker(std::move(toBroker)) {}
 
-  Wire client;
-  Wire broker;
+  Socket client;
+  Socket broker;
   std::mutex mutex;
   std::deque<Asked> asked;  ///< unanswered, oldest first
   std::thread requests;
@@ -54,7 +54,7 @@ Proxy::~Proxy() {
       link->broker.shutDown();
     }
   }
-  port_.shutDown();
+  listener_.shutDown();
   acceptor_.join();
   for (const auto& link : links_) {
     link->requests.join();
@@ -68,9 +68,9 @@ std::set<ApiKey> Proxy::passed() const {
 }
 
 void Proxy::accept() {
-  while (auto client = port_.accept()) {
+  while (auto client = listener_.accept(kForEver)) {
     ++connections_;
-    auto link = std::make_unique<Link>(*std::move(client), Wire::connect(brokerPort_));
+    auto link = std::make_unique<Link>(*std::move(client), Socket::connect(brokerPort_));
     const std::lock_guard lock(mutex_);
     if (closing_) return;
     Link& running = *links_.emplace_back(std::move(link));
@@ -81,8 +81,8 @@ void Proxy::accept() {
 
 void Proxy::pumpRequests(Link& link) {
   for (;;) {
-    const Wire::Received received = link.client.receive(kForEver);
-    if (received.end != Wire::End::Frame) break;
+    const Socket::Received received = link.client.receive(kForEver);
+    if (received.end != Socket::End::Frame) break;
     const auto request = parseRequest(received.frame);
     if (!request || request->api == nullptr) break;
     const Link::Asked asked{request->api, request->version(), request->header.correlationId,
@@ -114,8 +114,8 @@ void Proxy::pumpRequests(Link& link) {
 
 void Proxy::pumpAnswers(Link& link) {
   for (;;) {
-    const Wire::Received received = link.broker.receive(kForEver);
-    if (received.end != Wire::End::Frame) break;
+    const Socket::Received received = link.broker.receive(kForEver);
+    if (received.end != Socket::End::Frame) break;
     Link::Asked asked{};
     {
       const std::lock_guard lock(link.mutex);
@@ -151,7 +151,7 @@ Buffer Proxy::rewritten(const ApiInfo& api, std::int16_t version, const Buffer& 
     }
   }
   return Buffer::adopt(encodeWith(std::as_const(message).get(), version,
-                                  {.port = std::pair<std::int64_t, std::int64_t>(brokerPort_, port_.number())}));
+                                  {.port = std::pair<std::int64_t, std::int64_t>(brokerPort_, listener_.port())}));
 }
 
 }  // namespace klamm::hostile

@@ -11,10 +11,13 @@
 #include <set>
 #include <thread>
 
-#include "hostile/wire.h"
+#include "support/net/socket.h"
 #include "protocol/api_table.h"
 
 namespace klamm::hostile {
+
+using klamm::test::Socket;
+using klamm::test::withLength;
 
 /// A client with this id sees no finalized features, so it uses transactions v1.
 inline constexpr const char* kClientWithoutFeatures = "without-features";
@@ -25,7 +28,7 @@ struct Answer {
   std::int16_t version = 0;
   Buffer header = {};  ///< the encoded response header
   Buffer body = {};
-  Wire* client = nullptr;
+  Socket* client = nullptr;
   /// Returns the header and body with a length prefix.
   [[nodiscard]] Buffer frameWith(BytesView body) const;
   [[nodiscard]] Buffer frame() const { return frameWith(this->body); }
@@ -46,7 +49,7 @@ class Proxy {
   Proxy(const Proxy&) = delete;
   Proxy& operator=(const Proxy&) = delete;
 
-  [[nodiscard]] std::string bootstrap() const { return "127.0.0.1:" + std::to_string(port_.number()); }
+  [[nodiscard]] std::string bootstrap() const { return "127.0.0.1:" + std::to_string(listener_.port()); }
   /// Returns the APIs whose responses have passed through.
   [[nodiscard]] std::set<protocol::ApiKey> passed() const;
   [[nodiscard]] int connections() const noexcept { return connections_; }
@@ -62,7 +65,7 @@ class Proxy {
   const std::uint16_t brokerPort_;
   const std::set<protocol::ApiKey> forged_;
   const Tamper tamper_;
-  Port port_;
+  const Socket listener_ = Socket::listen();
   std::atomic<int> connections_ = 0;
   mutable std::mutex mutex_;
   std::set<protocol::ApiKey> passed_;

@@ -30,7 +30,7 @@ constexpr auto kPatience = std::chrono::seconds(30);
 }  // namespace
 
 BrokerProcess::BrokerProcess(BrokerProcessOptions options)
-    : options_(std::move(options)), reservation_(bindLocal(0)), port_(portOf(reservation_)) {}
+    : options_(std::move(options)), reservation_(Socket::reserve()), port_(reservation_.port()) {}
 
 BrokerProcess::~BrokerProcess() { kill(); }
 

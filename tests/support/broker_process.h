@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "support/fault_proxy/socket.h"
+#include "support/net/socket.h"
 
 namespace klamm::test {
 
@@ -46,7 +46,7 @@ class BrokerProcess {
   [[nodiscard]] int reap();
 
   const BrokerProcessOptions options_;
-  const Descriptor reservation_;
+  const Socket reservation_;
   const std::uint16_t port_;
   pid_t pid_ = -1;
 };

@@ -11,7 +11,6 @@
 #include <system_error>
 
 #include "support/fault_proxy/faulty_pipe.h"
-#include "support/fault_proxy/socket.h"
 
 namespace klamm::test {
 namespace {
@@ -25,7 +24,7 @@ constexpr int kWritesPerTurn = 256;
 /// One connection: two sockets, a pipe for each direction. Threading: the proxy's thread.
 class FaultProxy::Link {
  public:
-  Link(Descriptor client, Descriptor upstream, const FaultProfile& profile, std::uint64_t seed)
+  Link(Socket client, Socket upstream, const FaultProfile& profile, std::uint64_t seed)
       : sides_{Side{std::move(client), FaultyPipe(profile, seed * 2), true},
                Side{std::move(upstream), FaultyPipe(profile, seed * 2 + 1), false}} {}
 
@@ -40,7 +39,7 @@ class FaultProxy::Link {
   [[nodiscard]] bool isSilenced() const noexcept { return silenced_; }
   void end(bool reset) {
     for (Side& side : sides_) {
-      if (reset && side.socket.get() >= 0) resetOnClose(side.socket);
+      if (reset && side.socket.get() >= 0) side.socket.reset();
       side.socket.close();
     }
     over_ = true;
@@ -85,7 +84,7 @@ class FaultProxy::Link {
 
  private:
   struct Side {
-    Descriptor socket;
+    Socket socket;
     FaultyPipe pipe;  ///< carries the bytes that this side sends
     bool connected;
     bool ended = false;  ///< this side has stopped sending
@@ -93,7 +92,7 @@ class FaultProxy::Link {
   };
 
   void finishConnecting(Side& side, FaultCounts& counts) {
-    if (connectError(side.socket) == 0) {
+    if (side.socket.connectError() == 0) {
       side.connected = true;
       return;
     }
@@ -153,8 +152,8 @@ class FaultProxy::Link {
 FaultProxy::FaultProxy(const FaultProxyOptions& options)
     : options_(options),
       upstreamPort_(options.upstreamPort),
-      reservation_(bindLocal(options.port)),
-      port_(portOf(reservation_)),
+      reservation_(Socket::reserve(options.port)),
+      port_(reservation_.port()),
       wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   current_.profile = orders_.profile = options.profile;
   current_.mode = Mode::Refusing;
@@ -199,8 +198,7 @@ void FaultProxy::changeMode(Mode mode) {
     listener_.close();
     for (const auto& link : links_) link->end(true);
   } else if (listener_.get() < 0) {
-    listener_ = bindLocal(port_);
-    if (::listen(listener_.get(), 128) != 0) throw std::system_error(errno, std::generic_category(), "listen");
+    listener_ = Socket::listen(port_);
   }
   for (const auto& link : links_) {
     if (mode == Mode::Silent)
@@ -228,15 +226,12 @@ bool FaultProxy::takeOrders() {
 }
 
 void FaultProxy::accept() {
-  for (;;) {
-    Descriptor client(::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-    if (client.get() < 0) return;
-    setNoDelay(client);
+  while (auto client = listener_.accept(Duration::zero())) {
     const std::uint64_t number = accepted_++;
-    Descriptor upstream;
-    if (current_.mode == Mode::Passing) upstream = startConnecting(options_.upstreamHost, upstreamPort_.load());
+    Socket upstream;
+    if (current_.mode == Mode::Passing) upstream = Socket::startConnecting(upstreamPort_.load(), options_.upstreamHost);
     const bool refused = current_.mode == Mode::Passing && upstream.get() < 0;
-    auto link = std::make_unique<Link>(std::move(client), std::move(upstream), current_.profile,
+    auto link = std::make_unique<Link>(*std::move(client), std::move(upstream), current_.profile,
                                        options_.seed * 1'000'003 + number);
     if (current_.mode == Mode::Silent) link->fallSilent();
     if (refused) link->end(true);

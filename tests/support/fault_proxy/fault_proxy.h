@@ -11,7 +11,7 @@
 
 #include "base/mutex.h"
 #include "support/fault_proxy/fault_profile.h"
-#include "support/fault_proxy/socket.h"
+#include "support/net/socket.h"
 
 namespace klamm::test {
 
@@ -84,7 +84,7 @@ class FaultProxy {
 
   const FaultProxyOptions options_;
   std::atomic<std::uint16_t> upstreamPort_;
-  const Descriptor reservation_;  ///< bound, never listening: keeps the port while nobody listens
+  const Socket reservation_;  ///< bound, never listening: keeps the port while nobody listens
   const std::uint16_t port_;
   const Descriptor wake_;
 
@@ -96,7 +96,7 @@ class FaultProxy {
   FaultCounts counts_ KLAMM_GUARDED_BY(mutex_);
 
   // Used only by the proxy's thread.
-  Descriptor listener_;
+  Socket listener_;
   Orders current_;
   std::uint64_t accepted_ = 0;
   std::vector<std::unique_ptr<Link>> links_;

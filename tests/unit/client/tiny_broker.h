@@ -1,10 +1,7 @@
 #pragma once
 // The smallest broker that a client can work with.
 
-#include <arpa/inet.h>
 #include <gtest/gtest.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <atomic>
 #include <future>
@@ -15,6 +12,7 @@
 #include "protocol/03_metadata.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/frame.h"
+#include "support/net/socket.h"
 
 namespace klamm::client {
 
@@ -75,24 +73,9 @@ class TinyBroker {
 };
 
 /// Lets the kernel accept connections, and never responds.
-class SilentBroker {
- public:
-  SilentBroker() : socket_(::socket(AF_INET, SOCK_STREAM, 0)) {
-    sockaddr_in address = {};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t length = sizeof(address);
-    EXPECT_EQ(::bind(socket_, reinterpret_cast<sockaddr*>(&address), length), 0);
-    EXPECT_EQ(::listen(socket_, 10), 0);
-    EXPECT_EQ(::getsockname(socket_, reinterpret_cast<sockaddr*>(&address), &length), 0);
-    address_ = {"127.0.0.1", ntohs(address.sin_port)};
-  }
-  ~SilentBroker() { ::close(socket_); }
-  [[nodiscard]] const net::Endpoint& address() const { return address_; }
-
- private:
-  int socket_;
-  net::Endpoint address_;
+struct SilentBroker {
+  [[nodiscard]] net::Endpoint address() const { return {"127.0.0.1", listener.port()}; }
+  klamm::test::Socket listener = klamm::test::Socket::listen();
 };
 
 inline std::unique_ptr<Client> clientOf(const net::Endpoint& bootstrap) {

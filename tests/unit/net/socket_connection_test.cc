@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "loopback.h"
+#include "support/net/socket.h"
 #include "support/state_chart.h"
 
 #ifndef __SANITIZE_THREAD__  // ThreadSanitizer has its own epoll_ctl
@@ -36,30 +37,16 @@ extern "C" int epoll_ctl(int epoll, int what, int descriptor, epoll_event* event
 namespace klamm::net {
 namespace {
 
-/// A plain blocking socket, for acting as a misbehaving peer.
-class RawPeer {
- public:
-  explicit RawPeer(const Endpoint& to) : socket_(::socket(AF_INET, SOCK_STREAM, 0)) {
-    const auto address = numericAddress(to.host, to.port).front();
-    EXPECT_EQ(::connect(socket_, address.get(), address.length), 0);
-  }
-  ~RawPeer() { ::close(socket_); }
-  void write(std::string_view bytes) const {
-    EXPECT_EQ(::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL), static_cast<ssize_t>(bytes.size()));
-  }
-  void halfClose() const { ::shutdown(socket_, SHUT_WR); }
-  /// Reads until the other side closes.
-  std::string readToEnd() const {
-    std::string all;
-    char part[65536];
-    for (ssize_t count; (count = ::recv(socket_, part, sizeof(part), 0)) > 0;)
-      all.append(part, static_cast<std::size_t>(count));
-    return all;
-  }
+using klamm::test::Socket;
 
- private:
-  int socket_;
-};
+Socket connectRaw(const Endpoint& to) { return Socket::connect(to.port, to.host); }
+
+/// Reads until the other side closes.
+std::string readToEnd(const Socket& socket) {
+  std::string all;
+  for (std::string part; !(part = socket.read().value_or("")).empty();) all += part;
+  return all;
+}
 
 std::string wire(std::string_view body) { return std::string(framed(body).text()); }
 
@@ -67,13 +54,13 @@ TEST(Connection, ExposesStartOfLargeFrameBeforeItIsComplete) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
   const Endpoint at = net.listen([&] { return server; });
-  const RawPeer peer(at);
+  const Socket peer = connectRaw(at);
   const std::string bytes = wire(std::string(3'000'000, 'x'));
-  peer.write(wire("small"));
-  peer.write(std::string_view(bytes).substr(0, 500'000));
+  EXPECT_TRUE(peer.send(wire("small")));
+  EXPECT_TRUE(peer.send(std::string_view(bytes).substr(0, 500'000)));
   while (server->fronts().empty()) std::this_thread::yield();
   EXPECT_EQ(server->frames(), std::vector<std::string>{"small"});
-  peer.write(std::string_view(bytes).substr(500'000));
+  EXPECT_TRUE(peer.send(std::string_view(bytes).substr(500'000)));
   ASSERT_TRUE(server->waitFrames(2));
   std::size_t before = 0;
   for (const auto& [size, first] : server->fronts()) {
@@ -107,10 +94,10 @@ TEST(Connection, DetectsPeerCloseWhileReadingIsPaused) {
   auto server = std::make_shared<Recorder>();
   server->pauseAfterEach = true;
   const Endpoint at = net.listen([&] { return server; });
-  const RawPeer peer(at);
-  peer.write(wire("first"));
+  const Socket peer = connectRaw(at);
+  EXPECT_TRUE(peer.send(wire("first")));
   ASSERT_TRUE(server->waitFrames(1));
-  peer.write(wire("second, which is not read"));
+  EXPECT_TRUE(peer.send(wire("second, which is not read")));
   EXPECT_FALSE(net.run([&] { return net.accepted.front()->hasPeerEnded(); }));
   peer.halfClose();
   while (!net.run([&] { return net.accepted.front()->hasPeerEnded(); })) std::this_thread::yield();
@@ -127,7 +114,7 @@ TEST(Connection, HandlerThatPausesOnPeerCloseCanStillSend) {
   };
   Loopback net;
   auto server = std::make_shared<Lingering>();
-  const RawPeer peer(net.listen([&] { return server; }));
+  const Socket peer = connectRaw(net.listen([&] { return server; }));
   peer.halfClose();
   ASSERT_TRUE(server->waitFrames(1));
   EXPECT_TRUE(net.run([&] {
@@ -277,9 +264,9 @@ TEST(Connection, ClosesWithErrorOnInvalidFrameLength) {
   for (const std::string_view length : {std::string_view("\xff\xff\xff\xff", 4), std::string_view("\0\0\0\0", 4),
                                         std::string_view("\x7f\xff\xff\xff", 4)}) {
     auto server = std::make_shared<Recorder>();
-    RawPeer peer(net.listen([&] { return server; }));
-    peer.write(wire("fine"));
-    peer.write(length);
+    const Socket peer = connectRaw(net.listen([&] { return server; }));
+    EXPECT_TRUE(peer.send(wire("fine")));
+    EXPECT_TRUE(peer.send(length));
     EXPECT_EQ(server->waitClosed().code(), ErrorCode::MalformedResponse);
     EXPECT_EQ(server->frames(), std::vector<std::string>{"fine"});
   }
@@ -289,8 +276,8 @@ TEST(Connection, NoticesACloseInTheMiddleOfAFrame) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
   {
-    RawPeer peer(net.listen([&] { return server; }));
-    peer.write(wire("whole") + wire("broken off").substr(0, 7));
+    const Socket peer = connectRaw(net.listen([&] { return server; }));
+    EXPECT_TRUE(peer.send(wire("whole") + wire("broken off").substr(0, 7)));
     ASSERT_TRUE(server->waitFrames(1));
   }
   EXPECT_EQ(server->waitClosed().context(), "the peer closed the connection within a frame");
@@ -299,8 +286,8 @@ TEST(Connection, NoticesACloseInTheMiddleOfAFrame) {
 TEST(Connection, AssemblesFrameArrivingByteByByte) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
-  RawPeer peer(net.listen([&] { return server; }));
-  for (const char byte : wire("drop by drop")) peer.write({&byte, 1});
+  const Socket peer = connectRaw(net.listen([&] { return server; }));
+  for (const char byte : wire("drop by drop")) EXPECT_TRUE(peer.send(std::string_view(&byte, 1)));
   ASSERT_TRUE(server->waitFrames(1));
   EXPECT_EQ(server->frames().front(), "drop by drop");
 }
@@ -308,15 +295,15 @@ TEST(Connection, AssemblesFrameArrivingByteByByte) {
 TEST(Connection, BytesBelowLowWatermarkCountAsActivity) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
-  RawPeer peer(net.listen([&] { return server; }));
-  peer.write(wire(std::string(1'000'000, 'x')).substr(0, 200'000));
+  const Socket peer = connectRaw(net.listen([&] { return server; }));
+  EXPECT_TRUE(peer.send(wire(std::string(1'000'000, 'x')).substr(0, 200'000)));
   ASSERT_TRUE(server->waitOpen());
   const auto lastActive = [&] { return net.run([&] { return net.accepted.front()->lastActive(); }); };
   const TimePoint begin = lastActive();
   TimePoint seen = begin;
   constexpr int kBelowTheMark = 50'000;
   for (int sent = 0; sent < kBelowTheMark && seen < begin + std::chrono::milliseconds(20); ++sent) {
-    peer.write("x");
+    EXPECT_TRUE(peer.send("x"));
     seen = lastActive();
   }
   EXPECT_GE(seen, begin + std::chrono::milliseconds(20));
@@ -325,18 +312,18 @@ TEST(Connection, BytesBelowLowWatermarkCountAsActivity) {
 TEST(Connection, ClosesWhenPeerHalfCloses) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
-  RawPeer peer(net.listen([&] { return server; }));
+  const Socket peer = connectRaw(net.listen([&] { return server; }));
   peer.halfClose();
   EXPECT_EQ(server->waitClosed().code(), ErrorCode::NetworkException);
-  EXPECT_EQ(peer.readToEnd(), "");
+  EXPECT_EQ(readToEnd(peer), "");
 }
 
 TEST(Connection, DeliversNothingWhilePaused) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
   server->pauseAfterEach = true;
-  RawPeer peer(net.listen([&] { return server; }));
-  peer.write(wire("1") + wire("2") + wire("3"));
+  const Socket peer = connectRaw(net.listen([&] { return server; }));
+  EXPECT_TRUE(peer.send(wire("1") + wire("2") + wire("3")));
   ASSERT_TRUE(server->waitFrames(1));
   net.run([] { return 0; });  // wait for the loop to finish its pending tasks
   EXPECT_EQ(server->frames().size(), 1U);
@@ -382,7 +369,7 @@ TEST(Connection, DisconnectsNonReadingPeerAtQueueLimit) {
   ConnectionOptions options;
   options.maxQueued = 1024 * 1024;
   options.socket.sendBuffer = 16 * 1024;
-  RawPeer peer(net.listen([&] { return server; }, options));
+  const Socket peer = connectRaw(net.listen([&] { return server; }, options));
   ASSERT_TRUE(server->waitOpen());
   const auto connection = net.run([&] { return net.accepted.front(); });
   const Buffer frame = framed(std::string(100'000, 'z'));
@@ -397,7 +384,7 @@ TEST(Connection, DeliversEverythingToSlowReaderBeforeClosing) {
   auto server = std::make_shared<Recorder>();
   ConnectionOptions options;
   options.socket.sendBuffer = 16 * 1024;
-  RawPeer peer(net.listen([&] { return server; }, options));
+  const Socket peer = connectRaw(net.listen([&] { return server; }, options));
   ASSERT_TRUE(server->waitOpen());
   const auto connection = net.run([&] { return net.accepted.front(); });
   std::string expected;
@@ -409,7 +396,7 @@ TEST(Connection, DeliversEverythingToSlowReaderBeforeClosing) {
   EXPECT_GT(connection->queuedBytes(), 0U);
   connection->closeWhenSent(Error(ErrorCode::Closed), systemClock().now() + kPatience);
   EXPECT_FALSE(connection->send(Parts(framed("too late"))));
-  EXPECT_TRUE(peer.readToEnd() == expected);
+  EXPECT_TRUE(readToEnd(peer) == expected);
   EXPECT_EQ(server->waitClosed().code(), ErrorCode::Closed);
 }
 
@@ -428,7 +415,7 @@ TEST(Connection, ReportsWhenSendQueueIsDrained) {
 TEST(Connection, DrainingEndsAtItsDeadlineWhenThePeerDoesNotRead) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
-  RawPeer peer(net.listen([&] { return server; }));
+  const Socket peer = connectRaw(net.listen([&] { return server; }));
   ASSERT_TRUE(server->waitOpen());
   const auto connection = net.run([&] { return net.accepted.front(); });
   ASSERT_TRUE(connection->send(Parts(framed(std::string(50'000'000, 'q')))));
@@ -492,8 +479,8 @@ TEST(Listener, ReportsAddressInUse) {
 
 TEST(Listener, ClosesConnectionsThatItsHandlerRejects) {
   Loopback net;
-  RawPeer peer(net.listen([] { return nullptr; }));
-  EXPECT_EQ(peer.readToEnd(), "");
+  const Socket peer = connectRaw(net.listen([] { return nullptr; }));
+  EXPECT_EQ(readToEnd(peer), "");
 }
 
 TEST(Listener, RecoversAfterRunningOutOfDescriptors) {
@@ -501,23 +488,21 @@ TEST(Listener, RecoversAfterRunningOutOfDescriptors) {
   auto server = std::make_shared<Recorder>();
   server->echo = true;
   const Endpoint at = net.listen([&] { return server; });
-  const int peer = ::socket(AF_INET, SOCK_STREAM, 0);
+  const Socket peer(::socket(AF_INET, SOCK_STREAM, 0));  // connects when no descriptor is left
   rlimit before = {};
   ::getrlimit(RLIMIT_NOFILE, &before);
   rlimit few = before;
   few.rlim_cur = 200;
   ::setrlimit(RLIMIT_NOFILE, &few);
   std::vector<int> taken;
-  for (int fd; (fd = ::dup(peer)) >= 0;) taken.push_back(fd);
+  for (int fd; (fd = ::dup(peer.get())) >= 0;) taken.push_back(fd);
   const auto address = numericAddress(at.host, at.port).front();
-  ASSERT_EQ(::connect(peer, address.get(), address.length), 0);  // succeeds because of the listen backlog
+  ASSERT_EQ(::connect(peer.get(), address.get(), address.length), 0);  // succeeds because of the listen backlog
   net.run([] { return 0; });
   for (const int fd : taken) ::close(fd);
   ::setrlimit(RLIMIT_NOFILE, &before);
-  const std::string hello = wire("hello");
-  ASSERT_EQ(::send(peer, hello.data(), hello.size(), 0), static_cast<ssize_t>(hello.size()));
+  ASSERT_TRUE(peer.send(wire("hello")));
   EXPECT_TRUE(server->waitFrames(1));
-  ::close(peer);
 }
 
 TEST(ConnectionPhases, MatchTheChart) {

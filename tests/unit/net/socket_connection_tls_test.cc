@@ -1,11 +1,11 @@
 #include <gtest/gtest.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
 #include <cstdlib>
 
 #include "loopback.h"
+#include "support/net/socket.h"
 #include "support/slowdown.h"
 #include "tls_pair.h"
 
@@ -175,55 +175,34 @@ TEST_F(TlsConnection, RejectsOversizedFrames) {
   EXPECT_TRUE(has(server_->waitClosed(), "exceeds the limit of 1000"));
 }
 
-/// A peer that misbehaves in ways that no TLS library would.
-class SilentPeer {
- public:
-  SilentPeer() : socket_(::socket(AF_INET, SOCK_STREAM, 0)) {
-    const auto any = numericAddress("127.0.0.1", 0).front();
-    EXPECT_EQ(::bind(socket_, any.get(), any.length), 0);
-    EXPECT_EQ(::listen(socket_, 5), 0);
-  }
-  ~SilentPeer() { ::close(socket_); }
-  [[nodiscard]] Endpoint at() const { return SocketAddress::localOf(socket_).toEndpoint(); }
-
- private:
-  int socket_;
-};
-
 /// A client that controls which bytes are sent together.
 class RawClient {
  public:
   explicit RawClient(const Endpoint& to)
-      : socket_(::socket(AF_INET, SOCK_STREAM, 0)),
+      : socket_(klamm::test::Socket::connect(to.port, to.host)),
         engine_(*TlsEngine::make(contextOf(clientSettings(), TlsRole::Client), "localhost", "test")) {
-    const auto address = numericAddress(to.host, to.port).front();
-    EXPECT_EQ(::connect(socket_, address.get(), address.length), 0);
     EXPECT_TRUE(engine_->handshake());
   }
-  ~RawClient() { ::close(socket_); }
-  RawClient(const RawClient&) = delete;
-  RawClient& operator=(const RawClient&) = delete;
 
   /// Runs the handshake, but leaves the client's last flight for the next flush().
   void shakeHands() {
     while (!engine_->established()) {
       flush();
-      std::array<std::byte, 32 * 1024> bytes;
-      const ssize_t count = ::recv(socket_, bytes.data(), bytes.size(), 0);
-      ASSERT_GT(count, 0);
-      ASSERT_TRUE(engine_->received({bytes.data(), static_cast<std::size_t>(count)}));
+      const std::string bytes = socket_.read().value_or("");
+      ASSERT_FALSE(bytes.empty());
+      ASSERT_TRUE(engine_->received(asBytes(bytes)));
     }
   }
   void add(std::string_view body) { ASSERT_TRUE(engine_->write(framed(body).view())); }
   void addGoodbye() { engine_->sendCloseNotify(); }
   void flush() {
     const BytesView bytes = engine_->toSend();
-    ASSERT_EQ(::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL), static_cast<ssize_t>(bytes.size()));
+    ASSERT_TRUE(socket_.send(bytes));
     engine_->sent(bytes.size());
   }
 
  private:
-  int socket_;
+  klamm::test::Socket socket_;
   std::unique_ptr<TlsEngine> engine_;
 };
 
@@ -296,9 +275,9 @@ TEST_F(TlsConnection, SendsBufferedCiphertextBeforeClosing) {
 }
 
 TEST_F(TlsConnection, HandshakeTimesOutAtDeadline) {
-  const SilentPeer peer;
+  const auto silent = klamm::test::Socket::listen();
   const auto connection =
-      net_.connect(peer.at(), client_, options(clientSettings(), TlsRole::Client), Millis(50 * kSlowdown));
+      net_.connect({"127.0.0.1", silent.port()}, client_, options(clientSettings(), TlsRole::Client), Millis(50 * kSlowdown));
   const Error client = client_->waitClosed();
   EXPECT_EQ(client.code(), ErrorCode::RequestTimedOut);
   EXPECT_TRUE(has(client, "timed out waiting for the peer")) << client.message();
