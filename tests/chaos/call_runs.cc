@@ -14,7 +14,7 @@
 #include "base/mutex.h"
 #include "chaos/slow_names.h"
 #include "chaos/watchdog.h"
-#include "support/broker_process.h"
+#include "support/process/broker_process.h"
 #include "support/fault_proxy/fault_proxy.h"
 
 namespace klamm::chaos {

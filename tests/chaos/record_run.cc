@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "chaos/workload.h"
-#include "support/broker_process.h"
+#include "support/process/broker_process.h"
 
 namespace klamm::chaos {
 namespace {

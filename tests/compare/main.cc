@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "compare/runner.h"
-#include "support/broker_process.h"
+#include "support/process/broker_process.h"
 
 namespace {
 

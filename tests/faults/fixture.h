@@ -6,8 +6,7 @@
 #include <klamm/broker/embedded.h>
 #include <klamm/exceptions.h>
 
-#include <csignal>
-#include <cstdio>
+#include <cstdlib>
 #include <fstream>
 #include <future>
 #include <sstream>
@@ -15,35 +14,11 @@
 
 #include "net/transport.h"
 #include "protocol/frame.h"
+#include "support/process/broker_process.h"
 
 namespace klamm::broker {
 
 using namespace std::chrono_literals;
-
-/// Runs `klamm cluster start` with a fault endpoint.
-class ClusterTool {
- public:
-  explicit ClusterTool(int nodes) : nodes_(nodes) {
-    const auto command =
-        fmt::format("echo pid $$; exec timeout 120 \"$KLAMM_BIN/klamm\" cluster start -n {} --fault-port 0", nodes);
-    output_ = ::popen(command.c_str(), "re");
-    for (char line[512]; !printed.contains("bootstrap");) {
-      if (std::fgets(line, sizeof(line), output_) == nullptr) throw std::runtime_error("the cluster did not start");
-      std::string key;
-      std::istringstream(line) >> key >> printed[key];
-    }
-  }
-  ~ClusterTool() {
-    for (int node = 1; node <= nodes_; ++node) RemoteFaults(printed["faults"]).kill(node);  // faster than stopping
-    ::kill(std::stoi(printed["pid"]), SIGTERM);
-    EXPECT_EQ(::pclose(output_), 0);
-  }
-  std::map<std::string, std::string> printed;  ///< maps each line's first word to its second
-
- private:
-  int nodes_;
-  std::FILE* output_;
-};
 
 /// Sends one request on its own connection.
 template <class Request>
@@ -89,15 +64,23 @@ class ClusterTest : public testing::Test {
     loop_->stop();
     thread_.join();
     if (embedded) embedded->kill();
+    if (!tool_ || !tool_->isRunning()) return;
+    // Killing the nodes is faster than stopping them.
+    for (int node = 1; node <= static_cast<int>(ports_.size()); ++node) RemoteFaults(tool_->printed("faults")).kill(node);
+    EXPECT_EQ(tool_->stop(), 0);
   }
 
   void startCluster(int nodes, bool asProcesses = false) {
-    if (asProcesses)
-      tool_.emplace(nodes);
-    else
+    if (asProcesses) {
+      const char* bin = std::getenv("KLAMM_BIN");
+      if (bin == nullptr) throw std::runtime_error("set KLAMM_BIN to the directory that contains klamm");
+      tool_.emplace(klamm::test::BrokerProcessOptions{.program = fmt::format("{}/klamm", bin), .clusterNodes = nodes});
+      tool_->start();
+    } else {
       embedded = Embedded::start({.brokers = nodes, .faultPort = 0});
-    servers = embedded ? embedded->bootstrapServers() : tool_->printed["bootstrap"];
-    remote.emplace(embedded ? embedded->faultUrl() : tool_->printed["faults"]);
+    }
+    servers = embedded ? embedded->bootstrapServers() : tool_->printed("bootstrap");
+    remote.emplace(embedded ? embedded->faultUrl() : tool_->printed("faults"));
     std::istringstream list(servers);
     for (std::string server; std::getline(list, server, ',');) ports_.push_back(portOf(server));
   }
@@ -116,7 +99,7 @@ class ClusterTest : public testing::Test {
   std::string servers;
 
  private:
-  std::optional<ClusterTool> tool_;
+  std::optional<klamm::test::BrokerProcess> tool_;
   std::vector<std::uint16_t> ports_;
   std::unique_ptr<net::Loop> loop_ = net::makeLoop();
   std::unique_ptr<net::Transport> transport_ = net::makeTransport(*loop_);

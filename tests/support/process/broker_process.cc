@@ -1,4 +1,4 @@
-#include "support/broker_process.h"
+#include "support/process/broker_process.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -9,6 +9,7 @@
 #include <csignal>
 #include <fstream>
 #include <iterator>
+#include <sstream>
 #include <stdexcept>
 
 #include "base/clock.h"
@@ -16,13 +17,13 @@
 namespace klamm::test {
 namespace {
 
-constexpr auto kPatience = std::chrono::seconds(30);
+constexpr auto kProcessTimeout = std::chrono::seconds(30);
 
 /// Runs between fork and exec, so it must not take any lock.
 [[noreturn]] void becomeBroker(char* const* arguments, int output, int log) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   ::dup2(output, STDOUT_FILENO);
-  ::dup2(log, STDERR_FILENO);
+  if (log >= 0) ::dup2(log, STDERR_FILENO);
   ::execv(arguments[0], arguments);
   ::_exit(127);
 }
@@ -35,6 +36,8 @@ BrokerProcess::BrokerProcess(BrokerProcessOptions options)
 BrokerProcess::~BrokerProcess() { kill(); }
 
 std::vector<std::string> BrokerProcess::arguments() const {
+  if (options_.clusterNodes > 0)
+    return {options_.program, "cluster", "start", "-n", std::to_string(options_.clusterNodes), "--fault-port", "0"};
   std::vector<std::string> arguments{options_.program};
   const auto set = [&](const std::string& key, const std::string& value) {
     arguments.insert(arguments.end(), {"--override", key + "=" + value});
@@ -50,9 +53,11 @@ std::vector<std::string> BrokerProcess::arguments() const {
 void BrokerProcess::start() {
   int pipe[2];
   if (::pipe2(pipe, O_CLOEXEC) != 0) throw std::runtime_error("no pipe");
-  const Descriptor output(pipe[0]);
+  output_ = Descriptor(pipe[0]);
   Descriptor input(pipe[1]);
-  const Descriptor log(::open((options_.folder + ".log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+  Descriptor log;
+  if (!options_.folder.empty())
+    log = Descriptor(::open((options_.folder + ".log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
   std::vector<std::string> texts = arguments();
   std::vector<char*> pointers;
   for (std::string& text : texts) pointers.push_back(text.data());
@@ -61,28 +66,27 @@ void BrokerProcess::start() {
   if (pid_ < 0) throw std::runtime_error("no fork");
   if (pid_ == 0) becomeBroker(pointers.data(), input.get(), log.get());
   input.close();
-  waitReady(output);
+  waitReady();
 }
 
-void BrokerProcess::waitReady(const Descriptor& output) {
-  std::string line;
-  const TimePoint deadline = systemClock().now() + kPatience;
-  while (line.find('\n') == std::string::npos) {
-    pollfd poll{output.get(), POLLIN, 0};
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - systemClock().now());
-    char room[256];
-    const ssize_t got = left.count() > 0 && ::poll(&poll, 1, static_cast<int>(left.count())) == 1
-                            ? ::read(output.get(), room, sizeof room)
-                            : -1;
+void BrokerProcess::waitReady() {
+  const TimePoint deadline = systemClock().now() + kProcessTimeout;
+  const bool isCluster = options_.clusterNodes > 0;
+  printed_.clear();
+  for (std::string line; !printed_.contains(isCluster ? "bootstrap" : "ready");) {
+    char next = 0;
+    const ssize_t got = output_.waitFor(POLLIN, deadline - systemClock().now()) ? ::read(output_.get(), &next, 1) : -1;
     if (got <= 0) {
-      const bool ended = got == 0;
       kill();
-      throw std::runtime_error(
-          (ended ? "klamm-broker exited during startup:\n" : "klamm-broker was not ready in time:\n") + lastLines());
+      const char* what = got == 0 ? " exited during startup:\n" : " was not ready in time:\n";
+      throw std::runtime_error(options_.program + what + lastLines());
     }
-    line.append(room, static_cast<std::size_t>(got));
+    line += next;
+    if (next != '\n') continue;
+    if (!isCluster && !line.starts_with("ready ")) throw std::runtime_error("unexpected output from klamm-broker: " + line);
+    std::string key;
+    std::istringstream(std::exchange(line, {})) >> key >> printed_[key];
   }
-  if (line.rfind("ready ", 0) != 0) throw std::runtime_error("unexpected output from klamm-broker: " + line);
 }
 
 std::string BrokerProcess::lastLines() const {
@@ -107,7 +111,7 @@ void BrokerProcess::kill() {
 int BrokerProcess::stop() {
   if (pid_ <= 0) return 0;
   ::kill(pid_, SIGTERM);
-  const TimePoint deadline = systemClock().now() + kPatience;
+  const TimePoint deadline = systemClock().now() + kProcessTimeout;
   for (siginfo_t info{}; systemClock().now() < deadline; ::usleep(5'000)) {
     info.si_pid = 0;
     if (::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == pid_)

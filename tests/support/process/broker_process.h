@@ -1,9 +1,10 @@
 #pragma once
-// Runs klamm-broker as a separate process that a test can kill.
+// Runs klamm-broker, or a cluster of them, in separate processes that a test can kill.
 
 #include <sys/types.h>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,9 @@ struct BrokerProcessOptions {
   /// The advertised address. If empty, the broker advertises its own port.
   std::string advertised = {};
   std::vector<std::pair<std::string, std::string>> config = {};
+  /// If set, `program` is klamm, and its `cluster start` launches this many nodes and a fault endpoint. The tool
+  /// chooses the ports, directories and configuration; see printed().
+  int clusterNodes = 0;
 };
 
 /// Initially stopped. The port is chosen once and stays reserved between starts. Threading: one thread at a time.
@@ -38,10 +42,12 @@ class BrokerProcess {
   int stop();
   [[nodiscard]] bool isRunning() const noexcept { return pid_ > 0; }
   [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
+  /// Returns the word that followed `key` at the start of a line during startup, such as a cluster's "bootstrap".
+  [[nodiscard]] const std::string& printed(const std::string& key) const { return printed_.at(key); }
 
  private:
   [[nodiscard]] std::vector<std::string> arguments() const;
-  void waitReady(const Descriptor& output);
+  void waitReady();
   [[nodiscard]] std::string lastLines() const;
   [[nodiscard]] int reap();
 
@@ -49,6 +55,8 @@ class BrokerProcess {
   const Socket reservation_;
   const std::uint16_t port_;
   pid_t pid_ = -1;
+  Descriptor output_;  ///< stays open, because the process may print more
+  std::map<std::string, std::string> printed_;
 };
 
 }  // namespace klamm::test
