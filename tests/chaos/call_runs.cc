@@ -59,6 +59,11 @@ class ProxiedBroker final : public CallWorld {
   test::BrokerProcess broker_;
 };
 
+/// Returns the command that repeats the case.
+std::string commandFor(const CallCase& one) {
+  return fmt::format("./dev stress chaos-calls --runs 1 --seed {}{}", one.seed, one.planted == Planted::Nothing ? "" : " --mutants");
+}
+
 /// State shared by the workers. Threading: any thread.
 class Board {
  public:
@@ -70,14 +75,14 @@ class Board {
     late_.push_back(report.late);
     pairs_.insert(pairOf(one));
     if (one.planted != Planted::Nothing)
-      addPlanted(one, report);
+      addMutant(one, report);
     else if (!report.failures.empty()) {
       ++report_.bad;
       for (const std::string& failure : report.failures)
         options_.say(fmt::format("BAD seed {}: {}: {}", one.seed, one.toString(), failure));
-      options_.say(fmt::format("    again: ./dev chaos calls --cases 1 --seed {}", one.seed));
+      options_.say("    again: " + commandFor(one));
     }
-    if (late_.size() % 50 == 0) options_.say(fmt::format("[{}/{}] {} bad", late_.size(), options_.cases, report_.bad));
+    if (late_.size() % 50 == 0) options_.say(fmt::format("[{}/{}] {} bad", late_.size(), options_.runs, report_.bad));
   }
   void failure(const std::string& what) {
     const MutexLock lock(mutex_);
@@ -96,14 +101,14 @@ class Board {
   }
 
  private:
-  void addPlanted(const CallCase& one, const CaseReport& report) KLAMM_REQUIRES(mutex_) {
+  void addMutant(const CallCase& one, const CaseReport& report) KLAMM_REQUIRES(mutex_) {
     const auto kind = static_cast<std::size_t>(one.client);
-    ++report_.plantedIn[kind];
+    ++report_.mutantsIn[kind];
     if (!report.failures.empty()) ++report_.foundIn[kind];
     // A producer with nothing to send closes immediately, regardless of the timeout.
     else if (one.client != ClientKind::Producer) {
       ++report_.bad;
-      options_.say(fmt::format("MISSED seed {}: {}", one.seed, one.toString()));
+      options_.say(fmt::format("MISSED seed {}: {}\n    again: {}", one.seed, one.toString(), commandFor(one)));
     }
   }
 
@@ -116,7 +121,7 @@ class Board {
 };
 
 /// Breaks wakeup() or close(), and shortens the timeouts so that the defect shows within seconds.
-void plant(CallCase& one) {
+void mutate(CallCase& one) {
   one.interrupted = true;
   one.planted = one.client == ClientKind::Consumer ? Planted::LostWakeup : Planted::LateClose;
   if (one.client == ClientKind::Producer) {  // a slow close() shows only while it waits for a response
@@ -130,12 +135,11 @@ void plant(CallCase& one) {
 void work(const CallRunsOptions& options, int number, Board& board) {
   try {
     ProxiedBroker world(options.brokerProgram, fmt::format("{}/calls-{}", options.folder, number));
-    for (std::uint64_t n = board.nextCase(); n < options.cases; n = board.nextCase()) {
+    for (std::uint64_t n = board.nextCase(); n < options.runs; n = board.nextCase()) {
       CallCase one = caseOf(options.seed + n);
-      if (options.planted) plant(one);
+      if (options.mutants) mutate(one);
       const Watchdog watchdog(std::chrono::minutes(3),
-                              fmt::format("seed {} hangs: {}; again: ./dev chaos calls --cases 1 --seed {}", one.seed,
-                                          one.toString(), one.seed));
+                              fmt::format("seed {} hangs: {}; again: {}", one.seed, one.toString(), commandFor(one)));
       board.add(one, runCase(one, world));
     }
   } catch (const std::exception& error) {
@@ -149,7 +153,7 @@ CallRunsReport runCalls(const CallRunsOptions& options) {
   Board board(options);
   std::vector<std::thread> workers;
   const auto count =
-      static_cast<int>(std::min<std::uint64_t>(options.cases, static_cast<std::uint64_t>(options.workers)));
+      static_cast<int>(std::min<std::uint64_t>(options.runs, static_cast<std::uint64_t>(options.jobs)));
   for (int number = 0; number < count; ++number) workers.emplace_back([&, number] { work(options, number, board); });
   for (std::thread& worker : workers) worker.join();
   const CallRunsReport report = board.report();

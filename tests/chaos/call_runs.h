@@ -11,10 +11,10 @@
 namespace klamm::chaos {
 
 struct CallRunsOptions {
-  std::uint64_t cases = 1000;
+  std::uint64_t runs = 1000;
   std::uint64_t seed = 1;  ///< seed of the first case
-  int workers = 6;         ///< may exceed the core count, because cases mostly wait
-  bool planted = false;    ///< interrupts every case and plants a defect that it must detect
+  int jobs = 6;         ///< may exceed the core count, because cases mostly wait
+  bool mutants = false;    ///< interrupts every case and gives it a mutant to detect
   std::string brokerProgram = {};
   std::string folder = {};
   std::function<void(const std::string&)> say = {};  ///< prints one line of progress or failure
@@ -22,11 +22,11 @@ struct CallRunsOptions {
 
 /// Threading: value type.
 struct CallRunsReport {
-  std::uint64_t bad = 0;                     ///< with `planted`: cases that missed a defect that should always show
+  std::uint64_t bad = 0;                     ///< with `mutants`: cases that missed a mutant that should always show
   std::size_t pairs = 0;                     ///< number of (call, weather) pairs covered
   Millis latest{0};                          ///< the largest overrun of any timeout
   Millis late99{0};                          ///< the 99th percentile of the overruns
-  std::array<std::uint64_t, 3> plantedIn{};  ///< cases by ClientKind
+  std::array<std::uint64_t, 3> mutantsIn{};  ///< cases by ClientKind
   std::array<std::uint64_t, 3> foundIn{};
 };
 

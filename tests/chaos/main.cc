@@ -1,4 +1,4 @@
-// klamm-chaos: seeded faults against client and broker; the long form of the chaos tests.
+// klamm-chaos: seeded faults against client and broker.
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -25,14 +25,13 @@ using klamm::systemClock;
 struct Arguments {
   std::string broker = {};
   std::string folder = {};
-  std::string what = {};  ///< empty: all
   std::string bootstrap = "localhost:9092";
   std::int16_t replicationFactor = 3;
   std::uint64_t runs = 100;
-  std::uint64_t cases = 1000;
   std::uint64_t seed = 1;
+  int jobs = klamm::chaos::CallRunsOptions().jobs;
   bool verbose = false;
-  bool planted = false;
+  bool mutants = false;
 };
 
 /// This many consecutive seeds cover every kind of network fault; see planOf().
@@ -66,7 +65,7 @@ int records(const Arguments& arguments) {
     if (arguments.verbose) say(fmt::format("  seed {}: {}", seed, plan.toString()));
     const klamm::chaos::Watchdog watchdog(
         std::chrono::minutes(6),
-        fmt::format("seed {} hangs; again: ./dev chaos records --runs 1 --seed {}", seed, seed));
+        fmt::format("seed {} hangs; again: ./dev stress chaos-records --runs 1 --seed {}", seed, seed));
     const std::string folder = fmt::format("{}/seed-{}", arguments.folder, seed);
     const auto report = klamm::chaos::runRecords(plan, arguments.broker, folder);
     say(
@@ -82,15 +81,15 @@ int records(const Arguments& arguments) {
     if (report.isGood()) continue;
     bad.push_back(seed);
     reportProblems(report);
-    say(fmt::format("    plan: {}\n    data and log: {}\n    again: ./dev chaos records --runs 1 --seed {}",
+    say(fmt::format("    plan: {}\n    data and log: {}\n    again: ./dev stress chaos-records --runs 1 --seed {}",
                     plan.toString(), folder, seed));
   }
   say(fmt::format(
-      "chaos records: {} runs from seed {}, {} kills, {} cuts, {} resets, {} records acknowledged: {} runs with lost, "
+      "chaos-records: {} runs from seed {}, {} kills, {} cuts, {} resets, {} records acknowledged: {} runs with lost, "
       "duplicated, reordered or invented records or a hang, {:.0f} s",
       arguments.runs, arguments.seed, kills, faults.cuts, faults.resets, acked, bad.size(), secondsSince(start)));
   const bool tooCalm = kills == 0 || (arguments.runs >= kAllFaults && (faults.cuts == 0 || faults.resets == 0));
-  if (tooCalm) say("    BAD: so many runs without a kill, a cut or a reset prove nothing");
+  if (tooCalm) say("    BAD: the runs injected no kill, no cut or no reset, so they prove nothing");
   return bad.empty() && !tooCalm ? 0 : 1;
 }
 
@@ -105,10 +104,10 @@ void reportCounts(const klamm::chaos::RunReport& report) {
   say(line);
 }
 
-/// Prints the reader's positions for each line of standard input. Prints the verdict when the input ends.
+/// Prints the reader's positions for each line of standard input. Prints the result when the input ends.
 int load(const Arguments& arguments) {
   auto plan = klamm::chaos::loadPlanOf(arguments.seed);
-  plan.leaderAcksOnly = arguments.planted;
+  plan.leaderAcksOnly = arguments.mutants;
   std::filesystem::create_directories(arguments.folder);
   klamm::chaos::RunLog log(plan, arguments.folder + "/clients.log");
   createTopic(plan, arguments.bootstrap, arguments.replicationFactor);
@@ -128,11 +127,11 @@ int load(const Arguments& arguments) {
 }
 
 /// Lost wakeups and a slow admin close() show in every case. A slow producer close() shows only with unsent records.
-int planted(const klamm::chaos::CallRunsReport& report) {
-  const auto& [producers, consumers, admins] = report.plantedIn;
+int reportMutants(const klamm::chaos::CallRunsReport& report) {
+  const auto& [producers, consumers, admins] = report.mutantsIn;
   const auto& [producersFound, consumersFound, adminsFound] = report.foundIn;
   say(
-      fmt::format("chaos calls, planted: lost wakeups found in {} of {} cases, late closes in {} of {} of the producer "
+      fmt::format("chaos-calls, mutants: lost wakeups found in {} of {} runs, late closes in {} of {} of the producer "
                   "and {} of {} of the admin client",
                   consumersFound, consumers, producersFound, producers, adminsFound, admins));
   return report.bad == 0 && producersFound > 0 && consumersFound > 0 && adminsFound > 0 ? 0 : 1;
@@ -140,17 +139,18 @@ int planted(const klamm::chaos::CallRunsReport& report) {
 
 int calls(const Arguments& arguments) {
   const auto start = systemClock().now();
-  const auto report = klamm::chaos::runCalls({.cases = arguments.cases,
+  const auto report = klamm::chaos::runCalls({.runs = arguments.runs,
                                               .seed = arguments.seed,
-                                              .planted = arguments.planted,
+                                              .jobs = arguments.jobs,
+.mutants = arguments.mutants,
                                               .brokerProgram = arguments.broker,
                                               .folder = arguments.folder,
                                               .say = say});
-  if (arguments.planted) return planted(report);
+  if (arguments.mutants) return reportMutants(report);
   say(fmt::format(
-      "chaos calls: {} cases from seed {}, {} of {} pairs of call and broker state: {} calls or closes too late "
+      "chaos-calls: {} runs from seed {}, {} of {} pairs of call and broker condition: {} calls or closes too late "
       "or with a wrong end; beyond their limits at most {} ms, 99 % at most {} ms; {:.0f} s",
-      arguments.cases, arguments.seed, report.pairs, klamm::chaos::pairCount(), report.bad, report.latest.count(),
+      arguments.runs, arguments.seed, report.pairs, klamm::chaos::pairCount(), report.bad, report.latest.count(),
       report.late99.count(), secondsSince(start)));
   return report.bad == 0 ? 0 : 1;
 }
@@ -162,29 +162,33 @@ int main(int argc, char** argv) {
   arguments.broker = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "klamm-broker").string();
   arguments.folder = (std::filesystem::temp_directory_path() / fmt::format("klamm-chaos-{}", ::getpid())).string();
   CLI::App app("Seeded faults against client and broker.", "klamm-chaos");
-  app.add_option(
-         "what", arguments.what,
-         "records: produce and consume through the fault proxy, the broker killed meanwhile; then everything is read "
-         "back and judged\n"
-         "calls: close and wakeup under every call that may block, the broker up, down, silent or slow to be found\n"
-         "load: only the clients and the check, on a running cluster, until standard input ends\n"
-         "default: records and calls")
-      ->check(CLI::IsMember({"records", "calls", "load"}));
-  app.add_option("--bootstrap-server", arguments.bootstrap, "load: the cluster (localhost:9092)");
-  app.add_option("--replication-factor", arguments.replicationFactor, "load: the topic's replication factor (3)");
-  app.add_option("--runs", arguments.runs, "runs of records (100)");
-  app.add_option("--cases", arguments.cases, "cases of calls (1000)");
-  app.add_option("--seed", arguments.seed, "seed of the first run and the first case (1)");
-  app.add_option("--broker", arguments.broker, "path of klamm-broker");
-  app.add_option("--folder", arguments.folder, "directory for broker data; failed runs are kept there");
-  app.add_flag("--planted", arguments.planted,
-               "calls: a defect is planted in every case and must be found; load: acks=1");
-  app.add_flag("--verbose", arguments.verbose, "print each run's plan before it begins");
+  app.require_subcommand(1);
+  CLI::App* recordsMode = app.add_subcommand(
+      "records", "Produces and consumes through the fault proxy while the broker is killed, then checks every record.");
+  CLI::App* callsMode = app.add_subcommand(
+      "calls", "Interrupts every blocking call with close or wakeup, while the broker is up, down, silent or slow.");
+  CLI::App* loadMode =
+      app.add_subcommand("load", "Runs the clients and the checker on a running cluster until standard input ends.");
+  for (CLI::App* mode : {recordsMode, callsMode, loadMode}) {
+    mode->add_option("--seed", arguments.seed, "the first seed (1)");
+    mode->add_option("--folder", arguments.folder, "directory for data and logs; failed runs are kept there");
+    if (mode != loadMode) mode->add_option("--broker", arguments.broker, "path of klamm-broker");
+  }
+  recordsMode->add_option("--runs", arguments.runs, "number of runs (100)");
+  recordsMode->add_option("--jobs", "must be 1")->check([](const std::string& jobs) {
+    return std::string(jobs == "1" ? "" : "must be 1, because these runs cannot run in parallel");
+  });
+  recordsMode->add_flag("--verbose", arguments.verbose, "print each run's plan before it begins");
+  callsMode->preparse_callback([&](std::size_t) { arguments.runs = 1000; });
+  callsMode->add_option("--runs", arguments.runs, "number of runs, each with one call (1000)");
+  callsMode->add_option("--jobs", arguments.jobs, "number of runs at once (6)")->check(CLI::Range(1, 1000));
+  callsMode->add_flag("--mutants", arguments.mutants, "break close or wakeup in every run, and expect to detect it");
+  loadMode->add_option("--bootstrap-server", arguments.bootstrap, "the cluster (localhost:9092)");
+  loadMode->add_option("--replication-factor", arguments.replicationFactor, "the topic's replication factor (3)");
+  loadMode->add_flag("--mutants", arguments.mutants, "produce with acks=1, so that a change of leader loses records");
   CLI11_PARSE(app, argc, argv);
-  if (arguments.what == "load") return load(arguments);
-  int result = 0;
-  if (arguments.what != "calls") result = records(arguments);
-  if (arguments.what != "records") result = std::max(result, calls(arguments));
+  if (loadMode->parsed()) return load(arguments);
+  const int result = recordsMode->parsed() ? records(arguments) : calls(arguments);
   std::error_code ignored;
   std::filesystem::remove(arguments.folder, ignored);  // only when it is empty
   return result;

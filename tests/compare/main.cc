@@ -88,7 +88,7 @@ void reportDifference(const Suite& suite, const std::vector<Step>& steps, const 
                   difference.step == difference.during ? "" : fmt::format(", after step {}", difference.during + 1)));
   say("  klamm-broker: " + difference.ours);
   say("  Apache Kafka: " + difference.kafkas);
-  say(fmt::format("again: ./dev compare {} --runs 1 --seed {}\n", suite.name, seed));
+  say(fmt::format("again: ./dev stress differential {} --runs 1 --seed {}\n", suite.name, seed));
 }
 
 /// Returns how many runs found a difference.
@@ -165,6 +165,9 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember({"groups", "sessions", "times"}));
   app.add_option("--runs", arguments.runs, "sequences of each kind (300)");
   app.add_option("--seed", arguments.seed, "seed of the first sequence (1)");
+  app.add_option("--jobs", "must be 1")->check([](const std::string& jobs) {
+    return std::string(jobs == "1" ? "" : "must be 1, because all sequences share the two brokers");
+  });
   app.add_option("--most", arguments.most, "stop after this many differences of one kind (10)");
   app.add_option("--set", arguments.settings, "KEY=VALUE in klamm-broker's configuration, to see what it changes");
   app.add_option("--broker", arguments.broker, "path of klamm-broker");
