@@ -101,13 +101,13 @@ const std::vector<std::string>& adminCalls() {
 }
 
 void runAdminCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
-  Admin admin({{"bootstrap.servers", world.bootstrap(one.weather)},
+  Admin admin({{"bootstrap.servers", world.bootstrap(one.condition)},
                {"request.timeout.ms", std::to_string(one.requestTimeout().count())}});
   if (one.prepared) (void)admin.listTopics({.timeout = 60s}).get();
-  world.setWeather(one.weather, false);
+  world.setCondition(one.condition, false);
   CaseNotes closing(one.slack);
   const auto close = [&] {
-    if (one.planted == Planted::LateClose) std::this_thread::sleep_for(one.patience);
+    if (one.mutant == Mutant::LateClose) std::this_thread::sleep_for(one.longTimeout);
     admin.close();
   };
   {

@@ -13,8 +13,8 @@
 namespace klamm::chaos {
 namespace {
 
-constexpr std::array<std::string_view, 8> kWeathers{"up",        "slow",      "down",        "silent",
-                                                    "slow name", "goes down", "goes silent", "comes back"};
+constexpr std::array<std::string_view, 8> kConditions{"up",        "slow",      "down",        "silent",
+                                                      "slow name", "goes down", "goes silent", "comes back"};
 constexpr std::array<std::string_view, 3> kClients{"producer", "consumer", "admin"};
 
 const std::vector<std::string>& callsOf(ClientKind client) {
@@ -38,7 +38,7 @@ Millis upTo(Random& random, std::uint64_t maximum) {
 }  // namespace
 
 std::size_t pairCount() {
-  return (producerCalls().size() + consumerCalls().size() + adminCalls().size()) * kWeathers.size();
+  return (producerCalls().size() + consumerCalls().size() + adminCalls().size()) * kConditions.size();
 }
 
 std::size_t pairOf(const CallCase& one) {
@@ -47,7 +47,7 @@ std::size_t pairOf(const CallCase& one) {
     if (kind == one.client) break;
     call += callsOf(kind).size();
   }
-  return call * kWeathers.size() + static_cast<std::size_t>(one.weather);
+  return call * kConditions.size() + static_cast<std::size_t>(one.condition);
 }
 
 CallCase caseOf(std::uint64_t seed) {
@@ -59,19 +59,19 @@ CallCase caseOf(std::uint64_t seed) {
   std::uint64_t step = 37;
   while (std::gcd(step, pairCount()) != 1) ++step;
   const auto pair = static_cast<std::size_t>(seed % pairCount() * step % pairCount());
-  one.weather = static_cast<Weather>(pair % kWeathers.size());
-  one.call = pair / kWeathers.size();
+  one.condition = static_cast<BrokerCondition>(pair % kConditions.size());
+  one.call = pair / kConditions.size();
   for (const ClientKind kind : kKinds) {
     one.client = kind;
     if (one.call < callsOf(kind).size()) break;
     one.call -= callsOf(kind).size();
   }
-  one.prepared = one.weather != Weather::SlowName && random->below(2) == 0;
+  one.prepared = one.condition != BrokerCondition::SlowName && random->below(2) == 0;
   one.inGroup = random->below(2) == 0;
   one.limit = Millis(100) + upTo(*random, 1400);
   one.interrupted = random->below(3) != 0;
   one.interruptAfter = random->below(5) == 0 ? Millis(0) : upTo(*random, 600);
-  one.weatherAfter = upTo(*random, 400);
+  one.changeAfter = upTo(*random, 400);
   one.closeLimit = random->below(4) == 0 ? Millis(0) : upTo(*random, 800);
   one.wakeupInClose = random->below(2) == 0;
   one.longRequests = random->below(2) == 0;
@@ -80,14 +80,14 @@ CallCase caseOf(std::uint64_t seed) {
 
 std::string CallCase::toString() const {
   std::string text = fmt::format("{} {} within {} ms, broker {}{}{}", kClients[static_cast<std::size_t>(client)],
-                                 callsOf(client)[call], given().count(), kWeathers[static_cast<std::size_t>(weather)],
-                                 prepared ? ", connected before" : "",
+                                 callsOf(client)[call], given().count(),
+                                 kConditions[static_cast<std::size_t>(condition)], prepared ? ", connected before" : "",
                                  client == ClientKind::Consumer && inGroup ? ", in a group" : "");
   if (client != ClientKind::Producer) text += fmt::format(", request.timeout.ms={}", requestTimeout().count());
   if (interrupted)
     text +=
         fmt::format(", {} after {} ms", client == ClientKind::Consumer ? "wakeup" : "close", interruptAfter.count());
-  if (weather >= Weather::GoesDown) text += fmt::format(", weather after {} ms", weatherAfter.count());
+  if (condition >= BrokerCondition::GoesDown) text += fmt::format(", change after {} ms", changeAfter.count());
   return text + fmt::format(", close({}){}", closeLimit.count(),
                             client == ClientKind::Consumer && wakeupInClose ? " with a wakeup" : "");
 }
@@ -115,7 +115,7 @@ void CaseNotes::add(CaseReport other) {
 CaseReport runCase(const CallCase& one, CallWorld& world) {
   CaseNotes notes(one.slack);
   try {
-    world.setWeather(Weather::Up, false);
+    world.setCondition(BrokerCondition::Up, false);
     switch (one.client) {
       case ClientKind::Producer:
         runProducerCase(one, world, notes);

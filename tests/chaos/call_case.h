@@ -1,6 +1,6 @@
 #pragma once
-// A test case that checks that a call returns in time. It consists of a blocking call, the broker's condition (the
-// weather), and an interruption.
+// A test case that checks that a call returns in time. It consists of a blocking call, the broker's condition, and an
+// interruption.
 
 #include <cstdint>
 #include <functional>
@@ -12,7 +12,7 @@
 namespace klamm::chaos {
 
 /// The broker's condition during the call.
-enum class Weather : std::uint8_t {
+enum class BrokerCondition : std::uint8_t {
   Up,
   Slow,        ///< every byte is delayed by about 30 ms
   Down,        ///< connects are refused
@@ -26,7 +26,7 @@ enum class Weather : std::uint8_t {
 enum class ClientKind : std::uint8_t { Producer, Consumer, Admin };
 
 /// A deliberate defect that the cases must find. This tests the cases themselves.
-enum class Planted : std::uint8_t {
+enum class Mutant : std::uint8_t {
   Nothing,
   LostWakeup,  ///< wakeup() does nothing
   LateClose,   ///< close() takes as long as the timeout of the concurrent calls
@@ -35,40 +35,40 @@ enum class Planted : std::uint8_t {
 /// How far a call may exceed its timeout before it counts as late. A loaded machine can stall for seconds.
 inline constexpr Millis kCallSlack{10'000};
 /// An interrupted call uses this value for all its timeouts, so that only the interruption can end it in time.
-inline constexpr Millis kPatience{40'000};
+inline constexpr Millis kLongTimeout{40'000};
 
 /// Threading: value type.
 struct CallCase {
   std::uint64_t seed = 0;
   ClientKind client = {};
   std::size_t call = 0;  ///< index into that client's calls
-  Weather weather = {};
-  bool prepared = false;  ///< the client was connected, and a consumer had its partitions, before the weather changed
-  bool inGroup = false;   ///< the consumer subscribes instead of calling assign()
-  Millis limit{0};        ///< timeout for an uninterrupted call, passed as an argument or configured
+  BrokerCondition condition = {};
+  bool prepared = false;       ///< the client was connected, and a consumer had its partitions, before the fault
+  bool inGroup = false;        ///< the consumer subscribes instead of calling assign()
+  Millis limit{0};             ///< timeout for an uninterrupted call, passed as an argument or configured
   bool interrupted = false;    ///< close() by another thread (producer, admin), wakeup() (consumer)
   Millis interruptAfter{0};    ///< 0 interrupts before the call, which must then return at once
-  Millis weatherAfter{0};      ///< when the broker goes down, falls silent or comes back
+  Millis changeAfter{0};       ///< when the broker goes down, falls silent or comes back
   Millis closeLimit{0};        ///< timeout of the close() that interrupts or follows the call
   bool wakeupInClose = false;  ///< a consumer's close() must tolerate this
   bool longRequests = false;   ///< request.timeout.ms is huge, so the call's own timeout must end it
-  Planted planted = {};        ///< set only when testing the cases themselves
-  Millis patience = kPatience;
+  Mutant mutant = {};          ///< set only when testing the cases themselves
+  Millis longTimeout = kLongTimeout;
   Millis slack = kCallSlack;
 
   /// Returns the timeout to pass to the call.
-  [[nodiscard]] Millis given() const noexcept { return interrupted ? patience : limit; }
+  [[nodiscard]] Millis given() const noexcept { return interrupted ? longTimeout : limit; }
   /// Returns request.timeout.ms for a consumer or admin client. A client that is warmed up first (`prepared`) must be
   /// able to connect even if the machine stalls for seconds.
   [[nodiscard]] Millis requestTimeout() const noexcept {
-    return interrupted || longRequests ? patience : Millis(prepared ? 5000 : 400);
+    return interrupted || longRequests ? longTimeout : Millis(prepared ? 5000 : 400);
   }
   /// Returns the time within which the call must end, regardless of its timeout.
   [[nodiscard]] Millis allowed() const noexcept;
   [[nodiscard]] std::string toString() const;
 };
 
-/// Any pairCount() consecutive seeds cover each pair of call and weather once. Everything else is random.
+/// Any pairCount() consecutive seeds cover each pair of call and broker condition once. Everything else is random.
 [[nodiscard]] CallCase caseOf(std::uint64_t seed);
 [[nodiscard]] std::size_t pairCount();
 /// Returns the index of the case's pair, below pairCount().
@@ -84,10 +84,10 @@ struct CaseReport {
 class CallWorld {
  public:
   virtual ~CallWorld() = default;
-  /// Returns bootstrap.servers. With Weather::SlowName, the name resolves slowly.
-  [[nodiscard]] virtual std::string bootstrap(Weather weather) const = 0;
-  /// Applies the initial state of the weather or, if `changed` is set, its later state.
-  virtual void setWeather(Weather weather, bool changed) = 0;
+  /// Returns bootstrap.servers. With BrokerCondition::SlowName, the name resolves slowly.
+  [[nodiscard]] virtual std::string bootstrap(BrokerCondition condition) const = 0;
+  /// Applies the initial state of the condition or, if `changed` is set, its later state.
+  virtual void setCondition(BrokerCondition condition, bool changed) = 0;
 };
 
 /// Notes what one thread of a case found. Threading: one thread.

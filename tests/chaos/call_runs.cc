@@ -14,8 +14,8 @@
 #include "base/mutex.h"
 #include "chaos/slow_names.h"
 #include "chaos/watchdog.h"
-#include "support/process/broker_process.h"
 #include "support/fault_proxy/fault_proxy.h"
+#include "support/process/broker_process.h"
 
 namespace klamm::chaos {
 namespace {
@@ -42,15 +42,17 @@ class ProxiedBroker final : public CallWorld {
     producer.flush();
   }
 
-  std::string bootstrap(Weather weather) const override {
-    return weather == Weather::SlowName ? fmt::format("10000{}:{}", kSlowNames, proxy_.port()) : proxy_.address();
+  std::string bootstrap(BrokerCondition condition) const override {
+    return condition == BrokerCondition::SlowName ? fmt::format("10000{}:{}", kSlowNames, proxy_.port())
+                                                  : proxy_.address();
   }
-  void setWeather(Weather weather, bool changed) override {
-    using enum Weather;
-    const bool down = weather == Down || (weather == GoesDown && changed);
-    const bool silent = weather == Silent || (weather == GoesSilent && changed) || (weather == ComesBack && !changed);
-    proxy_.setProfile(weather == Slow ? test::FaultProfile{.delay = Millis(20), .jitter = Millis(20)}
-                                      : test::FaultProfile{});
+  void setCondition(BrokerCondition condition, bool changed) override {
+    using enum BrokerCondition;
+    const bool down = condition == Down || (condition == GoesDown && changed);
+    const bool silent =
+        condition == Silent || (condition == GoesSilent && changed) || (condition == ComesBack && !changed);
+    proxy_.setProfile(condition == Slow ? test::FaultProfile{.delay = Millis(20), .jitter = Millis(20)}
+                                        : test::FaultProfile{});
     proxy_.setMode(down ? FaultProxy::Mode::Refusing : silent ? FaultProxy::Mode::Silent : FaultProxy::Mode::Passing);
   }
 
@@ -61,7 +63,8 @@ class ProxiedBroker final : public CallWorld {
 
 /// Returns the command that repeats the case.
 std::string commandFor(const CallCase& one) {
-  return fmt::format("./dev stress chaos-calls --runs 1 --seed {}{}", one.seed, one.planted == Planted::Nothing ? "" : " --mutants");
+  return fmt::format("./dev stress chaos-calls --runs 1 --seed {}{}", one.seed,
+                     one.mutant == Mutant::Nothing ? "" : " --mutants");
 }
 
 /// State shared by the workers. Threading: any thread.
@@ -74,7 +77,7 @@ class Board {
     const MutexLock lock(mutex_);
     late_.push_back(report.late);
     pairs_.insert(pairOf(one));
-    if (one.planted != Planted::Nothing)
+    if (one.mutant != Mutant::Nothing)
       addMutant(one, report);
     else if (!report.failures.empty()) {
       ++report_.bad;
@@ -123,12 +126,12 @@ class Board {
 /// Breaks wakeup() or close(), and shortens the timeouts so that the defect shows within seconds.
 void mutate(CallCase& one) {
   one.interrupted = true;
-  one.planted = one.client == ClientKind::Consumer ? Planted::LostWakeup : Planted::LateClose;
+  one.mutant = one.client == ClientKind::Consumer ? Mutant::LostWakeup : Mutant::LateClose;
   if (one.client == ClientKind::Producer) {  // a slow close() shows only while it waits for a response
-    one.weather = Weather::Silent;
+    one.condition = BrokerCondition::Silent;
     one.prepared = true;
   }
-  one.patience = Millis(4000);
+  one.longTimeout = Millis(4000);
   one.slack = Millis(1500);
 }
 
@@ -152,8 +155,7 @@ void work(const CallRunsOptions& options, int number, Board& board) {
 CallRunsReport runCalls(const CallRunsOptions& options) {
   Board board(options);
   std::vector<std::thread> workers;
-  const auto count =
-      static_cast<int>(std::min<std::uint64_t>(options.runs, static_cast<std::uint64_t>(options.jobs)));
+  const auto count = static_cast<int>(std::min<std::uint64_t>(options.runs, static_cast<std::uint64_t>(options.jobs)));
   for (int number = 0; number < count; ++number) workers.emplace_back([&, number] { work(options, number, board); });
   for (std::thread& worker : workers) worker.join();
   const CallRunsReport report = board.report();

@@ -13,7 +13,7 @@ namespace klamm::chaos {
 struct CallRunsOptions {
   std::uint64_t runs = 1000;
   std::uint64_t seed = 1;  ///< seed of the first case
-  int jobs = 6;         ///< may exceed the core count, because cases mostly wait
+  int jobs = 6;            ///< may exceed the core count, because cases mostly wait
   bool mutants = false;    ///< interrupts every case and gives it a mutant to detect
   std::string brokerProgram = {};
   std::string folder = {};
@@ -23,7 +23,7 @@ struct CallRunsOptions {
 /// Threading: value type.
 struct CallRunsReport {
   std::uint64_t bad = 0;                     ///< with `mutants`: cases that missed a mutant that should always show
-  std::size_t pairs = 0;                     ///< number of (call, weather) pairs covered
+  std::size_t pairs = 0;                     ///< number of (call, broker condition) pairs covered
   Millis latest{0};                          ///< the largest overrun of any timeout
   Millis late99{0};                          ///< the 99th percentile of the overruns
   std::array<std::uint64_t, 3> mutantsIn{};  ///< cases by ClientKind

@@ -78,7 +78,7 @@ const std::vector<Call>& calls() {
 }
 
 Config configOf(const CallCase& one, const CallWorld& world) {
-  Config config{{"bootstrap.servers", world.bootstrap(one.weather)},
+  Config config{{"bootstrap.servers", world.bootstrap(one.condition)},
                 {"auto.offset.reset", "earliest"},
                 {"request.timeout.ms", std::to_string(one.requestTimeout().count())},
                 {"session.timeout.ms", "6000"},
@@ -172,11 +172,11 @@ void runConsumerCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
   else
     consumer.assign(both());
   if (one.prepared) prepare(consumer);
-  world.setWeather(one.weather, false);
+  world.setCondition(one.condition, false);
   bool woken = false;
   {
     const Interrupter beside(one, world, [&] {
-      if (one.planted != Planted::LostWakeup) consumer.wakeup();
+      if (one.mutant != Mutant::LostWakeup) consumer.wakeup();
     });
     if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
     notes.timed(calls()[one.call].name, one.allowed(), [&] { woken = runCall(one, consumer, notes); });

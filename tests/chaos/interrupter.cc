@@ -8,11 +8,11 @@ Interrupter::Interrupter(const CallCase& one, CallWorld& world, std::function<vo
     : thread_([one, &world, interrupt = std::move(interrupt)] {
         const TimePoint start = systemClock().now();
         const auto change = [&] {
-          std::this_thread::sleep_until(start + one.weatherAfter);
-          world.setWeather(one.weather, true);
+          std::this_thread::sleep_until(start + one.changeAfter);
+          world.setCondition(one.condition, true);
         };
-        const bool changes = one.weather >= Weather::GoesDown;
-        const bool changesFirst = one.weatherAfter <= one.interruptAfter;
+        const bool changes = one.condition >= BrokerCondition::GoesDown;
+        const bool changesFirst = one.changeAfter <= one.interruptAfter;
         if (changes && changesFirst) change();
         if (one.interrupted) {
           std::this_thread::sleep_until(start + one.interruptAfter);

@@ -1,5 +1,5 @@
 #pragma once
-// Changes the weather, or calls close() or wakeup(), while a call runs.
+// Changes the broker's condition, or calls close() or wakeup(), while a call runs.
 
 #include <functional>
 #include <thread>
@@ -8,8 +8,8 @@
 
 namespace klamm::chaos {
 
-/// A thread that changes the weather and interrupts the call at the planned times. The destructor joins it. Threading:
-/// created and destroyed by one thread.
+/// A thread that changes the broker's condition and interrupts the call at the planned times. The destructor joins it.
+/// Threading: created and destroyed by one thread.
 class Interrupter {
  public:
   Interrupter(const CallCase& one, CallWorld& world, std::function<void()> interrupt);

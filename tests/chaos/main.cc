@@ -142,7 +142,7 @@ int calls(const Arguments& arguments) {
   const auto report = klamm::chaos::runCalls({.runs = arguments.runs,
                                               .seed = arguments.seed,
                                               .jobs = arguments.jobs,
-.mutants = arguments.mutants,
+                                              .mutants = arguments.mutants,
                                               .brokerProgram = arguments.broker,
                                               .folder = arguments.folder,
                                               .say = say});

@@ -63,7 +63,7 @@ void closeAtOnce(const CallCase& one, TextProducer& producer, Counts& counts, Ca
   notes.timed("close() during another close()", one.allowed(), [&] { producer.close(one.given()); });
 }
 
-void askPartitions(const CallCase& one, TextProducer& producer, Counts&, CaseNotes& notes) {
+void lookUpPartitions(const CallCase& one, TextProducer& producer, Counts&, CaseNotes& notes) {
   notes.timed("partitionsFor()", one.allowed(), [&] {
     try {
       (void)producer.partitionsFor(one.seed % 2 == 0 ? "calls" : "nowhere");
@@ -87,14 +87,14 @@ const std::vector<Call>& calls() {
                                      {"send() with a full buffer", fillBuffer},
                                      {"flush()", flushSome},
                                      {"close()", closeAtOnce},
-                                     {"partitionsFor()", askPartitions},
+                                     {"partitionsFor()", lookUpPartitions},
                                      {"get() of a future", getFuture}};
   return all;
 }
 
 Config configOf(const CallCase& one, const CallWorld& world) {
   const auto number = [](Millis time) { return std::to_string(time.count()); };
-  Config config{{"bootstrap.servers", world.bootstrap(one.weather)},
+  Config config{{"bootstrap.servers", world.bootstrap(one.condition)},
                 {"linger.ms", "1"},
                 {"buffer.memory", "32768"},
                 {"batch.size", "4096"},
@@ -122,11 +122,11 @@ void runProducerCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
     send(*producer, counts, "calls", 10);
     producer->flush();
   }
-  world.setWeather(one.weather, false);
+  world.setCondition(one.condition, false);
   {
     const Interrupter beside(one, world, [&] {
       closing.timed(fmt::format("close({}) by another thread", one.closeLimit.count()), one.closeLimit,
-                    [&] { producer->close(one.planted == Planted::LateClose ? one.patience : one.closeLimit); });
+                    [&] { producer->close(one.mutant == Mutant::LateClose ? one.longTimeout : one.closeLimit); });
     });
     if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
     calls()[one.call].run(one, *producer, counts, notes);

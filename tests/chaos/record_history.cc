@@ -17,11 +17,11 @@ std::string_view toString(AnomalyKind kind) noexcept {
 }
 
 /// Runs one check of the history. Threading: one thread.
-class RecordHistory::Judge {
+class RecordHistory::Checker {
  public:
-  Judge(const RecordHistory& history, std::size_t limit) : history_(history), limit_(limit) {}
+  Checker(const RecordHistory& history, std::size_t limit) : history_(history), limit_(limit) {}
 
-  std::vector<Anomaly> judge() {
+  std::vector<Anomaly> check() {
     for (const Reading& partition : history_.log_) readLog(partition);
     checkOutcomes();
     checkCallbackOrder();
@@ -123,7 +123,7 @@ class RecordHistory::Judge {
   std::map<std::pair<std::int32_t, std::int64_t>, SeenRecord> byOffset_;
 };
 
-std::vector<Anomaly> RecordHistory::check(std::size_t limit) const { return Judge(*this, limit).judge(); }
+std::vector<Anomaly> RecordHistory::check(std::size_t limit) const { return Checker(*this, limit).check(); }
 
 std::size_t RecordHistory::ackedCount() const noexcept {
   return static_cast<std::size_t>(std::count_if(completions_.begin(), completions_.end(), [](const auto& completion) {

@@ -95,7 +95,7 @@ class RecordHistory {
     std::int32_t partition = -1;
     std::int64_t offset = -1;
   };
-  class Judge;
+  class Checker;
 
   std::map<RecordId, std::vector<SendOutcome>> outcomes_;
   std::vector<std::pair<RecordId, SendOutcome>> completions_;  ///< in the order of the callbacks

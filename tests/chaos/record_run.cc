@@ -35,7 +35,7 @@ class Run {
     proxy_.setProfile(plan_.profile);
     workload_ = std::make_unique<Workload>(log_, proxy_.address());
     playEpisodes();
-    healAndJudge();
+    healAndCheck();
     return std::move(report_);
   }
 
@@ -76,7 +76,7 @@ class Run {
     proxy_.setMode(FaultProxy::Mode::Passing);
   }
 
-  void healAndJudge() {
+  void healAndCheck() {
     report_.faults = proxy_.counts();
     proxy_.setProfile({});
     proxy_.resetAll();  // ends the remaining black holes

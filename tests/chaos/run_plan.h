@@ -50,7 +50,7 @@ struct RunPlan {
   std::int32_t groupMembers = 1;
   bool groupChurn = false;  ///< a member leaves and another one joins in the middle
   bool autoCommit = true;
-  bool leaderAcksOnly = false;  ///< a planted fault: with acks=1, a change of leader loses records
+  bool leaderAcksOnly = false;  ///< a mutant: with acks=1, a change of leader loses records
 
   /// Returns a one-line summary for the report.
   [[nodiscard]] std::string toString() const;

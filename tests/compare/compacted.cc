@@ -18,8 +18,8 @@ constexpr int kBatches = 25;
 
 void fill(Peer& kafka, const std::string& topic, Chance chance) {
   const auto write = [&](const Buffer& batch) {
-    const auto answer = kafka.call(produceRequest(kafka, topic, 0, batch), 9);
-    if (answer.responses.front().partitionResponses.front().errorCode != ErrorCode::None)
+    const auto response = kafka.call(produceRequest(kafka, topic, 0, batch), 9);
+    if (response.responses.front().partitionResponses.front().errorCode != ErrorCode::None)
       throw std::runtime_error("cannot produce to a compacted topic on Apache Kafka");
   };
   for (int i = 0; i < kBatches; ++i) {

@@ -43,7 +43,7 @@ struct Member {
 };
 
 /// Which id a request carries, and which generation.
-enum class Identity { Own, None, Stranger, OldGeneration, NextGeneration, NoGeneration };
+enum class Identity { Own, None, Unknown, OldGeneration, NextGeneration, NoGeneration };
 
 std::string textOf(Identity identity) {
   switch (identity) {
@@ -51,7 +51,7 @@ std::string textOf(Identity identity) {
       return "";
     case Identity::None:
       return ", without a member id";
-    case Identity::Stranger:
+    case Identity::Unknown:
       return ", under an id that nobody has";
     case Identity::OldGeneration:
       return ", in the generation before";
@@ -65,7 +65,7 @@ std::string textOf(Identity identity) {
 
 std::string idOf(const Peer& peer, const Member& member, Identity identity) {
   if (identity == Identity::None) return "";
-  return identity == Identity::Stranger ? "stranger" : member.id(peer);
+  return identity == Identity::Unknown ? "stranger" : member.id(peer);
 }
 
 std::int32_t generationOf(const Peer& peer, const Member& member, Identity identity) {
@@ -104,7 +104,7 @@ Step restart() {
 
 /// Kafka never answers a member that leaves while its SyncGroup waits: see docs/deviations.md.
 bool awaitsSync(const Peer& peer, const std::string& member) {
-  return peer.isBusy(member) && peer.word("asked " + member) == "sync";
+  return peer.isBusy(member) && peer.word("sent " + member) == "sync";
 }
 
 /// Generates the steps of one sequence.
@@ -161,8 +161,8 @@ class GroupSteps {
   }
   Identity identity() {
     if (chance_.percent(80)) return Identity::Own;
-    return chance_.oneOf<Identity>({Identity::None, Identity::Stranger, Identity::OldGeneration,
-                                    Identity::NextGeneration, Identity::NoGeneration});
+    return chance_.oneOf<Identity>(
+        {Identity::None, Identity::Unknown, Identity::OldGeneration, Identity::NextGeneration, Identity::NoGeneration});
   }
 
   Step join();
@@ -208,7 +208,7 @@ Step GroupSteps::join() {
   const Member who = member();
   const Identity identity = chance_.percent(93)
                                 ? Identity::Own
-                                : chance_.oneOf<Identity>({Identity::None, Identity::None, Identity::Stranger});
+                                : chance_.oneOf<Identity>({Identity::None, Identity::None, Identity::Unknown});
   const std::int16_t version = chance_.version(who.isStatic ? 5 : 0, 9);
   // Kafka breaks ties by hash table order, which is alphabetical for these names.
   const auto protocols = chance_.oneOf<std::vector<std::string>>(
@@ -232,10 +232,11 @@ Step GroupSteps::join() {
               request.protocols.emplace_back().name = protocol;
               request.protocols.back().metadata = subscriptionTo(peer, topic);
             }
-            peer.words["asked " + who.name] = "join";
-            peer.ask(who.name, request, version, [&peer, who](const protocol::JoinGroupResponse& response, Json& json) {
-              learn(peer, who, response, json);
-            });
+            peer.words["sent " + who.name] = "join";
+            peer.send(who.name, request, version,
+                      [&peer, who](const protocol::JoinGroupResponse& response, Json& json) {
+                        learn(peer, who, response, json);
+                      });
           }};
 }
 
@@ -265,8 +266,8 @@ Step GroupSteps::sync() {
                 assignment.assignment = Buffer::copyOf("for " + assignment.memberId.substr(0, 1));
               }
             }
-            peer.words["asked " + who.name] = "sync";
-            peer.ask(who.name, request, version);
+            peer.words["sent " + who.name] = "sync";
+            peer.send(who.name, request, version);
           }};
 }
 
@@ -281,7 +282,7 @@ Step GroupSteps::heartbeat() {
             request.memberId = idOf(peer, who, how);
             request.generationId = generationOf(peer, who, how);
             request.groupInstanceId = who.instance();
-            peer.ask(kControl, request, version);
+            peer.send(kControl, request, version);
           }};
 }
 
@@ -303,7 +304,7 @@ Step GroupSteps::leave() {
               request.members.back().groupInstanceId = who.instance();
               if (another) request.members.emplace_back().groupInstanceId = "static-d";
             }
-            peer.ask(kControl, request, version);
+            peer.send(kControl, request, version);
           }};
 }
 
@@ -337,7 +338,7 @@ Step GroupSteps::commit() {
             // unlike our broker, creates it even if it rejects the commit.
             out.committedMetadata = std::string(request.generationIdOrMemberEpoch < 0 ? 4 : note, 'm');
             if (offset % 7 == 0) out.committedMetadata.reset();
-            peer.ask(kControl, request, version);
+            peer.send(kControl, request, version);
           }};
 }
 
@@ -367,7 +368,7 @@ Step GroupSteps::fetch() {
                 group.topics.emplace().push_back(
                     {peer.name(topic), Uuid::parse(peer.word("id " + topic)).value_or(Uuid{1, 2}), partitions});
             }
-            peer.ask(kControl, request, version, [&peer, all](const protocol::OffsetFetchResponse&, Json& json) {
+            peer.send(kControl, request, version, [&peer, all](const protocol::OffsetFetchResponse&, Json& json) {
               if (!all) return;
               Json& topics = json.contains("groups") ? json["groups"][0]["topics"] : json["topics"];
               for (Json& one : topics) peer.sort(one["partitions"]);
@@ -384,7 +385,7 @@ Step GroupSteps::deleteOffsets() {
             request.groupId = peer.name(from);
             request.topics.emplace_back().name = peer.name(topic);
             for (std::int32_t i = 0; i < 3; ++i) request.topics.back().partitions.emplace_back().partitionIndex = i;
-            peer.ask(kControl, request, 0);
+            peer.send(kControl, request, 0);
           }};
 }
 
@@ -397,7 +398,7 @@ Step GroupSteps::describe() {
             protocol::DescribeGroupsRequest request;
             request.groups = {peer.name(which)};
             request.includeAuthorizedOperations = operations;
-            peer.ask(kControl, request, version, [&peer](const protocol::DescribeGroupsResponse&, Json& json) {
+            peer.send(kControl, request, version, [&peer](const protocol::DescribeGroupsResponse&, Json& json) {
               peer.sort(json["groups"][0]["members"]);
             });
           }};
@@ -417,7 +418,7 @@ Step GroupSteps::list() {
             protocol::ListGroupsRequest request;
             request.statesFilter = states;
             request.typesFilter = types;
-            peer.ask(kControl, request, version, [&peer](const protocol::ListGroupsResponse&, Json& json) {
+            peer.send(kControl, request, version, [&peer](const protocol::ListGroupsResponse&, Json& json) {
               Json ours = Json::array();
               for (const Json& one : json["groups"])
                 if (one["groupId"].get<std::string>().starts_with(peer.prefix())) ours.push_back(one);
@@ -433,23 +434,23 @@ Step GroupSteps::deleteGroups() {
   return {fmt::format("a tool deletes {} (version {})", which, version), [=](Peer& peer) {
             protocol::DeleteGroupsRequest request;
             request.groupsNames = {peer.name(which)};
-            peer.ask(kControl, request, version);
+            peer.send(kControl, request, version);
           }};
 }
 
 /// A coordinator handles a group's requests in order, so DescribeGroups acts as a barrier. Send it twice, because an
 /// earlier request on another connection may be read late.
 void passQueue(Peer& peer) {
-  peer.awaitAnswers(kControl);
+  peer.awaitResponses(kControl);
   protocol::DescribeGroupsRequest request;
   request.groups = {peer.name("g1"), peer.name("g2")};
   for (int i = 0; i < 2; ++i) (void)peer.call(request, 0);
 }
 
 /// When the group leader leaves, Kafka picks the next one in hash table order of random ids, so the brokers may differ.
-Verdict judgeLeader(const Json& ours, const Json& kafkas) {
-  const auto of = [](const Json& answer, const char* key) {
-    return answer.is_object() && answer.contains(key) ? answer[key].get<std::string>() : std::string();
+Verdict checkLeader(const Json& ours, const Json& kafkas) {
+  const auto of = [](const Json& response, const char* key) {
+    return response.is_object() && response.contains(key) ? response[key].get<std::string>() : std::string();
   };
   const std::string leader = of(kafkas, "leader");
   const bool isFree = !leader.empty() && !of(ours, "leader").empty() && leader != of(ours, "leader") &&
@@ -468,7 +469,7 @@ Suite groupsSuite() {
                 awaitCoordinators(kafka);
               },
           .barrier = passQueue,
-          .judge = judgeLeader};
+          .check = checkLeader};
 }
 
 }  // namespace klamm::compare

@@ -84,7 +84,7 @@ void reportDifference(const Suite& suite, const std::vector<Step>& steps, const 
                       std::uint64_t seed) {
   say(fmt::format("\nDIFFERENCE in {}, seed {}:", suite.name, seed));
   for (std::size_t i = 0; i < steps.size(); ++i) say(fmt::format("  {:2}. {}", i + 1, steps[i].text));
-  say(fmt::format("answers to step {}{}:", difference.step + 1,
+  say(fmt::format("responses to step {}{}:", difference.step + 1,
                   difference.step == difference.during ? "" : fmt::format(", after step {}", difference.during + 1)));
   say("  klamm-broker: " + difference.ours);
   say("  Apache Kafka: " + difference.kafkas);
@@ -101,12 +101,12 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
   const auto start = systemClock().now();
   auto lastReport = start;
   std::size_t steps = 0;
-  std::size_t answers = 0;
+  std::size_t responses = 0;
   std::size_t differences = 0;
   std::uint64_t run = 0;
   const auto figures = [&] {
-    return fmt::format("compare {}: {} of {} sequences from seed {}, {} steps, {} answers compared, {} differences",
-                       suite.name, run, arguments.runs, arguments.seed, steps, answers, differences);
+    return fmt::format("compare {}: {} of {} sequences from seed {}, {} steps, {} responses compared, {} differences",
+                       suite.name, run, arguments.runs, arguments.seed, steps, responses, differences);
   };
   while (run < arguments.runs && differences < arguments.most) {
     const std::uint64_t seed = arguments.seed + run++;
@@ -117,7 +117,7 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
     Runner runner(ours, kafka, fmt::format("{}-{}-{}", suite.name, ::getpid(), seed));
     const Outcome outcome = runner.run(suite, sequence);
     steps += outcome.steps;
-    answers += outcome.answers;
+    responses += outcome.responses;
     if (outcome.difference) {
       ++differences;
       const auto [shortest, difference] = runner.shrink(suite, sequence, *outcome.difference);
@@ -155,7 +155,7 @@ int compare(const Arguments& arguments) {
 int main(int argc, char** argv) {
   Arguments arguments;
   arguments.broker = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "klamm-broker").string();
-  CLI::App app("Sends random sequences of requests to klamm-broker and to Apache Kafka and compares the answers.",
+  CLI::App app("Sends random sequences of requests to klamm-broker and to Apache Kafka and compares the responses.",
                "klamm-compare");
   app.add_option("what", arguments.what,
                  "groups: members and tools of consumer groups\n"

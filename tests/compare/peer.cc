@@ -76,7 +76,7 @@ void Peer::beginStep(std::size_t step) {
   count_ = 0;
 }
 
-void Peer::send(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read) {
+void Peer::sendFrame(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read) {
   Line& line = lines_[connection];
   if (!line.connection) line.connection = connect();
   line.pending.push_back({nextLabel(), std::move(read)});
@@ -92,7 +92,7 @@ Socket Peer::connect() const {
 
 Buffer Peer::exchange(const Parts& frame) {
   if (!harness_) harness_ = connect();
-  if (auto answer = exchangeOn(*harness_, frame)) return *std::move(answer);
+  if (auto response = exchangeOn(*harness_, frame)) return *std::move(response);
   harness_.reset();
   throw std::runtime_error(broker_.name + " did not respond");
 }
@@ -102,13 +102,13 @@ void Peer::receiveOn(Line& line) {
     const auto [end, frame] = line.connection->receive(Duration::zero());
     if (end == Socket::End::Silence) return;
     const Pending& oldest = line.pending.front();
-    answers_[oldest.label] = end == Socket::End::Frame ? oldest.read(frame) : Json("the connection is closed");
+    responses_[oldest.label] = end == Socket::End::Frame ? oldest.read(frame) : Json("the connection is closed");
     line.pending.pop_front();
     if (end == Socket::End::Closed && line.pending.empty()) line.connection.reset();
   }
 }
 
-void Peer::awaitAnswers(const std::string& connection) {
+void Peer::awaitResponses(const std::string& connection) {
   const TimePoint deadline = systemClock().now() + kResponseTimeout;
   const auto isWaiting = [&] { return connection.empty() ? !waiting().empty() : isBusy(connection); };
   while (isWaiting() && systemClock().now() < deadline) receive(100);
@@ -130,9 +130,9 @@ std::set<Peer::Label> Peer::waiting() const {
   return labels;
 }
 
-std::map<Peer::Label, Json> Peer::takeAnswers() {
-  for (auto& [label, answer] : answers_) symbolise(answer);
-  return std::exchange(answers_, {});
+std::map<Peer::Label, Json> Peer::takeResponses() {
+  for (auto& [label, response] : responses_) symbolise(response);
+  return std::exchange(responses_, {});
 }
 
 std::string Peer::symbolised(std::string text) {

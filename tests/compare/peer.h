@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "support/net/socket.h"
 #include "protocol/codec.h"
 #include "protocol/frame.h"
+#include "support/net/socket.h"
 
 namespace klamm::compare {
 
@@ -30,7 +30,7 @@ struct Broker {
   std::function<void()> start = {};  ///< restarts the broker with the same folder and port
 };
 
-/// Steps send requests through ask(), and the responses are compared with the other broker's. Steps store values that
+/// Steps send requests through send(), and the responses are compared with the other broker's. Steps store values that
 /// the broker chooses (member ids, topic ids, sessions) in `words` and `numbers`, under the same key on both peers.
 /// Threading: one thread.
 class Peer {
@@ -54,11 +54,11 @@ class Peer {
   /// Sends a request whose response is compared. The response may arrive during a later step. `look` receives the
   /// response and its JSON form, and may modify the JSON. The connection's name is the client id.
   template <class Request>
-  void ask(const std::string& connection, const Request& request, std::int16_t version, Look<Request> look = {}) {
+  void send(const std::string& connection, const Request& request, std::int16_t version, Look<Request> look = {}) {
     auto frame = protocol::encodeRequest(request, version, 0, connection);
     if (!frame) throw std::runtime_error("cannot encode: " + frame.error().message());
-    send(connection, *frame, [version, look = std::move(look)](const Buffer& answer) {
-      const auto response = decode<Request>(answer, version);
+    sendFrame(connection, *frame, [version, look = std::move(look)](const Buffer& bytes) {
+      const auto response = decode<Request>(bytes, version);
       Json printed = Json::parse(protocol::toJson(response, version));
       if (look) look(response, printed);
       return printed;
@@ -72,7 +72,7 @@ class Peer {
     return decode<Request>(exchange(*frame), version);
   }
   /// Adds another value to compare.
-  void note(Json what) { answers_[nextLabel()] = std::move(what); }
+  void note(Json what) { responses_[nextLabel()] = std::move(what); }
 
   /// Returns true if a request on this connection is still pending.
   [[nodiscard]] bool isBusy(const std::string& connection) const;
@@ -83,14 +83,14 @@ class Peer {
   /// Attributes the responses to all subsequent requests to this step.
   void beginStep(std::size_t step);
   /// Waits up to a few seconds for all pending responses on `connection`, or on all connections if it is empty.
-  void awaitAnswers(const std::string& connection = "");
+  void awaitResponses(const std::string& connection = "");
   /// Reads the available responses, waiting up to `millis` for the first.
   void receive(int millis);
   /// Identifies a request by its step and its index within that step.
   using Label = std::pair<std::size_t, std::size_t>;
   [[nodiscard]] std::set<Label> waiting() const;
   /// Returns the responses since the last call, with placeholders for this broker's ids.
-  [[nodiscard]] std::map<Label, Json> takeAnswers();
+  [[nodiscard]] std::map<Label, Json> takeResponses();
   /// In responses, replaces every string that equals `actual` with `symbol`.
   void alias(const std::string& actual, const std::string& symbol) { aliases_[actual] = symbol; }
   /// Replaces this broker's ids with placeholders.
@@ -117,7 +117,7 @@ class Peer {
     return std::move(*decoded);
   }
   [[nodiscard]] Label nextLabel() { return {step_, count_++}; }
-  void send(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read);
+  void sendFrame(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read);
   /// Connects and waits until the broker reads from the connection, so that other connections cannot overtake it.
   [[nodiscard]] test::Socket connect() const;
   [[nodiscard]] Buffer exchange(const Parts& frame);
@@ -130,7 +130,7 @@ class Peer {
   std::optional<test::Socket> harness_;
   std::size_t step_ = 0;
   std::size_t count_ = 0;
-  std::map<Label, Json> answers_;
+  std::map<Label, Json> responses_;
   std::map<std::string, std::string> aliases_;
   std::map<std::string, std::size_t> memberIds_;  ///< in the order in which they were seen
 };

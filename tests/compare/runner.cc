@@ -9,12 +9,12 @@
 namespace klamm::compare {
 namespace {
 
-constexpr auto kPatience = std::chrono::seconds(10);
+constexpr auto kSettleTimeout = std::chrono::seconds(10);
 
 /// Reads until both peers have answered the same requests. Gives up after a few seconds if one is holding a response
 /// back.
 void settle(const Suite& suite, Peer& ours, Peer& kafka) {
-  const TimePoint deadline = systemClock().now() + kPatience;
+  const TimePoint deadline = systemClock().now() + kSettleTimeout;
   bool passed = false;  // true if the barrier left the pending requests unchanged
   while (systemClock().now() < deadline) {
     const auto before = ours.waiting();
@@ -33,17 +33,17 @@ void settle(const Suite& suite, Peer& ours, Peer& kafka) {
   }
 }
 
-std::string printed(const std::map<Peer::Label, Json>& answers, const Peer::Label& label) {
-  const auto found = answers.find(label);
-  return found == answers.end() ? "no answer yet" : found->second.dump();
+std::string printed(const std::map<Peer::Label, Json>& responses, const Peer::Label& label) {
+  const auto found = responses.find(label);
+  return found == responses.end() ? "no response yet" : found->second.dump();
 }
 
-Verdict judge(const Suite& suite, const std::map<Peer::Label, Json>& ours, const std::map<Peer::Label, Json>& kafkas,
-              const Peer::Label& label) {
+Verdict checkResponse(const Suite& suite, const std::map<Peer::Label, Json>& ours,
+                      const std::map<Peer::Label, Json>& kafkas, const Peer::Label& label) {
   const auto our = ours.find(label);
   const auto their = kafkas.find(label);
   if (our == ours.end() || their == kafkas.end()) return Verdict::Different;
-  return our->second == their->second ? Verdict::Same : suite.judge(our->second, their->second);
+  return our->second == their->second ? Verdict::Same : suite.check(our->second, their->second);
 }
 
 }  // namespace
@@ -61,14 +61,14 @@ Outcome Runner::run(const Suite& suite, const std::vector<Step>& steps) {
     }
     settle(suite, ours, kafka);
     ++outcome.steps;
-    const auto our = ours.takeAnswers();
-    const auto their = kafka.takeAnswers();
+    const auto our = ours.takeResponses();
+    const auto their = kafka.takeResponses();
     std::set<Peer::Label> labels;
-    for (const auto* answers : {&our, &their})
-      for (const auto& [label, answer] : *answers) labels.insert(label);
-    outcome.answers += labels.size();
+    for (const auto* responses : {&our, &their})
+      for (const auto& [label, response] : *responses) labels.insert(label);
+    outcome.responses += labels.size();
     for (const Peer::Label& label : labels) {
-      const Verdict verdict = judge(suite, our, their, label);
+      const Verdict verdict = checkResponse(suite, our, their, label);
       if (verdict == Verdict::Same) continue;
       decided = verdict != Verdict::Undecided;
       if (decided) outcome.difference = Difference{label.first, i, printed(our, label), printed(their, label)};

@@ -12,15 +12,15 @@
 namespace klamm::compare {
 
 struct Difference {
-  std::size_t step = 0;    ///< the step whose answer differs
+  std::size_t step = 0;    ///< the step whose response differs
   std::size_t during = 0;  ///< the step in which the response arrived; later than `step` if the request waited
   std::string ours = {};
   std::string kafkas = {};
 };
 
 struct Outcome {
-  std::size_t steps = 0;    ///< number of steps run
-  std::size_t answers = 0;  ///< number of responses compared
+  std::size_t steps = 0;      ///< number of steps run
+  std::size_t responses = 0;  ///< number of responses compared
   std::optional<Difference> difference = {};
 };
 

@@ -249,10 +249,10 @@ class SessionSteps {
     if (chance_.percent(15)) plan.maxBytes = static_cast<std::int32_t>(chance_.between(0, 2'000));
     plan.isolation = chance_.percent(20) ? 1 : 0;
     return {plan.text(), [plan](Peer& peer) {
-              peer.ask("consumer", requestOf(plan, peer), plan.version,
-                       [&peer, plan](const protocol::FetchResponse& response, Json& json) {
-                         learn(peer, plan, response, json);
-                       });
+              peer.send("consumer", requestOf(plan, peer), plan.version,
+                        [&peer, plan](const protocol::FetchResponse& response, Json& json) {
+                          learn(peer, plan, response, json);
+                        });
             }};
   }
 
@@ -273,7 +273,7 @@ class SessionSteps {
               request.timeoutMs = 10'000;
               request.topics.emplace_back().name = peer.name(where.topic);
               request.topics.back().partitions.push_back({where.partition, offset});
-              peer.ask("producer", request, 2);
+              peer.send("producer", request, 2);
             }};
   }
 
@@ -292,12 +292,12 @@ class SessionSteps {
 
 /// Kafka fills the rest of a size limit with a partial batch, and we fill it from the next partitions (see
 /// docs/deviations.md). More of our partitions then have records, and the sessions' offsets diverge.
-Verdict judgeLimited(const Json& ours, const Json& kafkas) {
+Verdict checkLimited(const Json& ours, const Json& kafkas) {
   if (!ours.is_object() || !kafkas.is_object() || !ours.value("isLimited", false)) return Verdict::Different;
   if (ours.value("isAnyOrder", false)) return Verdict::Undecided;
-  const auto withRecords = [](const Json& answer) {
+  const auto withRecords = [](const Json& response) {
     std::set<std::string> partitions;
-    for (const Json& one : answer["responses"])
+    for (const Json& one : response["responses"])
       if (!one["records"].empty()) partitions.insert(one.dump());
     return partitions;
   };
@@ -312,7 +312,7 @@ Verdict judgeLimited(const Json& ours, const Json& kafkas) {
 Suite sessionsSuite() {
   return {.name = "sessions",
           .makeSteps = [](Random& random) { return SessionSteps(random).make(); },
-          .judge = judgeLimited};
+          .check = checkLimited};
 }
 
 }  // namespace klamm::compare

@@ -27,9 +27,9 @@ struct Suite {
   /// Runs once before all sequences, with separate peers (ours, Kafka's).
   std::function<void(Peer&, Peer&)> prepare = [](Peer&, Peer&) {};
   /// Runs on both peers if requests are pending. Returns once each request is answered or blocked on another.
-  std::function<void(Peer&)> barrier = [](Peer& peer) { peer.awaitAnswers(); };
-  /// Judges two responses that differ (ours, Kafka's). Undecided means that both are valid, and ends the run.
-  std::function<Verdict(const Json&, const Json&)> judge = [](const Json&, const Json&) { return Verdict::Different; };
+  std::function<void(Peer&)> barrier = [](Peer& peer) { peer.awaitResponses(); };
+  /// Checks two responses that differ (ours, Kafka's). Undecided means that both are valid, and ends the run.
+  std::function<Verdict(const Json&, const Json&)> check = [](const Json&, const Json&) { return Verdict::Different; };
 };
 
 [[nodiscard]] Suite groupsSuite();

@@ -128,17 +128,17 @@ class TimeSteps {
               request.replicaId = replica;
               request.isolationLevel = isolation;
               request.topics.emplace_back().name = compacted.empty() ? peer.name("log") : compacted;
-              auto& asked = request.topics.back().partitions.emplace_back();
-              asked.partitionIndex = partition;
-              asked.timestamp = at == kStamped ? peer.number("stamped log", 0) : at;
+              auto& partitionRequest = request.topics.back().partitions.emplace_back();
+              partitionRequest.partitionIndex = partition;
+              partitionRequest.timestamp = at == kStamped ? peer.number("stamped log", 0) : at;
               if (namesEpoch)
-                asked.currentLeaderEpoch = static_cast<std::int32_t>(peer.number("epoch", 0) + epochAhead);
-              peer.ask("consumer", request, version,
-                       [&peer](const protocol::ListOffsetsResponse& response, Json& json) {
-                         show(peer, response.topics.front().partitions.front(), json["topics"][0]["partitions"][0]);
-                         json["logStart"] = peer.number("log start", 0);
-                         json["hasUntimed"] = peer.numbers.contains("has untimed");
-                       });
+                partitionRequest.currentLeaderEpoch = static_cast<std::int32_t>(peer.number("epoch", 0) + epochAhead);
+              peer.send("consumer", request, version,
+                        [&peer](const protocol::ListOffsetsResponse& response, Json& json) {
+                          show(peer, response.topics.front().partitions.front(), json["topics"][0]["partitions"][0]);
+                          json["logStart"] = peer.number("log start", 0);
+                          json["hasUntimed"] = peer.numbers.contains("has untimed");
+                        });
             }};
   }
 
@@ -158,7 +158,7 @@ class TimeSteps {
               request.timeoutMs = 10'000;
               request.topics.emplace_back().name = peer.name("log");
               request.topics.back().partitions.push_back({0, offset});
-              peer.ask("producer", request, 2, [&peer](const protocol::DeleteRecordsResponse& response, Json&) {
+              peer.send("producer", request, 2, [&peer](const protocol::DeleteRecordsResponse& response, Json&) {
                 const auto& deleted = response.topics.front().partitions.front();
                 if (deleted.errorCode == ErrorCode::None) peer.numbers["log start"] = deleted.lowWatermark;
               });
@@ -181,7 +181,7 @@ class TimeSteps {
 
 /// Kafka searches only one segment. Deleted records or missing timestamps can make it choose one where it finds
 /// nothing, or a deleted record. See docs/deviations.md.
-Verdict judgeSegment(const Json& ours, const Json& kafkas) {
+Verdict checkSegment(const Json& ours, const Json& kafkas) {
   if (!ours.is_object() || !kafkas.is_object() || !ours.contains("logStart")) return Verdict::Different;
   const Json& our = ours["topics"][0]["partitions"][0];
   const Json& their = kafkas["topics"][0]["partitions"][0];
@@ -200,7 +200,7 @@ Suite timesSuite() {
   return {.name = "times",
           .makeSteps = [](Random& random) { return TimeSteps(random).make(); },
           .prepare = makeCompactedLogs,
-          .judge = judgeSegment};
+          .check = checkSegment};
 }
 
 }  // namespace klamm::compare

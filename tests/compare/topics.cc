@@ -26,8 +26,8 @@ void waitUntil(Peer& peer, const std::string& topic, std::int32_t partitions, bo
     partition.timestamp = -1;
   }
   for (int i = 0; i < kMaxTries; ++i) {
-    const auto answer = peer.call(request, 5);
-    const auto& found = answer.topics.front().partitions;
+    const auto response = peer.call(request, 5);
+    const auto& found = response.topics.front().partitions;
     if (std::all_of(found.begin(), found.end(), [&](const auto& partition) {
           return partition.errorCode == (exists ? ErrorCode::None : ErrorCode::UnknownTopicOrPartition);
         }))
@@ -89,8 +89,8 @@ void deleteTopics(Peer& peer) {
 std::int32_t leaderEpoch(Peer& peer, const std::string& topic) {
   protocol::MetadataRequest request;
   request.topics.emplace().emplace_back().name = topic;
-  const auto answer = peer.call(request, 12);
-  const auto& partitions = answer.topics.front().partitions;
+  const auto response = peer.call(request, 12);
+  const auto& partitions = response.topics.front().partitions;
   return partitions.empty() ? -1 : partitions.front().leaderEpoch;
 }
 
@@ -122,7 +122,7 @@ protocol::ProduceRequest produceRequest(const Peer& peer, const std::string& wor
 
 void produce(Peer& peer, const std::string& word, std::int32_t partition, const Buffer& batch, std::int16_t version,
              bool usesAppendTime) {
-  peer.ask<protocol::ProduceRequest>(
+  peer.send<protocol::ProduceRequest>(
       "producer", produceRequest(peer, word, partition, batch), version,
       [&peer, word, usesAppendTime](const protocol::ProduceResponse& response, Json& json) {
         if (!usesAppendTime) return;

@@ -19,7 +19,7 @@ class ApiVersions : public ::testing::Test {
     nodeId_ = cluster.brokers.front().brokerId;
   }
 
-  ApiVersionsResponse ask(std::optional<std::string> clusterId, std::int32_t nodeId) {
+  ApiVersionsResponse call(std::optional<std::string> clusterId, std::int32_t nodeId) {
     ApiVersionsRequest request;
     request.clientSoftwareName = request.clientSoftwareVersion = "1";
     request.clusterId = std::move(clusterId);
@@ -33,26 +33,26 @@ class ApiVersions : public ::testing::Test {
 };
 
 TEST_F(ApiVersions, ConfirmsTheClusterAndNodeThatAClientExpects) {
-  EXPECT_EQ(ask(clusterId_, nodeId_).errorCode, ErrorCode::None);
-  EXPECT_EQ(ask(std::nullopt, -1).errorCode, ErrorCode::None);
+  EXPECT_EQ(call(clusterId_, nodeId_).errorCode, ErrorCode::None);
+  EXPECT_EQ(call(std::nullopt, -1).errorCode, ErrorCode::None);
 }
 
 TEST_F(ApiVersions, RequiresARebootstrapIfTheClientExpectsAnotherClusterOrNode) {
-  for (const auto& answer :
-       {ask("other", nodeId_), ask(clusterId_, nodeId_ + 1), ask("", nodeId_), ask(clusterId_, -2)}) {
-    EXPECT_EQ(answer.errorCode, ErrorCode::RebootstrapRequired);
-    EXPECT_TRUE(answer.apiKeys.empty());
+  for (const auto& response :
+       {call("other", nodeId_), call(clusterId_, nodeId_ + 1), call("", nodeId_), call(clusterId_, -2)}) {
+    EXPECT_EQ(response.errorCode, ErrorCode::RebootstrapRequired);
+    EXPECT_TRUE(response.apiKeys.empty());
   }
-  EXPECT_EQ(ask(clusterId_, nodeId_).errorCode, ErrorCode::None) << "the connection should stay open";
+  EXPECT_EQ(call(clusterId_, nodeId_).errorCode, ErrorCode::None) << "the connection should stay open";
 }
 
 TEST_F(ApiVersions, RequiresClusterIdAndNodeIdTogether) {
-  EXPECT_EQ(ask(clusterId_, -1).errorCode, ErrorCode::InvalidRequest);
-  EXPECT_EQ(ask(std::nullopt, nodeId_).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(call(clusterId_, -1).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(call(std::nullopt, nodeId_).errorCode, ErrorCode::InvalidRequest);
 }
 
 TEST_F(ApiVersions, AdvertisesTransactions) {
-  const auto response = ask(std::nullopt, -1);
+  const auto response = call(std::nullopt, -1);
   std::vector<std::string> ranges;
   const auto add = [&](const std::string& name, int min, int max) {
     ranges.push_back(name + " " + std::to_string(min) + "-" + std::to_string(max));

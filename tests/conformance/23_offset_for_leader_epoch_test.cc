@@ -9,7 +9,7 @@ namespace {
 
 class OffsetForLeaderEpoch : public Topics {
  protected:
-  auto ask(const protocol::OffsetForLeaderEpochRequest::OffsetForLeaderPartition& partition, std::int16_t version) {
+  auto call(const protocol::OffsetForLeaderEpochRequest::OffsetForLeaderPartition& partition, std::int16_t version) {
     protocol::OffsetForLeaderEpochRequest request;
     request.topics.push_back({topic_, {partition}});
     return client_.call(request, version).topics.at(0).partitions.at(0);
@@ -20,10 +20,10 @@ TEST_F(OffsetForLeaderEpoch, ReturnsTheEndOfKnownEpochsInEveryVersion) {
   append();
   for (std::int16_t version = 2; version <= 4; ++version) {
     SCOPED_TRACE(version);
-    EXPECT_EQ(ask({.leaderEpoch = 0}, version).endOffset, 1);
-    EXPECT_EQ(ask({.leaderEpoch = 5}, version).endOffset, -1);
-    EXPECT_EQ(ask({.currentLeaderEpoch = 5}, version).errorCode, ErrorCode::UnknownLeaderEpoch);
-    EXPECT_EQ(ask({.partition = 2}, version).errorCode, ErrorCode::UnknownTopicOrPartition);
+    EXPECT_EQ(call({.leaderEpoch = 0}, version).endOffset, 1);
+    EXPECT_EQ(call({.leaderEpoch = 5}, version).endOffset, -1);
+    EXPECT_EQ(call({.currentLeaderEpoch = 5}, version).errorCode, ErrorCode::UnknownLeaderEpoch);
+    EXPECT_EQ(call({.partition = 2}, version).errorCode, ErrorCode::UnknownTopicOrPartition);
   }
 }
 

@@ -13,7 +13,7 @@ class FetchSnapshot : public Controller {
     protocol::FetchSnapshotRequest request;
     request.topics.push_back({kMetadataTopic, {{.currentLeaderEpoch = leaderEpoch, .snapshotId = {1'000'000'000, 1}}}});
     const auto response = client_.call(request, version);
-    if (isForeign()) {  // Kafka 4.4.0 fails to encode a partition without snapshot bytes
+    if (isKafka()) {  // Kafka 4.4.0 fails to encode a partition without snapshot bytes
       EXPECT_EQ(response.errorCode, ErrorCode::UnknownServerError);
     } else {
       EXPECT_EQ(response.topics.at(0).partitions.at(0).errorCode, expected);

@@ -19,7 +19,7 @@ constexpr int kTimeoutMillis = 10'000;
 
 }  // namespace
 
-bool isForeign() { return test::TestCluster::get().isKafka(); }
+bool isKafka() { return test::TestCluster::get().isKafka(); }
 
 std::string bootstrap() { return test::TestCluster::get().bootstrapServers(); }
 
@@ -59,10 +59,10 @@ Uuid createTopic(RawClient& client, const std::string& name, std::int32_t partit
   EXPECT_EQ(created.topics.front().errorCode, ErrorCode::None);
   const Uuid id = created.topics.front().topicId;
   // A new topic takes a moment to appear in the metadata.
-  protocol::MetadataRequest ask;
-  ask.allowAutoTopicCreation = false;
-  ask.topics.emplace().emplace_back().name = name;
-  EXPECT_TRUE(eventually([&] { return client.call(ask, 12).topics.at(0).errorCode == ErrorCode::None; }));
+  protocol::MetadataRequest metadata;
+  metadata.allowAutoTopicCreation = false;
+  metadata.topics.emplace().emplace_back().name = name;
+  EXPECT_TRUE(eventually([&] { return client.call(metadata, 12).topics.at(0).errorCode == ErrorCode::None; }));
   return id;
 }
 

@@ -25,7 +25,7 @@ using ::testing::IsEmpty;
 /// Returns the "host:port" of the broker under test.
 [[nodiscard]] std::string bootstrap();
 /// Returns true if the broker under test is not Klamm.
-[[nodiscard]] bool isForeign();
+[[nodiscard]] bool isKafka();
 /// Returns a name that no earlier run has used.
 [[nodiscard]] std::string uniqueName(const std::string& prefix);
 /// Returns the milliseconds since the Unix epoch.

@@ -23,7 +23,7 @@ protocol::DescribeQuorumResponse describeQuorum(RawClient& client) {
 class Controller::Listener {
  public:
   Listener() {
-    if (isForeign()) return;
+    if (isKafka()) return;
     const broker::config::BrokerConfig::Entries entries{
         {"listeners", "PLAINTEXT://localhost:0,CONTROLLER://localhost:0"},
         {"controller.listener.names", "CONTROLLER"},

@@ -18,8 +18,8 @@
 #include "protocol/frame.h"
 #include "protocol/records/topic_record.h"
 #include "protocol/stored_record.h"
-#include "support/memory_disk.h"
 #include "support/fixtures/record_batches.h"
+#include "support/memory_disk.h"
 
 namespace klamm::broker {
 namespace {

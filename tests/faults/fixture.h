@@ -66,7 +66,8 @@ class ClusterTest : public testing::Test {
     if (embedded) embedded->kill();
     if (!tool_ || !tool_->isRunning()) return;
     // Killing the nodes is faster than stopping them.
-    for (int node = 1; node <= static_cast<int>(ports_.size()); ++node) RemoteFaults(tool_->printed("faults")).kill(node);
+    for (int node = 1; node <= static_cast<int>(ports_.size()); ++node)
+      RemoteFaults(tool_->printed("faults")).kill(node);
     EXPECT_EQ(tool_->stop(), 0);
   }
 

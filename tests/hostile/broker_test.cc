@@ -14,14 +14,14 @@
 #include "base/bytes.h"
 #include "hostile/claims.h"
 #include "hostile/filled.h"
-#include "support/allocations.h"
-#include "support/net/socket.h"
 #include "protocol/03_metadata.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/32_describe_configs.h"
 #include "protocol/decode_limits.h"
 #include "protocol/frame.h"
+#include "support/allocations.h"
 #include "support/fixtures/random_message.h"
+#include "support/net/socket.h"
 
 namespace klamm::hostile {
 namespace {
@@ -34,7 +34,7 @@ using klamm::test::withLength;
 using protocol::test::AnyMessage;
 using protocol::test::joined;
 
-constexpr Duration kPatience = 20s;  ///< only a failing test waits this long
+constexpr Duration kTestTimeout = 20s;  ///< only a failing test waits this long
 constexpr std::int32_t kCorrelationId = 77;
 
 /// Allowance for other allocations in this process while one frame is handled.
@@ -52,25 +52,25 @@ class Bystander {
   int stop() {
     stop_ = true;
     if (thread_.joinable()) thread_.join();
-    return harmed_ ? -1 : answers_.load();
+    return harmed_ ? -1 : responses_.load();
   }
 
  private:
   void run(std::uint16_t port) {
     Socket socket = Socket::connect(port);
-    for (std::int32_t id = 0; (!stop_ || answers_ == 0) && !harmed_; ++id) {
+    for (std::int32_t id = 0; (!stop_ || responses_ == 0) && !harmed_; ++id) {
       const Buffer frame = joined(encodeRequest(MetadataRequest{}, 12, id, "bystander").value());
       const bool sent = socket.send(frame);
-      const Socket::Received received = socket.receive(kPatience);
+      const Socket::Received received = socket.receive(kTestTimeout);
       harmed_ = !sent || received.end != Socket::End::Frame || correlationIdOf(received.frame).value_or(-1) != id;
-      ++answers_;
+      ++responses_;
       std::this_thread::sleep_for(5ms);
     }
   }
 
   std::atomic<bool> stop_ = false;
   std::atomic<bool> harmed_ = false;
-  std::atomic<int> answers_ = 0;
+  std::atomic<int> responses_ = 0;
   std::thread thread_;
 };
 
@@ -80,8 +80,8 @@ class HostileClients : public testing::Test {
       : broker_(broker::Embedded::start({.config = std::move(config), .log = lines()})), bystander_(broker_.port()) {}
 
   ~HostileClients() override {
-    const int answers = bystander_.stop();
-    EXPECT_GT(answers, 0) << "other connections should be unaffected";
+    const int responses = bystander_.stop();
+    EXPECT_GT(responses, 0) << "other connections should be unaffected";
   }
 
   /// Returns the APIs that the broker advertises to clients.
@@ -90,7 +90,7 @@ class HostileClients : public testing::Test {
     EXPECT_TRUE(socket.send(
         joined(encodeRequest(ApiVersionsRequest{.clientSoftwareName = "t", .clientSoftwareVersion = "1"}, 4, 1, "t")
                    .value())));
-    const Buffer frame = socket.receive(kPatience).frame;
+    const Buffer frame = socket.receive(kTestTimeout).frame;
     const auto body = decode<ApiVersionsResponse>(parseResponse(frame, ApiKey::ApiVersions, 4)->body, 4);
     std::vector<const ApiInfo*> apis;
     for (const auto& one : body->apiKeys) apis.push_back(findApi(one.apiKey));
@@ -113,7 +113,7 @@ class HostileClients : public testing::Test {
   Socket::Received sendAlone(const Buffer& bytes) {
     Socket socket = Socket::connect(broker_.port());
     socket.send(bytes);
-    return socket.receive(kPatience);
+    return socket.receive(kTestTimeout);
   }
 
   LogSink lines() {
@@ -181,13 +181,14 @@ TEST_F(HostileClients, AreClosedForAMalformedHeader) {
     for (std::size_t i = 0; i < lengths.size(); ++i) {
       for (const Claim& claim : liesAbout(lengths[i], i)) {
         const auto bytes = encodeWith(std::as_const(header).get(), headerVersion, {.claim = claim});
-        EXPECT_EQ(sendAlone(withLength(bytes)).end, Socket::End::Closed) << lengths[i].path << " as " << claim.toString();
+        EXPECT_EQ(sendAlone(withLength(bytes)).end, Socket::End::Closed)
+            << lengths[i].path << " as " << claim.toString();
       }
     }
   }
 }
 
-TEST_F(HostileClients, AreAnsweredWhenBytesArriveOneAtATime) {
+TEST_F(HostileClients, GetResponsesWhenBytesArriveOneAtATime) {
   for (const ApiInfo* api : servedApis()) {
     for (const std::int16_t version : {api->stableVersions.first, api->stableVersions.last}) {
       SCOPED_TRACE(std::string(api->name) + " v" + std::to_string(version));
@@ -195,20 +196,20 @@ TEST_F(HostileClients, AreAnsweredWhenBytesArriveOneAtATime) {
       Filled(version, *api->request).fill({message.get().object, api->request->ops});
       Socket socket = Socket::connect(broker_.port());
       ASSERT_TRUE(socket.sendByteByByte(requestOf(*api, version, encodeWith(std::as_const(message).get(), version))));
-      const Socket::Received received = socket.receive(kPatience);
+      const Socket::Received received = socket.receive(kTestTimeout);
       ASSERT_EQ(received.end, Socket::End::Frame);
       const auto parsed = parseResponse(received.frame, api->key, version);
       ASSERT_TRUE(parsed);
       EXPECT_EQ(parsed->correlationId, kCorrelationId);
-      AnyMessage answer(*api->response);
-      const auto read = decodeInto(answer.get(), parsed->body, version);
+      AnyMessage response(*api->response);
+      const auto read = decodeInto(response.get(), parsed->body, version);
       ASSERT_TRUE(read) << read.error().message();
       EXPECT_EQ(*read, parsed->body.size());
     }
   }
 }
 
-TEST_F(HostileClients, AreAnsweredOrClosedForExtremeNumbers) {
+TEST_F(HostileClients, GetResponsesOrAreClosedForExtremeNumbers) {
   // These requests may wait for as long as their timeout field says.
   const std::set<ApiKey> mayWait{ApiKey::Fetch, ApiKey::JoinGroup, ApiKey::Produce};
   std::size_t sent = 0;
@@ -222,9 +223,9 @@ TEST_F(HostileClients, AreAnsweredOrClosedForExtremeNumbers) {
       for (const std::int64_t extreme : {INT64_MIN, std::int64_t{-1}, std::int64_t{0}, INT64_MAX}) {
         SCOPED_TRACE(std::string(api->name) + " " + numbers[which] + " as " + std::to_string(extreme));
         Socket socket = Socket::connect(broker_.port());
-        ASSERT_TRUE(
-            socket.send(requestOf(*api, version, encodeWith(filled, version, {.number = NumberChange{which, extreme}}))));
-        const Socket::Received received = socket.receive(mayWait.contains(api->key) ? Duration(100ms) : kPatience);
+        ASSERT_TRUE(socket.send(
+            requestOf(*api, version, encodeWith(filled, version, {.number = NumberChange{which, extreme}}))));
+        const Socket::Received received = socket.receive(mayWait.contains(api->key) ? Duration(100ms) : kTestTimeout);
         EXPECT_TRUE(received.end != Socket::End::Silence || mayWait.contains(api->key));
         ++sent;
       }
@@ -348,7 +349,7 @@ TEST_F(HostileClients, MayLeaveInTheMiddleOfAFrame) {
 }
 
 /// A client sends requests but never reads the responses.
-TEST_F(HostileClients, CannotFillTheMemoryWithAnswers) {
+TEST_F(HostileClients, CannotFillTheMemoryWithResponses) {
   DescribeConfigsRequest request;  // all broker settings; the response is hundreds of times larger
   request.resources.push_back({.resourceType = 4, .resourceName = "1", .configurationKeys = std::nullopt});
   request.includeSynonyms = request.includeDocumentation = true;
@@ -381,7 +382,8 @@ TEST_F(StallingClients, AreClosedWhenTheyStopInTheMiddleOfAFrame) {
     Socket& socket = stalling.emplace_back(cut, Socket::connect(broker_.port())).second;
     ASSERT_TRUE(socket.send(frame.slice(0, cut)));
   }
-  for (auto& [cut, socket] : stalling) EXPECT_EQ(socket.receive(kPatience).end, Socket::End::Closed) << cut << " bytes";
+  for (auto& [cut, socket] : stalling)
+    EXPECT_EQ(socket.receive(kTestTimeout).end, Socket::End::Closed) << cut << " bytes";
 }
 
 }  // namespace

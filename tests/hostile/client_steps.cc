@@ -31,94 +31,98 @@ constexpr auto kCall = 1500ms;  ///< timeout for one client call
 constexpr auto kRecords = 2s;   ///< how long to wait for records
 constexpr auto kClose = 1s;
 
-std::string text(const Stage& stage, std::chrono::milliseconds limit) {
-  return std::to_string(stage.patience * limit.count());
+std::string text(const StepContext& context, std::chrono::milliseconds limit) {
+  return std::to_string(context.timeoutFactor * limit.count());
 }
 
 /// Returns the settings shared by the three clients.
-Config clientConfig(const Stage& stage) {
-  return {{"bootstrap.servers", stage.bootstrap},
-          {"request.timeout.ms", text(stage, kRequest)},
+Config clientConfig(const StepContext& context) {
+  return {{"bootstrap.servers", context.bootstrap},
+          {"request.timeout.ms", text(context, kRequest)},
           {"retry.backoff.ms", "20"},
-          {"socket.connection.setup.timeout.ms", text(stage, kRequest)}};
+          {"socket.connection.setup.timeout.ms", text(context, kRequest)}};
 }
-Config producerConfig(const Stage& stage) {
-  return clientConfig(stage).set("delivery.timeout.ms", text(stage, kCall)).set("max.block.ms", text(stage, kCall));
+Config producerConfig(const StepContext& context) {
+  return clientConfig(context)
+      .set("delivery.timeout.ms", text(context, kCall))
+      .set("max.block.ms", text(context, kCall));
 }
-Config consumerConfig(const Stage& stage, const std::string& group = {}) {
-  Config config = clientConfig(stage);
-  config.merge({{"default.api.timeout.ms", text(stage, kCall)},
+Config consumerConfig(const StepContext& context, const std::string& group = {}) {
+  Config config = clientConfig(context);
+  config.merge({{"default.api.timeout.ms", text(context, kCall)},
                 {"fetch.max.wait.ms", "100"},
                 {"auto.offset.reset", "earliest"},
-                {"session.timeout.ms", text(stage, 6s)},
-                {"max.poll.interval.ms", text(stage, 6s)},
+                {"session.timeout.ms", text(context, 6s)},
+                {"max.poll.interval.ms", text(context, 6s)},
                 {"heartbeat.interval.ms", "50"},
                 {"enable.auto.commit", "false"}});
   if (!group.empty()) config.set("group.id", group);
   return config;
 }
-Admin adminOf(const Stage& stage) {
-  return Admin(clientConfig(stage).set("default.api.timeout.ms", text(stage, kCall)));
+Admin adminOf(const StepContext& context) {
+  return Admin(clientConfig(context).set("default.api.timeout.ms", text(context, kCall)));
 }
 /// Returns the same stage without the proxy.
-Stage around(const Stage& stage) { return {stage.direct, stage.direct, stage.fresh, stage.patience}; }
+StepContext around(const StepContext& context) {
+  return {context.direct, context.direct, context.fresh, context.timeoutFactor};
+}
 
 /// Throws if no record arrives in time.
-void pollSome(const Stage& stage, TextConsumer& consumer) {
-  const auto deadline = std::chrono::steady_clock::now() + stage.patience * kRecords;
+void pollSome(const StepContext& context, TextConsumer& consumer) {
+  const auto deadline = std::chrono::steady_clock::now() + context.timeoutFactor * kRecords;
   while (consumer.poll(100ms).empty()) {
     if (std::chrono::steady_clock::now() > deadline)
       throw TimeoutException(Error(ErrorCode::RequestTimedOut, "no records"));
   }
 }
 
-void makeGroup(const Stage& stage) {
-  adminOf(around(stage)).alterConsumerGroupOffsets(stage.fresh, {{kPartition, {.offset = 1}}}).all.get();
+void makeGroup(const StepContext& context) {
+  adminOf(around(context)).alterConsumerGroupOffsets(context.fresh, {{kPartition, {.offset = 1}}}).all.get();
 }
-void makeTopic(const Stage& stage) {
-  adminOf(around(stage)).createTopics({{.name = stage.fresh, .partitions = 1, .replicationFactor = 1}}).all.get();
+void makeTopic(const StepContext& context) {
+  adminOf(around(context)).createTopics({{.name = context.fresh, .partitions = 1, .replicationFactor = 1}}).all.get();
 }
 
-void produce(const Stage& stage) {
-  TextProducer producer(producerConfig(stage));
+void produce(const StepContext& context) {
+  TextProducer producer(producerConfig(context));
   (void)producer.partitionsFor(kTopic);
   auto first = producer.send({.topic = kTopic, .key = "k", .value = "v"});
   auto second = producer.send({.topic = kTopic, .key = "k", .value = "w"});
   producer.flush();
   (void)first.get();
   (void)second.get();
-  producer.close(stage.patience * kClose);
+  producer.close(context.timeoutFactor * kClose);
 }
 
-void transact(const Stage& stage, const char* clientId) {
-  TextProducer producer(producerConfig(stage).set("transactional.id", stage.fresh).set("client.id", clientId));
+void transact(const StepContext& context, const char* clientId) {
+  TextProducer producer(producerConfig(context).set("transactional.id", context.fresh).set("client.id", clientId));
   producer.initTransactions();
   producer.beginTransaction();
   (void)producer.send({.topic = kTopic, .key = "k", .value = "v"}).get();
-  producer.sendOffsetsToTransaction({{kPartition, {.offset = 1}}}, {.groupId = stage.fresh});
+  producer.sendOffsetsToTransaction({{kPartition, {.offset = 1}}}, {.groupId = context.fresh});
   producer.commitTransaction();
-  producer.close(stage.patience * kClose);
+  producer.close(context.timeoutFactor * kClose);
 }
 
-void inspectTransactions(const Stage& stage) {
-  Admin admin = adminOf(stage);
-  admin.fenceProducers({stage.fresh}).all.get();
-  admin.describeTransactions({stage.fresh}).all.get();
-  (void)admin.listTransactions({.transactionalIdPattern = stage.fresh}).get();
+void inspectTransactions(const StepContext& context) {
+  Admin admin = adminOf(context);
+  admin.fenceProducers({context.fresh}).all.get();
+  admin.describeTransactions({context.fresh}).all.get();
+  (void)admin.listTransactions({.transactionalIdPattern = context.fresh}).get();
 }
 
-void inspectProducers(const Stage& stage) {
-  makeTopic(stage);
-  const TopicPartition partition{stage.fresh, 0};
-  Admin admin = adminOf(stage);
+void inspectProducers(const StepContext& context) {
+  makeTopic(context);
+  const TopicPartition partition{context.fresh, 0};
+  Admin admin = adminOf(context);
   admin.abortTransaction({.partition = partition, .producerId = 1, .producerEpoch = 0}).get();
   admin.describeProducers({partition}).all.get();
 }
 
-void consumeAssigned(const Stage& stage) {
-  TextConsumer consumer(consumerConfig(stage));
+void consumeAssigned(const StepContext& context) {
+  TextConsumer consumer(consumerConfig(context));
   consumer.assign({kPartition});
-  pollSome(stage, consumer);
+  pollSome(context, consumer);
   (void)consumer.position(kPartition);
   consumer.seekToEnd({kPartition});
   (void)consumer.position(kPartition);
@@ -127,29 +131,29 @@ void consumeAssigned(const Stage& stage) {
   (void)consumer.offsetsForTimes({{kPartition, 0}});
   (void)consumer.listTopics();
   (void)consumer.partitionsFor(kTopic);
-  consumer.close(stage.patience * kClose);
+  consumer.close(context.timeoutFactor * kClose);
 }
 
-void consumeInGroup(const Stage& stage) {
-  TextConsumer consumer(consumerConfig(stage, stage.fresh));
+void consumeInGroup(const StepContext& context) {
+  TextConsumer consumer(consumerConfig(context, context.fresh));
   consumer.subscribe({kTopic});
-  pollSome(stage, consumer);
+  pollSome(context, consumer);
   for (int i = 0; i < 3; ++i) (void)consumer.poll(100ms);  // heartbeats
   consumer.commitSync();
   (void)consumer.committed({kPartition});
-  consumer.close(stage.patience * kClose);
+  consumer.close(context.timeoutFactor * kClose);
 }
 
-void consumeFromAnEpoch(const Stage& stage) {
-  TextConsumer consumer(consumerConfig(stage));
+void consumeFromAnEpoch(const StepContext& context) {
+  TextConsumer consumer(consumerConfig(context));
   consumer.assign({kPartition});
   consumer.seek(kPartition, {.offset = 0, .leaderEpoch = 0});
-  pollSome(stage, consumer);
-  consumer.close(stage.patience * kClose);
+  pollSome(context, consumer);
+  consumer.close(context.timeoutFactor * kClose);
 }
 
-void listAndDescribe(const Stage& stage) {
-  Admin admin = adminOf(stage);
+void listAndDescribe(const StepContext& context) {
+  Admin admin = adminOf(context);
   (void)admin.listTopics().get();
   (void)admin.describeTopics({kTopic}).all.get();
   (void)admin.listOffsets({{kPartition, OffsetSpec::latest()}}).all.get();
@@ -160,10 +164,10 @@ constexpr const char* kDirectory = "stN7rU_S-GZODVJ7fx4YSg";
 
 }  // namespace
 
-void prepare(const std::string& bootstrap, int patience) {
-  const Stage stage{bootstrap, bootstrap, {}, patience};
-  adminOf(stage).createTopics({{.name = kTopic, .partitions = 1, .replicationFactor = 1}}).all.get();
-  TextProducer producer(producerConfig(stage));
+void prepare(const std::string& bootstrap, int timeoutFactor) {
+  const StepContext context{bootstrap, bootstrap, {}, timeoutFactor};
+  adminOf(context).createTopics({{.name = kTopic, .partitions = 1, .replicationFactor = 1}}).all.get();
+  TextProducer producer(producerConfig(context));
   for (int i = 0; i < 10; ++i) (void)producer.send({.topic = kTopic, .key = "key", .value = std::to_string(i)}).get();
 }
 
@@ -175,97 +179,100 @@ const std::vector<Step>& clientSteps() {
       {"consume, from an epoch", kRecords + kClose, consumeFromAnEpoch},
       {"list and describe topics", 3 * kCall, listAndDescribe},
       {"createTopics", kCall,
-       [](const Stage& stage) {
-         adminOf(stage).createTopics({{.name = stage.fresh, .partitions = 1, .replicationFactor = 1}}).all.get();
+       [](const StepContext& context) {
+         adminOf(context).createTopics({{.name = context.fresh, .partitions = 1, .replicationFactor = 1}}).all.get();
        }},
       {"deleteTopics", 2 * kCall,
-       [](const Stage& stage) {
-         makeTopic(stage);
-         adminOf(stage).deleteTopics({stage.fresh}).all.get();
+       [](const StepContext& context) {
+         makeTopic(context);
+         adminOf(context).deleteTopics({context.fresh}).all.get();
        }},
       {"createPartitions", 2 * kCall,
-       [](const Stage& stage) {
-         makeTopic(stage);
-         adminOf(stage).createPartitions({{stage.fresh, {.totalCount = 2}}}).all.get();
+       [](const StepContext& context) {
+         makeTopic(context);
+         adminOf(context).createPartitions({{context.fresh, {.totalCount = 2}}}).all.get();
        }},
       {"listPartitionReassignments", kCall,
-       [](const Stage& stage) { (void)adminOf(stage).listPartitionReassignments().get(); }},
+       [](const StepContext& context) { (void)adminOf(context).listPartitionReassignments().get(); }},
       {"electLeaders", kCall,
-       [](const Stage& stage) {
-         (void)adminOf(stage).electLeaders(ElectionType::Preferred, TopicPartitions{kPartition}).get();
+       [](const StepContext& context) {
+         (void)adminOf(context).electLeaders(ElectionType::Preferred, TopicPartitions{kPartition}).get();
        }},
       {"alterPartitionReassignments", kCall,
-       [](const Stage& stage) {
-         adminOf(stage).alterPartitionReassignments({{kPartition, NewPartitionReassignment{{1}}}}).all.get();
+       [](const StepContext& context) {
+         adminOf(context).alterPartitionReassignments({{kPartition, NewPartitionReassignment{{1}}}}).all.get();
        }},
       {"describeReplicaLogDirs", kCall,
-       [](const Stage& stage) { adminOf(stage).describeReplicaLogDirs({{kTopic, 0, 1}}).all.get(); }},
+       [](const StepContext& context) { adminOf(context).describeReplicaLogDirs({{kTopic, 0, 1}}).all.get(); }},
       {"alterReplicaLogDirs", kCall,
-       [](const Stage& stage) {
-         allow<LogDirNotFoundException>(adminOf(stage).alterReplicaLogDirs({{{kTopic, 0, 1}, "/missing"}}).all);
+       [](const StepContext& context) {
+         allow<LogDirNotFoundException>(adminOf(context).alterReplicaLogDirs({{{kTopic, 0, 1}, "/missing"}}).all);
        }},
       {"incrementalAlterConfigs", kCall,
-       [](const Stage& stage) {
+       [](const StepContext& context) {
          const std::vector<AlterConfigOp> changes{{"retention.bytes", "-1"}};
-         adminOf(stage).incrementalAlterConfigs({{{.name = kTopic}, changes}}, {.validateOnly = true}).all.get();
+         adminOf(context).incrementalAlterConfigs({{{.name = kTopic}, changes}}, {.validateOnly = true}).all.get();
        }},
       {"describeConfigs", kCall,
-       [](const Stage& stage) {
-         adminOf(stage).describeConfigs({{ConfigResource::Type::Topic, kTopic}}, {.includeSynonyms = true}).all.get();
+       [](const StepContext& context) {
+         adminOf(context).describeConfigs({{ConfigResource::Type::Topic, kTopic}}, {.includeSynonyms = true}).all.get();
        }},
-      {"describeCluster", kCall, [](const Stage& stage) { (void)adminOf(stage).describeCluster().get(); }},
+      {"describeCluster", kCall, [](const StepContext& context) { (void)adminOf(context).describeCluster().get(); }},
       {"describeMetadataQuorum", kCall,
-       [](const Stage& stage) { (void)adminOf(stage).describeMetadataQuorum().get(); }},
+       [](const StepContext& context) { (void)adminOf(context).describeMetadataQuorum().get(); }},
       {"unregisterBroker", kCall,
-       [](const Stage& stage) { allow<BrokerIdNotRegisteredException>(adminOf(stage).unregisterBroker(kNobody)); }},
+       [](const StepContext& context) {
+         allow<BrokerIdNotRegisteredException>(adminOf(context).unregisterBroker(kNobody));
+       }},
       {"unregisterController", kCall,
-       [](const Stage& stage) {
-         allow<ControllerIdNotRegisteredException>(adminOf(stage).unregisterController(kNobody));
+       [](const StepContext& context) {
+         allow<ControllerIdNotRegisteredException>(adminOf(context).unregisterController(kNobody));
        }},
       {"addRaftVoter", kCall,
-       [](const Stage& stage) {
+       [](const StepContext& context) {
          allow<UnsupportedVersionException>(
-             adminOf(stage).addRaftVoter(kNobody, kDirectory, {{"CONTROLLER", "localhost", 1}}));
+             adminOf(context).addRaftVoter(kNobody, kDirectory, {{"CONTROLLER", "localhost", 1}}));
        }},
       {"removeRaftVoter", kCall,
-       [](const Stage& stage) {
-         allow<UnsupportedVersionException>(adminOf(stage).removeRaftVoter(kNobody, kDirectory));
+       [](const StepContext& context) {
+         allow<UnsupportedVersionException>(adminOf(context).removeRaftVoter(kNobody, kDirectory));
        }},
       {"updateFeatures", kCall,
-       [](const Stage& stage) {
-         adminOf(stage).updateFeatures({{"metadata.version", {.maxVersionLevel = 33}}}).all.get();
+       [](const StepContext& context) {
+         adminOf(context).updateFeatures({{"metadata.version", {.maxVersionLevel = 33}}}).all.get();
        }},
       {"listGroups", 2 * kCall,
-       [](const Stage& stage) {
-         makeGroup(stage);
-         (void)adminOf(stage).listGroups().get();
+       [](const StepContext& context) {
+         makeGroup(context);
+         (void)adminOf(context).listGroups().get();
        }},
       {"describeConsumerGroups", 2 * kCall,
-       [](const Stage& stage) {
-         makeGroup(stage);
-         adminOf(stage).describeConsumerGroups({stage.fresh}).all.get();
+       [](const StepContext& context) {
+         makeGroup(context);
+         adminOf(context).describeConsumerGroups({context.fresh}).all.get();
        }},
       {"listConsumerGroupOffsets", 2 * kCall,
-       [](const Stage& stage) {
-         makeGroup(stage);
-         adminOf(stage).listConsumerGroupOffsets({{stage.fresh, std::nullopt}}).all.get();
+       [](const StepContext& context) {
+         makeGroup(context);
+         adminOf(context).listConsumerGroupOffsets({{context.fresh, std::nullopt}}).all.get();
        }},
       {"alterConsumerGroupOffsets", kCall,
-       [](const Stage& stage) {
-         adminOf(stage).alterConsumerGroupOffsets(stage.fresh, {{kPartition, {.offset = 1}}}).all.get();
+       [](const StepContext& context) {
+         adminOf(context).alterConsumerGroupOffsets(context.fresh, {{kPartition, {.offset = 1}}}).all.get();
        }},
       {"deleteConsumerGroupOffsets", 2 * kCall,
-       [](const Stage& stage) {
-         makeGroup(stage);
-         adminOf(stage).deleteConsumerGroupOffsets(stage.fresh, {kPartition}).all.get();
+       [](const StepContext& context) {
+         makeGroup(context);
+         adminOf(context).deleteConsumerGroupOffsets(context.fresh, {kPartition}).all.get();
        }},
       {"deleteConsumerGroups", 2 * kCall,
-       [](const Stage& stage) {
-         makeGroup(stage);
-         adminOf(stage).deleteConsumerGroups({stage.fresh}).all.get();
+       [](const StepContext& context) {
+         makeGroup(context);
+         adminOf(context).deleteConsumerGroups({context.fresh}).all.get();
        }},
-      {"transactions v2", 5 * kCall + kClose, [](const Stage& stage) { transact(stage, "v2"); }},
-      {"transactions v1", 5 * kCall + kClose, [](const Stage& stage) { transact(stage, kClientWithoutFeatures); }},
+      {"transactions v2", 5 * kCall + kClose, [](const StepContext& context) { transact(context, "v2"); }},
+      {"transactions v1", 5 * kCall + kClose,
+       [](const StepContext& context) { transact(context, kClientWithoutFeatures); }},
       {"inspect transactions", 3 * kCall, inspectTransactions},
       {"inspect producers", 3 * kCall, inspectProducers},
   };

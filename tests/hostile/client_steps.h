@@ -8,25 +8,25 @@
 namespace klamm::hostile {
 
 /// A topic with records, and unique names for whatever a step creates.
-struct Stage {
+struct StepContext {
   std::string bootstrap = {};  ///< the address that the step uses
   std::string direct = {};     ///< bypasses the proxy, for setup
   std::string fresh = {};      ///< an unused name
-  int patience = 1;            ///< multiplies every timeout
+  int timeoutFactor = 1;       ///< multiplies every timeout
 };
 
 /// One use of a client, with timeouts of a second or two. Client exceptions propagate to the caller.
 struct Step {
   const char* name;
-  std::chrono::milliseconds limit;  ///< the sum of its time-outs, with a patience of 1
-  void (*run)(const Stage& stage);
+  std::chrono::milliseconds limit;  ///< the sum of its timeouts, with a timeoutFactor of 1
+  void (*run)(const StepContext& context);
 };
 
 /// The name of the topic that every step reads.
 inline constexpr const char* kTopic = "t";
 
 /// Creates the topic and produces some records to it.
-void prepare(const std::string& bootstrap, int patience);
+void prepare(const std::string& bootstrap, int timeoutFactor);
 [[nodiscard]] const std::vector<Step>& clientSteps();
 
 }  // namespace klamm::hostile

@@ -61,8 +61,8 @@ constexpr int kAlone = 10;  ///< timeout factor for a case that runs alone
 
 enum class Fault {
   WrongCorrelationId,
-  AnswerToNothing,
-  AnsweredTwice,
+  UnrequestedResponse,
+  DuplicateResponse,
   Swapped,
   ByteByByte,
   Stall,
@@ -74,11 +74,11 @@ enum class Fault {
 };
 constexpr std::pair<Fault, const char*> kFaults[] = {
     {Fault::WrongCorrelationId, "wrong correlation id"},
-    {Fault::AnswerToNothing, "an answer to nothing"},
-    {Fault::AnsweredTwice, "answered twice"},
-    {Fault::Swapped, "swapped answers"},
+    {Fault::UnrequestedResponse, "unrequested response"},
+    {Fault::DuplicateResponse, "duplicate response"},
+    {Fault::Swapped, "swapped responses"},
     {Fault::ByteByByte, "byte by byte"},
-    {Fault::Stall, "no answer"},
+    {Fault::Stall, "no response"},
     {Fault::CloseMidFrame, "closed within the frame"},
     {Fault::HugeLength, "a frame of 2^31-1 bytes"},
     {Fault::NegativeLength, "a frame of -1 bytes"},
@@ -87,19 +87,19 @@ constexpr std::pair<Fault, const char*> kFaults[] = {
 };
 
 /// Forwards responses and injects one fault. Threading: many connections at once.
-class FaultyAnswers {
+class FaultyResponses {
  public:
-  explicit FaultyAnswers(Fault fault) : fault_(fault) {}
+  explicit FaultyResponses(Fault fault) : fault_(fault) {}
 
-  bool operator()(const Answer& answer) {
-    Socket& client = *answer.client;
-    const Buffer honest = answer.frame();
+  bool operator()(const ProxiedResponse& response) {
+    Socket& client = *response.client;
+    const Buffer honest = response.frame();
     switch (fault_) {
       case Fault::WrongCorrelationId:
         return client.send(withId(honest, 1'000'000));
-      case Fault::AnswerToNothing:
+      case Fault::UnrequestedResponse:
         return client.send(withId(honest, 1'000'000)) && client.send(honest);
-      case Fault::AnsweredTwice:
+      case Fault::DuplicateResponse:
         return client.send(honest) && client.send(honest);
       case Fault::Swapped:
         return swapped(client, honest);
@@ -114,9 +114,9 @@ class FaultyAnswers {
       case Fault::NegativeLength:
         return client.send(withPrefix(honest, -1));
       case Fault::Truncated:
-        return client.send(answer.frameWith(answer.body.view().first(answer.body.size() / 2)));
+        return client.send(response.frameWith(response.body.view().first(response.body.size() / 2)));
       case Fault::SurplusBytes:
-        return client.send(surplus(answer));
+        return client.send(surplus(response));
     }
     return false;
   }
@@ -129,10 +129,10 @@ class FaultyAnswers {
   }
   static Buffer withPrefix(const Buffer& frame, std::int32_t length) { return changed(frame, 0, length); }
   static Buffer withId(const Buffer& frame, std::int32_t id) { return changed(frame, 4, id); }
-  static Buffer surplus(const Answer& answer) {
-    std::vector<std::byte> body(answer.body.view().begin(), answer.body.view().end());
+  static Buffer surplus(const ProxiedResponse& response) {
+    std::vector<std::byte> body(response.body.view().begin(), response.body.view().end());
     body.insert(body.end(), 7, std::byte{0x55});
-    return answer.frameWith(body);
+    return response.frameWith(body);
   }
   /// Holds a connection's first response and sends it after the second.
   bool swapped(Socket& client, const Buffer& frame) {
@@ -283,13 +283,13 @@ class HostileBroker : public testing::Test {
     std::mutex mutex;
     for (const ApiKey api : sendable) forged.insert(api);
     {
-      Proxy counting(broker->port(), {}, [&](const Answer& answer) {
-        if (answer.api->key == ApiKey::ApiVersions) {
-          const auto body = decode<ApiVersionsResponse>(answer.body, answer.version);
+      Proxy counting(broker->port(), {}, [&](const ProxiedResponse& response) {
+        if (response.api->key == ApiKey::ApiVersions) {
+          const auto body = decode<ApiVersionsResponse>(response.body, response.version);
           const std::lock_guard lock(mutex);
           for (const auto& one : body->apiKeys) forged.erase(static_cast<ApiKey>(one.apiKey));
         }
-        return answer.client->send(answer.frame());
+        return response.client->send(response.frame());
       });
       const std::string name = freshName();
       clientSteps().front().run({counting.bootstrap(), broker->bootstrapServers(), name, kAlone});
@@ -303,13 +303,13 @@ class HostileBroker : public testing::Test {
     for (const Step& step : clientSteps()) learnFrom(step, forged, kAlone, mutex);
   }
 
-  static void learnFrom(const Step& step, const std::set<ApiKey>& forging, int patience, std::mutex& mutex) {
-    Proxy proxy(broker->port(), forging, [&](const Answer& answer) {
-      note(answer, step, mutex);
-      return answer.client->send(answer.frame());
+  static void learnFrom(const Step& step, const std::set<ApiKey>& forging, int timeoutFactor, std::mutex& mutex) {
+    Proxy proxy(broker->port(), forging, [&](const ProxiedResponse& response) {
+      note(response, step, mutex);
+      return response.client->send(response.frame());
     });
     try {
-      step.run({proxy.bootstrap(), broker->bootstrapServers(), freshName(), patience});
+      step.run({proxy.bootstrap(), broker->bootstrapServers(), freshName(), timeoutFactor});
     } catch (const UnsupportedVersionException&) {  // the broker does not serve it
     } catch (const KafkaException& error) {
       // Forged responses may contain errors. All other responses come from the real broker.
@@ -317,18 +317,18 @@ class HostileBroker : public testing::Test {
     }
   }
 
-  static void note(const Answer& answer, const Step& step, std::mutex& mutex) {
-    AnyMessage message(*answer.api->response);
-    if (!decodeInto(message.get(), answer.body, answer.version)) return;
+  static void note(const ProxiedResponse& response, const Step& step, std::mutex& mutex) {
+    AnyMessage message(*response.api->response);
+    if (!decodeInto(message.get(), response.body, response.version)) return;
     const ConstMessage honest = std::as_const(message).get();
-    Sample sample{answer.api,
-                  answer.version,
-                  answer.body,
+    Sample sample{response.api,
+                  response.version,
+                  response.body,
                   &step,
-                  lengthsOf(honest, answer.version),
-                  numbersOf(honest, answer.version)};
+                  lengthsOf(honest, response.version),
+                  numbersOf(honest, response.version)};
     const std::lock_guard lock(mutex);
-    Sample& best = samples[answer.api->key];
+    Sample& best = samples[response.api->key];
     const auto richness = [](const Sample& one) {
       return firstOfEach(pathsOf(one.lengths)).size() + firstOfEach(one.numbers).size();
     };
@@ -337,24 +337,25 @@ class HostileBroker : public testing::Test {
 
   /// Re-encodes a response with the changes that `choose` picks for its lengths and numbers.
   static Buffer lie(
-      const Answer& answer,
+      const ProxiedResponse& response,
       const std::function<Changes(const std::vector<Length>&, const std::vector<std::string>& numbers)>& choose) {
-    AnyMessage message(*answer.api->response);
-    if (!decodeInto(message.get(), answer.body, answer.version)) return answer.frame();
+    AnyMessage message(*response.api->response);
+    if (!decodeInto(message.get(), response.body, response.version)) return response.frame();
     const ConstMessage honest = std::as_const(message).get();
-    const Changes changes = choose(lengthsOf(honest, answer.version), numbersOf(honest, answer.version));
-    return answer.frameWith(encodeWith(honest, answer.version, changes));
+    const Changes changes = choose(lengthsOf(honest, response.version), numbersOf(honest, response.version));
+    return response.frameWith(encodeWith(honest, response.version, changes));
   }
 
   static Case lieAbout(const Sample& sample, std::size_t place, std::size_t which) {
     const std::string& path = sample.lengths[place].path;
-    const auto tamper = [path, place, which](const Answer& answer) {
-      return answer.client->send(lie(answer, [&](const std::vector<Length>& lengths, const std::vector<std::string>&) {
-        if (lengths.empty()) return Changes{};
-        const std::size_t at = placeOf(path, place, pathsOf(lengths));
-        const auto all = liesAbout(lengths[at], at);
-        return Changes{.claim = all[which % all.size()]};
-      }));
+    const auto tamper = [path, place, which](const ProxiedResponse& response) {
+      return response.client->send(
+          lie(response, [&](const std::vector<Length>& lengths, const std::vector<std::string>&) {
+            if (lengths.empty()) return Changes{};
+            const std::size_t at = placeOf(path, place, pathsOf(lengths));
+            const auto all = liesAbout(lengths[at], at);
+            return Changes{.claim = all[which % all.size()]};
+          }));
     };
     const ApiKey api = sample.api->key;
     return {.name = std::string(sample.api->name) + ": the length of " + path + ", lie " + std::to_string(which),
@@ -382,11 +383,12 @@ class HostileBroker : public testing::Test {
 
   static Case extreme(const Sample& sample, std::size_t place, std::int64_t value) {
     const std::string& path = sample.numbers[place];
-    const auto tamper = [path, place, value](const Answer& answer) {
-      return answer.client->send(lie(answer, [&](const std::vector<Length>&, const std::vector<std::string>& numbers) {
-        if (numbers.empty()) return Changes{};
-        return Changes{.number = NumberChange{placeOf(path, place, numbers), value}};
-      }));
+    const auto tamper = [path, place, value](const ProxiedResponse& response) {
+      return response.client->send(
+          lie(response, [&](const std::vector<Length>&, const std::vector<std::string>& numbers) {
+            if (numbers.empty()) return Changes{};
+            return Changes{.number = NumberChange{placeOf(path, place, numbers), value}};
+          }));
     };
     return {.name = std::string(sample.api->name) + ": " + path + " = " + std::to_string(value),
             .api = sample.api->key,
@@ -412,14 +414,14 @@ class HostileBroker : public testing::Test {
     std::vector<Case> cases;
     for (const auto& [api, sample] : samples) {
       for (const auto& [fault, name] : kFaults) {
-        const auto faulty = std::make_shared<FaultyAnswers>(fault);
+        const auto faulty = std::make_shared<FaultyResponses>(fault);
         const bool harmless = fault == Fault::ByteByByte || fault == Fault::SurplusBytes;
         // With these faults, the correct response still arrives sooner or later.
-        const bool isRetriableFailure = harmless || fault == Fault::AnsweredTwice || fault == Fault::Swapped;
+        const bool isRetriableFailure = harmless || fault == Fault::DuplicateResponse || fault == Fault::Swapped;
         cases.push_back({.name = std::string(sample.api->name) + ": " + name,
                          .api = api,
                          .step = sample.step,
-                         .tamper = [faulty](const Answer& answer) { return (*faulty)(answer); },
+                         .tamper = [faulty](const ProxiedResponse& response) { return (*faulty)(response); },
                          .mustSucceed = harmless && !forged.contains(api),
                          .mustFail = !isRetriableFailure && !isOptionalApi(api)});
       }
@@ -434,35 +436,36 @@ class HostileBroker : public testing::Test {
     const Sample& sample = samples.at(ApiKey::Fetch);
     for (std::size_t at = 0; at < kBytes; ++at) {
       cases.push_back({"Fetch: byte " + std::to_string(at) + " of the records", ApiKey::Fetch, sample.step,
-                       [at](const Answer& answer) {
-                         const auto message = decode<FetchResponse>(answer.body, answer.version);
-                         std::vector<std::byte> body(answer.body.view().begin(), answer.body.view().end());
+                       [at](const ProxiedResponse& response) {
+                         const auto message = decode<FetchResponse>(response.body, response.version);
+                         std::vector<std::byte> body(response.body.view().begin(), response.body.view().end());
                          for (const auto& topic : message->responses) {
                            for (const auto& partition : topic.partitions) {
                              const Buffer records = partition.records ? partition.records->buffer() : Buffer();
                              if (records.size() > at)
-                               body[static_cast<std::size_t>(records.data() - answer.body.data()) + at] ^=
+                               body[static_cast<std::size_t>(records.data() - response.body.data()) + at] ^=
                                    std::byte{0xFF};
                            }
                          }
-                         return answer.client->send(answer.frameWith(body));
+                         return response.client->send(response.frameWith(body));
                        }});
     }
     return cases;
   }
 
-  static Outcome outcomeOf(const Case& one, int patience) {
+  static Outcome outcomeOf(const Case& one, int timeoutFactor) {
     std::atomic<int> tampered = 0;
-    Proxy proxy(broker->port(), forged.contains(one.api) ? forged : std::set<ApiKey>(), [&](const Answer& answer) {
-      if (answer.api->key != one.api) return answer.client->send(answer.frame());
-      ++tampered;
-      return one.tamper(answer);
-    });
+    Proxy proxy(broker->port(), forged.contains(one.api) ? forged : std::set<ApiKey>(),
+                [&](const ProxiedResponse& response) {
+                  if (response.api->key != one.api) return response.client->send(response.frame());
+                  ++tampered;
+                  return one.tamper(response);
+                });
     Outcome outcome;
     std::string& wrong = outcome.wrong;
     const auto start = Clock::now();
     try {
-      one.step->run({proxy.bootstrap(), broker->bootstrapServers(), freshName(), patience});
+      one.step->run({proxy.bootstrap(), broker->bootstrapServers(), freshName(), timeoutFactor});
       outcome.succeeded = true;
       if (one.mustFail) wrong = "succeeded although every response was corrupt";
     } catch (const KafkaException& error) {
@@ -475,7 +478,7 @@ class HostileBroker : public testing::Test {
     }
     const auto took = Clock::now() - start;
     const double seconds = std::chrono::duration<double>(took).count();
-    if (took > limitOf(one, patience)) wrong = "took " + std::to_string(seconds) + " s; " + wrong;
+    if (took > limitOf(one, timeoutFactor)) wrong = "took " + std::to_string(seconds) + " s; " + wrong;
     if (tampered == 0) wrong = "the proxy saw no response for this API; " + wrong;
     // A connection that worked and then broke may be reopened after reconnect.backoff.ms (50 ms, minus 20 %).
     const int mayConnect = 10 + static_cast<int>(seconds / 0.04);
@@ -484,12 +487,14 @@ class HostileBroker : public testing::Test {
     return outcome;
   }
 
-  static Clock::duration limitOf(const Case& one, int patience) { return patience * one.step->limit + kTimeoutSlack; }
+  static Clock::duration limitOf(const Case& one, int timeoutFactor) {
+    return timeoutFactor * one.step->limit + kTimeoutSlack;
+  }
 
-  static Outcome watched(const Case& one, int patience, Watchdog& watchdog) {
+  static Outcome watched(const Case& one, int timeoutFactor, Watchdog& watchdog) {
     if (isEnvSet("KLAMM_HOSTILE_TRACE")) std::cerr << one.name + "\n";
-    watchdog.starts(one, limitOf(one, patience) + kHangs);
-    Outcome outcome = outcomeOf(one, patience);
+    watchdog.starts(one, limitOf(one, timeoutFactor) + kHangs);
+    Outcome outcome = outcomeOf(one, timeoutFactor);
     watchdog.ends(one);
     return outcome;
   }

@@ -11,10 +11,10 @@
 #include "hostile/bomb.h"
 #include "hostile/claims.h"
 #include "hostile/filled.h"
-#include "support/allocations.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/api_table.h"
 #include "protocol/decode_limits.h"
+#include "support/allocations.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::hostile {

@@ -17,7 +17,7 @@ constexpr Duration kForEver = std::chrono::hours(1);  ///< until the other side 
 }  // namespace
 
 struct Proxy::Link {
-  struct Asked {
+  struct PendingRequest {
     const ApiInfo* api;
     std::int16_t version;
     std::int32_t correlationId;
@@ -28,12 +28,12 @@ struct Proxy::Link {
   Socket client;
   Socket broker;
   std::mutex mutex;
-  std::deque<Asked> asked;  ///< unanswered, oldest first
+  std::deque<PendingRequest> pending;  ///< oldest first
   std::thread requests;
-  std::thread answers;
+  std::thread responses;
 };
 
-Buffer Answer::frameWith(BytesView changed) const {
+Buffer ProxiedResponse::frameWith(BytesView changed) const {
   std::vector<std::byte> bytes(header.view().begin(), header.view().end());
   bytes.insert(bytes.end(), changed.begin(), changed.end());
   return withLength(bytes);
@@ -58,7 +58,7 @@ Proxy::~Proxy() {
   acceptor_.join();
   for (const auto& link : links_) {
     link->requests.join();
-    link->answers.join();
+    link->responses.join();
   }
 }
 
@@ -75,7 +75,7 @@ void Proxy::accept() {
     if (closing_) return;
     Link& running = *links_.emplace_back(std::move(link));
     running.requests = std::thread([this, &running] { pumpRequests(running); });
-    running.answers = std::thread([this, &running] { pumpAnswers(running); });
+    running.responses = std::thread([this, &running] { pumpResponses(running); });
   }
 }
 
@@ -85,26 +85,27 @@ void Proxy::pumpRequests(Link& link) {
     if (received.end != Socket::End::Frame) break;
     const auto request = parseRequest(received.frame);
     if (!request || request->api == nullptr) break;
-    const Link::Asked asked{request->api, request->version(), request->header.correlationId,
-                            request->header.clientId == kClientWithoutFeatures};
-    if (forged_.contains(asked.api->key)) {
+    const Link::PendingRequest pending{request->api, request->version(), request->header.correlationId,
+                                       request->header.clientId == kClientWithoutFeatures};
+    if (forged_.contains(pending.api->key)) {
       // This could overtake pending responses, but clients send forged APIs one request at a time.
-      AnyMessage made(*asked.api->response);
-      Filled(asked.version, *asked.api->response).fill({made.get().object, asked.api->response->ops});
-      const ResponseHeader header{.correlationId = asked.correlationId};
-      const Answer answer{asked.api, asked.version,
-                          encodeToBuffer(header, asked.api->responseHeaderVersion(asked.version)).value(),
-                          Buffer::adopt(encodeWith(std::as_const(made).get(), asked.version)), &link.client};
+      AnyMessage made(*pending.api->response);
+      Filled(pending.version, *pending.api->response).fill({made.get().object, pending.api->response->ops});
+      const ResponseHeader header{.correlationId = pending.correlationId};
+      const ProxiedResponse response{
+          pending.api, pending.version,
+          encodeToBuffer(header, pending.api->responseHeaderVersion(pending.version)).value(),
+          Buffer::adopt(encodeWith(std::as_const(made).get(), pending.version)), &link.client};
       {
         const std::lock_guard lock(mutex_);
-        passed_.insert(asked.api->key);
+        passed_.insert(pending.api->key);
       }
-      if (!tamper_(answer)) break;
+      if (!tamper_(response)) break;
       continue;
     }
     {
       const std::lock_guard lock(link.mutex);
-      link.asked.push_back(asked);
+      link.pending.push_back(pending);
     }
     if (!link.broker.send(withLength(received.frame))) break;
   }
@@ -112,26 +113,27 @@ void Proxy::pumpRequests(Link& link) {
   link.broker.shutDown();
 }
 
-void Proxy::pumpAnswers(Link& link) {
+void Proxy::pumpResponses(Link& link) {
   for (;;) {
     const Socket::Received received = link.broker.receive(kForEver);
     if (received.end != Socket::End::Frame) break;
-    Link::Asked asked{};
+    Link::PendingRequest pending{};
     {
       const std::lock_guard lock(link.mutex);
-      if (link.asked.empty()) break;
-      asked = link.asked.front();
-      link.asked.pop_front();
+      if (link.pending.empty()) break;
+      pending = link.pending.front();
+      link.pending.pop_front();
     }
-    const auto parsed = parseResponse(received.frame, asked.api->key, asked.version);
+    const auto parsed = parseResponse(received.frame, pending.api->key, pending.version);
     if (!parsed) break;
-    const Answer answer{asked.api, asked.version, received.frame.slice(0, received.frame.size() - parsed->body.size()),
-                        rewritten(*asked.api, asked.version, parsed->body, asked.hidesFeatures), &link.client};
+    const ProxiedResponse response{
+        pending.api, pending.version, received.frame.slice(0, received.frame.size() - parsed->body.size()),
+        rewritten(*pending.api, pending.version, parsed->body, pending.hidesFeatures), &link.client};
     {
       const std::lock_guard lock(mutex_);
-      passed_.insert(asked.api->key);
+      passed_.insert(pending.api->key);
     }
-    if (!tamper_(answer)) break;
+    if (!tamper_(response)) break;
   }
   link.client.shutDown();
   link.broker.shutDown();

@@ -11,8 +11,8 @@
 #include <set>
 #include <thread>
 
-#include "support/net/socket.h"
 #include "protocol/api_table.h"
+#include "support/net/socket.h"
 
 namespace klamm::hostile {
 
@@ -23,7 +23,7 @@ using klamm::test::withLength;
 inline constexpr const char* kClientWithoutFeatures = "without-features";
 
 /// One response on its way to the client.
-struct Answer {
+struct ProxiedResponse {
   const protocol::ApiInfo* api = nullptr;
   std::int16_t version = 0;
   Buffer header = {};  ///< the encoded response header
@@ -35,7 +35,7 @@ struct Answer {
 };
 
 /// Forwards a response, possibly modified. Returns false to close the connection.
-using Tamper = std::function<bool(const Answer& answer)>;
+using Tamper = std::function<bool(const ProxiedResponse& response)>;
 
 /// Forwards each request to the broker at `brokerPort`, and each response to `tamper`. It replaces the broker's port
 /// with its own in responses, so that clients cannot bypass it. For the APIs in `forged`, which the broker lacks, it
@@ -58,7 +58,7 @@ class Proxy {
   struct Link;
   void accept();
   void pumpRequests(Link& link);
-  void pumpAnswers(Link& link);
+  void pumpResponses(Link& link);
   [[nodiscard]] Buffer rewritten(const protocol::ApiInfo& api, std::int16_t version, const Buffer& body,
                                  bool hidesFeatures) const;
 

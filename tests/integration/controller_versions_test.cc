@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "broker.h"
-#include "integration/asks_every_version.h"
+#include "integration/every_version_fixture.h"
 #include "protocol/01_fetch.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/19_create_topics.h"
@@ -30,7 +30,7 @@
 namespace klamm::broker {
 namespace {
 
-const std::set<ApiKey> kAsked{
+const std::set<ApiKey> kSentApis{
     ApiKey::Fetch,
     ApiKey::ApiVersions,
     ApiKey::CreateTopics,
@@ -60,9 +60,9 @@ const std::set<ApiKey> kAsked{
     ApiKey::UpdateRaftVoter,
 };
 
-class ControllerVersions : public AsksEveryVersion {
+class ControllerVersions : public EveryVersionFixture {
  protected:
-  ControllerVersions() : AsksEveryVersion(kAsked) {
+  ControllerVersions() : EveryVersionFixture(kSentApis) {
     const config::BrokerConfig::Entries entries{{"listeners", "PLAINTEXT://localhost:0,CONTROLLER://localhost:0"},
                                                 {"controller.listener.names", "CONTROLLER"},
                                                 {"log.dirs", folder_}};
@@ -82,10 +82,10 @@ class ControllerVersions : public AsksEveryVersion {
   /// A request that names node 2 as the leader of epoch 0 is stale.
   template <class Request>
   void expectTooLate() {
-    const auto answer =
-        ask<Request>([](Request& request, std::int16_t) { metadataPartition(request.topics).leaderId = 2; });
-    EXPECT_EQ(answer.topics.at(0).partitions.at(0).errorCode, ErrorCode::FencedLeaderEpoch);
-    EXPECT_EQ(answer.topics.at(0).partitions.at(0).leaderId, 1);
+    const auto response =
+        sendAll<Request>([](Request& request, std::int16_t) { metadataPartition(request.topics).leaderId = 2; });
+    EXPECT_EQ(response.topics.at(0).partitions.at(0).errorCode, ErrorCode::FencedLeaderEpoch);
+    EXPECT_EQ(response.topics.at(0).partitions.at(0).leaderId, 1);
   }
 
  private:
@@ -95,21 +95,21 @@ class ControllerVersions : public AsksEveryVersion {
 
 TEST_F(ControllerVersions, QuorumApis) {
   const auto vote =
-      ask<VoteRequest>([](VoteRequest& request, std::int16_t) { metadataPartition(request.topics).replicaId = 2; });
+      sendAll<VoteRequest>([](VoteRequest& request, std::int16_t) { metadataPartition(request.topics).replicaId = 2; });
   EXPECT_EQ(vote.topics.at(0).partitions.at(0).errorCode, ErrorCode::FencedLeaderEpoch);
   expectTooLate<BeginQuorumEpochRequest>();
   expectTooLate<EndQuorumEpochRequest>();
-  const auto quorum = ask<DescribeQuorumRequest>(
+  const auto quorum = sendAll<DescribeQuorumRequest>(
       [](DescribeQuorumRequest& request, std::int16_t) { metadataPartition(request.topics); });
   EXPECT_EQ(quorum.topics.at(0).partitions.at(0).leaderId, 1);
-  const auto cluster = ask<DescribeClusterRequest>([](DescribeClusterRequest& request, std::int16_t version) {
+  const auto cluster = sendAll<DescribeClusterRequest>([](DescribeClusterRequest& request, std::int16_t version) {
     if (version >= 1) request.endpointType = 2;
   });
   EXPECT_EQ(cluster.errorCode, ErrorCode::None);
 }
 
 TEST_F(ControllerVersions, FetchFromTheMetadataLog) {
-  const auto fetched = ask<FetchRequest>([](FetchRequest& request, std::int16_t version) {
+  const auto fetched = sendAll<FetchRequest>([](FetchRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     if (version < 13)
       topic.topic = "__cluster_metadata";
@@ -125,7 +125,7 @@ TEST_F(ControllerVersions, FetchFromTheMetadataLog) {
 }
 
 TEST_F(ControllerVersions, OtherControllerApis) {
-  const auto snapshot = ask<FetchSnapshotRequest>([](FetchSnapshotRequest& request, std::int16_t) {
+  const auto snapshot = sendAll<FetchSnapshotRequest>([](FetchSnapshotRequest& request, std::int16_t) {
     auto& topic = request.topics.emplace_back();
     topic.name = "__cluster_metadata";
     auto& partition = topic.partitions.emplace_back();
@@ -133,32 +133,32 @@ TEST_F(ControllerVersions, OtherControllerApis) {
     partition.snapshotId.endOffset = 99;
   });
   EXPECT_EQ(snapshot.topics.at(0).partitions.at(0).errorCode, ErrorCode::SnapshotNotFound);
-  const auto updated = ask<UpdateRaftVoterRequest>([](UpdateRaftVoterRequest& request, std::int16_t) {
+  const auto updated = sendAll<UpdateRaftVoterRequest>([](UpdateRaftVoterRequest& request, std::int16_t) {
     request.currentLeaderEpoch = 1;
     request.clusterId = std::nullopt;
   });
   EXPECT_EQ(updated.errorCode, ErrorCode::UnsupportedVersion) << "the voters are static";
-  const auto registered = ask<ControllerRegistrationRequest>(
+  const auto registered = sendAll<ControllerRegistrationRequest>(
       [](ControllerRegistrationRequest& request, std::int16_t) { request.controllerId = 1; });
   EXPECT_EQ(registered.errorCode, ErrorCode::None);
 }
 
 TEST_F(ControllerVersions, RequestsFromBrokers) {
-  const auto registered = ask<BrokerRegistrationRequest>(
+  const auto registered = sendAll<BrokerRegistrationRequest>(
       [](BrokerRegistrationRequest& request, std::int16_t) { request.clusterId = "another"; });
   EXPECT_EQ(registered.errorCode, ErrorCode::InconsistentClusterId);
   const auto heartbeat =
-      ask<BrokerHeartbeatRequest>([](BrokerHeartbeatRequest& request, std::int16_t) { request.brokerId = 7; });
+      sendAll<BrokerHeartbeatRequest>([](BrokerHeartbeatRequest& request, std::int16_t) { request.brokerId = 7; });
   EXPECT_EQ(heartbeat.errorCode, ErrorCode::BrokerIdNotRegistered);
-  const auto block =
-      ask<AllocateProducerIdsRequest>([](AllocateProducerIdsRequest& request, std::int16_t) { request.brokerId = 7; });
+  const auto block = sendAll<AllocateProducerIdsRequest>(
+      [](AllocateProducerIdsRequest& request, std::int16_t) { request.brokerId = 7; });
   EXPECT_EQ(block.errorCode, ErrorCode::BrokerIdNotRegistered);
-  EXPECT_EQ(askPlain<AlterPartitionRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
-  askForClusterChanges();
+  EXPECT_EQ(sendPlain<AlterPartitionRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
+  sendClusterChanges();
 }
 
 TEST_F(ControllerVersions, TopicAndConfigChanges) {
-  const auto created = ask<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
+  const auto created = sendAll<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     topic.name = "made" + std::to_string(version);
     topic.numPartitions = 1;
@@ -166,19 +166,19 @@ TEST_F(ControllerVersions, TopicAndConfigChanges) {
     request.timeoutMs = 5000;
   });
   EXPECT_EQ(created.topics.at(0).errorCode, ErrorCode::None);
-  askPlain<DeleteTopicsRequest>();
-  askPlain<AlterConfigsRequest>();
-  askPlain<CreatePartitionsRequest>();
-  askPlain<IncrementalAlterConfigsRequest>();
+  sendPlain<DeleteTopicsRequest>();
+  sendPlain<AlterConfigsRequest>();
+  sendPlain<CreatePartitionsRequest>();
+  sendPlain<IncrementalAlterConfigsRequest>();
 }
 
 TEST_F(ControllerVersions, ThisFileCoversEveryAdvertisedApi) {
-  const auto versions = ask<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
+  const auto versions = sendAll<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
     if (version >= 3) request.clientSoftwareName = request.clientSoftwareVersion = "1";
   });
   std::set<ApiKey> announced;
   for (const auto& api : versions.apiKeys) announced.insert(static_cast<ApiKey>(api.apiKey));
-  EXPECT_EQ(announced, kAsked);
+  EXPECT_EQ(announced, kSentApis);
 }
 
 }  // namespace

@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "integration/asks_every_version.h"
+#include "integration/every_version_fixture.h"
 #include "protocol/00_produce.h"
 #include "protocol/01_fetch.h"
 #include "protocol/02_list_offsets.h"
@@ -58,8 +58,9 @@
 namespace klamm::broker {
 namespace {
 
-/// The APIs that this file sends. ask() checks that each is listed, and the last test checks that the list is complete.
-const std::set<ApiKey> kAsked{
+/// The APIs that this file sends. sendAll() checks that each is listed, and the last test checks that the list is
+/// complete.
+const std::set<ApiKey> kSentApis{
     ApiKey::Produce,
     ApiKey::Fetch,
     ApiKey::ListOffsets,
@@ -114,7 +115,7 @@ const std::set<ApiKey> kAsked{
     ApiKey::DescribeTopicPartitions,
 };
 
-class EveryVersion : public AsksEveryVersion {
+class EveryVersion : public EveryVersionFixture {
  protected:
   static void SetUpTestSuite() {
     broker = std::make_unique<Embedded>(Embedded::start());
@@ -124,7 +125,7 @@ class EveryVersion : public AsksEveryVersion {
   }
   static void TearDownTestSuite() { broker.reset(); }
 
-  EveryVersion() : AsksEveryVersion(kAsked) {}
+  EveryVersion() : EveryVersionFixture(kSentApis) {}
   [[nodiscard]] std::uint16_t port() const override { return broker->port(); }
 
   static inline std::unique_ptr<Embedded> broker;
@@ -135,7 +136,7 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
   record::BatchBuilder builder;
   ASSERT_TRUE(builder.append(1'700'000'000'000, std::nullopt, asBytes(std::string_view("hi"))));
   const Buffer batch = builder.close({}).value();
-  const auto produced = ask<ProduceRequest>([&](ProduceRequest& request, std::int16_t version) {
+  const auto produced = sendAll<ProduceRequest>([&](ProduceRequest& request, std::int16_t version) {
     request.acks = -1;
     request.timeoutMs = 10'000;
     auto& topic = request.topicData.emplace_back();
@@ -150,7 +151,7 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
   EXPECT_EQ(produced.responses.at(0).partitionResponses.at(0).errorCode, ErrorCode::None);
   EXPECT_EQ(produced.responses.at(0).partitionResponses.at(0).baseOffset, 10)
       << "versions 3 to 13 wrote one record each";
-  const auto fetched = ask<FetchRequest>([&](FetchRequest& request, std::int16_t version) {
+  const auto fetched = sendAll<FetchRequest>([&](FetchRequest& request, std::int16_t version) {
     request.maxWaitMs = 100;
     request.minBytes = 1;
     if (version < 15) request.replicaId = -1;
@@ -167,54 +168,55 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
 }
 
 TEST_F(EveryVersion, OfOffsetsAndEpochs) {
-  const auto listed = ask<ListOffsetsRequest>([](ListOffsetsRequest& request, std::int16_t) {
+  const auto listed = sendAll<ListOffsetsRequest>([](ListOffsetsRequest& request, std::int16_t) {
     request.replicaId = -1;
     request.topics.emplace_back().name = "t";
     request.topics[0].partitions.emplace_back().timestamp = -1;
   });
   EXPECT_EQ(listed.topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-  const auto epochs = ask<OffsetForLeaderEpochRequest>([](OffsetForLeaderEpochRequest& request, std::int16_t version) {
-    if (version >= 3) request.replicaId = -1;
-    request.topics.emplace_back().topic = "t";
-    request.topics[0].partitions.emplace_back();
-  });
+  const auto epochs =
+      sendAll<OffsetForLeaderEpochRequest>([](OffsetForLeaderEpochRequest& request, std::int16_t version) {
+        if (version >= 3) request.replicaId = -1;
+        request.topics.emplace_back().topic = "t";
+        request.topics[0].partitions.emplace_back();
+      });
   EXPECT_EQ(epochs.topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-  ask<DeleteRecordsRequest>([](DeleteRecordsRequest& request, std::int16_t) {
+  sendAll<DeleteRecordsRequest>([](DeleteRecordsRequest& request, std::int16_t) {
     request.topics.emplace_back().name = "t";
     request.topics[0].partitions.emplace_back().offset = 0;
     request.timeoutMs = 10'000;
   });
-  const auto ids = ask<InitProducerIdRequest>(
+  const auto ids = sendAll<InitProducerIdRequest>(
       [](InitProducerIdRequest& request, std::int16_t) { request.transactionalId = std::nullopt; });
   EXPECT_EQ(ids.errorCode, ErrorCode::None);
   EXPECT_GE(ids.producerId, 0);
 }
 
 TEST_F(EveryVersion, OfMetadata) {
-  const auto some = ask<MetadataRequest>([](MetadataRequest& request, std::int16_t) {
+  const auto some = sendAll<MetadataRequest>([](MetadataRequest& request, std::int16_t) {
     request.topics = std::vector<MetadataRequest::MetadataRequestTopic>(1);
     request.topics->at(0).name = "t";
   });
   EXPECT_EQ(some.topics.at(0).partitions.size(), 2U);
   EXPECT_EQ(some.brokers.at(0).port, broker->port());
-  const auto missing = ask<MetadataRequest>([](MetadataRequest& request, std::int16_t version) {
+  const auto missing = sendAll<MetadataRequest>([](MetadataRequest& request, std::int16_t version) {
     request.topics = std::vector<MetadataRequest::MetadataRequestTopic>(1);
     request.topics->at(0).name = version < 4 ? "made-on-demand" : "nowhere";
     if (version >= 4) request.allowAutoTopicCreation = false;
   });
   EXPECT_EQ(missing.topics.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
-  askPlain<DescribeClusterRequest>();
-  ask<DescribeTopicPartitionsRequest>(
+  sendPlain<DescribeClusterRequest>();
+  sendAll<DescribeTopicPartitionsRequest>(
       [](DescribeTopicPartitionsRequest& request, std::int16_t) { request.topics.emplace_back().name = "t"; });
-  const auto quorum = ask<DescribeQuorumRequest>([](DescribeQuorumRequest& request, std::int16_t) {
+  const auto quorum = sendAll<DescribeQuorumRequest>([](DescribeQuorumRequest& request, std::int16_t) {
     request.topics.emplace_back().topicName = "__cluster_metadata";
     request.topics[0].partitions.emplace_back();
   });
   EXPECT_EQ(quorum.topics.at(0).partitions.at(0).leaderId, 1);
-  const auto folders =
-      ask<DescribeLogDirsRequest>([](DescribeLogDirsRequest& request, std::int16_t) { request.topics = std::nullopt; });
+  const auto folders = sendAll<DescribeLogDirsRequest>(
+      [](DescribeLogDirsRequest& request, std::int16_t) { request.topics = std::nullopt; });
   EXPECT_EQ(folders.results.at(0).logDir, broker->dataFolder());
-  const auto moved = ask<AlterReplicaLogDirsRequest>([&](AlterReplicaLogDirsRequest& request, std::int16_t) {
+  const auto moved = sendAll<AlterReplicaLogDirsRequest>([&](AlterReplicaLogDirsRequest& request, std::int16_t) {
     request.dirs.emplace_back().path = broker->dataFolder();
     request.dirs[0].topics.push_back({"t", {0}});
   });
@@ -222,13 +224,13 @@ TEST_F(EveryVersion, OfMetadata) {
 }
 
 TEST_F(EveryVersion, OfAdminApis) {
-  const auto created = ask<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
+  const auto created = sendAll<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     topic.name = "made" + std::to_string(version);
     topic.numPartitions = topic.replicationFactor = 1;
   });
   EXPECT_EQ(created.topics.at(0).errorCode, ErrorCode::None);
-  const auto grown = ask<CreatePartitionsRequest>([](CreatePartitionsRequest& request, std::int16_t version) {
+  const auto grown = sendAll<CreatePartitionsRequest>([](CreatePartitionsRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     topic.name = "made7";
     topic.count = version + 2;
@@ -236,19 +238,20 @@ TEST_F(EveryVersion, OfAdminApis) {
     request.timeoutMs = 10'000;
   });
   EXPECT_EQ(grown.results.at(0).errorCode, ErrorCode::None);
-  const auto altered = ask<IncrementalAlterConfigsRequest>([](IncrementalAlterConfigsRequest& request, std::int16_t) {
-    auto& resource = request.resources.emplace_back();
-    resource.resourceType = 2;
-    resource.resourceName = "t";
-    resource.configs.emplace_back().name = "segment.ms";
-    resource.configs[0].value = "60000";
-  });
+  const auto altered =
+      sendAll<IncrementalAlterConfigsRequest>([](IncrementalAlterConfigsRequest& request, std::int16_t) {
+        auto& resource = request.resources.emplace_back();
+        resource.resourceType = 2;
+        resource.resourceName = "t";
+        resource.configs.emplace_back().name = "segment.ms";
+        resource.configs[0].value = "60000";
+      });
   EXPECT_EQ(altered.responses.at(0).errorCode, ErrorCode::None);
-  ask<AlterConfigsRequest>([](AlterConfigsRequest& request, std::int16_t) {
+  sendAll<AlterConfigsRequest>([](AlterConfigsRequest& request, std::int16_t) {
     request.resources.emplace_back().resourceType = 2;
     request.resources[0].resourceName = "t";
   });
-  const auto described = ask<DescribeConfigsRequest>([](DescribeConfigsRequest& request, std::int16_t version) {
+  const auto described = sendAll<DescribeConfigsRequest>([](DescribeConfigsRequest& request, std::int16_t version) {
     request.resources.resize(2);
     request.resources[0].resourceType = 2;
     request.resources[0].resourceName = "t";
@@ -264,8 +267,8 @@ TEST_F(EveryVersion, OfAdminApis) {
       EXPECT_EQ(config.value, "1") << config.name;
     }
   }
-  ask<ListConfigResourcesRequest>([](ListConfigResourcesRequest&, std::int16_t) {});
-  const auto deleted = ask<DeleteTopicsRequest>([](DeleteTopicsRequest& request, std::int16_t version) {
+  sendAll<ListConfigResourcesRequest>([](ListConfigResourcesRequest&, std::int16_t) {});
+  const auto deleted = sendAll<DeleteTopicsRequest>([](DeleteTopicsRequest& request, std::int16_t version) {
     if (version >= 6)
       request.topics.emplace_back().name = "made6";
     else
@@ -276,30 +279,30 @@ TEST_F(EveryVersion, OfAdminApis) {
 }
 
 TEST_F(EveryVersion, OfGroups) {
-  const auto found = ask<FindCoordinatorRequest>([](FindCoordinatorRequest& request, std::int16_t version) {
+  const auto found = sendAll<FindCoordinatorRequest>([](FindCoordinatorRequest& request, std::int16_t version) {
     if (version >= 4)
       request.coordinatorKeys = {"g"};
     else
       request.key = "g";
   });
   EXPECT_EQ(found.coordinators.at(0).errorCode, ErrorCode::None);
-  ask<JoinGroupRequest>([](JoinGroupRequest& request, std::int16_t) {
+  sendAll<JoinGroupRequest>([](JoinGroupRequest& request, std::int16_t) {
     request.groupId = "g";
     request.sessionTimeoutMs = request.rebalanceTimeoutMs = 6000;
     request.protocolType = "consumer";
     request.memberId = "nobody";
     request.protocols.emplace_back().name = "range";
   });
-  ask<SyncGroupRequest>([](SyncGroupRequest& request, std::int16_t) { request.groupId = request.memberId = "g"; });
-  ask<HeartbeatRequest>([](HeartbeatRequest& request, std::int16_t) { request.groupId = request.memberId = "g"; });
-  ask<LeaveGroupRequest>([](LeaveGroupRequest& request, std::int16_t version) {
+  sendAll<SyncGroupRequest>([](SyncGroupRequest& request, std::int16_t) { request.groupId = request.memberId = "g"; });
+  sendAll<HeartbeatRequest>([](HeartbeatRequest& request, std::int16_t) { request.groupId = request.memberId = "g"; });
+  sendAll<LeaveGroupRequest>([](LeaveGroupRequest& request, std::int16_t version) {
     request.groupId = "g";
     if (version >= 3)
       request.members.emplace_back().memberId = "x";
     else
       request.memberId = "x";
   });
-  const auto committed = ask<OffsetCommitRequest>([](OffsetCommitRequest& request, std::int16_t version) {
+  const auto committed = sendAll<OffsetCommitRequest>([](OffsetCommitRequest& request, std::int16_t version) {
     request.groupId = "g";
     auto& topic = request.topics.emplace_back();
     if (version >= 10)
@@ -309,7 +312,7 @@ TEST_F(EveryVersion, OfGroups) {
     topic.partitions.emplace_back().committedOffset = 1;
   });
   EXPECT_EQ(committed.topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-  const auto fetched = ask<OffsetFetchRequest>([](OffsetFetchRequest& request, std::int16_t version) {
+  const auto fetched = sendAll<OffsetFetchRequest>([](OffsetFetchRequest& request, std::int16_t version) {
     if (version < 8) {
       request.groupId = "g";
       request.topics = std::vector<OffsetFetchRequest::OffsetFetchRequestTopic>(1);
@@ -327,14 +330,14 @@ TEST_F(EveryVersion, OfGroups) {
     group.topics->at(0).partitionIndexes = {0};
   });
   EXPECT_EQ(fetched.groups.at(0).topics.at(0).partitions.at(0).committedOffset, 1);
-  ask<DescribeGroupsRequest>([](DescribeGroupsRequest& request, std::int16_t) { request.groups = {"g", "none"}; });
-  askPlain<ListGroupsRequest>();
-  ask<OffsetDeleteRequest>([](OffsetDeleteRequest& request, std::int16_t) {
+  sendAll<DescribeGroupsRequest>([](DescribeGroupsRequest& request, std::int16_t) { request.groups = {"g", "none"}; });
+  sendPlain<ListGroupsRequest>();
+  sendAll<OffsetDeleteRequest>([](OffsetDeleteRequest& request, std::int16_t) {
     request.groupId = "g";
     request.topics.emplace_back().name = "t";
     request.topics[0].partitions.emplace_back();
   });
-  ask<DeleteGroupsRequest>([](DeleteGroupsRequest& request, std::int16_t) { request.groupsNames = {"g"}; });
+  sendAll<DeleteGroupsRequest>([](DeleteGroupsRequest& request, std::int16_t) { request.groupsNames = {"g"}; });
 }
 
 TEST_F(EveryVersion, OfTransactions) {
@@ -345,53 +348,53 @@ TEST_F(EveryVersion, OfTransactions) {
     request.producerId = id;
     if constexpr (requires { request.groupId; }) request.groupId = "transactional";
   };
-  const auto added = ask<AddPartitionsToTxnRequest>([&](auto& request, std::int16_t version) {
+  const auto added = sendAll<AddPartitionsToTxnRequest>([&](auto& request, std::int16_t version) {
     if (version >= 4) identify(request.transactions.emplace_back(), version);
     (version >= 4 ? request.transactions[0].topics : request.v3AndBelowTopics).push_back({"t", {1}});
   });
   EXPECT_EQ(added.resultsByTransaction.at(0).topicResults.at(0).resultsByPartition.at(0).partitionErrorCode,
             ErrorCode::None);
-  EXPECT_EQ(ask<AddOffsetsToTxnRequest>(identify).errorCode, ErrorCode::None);
-  const auto committed = ask<TxnOffsetCommitRequest>([&](auto& request, std::int16_t version) {
+  EXPECT_EQ(sendAll<AddOffsetsToTxnRequest>(identify).errorCode, ErrorCode::None);
+  const auto committed = sendAll<TxnOffsetCommitRequest>([&](auto& request, std::int16_t version) {
     identify(request, version);
     request.topics.push_back({"t", topicId, {{.committedOffset = 1}}});
   });
   EXPECT_EQ(committed.topics.at(0).topicId, topicId);
   const auto described =
-      ask<DescribeTransactionsRequest>([](auto& request, std::int16_t) { request.transactionalIds = {"x"}; });
+      sendAll<DescribeTransactionsRequest>([](auto& request, std::int16_t) { request.transactionalIds = {"x"}; });
   EXPECT_EQ(described.transactionStates.at(0).transactionState, "Ongoing");
-  askPlain<ListTransactionsRequest>();
-  ask<EndTxnRequest>(identify);
-  ask<WriteTxnMarkersRequest>(
+  sendPlain<ListTransactionsRequest>();
+  sendAll<EndTxnRequest>(identify);
+  sendAll<WriteTxnMarkersRequest>(
       [](auto& request, std::int16_t) { request.markers.push_back({.producerId = 99, .topics = {{"t", {1}}}}); });
   const auto producers =
-      ask<DescribeProducersRequest>([](auto& request, std::int16_t) { request.topics.push_back({"t", {1}}); });
+      sendAll<DescribeProducersRequest>([](auto& request, std::int16_t) { request.topics.push_back({"t", {1}}); });
   EXPECT_FALSE(producers.topics.at(0).partitions.at(0).activeProducers.empty());
 }
 
 TEST_F(EveryVersion, OfAclsIsRejectedWithoutAnAuthorizer) {
-  EXPECT_EQ(askPlain<DescribeAclsRequest>().errorCode, ErrorCode::SecurityDisabled);
-  const auto created = ask<CreateAclsRequest>(
+  EXPECT_EQ(sendPlain<DescribeAclsRequest>().errorCode, ErrorCode::SecurityDisabled);
+  const auto created = sendAll<CreateAclsRequest>(
       [](CreateAclsRequest& request, std::int16_t) { request.creations.emplace_back().resourceName = "t"; });
   EXPECT_EQ(created.results.at(0).errorCode, ErrorCode::SecurityDisabled);
   const auto deleted =
-      ask<DeleteAclsRequest>([](DeleteAclsRequest& request, std::int16_t) { request.filters.resize(2); });
+      sendAll<DeleteAclsRequest>([](DeleteAclsRequest& request, std::int16_t) { request.filters.resize(2); });
   EXPECT_EQ(deleted.filterResults.at(1).errorCode, ErrorCode::SecurityDisabled);
 }
 
 TEST_F(EveryVersion, OfSaslIsRejectedOnAPlainListener) {
-  EXPECT_EQ(askPlain<SaslHandshakeRequest>().errorCode, ErrorCode::IllegalSaslState);
-  EXPECT_EQ(askPlain<SaslAuthenticateRequest>().errorCode, ErrorCode::IllegalSaslState);
+  EXPECT_EQ(sendPlain<SaslHandshakeRequest>().errorCode, ErrorCode::IllegalSaslState);
+  EXPECT_EQ(sendPlain<SaslAuthenticateRequest>().errorCode, ErrorCode::IllegalSaslState);
 }
 
 TEST_F(EveryVersion, ThisFileCoversEveryAdvertisedApi) {
   std::set<ApiKey> announced;
-  const auto versions = ask<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
+  const auto versions = sendAll<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
     if (version >= 3) request.clientSoftwareName = request.clientSoftwareVersion = "1";
   });
   for (const auto& api : versions.apiKeys) announced.insert(static_cast<ApiKey>(api.apiKey));
-  EXPECT_EQ(announced, kAsked);
-  askForClusterChanges();
+  EXPECT_EQ(announced, kSentApis);
+  sendClusterChanges();
 }
 
 }  // namespace

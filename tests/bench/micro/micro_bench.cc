@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "support/allocations.h"
 #include "base/crc32c.h"
 #include "base/murmur2.h"
 #include "compress/codec.h"
@@ -14,6 +13,7 @@
 #include "protocol/codec.h"
 #include "record/batch.h"
 #include "record/batch_builder.h"
+#include "support/allocations.h"
 
 namespace klamm {
 namespace {

@@ -121,14 +121,14 @@ TEST_F(AdminErrorsList, ListOffsetsSupportsEveryOffsetSpec) {
     producer.send({.topic = topic, .timestamp = firstTimestamp() + 500, .value = "the newest"}).get();
     producer.send({.topic = topic, .timestamp = firstTimestamp() + 3, .value = "late"}).get();
   }
-  const auto ask = [&](OffsetSpec spec) { return admin().listOffsets({{tp, spec}}).values.at(tp).get(); };
-  EXPECT_EQ(ask(OffsetSpec::earliest()).offset, 0);
-  EXPECT_EQ(ask(OffsetSpec::latest()).offset, 12);
-  EXPECT_EQ(ask(OffsetSpec::maxTimestamp()).offset, 10);
-  EXPECT_EQ(ask(OffsetSpec::maxTimestamp()).timestamp, firstTimestamp() + 500);
-  EXPECT_EQ(ask(OffsetSpec::forTimestamp(firstTimestamp() + 4)).offset, 4);
-  EXPECT_EQ(ask(OffsetSpec::forTimestamp(firstTimestamp() + 501)).offset, -1);
-  EXPECT_EQ(ask(OffsetSpec::earliestLocal()).offset, 0);
+  const auto listOffset = [&](OffsetSpec spec) { return admin().listOffsets({{tp, spec}}).values.at(tp).get(); };
+  EXPECT_EQ(listOffset(OffsetSpec::earliest()).offset, 0);
+  EXPECT_EQ(listOffset(OffsetSpec::latest()).offset, 12);
+  EXPECT_EQ(listOffset(OffsetSpec::maxTimestamp()).offset, 10);
+  EXPECT_EQ(listOffset(OffsetSpec::maxTimestamp()).timestamp, firstTimestamp() + 500);
+  EXPECT_EQ(listOffset(OffsetSpec::forTimestamp(firstTimestamp() + 4)).offset, 4);
+  EXPECT_EQ(listOffset(OffsetSpec::forTimestamp(firstTimestamp() + 501)).offset, -1);
+  EXPECT_EQ(listOffset(OffsetSpec::earliestLocal()).offset, 0);
   EXPECT_EQ(admin().listOffsets({{tp, OffsetSpec::latest()}}, {.readCommitted = true}).values.at(tp).get().offset, 12);
   const auto missing = admin().listOffsets({{{uniqueName("nowhere"), 0}, OffsetSpec::latest()}}, {.timeout = 500ms});
   EXPECT_THROW(missing.all.get(), KafkaException);

@@ -9,13 +9,13 @@ namespace {
 
 class AdminList : public ClientTest {
  protected:
-  /// Repeats `ask` until `done` accepts the result. A change may take a moment to reach other brokers.
-  template <class Ask, class Done>
-  auto until(Ask ask, Done done) {
-    const auto end = std::chrono::steady_clock::now() + kPatience;
+  /// Repeats `query` until `done` accepts the result. A change may take a moment to reach other brokers.
+  template <class Query, class Done>
+  auto until(Query query, Done done) {
+    const auto end = std::chrono::steady_clock::now() + kTestTimeout;
     for (;;) {
-      auto answer = ask();
-      if (done(answer) || std::chrono::steady_clock::now() > end) return answer;
+      auto response = query();
+      if (done(response) || std::chrono::steady_clock::now() > end) return response;
       std::this_thread::sleep_for(20ms);
     }
   }

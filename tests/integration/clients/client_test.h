@@ -33,7 +33,7 @@ inline std::int64_t firstTimestamp() {
 }
 
 /// How long to wait for an expected event.
-inline constexpr auto kPatience = 60s;
+inline constexpr auto kTestTimeout = 60s;
 
 /// Fixture for a test on this run's cluster. Its topics and groups have unique names. Threading: one thread.
 class ClientTest : public ::testing::Test {
@@ -76,10 +76,10 @@ class ClientTest : public ::testing::Test {
     awaitLeaders(admin(), topic, partitions);
     awaitAllBrokers();
   }
-  static void awaitLeaders(Admin& asked, const std::string& topic, std::int32_t partitions) {
+  static void awaitLeaders(Admin& client, const std::string& topic, std::int32_t partitions) {
     eventually("topic " + topic + " has leaders", [&] {
       try {
-        const auto described = asked.describeTopics({topic}).values.at(topic).get();
+        const auto described = client.describeTopics({topic}).values.at(topic).get();
         return described.partitions.size() == static_cast<std::size_t>(partitions) &&
                std::all_of(described.partitions.begin(), described.partitions.end(),
                            [](const auto& one) { return one.leader.has_value(); });
@@ -105,10 +105,10 @@ class ClientTest : public ::testing::Test {
   }
   /// Polls until the condition holds. Fails the test after kPatience.
   static void eventually(const std::string& what, const std::function<bool()>& holds) {
-    const auto end = std::chrono::steady_clock::now() + kPatience;
+    const auto end = std::chrono::steady_clock::now() + kTestTimeout;
     while (!holds()) {
       if (std::chrono::steady_clock::now() > end) {
-        FAIL() << "condition not met within " << kPatience.count() << " s: " << what;
+        FAIL() << "condition not met within " << kTestTimeout.count() << " s: " << what;
       }
       std::this_thread::sleep_for(10ms);
     }
@@ -117,7 +117,7 @@ class ClientTest : public ::testing::Test {
   template <class AnyConsumer>
   static std::vector<std::string> take(AnyConsumer& consumer, std::size_t count) {
     std::vector<std::string> values;
-    const auto end = std::chrono::steady_clock::now() + kPatience;
+    const auto end = std::chrono::steady_clock::now() + kTestTimeout;
     while (values.size() < count && std::chrono::steady_clock::now() < end) {
       for (const auto& record : consumer.poll(100ms)) values.push_back(record.value.value_or("(null)"));
     }
@@ -127,7 +127,7 @@ class ClientTest : public ::testing::Test {
   /// Returns the value of the first record, and discards the rest of that poll.
   template <class AnyConsumer>
   static std::string takeOne(AnyConsumer& consumer) {
-    const auto end = std::chrono::steady_clock::now() + kPatience;
+    const auto end = std::chrono::steady_clock::now() + kTestTimeout;
     while (std::chrono::steady_clock::now() < end) {
       for (const auto& record : consumer.poll(100ms)) return record.value.value_or("(null)");
     }

@@ -25,7 +25,7 @@ class ConsumerList : public ClientTest {
   /// Polls until `done` or kPatience, checking order and values.
   template <class Done>
   void pollUntil(TextConsumer& consumer, std::map<std::int32_t, std::int64_t>& next, Done done) {
-    const auto deadline = std::chrono::steady_clock::now() + kPatience;
+    const auto deadline = std::chrono::steady_clock::now() + kTestTimeout;
     while (!done() && std::chrono::steady_clock::now() < deadline) {
       for (const auto& record : consumer.poll(100ms)) {
         EXPECT_EQ(record.offset, next[record.partition]);
@@ -71,7 +71,7 @@ TEST_F(ConsumerList, TwoMembersShareATopicAndOneTakesOverWhenTheOtherLeaves) {
   TextConsumer second(reading(name_));
   first.subscribe({name_});
   second.subscribe({name_});
-  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  const auto deadline = std::chrono::steady_clock::now() + kTestTimeout;
   const auto pollBoth = [&](auto done) {
     while (!done() && std::chrono::steady_clock::now() < deadline) {
       (void)first.poll(50ms);
@@ -91,7 +91,7 @@ TEST_F(ConsumerList, TwoMembersShareATopicAndOneTakesOverWhenTheOtherLeaves) {
   EXPECT_EQ(first.assignment().size(), static_cast<std::size_t>(kPartitions));
 }
 
-TEST_F(ConsumerList, SeeksAsksForOffsetsAndFollowsNewRecords) {
+TEST_F(ConsumerList, SeeksListsOffsetsAndFollowsNewRecords) {
   TextConsumer consumer(reading(name_));
   const TopicPartition partition{name_, 2};
   consumer.assign({partition});

@@ -8,16 +8,16 @@ namespace {
 /// Records its callbacks. Threading: only the polling thread.
 struct RecordingListener final : RebalanceListener {
   void onPartitionsRevoked(const TopicPartitions& partitions) override {
-    told.push_back("revoked " + std::to_string(partitions.size()));
+    events.push_back("revoked " + std::to_string(partitions.size()));
   }
   void onPartitionsAssigned(const TopicPartitions& partitions) override {
-    told.push_back("assigned " + std::to_string(partitions.size()));
+    events.push_back("assigned " + std::to_string(partitions.size()));
     if (whenAssigned) whenAssigned();
   }
   void onPartitionsLost(const TopicPartitions& partitions) override {
-    told.push_back("lost " + std::to_string(partitions.size()));
+    events.push_back("lost " + std::to_string(partitions.size()));
   }
-  std::vector<std::string> told;
+  std::vector<std::string> events;
   std::function<void()> whenAssigned;
 };
 
@@ -104,7 +104,7 @@ TEST_F(GroupsList, TheListenerIsNotifiedOfEveryAssignmentChange) {
   TextConsumer first(reading(group_));
   first.subscribe({topic}, listener);
   awaitAssignment(first, 4);
-  EXPECT_EQ(listener->told, (std::vector<std::string>{"assigned 4"}));
+  EXPECT_EQ(listener->events, (std::vector<std::string>{"assigned 4"}));
   TextConsumer second(reading(group_));
   second.subscribe({topic});
   eventually("they share", [&] {
@@ -112,14 +112,14 @@ TEST_F(GroupsList, TheListenerIsNotifiedOfEveryAssignmentChange) {
     (void)second.poll(20ms);
     return first.assignment().size() == 2 && second.assignment().size() == 2;
   });
-  EXPECT_EQ(listener->told, (std::vector<std::string>{"assigned 4", "revoked 4", "assigned 2"}));
+  EXPECT_EQ(listener->events, (std::vector<std::string>{"assigned 4", "revoked 4", "assigned 2"}));
   second.unsubscribe();
   eventually("the first has all again", [&] {
     (void)first.poll(20ms);
     return first.assignment().size() == 4;
   });
   first.unsubscribe();
-  EXPECT_EQ(listener->told.back(), "revoked 4");
+  EXPECT_EQ(listener->events.back(), "revoked 4");
   EXPECT_TRUE(first.subscription().empty());
   EXPECT_TRUE(first.assignment().empty());
 }
@@ -158,8 +158,8 @@ TEST_F(GroupsList, AMemberThatStopsPollingIsRemovedAndItsCommitFails) {
   EXPECT_TRUE(next.committed({{topic, 0}}).empty());
   next.close();
   awaitAssignment(slow, 1);
-  EXPECT_NE(std::find(listener->told.begin(), listener->told.end(), "lost 1"), listener->told.end())
-      << ::testing::PrintToString(listener->told);
+  EXPECT_NE(std::find(listener->events.begin(), listener->events.end(), "lost 1"), listener->events.end())
+      << ::testing::PrintToString(listener->events);
 }
 
 TEST_F(GroupsList, AStaticMemberRejoinsWithoutARebalance) {

@@ -121,7 +121,7 @@ TEST_F(Interceptors, ARecordPassesEveryStageInOrderAndExceptionsAreOnlyLogged) {
   TextConsumer consumer(reading(uniqueName("g")).setLogger(sink),
                         {.valueDeserializer = stages, .interceptors = {a, broken, b}});
   consumer.assign({{topic, 1}});
-  const auto records = consumer.poll(kPatience);
+  const auto records = consumer.poll(kTestTimeout);
   consumer.commitSync();
   consumer.commitAsync([&](const auto&, const auto&) { trace.add("callback"); });
   consumer.close();
@@ -169,7 +169,7 @@ TEST_F(Interceptors, AutomaticCommitsAreReportedAndIncludeDroppedRecords) {
     TextConsumer consumer(reading(uniqueName("g"), {{"enable.auto.commit", "true"}, {"auto.commit.interval.ms", "10"}}),
                           {.interceptors = {a}});
     consumer.assign({first});
-    const auto records = consumer.poll(kPatience);
+    const auto records = consumer.poll(kTestTimeout);
     std::vector<std::string> values;
     for (const auto& record : records.records(first)) values.push_back(*record.value);
     EXPECT_THAT(values, ElementsAre("xa", "ya"));
@@ -227,7 +227,7 @@ TEST_F(Interceptors, ClientsWithoutInterceptorsAcceptNonCopyableTypes) {
   producer.send({.topic = topic, .partition = 0, .value = Boxes(3)}).get();
   Consumer<std::string, Boxes> consumer(reading(""), {.valueDeserializer = codec});
   consumer.assign({first});
-  const auto records = consumer.poll(kPatience);
+  const auto records = consumer.poll(kTestTimeout);
   ASSERT_EQ(records.count(), 1U);
   EXPECT_EQ((*records.begin()).value->size(), 3U);
 }

@@ -12,7 +12,7 @@
 namespace klamm::client {
 namespace {
 
-using test::kPatience;
+using test::kTestTimeout;
 
 class NetworkClientList : public test::ClientTest {
  protected:
@@ -25,14 +25,14 @@ class NetworkClientList : public test::ClientTest {
     client_ = *Client::start(*settings);
   }
   template <class Request>
-  Result<typename Request::Response> ask(NodeId node, Channel channel, Request request) {
+  Result<typename Request::Response> call(NodeId node, Channel channel, Request request) {
     auto promise = std::make_shared<std::promise<Result<typename Request::Response>>>();
     client_->network().send(
-        node, channel, std::move(request), {.timeout = kPatience},
-        [promise](Result<typename Request::Response> answer) { promise->set_value(std::move(answer)); });
+        node, channel, std::move(request), {.timeout = kTestTimeout},
+        [promise](Result<typename Request::Response> response) { promise->set_value(std::move(response)); });
     return promise->get_future().get();
   }
-  TimePoint deadline() { return client_->loop().now() + kPatience; }
+  TimePoint deadline() { return client_->loop().now() + kTestTimeout; }
 
   std::unique_ptr<Client> client_;
 };
@@ -44,9 +44,9 @@ TEST_F(NetworkClientList, NegotiatesVersionsAndGetsResponsesOnEveryChannel) {
     const auto snapshot = awaitUpdate(client_->metadata(), 0, deadline());
     ASSERT_TRUE(snapshot) << snapshot.error().message();
     const NodeId node = (*snapshot)->nodes.begin()->first;
-    const auto answer = ask(node, channel, request);
-    ASSERT_TRUE(answer) << answer.error().message();
-    EXPECT_FALSE(answer->brokers.empty());
+    const auto response = call(node, channel, request);
+    ASSERT_TRUE(response) << response.error().message();
+    EXPECT_FALSE(response->brokers.empty());
     EXPECT_EQ(client_->network().version(node, protocol::ApiKey::Metadata)->value(), 13);
   }
 }
@@ -61,13 +61,13 @@ TEST_F(NetworkClientList, CompletesManyPipelinedRequestsInOrder) {
   for (int i = 0; i < kRequests; ++i) {
     protocol::MetadataRequest request;
     request.topics.emplace();
-    client_->network().send(node, Channel::General, request, {}, [&, i](Result<protocol::MetadataResponse> answer) {
-      EXPECT_TRUE(answer) << answer.error().message();
+    client_->network().send(node, Channel::General, request, {}, [&, i](Result<protocol::MetadataResponse> response) {
+      EXPECT_TRUE(response) << response.error().message();
       order.push_back(i);
       if (i == kRequests - 1) done.set_value();
     });
   }
-  ASSERT_EQ(done.get_future().wait_for(kPatience), std::future_status::ready);
+  ASSERT_EQ(done.get_future().wait_for(kTestTimeout), std::future_status::ready);
   for (int i = 0; i < kRequests; ++i) EXPECT_EQ(order[i], i);
 }
 
@@ -82,7 +82,7 @@ TEST_F(NetworkClientList, DiscoversANewlyCreatedTopic) {
   wanted.numPartitions = 3;
   wanted.replicationFactor = -1;
   creation.timeoutMs = 10'000;
-  const auto made = ask(kAnyNode, Channel::General, creation);
+  const auto made = call(kAnyNode, Channel::General, creation);
   ASSERT_TRUE(made) << made.error().message();
   ASSERT_EQ(made->topics[0].errorCode, ErrorCode::None);
   client_->metadata().touch(topic);
@@ -97,7 +97,7 @@ TEST_F(NetworkClientList, DiscoversANewlyCreatedTopic) {
   EXPECT_EQ(snapshot->topic(topic)->partitions.size(), 3U);
   EXPECT_NE(snapshot->node(snapshot->partition(topic, 2)->leader), nullptr);
   EXPECT_EQ(snapshot->topic(snapshot->topic(topic)->id)->name, topic);
-  EXPECT_TRUE(ask(kAnyNode, Channel::General, deletion));
+  EXPECT_TRUE(call(kAnyNode, Channel::General, deletion));
 }
 
 TEST_F(NetworkClientList, FindsAndCachesACoordinator) {

@@ -25,17 +25,17 @@ class PositionsList : public ClientTest {
     one.partitionIndex = partition.partition;
     one.offset = before;
     client->metadata().setTopics({partition.topic});
-    (void)client::awaitUpdate(client->metadata(), 0, client->loop().now() + kPatience);
+    (void)client::awaitUpdate(client->metadata(), 0, client->loop().now() + kTestTimeout);
     std::promise<Result<protocol::DeleteRecordsResponse>> promise;
     client->network().send(
         described.partitions.at(static_cast<std::size_t>(partition.partition)).leader->id, client::Channel::General,
         std::move(request), {},
-        [&](Result<protocol::DeleteRecordsResponse> answer) { promise.set_value(std::move(answer)); });
-    const auto answer = promise.get_future().get();
-    EXPECT_TRUE(answer) << answer.error().message();
-    if (!answer) return -1;
-    EXPECT_EQ(answer->topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-    return answer->topics.at(0).partitions.at(0).lowWatermark;
+        [&](Result<protocol::DeleteRecordsResponse> response) { promise.set_value(std::move(response)); });
+    const auto response = promise.get_future().get();
+    EXPECT_TRUE(response) << response.error().message();
+    if (!response) return -1;
+    EXPECT_EQ(response->topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
+    return response->topics.at(0).partitions.at(0).lowWatermark;
   }
 };
 

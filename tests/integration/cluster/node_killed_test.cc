@@ -114,8 +114,8 @@ TEST_F(ClusterList, AcksAllFailsBelowMinIsrUntilTheReplicaReturns) {
   EXPECT_THROW(hurried.send({.topic = topic, .value = "x"}).get(), KafkaException);
   TextProducer leaderOnly(config({{"acks", "1"}, {"enable.idempotence", "false"}}));
   EXPECT_GE(leaderOnly.send({.topic = topic, .value = "acks=1 needs no other replica"}).get().offset, 0);
-  TextProducer patient(config({{"linger.ms", "0"}}));
-  auto sent = patient.send({.topic = topic, .value = "patient"});
+  TextProducer waiting(config({{"linger.ms", "0"}}));
+  auto sent = waiting.send({.topic = topic, .value = "patient"});
   startAgain(dead_.front());
   EXPECT_GE(sent.get().offset, 0) << "should retry until the replicas are back";
 }

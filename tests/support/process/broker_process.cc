@@ -83,7 +83,8 @@ void BrokerProcess::waitReady() {
     }
     line += next;
     if (next != '\n') continue;
-    if (!isCluster && !line.starts_with("ready ")) throw std::runtime_error("unexpected output from klamm-broker: " + line);
+    if (!isCluster && !line.starts_with("ready "))
+      throw std::runtime_error("unexpected output from klamm-broker: " + line);
     std::string key;
     std::istringstream(std::exchange(line, {})) >> key >> printed_[key];
   }

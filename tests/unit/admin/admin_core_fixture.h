@@ -8,13 +8,13 @@
 #include "client/metadata_driver.h"
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
-#include "support/virtual_loop.h"
 #include "support/mock_network_client.h"
+#include "support/virtual_loop.h"
 
 namespace klamm::admin {
 
-using klamm::test::VirtualLoop;
 using klamm::test::MockNetworkClient;
+using klamm::test::VirtualLoop;
 
 class FakeClient final : public client::Client {
  public:

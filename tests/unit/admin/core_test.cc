@@ -224,12 +224,12 @@ TEST_F(AdminCoreTest, DescribesTopicsPageByPage) {
   giveMetadata();
   auto first = network().take<protocol::DescribeTopicPartitionsRequest>();
   EXPECT_EQ(first.request.topics.size(), 3U);
-  auto answer = page("a", {0});
-  answer.topics.push_back(page("b", {0, 1}).topics[0]);
-  answer.nextCursor = decltype(answer.nextCursor)::value_type();
-  answer.nextCursor->topicName = "b";
-  answer.nextCursor->partitionIndex = 2;
-  first.respond(answer);
+  auto response = page("a", {0});
+  response.topics.push_back(page("b", {0, 1}).topics[0]);
+  response.nextCursor = decltype(response.nextCursor)::value_type();
+  response.nextCursor->topicName = "b";
+  response.nextCursor->partitionIndex = 2;
+  first.respond(response);
   auto second = network().take<protocol::DescribeTopicPartitionsRequest>();
   EXPECT_EQ(second.request.topics[0].name, "b");
   EXPECT_EQ(second.request.cursor->partitionIndex, 2);
@@ -249,12 +249,12 @@ TEST_F(AdminCoreTest, FailsIfCursorDoesNotAdvance) {
   Outcomes<std::string, TopicDescription> result;
   core_->describeTopics({"a"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
   giveMetadata();
-  auto answer = page("a", {0});
-  answer.nextCursor = decltype(answer.nextCursor)::value_type();
-  answer.nextCursor->topicName = "a";
-  answer.nextCursor->partitionIndex = 1;
-  network().take<protocol::DescribeTopicPartitionsRequest>().respond(answer);
-  network().take<protocol::DescribeTopicPartitionsRequest>().respond(answer);
+  auto response = page("a", {0});
+  response.nextCursor = decltype(response.nextCursor)::value_type();
+  response.nextCursor->topicName = "a";
+  response.nextCursor->partitionIndex = 1;
+  network().take<protocol::DescribeTopicPartitionsRequest>().respond(response);
+  network().take<protocol::DescribeTopicPartitionsRequest>().respond(response);
   EXPECT_EQ(shown(result.at("a")), "MALFORMED_RESPONSE");
 }
 
@@ -278,7 +278,7 @@ TEST_F(AdminCoreTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   Outcome<std::vector<GroupListing>> result{ErrorCode::UnknownServerError, {}};
   core_->listGroups({.groupStates = {"stable"}}, [&](auto outcome) { result = std::move(outcome); });
   giveMetadata();
-  const auto answer = [](const std::string& id, const std::string& state) {
+  const auto responseOf = [](const std::string& id, const std::string& state) {
     protocol::ListGroupsResponse response;
     auto& group = response.groups.emplace_back();
     group.groupId = id;
@@ -288,8 +288,8 @@ TEST_F(AdminCoreTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   auto one = network().take<protocol::ListGroupsRequest>();
   auto two = network().take<protocol::ListGroupsRequest>();
   EXPECT_EQ(one.node + two.node, 3);
-  one.respond(answer("g1", "Stable"));
-  two.respond(answer("g2", "Empty"));
+  one.respond(responseOf("g1", "Stable"));
+  two.respond(responseOf("g2", "Empty"));
   ASSERT_FALSE(result.error);
   ASSERT_EQ(result.value.size(), 1U);
   EXPECT_EQ(result.value[0].groupId, "g1");
@@ -297,7 +297,7 @@ TEST_F(AdminCoreTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   run();
   client_->loop().advance(Millis(150));
   giveMetadata();
-  network().take<protocol::ListGroupsRequest>().respond(answer("g1", "Stable"));
+  network().take<protocol::ListGroupsRequest>().respond(responseOf("g1", "Stable"));
   network().take<protocol::ListGroupsRequest>().fail(ErrorCode::ClusterAuthorizationFailed);
   EXPECT_EQ(result.error.code(), ErrorCode::ClusterAuthorizationFailed);
   EXPECT_TRUE(result.value.empty());
@@ -365,11 +365,11 @@ TEST_F(AdminCoreTest, ListOffsetsRetriesLostMetadataAndListOffsetsResponses) {
                        [result](auto outcomes) { *result = outcomes.at({"t", 0}); });
     network().take<protocol::MetadataRequest>().fail(loss);
     client_->loop().advance(Millis(130));
-    while (auto asked = network().find<protocol::MetadataRequest>()) asked.respond(leaders);
+    while (auto pending = network().find<protocol::MetadataRequest>()) pending.respond(leaders);
     network().take<protocol::ListOffsetsRequest>().fail(loss);
     ASSERT_EQ(shown(*result), "ok");
     client_->loop().advance(Millis(130));
-    while (auto asked = network().find<protocol::MetadataRequest>()) asked.respond(leaders);
+    while (auto pending = network().find<protocol::MetadataRequest>()) pending.respond(leaders);
     network().take<protocol::ListOffsetsRequest>().respond({.topics = {{.name = "t", .partitions = {{.offset = 42}}}}});
     EXPECT_EQ(result->value.offset, 42);
   }

@@ -109,10 +109,10 @@ TEST_F(AdminReplicasTest, SendsBrokerConfigChangeToThatBroker) {
   for (const NodeId node : {client::kAnyNode, 2}) {
     auto call = network().take<protocol::IncrementalAlterConfigsRequest>();
     EXPECT_EQ(call.node, node);
-    const auto& asked = call.request.resources.at(0);
+    const auto& resource = call.request.resources.at(0);
     protocol::IncrementalAlterConfigsResponse response;
     response.responses.push_back(
-        {node == 2 ? ErrorCode::InvalidConfig : ErrorCode::None, {}, asked.resourceType, asked.resourceName});
+        {node == 2 ? ErrorCode::InvalidConfig : ErrorCode::None, {}, resource.resourceType, resource.resourceName});
     call.respond(response);
   }
   EXPECT_EQ(summary_, "ok INVALID_CONFIG INVALID_REQUEST ");

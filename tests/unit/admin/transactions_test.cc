@@ -19,7 +19,7 @@ class AdminTransactionsTest : public AdminCoreTest {
     network().take<protocol::MetadataRequest>().respond(response);
   }
   template <class Request>
-  void answerOn(NodeId node, const typename Request::Response& response) {
+  void respondOn(NodeId node, const typename Request::Response& response) {
     auto call = network().take<Request>();
     ASSERT_TRUE(call);
     EXPECT_EQ(call.node, node);
@@ -33,19 +33,19 @@ class AdminTransactionsTest : public AdminCoreTest {
 TEST_F(AdminTransactionsTest, ListTransactionsFailsIfAnyBrokerFails) {
   core_->listTransactions({}, {}, [&](const auto& outcome) { result_ = shown(outcome); });
   giveMetadata({1, 2});
-  answerOn<protocol::ListTransactionsRequest>(1, {.transactionStates = {{"id", 7, "Ongoing"}}});
+  respondOn<protocol::ListTransactionsRequest>(1, {.transactionStates = {{"id", 7, "Ongoing"}}});
   EXPECT_EQ(result_, "pending");
-  answerOn<protocol::ListTransactionsRequest>(2, {.errorCode = ErrorCode::UnknownServerError});
+  respondOn<protocol::ListTransactionsRequest>(2, {.errorCode = ErrorCode::UnknownServerError});
   EXPECT_EQ(result_, "UNKNOWN_SERVER_ERROR");
 }
 
 TEST_F(AdminTransactionsTest, FencingFollowsTheCoordinatorAndWaitsForTheAbort) {
   core_->fenceProducers({"id", "id"}, {}, [&](const auto& outcomes) { result_ = shown(outcomes.at("id")); });
   giveCoordinator(1);
-  answerOn<protocol::InitProducerIdRequest>(1, {.errorCode = ErrorCode::NotCoordinator});
+  respondOn<protocol::InitProducerIdRequest>(1, {.errorCode = ErrorCode::NotCoordinator});
   giveCoordinator(2);
-  answerOn<protocol::InitProducerIdRequest>(2, {.errorCode = ErrorCode::ConcurrentTransactions});
-  answerOn<protocol::InitProducerIdRequest>(2, {.producerId = 7});
+  respondOn<protocol::InitProducerIdRequest>(2, {.errorCode = ErrorCode::ConcurrentTransactions});
+  respondOn<protocol::InitProducerIdRequest>(2, {.producerId = 7});
   EXPECT_EQ(result_, "ok");
 }
 
@@ -56,7 +56,7 @@ TEST_F(AdminTransactionsTest, AnAbortFollowsTheLeader) {
     protocol::WriteTxnMarkersResponse response;
     const ErrorCode code = leader == 1 ? ErrorCode::NotLeaderOrFollower : ErrorCode::None;
     response.markers.emplace_back().topics.push_back({"t", {{0, code}}});
-    answerOn<protocol::WriteTxnMarkersRequest>(leader, response);
+    respondOn<protocol::WriteTxnMarkersRequest>(leader, response);
   }
   EXPECT_EQ(result_, "ok");
 }
@@ -66,7 +66,7 @@ TEST_F(AdminTransactionsTest, DescribeProducersFailsImmediatelyIfChosenBrokerLac
   giveLeader(1);
   protocol::DescribeProducersResponse response;
   response.topics.push_back({"t", {{0, ErrorCode::NotLeaderOrFollower}}});
-  answerOn<protocol::DescribeProducersRequest>(2, response);
+  respondOn<protocol::DescribeProducersRequest>(2, response);
   EXPECT_EQ(result_, "NOT_LEADER_OR_FOLLOWER");
 }
 

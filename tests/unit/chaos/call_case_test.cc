@@ -20,8 +20,8 @@ using ::testing::IsEmpty;
 class SilentWorld final : public CallWorld {
  public:
   SilentWorld() : proxy_({}) { proxy_.setMode(test::FaultProxy::Mode::Silent); }
-  std::string bootstrap(Weather) const override { return proxy_.address(); }
-  void setWeather(Weather, bool) override {}
+  std::string bootstrap(BrokerCondition) const override { return proxy_.address(); }
+  void setCondition(BrokerCondition, bool) override {}
 
  private:
   test::FaultProxy proxy_;
@@ -37,15 +37,15 @@ CallCase interrupted(ClientKind client, std::size_t call) {
   return {.seed = 2,
           .client = client,
           .call = call,
-          .weather = Weather::Silent,
+          .condition = BrokerCondition::Silent,
           .interrupted = true,
           .interruptAfter = 20ms};
 }
 
-/// Plants a defect and shortens the timeouts so that it shows quickly.
-CallCase planted(CallCase one, Planted what) {
-  one.planted = what;
-  one.patience = 700ms;
+/// Sets the mutant and shortens the timeouts so that it shows quickly.
+CallCase mutated(CallCase one, Mutant what) {
+  one.mutant = what;
+  one.longTimeout = 700ms;
   one.slack = 200ms;
   return one;
 }
@@ -62,7 +62,7 @@ TEST(CallCases, DetectsALostWakeup) {
   SilentWorld world;
   for (const char* call : {"poll", "committed", "endOffsets", "listTopics"}) {
     const auto report =
-        runCase(planted(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), call)), Planted::LostWakeup), world);
+        runCase(mutated(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), call)), Mutant::LostWakeup), world);
     EXPECT_THAT(report.failures, Contains(HasSubstr("the limit is 20"))) << call;
     EXPECT_THAT(report.failures, Contains(HasSubstr("neither the call nor the next one saw the wakeup()"))) << call;
   }
@@ -71,7 +71,7 @@ TEST(CallCases, DetectsALostWakeup) {
 TEST(CallCases, DetectsALostWakeupIfTheCallDoesNotBlock) {
   SilentWorld world;
   const auto report = runCase(
-      planted(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), "nothing")), Planted::LostWakeup), world);
+      mutated(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), "nothing")), Mutant::LostWakeup), world);
   EXPECT_THAT(report.failures, Contains(HasSubstr("neither the call nor the next one saw the wakeup()")));
 }
 
@@ -79,7 +79,7 @@ TEST(CallCases, DetectsALateCloseDuringAnotherCall) {
   SilentWorld world;
   const std::size_t call = indexOf(adminCalls(), "listTopics");
   EXPECT_THAT(runCase(interrupted(ClientKind::Admin, call), world).failures, IsEmpty());
-  const auto report = runCase(planted(interrupted(ClientKind::Admin, call), Planted::LateClose), world);
+  const auto report = runCase(mutated(interrupted(ClientKind::Admin, call), Mutant::LateClose), world);
   EXPECT_THAT(report.failures, Contains(HasSubstr("listTopics took")));
   EXPECT_THAT(report.failures, Contains(HasSubstr("close() by another thread took")));
 }
@@ -103,14 +103,14 @@ TEST(CallCases, ConsecutiveSeedsCoverEveryPairOnce) {
 
 TEST(CallCases, TheShortFormCoversEveryCallAndNetworkCondition) {
   std::set<std::size_t> calls;
-  std::set<Weather> weathers;
+  std::set<BrokerCondition> conditions;
   for (std::uint64_t seed = 1; seed <= 150; ++seed) {
     const CallCase one = caseOf(seed);
     calls.insert(pairOf(one) / 8);
-    weathers.insert(one.weather);
+    conditions.insert(one.condition);
   }
   EXPECT_EQ(calls.size(), producerCalls().size() + consumerCalls().size() + adminCalls().size());
-  EXPECT_EQ(weathers.size(), 8U);
+  EXPECT_EQ(conditions.size(), 8U);
 }
 
 }  // namespace

@@ -9,7 +9,7 @@ namespace {
 
 using Kind = SendOutcome::Kind;
 
-/// A fault-free run: one producer, two partitions, even numbers in partition 0, odd ones in 1. Tests plant
+/// A fault-free run: one producer, two partitions, even numbers in partition 0, odd ones in 1. Tests add
 /// anomalies.
 class RecordHistoryTest : public testing::Test {
  protected:

@@ -7,7 +7,7 @@ namespace {
 
 TEST_F(NetworkClientTest, ConnectsOnFirstRequestAndNegotiatesVersionsFirst) {
   EXPECT_TRUE(transport_.connections.empty());
-  ask(1, "a");
+  send(1, "a");
   ASSERT_EQ(transport_.connections.size(), 1U);
   FakeConnection& connection = transport_.last();
   EXPECT_EQ(connection.to, (net::Endpoint{"one", 1}));
@@ -31,7 +31,7 @@ TEST_F(NetworkClientTest, ConnectsOnFirstRequestAndNegotiatesVersionsFirst) {
 }
 
 TEST_F(NetworkClientTest, RetriesApiVersionsWithVersionOfferedByBroker) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = transport_.last();
   connection.open();
   const auto first = connection.takeRequest();
@@ -45,7 +45,7 @@ TEST_F(NetworkClientTest, RetriesApiVersionsWithVersionOfferedByBroker) {
 }
 
 TEST_F(NetworkClientTest, FallsBackToApiVersionsV0IfBrokerOffersNoVersions) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = transport_.last();
   connection.open();
   ApiVersionsResponse refusal;
@@ -59,7 +59,7 @@ TEST_F(NetworkClientTest, FallsBackToApiVersionsV0IfBrokerOffersNoVersions) {
 
 TEST_F(NetworkClientTest, FallsBackToApiVersionsV4ForKafka43) {
   client_->setClusterId("cluster");
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = transport_.last();
   connection.open();
   const auto first = connection.takeRequest();
@@ -75,13 +75,13 @@ TEST_F(NetworkClientTest, FallsBackToApiVersionsV4ForKafka43) {
 }
 
 TEST_F(NetworkClientTest, SendsExpectedClusterAndNodeIdOnlyToKnownBrokers) {
-  ask(1, "before the cluster is known");
+  send(1, "before the cluster is known");
   EXPECT_EQ(identityOnNextConnect(), "none");
   client_->setClusterId("cluster");
-  ask(2, "a");
+  send(2, "a");
   EXPECT_EQ(identityOnNextConnect(), "cluster 2");
   client_->rebootstrap();
-  ask(kAnyNode, "b");
+  send(kAnyNode, "b");
   EXPECT_EQ(transport_.last().to.host, "boot");
   EXPECT_EQ(identityOnNextConnect(), "none");
 }
@@ -89,20 +89,20 @@ TEST_F(NetworkClientTest, SendsExpectedClusterAndNodeIdOnlyToKnownBrokers) {
 TEST_F(NetworkClientTest, OmitsClusterAndNodeIdIfCheckOrRebootstrapIsDisabled) {
   client_->setClusterId("cluster");
   settings_.checkCluster = false;
-  ask(1, "a");
+  send(1, "a");
   EXPECT_EQ(identityOnNextConnect(), "none");
   settings_.checkCluster = true;
   settings_.rebootstrap = false;
-  ask(2, "b");
+  send(2, "b");
   EXPECT_EQ(identityOnNextConnect(), "none");
 }
 
 TEST_F(NetworkClientTest, RebootstrapsWhenKnownAddressHostsDifferentBroker) {
   client_->setClusterId("cluster");
   client_->retain({{.id = 1, .host = "one", .port = 1}, {.id = 2, .host = "two", .port = 2}});
-  ask(2, "on two");
+  send(2, "on two");
   FakeConnection& two = negotiate();
-  ask(1, "on one");
+  send(1, "on one");
   FakeConnection& one = transport_.last();
   one.open();
   ApiVersionsResponse refusal;
@@ -111,19 +111,19 @@ TEST_F(NetworkClientTest, RebootstrapsWhenKnownAddressHostsDifferentBroker) {
   EXPECT_TRUE(one.isClosed());
   EXPECT_TRUE(two.isClosed()) << "the other broker's address may be stale too";
   EXPECT_EQ(ended_, (Ended{"on one NETWORK_EXCEPTION", "on two NETWORK_EXCEPTION"}));
-  ask(kAnyNode, "metadata");
+  send(kAnyNode, "metadata");
   EXPECT_EQ(transport_.last().to.host, "boot");
   FakeConnection& boot = negotiate();
   boot.respond(boot.takeRequest(), MetadataResponse());
   EXPECT_EQ(ended_.back(), "metadata ok");
   client_->retain({{.id = 2, .host = "two", .port = 2}});
   loop_.advance(Millis(1100));
-  ask(kAnyNode, "any");
+  send(kAnyNode, "any");
   EXPECT_EQ(transport_.last().to.host, "two") << "should use the broker again once metadata lists it";
 }
 
 TEST_F(NetworkClientTest, QueuesRequestsBeyondInFlightLimit) {
-  for (const char* name : {"a", "b", "c", "d", "e"}) ask(1, name);
+  for (const char* name : {"a", "b", "c", "d", "e"}) send(1, name);
   FakeConnection& connection = negotiate();
   EXPECT_EQ(connection.unread(), 3U);
   EXPECT_EQ(client_->status(1, Channel::General).inFlight, 3U);
@@ -144,15 +144,15 @@ TEST_F(NetworkClientTest, ChannelsHaveTheirOwnConnections) {
 }
 
 TEST_F(NetworkClientTest, ALostConnectionFailsItsRequestsInOrder) {
-  for (const char* name : {"a", "b", "c", "d"}) ask(1, name);
+  for (const char* name : {"a", "b", "c", "d"}) send(1, name);
   negotiate().drop(Error(ErrorCode::NetworkException, "the peer closed the connection"));
   EXPECT_EQ(ended_,
             (Ended{"a NETWORK_EXCEPTION", "b NETWORK_EXCEPTION", "c NETWORK_EXCEPTION", "d NETWORK_EXCEPTION"}));
 }
 
 TEST_F(NetworkClientTest, RequestTimeoutClosesTheConnection) {
-  ask(1, "slow", Millis(500));
-  ask(1, "other");
+  send(1, "slow", Millis(500));
+  send(1, "other");
   FakeConnection& connection = negotiate();
   loop_.advance(Millis(499));
   EXPECT_TRUE(ended_.empty());
@@ -162,11 +162,11 @@ TEST_F(NetworkClientTest, RequestTimeoutClosesTheConnection) {
 }
 
 TEST_F(NetworkClientTest, SlowOrFailedConnectFailsWaitingRequests) {
-  ask(1, "a", std::chrono::seconds(5));
+  send(1, "a", std::chrono::seconds(5));
   EXPECT_GT(transport_.last().deadline, loop_.now() + std::chrono::seconds(7));
   loop_.advance(std::chrono::seconds(5));
   EXPECT_EQ(ended_, Ended{"a REQUEST_TIMED_OUT"});
-  ask(1, "b");
+  send(1, "b");
   transport_.last().drop(Error(ErrorCode::NetworkException, "connecting to one:1: Connection refused"));
   EXPECT_EQ(ended_.back(), "b NETWORK_EXCEPTION");
   EXPECT_NE(last_.message().find("Connection refused"), std::string::npos);
@@ -175,26 +175,26 @@ TEST_F(NetworkClientTest, SlowOrFailedConnectFailsWaitingRequests) {
 /// The first address of a name may belong to a server that accepts connections but is not a broker.
 TEST_F(NetworkClientTest, TriesNextResolvedAddressAfterFailure) {
   for (std::size_t attempt = 0; attempt < 3; ++attempt) {
-    ask(1, "a");
+    send(1, "a");
     loop_.advance(std::chrono::seconds(2));  // wait out the back-off
     ASSERT_EQ(transport_.connections.size(), attempt + 1);
     EXPECT_EQ(transport_.lastOptions.firstAddress, attempt);
     transport_.last().open();
     transport_.last().drop(ErrorCode::NetworkException);
   }
-  ask(1, "b");
+  send(1, "b");
   loop_.advance(std::chrono::seconds(2));
   FakeConnection& good = negotiate();
   good.drop(ErrorCode::NetworkException);
-  ask(1, "c");
+  send(1, "c");
   loop_.advance(std::chrono::seconds(2));
   EXPECT_EQ(transport_.lastOptions.firstAddress, 0U) << "should keep using an address that worked";
 }
 
 TEST_F(NetworkClientTest, BacksOffBeforeReconnecting) {
-  ask(1, "a");
+  send(1, "a");
   transport_.last().drop(ErrorCode::NetworkException);
-  ask(1, "b");
+  send(1, "b");
   EXPECT_EQ(transport_.connections.size(), 1U);
   EXPECT_GT(client_->status(1, Channel::General).retryAt, loop_.now());
   loop_.advance(Millis(60));
@@ -205,7 +205,7 @@ TEST_F(NetworkClientTest, BacksOffBeforeReconnecting) {
 }
 
 TEST_F(NetworkClientTest, UnexpectedCorrelationIdClosesTheConnection) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = negotiate();
   const auto request = connection.takeRequest();
   connection.respond(request.header.correlationId + 1, request.version(), MetadataResponse());
@@ -215,8 +215,8 @@ TEST_F(NetworkClientTest, UnexpectedCorrelationIdClosesTheConnection) {
 }
 
 TEST_F(NetworkClientTest, MalformedResponseFailsRequestAndClosesTheConnection) {
-  ask(1, "a");
-  ask(1, "b");
+  send(1, "a");
+  send(1, "b");
   FakeConnection& connection = negotiate();
   const auto request = connection.takeRequest();
   std::vector<std::byte> bytes(7);
@@ -229,7 +229,7 @@ TEST_F(NetworkClientTest, MalformedResponseFailsRequestAndClosesTheConnection) {
 TEST_F(NetworkClientTest, SurvivesRandomResponseBytes) {
   const auto random = seededRandom(99);
   for (int i = 0; i < 200; ++i) {
-    ask(1, "a");
+    send(1, "a");
     FakeConnection& connection = random->below(2) == 0 ? negotiate() : transport_.last();
     if (!connection.isClosed() && connection.unread() == 0) connection.open();
     std::vector<std::byte> bytes(random->below(200));
@@ -244,12 +244,12 @@ TEST_F(NetworkClientTest, SurvivesRandomResponseBytes) {
 }
 
 TEST_F(NetworkClientTest, SendsNothingDuringThrottleTime) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = negotiate();
   MetadataResponse throttled;
   throttled.throttleTimeMs = 250;
   connection.respond(connection.takeRequest(), throttled);
-  ask(1, "b");
+  send(1, "b");
   EXPECT_EQ(connection.unread(), 0U);
   EXPECT_EQ(client_->status(1, Channel::General).throttledUntil, loop_.now() + Millis(250));
   loop_.advance(Millis(249));
@@ -259,7 +259,7 @@ TEST_F(NetworkClientTest, SendsNothingDuringThrottleTime) {
 }
 
 TEST_F(NetworkClientTest, SendsRequestsThatWereAlreadyWaitingWhenAThrottleEnds) {
-  for (const char* name : {"a", "b", "c", "d"}) ask(1, name);
+  for (const char* name : {"a", "b", "c", "d"}) send(1, name);
   ApiVersionsResponse versions = versionsOf({{3, 0, 13}});
   versions.throttleTimeMs = 100;
   FakeConnection& connection = negotiate(versions);
@@ -278,27 +278,27 @@ TEST_F(NetworkClientTest, SendsRequestsThatWereAlreadyWaitingWhenAThrottleEnds) 
 }
 
 TEST_F(NetworkClientTest, ClosesIdleConnection) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = negotiate();
   connection.respond(connection.takeRequest(), MetadataResponse());
   loop_.advance(settings_.connectionsMaxIdle - std::chrono::seconds(1));
   EXPECT_FALSE(connection.isClosed());
   loop_.advance(std::chrono::seconds(1));
   EXPECT_TRUE(connection.isClosed());
-  ask(1, "b");  // no back-off after an idle close
+  send(1, "b");  // no back-off after an idle close
   EXPECT_EQ(transport_.connections.size(), 2U);
 }
 
 TEST_F(NetworkClientTest, AConnectionIsNotIdleWhileARequestIsInFlightOrWaiting) {
   settings_.connectionsMaxIdle = Millis(100);
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = negotiate();
   loop_.advance(Millis(200));
   ASSERT_FALSE(connection.isClosed());
   MetadataResponse throttled;
   throttled.throttleTimeMs = 200;
   connection.respond(connection.takeRequest(), throttled);
-  ask(1, "b");
+  send(1, "b");
   loop_.advance(Millis(200));
   ASSERT_FALSE(connection.isClosed());
   connection.respond(connection.takeRequest(), MetadataResponse());
@@ -308,7 +308,7 @@ TEST_F(NetworkClientTest, AConnectionIsNotIdleWhileARequestIsInFlightOrWaiting) 
 }
 
 TEST_F(NetworkClientTest, UnsupportedRequestFailsWithoutBeingSent) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = negotiate(versionsOf({{0, 3, 13}}));
   EXPECT_EQ(ended_, Ended{"a UNSUPPORTED_VERSION"});
   EXPECT_EQ(connection.unread(), 0U);
@@ -316,11 +316,11 @@ TEST_F(NetworkClientTest, UnsupportedRequestFailsWithoutBeingSent) {
 }
 
 TEST_F(NetworkClientTest, RequestThatExpectsNoResponseCompletesOnceSent) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = negotiate();
   bool completed = false;
   client_->send(1, Channel::General, protocol::ProduceRequest(), {.expectsResponse = false},
-                [&](Result<protocol::ProduceResponse> answer) { completed = answer.has_value(); });
+                [&](Result<protocol::ProduceResponse> response) { completed = response.has_value(); });
   loop_.runPosted();
   EXPECT_TRUE(completed);
   EXPECT_EQ(connection.unread(), 2U);

@@ -2,9 +2,8 @@
 
 #include <gtest/gtest.h>
 
-
-#include "tiny_broker.h"
 #include "support/allocations.h"
+#include "tiny_broker.h"
 
 namespace klamm::client {
 namespace {
@@ -21,9 +20,9 @@ TEST(Client, ContinuesAfterAnAllocationHasFailed) {
     const auto client = clientOf(broker.address());
     client->loop().post([allocation] { failAllocations(allocation); });
     const TimePoint before = systemClock().now();
-    const auto snapshot = awaitUpdate(client->metadata(), 0, before + kPatience);
+    const auto snapshot = awaitUpdate(client->metadata(), 0, before + kTestTimeout);
     EXPECT_TRUE(snapshot) << "allocation " << allocation;
-    EXPECT_LT(systemClock().now() - before, kPatience / 2) << "allocation " << allocation;
+    EXPECT_LT(systemClock().now() - before, kTestTimeout / 2) << "allocation " << allocation;
     std::promise<bool> failed;
     client->loop().post([&] { failed.set_value(stopFailingAllocations()); });
     reached = failed.get_future().get();

@@ -18,7 +18,7 @@ namespace {
 TEST(Client, PreservesEachThreadsRequestOrder) {
   TinyBroker broker;
   const auto client = clientOf(broker.address());
-  const auto snapshot = awaitUpdate(client->metadata(), 0, systemClock().now() + kPatience);
+  const auto snapshot = awaitUpdate(client->metadata(), 0, systemClock().now() + kTestTimeout);
   ASSERT_TRUE(snapshot) << snapshot.error().message();
   constexpr int kThreads = 4;
   constexpr int kEach = 500;
@@ -30,8 +30,8 @@ TEST(Client, PreservesEachThreadsRequestOrder) {
     threads.emplace_back([&, thread] {
       for (int i = 0; i < kEach; ++i) {
         client->network().send(7, Channel::General, brokersOnly(), {},
-                               [&, thread, i](Result<protocol::MetadataResponse> answer) {
-                                 EXPECT_TRUE(answer) << answer.error().message();
+                               [&, thread, i](Result<protocol::MetadataResponse> response) {
+                                 EXPECT_TRUE(response) << response.error().message();
                                  order[static_cast<std::size_t>(thread)].push_back(i);
                                  if (--left == 0) done.set_value();
                                });
@@ -39,7 +39,7 @@ TEST(Client, PreservesEachThreadsRequestOrder) {
     });
   }
   for (std::thread& thread : threads) thread.join();
-  ASSERT_EQ(done.get_future().wait_for(kPatience), std::future_status::ready);
+  ASSERT_EQ(done.get_future().wait_for(kTestTimeout), std::future_status::ready);
   for (const auto& seen : order) {
     ASSERT_EQ(seen.size(), static_cast<std::size_t>(kEach));
     EXPECT_TRUE(std::is_sorted(seen.begin(), seen.end()));
@@ -75,7 +75,7 @@ TEST(Client, ClosesPromptlyWhenBrokerIsUnresponsive) {
   const auto client = clientOf(broker.address());
   std::promise<Error> ended;
   client->network().send(kAnyNode, Channel::General, brokersOnly(), {},
-                         [&](Result<protocol::MetadataResponse> answer) { ended.set_value(answer.error()); });
+                         [&](Result<protocol::MetadataResponse> response) { ended.set_value(response.error()); });
   std::promise<Error> waited;
   client->metadata().await(0, TimePoint::max(), [&](Result<Snapshot> result) { waited.set_value(result.error()); });
   std::promise<Error> found;
@@ -95,7 +95,7 @@ TEST(Client, ClosesEvenIfCallbackThrows) {
   client->metadata().await(0, TimePoint::max(), [](const Result<Snapshot>&) { throw std::bad_alloc(); });
   std::promise<Error> ended;
   client->network().send(kAnyNode, Channel::General, brokersOnly(), {},
-                         [&](Result<protocol::MetadataResponse> answer) { ended.set_value(answer.error()); });
+                         [&](Result<protocol::MetadataResponse> response) { ended.set_value(response.error()); });
   client->close();
   EXPECT_EQ(ended.get_future().get().code(), ErrorCode::Closed);
 }

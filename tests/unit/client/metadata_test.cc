@@ -3,14 +3,14 @@
 #include "client/coordinator_driver.h"
 #include "client/metadata_core.h"
 #include "client/metadata_driver.h"
-#include "support/virtual_loop.h"
 #include "support/mock_network_client.h"
+#include "support/virtual_loop.h"
 
 namespace klamm::client {
 namespace {
 
-using klamm::test::VirtualLoop;
 using klamm::test::MockNetworkClient;
+using klamm::test::VirtualLoop;
 using protocol::FindCoordinatorRequest;
 using protocol::FindCoordinatorResponse;
 using protocol::MetadataRequest;
@@ -70,12 +70,12 @@ class MetadataCoreTest : public ::testing::Test {
     if (!core_.shouldSend(now_)) return std::nullopt;
     return core_.request();
   }
-  MetadataCore::Outcome answer(const MetadataResponse& response) { return core_.onResponse(response, now_, *random_); }
+  MetadataCore::Outcome respond(const MetadataResponse& response) { return core_.onResponse(response, now_, *random_); }
   void know(const MetadataResponse& response) {
     core_.requestUpdate();
     now_ += std::chrono::seconds(2);
     ASSERT_TRUE(poll());
-    ASSERT_EQ(answer(response), MetadataCore::Outcome::Updated);
+    ASSERT_EQ(respond(response), MetadataCore::Outcome::Updated);
   }
 
   ClientSettings settings_;
@@ -100,7 +100,7 @@ TEST_F(MetadataCoreTest, NewTopicTriggersImmediateRequestForAllTopicsInUse) {
   core_.setTopics({"a", "b"});  // a request is in flight, so this change needs a second one
   MetadataResponse response = clusterOf({1});
   addTopic(response, "b", kIdB, {{1, 0}});
-  EXPECT_EQ(answer(response), MetadataCore::Outcome::Updated);
+  EXPECT_EQ(respond(response), MetadataCore::Outcome::Updated);
   EXPECT_EQ(namesIn(*poll()), (Names{"a", "b"}));
 }
 
@@ -155,7 +155,7 @@ TEST_F(MetadataCoreTest, ResponseResetsFailureCount) {
     now_ = core_.nextAttempt();
   }
   ASSERT_TRUE(poll());
-  ASSERT_EQ(answer(clusterOf({1})), MetadataCore::Outcome::Updated);
+  ASSERT_EQ(respond(clusterOf({1})), MetadataCore::Outcome::Updated);
   now_ += settings_.rebootstrapTrigger;
   core_.requestUpdate();
   ASSERT_TRUE(poll());
@@ -167,12 +167,12 @@ TEST_F(MetadataCoreTest, ResponseResetsFailureCount) {
 TEST_F(MetadataCoreTest, OnlyTransientTopicErrorsAreRetried) {
   core_.touch("t", now_);
   ASSERT_TRUE(poll());
-  answer(failedTopic("t", ErrorCode::UnknownTopicOrPartition));
+  respond(failedTopic("t", ErrorCode::UnknownTopicOrPartition));
   EXPECT_EQ(core_.snapshot()->topic("t")->error, ErrorCode::UnknownTopicOrPartition);
   EXPECT_LT(core_.nextAttempt(), now_ + std::chrono::seconds(1));
   now_ = core_.nextAttempt();
   ASSERT_TRUE(poll());
-  answer(failedTopic("t", ErrorCode::TopicAuthorizationFailed));
+  respond(failedTopic("t", ErrorCode::TopicAuthorizationFailed));
   EXPECT_EQ(core_.nextAttempt(), now_ + settings_.metadataMaxAge);
 }
 
@@ -210,7 +210,7 @@ TEST_F(MetadataCoreTest, IgnoresResponseWithoutBrokers) {
   core_.requestUpdate();
   now_ += std::chrono::seconds(1);
   ASSERT_TRUE(poll());
-  EXPECT_EQ(answer(MetadataResponse()), MetadataCore::Outcome::Failed);
+  EXPECT_EQ(respond(MetadataResponse()), MetadataCore::Outcome::Failed);
   EXPECT_EQ(core_.snapshot()->nodes.size(), 1U);
 }
 
@@ -219,7 +219,7 @@ TEST_F(MetadataCoreTest, RebootstrapsOnBrokerRequestOrProlongedFailure) {
   ASSERT_TRUE(poll());
   MetadataResponse response = clusterOf({1});
   response.errorCode = ErrorCode::RebootstrapRequired;
-  EXPECT_EQ(answer(response), MetadataCore::Outcome::Rebootstrap);
+  EXPECT_EQ(respond(response), MetadataCore::Outcome::Rebootstrap);
   now_ = core_.nextAttempt() + settings_.rebootstrapTrigger;
   ASSERT_TRUE(poll());
   EXPECT_EQ(core_.onFailure(now_, *random_), MetadataCore::Outcome::Rebootstrap);

@@ -45,13 +45,13 @@ class NetworkClientTest : public ::testing::Test {
   }
 
   /// Sends a request and records its outcome, in completion order: "name ok" or "name ERROR_CODE".
-  void ask(NodeId node, const std::string& name, Duration timeout = std::chrono::seconds(30)) {
+  void send(NodeId node, const std::string& name, Duration timeout = std::chrono::seconds(30)) {
     CallOptions options;
     options.timeout = timeout;
     client_->send(node, Channel::General, MetadataRequest(), options,
-                  [this, name = std::string(name)](Result<MetadataResponse> answer) {
-                    ended_.push_back(name + " " + (answer ? "ok" : std::string(errorName(answer.error().code()))));
-                    last_ = answer ? Error() : answer.error();
+                  [this, name = std::string(name)](Result<MetadataResponse> response) {
+                    ended_.push_back(name + " " + (response ? "ok" : std::string(errorName(response.error().code()))));
+                    last_ = response ? Error() : response.error();
                   });
     loop_.runPosted();
   }

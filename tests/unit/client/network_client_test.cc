@@ -4,13 +4,13 @@ namespace klamm::client {
 namespace {
 
 TEST_F(NetworkClientTest, UnknownNodeFailsWithoutConnecting) {
-  ask(77, "a");
+  send(77, "a");
   EXPECT_EQ(ended_, Ended{"a NETWORK_EXCEPTION"});
   EXPECT_TRUE(transport_.connections.empty());
 }
 
 TEST_F(NetworkClientTest, AnyNodeRequestSkipsUnreachableNode) {
-  ask(kAnyNode, "a");
+  send(kAnyNode, "a");
   const auto first = transport_.last().to;
   transport_.last().drop(Error(ErrorCode::NetworkException, "refused"));
   EXPECT_TRUE(ended_.empty());
@@ -22,7 +22,7 @@ TEST_F(NetworkClientTest, AnyNodeRequestSkipsUnreachableNode) {
 }
 
 TEST_F(NetworkClientTest, TimeoutReportsCauseWhenNoNodeIsReachable) {
-  ask(kAnyNode, "a", std::chrono::seconds(3));
+  send(kAnyNode, "a", std::chrono::seconds(3));
   std::size_t dropped = 0;
   for (int i = 0; i < 300 && ended_.empty(); ++i) {
     for (; dropped < transport_.connections.size(); ++dropped) {
@@ -41,8 +41,8 @@ TEST_F(NetworkClientTest, GivesUpWhenNoBootstrapNameCanBeResolvedInTime) {
   SocketNetworkClient client(settings_, transport_, *random_, Log());
   std::vector<ErrorCode> ended;
   const auto send = [&] {
-    client.send(kAnyNode, Channel::General, MetadataRequest(), {}, [&](Result<MetadataResponse> answer) {
-      ended.push_back(answer ? ErrorCode::None : answer.error().code());
+    client.send(kAnyNode, Channel::General, MetadataRequest(), {}, [&](Result<MetadataResponse> response) {
+      ended.push_back(response ? ErrorCode::None : response.error().code());
     });
     loop_.runPosted();
   };
@@ -82,7 +82,7 @@ TEST(BootstrapNames, NeverFailWithoutATimeout) {
 
 TEST_F(NetworkClientTest, RebootstrapsWhenEveryKnownBrokerFails) {
   client_->retain({{.id = 1, .host = "one", .port = 1}});
-  ask(kAnyNode, "a");
+  send(kAnyNode, "a");
   EXPECT_EQ(transport_.last().to.host, "one");
   transport_.last().drop(ErrorCode::NetworkException);
   EXPECT_EQ(transport_.last().to.host, "boot");
@@ -92,30 +92,30 @@ TEST_F(NetworkClientTest, RebootstrapsWhenEveryKnownBrokerFails) {
 }
 
 TEST_F(NetworkClientTest, PrefersTheReadyConnectionWithTheFewestRequests) {
-  ask(1, "a");
+  send(1, "a");
   negotiate();
-  ask(2, "b");
+  send(2, "b");
   FakeConnection& two = negotiate();
   two.respond(two.takeRequest(), MetadataResponse());
-  ask(kAnyNode, "any");
+  send(kAnyNode, "any");
   EXPECT_EQ(two.unread(), 1U);
 }
 
 TEST_F(NetworkClientTest, UsesChangedAddressOnNextConnect) {
-  ask(1, "a");
+  send(1, "a");
   FakeConnection& connection = negotiate();
   client_->learn({{.id = 1, .host = "moved", .port = 11}});
-  ask(1, "b");
+  send(1, "b");
   EXPECT_EQ(connection.unread(), 2U);
   connection.drop(ErrorCode::NetworkException);
-  ask(1, "c");
+  send(1, "c");
   loop_.advance(Millis(60));
   EXPECT_EQ(transport_.last().to, (net::Endpoint{"moved", 11}));
 }
 
 TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight) {
-  ask(1, "a");
-  ask(2, "idle");
+  send(1, "a");
+  send(2, "idle");
   FakeConnection& two = negotiate();
   two.respond(two.takeRequest(), MetadataResponse());
   FakeConnection& one = *transport_.connections.front();
@@ -131,9 +131,9 @@ TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight
 }
 
 TEST_F(NetworkClientTest, FailsQueuedRequestsForRemovedBroker) {
-  ask(1, "refused");
+  send(1, "refused");
   transport_.last().drop(Error(ErrorCode::NetworkException, "refused"));
-  ask(1, "waiting");  // waits for the back-off to end
+  send(1, "waiting");  // waits for the back-off to end
   client_->retain({{.id = 2, .host = "two", .port = 2}});
   loop_.advance(Millis(1100));
   EXPECT_EQ(ended_, (Ended{"refused NETWORK_EXCEPTION", "waiting NETWORK_EXCEPTION"}));
@@ -142,13 +142,13 @@ TEST_F(NetworkClientTest, FailsQueuedRequestsForRemovedBroker) {
 TEST_F(NetworkClientTest, AnyNodeRequestIsReroutedWhenItsBrokerIsRemoved) {
   settings_.rebootstrap = false;
   client_->retain({{.id = 1, .host = "one", .port = 1}});
-  ask(1, "refused");
+  send(1, "refused");
   transport_.last().drop(Error(ErrorCode::NetworkException, "refused"));
   client_->learn({{.id = 2, .host = "two", .port = 2}});
-  ask(2, "also refused");
+  send(2, "also refused");
   transport_.last().drop(Error(ErrorCode::NetworkException, "refused"));
   const std::size_t attempts = transport_.connections.size();
-  ask(kAnyNode, "any");
+  send(kAnyNode, "any");
   client_->learn({{.id = 3, .host = "three", .port = 3}});
   client_->retain({{.id = 3, .host = "three", .port = 3}});
   loop_.advance(Millis(1100));
@@ -187,7 +187,7 @@ TEST_F(NetworkClientTest, IgnoresInvalidNodeAddress) {
 TEST_F(NetworkClientTest, PassesPartialResponseOnlyToOldestMatchingCall) {
   std::vector<std::string> shown;
   client_->submit(1, Channel::General, std::make_unique<ShownCall>(shown));
-  ask(1, "b");
+  send(1, "b");
   transport_.last().open();
   const std::vector<std::byte> front(300);
   transport_.last().begin(front);  // part of the ApiVersions response
@@ -229,8 +229,8 @@ TEST_F(NetworkClientTest, AnyNodeRequestIsReroutedWhenChosenNodeIsRemovedConcurr
     client.retain({{.id = 1, .host = "one", .port = 1}});
   };
   std::string ended = "no";
-  client.send(kAnyNode, Channel::General, MetadataRequest(), {}, [&ended](const Result<MetadataResponse>& answer) {
-    ended = answer ? "ok" : std::string(errorName(answer.error().code()));
+  client.send(kAnyNode, Channel::General, MetadataRequest(), {}, [&ended](const Result<MetadataResponse>& response) {
+    ended = response ? "ok" : std::string(errorName(response.error().code()));
   });
   loop_.runPosted();
   EXPECT_EQ(ended, "no");
@@ -245,7 +245,7 @@ TEST_F(NetworkClientTest, AnyNodeRequestIsReroutedWhenChosenNodeIsRemovedConcurr
 
 TEST_F(NetworkClientTest, RetriesConnectAfterAllocationFailure) {
   transport_.hasNoMemory = true;
-  ask(1, "a");
+  send(1, "a");
   EXPECT_TRUE(transport_.connections.empty());
   loop_.advance(std::chrono::seconds(1));
   ASSERT_EQ(transport_.connections.size(), 1U);
@@ -258,7 +258,7 @@ TEST_F(NetworkClientTest, MetadataWithoutAValidAddressKeepsTheKnownNodes) {
   settings_.rebootstrap = false;
   client_->learn({{.id = 7, .host = "", .port = 0}});
   client_->retain({{.id = 7, .host = "", .port = 0}});
-  ask(kAnyNode, "a");
+  send(kAnyNode, "a");
   ASSERT_EQ(transport_.connections.size(), 1U);
   negotiate();
   transport_.last().respond(transport_.last().takeRequest(), MetadataResponse());
@@ -266,14 +266,14 @@ TEST_F(NetworkClientTest, MetadataWithoutAValidAddressKeepsTheKnownNodes) {
 }
 
 TEST_F(NetworkClientTest, ShutdownFailsPendingRequestsAndRejectsNewOnes) {
-  for (const char* name : {"a", "b", "c", "d"}) ask(1, name);
+  for (const char* name : {"a", "b", "c", "d"}) send(1, name);
   FakeConnection& connection = negotiate();
-  ask(2, "waiting");
+  send(2, "waiting");
   client_->shutDown();
   EXPECT_EQ(ended_, (Ended{"a CLOSED", "b CLOSED", "c CLOSED", "d CLOSED", "waiting CLOSED"}));
   EXPECT_TRUE(connection.isClosed());
-  ask(1, "late");
-  ask(kAnyNode, "later");
+  send(1, "late");
+  send(kAnyNode, "later");
   EXPECT_EQ(ended_.size(), 7U);
   EXPECT_EQ(ended_.back(), "later CLOSED");
 }

@@ -16,7 +16,7 @@
 
 namespace klamm::client {
 
-constexpr auto kPatience = std::chrono::seconds(20);
+constexpr auto kTestTimeout = std::chrono::seconds(20);
 
 /// Serves ApiVersions and Metadata on its own thread, and reports itself as the only broker.
 class TinyBroker {

@@ -37,7 +37,7 @@ TEST_F(RunnerTest, FindsNoDifferenceBetweenEqualBrokers) {
       const auto random = seededRandom(seed);
       Runner runner(ours_, theirs_, suite.name + std::to_string(seed));
       const Outcome outcome = runner.run(suite, suite.makeSteps(*random));
-      EXPECT_GT(outcome.answers, 0U);
+      EXPECT_GT(outcome.responses, 0U);
       EXPECT_FALSE(outcome.difference) << suite.name << " " << seed << "\n"
                                        << outcome.difference->ours << "\n"
                                        << outcome.difference->kafkas;
@@ -45,34 +45,34 @@ TEST_F(RunnerTest, FindsNoDifferenceBetweenEqualBrokers) {
   }
 }
 
-TEST_F(RunnerTest, WaitsForAnAnswerBeforeTheNextStep) {
+TEST_F(RunnerTest, WaitsForAResponseBeforeTheNextStep) {
   Runner runner(ours_, theirs_, "waits");
-  EXPECT_EQ(runner.run({}, {create_, write(0)}).answers, 1U);
+  EXPECT_EQ(runner.run({}, {create_, write(0)}).responses, 1U);
 }
 
 TEST_F(RunnerTest, ShrinksASequenceToTheStepsThatMakeTheDifference) {
-  const Step planted{"planted", [](Peer& peer) {
-                       if (peer.broker() == "other") write(1).run(peer);
-                       peer.note("written");
-                     }};
-  const std::vector<Step> steps{create_, write(0), write(0, 3), write(1), planted, write(0), write(1, 2), write(0)};
-  Runner runner(ours_, theirs_, "planted");
+  const Step mutant{"mutant", [](Peer& peer) {
+                      if (peer.broker() == "other") write(1).run(peer);
+                      peer.note("written");
+                    }};
+  const std::vector<Step> steps{create_, write(0), write(0, 3), write(1), mutant, write(0), write(1, 2), write(0)};
+  Runner runner(ours_, theirs_, "mutant");
   const Outcome outcome = runner.run({}, steps);
   ASSERT_TRUE(outcome.difference);
   const auto [shortest, difference] = runner.shrink({}, steps, *outcome.difference);
   ASSERT_EQ(shortest.size(), 2U);
-  EXPECT_EQ(shortest.back().text, "planted");
+  EXPECT_EQ(shortest.back().text, "mutant");
   EXPECT_NE(difference.ours, difference.kafkas);
 }
 
-TEST_F(RunnerTest, ShowsARequestThatOnlyOneBrokerHasAnswered) {
+TEST_F(RunnerTest, ShowsAResponseFromOnlyOneBroker) {
   const Step half{"half", [](Peer& peer) {
-                    if (peer.broker() == "other") peer.note("an answer");
+                    if (peer.broker() == "other") peer.note("a response");
                   }};
   Runner runner(ours_, theirs_, "half");
   const Outcome outcome = runner.run({}, {half});
   ASSERT_TRUE(outcome.difference);
-  EXPECT_EQ(outcome.difference->ours, "no answer yet");
+  EXPECT_EQ(outcome.difference->ours, "no response yet");
 }
 
 }  // namespace

@@ -60,12 +60,12 @@ class ClassicMembershipTest : public ::testing::Test {
     ADD_FAILURE() << "no such request";
     return {};
   }
-  void answer(GroupResponse response) { member_->answered(token_, std::move(response), now_); }
+  void respond(GroupResponse response) { member_->answered(token_, std::move(response), now_); }
   template <class Response>
-  void answerError(ErrorCode code) {
+  void respondWithError(ErrorCode code) {
     Response response;
     response.errorCode = code;
-    answer(response);
+    respond(response);
   }
   static JoinGroupResponse joined(const std::string& member, const std::string& leader, std::int32_t generation = 1) {
     JoinGroupResponse response;
@@ -94,9 +94,9 @@ class ClassicMembershipTest : public ::testing::Test {
     EXPECT_TRUE(poll().needsCoordinator);
     member_->coordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
-    answer(joined("me", "other"));
+    respond(joined("me", "other"));
     (void)expect<SyncGroupRequest>();
-    answer(assigned({{"t", 0}}));
+    respond(assigned({{"t", 0}}));
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
   }
@@ -134,7 +134,7 @@ TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
   JoinGroupResponse required;
   required.errorCode = ErrorCode::MemberIdRequired;
   required.memberId = "given";
-  answer(required);
+  respond(required);
   EXPECT_EQ(expect<JoinGroupRequest>().memberId, "given");
 }
 
@@ -142,12 +142,12 @@ TEST_F(ClassicMembershipTest, FollowerSendsNoAssignmentsAndReceivesItsOwn) {
   member_->subscribe({"t"}, now_);
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
-  answer(joined("me", "other", 7));
+  respond(joined("me", "other", 7));
   const auto sync = expect<SyncGroupRequest>();
   EXPECT_EQ(sync.generationId, 7);
   EXPECT_EQ(sync.memberId, "me");
   EXPECT_TRUE(sync.assignments.empty());
-  answer(assigned({{"t", 2}, {"t", 3}}));
+  respond(assigned({{"t", 2}, {"t", 3}}));
   (void)poll();
   ASSERT_EQ(events_.size(), 1U);
   EXPECT_EQ(events_[0].partitions, (TopicPartitions{{"t", 2}, {"t", 3}}));
@@ -158,7 +158,7 @@ TEST_F(ClassicMembershipTest, TheLeaderAssignsByRange) {
   member_->subscribe({"t"}, now_);
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
-  answer(joined("me", "me"));
+  respond(joined("me", "me"));
   const auto sync = expect<SyncGroupRequest>();
   ASSERT_EQ(sync.assignments.size(), 2U);
   EXPECT_EQ(sync.assignments[0].memberId, "me");
@@ -176,9 +176,9 @@ TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeo
   member_->subscribe({"t"}, now_);
   member_->coordinatorFound(now_);
   EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "JoinGroup";
-  answer(joined("me", "other"));
+  respond(joined("me", "other"));
   EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "SyncGroup";
-  answer(assigned({{"t", 0}}));
+  respond(assigned({{"t", 0}}));
   now_ += settings.heartbeatInterval;
   EXPECT_LE(nextTimeout(), settings.sessionTimeout) << "Heartbeat";
 }
@@ -189,21 +189,21 @@ TEST_F(ClassicMembershipTest, LeaderWaitsLimitedTimeForMetadataOfOtherMembersTop
   (void)expect<JoinGroupRequest>();
   JoinGroupResponse response = joined("me", "me");
   response.members[1].metadata = *encodeSubscription({.topics = {"u"}});
-  answer(response);
+  respond(response);
   EXPECT_TRUE(poll().requests.empty());
   EXPECT_EQ(member_->groupTopics(), (std::set<std::string>{"t", "u"}));
   member_->clusterChanged(clusterOf({{"t", 4}, {"u", 2}}), now_);
   const auto sync = expect<SyncGroupRequest>();
   EXPECT_EQ(*decodeAssignment(sync.assignments[1].assignment), (TopicPartitions{{"u", 0}, {"u", 1}}));
-  answer(assigned({{"t", 0}}));
+  respond(assigned({{"t", 0}}));
 
-  answerError<HeartbeatResponse>(ErrorCode::None);
+  respondWithError<HeartbeatResponse>(ErrorCode::None);
   member_->rebalance("again", now_);
   (void)poll();
   member_->released(now_);
   (void)expect<JoinGroupRequest>();
   response.members[1].metadata = *encodeSubscription({.topics = {"never"}});
-  answer(response);
+  respond(response);
   EXPECT_TRUE(poll().requests.empty());
   now_ += 6s;
   EXPECT_EQ(expect<SyncGroupRequest>().assignments.size(), 2U);
@@ -219,7 +219,7 @@ TEST_F(ClassicMembershipTest, SendsHeartbeatsAtTheInterval) {
   EXPECT_EQ(heartbeat.generationId, 1);
   now_ += 4s;
   EXPECT_TRUE(poll().requests.empty()) << "a heartbeat is already in flight";
-  answerError<HeartbeatResponse>(ErrorCode::None);
+  respondWithError<HeartbeatResponse>(ErrorCode::None);
   (void)expect<HeartbeatRequest>();
 }
 
@@ -227,7 +227,7 @@ TEST_F(ClassicMembershipTest, ReleasesItsPartitionsBeforeItRejoins) {
   becomeStable();
   now_ += 3s;
   (void)expect<HeartbeatRequest>();
-  answerError<HeartbeatResponse>(ErrorCode::RebalanceInProgress);
+  respondWithError<HeartbeatResponse>(ErrorCode::RebalanceInProgress);
   EXPECT_TRUE(poll().requests.empty());
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
   EXPECT_FALSE(member_->rebalancing()) << "the listener may still commit";
@@ -247,7 +247,7 @@ TEST_F(ClassicMembershipTest, LosesPartitionsOnUnknownMemberIdOrIllegalGeneratio
     becomeStable();
     now_ += 3s;
     (void)expect<HeartbeatRequest>();
-    answerError<HeartbeatResponse>(code);
+    respondWithError<HeartbeatResponse>(code);
     (void)poll();
     EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
     EXPECT_EQ(member_->metadata().generationId, -1);
@@ -263,7 +263,7 @@ TEST_F(ClassicMembershipTest, LeavesAfterMaxPollIntervalAndRejoinsOnNextPoll) {
     now_ += 3s;
     for (const GroupRequest& request : poll().requests) {
       token_ = request.ticket;
-      answerError<HeartbeatResponse>(ErrorCode::None);
+      respondWithError<HeartbeatResponse>(ErrorCode::None);
     }
   }
   EXPECT_FALSE(leave_);
@@ -300,7 +300,7 @@ TEST_F(StaticMembershipTest, IsFencedPermanentlyByADuplicateInstance) {
   becomeStable();
   now_ += 3s;
   (void)expect<HeartbeatRequest>();
-  answerError<HeartbeatResponse>(ErrorCode::FencedInstanceId);
+  respondWithError<HeartbeatResponse>(ErrorCode::FencedInstanceId);
   (void)poll();
   ASSERT_EQ(events_.size(), 2U);
   EXPECT_EQ(events_[0].kind, Kind::Lose);
@@ -317,7 +317,7 @@ TEST_F(ClassicMembershipTest, RediscoversCoordinatorAfterItMoves) {
   becomeStable();
   now_ += 3s;
   (void)expect<HeartbeatRequest>();
-  answerError<HeartbeatResponse>(ErrorCode::NotCoordinator);
+  respondWithError<HeartbeatResponse>(ErrorCode::NotCoordinator);
   const GroupActions actions = poll();
   EXPECT_TRUE(actions.forgetCoordinator);
   EXPECT_TRUE(actions.needsCoordinator);
@@ -348,7 +348,7 @@ TEST_F(ClassicMembershipTest, BacksOffBetweenFailedJoins) {
   member_->subscribe({"t"}, now_);
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
-  answerError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
+  respondWithError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
   const GroupActions actions = poll();
   EXPECT_TRUE(actions.requests.empty());
   EXPECT_GE(actions.wakeAt, now_ + 80ms);
@@ -362,16 +362,16 @@ TEST_F(ClassicMembershipTest, ResetsBackoffAfterSuccessfulJoin) {
   member_->coordinatorFound(now_);
   const auto failToJoin = [this] {
     (void)expect<JoinGroupRequest>();
-    answerError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
+    respondWithError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
     const Duration pause = poll().wakeAt - now_;
     now_ += pause;
     return pause;
   };
   for (int i = 0; i < 4; ++i) (void)failToJoin();
   (void)expect<JoinGroupRequest>();
-  answer(joined("me", "other"));
+  respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
-  answer(assigned({{"t", 0}}));
+  respond(assigned({{"t", 0}}));
   member_->rebalance("", now_);
   member_->released(now_);
   EXPECT_LE(failToJoin(), 120ms);
@@ -385,7 +385,7 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
     member_->subscribe({"t"}, now_);
     member_->coordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
-    answerError<JoinGroupResponse>(code);
+    respondWithError<JoinGroupResponse>(code);
     (void)poll();
     ASSERT_EQ(events_.size(), 1U);
     EXPECT_EQ(events_[0].error.code(), code);
@@ -416,9 +416,9 @@ TEST_F(ClassicMembershipTest, RejoinsIfSubscriptionChangesDuringJoin) {
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   member_->subscribe({"u"}, now_);
-  answer(joined("me", "other"));
+  respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
-  answer(assigned({{"t", 0}}));
+  respond(assigned({{"t", 0}}));
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign, Kind::Revoke}));
 }
@@ -434,9 +434,9 @@ TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {
   takeEvents();
   member_->released(now_);
   (void)expect<JoinGroupRequest>();
-  answer(joined("me", "me", 2));
+  respond(joined("me", "me", 2));
   (void)expect<SyncGroupRequest>();
-  answer(assigned({{"t", 0}}));
+  respond(assigned({{"t", 0}}));
   (void)poll();
   takeEvents();
   member_->clusterChanged(clusterOf({{"t", 8}, {"unrelated", 3}}), now_);
@@ -457,9 +457,9 @@ TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrow
     SCOPED_TRACE(partitions);
     (void)expect<JoinGroupRequest>();
     ++response.generationId;
-    answer(response);
+    respond(response);
     (void)expect<SyncGroupRequest>();
-    answer(assigned({{"t", 0}}));
+    respond(assigned({{"t", 0}}));
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
     member_->clusterChanged(clusterOf({{"t", 4}, {"u", partitions}}), now_);
@@ -474,10 +474,10 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
   member_->coordinatorFound(now_);
   auto eventsAfter = [this, generation = 0](const std::function<void()>& change) mutable {
     (void)expect<JoinGroupRequest>();
-    answer(joined("me", "me", ++generation));
+    respond(joined("me", "me", ++generation));
     (void)expect<SyncGroupRequest>();
     change();
-    answer(assigned({{"t", 0}}));
+    respond(assigned({{"t", 0}}));
     (void)poll();
     member_->released(now_);
     return takeEvents();
@@ -496,9 +496,9 @@ TEST_F(ClassicMembershipTest, RejoinsWhenSyncGroupReturnsRebalanceInProgress) {
   member_->subscribe({"t"}, now_);
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
-  answer(joined("me", "other"));
+  respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
-  answerError<SyncGroupResponse>(ErrorCode::RebalanceInProgress);
+  respondWithError<SyncGroupResponse>(ErrorCode::RebalanceInProgress);
   EXPECT_EQ(expect<JoinGroupRequest>().memberId, "me");
   EXPECT_TRUE(takeEvents().empty()) << "the member owned no partitions";
 }
@@ -513,7 +513,7 @@ TEST_F(ClassicMembershipTest, IgnoresStaleJoinResponse) {
   (void)expect<JoinGroupRequest>();
   member_->answered(old, GroupResponse(joined("ghost", "other", 99)), now_);
   EXPECT_EQ(member_->metadata().generationId, -1);
-  answer(joined("me", "other", 2));
+  respond(joined("me", "other", 2));
   EXPECT_EQ(expect<SyncGroupRequest>().memberId, "me");
 }
 
@@ -523,17 +523,17 @@ TEST_F(ClassicMembershipTest, FailsOnMalformedSubscriptionOrAssignment) {
   (void)expect<JoinGroupRequest>();
   JoinGroupResponse response = joined("me", "me");
   response.members[1].metadata = Buffer::copyOf("\x00\x03\x7f");
-  answer(response);
+  respond(response);
   (void)poll();
   ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Fail}));
 
   member_->subscribe({"t"}, now_);
   (void)expect<JoinGroupRequest>();
-  answer(joined("me", "other"));
+  respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
   SyncGroupResponse broken;
   broken.assignment = Buffer::copyOf("garbage");
-  answer(broken);
+  respond(broken);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Fail}));
 }

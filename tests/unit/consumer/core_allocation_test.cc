@@ -5,7 +5,7 @@
 
 #include <new>
 
-#include "core_bench.h"
+#include "core_fixture.h"
 #include "support/allocations.h"
 
 namespace klamm::consumer {
@@ -22,21 +22,21 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
   ConsumerSettings settings;
   settings.reset.kind = ResetPolicy::Kind::Earliest;
   settings.maxPollRecords = perPoll;
-  CoreBench bench(settings, false);
+  CoreFixture fixture(settings, false);
   const TopicPartition partition{"t", 0};
-  bench.broker.logs[partition].push_back(makeBatch({.count = 5000, .codec = codec}));
-  bench.broker.ends[partition] = 5000;
-  EXPECT_FALSE(bench.core->assign({partition}));
+  fixture.broker.logs[partition].push_back(makeBatch({.count = 5000, .codec = codec}));
+  fixture.broker.ends[partition] = 5000;
+  EXPECT_FALSE(fixture.core->assign({partition}));
   for (int warm = 0; warm < 3; ++warm) {
     detail::FetchedRecords out;
-    EXPECT_FALSE(bench.core->poll(Millis(0), out));
+    EXPECT_FALSE(fixture.core->poll(Millis(0), out));
     EXPECT_EQ(out.count, perPoll);
   }
   const std::size_t before = allocationCount();
   std::size_t bytes = 0;
   {
     detail::FetchedRecords out;
-    EXPECT_FALSE(bench.core->poll(Millis(0), out));
+    EXPECT_FALSE(fixture.core->poll(Millis(0), out));
     const Records records(std::move(out), {});
     EXPECT_EQ(records.count(), perPoll);
     for (const auto& record : records) {
@@ -58,13 +58,13 @@ TEST(ConsumerAllocations, DoNotDependOnRecordCount) {
 
 /// A group's only member, which reads two partitions of eight records each.
 struct Reading {
-  Reading() : bench(settings()) {
-    bench.broker.assignment = partitions;
+  Reading() : fixture(settings()) {
+    fixture.broker.assignment = partitions;
     for (const TopicPartition& partition : partitions) {
-      bench.broker.append(partition, 4);
-      bench.broker.logs[partition].push_back(
+      fixture.broker.append(partition, 4);
+      fixture.broker.logs[partition].push_back(
           makeBatch({.baseOffset = 4, .count = 4, .codec = compress::CompressionType::Lz4}));
-      bench.broker.ends[partition] = 8;
+      fixture.broker.ends[partition] = 8;
     }
   }
   static ConsumerSettings settings() {
@@ -85,12 +85,12 @@ struct Reading {
   }
   void expectEverythingRead(const std::string& when) {
     for (const TopicPartition& partition : partitions) EXPECT_EQ(next[partition], 8) << when;
-    const MutexLock lock(bench.shared->mutex);
-    EXPECT_EQ(bench.shared->commitsInFlight, 0U) << "close() would wait for these commits; " << when;
+    const MutexLock lock(fixture.shared->mutex);
+    EXPECT_EQ(fixture.shared->commitsInFlight, 0U) << "close() would wait for these commits; " << when;
   }
 
   const TopicPartitions partitions{{"t", 0}, {"t", 1}};
-  CoreBench bench;
+  CoreFixture fixture;
   std::map<TopicPartition, std::int64_t> next;
 };
 
@@ -98,21 +98,21 @@ struct Reading {
 bool readsEverythingThough(int poll, int allocation) {
   const std::string when = "allocation " + std::to_string(allocation) + " of poll " + std::to_string(poll);
   Reading reading;
-  CoreBench& bench = reading.bench;
-  EXPECT_FALSE(bench.core->subscribe({"t"}, {}));
+  CoreFixture& fixture = reading.fixture;
+  EXPECT_FALSE(fixture.core->subscribe({"t"}, {}));
   bool failed = false;
   for (int n = 0; n < poll + 10; ++n) {
     detail::FetchedRecords out;
-    bench.isBusy = true;  // keeps the I/O thread's allocations out of the count
+    fixture.isBusy = true;  // keeps the I/O thread's allocations out of the count
     if (n == poll) failAllocations(allocation);
     try {
-      (void)bench.core->poll(Millis(0), out);
+      (void)fixture.core->poll(Millis(0), out);
     } catch (const std::bad_alloc&) {
       out = {};
     }
     failed = stopFailingAllocations() || failed;
-    bench.catchUp();
-    bench.expireFetches();
+    fixture.catchUp();
+    fixture.expireFetches();
     reading.look(std::move(out), when);
   }
   reading.expectEverythingRead(when);
@@ -128,39 +128,39 @@ TEST(ConsumerAllocations, FailureInPollNeitherSkipsNorRepeatsRecords) {
 
 /// Runs one iteration of the I/O thread. A task that throws does not stop the others. The fake broker runs here too, so
 /// requests and responses can also be lost.
-void runIoThread(CoreBench& bench) {
+void runIoThread(CoreFixture& fixture) {
   const auto attempt = [](auto&& task) {
     try {
       task();
     } catch (const std::bad_alloc&) {
     }
   };
-  bench.isBusy = false;
-  for (net::Task& task : std::exchange(bench.waiting, {})) attempt(task);
-  attempt([&] { bench.run(); });
+  fixture.isBusy = false;
+  for (net::Task& task : std::exchange(fixture.waiting, {})) attempt(task);
+  attempt([&] { fixture.run(); });
 }
 
 /// Fails one allocation in one iteration of the I/O thread. Returns false if that allocation is never reached.
 bool readsEverythingThoughTheIoThreadFails(int turn, int allocation) {
   const std::string when = "allocation " + std::to_string(allocation) + " of turn " + std::to_string(turn);
   Reading reading;
-  CoreBench& bench = reading.bench;
-  bench.isBusy = true;
-  EXPECT_FALSE(bench.core->subscribe({"t"}, {}));
+  CoreFixture& fixture = reading.fixture;
+  fixture.isBusy = true;
+  EXPECT_FALSE(fixture.core->subscribe({"t"}, {}));
   bool failed = false;
   for (int n = 0; n < turn + 20; ++n) {
     if (n == turn) failAllocations(allocation);
-    runIoThread(bench);
+    runIoThread(fixture);
     failed = stopFailingAllocations() || failed;
-    bench.clock.advance(Millis(200));  // longer than any back-off
-    bench.isBusy = true;
+    fixture.clock.advance(Millis(200));  // longer than any back-off
+    fixture.isBusy = true;
     detail::FetchedRecords out;
-    EXPECT_FALSE(bench.core->poll(Millis(0), out)) << when;
+    EXPECT_FALSE(fixture.core->poll(Millis(0), out)) << when;
     reading.look(std::move(out), when);
   }
-  runIoThread(bench);
+  runIoThread(fixture);
   reading.expectEverythingRead(when);
-  EXPECT_EQ(bench.metadata.topics_, std::vector<std::string>{"t"}) << when;
+  EXPECT_EQ(fixture.metadata.topics_, std::vector<std::string>{"t"}) << when;
   return failed;
 }
 

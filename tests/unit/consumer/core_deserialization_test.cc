@@ -2,7 +2,7 @@
 
 #include <klamm/consumer.h>
 
-#include "core_bench.h"
+#include "core_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -23,17 +23,17 @@ struct Deserialization : ::testing::Test {
   Deserialization() {
     ConsumerSettings settings;
     settings.reset.kind = ResetPolicy::Kind::Earliest;
-    bench.emplace(settings, false);
-    bench->broker.append({"t", 0}, 4);
-    bench->broker.append({"t", 1}, 2);
-    consumer.emplace(std::move(bench->core), ConsumerOptions<std::string, int>{.valueDeserializer = picky});
+    fixture.emplace(settings, false);
+    fixture->broker.append({"t", 0}, 4);
+    fixture->broker.append({"t", 1}, 2);
+    consumer.emplace(std::move(fixture->core), ConsumerOptions<std::string, int>{.valueDeserializer = picky});
     consumer->assign({{"t", 0}, {"t", 1}});
   }
   ~Deserialization() override { consumer.reset(); }
   /// Returns the records of one poll, up to the first failure.
   Seen look() {
     Seen seen;
-    bench->expireFetches();
+    fixture->expireFetches();
     const auto records = consumer->poll(Millis(0));
     try {
       for (const auto& record : records)
@@ -45,7 +45,7 @@ struct Deserialization : ::testing::Test {
   }
 
   std::shared_ptr<Picky> picky = std::make_shared<Picky>();
-  std::optional<CoreBench> bench;
+  std::optional<CoreFixture> fixture;
   std::optional<Consumer<std::string, int>> consumer;
   std::optional<RecordDeserializationException> failed;
 };

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <thread>
 
-#include "core_bench.h"
+#include "core_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -38,18 +38,18 @@ ConsumerSettings withReset(ResetPolicy::Kind kind) {
 TEST(ConsumerCore, StartsAssignedPartitionAccordingToResetPolicy) {
   for (const auto& [kind, expected] : std::vector<std::pair<ResetPolicy::Kind, Offsets>>{
            {ResetPolicy::Kind::Earliest, {0, 1, 2}}, {ResetPolicy::Kind::Latest, {}}}) {
-    CoreBench bench(withReset(kind), false);
-    bench.broker.append(kT0, 3);
-    ASSERT_FALSE(bench.core->assign({kT0}));
-    EXPECT_EQ(bench.poll(), expected);
-    bench.broker.append(kT0, 1);
-    bench.run();
-    EXPECT_EQ(bench.poll(), Offsets{3});
+    CoreFixture fixture(withReset(kind), false);
+    fixture.broker.append(kT0, 3);
+    ASSERT_FALSE(fixture.core->assign({kT0}));
+    EXPECT_EQ(fixture.poll(), expected);
+    fixture.broker.append(kT0, 1);
+    fixture.run();
+    EXPECT_EQ(fixture.poll(), Offsets{3});
     std::int64_t position = 0;
-    ASSERT_FALSE(bench.core->position(kT0, {}, position));
+    ASSERT_FALSE(fixture.core->position(kT0, {}, position));
     EXPECT_EQ(position, 4);
     std::optional<std::int64_t> lag;
-    ASSERT_FALSE(bench.core->currentLag(kT0, lag));
+    ASSERT_FALSE(fixture.core->currentLag(kT0, lag));
     EXPECT_EQ(lag, 0);
   }
 }
@@ -58,16 +58,16 @@ TEST(ConsumerCore, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
   for (const bool readCommitted : {false, true}) {
     ConsumerSettings settings = withReset(ResetPolicy::Kind::Latest);
     settings.fetch.readCommitted = readCommitted;
-    CoreBench bench(settings);
-    bench.broker.silent = true;
-    ASSERT_FALSE(bench.core->assign({kT0}));
-    EXPECT_TRUE(bench.poll().empty());
-    auto committed = bench.network.find<protocol::OffsetFetchRequest>();
+    CoreFixture fixture(settings);
+    fixture.broker.silent = true;
+    ASSERT_FALSE(fixture.core->assign({kT0}));
+    EXPECT_TRUE(fixture.poll().empty());
+    auto committed = fixture.network.find<protocol::OffsetFetchRequest>();
     ASSERT_TRUE(committed);
     EXPECT_TRUE(committed.request.requireStable) << "should be set at every isolation level, as in Java";
     committed.respond({});
 
-    auto reset = bench.network.find<protocol::ListOffsetsRequest>();
+    auto reset = fixture.network.find<protocol::ListOffsetsRequest>();
     ASSERT_TRUE(reset);
     EXPECT_EQ(reset.request.isolationLevel, readCommitted ? 1 : 0);
     protocol::ListOffsetsResponse response;
@@ -75,7 +75,7 @@ TEST(ConsumerCore, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
     response.topics[0].partitions.emplace_back().offset = 0;
     reset.respond(response);
 
-    auto fetch = bench.network.find<protocol::FetchRequest>();
+    auto fetch = fixture.network.find<protocol::FetchRequest>();
     ASSERT_TRUE(fetch);
     EXPECT_EQ(fetch.request.isolationLevel, readCommitted ? 1 : 0);
     fetch.respond({});
@@ -83,33 +83,33 @@ TEST(ConsumerCore, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
 }
 
 TEST(ConsumerCore, PolicyNoneThrowsUntilTheApplicationSeeks) {
-  CoreBench bench(withReset(ResetPolicy::Kind::None), false);
-  bench.broker.append(kT0, 3);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  EXPECT_EQ(bench.pollError().code(), ErrorCode::NoOffsetForPartition);
-  ASSERT_FALSE(bench.core->seek(kT0, {.offset = 1}));
-  EXPECT_EQ(bench.poll(), (Offsets{1, 2}));
+  CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  fixture.broker.append(kT0, 3);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  EXPECT_EQ(fixture.pollError().code(), ErrorCode::NoOffsetForPartition);
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 1}));
+  EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
 
 TEST(ConsumerCore, SeekBeforePollClearsMissingOffsetError) {
-  CoreBench bench(withReset(ResetPolicy::Kind::None), false);
-  bench.broker.append(kT0, 3);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  bench.run();  // the I/O thread now knows that there is no offset
-  ASSERT_FALSE(bench.core->seek(kT0, {.offset = 1}));
-  EXPECT_EQ(bench.poll(), (Offsets{1, 2}));
+  CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  fixture.broker.append(kT0, 3);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  fixture.run();  // the I/O thread now knows that there is no offset
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 1}));
+  EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
 
 TEST(ConsumerCore, ReturnsAtMostMaxPollRecordsPerPoll) {
   ConsumerSettings settings = earliest();
   settings.maxPollRecords = 4;
-  CoreBench bench(settings, false);
-  bench.broker.append(kT0, 3);
-  bench.broker.append(kT0, 3);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  EXPECT_EQ(bench.poll(), (Offsets{0, 1, 2, 3}));
-  EXPECT_EQ(bench.poll(), (Offsets{4, 5}));
-  EXPECT_TRUE(bench.poll().empty());
+  CoreFixture fixture(settings, false);
+  fixture.broker.append(kT0, 3);
+  fixture.broker.append(kT0, 3);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+  EXPECT_EQ(fixture.poll(), (Offsets{4, 5}));
+  EXPECT_TRUE(fixture.poll().empty());
 }
 
 TEST(ConsumerCore, MaxPollRecordsAppliesAcrossPartitions) {
@@ -117,19 +117,19 @@ TEST(ConsumerCore, MaxPollRecordsAppliesAcrossPartitions) {
   for (std::size_t limit = 1; limit <= 10; ++limit) {
     ConsumerSettings settings = earliest();
     settings.maxPollRecords = limit;
-    CoreBench bench(settings, false);
-    for (const TopicPartition& partition : partitions) bench.broker.append(partition, 3);
-    ASSERT_FALSE(bench.core->assign(partitions));
+    CoreFixture fixture(settings, false);
+    for (const TopicPartition& partition : partitions) fixture.broker.append(partition, 3);
+    ASSERT_FALSE(fixture.core->assign(partitions));
     for (std::size_t read = 0; read < 9; read += limit)
-      EXPECT_EQ(bench.poll().size(), std::min(limit, 9 - read)) << "limit " << limit;
+      EXPECT_EQ(fixture.poll().size(), std::min(limit, 9 - read)) << "limit " << limit;
   }
 }
 
 TEST(ConsumerCore, ReportsConsumedAndFetchedMetrics) {
-  CoreBench bench(earliest(), false);
+  CoreFixture fixture(earliest(), false);
   const auto metric = [&](const std::string& name) {
     Metrics metrics;
-    EXPECT_FALSE(bench.core->metrics(metrics));
+    EXPECT_FALSE(fixture.core->metrics(metrics));
     for (const Metric& one : metrics) {
       if (one.name == name) return one.value;
     }
@@ -137,11 +137,11 @@ TEST(ConsumerCore, ReportsConsumedAndFetchedMetrics) {
     return -1.0;
   };
   EXPECT_TRUE(std::isnan(metric("fetch-latency-avg")));
-  bench.broker.append(kT0, 5);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  ASSERT_FALSE(bench.core->seek(kT0, {.offset = 2}));
-  bench.expireFetches();
-  EXPECT_EQ(bench.poll(), (Offsets{2, 3, 4}));
+  fixture.broker.append(kT0, 5);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 2}));
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), (Offsets{2, 3, 4}));
   EXPECT_EQ(metric("records-consumed-total"), 3.0);
   EXPECT_GT(metric("bytes-consumed-total"), 0.0);
   EXPECT_GE(metric("fetch-total"), 1.0);
@@ -151,123 +151,123 @@ TEST(ConsumerCore, ReportsConsumedAndFetchedMetrics) {
 }
 
 TEST(ConsumerCore, IgnoresListOffsetsResponseForSupersededSeek) {
-  CoreBench bench(earliest(), false);
-  bench.broker.append(kT0, 5);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  ASSERT_EQ(bench.poll().size(), 5U);
-  bench.broker.silent = true;
-  ASSERT_FALSE(bench.core->seekToBeginning({kT0}));
-  bench.run();
-  auto earlier = bench.network.find<protocol::ListOffsetsRequest>();
-  ASSERT_FALSE(bench.core->seekToEnd({kT0}));
+  CoreFixture fixture(earliest(), false);
+  fixture.broker.append(kT0, 5);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_EQ(fixture.poll().size(), 5U);
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.core->seekToBeginning({kT0}));
+  fixture.run();
+  auto earlier = fixture.network.find<protocol::ListOffsetsRequest>();
+  ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
   protocol::ListOffsetsResponse beginning;
   beginning.topics.emplace_back().name = "t";
   beginning.topics[0].partitions.emplace_back().offset = 0;
   earlier.respond(beginning);
-  bench.broker.silent = false;
-  bench.run();
-  bench.expireFetches();
-  EXPECT_TRUE(bench.poll().empty());
+  fixture.broker.silent = false;
+  fixture.run();
+  fixture.expireFetches();
+  EXPECT_TRUE(fixture.poll().empty());
 }
 
 TEST(ConsumerCore, SeekDiscardsPrefetchedRecords) {
-  CoreBench bench(earliest(), false);
-  bench.broker.append(kT0, 5);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  bench.run();
-  ASSERT_FALSE(bench.core->seek(kT0, {.offset = 3}));
-  EXPECT_TRUE(bench.poll().empty());
-  bench.expireFetches();
-  EXPECT_EQ(bench.poll(), (Offsets{3, 4}));
-  ASSERT_FALSE(bench.core->seekToBeginning({}));
-  bench.expireFetches();
-  EXPECT_EQ(bench.poll(), (Offsets{0, 1, 2, 3, 4}));
-  ASSERT_FALSE(bench.core->seekToEnd({kT0}));
-  EXPECT_TRUE(bench.poll().empty());
-  EXPECT_EQ(bench.core->seek({"t", 1}, {.offset = 0}).code(), ErrorCode::IllegalState);
-  EXPECT_EQ(bench.core->seek(kT0, {.offset = -1}).code(), ErrorCode::IllegalArgument);
+  CoreFixture fixture(earliest(), false);
+  fixture.broker.append(kT0, 5);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  fixture.run();
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 3}));
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
+  ASSERT_FALSE(fixture.core->seekToBeginning({}));
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3, 4}));
+  ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
+  EXPECT_TRUE(fixture.poll().empty());
+  EXPECT_EQ(fixture.core->seek({"t", 1}, {.offset = 0}).code(), ErrorCode::IllegalState);
+  EXPECT_EQ(fixture.core->seek(kT0, {.offset = -1}).code(), ErrorCode::IllegalArgument);
 }
 
 TEST(ConsumerCore, PausedPartitionKeepsFetchedRecords) {
-  CoreBench bench(earliest(), false);
-  bench.broker.append(kT0, 2);
-  bench.broker.append({"t", 1}, 1);
-  ASSERT_FALSE(bench.core->assign({kT0, {"t", 1}}));
-  bench.run();
-  ASSERT_FALSE(bench.core->pause({kT0}));
-  EXPECT_EQ(bench.poll(), Offsets{0});  // the record from t-1
-  EXPECT_TRUE(bench.poll().empty());
-  bench.broker.logs.clear();
-  ASSERT_FALSE(bench.core->resume({kT0}));
-  EXPECT_EQ(bench.poll(), (Offsets{0, 1})) << "should return buffered records that the broker no longer has";
+  CoreFixture fixture(earliest(), false);
+  fixture.broker.append(kT0, 2);
+  fixture.broker.append({"t", 1}, 1);
+  ASSERT_FALSE(fixture.core->assign({kT0, {"t", 1}}));
+  fixture.run();
+  ASSERT_FALSE(fixture.core->pause({kT0}));
+  EXPECT_EQ(fixture.poll(), Offsets{0});  // the record from t-1
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.broker.logs.clear();
+  ASSERT_FALSE(fixture.core->resume({kT0}));
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1})) << "should return buffered records that the broker no longer has";
 }
 
 TEST(ConsumerCore, ResetsWhenTheOffsetIsOutOfRange) {
-  CoreBench bench(earliest(), false);
-  bench.broker.append(kT0, 2);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  ASSERT_FALSE(bench.core->seek(kT0, {.offset = 99}));
-  bench.expireFetches();
-  bench.broker.fetchError = ErrorCode::OffsetOutOfRange;
-  bench.run();
-  (void)bench.poll();
-  EXPECT_EQ(bench.poll(), (Offsets{0, 1}));
+  CoreFixture fixture(earliest(), false);
+  fixture.broker.append(kT0, 2);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 99}));
+  fixture.expireFetches();
+  fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
+  fixture.run();
+  (void)fixture.poll();
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
 }
 
 TEST(ConsumerCore, EveryPollThrowsOutOfRangeWithoutResetPolicy) {
-  CoreBench bench(withReset(ResetPolicy::Kind::None), false);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  bench.broker.fetchError = ErrorCode::OffsetOutOfRange;
-  ASSERT_FALSE(bench.core->seek(kT0, {.offset = 99}));
-  bench.run();
-  const Error error = bench.pollError();
+  CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 99}));
+  fixture.run();
+  const Error error = fixture.pollError();
   EXPECT_EQ(error.code(), ErrorCode::OffsetOutOfRange);
   EXPECT_NE(error.message().find("t-0 from offset 99"), std::string::npos) << error.message();
-  EXPECT_EQ(bench.pollError().code(), ErrorCode::OffsetOutOfRange);
+  EXPECT_EQ(fixture.pollError().code(), ErrorCode::OffsetOutOfRange);
 }
 
 TEST(ConsumerCore, ReportsCorruptBatchAndContinuesAfterSeek) {
-  CoreBench bench(earliest(), false);
-  bench.broker.append(kT0, 2);
-  bench.broker.append(kT0, 2);
-  bench.broker.append(kT0, 1);
-  std::vector<std::byte> bad(bench.broker.logs[kT0][1].view().begin(), bench.broker.logs[kT0][1].view().end());
+  CoreFixture fixture(earliest(), false);
+  fixture.broker.append(kT0, 2);
+  fixture.broker.append(kT0, 2);
+  fixture.broker.append(kT0, 1);
+  std::vector<std::byte> bad(fixture.broker.logs[kT0][1].view().begin(), fixture.broker.logs[kT0][1].view().end());
   bad.back() ^= std::byte{1};
-  bench.broker.logs[kT0][1] = Buffer::adopt(bad);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  EXPECT_EQ(bench.poll(), (Offsets{0, 1}));
-  const Error error = bench.pollError();
+  fixture.broker.logs[kT0][1] = Buffer::adopt(bad);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
+  const Error error = fixture.pollError();
   EXPECT_EQ(error.code(), ErrorCode::CorruptMessage);
   EXPECT_NE(error.message().find("t-0 at offset 2"), std::string::npos) << error.message();
-  EXPECT_EQ(bench.pollError().code(), ErrorCode::CorruptMessage);
-  ASSERT_FALSE(bench.core->seek(kT0, {.offset = 4}));
-  EXPECT_EQ(bench.poll(), Offsets{4});
+  EXPECT_EQ(fixture.pollError().code(), ErrorCode::CorruptMessage);
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 4}));
+  EXPECT_EQ(fixture.poll(), Offsets{4});
 }
 
 TEST(ConsumerCore, RewindsToEpochEndOffsetAfterTruncation) {
-  CoreBench bench(earliest(), false);
-  bench.broker.append(kT0, 5);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  EXPECT_EQ(bench.poll().size(), 5U);
-  bench.broker.epochEnd = 3;  // the new leader has only 0..2 of the old epoch
-  bench.metadata.setTopic("t", 4, ErrorCode::None, 6);
-  bench.run();
+  CoreFixture fixture(earliest(), false);
+  fixture.broker.append(kT0, 5);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  EXPECT_EQ(fixture.poll().size(), 5U);
+  fixture.broker.epochEnd = 3;  // the new leader has only 0..2 of the old epoch
+  fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
+  fixture.run();
   std::int64_t position = 0;
-  ASSERT_FALSE(bench.core->position(kT0, {}, position));
+  ASSERT_FALSE(fixture.core->position(kT0, {}, position));
   EXPECT_EQ(position, 3);
 }
 
 TEST(ConsumerCore, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {
   for (const std::int64_t epochEnd : {4, 5, 6}) {
-    CoreBench bench(withReset(ResetPolicy::Kind::None), false);
-    bench.broker.append(kT0, 5);
-    ASSERT_FALSE(bench.core->assign({kT0}));
-    ASSERT_FALSE(bench.core->seek(kT0, {.offset = 0}));
-    ASSERT_EQ(bench.poll().size(), 5U);
-    bench.broker.epochEnd = epochEnd;
-    bench.metadata.setTopic("t", 4, ErrorCode::None, 6);
-    bench.run();
-    EXPECT_EQ(bench.pollError().code(), epochEnd < 5 ? ErrorCode::OffsetOutOfRange : ErrorCode::None) << epochEnd;
+    CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
+    fixture.broker.append(kT0, 5);
+    ASSERT_FALSE(fixture.core->assign({kT0}));
+    ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 0}));
+    ASSERT_EQ(fixture.poll().size(), 5U);
+    fixture.broker.epochEnd = epochEnd;
+    fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
+    fixture.run();
+    EXPECT_EQ(fixture.pollError().code(), epochEnd < 5 ? ErrorCode::OffsetOutOfRange : ErrorCode::None) << epochEnd;
   }
 }
 
@@ -276,23 +276,23 @@ TEST(ConsumerCore, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {
 TEST(ConsumerCore, JoinsResumesFromCommittedOffsetAndCommitsPosition) {
   ConsumerSettings settings = earliest();
   settings.autoCommit = false;
-  CoreBench bench(settings);
-  bench.broker.append(kT0, 4);
-  bench.broker.committed[kT0] = {1, {}, "note"};
+  CoreFixture fixture(settings);
+  fixture.broker.append(kT0, 4);
+  fixture.broker.committed[kT0] = {1, {}, "note"};
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-  EXPECT_EQ(bench.poll(), (Offsets{1, 2, 3}));
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  EXPECT_EQ(fixture.poll(), (Offsets{1, 2, 3}));
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned t-0"}));
-  ASSERT_FALSE(bench.core->commitSync({}, {}));
-  ASSERT_EQ(bench.broker.commits.size(), 1U);
-  EXPECT_EQ(bench.broker.commits[0].at(kT0).offset, 4);
-  EXPECT_EQ(bench.broker.commits[0].at(kT0).leaderEpoch, 5);
+  ASSERT_FALSE(fixture.core->commitSync({}, {}));
+  ASSERT_EQ(fixture.broker.commits.size(), 1U);
+  EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 4);
+  EXPECT_EQ(fixture.broker.commits[0].at(kT0).leaderEpoch, 5);
   OffsetMap committed;
-  ASSERT_FALSE(bench.core->committed({kT0, {"t", 1}}, {}, committed));
+  ASSERT_FALSE(fixture.core->committed({kT0, {"t", 1}}, {}, committed));
   EXPECT_EQ(committed.size(), 1U);
   EXPECT_EQ(committed.at(kT0).offset, 4);
   ConsumerGroupMetadata metadata;
-  ASSERT_FALSE(bench.core->groupMetadata(metadata));
+  ASSERT_FALSE(fixture.core->groupMetadata(metadata));
   EXPECT_EQ(metadata.memberId, "m1");
   EXPECT_EQ(metadata.generationId, 1);
 }
@@ -300,110 +300,110 @@ TEST(ConsumerCore, JoinsResumesFromCommittedOffsetAndCommitsPosition) {
 TEST(ConsumerCore, ACommittedOffsetAtEitherEndOfTheLogOverridesEveryResetPolicy) {
   for (const auto kind : {ResetPolicy::Kind::Earliest, ResetPolicy::Kind::Latest, ResetPolicy::Kind::None}) {
     for (const auto& [offset, expected] : std::map<std::int64_t, Offsets>{{0, {0, 1}}, {1, {1}}, {2, {}}}) {
-      CoreBench bench(withReset(kind));
-      bench.broker.append(kT0, 2);
-      bench.broker.committed[kT0] = {offset, {}, ""};
-      ASSERT_FALSE(bench.core->assign({kT0}));
-      EXPECT_EQ(bench.poll(), expected) << "committed offset " << offset;
+      CoreFixture fixture(withReset(kind));
+      fixture.broker.append(kT0, 2);
+      fixture.broker.committed[kT0] = {offset, {}, ""};
+      ASSERT_FALSE(fixture.core->assign({kT0}));
+      EXPECT_EQ(fixture.poll(), expected) << "committed offset " << offset;
     }
   }
 }
 
 TEST(ConsumerCore, AutoCommitsBeforeRevocationAndLetsListenerCommit) {
-  CoreBench bench(earliest());
-  bench.broker.append(kT0, 2);
+  CoreFixture fixture(earliest());
+  fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
   listener->inRevoked = [&] {
-    EXPECT_EQ(bench.broker.commits.size(), 1U) << "the poll should auto-commit first";
-    EXPECT_FALSE(bench.core->commitSync(OffsetMap{{kT0, {1, {}, "mine"}}}, {}));
+    EXPECT_EQ(fixture.broker.commits.size(), 1U) << "the poll should auto-commit first";
+    EXPECT_FALSE(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, "mine"}}}, {}));
   };
-  ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-  EXPECT_EQ(bench.poll().size(), 2U);
-  bench.broker.heartbeat = ErrorCode::RebalanceInProgress;
-  bench.broker.assignment = {{"t", 1}};
-  bench.broker.generation = 2;
-  bench.advance(3000ms);
-  (void)bench.poll();
-  (void)bench.poll();
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
+  fixture.broker.assignment = {{"t", 1}};
+  fixture.broker.generation = 2;
+  fixture.advance(3000ms);
+  (void)fixture.poll();
+  (void)fixture.poll();
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned t-0", "revoked t-0", "assigned t-1"}));
-  ASSERT_EQ(bench.broker.commits.size(), 2U);
-  EXPECT_EQ(bench.broker.commits[0].at(kT0).offset, 2);
-  EXPECT_EQ(bench.broker.commits[1].at(kT0).metadata, "mine");
+  ASSERT_EQ(fixture.broker.commits.size(), 2U);
+  EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 2);
+  EXPECT_EQ(fixture.broker.commits[1].at(kT0).metadata, "mine");
   TopicPartitions assignment;
-  ASSERT_FALSE(bench.core->assignment(assignment));
+  ASSERT_FALSE(fixture.core->assignment(assignment));
   EXPECT_EQ(assignment, (TopicPartitions{{"t", 1}}));
   listener->inRevoked = nullptr;
 }
 
 TEST(ConsumerCore, AListenerThatThrowsLeavesTheConsumerUsable) {
-  CoreBench bench(earliest());
+  CoreFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
   listener->inRevoked = [] { throw std::runtime_error("listener"); };
-  ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-  (void)bench.poll();
-  bench.broker.heartbeat = ErrorCode::RebalanceInProgress;
-  bench.broker.generation = 2;
-  bench.advance(3000ms);
-  EXPECT_THROW((void)bench.pollError(), std::runtime_error);
-  bench.broker.append(kT0, 1);
-  (void)bench.poll();
-  bench.run();
-  EXPECT_EQ(bench.broker.joins, 2);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  (void)fixture.poll();
+  fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
+  fixture.broker.generation = 2;
+  fixture.advance(3000ms);
+  EXPECT_THROW((void)fixture.pollError(), std::runtime_error);
+  fixture.broker.append(kT0, 1);
+  (void)fixture.poll();
+  fixture.run();
+  EXPECT_EQ(fixture.broker.joins, 2);
   listener->inRevoked = nullptr;
 }
 
 TEST(ConsumerCore, LosesPartitionsWithoutCommittingAfterMaxPollInterval) {
-  CoreBench bench(earliest());
-  bench.broker.append(kT0, 2);
+  CoreFixture fixture(earliest());
+  fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-  EXPECT_EQ(bench.poll().size(), 2U);
-  bench.advance(5min);
-  EXPECT_EQ(bench.broker.left, "m1");
-  const std::size_t commits = bench.broker.commits.size();
-  (void)bench.poll();
-  (void)bench.poll();
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  fixture.advance(5min);
+  EXPECT_EQ(fixture.broker.left, "m1");
+  const std::size_t commits = fixture.broker.commits.size();
+  (void)fixture.poll();
+  (void)fixture.poll();
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned t-0", "lost t-0", "assigned t-0"}));
-  EXPECT_EQ(bench.broker.commits.size(), commits);
+  EXPECT_EQ(fixture.broker.commits.size(), commits);
 }
 
 TEST(ConsumerCore, AutoCommitCoversOnlyRecordsFromEarlierPolls) {
-  CoreBench bench(earliest());
-  bench.broker.append(kT0, 2);
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  EXPECT_EQ(bench.poll().size(), 2U);
-  EXPECT_TRUE(bench.broker.commits.empty());
-  bench.advance(5000ms);
-  bench.broker.append(kT0, 2);
-  bench.run();
-  EXPECT_EQ(bench.poll().size(), 2U);
-  ASSERT_EQ(bench.broker.commits.size(), 1U);
-  EXPECT_EQ(bench.broker.commits[0].at(kT0).offset, 2) << "should not commit the records that this poll returns";
+  CoreFixture fixture(earliest());
+  fixture.broker.append(kT0, 2);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  EXPECT_TRUE(fixture.broker.commits.empty());
+  fixture.advance(5000ms);
+  fixture.broker.append(kT0, 2);
+  fixture.run();
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  ASSERT_EQ(fixture.broker.commits.size(), 1U);
+  EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 2) << "should not commit the records that this poll returns";
 }
 
 TEST(ConsumerCore, CloseCommitsRevokesAndLeaves) {
-  CoreBench bench(earliest());
-  bench.broker.append(kT0, 2);
+  CoreFixture fixture(earliest());
+  fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-  EXPECT_EQ(bench.poll().size(), 2U);
-  ASSERT_FALSE(bench.core->close(1000ms));
-  EXPECT_EQ(bench.broker.commits.at(0).at(kT0).offset, 2);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  ASSERT_FALSE(fixture.core->close(1000ms));
+  EXPECT_EQ(fixture.broker.commits.at(0).at(kT0).offset, 2);
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
-  EXPECT_EQ(bench.broker.left, "m1");
-  EXPECT_EQ(bench.pollError().code(), ErrorCode::Closed);
-  EXPECT_FALSE(bench.core->close(0ms)) << "a second close should do nothing";
+  EXPECT_EQ(fixture.broker.left, "m1");
+  EXPECT_EQ(fixture.pollError().code(), ErrorCode::Closed);
+  EXPECT_FALSE(fixture.core->close(0ms)) << "a second close should do nothing";
 }
 
 /// Imitates a static object that closes its consumer at exit().
 TEST(ConsumerCore, CloseInAForkedChildKeepsTheParentInItsGroup) {
-  CoreBench bench(earliest());
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  EXPECT_TRUE(bench.poll().empty());
+  CoreFixture fixture(earliest());
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  EXPECT_TRUE(fixture.poll().empty());
   const pid_t child = ::fork();
   if (child == 0) {
-    const bool failed = static_cast<bool>(bench.core->close(1000ms));
-    ::_exit(failed || bench.broker.left ? 1 : 0);
+    const bool failed = static_cast<bool>(fixture.core->close(1000ms));
+    ::_exit(failed || fixture.broker.left ? 1 : 0);
   }
   int status = -1;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
@@ -411,18 +411,18 @@ TEST(ConsumerCore, CloseInAForkedChildKeepsTheParentInItsGroup) {
 }
 
 TEST(ConsumerCore, SendsLeaveGroupWhileJoinGroupIsPending) {
-  CoreBench bench(earliest());
-  bench.broker.silent = true;
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  auto join = bench.network.find<protocol::JoinGroupRequest>();
+  CoreFixture fixture(earliest());
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  auto join = fixture.network.find<protocol::JoinGroupRequest>();
   ASSERT_TRUE(join);
   protocol::JoinGroupResponse given;
   given.errorCode = ErrorCode::MemberIdRequired;
   given.memberId = "m1";
   join.respond(given);
-  ASSERT_EQ(bench.network.pending().size(), 1U) << "should have rejoined and be waiting for the other members";
-  ASSERT_FALSE(bench.core->unsubscribe());
-  auto leave = bench.network.find<protocol::LeaveGroupRequest>();
+  ASSERT_EQ(fixture.network.pending().size(), 1U) << "should have rejoined and be waiting for the other members";
+  ASSERT_FALSE(fixture.core->unsubscribe());
+  auto leave = fixture.network.find<protocol::LeaveGroupRequest>();
   ASSERT_TRUE(leave);
   EXPECT_EQ(leave.request.members.at(0).memberId, "m1");
   EXPECT_EQ(leave.channel, client::Channel::General)
@@ -431,57 +431,57 @@ TEST(ConsumerCore, SendsLeaveGroupWhileJoinGroupIsPending) {
 }
 
 TEST(ConsumerCore, UnsubscribeRevokesLeavesAndClearsSubscription) {
-  CoreBench bench(earliest());
+  CoreFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-  (void)bench.poll();
-  ASSERT_FALSE(bench.core->unsubscribe());
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  (void)fixture.poll();
+  ASSERT_FALSE(fixture.core->unsubscribe());
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
-  EXPECT_EQ(bench.broker.left, "m1");
-  EXPECT_EQ(bench.pollError().code(), ErrorCode::IllegalState);
-  ASSERT_FALSE(bench.core->assign({{"t", 3}}));
-  EXPECT_EQ(bench.core->subscribe({"t"}, {}).code(), ErrorCode::IllegalState);
+  EXPECT_EQ(fixture.broker.left, "m1");
+  EXPECT_EQ(fixture.pollError().code(), ErrorCode::IllegalState);
+  ASSERT_FALSE(fixture.core->assign({{"t", 3}}));
+  EXPECT_EQ(fixture.core->subscribe({"t"}, {}).code(), ErrorCode::IllegalState);
 }
 
 TEST(ConsumerCore, PatternMatchesNewTopicsAndExcludesInternalOnes) {
-  CoreBench bench(earliest());
-  bench.metadata.setTopic("orders-1", 1);
-  bench.metadata.setTopic("__orders", 1);
-  bench.metadata.setTopic("reorders", 1);
-  ASSERT_FALSE(bench.core->subscribePattern("(__)?orders.*", {}));
-  EXPECT_TRUE(bench.metadata.all_);
-  bench.metadata.setTopic("other", 1);
-  bench.broker.pump(bench.network);
+  CoreFixture fixture(earliest());
+  fixture.metadata.setTopic("orders-1", 1);
+  fixture.metadata.setTopic("__orders", 1);
+  fixture.metadata.setTopic("reorders", 1);
+  ASSERT_FALSE(fixture.core->subscribePattern("(__)?orders.*", {}));
+  EXPECT_TRUE(fixture.metadata.all_);
+  fixture.metadata.setTopic("other", 1);
+  fixture.broker.pump(fixture.network);
   std::vector<std::string> topics;
-  ASSERT_FALSE(bench.core->subscription(topics));
+  ASSERT_FALSE(fixture.core->subscription(topics));
   EXPECT_EQ(topics, (std::vector<std::string>{"orders-1"}));
-  (void)bench.poll();
-  bench.metadata.setTopic("orders-2", 1);
-  ASSERT_FALSE(bench.core->subscription(topics));
+  (void)fixture.poll();
+  fixture.metadata.setTopic("orders-2", 1);
+  ASSERT_FALSE(fixture.core->subscription(topics));
   EXPECT_EQ(topics, (std::vector<std::string>{"orders-1", "orders-2"}));
-  (void)bench.poll();
-  bench.run();
-  EXPECT_EQ(bench.broker.joins, 2);
-  CoreBench another;
+  (void)fixture.poll();
+  fixture.run();
+  EXPECT_EQ(fixture.broker.joins, 2);
+  CoreFixture another;
   EXPECT_EQ(another.core->subscribePattern("orders[", {}).code(), ErrorCode::InvalidRegularExpression);
 }
 
 TEST(ConsumerCore, ReportsUnauthorizedTopics) {
-  CoreBench bench(earliest());
-  ASSERT_FALSE(bench.core->subscribe({"secret", "t"}, {}));
-  bench.metadata.setTopic("secret", 0, ErrorCode::TopicAuthorizationFailed);
-  EXPECT_EQ(bench.pollError().code(), ErrorCode::TopicAuthorizationFailed);
+  CoreFixture fixture(earliest());
+  ASSERT_FALSE(fixture.core->subscribe({"secret", "t"}, {}));
+  fixture.metadata.setTopic("secret", 0, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(fixture.pollError().code(), ErrorCode::TopicAuthorizationFailed);
 }
 
 TEST(ConsumerCore, FencedMemberKeepsFailingPollsWhenCoarseClockLags) {
-  CoreBench bench(earliest());
-  bench.clock.coarseLag = Millis(10);
-  bench.broker.joinError = ErrorCode::FencedInstanceId;
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
+  CoreFixture fixture(earliest());
+  fixture.clock.coarseLag = Millis(10);
+  fixture.broker.joinError = ErrorCode::FencedInstanceId;
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
   int thrown = 0;
   for (int n = 0; n < 8; ++n) {  // one poll sends the request, and the next reports the result
-    bench.clock.advance(Millis(1));
-    if (bench.pollError().code() == ErrorCode::FencedInstanceId) ++thrown;
+    fixture.clock.advance(Millis(1));
+    if (fixture.pollError().code() == ErrorCode::FencedInstanceId) ++thrown;
   }
   EXPECT_GE(thrown, 4);
 }
@@ -498,11 +498,11 @@ TEST(ConsumerCore, ListenerMayUnsubscribeWhenConsumerHoldsItsOnlyReference) {
     Core& core;
     int calls = 0;
   };
-  CoreBench bench(earliest());
-  ASSERT_FALSE(bench.core->subscribe({"t"}, std::make_shared<Leaving>(*bench.core)));
-  (void)bench.poll();
+  CoreFixture fixture(earliest());
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, std::make_shared<Leaving>(*fixture.core)));
+  (void)fixture.poll();
   TopicPartitions assigned;
-  ASSERT_FALSE(bench.core->assignment(assigned));
+  ASSERT_FALSE(fixture.core->assignment(assigned));
   EXPECT_TRUE(assigned.empty());
 }
 
@@ -519,12 +519,12 @@ TEST(ConsumerCore, CommitErrorsMatchKafka) {
       {ErrorCode::GroupAuthorizationFailed, ErrorCode::GroupAuthorizationFailed},
       {ErrorCode::TopicAuthorizationFailed, ErrorCode::TopicAuthorizationFailed},
   };
-  for (const auto& [answered, thrown] : cases) {
-    CoreBench bench(earliest());
-    ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-    (void)bench.poll();
-    bench.broker.commitErrors = {answered};
-    EXPECT_EQ(bench.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}).code(), thrown) << errorName(answered);
+  for (const auto& [returned, thrown] : cases) {
+    CoreFixture fixture(earliest());
+    ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+    (void)fixture.poll();
+    fixture.broker.commitErrors = {returned};
+    EXPECT_EQ(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}).code(), thrown) << errorName(returned);
   }
 }
 
@@ -532,34 +532,34 @@ TEST(ConsumerCore, CommitSyncRetriesButCommitAsyncDoesNot) {
   ConsumerSettings settings = earliest();
   settings.group.retryBackoff = Duration::zero();
   settings.autoCommit = false;
-  CoreBench bench(settings);
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  (void)bench.poll();
-  bench.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress, ErrorCode::NotCoordinator,
-                               ErrorCode::UnknownTopicOrPartition};
-  EXPECT_FALSE(bench.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}));
-  EXPECT_EQ(bench.coordinators.forgotten_, 1);
-  EXPECT_EQ(bench.broker.commits.size(), 1U);
+  CoreFixture fixture(settings);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  (void)fixture.poll();
+  fixture.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress, ErrorCode::NotCoordinator,
+                                 ErrorCode::UnknownTopicOrPartition};
+  EXPECT_FALSE(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}));
+  EXPECT_EQ(fixture.coordinators.forgotten_, 1);
+  EXPECT_EQ(fixture.broker.commits.size(), 1U);
 
-  bench.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress};
+  fixture.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress};
   std::vector<std::pair<std::int64_t, ErrorCode>> done;
   const auto note = [&](const OffsetMap& offsets, const Error& error) {
     done.emplace_back(offsets.at(kT0).offset, error.code());
   };
-  ASSERT_FALSE(bench.core->commitAsync(OffsetMap{{kT0, {2, {}, ""}}}, note));
-  ASSERT_FALSE(bench.core->commitAsync(OffsetMap{{kT0, {3, {}, ""}}}, note));
+  ASSERT_FALSE(fixture.core->commitAsync(OffsetMap{{kT0, {2, {}, ""}}}, note));
+  ASSERT_FALSE(fixture.core->commitAsync(OffsetMap{{kT0, {3, {}, ""}}}, note));
   EXPECT_TRUE(done.empty()) << "callbacks should not run until the application's next call";
-  (void)bench.poll();
+  (void)fixture.poll();
   EXPECT_EQ(done, (std::vector<std::pair<std::int64_t, ErrorCode>>{{2, ErrorCode::RetriableCommitFailed},
                                                                    {3, ErrorCode::None}}));
 }
 
 TEST(ConsumerCore, GroupCallsFailWithoutGroupId) {
-  CoreBench bench({}, false);
-  EXPECT_EQ(bench.core->subscribe({"t"}, {}).code(), ErrorCode::InvalidGroupId);
-  EXPECT_EQ(bench.core->commitSync({}, {}).code(), ErrorCode::InvalidGroupId);
+  CoreFixture fixture({}, false);
+  EXPECT_EQ(fixture.core->subscribe({"t"}, {}).code(), ErrorCode::InvalidGroupId);
+  EXPECT_EQ(fixture.core->commitSync({}, {}).code(), ErrorCode::InvalidGroupId);
   OffsetMap committed;
-  EXPECT_EQ(bench.core->committed({kT0}, {}, committed).code(), ErrorCode::InvalidGroupId);
+  EXPECT_EQ(fixture.core->committed({kT0}, {}, committed).code(), ErrorCode::InvalidGroupId);
 }
 
 }  // namespace

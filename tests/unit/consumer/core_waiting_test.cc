@@ -2,7 +2,7 @@
 
 #include <thread>
 
-#include "core_bench.h"
+#include "core_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -12,11 +12,11 @@ using namespace std::chrono_literals;
 TEST(ConsumerCore, WakeupInterruptsEveryBlockingCall) {
   ConsumerSettings settings = earliest();
   settings.autoCommit = false;
-  CoreBench bench(settings);
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  (void)bench.poll();
-  bench.broker.silent = true;
-  ASSERT_FALSE(bench.core->seekToEnd({kT0}));
+  CoreFixture fixture(settings);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  (void)fixture.poll();
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
   std::int64_t position = 0;
   OffsetMap offsets;
   std::map<TopicPartition, std::int64_t> ends;
@@ -25,100 +25,100 @@ TEST(ConsumerCore, WakeupInterruptsEveryBlockingCall) {
   std::map<std::string, std::vector<PartitionInfo>> topics;
   detail::FetchedRecords records;
   const std::vector<std::function<Error()>> calls = {
-      [&] { return bench.core->poll(1h, records); },
-      [&] { return bench.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h); },
-      [&] { return bench.core->committed({kT0}, 1h, offsets); },
-      [&] { return bench.core->position(kT0, 1h, position); },
-      [&] { return bench.core->beginningOffsets({kT0}, 1h, ends); },
-      [&] { return bench.core->endOffsets({kT0}, 1h, ends); },
-      [&] { return bench.core->offsetsForTimes({{kT0, 5}}, 1h, times); },
-      [&] { return bench.core->partitionsFor("unknown", 1h, infos); },
-      [&] { return bench.core->listTopics(1h, topics); },
+      [&] { return fixture.core->poll(1h, records); },
+      [&] { return fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h); },
+      [&] { return fixture.core->committed({kT0}, 1h, offsets); },
+      [&] { return fixture.core->position(kT0, 1h, position); },
+      [&] { return fixture.core->beginningOffsets({kT0}, 1h, ends); },
+      [&] { return fixture.core->endOffsets({kT0}, 1h, ends); },
+      [&] { return fixture.core->offsetsForTimes({{kT0, 5}}, 1h, times); },
+      [&] { return fixture.core->partitionsFor("unknown", 1h, infos); },
+      [&] { return fixture.core->listTopics(1h, topics); },
   };
   for (std::size_t i = 0; i < calls.size(); ++i) {
-    bench.core->wakeup();
+    fixture.core->wakeup();
     EXPECT_EQ(calls[i]().code(), ErrorCode::Wakeup) << i;
   }
-  EXPECT_FALSE(bench.pollError()) << "a wakeup should interrupt only one call";
+  EXPECT_FALSE(fixture.pollError()) << "a wakeup should interrupt only one call";
 }
 
 TEST(ConsumerCore, WakeupInterruptsCallThatIsAlreadyBlocked) {
-  CoreBench bench(earliest(), false);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  std::thread other([&] { bench.core->wakeup(); });
+  CoreFixture fixture(earliest(), false);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  std::thread other([&] { fixture.core->wakeup(); });
   detail::FetchedRecords records;
-  EXPECT_EQ(bench.core->poll(1h, records).code(), ErrorCode::Wakeup);
+  EXPECT_EQ(fixture.core->poll(1h, records).code(), ErrorCode::Wakeup);
   other.join();
 }
 
 TEST(ConsumerCore, ListTopicsRetriesWhenResponseIsLost) {
-  CoreBench bench(earliest(), false);
+  CoreFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
-  bench.clock.perLook = 60ms;
-  bench.broker.allTopicsLost = 2;
-  ASSERT_FALSE(bench.core->listTopics(1min, topics));
+  fixture.clock.perLook = 60ms;
+  fixture.broker.allTopicsLost = 2;
+  ASSERT_FALSE(fixture.core->listTopics(1min, topics));
   EXPECT_EQ(topics.count("t"), 1U);
-  EXPECT_EQ(bench.broker.allTopicsLost, 0);
+  EXPECT_EQ(fixture.broker.allTopicsLost, 0);
 }
 
 TEST(ConsumerCore, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
-  CoreBench bench(earliest(), false);
+  CoreFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
-  bench.clock.perLook = 60ms;
-  bench.broker.allTopicsLost = 1000;
-  const Error error = bench.core->listTopics(500ms, topics);
+  fixture.clock.perLook = 60ms;
+  fixture.broker.allTopicsLost = 1000;
+  const Error error = fixture.core->listTopics(500ms, topics);
   EXPECT_TRUE(error.code() == ErrorCode::NetworkException || error.code() == ErrorCode::RequestTimedOut)
       << error.message();
-  EXPECT_LT(bench.broker.allTopicsLost, 1000);
-  EXPECT_GT(bench.broker.allTopicsLost, 980) << "should back off between requests";
+  EXPECT_LT(fixture.broker.allTopicsLost, 1000);
+  EXPECT_GT(fixture.broker.allTopicsLost, 980) << "should back off between requests";
 }
 
 TEST(ConsumerCore, WakeupInterruptsListTopicsBackoff) {
-  CoreBench bench(earliest(), false);
+  CoreFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
-  bench.broker.allTopicsLost = 1;
+  fixture.broker.allTopicsLost = 1;
   std::thread other;
   // The clock does not advance, so only the wakeup can end the back-off.
-  bench.broker.onLost = [&] { other = std::thread([&] { bench.core->wakeup(); }); };
-  EXPECT_EQ(bench.core->listTopics(1h, topics).code(), ErrorCode::Wakeup);
+  fixture.broker.onLost = [&] { other = std::thread([&] { fixture.core->wakeup(); }); };
+  EXPECT_EQ(fixture.core->listTopics(1h, topics).code(), ErrorCode::Wakeup);
   other.join();
-  ASSERT_FALSE(bench.core->listTopics(1h, topics)) << "a wakeup should interrupt only one call";
+  ASSERT_FALSE(fixture.core->listTopics(1h, topics)) << "a wakeup should interrupt only one call";
   EXPECT_EQ(topics.count("t"), 1U);
 }
 
 TEST(ConsumerCore, RejectsConcurrentCallFromSecondThread) {
-  CoreBench bench(earliest(), false);
-  ASSERT_FALSE(bench.core->assign({kT0}));
+  CoreFixture fixture(earliest(), false);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
   std::thread other([&] {
     detail::FetchedRecords records;
     Error ended;
-    do ended = bench.core->poll(1h, records);
+    do ended = fixture.core->poll(1h, records);
     while (ended.code() == ErrorCode::ConcurrentModification);  // the assignment() call below may get in first
     EXPECT_EQ(ended.code(), ErrorCode::Wakeup);
   });
   TopicPartitions out;
   Error error;
-  while (!(error = bench.core->assignment(out)))
+  while (!(error = fixture.core->assignment(out)))
     std::this_thread::yield();  // wait for the other thread to enter its call
   EXPECT_EQ(error.code(), ErrorCode::ConcurrentModification);
-  bench.core->wakeup();
+  fixture.core->wakeup();
   other.join();
 }
 
 TEST(ConsumerCore, LooksUpOffsetsAndPartitions) {
-  CoreBench bench({}, false);
-  bench.broker.append(kT0, 7);
+  CoreFixture fixture({}, false);
+  fixture.broker.append(kT0, 7);
   std::map<TopicPartition, std::int64_t> offsets;
-  ASSERT_FALSE(bench.core->beginningOffsets({kT0}, {}, offsets));
+  ASSERT_FALSE(fixture.core->beginningOffsets({kT0}, {}, offsets));
   EXPECT_EQ(offsets.at(kT0), 0);
-  ASSERT_FALSE(bench.core->endOffsets({kT0, {"t", 1}}, {}, offsets));
+  ASSERT_FALSE(fixture.core->endOffsets({kT0, {"t", 1}}, {}, offsets));
   EXPECT_EQ(offsets, (std::map<TopicPartition, std::int64_t>{{kT0, 7}, {{"t", 1}, 0}}));
   std::vector<PartitionInfo> infos;
-  ASSERT_FALSE(bench.core->partitionsFor("t", {}, infos));
+  ASSERT_FALSE(fixture.core->partitionsFor("t", {}, infos));
   EXPECT_EQ(infos.size(), 4U);
   EXPECT_EQ(infos[2].leader->id, 1);
   std::map<TopicPartition, std::optional<OffsetAndTimestamp>> times;
-  EXPECT_EQ(bench.core->offsetsForTimes({{kT0, -5}}, {}, times).code(), ErrorCode::IllegalArgument);
+  EXPECT_EQ(fixture.core->offsetsForTimes({{kT0, -5}}, {}, times).code(), ErrorCode::IllegalArgument);
 }
 
 }  // namespace

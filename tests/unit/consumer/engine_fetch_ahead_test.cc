@@ -1,6 +1,6 @@
 // Tests a complete consumer whose responses arrive in pieces.
 
-#include "core_bench.h"
+#include "core_fixture.h"
 #include "fetch_frame.h"
 
 namespace klamm::consumer {
@@ -14,20 +14,20 @@ constexpr std::int16_t kWithNames = 12;  // the last Fetch version that uses top
 class FetchAhead : public ::testing::Test {
  protected:
   FetchAhead() {
-    bench_.broker.silent = true;
-    EXPECT_FALSE(bench_.core->assign({kT0}));
-    EXPECT_FALSE(bench_.core->seek(kT0, {.offset = 0}));
+    fixture_.broker.silent = true;
+    EXPECT_FALSE(fixture_.core->assign({kT0}));
+    EXPECT_FALSE(fixture_.core->seek(kT0, {.offset = 0}));
     forgetLookUps();
-    answer(0);  // opens the session
-    EXPECT_EQ(bench_.poll(), (Offsets{0, 1}));
+    respond(0);  // opens the session
+    EXPECT_EQ(fixture_.poll(), (Offsets{0, 1}));
   }
   ~FetchAhead() override {
-    while (auto call = bench_.network.find<protocol::FetchRequest>()) call.fail(ErrorCode::Closed);
+    while (auto call = fixture_.network.find<protocol::FetchRequest>()) call.fail(ErrorCode::Closed);
   }
   /// Discards the ListOffsets requests, which are no longer needed.
   void forgetLookUps() {
-    while (auto call = bench_.network.find<protocol::ListOffsetsRequest>()) call.fail(ErrorCode::NetworkException);
-    bench_.run();
+    while (auto call = fixture_.network.find<protocol::ListOffsetsRequest>()) call.fail(ErrorCode::NetworkException);
+    fixture_.run();
   }
   static protocol::FetchResponse response(std::int64_t offset) {
     protocol::FetchResponse response;
@@ -39,62 +39,62 @@ class FetchAhead : public ::testing::Test {
     data.records = Parts(makeBatch({.baseOffset = offset, .count = 2}));
     return response;
   }
-  void answer(std::int64_t offset) { bench_.network.take<protocol::FetchRequest>().respond(response(offset)); }
+  void respond(std::int64_t offset) { fixture_.network.take<protocol::FetchRequest>().respond(response(offset)); }
   /// Delivers the response to the oldest request, except for its last `missing` bytes.
   void arrive(std::int64_t offset, std::size_t missing) {
     const Buffer frame = frameOf(response(offset), kWithNames);
-    bench_.network.pending().front().call->begun(frame.view().first(frame.size() - missing), kWithNames);
+    fixture_.network.pending().front().call->begun(frame.view().first(frame.size() - missing), kWithNames);
   }
-  std::size_t asked() { return bench_.network.pending().size(); }
+  std::size_t pendingCount() { return fixture_.network.pending().size(); }
 
-  CoreBench bench_{ConsumerSettings(), false};
+  CoreFixture fixture_{ConsumerSettings(), false};
 };
 
 TEST_F(FetchAhead, SendsNextFetchBeforeResponseIsComplete) {
-  ASSERT_EQ(asked(), 1U);
+  ASSERT_EQ(pendingCount(), 1U);
   arrive(2, 120);
-  EXPECT_EQ(asked(), 1U) << "should wait for the batch header";
+  EXPECT_EQ(pendingCount(), 1U) << "should wait for the batch header";
   arrive(2, 10);
-  ASSERT_EQ(asked(), 2U);
+  ASSERT_EQ(pendingCount(), 2U);
   arrive(2, 0);
-  EXPECT_EQ(asked(), 2U) << "should send the next fetch only once";
-  EXPECT_TRUE(bench_.poll().empty()) << "no complete batch has arrived";
-  answer(2);
-  EXPECT_EQ(asked(), 1U);
-  EXPECT_EQ(bench_.poll(), (Offsets{2, 3}));
-  answer(4);
-  EXPECT_EQ(bench_.poll(), (Offsets{4, 5}));
+  EXPECT_EQ(pendingCount(), 2U) << "should send the next fetch only once";
+  EXPECT_TRUE(fixture_.poll().empty()) << "no complete batch has arrived";
+  respond(2);
+  EXPECT_EQ(pendingCount(), 1U);
+  EXPECT_EQ(fixture_.poll(), (Offsets{2, 3}));
+  respond(4);
+  EXPECT_EQ(fixture_.poll(), (Offsets{4, 5}));
 }
 
 TEST_F(FetchAhead, SeekDiscardsInFlightFetches) {
   arrive(2, 10);
-  ASSERT_EQ(asked(), 2U);
-  ASSERT_FALSE(bench_.core->seek(kT0, {.offset = 8}));
-  answer(2);
-  answer(4);
-  EXPECT_TRUE(bench_.poll().empty());
-  answer(8);
-  EXPECT_EQ(bench_.poll(), (Offsets{8, 9}));
+  ASSERT_EQ(pendingCount(), 2U);
+  ASSERT_FALSE(fixture_.core->seek(kT0, {.offset = 8}));
+  respond(2);
+  respond(4);
+  EXPECT_TRUE(fixture_.poll().empty());
+  respond(8);
+  EXPECT_EQ(fixture_.poll(), (Offsets{8, 9}));
 }
 
 TEST_F(FetchAhead, PauseBuffersInFlightFetchesUntilResume) {
   arrive(2, 10);
-  ASSERT_FALSE(bench_.core->pause({kT0}));
-  answer(2);
-  answer(4);
-  EXPECT_TRUE(bench_.poll().empty());
-  ASSERT_FALSE(bench_.core->resume({kT0}));
-  EXPECT_EQ(bench_.poll(), (Offsets{2, 3, 4, 5}));
+  ASSERT_FALSE(fixture_.core->pause({kT0}));
+  respond(2);
+  respond(4);
+  EXPECT_TRUE(fixture_.poll().empty());
+  ASSERT_FALSE(fixture_.core->resume({kT0}));
+  EXPECT_EQ(fixture_.poll(), (Offsets{2, 3, 4, 5}));
 }
 
 TEST_F(FetchAhead, NewAssignmentDiscardsInFlightFetches) {
   arrive(2, 10);
-  ASSERT_FALSE(bench_.core->assign({{"t", 1}}));
-  ASSERT_FALSE(bench_.core->seek({"t", 1}, {.offset = 0}));
+  ASSERT_FALSE(fixture_.core->assign({{"t", 1}}));
+  ASSERT_FALSE(fixture_.core->seek({"t", 1}, {.offset = 0}));
   forgetLookUps();
-  answer(2);
-  answer(4);
-  EXPECT_TRUE(bench_.poll().empty());
+  respond(2);
+  respond(4);
+  EXPECT_TRUE(fixture_.poll().empty());
 }
 
 }  // namespace

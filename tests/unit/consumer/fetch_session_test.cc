@@ -18,7 +18,7 @@ protocol::FetchRequest next(FetchSession& session, const FetchTargets& wanted) {
   return request;
 }
 
-protocol::FetchResponse answer(std::int32_t sessionId, const std::vector<std::pair<Uuid, int>>& partitions = {}) {
+protocol::FetchResponse responseOf(std::int32_t sessionId, const std::vector<std::pair<Uuid, int>>& partitions = {}) {
   protocol::FetchResponse response;
   response.sessionId = sessionId;
   for (const auto& [id, partition] : partitions) {
@@ -42,12 +42,12 @@ TEST(FetchSession, SendsFullFetchThenIncrementalFetches) {
   EXPECT_EQ(full.sessionEpoch, 0);
   EXPECT_EQ(topicsOf(full), (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(full.topics[0].topicId, kA);
-  ASSERT_TRUE(session.answered(answer(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
   const auto incremental = next(session, targets(0, 5));
   EXPECT_EQ(incremental.sessionId, 77);
   EXPECT_EQ(incremental.sessionEpoch, 1);
   EXPECT_EQ(topicsOf(incremental), (std::vector<std::string>{"b"}));
-  ASSERT_TRUE(session.answered(answer(77)));
+  ASSERT_TRUE(session.answered(responseOf(77)));
   const auto same = next(session, targets(0, 5));
   EXPECT_EQ(same.sessionEpoch, 2);
   EXPECT_TRUE(same.topics.empty());
@@ -64,7 +64,7 @@ TEST(FetchSession, ResendsPartitionWhenAnyFieldChanges) {
   for (const FetchTarget& change : changes) {
     FetchSession session;
     (void)next(session, only(before));
-    ASSERT_TRUE(session.answered(answer(77, {{kA, 0}})));
+    ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}})));
     const auto request = next(session, only(change));
     ASSERT_EQ(topicsOf(request), std::vector<std::string>{"a"}) << "change " << &change - changes;
     EXPECT_EQ(request.topics[0].partitions.at(0).currentLeaderEpoch, change.leaderEpoch);
@@ -74,7 +74,7 @@ TEST(FetchSession, ResendsPartitionWhenAnyFieldChanges) {
 TEST(FetchSession, ForgetsPartitionsThatAreNoLongerWanted) {
   FetchSession session;
   (void)next(session, targets(0, 0));
-  ASSERT_TRUE(session.answered(answer(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
   const auto request = next(session, {{{"a", 0}, {kA, 0, 100, 1}}});
   EXPECT_TRUE(request.topics.empty());
   ASSERT_EQ(request.forgottenTopicsData.size(), 1U);
@@ -86,7 +86,7 @@ TEST(FetchSession, ForgetsPartitionsThatAreNoLongerWanted) {
 TEST(FetchSession, ForgetsAndReaddsRecreatedTopic) {
   FetchSession session;
   (void)next(session, targets(3, 0));
-  ASSERT_TRUE(session.answered(answer(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
   FetchTargets wanted = targets(0, 0);
   wanted[{"a", 0}].topicId = Uuid{9, 9};
   const auto request = next(session, wanted);
@@ -99,9 +99,9 @@ TEST(FetchSession, ForgetsAndReaddsRecreatedTopic) {
 TEST(FetchSession, RestartsWhenTheBrokerHasLostTheSession) {
   FetchSession session;
   (void)next(session, targets(0, 0));
-  ASSERT_TRUE(session.answered(answer(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
   (void)next(session, targets(1, 0));
-  auto lost = answer(0);
+  auto lost = responseOf(0);
   lost.errorCode = ErrorCode::FetchSessionIdNotFound;
   EXPECT_FALSE(session.answered(lost));
   const auto request = next(session, targets(1, 0));
@@ -114,9 +114,9 @@ TEST(FetchSession, ClosesOldSessionAfterEpochMismatchOrLostResponse) {
   for (const bool disagree : {true, false}) {
     FetchSession session;
     (void)next(session, targets(0, 0));
-    ASSERT_TRUE(session.answered(answer(77, {{kA, 0}, {kB, 0}})));
+    ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
     (void)next(session, targets(1, 0));
-    auto refused = answer(77);
+    auto refused = responseOf(77);
     refused.errorCode = ErrorCode::InvalidFetchSessionEpoch;
     if (disagree)
       EXPECT_FALSE(session.answered(refused));
@@ -135,15 +135,15 @@ TEST(FetchSession, SendsFullFetchesWhenBrokerCreatesNoSession) {
     const auto request = next(session, targets(i, 0));
     EXPECT_EQ(request.sessionEpoch, 0);
     EXPECT_EQ(request.topics.size(), 2U);
-    ASSERT_TRUE(session.answered(answer(0, {{kA, 0}, {kB, 0}})));
+    ASSERT_TRUE(session.answered(responseOf(0, {{kA, 0}, {kB, 0}})));
   }
 }
 
 TEST(FetchSession, DiscardsResponseWithUnrequestedPartitions) {
   FetchSession session;
   (void)next(session, targets(0, 0));
-  EXPECT_FALSE(session.answered(answer(77, {{Uuid{5, 5}, 0}})));
-  EXPECT_FALSE(session.answered(answer(77, {{kA, 1}})));
+  EXPECT_FALSE(session.answered(responseOf(77, {{Uuid{5, 5}, 0}})));
+  EXPECT_FALSE(session.answered(responseOf(77, {{kA, 1}})));
   EXPECT_EQ(next(session, targets(0, 0)).sessionEpoch, 0);
 }
 
@@ -175,15 +175,15 @@ TEST(FetchSession, FullFetchListsStarvedPartitionsFirst) {
     const auto request = next(session, wanted);
     ASSERT_EQ(request.topics.size(), 1U);
     ASSERT_EQ(request.topics[0].partitions.size(), 5U);
-    auto response = answer(0);
+    auto response = responseOf(0);
     auto& topic = response.responses.emplace_back();
     topic.topicId = kA;
-    for (const auto& asked : request.topics[0].partitions) {
+    for (const auto& requested : request.topics[0].partitions) {
       auto& one = topic.partitions.emplace_back();
-      one.partitionIndex = asked.partition;
+      one.partitionIndex = requested.partition;
       if (topic.partitions.size() > 2) continue;  // the first two partitions fill the response
       one.records = Parts(Buffer::copyOf(asBytes("x")));
-      ++read[static_cast<std::size_t>(asked.partition)];
+      ++read[static_cast<std::size_t>(requested.partition)];
     }
     ASSERT_TRUE(session.answered(response));
   }

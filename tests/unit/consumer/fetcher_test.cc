@@ -55,7 +55,7 @@ class FetcherTest : public ::testing::Test {
     topic.partitions = std::move(partitions);
     return response;
   }
-  bool answer(client::NodeId node, std::vector<protocol::FetchResponse::PartitionData> partitions) {
+  bool respond(client::NodeId node, std::vector<protocol::FetchResponse::PartitionData> partitions) {
     return fetcher().apply(fetcher().digest(node, responseOf(std::move(partitions)), now_), subscriptions_, buffer_,
                            now_);
   }
@@ -72,7 +72,7 @@ class FetcherTest : public ::testing::Test {
   void startSession() {
     assign({{"t", 0}});
     ASSERT_EQ(plan().size(), 1U);
-    answer(1, {data(0, batch(0))});
+    respond(1, {data(0, batch(0))});
     drainOne();
     ASSERT_EQ(plan().size(), 1U);
   }
@@ -133,11 +133,11 @@ TEST_F(FetcherTest, SendsOneFetchPerLeader) {
 TEST_F(FetcherTest, PrefetchesUntilPartitionBufferExceedsLimit) {
   assign({{"t", 0}});
   ASSERT_EQ(plan().size(), 1U);
-  answer(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 700}))});
+  respond(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 700}))});
   const auto second = plan();
   ASSERT_EQ(second.size(), 1U) << "should fetch while records are still buffered";
   EXPECT_EQ(second[0].body.topics.at(0).partitions.at(0).fetchOffset, 1);
-  answer(1, {data(0, makeBatch({.baseOffset = 1, .count = 1, .valueSize = 700}))});
+  respond(1, {data(0, makeBatch({.baseOffset = 1, .count = 1, .valueSize = 700}))});
   EXPECT_TRUE(plan().empty());
   EXPECT_TRUE(fetcher().held());
   drainOne();
@@ -148,7 +148,7 @@ TEST_F(FetcherTest, PrefetchesUntilPartitionBufferExceedsLimit) {
 TEST_F(FetcherTest, SeekFreesBufferSpace) {
   assign({{"t", 0}});
   ASSERT_EQ(plan().size(), 1U);
-  answer(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 1200}))});
+  respond(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 1200}))});
   ASSERT_TRUE(plan().empty()) << "should not fetch while the partition's buffer is over its limit";
   subscriptions_.seek(state(0), {0, {}, 3});
   EXPECT_EQ(plan().size(), 1U);
@@ -162,11 +162,11 @@ TEST_F(FetcherTest, StopsFetchingFromAllBrokersOnlyWhenBufferIsFull) {
   ASSERT_EQ(requests.size(), 2U) << "one broker's fetch should not reduce the other's budget";
   EXPECT_EQ(requests[0].body.maxBytes, 8000);
   EXPECT_EQ(requests[1].body.maxBytes, 8000);
-  answer(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 5900}))});
+  respond(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 5900}))});
   requests = plan();
   ASSERT_EQ(requests.size(), 1U);
   EXPECT_EQ(requests[0].body.maxBytes, 8000);
-  answer(2, {data(1, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 2500}))});
+  respond(2, {data(1, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 2500}))});
   EXPECT_TRUE(plan().empty()) << "should not fetch while the buffer is over budget";
   EXPECT_TRUE(fetcher().held());
   state(0).paused = true;
@@ -176,7 +176,7 @@ TEST_F(FetcherTest, StopsFetchingFromAllBrokersOnlyWhenBufferIsFull) {
 TEST_F(FetcherTest, PausedPartitionIsNotFetchedAndDoesNotBlockOthers) {
   assign({{"t", 0}, {"t", 2}});
   ASSERT_EQ(plan().size(), 1U);
-  answer(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 1500})), data(2)});
+  respond(1, {data(0, makeBatch({.baseOffset = 0, .count = 1, .valueSize = 1500})), data(2)});
   EXPECT_TRUE(plan().empty());
   state(0).paused = true;
   const auto requests = plan();
@@ -189,7 +189,7 @@ TEST_F(FetcherTest, DiscardsRecordsFetchedForOldPosition) {
   assign({{"t", 0}});
   (void)plan();
   subscriptions_.seek(state(0), {50, {}, 3});
-  answer(1, {data(0, makeBatch({.baseOffset = 0, .count = 5}))});
+  respond(1, {data(0, makeBatch({.baseOffset = 0, .count = 5}))});
   EXPECT_TRUE(buffer_.empty());
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 50);
 }
@@ -203,7 +203,7 @@ TEST_F(FetcherTest, AsksForMetadataWhenTheLeaderHasMoved) {
     fetcher_.reset();
     assign({{"t", 0}});
     (void)plan();
-    EXPECT_TRUE(answer(1, {data(0, {}, code)})) << errorName(code);
+    EXPECT_TRUE(respond(1, {data(0, {}, code)})) << errorName(code);
     EXPECT_TRUE(plan().empty()) << "should not retry before the back-off ends";
     EXPECT_EQ(fetcher().retryAt(), now_ + 100ms);
     now_ += 100ms;
@@ -215,9 +215,9 @@ TEST_F(FetcherTest, AsksForMetadataWhenTheLeaderHasMoved) {
 TEST_F(FetcherTest, QueuesOffsetOutOfRangeAfterBufferedRecords) {
   assign({{"t", 0}});
   (void)plan();
-  answer(1, {data(0, makeBatch({.baseOffset = 0, .count = 2}))});
+  respond(1, {data(0, makeBatch({.baseOffset = 0, .count = 2}))});
   (void)plan();
-  answer(1, {data(0, {}, ErrorCode::OffsetOutOfRange)});
+  respond(1, {data(0, {}, ErrorCode::OffsetOutOfRange)});
   ASSERT_EQ(buffer_.size(), 2U);
   EXPECT_EQ(buffer_.back()->arrivalError().code(), ErrorCode::OffsetOutOfRange);
   now_ += 1s;
@@ -233,7 +233,7 @@ TEST_F(FetcherTest, StopsAtCorruptBatch) {
   const Buffer good = makeBatch({.baseOffset = 0, .count = 2});
   std::vector<std::byte> bad(good.view().begin(), good.view().end());
   bad.back() ^= std::byte{1};
-  answer(1, {data(0, Buffer::adopt(bad))});
+  respond(1, {data(0, Buffer::adopt(bad))});
   ASSERT_EQ(buffer_.size(), 1U);
   EXPECT_EQ(buffer_.front()->arrivalError().code(), ErrorCode::CorruptMessage);
   EXPECT_TRUE(plan().empty());
@@ -244,9 +244,9 @@ TEST_F(FetcherTest, ReadsFromPreferredReplicaAndFallsBackToLeader) {
   (void)plan();
   auto preferred = data(0);
   preferred.preferredReadReplica = 3;
-  answer(1, {preferred});
+  respond(1, {preferred});
   ASSERT_EQ(plan().at(0).node, 3);
-  answer(3, {data(0, {}, ErrorCode::OffsetOutOfRange)});
+  respond(3, {data(0, {}, ErrorCode::OffsetOutOfRange)});
   EXPECT_TRUE(buffer_.empty()) << "the follower may lag";
   EXPECT_EQ(plan().at(0).node, 1);
 }
@@ -267,7 +267,7 @@ TEST_F(FetcherTest, DoesNotLoopWhenABrokerSendsOnlyOldBatches) {
   assign({{"t", 0}});
   subscriptions_.seek(state(0), {10, {}, 3});
   (void)plan();
-  answer(1, {data(0, makeBatch({.baseOffset = 0, .count = 2}))});
+  respond(1, {data(0, makeBatch({.baseOffset = 0, .count = 2}))});
   EXPECT_TRUE(plan().empty());
   now_ += 100ms;
   EXPECT_EQ(plan().size(), 1U);
@@ -287,7 +287,7 @@ TEST_F(FetcherTest, AsksForMetadataWhenPreferredReplicaIsUnknownOrOffline) {
     EXPECT_FALSE(fetcher().metadataMissing());
     auto preferred = data(0);
     preferred.preferredReadReplica = follower;
-    answer(1, {preferred});
+    respond(1, {preferred});
     EXPECT_TRUE(plan().empty()) << "the leader would only name the same follower again";
     EXPECT_TRUE(fetcher().metadataMissing());
     now_ += 100ms;
@@ -317,11 +317,11 @@ TEST_F(FetcherTest, ForwardsLeaderHintsFromResponse) {
   auto& endpoint = response.nodeEndpoints.emplace_back();
   endpoint.nodeId = 2;
   endpoint.host = "two";
-  const Fetcher::Answer answer = fetcher().digest(1, std::move(response), now_);
-  ASSERT_EQ(answer.hints.size(), 1U);
-  EXPECT_EQ(answer.hints[0].topic, "t");
-  EXPECT_EQ(answer.hints[0].leaderEpoch, 9);
-  EXPECT_EQ(answer.nodes.at(0).host, "two");
+  const Fetcher::Answer result = fetcher().digest(1, std::move(response), now_);
+  ASSERT_EQ(result.hints.size(), 1U);
+  EXPECT_EQ(result.hints[0].topic, "t");
+  EXPECT_EQ(result.hints[0].leaderEpoch, 9);
+  EXPECT_EQ(result.nodes.at(0).host, "two");
 }
 
 // ---- partially received responses -----------------------------------------------------------------------------------
@@ -338,10 +338,10 @@ TEST_F(FetcherTest, SendsNextFetchWhileResponseIsStillArriving) {
   EXPECT_EQ(ahead[0].body.sessionEpoch, 2) << "the broker has already counted the previous request";
   EXPECT_TRUE(plan().empty());
   EXPECT_FALSE(begin(1, {data(0, batch(4))})) << "only one response arrives at a time";
-  answer(1, {data(0, batch(2))});
+  respond(1, {data(0, batch(2))});
   EXPECT_EQ(state(0).nextFetch, 4);
   EXPECT_TRUE(plan().empty()) << "the next request is already in flight";
-  answer(1, {data(0, batch(4))});
+  respond(1, {data(0, batch(4))});
   EXPECT_EQ(bufferedFrom(), (Offsets{2, 4}));
   EXPECT_EQ(plan().at(0).body.sessionEpoch, 3);
 }
@@ -351,7 +351,7 @@ TEST_F(FetcherTest, DoesNotFetchAheadWithoutSessionOrNewRecords) {
   (void)plan();
   EXPECT_FALSE(begin(1, {data(0, batch(0))})) << "the broker has not created a session yet";
   EXPECT_TRUE(plan().empty());
-  answer(1, {data(0, batch(0))});
+  respond(1, {data(0, batch(0))});
   (void)plan();
   EXPECT_FALSE(begin(1, {data(1, batch(0))})) << "the partition was not requested";
   EXPECT_FALSE(begin(1, {data(0, batch(0))})) << "the response has no new records";
@@ -365,7 +365,7 @@ TEST_F(FetcherTest, DefersFetchAheadWhileEarlierResponseIsBuffered) {
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));
   const auto ahead = plan();
   ASSERT_EQ(ahead.size(), 1U);
-  answer(1, {data(0, batch(2))});
+  respond(1, {data(0, batch(2))});
   ASSERT_TRUE(begin(1, {data(0, batch(4))}));
   EXPECT_TRUE(plan().empty()) << "one response is buffered and another is arriving";
   EXPECT_TRUE(fetcher().held());
@@ -377,7 +377,7 @@ TEST_F(FetcherTest, FetchesRecreatedTopicWithItsOwnEpoch) {
   assign({{"t", 0}});
   subscriptions_.leaderChanged(state(0), 0, true);
   EXPECT_EQ(plan().at(0).body.topics[0].partitions[0].currentLeaderEpoch, 0);
-  EXPECT_TRUE(answer(1, {data(0, {}, ErrorCode::UnknownLeaderEpoch)})) << "should request metadata";
+  EXPECT_TRUE(respond(1, {data(0, {}, ErrorCode::UnknownLeaderEpoch)})) << "should request metadata";
 }
 
 TEST_F(FetcherTest, RediscoversPreferredReplicaAfterItExpires) {
@@ -385,12 +385,12 @@ TEST_F(FetcherTest, RediscoversPreferredReplicaAfterItExpires) {
   (void)plan();
   auto follower = data(0);
   follower.preferredReadReplica = 2;
-  answer(1, {follower});
+  respond(1, {follower});
   ASSERT_EQ(plan().at(0).node, 2);
-  answer(2, {data(0)});
+  respond(2, {data(0)});
   now_ += settings_.metadataMaxAge;
   ASSERT_EQ(plan().at(0).node, 1) << "should ask the leader for the preferred replica again";
-  answer(1, {follower});
+  respond(1, {follower});
   EXPECT_EQ(plan().at(0).node, 2) << "should return to the preferred replica";
 }
 
@@ -399,13 +399,13 @@ TEST_F(FetcherTest, SeekDiscardsBothInFlightFetches) {
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));
   ASSERT_EQ(plan().size(), 1U);
   subscriptions_.seek(state(0), {4, {}, 3});  // the same offset as the fetch-ahead request
-  answer(1, {data(0, batch(2))});
-  answer(1, {data(0, batch(4))});
+  respond(1, {data(0, batch(2))});
+  respond(1, {data(0, batch(4))});
   EXPECT_TRUE(buffer_.empty());
   const auto again = plan();
   ASSERT_EQ(again.size(), 1U);
   EXPECT_TRUE(again[0].body.topics.empty()) << "the session already has this offset";
-  answer(1, {data(0, batch(4))});
+  respond(1, {data(0, batch(4))});
   EXPECT_EQ(bufferedFrom(), Offsets{4});
 }
 
@@ -414,15 +414,15 @@ TEST_F(FetcherTest, FetchesFromSeekOffsetWhileResponseIsStillArriving) {
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));
   subscriptions_.seek(state(0), {50, {}, 3});
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 50);
-  answer(1, {data(0, batch(2))});
-  answer(1, {data(0, batch(50))});
+  respond(1, {data(0, batch(2))});
+  respond(1, {data(0, batch(50))});
   EXPECT_EQ(bufferedFrom(), Offsets{50});
 }
 
 TEST_F(FetcherTest, DiscardsInFlightDataOnlyForRevokedPartition) {
   assign({{"t", 0}, {"t", 2}});
   (void)plan();
-  answer(1, {data(0, batch(0)), data(2, batch(0))});
+  respond(1, {data(0, batch(0)), data(2, batch(0))});
   drainOne();
   drainOne();
   (void)plan();
@@ -431,10 +431,10 @@ TEST_F(FetcherTest, DiscardsInFlightDataOnlyForRevokedPartition) {
   const auto ahead = plan();
   ASSERT_EQ(ahead.size(), 1U);
   EXPECT_EQ(ahead[0].body.forgottenTopicsData.size(), 1U);
-  answer(1, {data(0, batch(2)), data(2, batch(2))});
+  respond(1, {data(0, batch(2)), data(2, batch(2))});
   ASSERT_EQ(bufferedFrom(), Offsets{2}) << "should drop partition 0, which is in the response but has left the session";
   EXPECT_EQ(buffer_[0]->source().partition->partition, 2);
-  answer(1, {data(2, batch(4))});
+  respond(1, {data(2, batch(4))});
   EXPECT_EQ(bufferedFrom(), (Offsets{2, 4}));
 }
 
@@ -443,7 +443,7 @@ TEST_F(FetcherTest, PausedPartitionKeepsArrivingDataButDoesNotFetchAhead) {
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));
   state(0).paused = true;
   EXPECT_TRUE(plan().empty());
-  answer(1, {data(0, batch(2))});
+  respond(1, {data(0, batch(2))});
   EXPECT_EQ(bufferedFrom(), Offsets{2});
   state(0).paused = false;
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 4);
@@ -456,8 +456,8 @@ TEST_F(FetcherTest, CorruptResponseDiscardsDataFetchedAhead) {
   const Buffer good = batch(2);
   std::vector<std::byte> bad(good.view().begin(), good.view().end());
   bad.back() ^= std::byte{1};
-  answer(1, {data(0, Buffer::adopt(bad))});
-  answer(1, {data(0, batch(4))});
+  respond(1, {data(0, Buffer::adopt(bad))});
+  respond(1, {data(0, batch(4))});
   ASSERT_EQ(bufferedFrom(), Offsets{2});
   EXPECT_EQ(buffer_.back()->arrivalError().code(), ErrorCode::CorruptMessage);
   EXPECT_TRUE(plan().empty()) << "should not fetch until the application seeks";
@@ -469,9 +469,9 @@ TEST_F(FetcherTest, IgnoresErrorFromFetchAheadAtStaleOffset) {
   ASSERT_TRUE(begin(1, {data(0, joined({batch(2, 9), makeBatch({.baseOffset = 11})}))}));
   ASSERT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 11)
       << "should not wait for a small batch after a large one";
-  answer(1, {data(0, joined({batch(2, 9), makeBatch({.baseOffset = 11})}))});
+  respond(1, {data(0, joined({batch(2, 9), makeBatch({.baseOffset = 11})}))});
   EXPECT_EQ(state(0).nextFetch, 12);
-  answer(1, {data(0, {}, ErrorCode::OffsetOutOfRange)});
+  respond(1, {data(0, {}, ErrorCode::OffsetOutOfRange)});
   EXPECT_EQ(bufferedFrom(), Offsets{2}) << "should ignore the error, as offset 12 may be in range";
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 12);
 }
@@ -482,8 +482,8 @@ TEST_F(FetcherTest, SkipsDuplicateDataWhenPreviewUnderestimatesOffset) {
   const Buffer first = joined({batch(2, 9), makeBatch({.baseOffset = 11})});
   ASSERT_TRUE(begin(1, {data(0, first)}));
   ASSERT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 11);
-  answer(1, {data(0, first)});
-  answer(1, {data(0, joined({makeBatch({.baseOffset = 11}), batch(12)}))});
+  respond(1, {data(0, first)});
+  respond(1, {data(0, joined({makeBatch({.baseOffset = 11}), batch(12)}))});
   EXPECT_EQ(bufferedFrom(), (Offsets{2, 12}));
   EXPECT_EQ(state(0).nextFetch, 14);
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 14);
@@ -496,10 +496,10 @@ TEST_F(FetcherTest, RefetchesInsteadOfFailingWhenDuplicateDataIsCorrupt) {
   const Buffer first = joined({batch(2, 9), small});
   ASSERT_TRUE(begin(1, {data(0, first)}));
   ASSERT_EQ(plan().size(), 1U);
-  answer(1, {data(0, first)});
+  respond(1, {data(0, first)});
   std::vector<std::byte> bad(small.view().begin(), small.view().end());
   bad.back() ^= std::byte{1};
-  answer(1, {data(0, joined({Buffer::adopt(bad), batch(12)}))});
+  respond(1, {data(0, joined({Buffer::adopt(bad), batch(12)}))});
   EXPECT_EQ(bufferedFrom(), Offsets{2});
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 12);
 }
@@ -511,10 +511,10 @@ TEST_F(FetcherTest, RefetchesOverlappingResponseWithAbortedTransactions) {
   const Buffer first = joined({batch(2, 9), makeBatch({.baseOffset = 11})});
   ASSERT_TRUE(begin(1, {data(0, first)}));
   ASSERT_EQ(plan().size(), 1U);
-  answer(1, {data(0, first)});
+  respond(1, {data(0, first)});
   auto second = data(0, joined({makeBatch({.baseOffset = 11}), batch(12)}));
   second.abortedTransactions.emplace().push_back({.producerId = 9, .firstOffset = 3});
-  answer(1, {second});
+  respond(1, {second});
   EXPECT_EQ(bufferedFrom(), Offsets{2}) << "should drop the response, as its markers may precede offset 12";
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 12);
 }
@@ -525,8 +525,8 @@ TEST_F(FetcherTest, LeaderChangeDiscardsBothInFlightFetches) {
   ASSERT_EQ(plan().size(), 1U);
   state(0).position.offsetEpoch = 3;
   subscriptions_.leaderChanged(state(0), 9, true);  // the position needs validation; the log may be truncated
-  answer(1, {data(0, batch(2))});
-  answer(1, {data(0, batch(4))});
+  respond(1, {data(0, batch(2))});
+  respond(1, {data(0, batch(4))});
   EXPECT_TRUE(buffer_.empty());
   EXPECT_TRUE(plan().empty());
   subscriptions_.validated(state(0));
@@ -554,7 +554,7 @@ TEST_F(FetcherTest, RetriesFetchAheadAfterSessionError) {
   startSession();
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));
   ASSERT_EQ(plan().size(), 1U);
-  answer(1, {data(0, batch(2))});
+  respond(1, {data(0, batch(2))});
   protocol::FetchResponse refusal;
   refusal.errorCode = ErrorCode::InvalidFetchSessionEpoch;
   (void)fetcher().apply(fetcher().digest(1, refusal, now_), subscriptions_, buffer_, now_);
@@ -567,7 +567,7 @@ TEST_F(FetcherTest, RetriesFetchAheadAfterSessionError) {
 TEST_F(FetcherTest, ClosesSessionsOnShutdown) {
   assign({{"t", 0}});
   (void)plan();
-  answer(1, {data(0)});
+  respond(1, {data(0)});
   const auto requests = fetcher().closeSessions();
   ASSERT_EQ(requests.size(), 1U);
   EXPECT_EQ(requests[0].body.sessionId, 1);

@@ -1,6 +1,6 @@
 // Checks that commits are sent in call order, and that lost partitions are reported first.
 
-#include "core_bench.h"
+#include "core_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -35,129 +35,130 @@ struct CommitListener final : RebalanceListener {
 };
 
 TEST(CommitOrder, AbandonedCommitIsNotRetriedAfterNewerOne) {
-  CoreBench bench(byHand());
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  bench.broker.silent = true;
-  bench.core->wakeup();
-  EXPECT_EQ(bench.core->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
-  ASSERT_FALSE(bench.core->commitAsync(at(200), {}));
-  auto old = bench.network.find<OffsetCommitRequest>();
-  auto newer = bench.network.find<OffsetCommitRequest>();
+  CoreFixture fixture(byHand());
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  fixture.broker.silent = true;
+  fixture.core->wakeup();
+  EXPECT_EQ(fixture.core->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
+  ASSERT_FALSE(fixture.core->commitAsync(at(200), {}));
+  auto old = fixture.network.find<OffsetCommitRequest>();
+  auto newer = fixture.network.find<OffsetCommitRequest>();
   ASSERT_TRUE(old && newer) << "the newer commit should not be delayed";
   EXPECT_EQ(offsetOf(old.request), 100);
   EXPECT_EQ(offsetOf(newer.request), 200);
   old.fail(ErrorCode::NetworkException);
   newer.fail(ErrorCode::NetworkException);
-  bench.broker.silent = false;
-  bench.advance(1s);
-  EXPECT_TRUE(bench.broker.commits.empty());
-  ASSERT_FALSE(bench.core->commitSync(at(300), {}));
-  EXPECT_EQ(bench.broker.committed.at(kT0).offset, 300);
+  fixture.broker.silent = false;
+  fixture.advance(1s);
+  EXPECT_TRUE(fixture.broker.commits.empty());
+  ASSERT_FALSE(fixture.core->commitSync(at(300), {}));
+  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 300);
 }
 
 TEST(CommitOrder, RetriedCommitBlocksLaterCommits) {
-  CoreBench bench(byHand());
-  bench.broker.silent = true;
+  CoreFixture fixture(byHand());
+  fixture.broker.silent = true;
   int done = 0;
   const auto count = [&](const Error& error) { done += error ? 100 : 1; };
-  const TimePoint deadline = bench.clock.now() + 1min;
-  bench.engine().commit({.offsets = at(1), .untilDeadline = true, .deadline = deadline, .done = count});
-  bench.engine().commit({.offsets = at(2), .deadline = deadline, .done = count});
-  bench.engine().commit({.offsets = at(3), .untilDeadline = true, .deadline = deadline, .done = count});
-  EXPECT_EQ(bench.network.pending().size(), 1U);
-  bench.network.disconnect(1, client::Channel::Coordinator, ErrorCode::NetworkException);
-  bench.advance(100ms);
-  EXPECT_EQ(bench.network.pending().size(), 1U);
-  bench.broker.silent = false;
-  bench.run();
-  ASSERT_EQ(bench.broker.commits.size(), 3U);
-  for (std::int64_t n = 0; n < 3; ++n) EXPECT_EQ(bench.broker.commits[n].at(kT0).offset, n + 1);
+  const TimePoint deadline = fixture.clock.now() + 1min;
+  fixture.engine().commit({.offsets = at(1), .untilDeadline = true, .deadline = deadline, .done = count});
+  fixture.engine().commit({.offsets = at(2), .deadline = deadline, .done = count});
+  fixture.engine().commit({.offsets = at(3), .untilDeadline = true, .deadline = deadline, .done = count});
+  EXPECT_EQ(fixture.network.pending().size(), 1U);
+  fixture.network.disconnect(1, client::Channel::Coordinator, ErrorCode::NetworkException);
+  fixture.advance(100ms);
+  EXPECT_EQ(fixture.network.pending().size(), 1U);
+  fixture.broker.silent = false;
+  fixture.run();
+  ASSERT_EQ(fixture.broker.commits.size(), 3U);
+  for (std::int64_t n = 0; n < 3; ++n) EXPECT_EQ(fixture.broker.commits[n].at(kT0).offset, n + 1);
   EXPECT_EQ(done, 3);
 }
 
 TEST(CommitOrder, NoCommitCrossesARebalance) {
-  CoreBench bench(byHand());
-  bench.broker.generation = 2;
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  EXPECT_EQ(bench.core->commitSync(at(1), {}).code(), ErrorCode::RebalanceInProgress)
+  CoreFixture fixture(byHand());
+  fixture.broker.generation = 2;
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  EXPECT_EQ(fixture.core->commitSync(at(1), {}).code(), ErrorCode::RebalanceInProgress)
       << "the group has assigned partitions, but poll() has not applied the assignment yet";
-  (void)bench.poll();
-  EXPECT_FALSE(bench.core->commitSync(at(2), {}));
+  (void)fixture.poll();
+  EXPECT_FALSE(fixture.core->commitSync(at(2), {}));
   Error error;
-  bench.engine().commit({.offsets = at(3),
-                         .untilDeadline = true,
-                         .generation = 1,
-                         .deadline = bench.clock.now() + 1min,
-                         .done = [&](const Error& why) { error = why; }});
+  fixture.engine().commit({.offsets = at(3),
+                           .untilDeadline = true,
+                           .generation = 1,
+                           .deadline = fixture.clock.now() + 1min,
+                           .done = [&](const Error& why) { error = why; }});
   EXPECT_EQ(error.code(), ErrorCode::CommitFailed);
-  EXPECT_EQ(bench.broker.commits.size(), 1U);
+  EXPECT_EQ(fixture.broker.commits.size(), 1U);
 }
 
 TEST(AutoCommit, ZeroIntervalCommitsNewPositionsButNotOnEveryIdlePoll) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
   settings.autoCommitInterval = Duration::zero();
-  CoreBench bench(settings);
-  bench.broker.append(kT0, 1);
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  EXPECT_EQ(bench.poll().size(), 1U);
-  const std::size_t before = bench.broker.commits.size();
-  (void)bench.poll();
-  ASSERT_EQ(bench.broker.commits.size(), before + 1);
-  EXPECT_EQ(bench.broker.committed.at(kT0).offset, 1);
-  for (int polls = 0; polls < 10; ++polls) (void)bench.poll();
-  EXPECT_LE(bench.broker.commits.size(), before + 2);
+  CoreFixture fixture(settings);
+  fixture.broker.append(kT0, 1);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  EXPECT_EQ(fixture.poll().size(), 1U);
+  const std::size_t before = fixture.broker.commits.size();
+  (void)fixture.poll();
+  ASSERT_EQ(fixture.broker.commits.size(), before + 1);
+  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 1);
+  for (int polls = 0; polls < 10; ++polls) (void)fixture.poll();
+  EXPECT_LE(fixture.broker.commits.size(), before + 2);
 }
 
 TEST(CommitOrder, CommittedOffsetLookupWaitsForEarlierCommits) {
-  CoreBench bench(byHand());
-  bench.broker.silent = true;
-  const TimePoint deadline = bench.clock.now() + 1min;
+  CoreFixture fixture(byHand());
+  fixture.broker.silent = true;
+  const TimePoint deadline = fixture.clock.now() + 1min;
   std::int64_t found = -1;
   for (const std::int64_t offset : {1, 2})
-    bench.engine().commit(
+    fixture.engine().commit(
         {.offsets = at(offset), .untilDeadline = true, .deadline = deadline, .done = [](const Error&) {}});
-  bench.engine().lookUpCommitted({.partitions = {kT0},
-                                  .deadline = deadline,
-                                  .done = [&](const Result<OffsetMap>& offsets) { found = offsets->at(kT0).offset; }});
-  EXPECT_EQ(bench.network.pending().size(), 1U) << "the first commit may have to be sent again";
-  bench.broker.silent = false;
-  bench.run();
+  fixture.engine().lookUpCommitted(
+      {.partitions = {kT0}, .deadline = deadline, .done = [&](const Result<OffsetMap>& offsets) {
+         found = offsets->at(kT0).offset;
+       }});
+  EXPECT_EQ(fixture.network.pending().size(), 1U) << "the first commit may have to be sent again";
+  fixture.broker.silent = false;
+  fixture.run();
   EXPECT_EQ(found, 2);
 }
 
 TEST(CommitOrder, CloseRecommitsPositionsAfterCommitOfLowerOffset) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
-  CoreBench bench(settings);
-  bench.broker.append(kT0, 10);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  ASSERT_EQ(bench.poll().size(), 10U);
-  bench.broker.silent = true;
-  ASSERT_FALSE(bench.core->commitAsync({}, {}));
-  ASSERT_FALSE(bench.core->commitAsync(at(5), {}));
-  auto positions = bench.network.find<OffsetCommitRequest>();
+  CoreFixture fixture(settings);
+  fixture.broker.append(kT0, 10);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_EQ(fixture.poll().size(), 10U);
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.core->commitAsync({}, {}));
+  ASSERT_FALSE(fixture.core->commitAsync(at(5), {}));
+  auto positions = fixture.network.find<OffsetCommitRequest>();
   ASSERT_EQ(offsetOf(positions.request), 10);
   positions.respond({});  // the newer commit is still in flight
-  bench.broker.silent = false;
-  bench.clock.perLook = 1ms;  // advances the clock so that close() can time out
-  ASSERT_FALSE(bench.core->close(50ms));
-  EXPECT_EQ(bench.broker.committed.at(kT0).offset, 10);
+  fixture.broker.silent = false;
+  fixture.clock.perLook = 1ms;  // advances the clock so that close() can time out
+  ASSERT_FALSE(fixture.core->close(50ms));
+  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 10);
 }
 
 TEST(LostPartitions, AreReportedBeforeAPollReturnsAnything) {
   for (const bool wasFrozen : {false, true}) {  // a frozen I/O thread has not noticed the poll timeout
     ConsumerSettings settings = byHand();
     settings.maxPollRecords = 2;
-    CoreBench bench(settings);
-    bench.broker.append(kT0, 5);
+    CoreFixture fixture(settings);
+    fixture.broker.append(kT0, 5);
     auto listener = std::make_shared<CommitListener>();
-    ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-    EXPECT_EQ(bench.poll(), (Offsets{0, 1}));
-    bench.broker.assignment = {{"t", 1}};
-    bench.clock.advance(5min);
-    if (!wasFrozen) bench.run();
-    EXPECT_TRUE(bench.poll().empty()) << "the remaining records now belong to another member";
+    ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+    EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
+    fixture.broker.assignment = {{"t", 1}};
+    fixture.clock.advance(5min);
+    if (!wasFrozen) fixture.run();
+    EXPECT_TRUE(fixture.poll().empty()) << "the remaining records now belong to another member";
     EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned t-0", "lost t-0", "assigned t-1"}));
   }
 }
@@ -165,15 +166,15 @@ TEST(LostPartitions, AreReportedBeforeAPollReturnsAnything) {
 TEST(LostPartitions, ReturnNoRecordsOnceCoordinatorRejectsMember) {
   ConsumerSettings settings = byHand();
   settings.maxPollRecords = 2;
-  CoreBench bench(settings);
-  bench.broker.append(kT0, 5);
+  CoreFixture fixture(settings);
+  fixture.broker.append(kT0, 5);
   auto listener = std::make_shared<CommitListener>();
-  ASSERT_FALSE(bench.core->subscribe({"t"}, listener));
-  EXPECT_EQ(bench.poll(), (Offsets{0, 1}));
-  bench.broker.heartbeat = ErrorCode::UnknownMemberId;
-  bench.broker.assignment = {{"t", 1}};
-  bench.advance(3s);
-  EXPECT_TRUE(bench.poll().empty());
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
+  fixture.broker.heartbeat = ErrorCode::UnknownMemberId;
+  fixture.broker.assignment = {{"t", 1}};
+  fixture.advance(3s);
+  EXPECT_TRUE(fixture.poll().empty());
   EXPECT_EQ(listener->lines.at(1), "lost t-0");
 }
 
@@ -181,15 +182,15 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
   std::string lines;
-  CoreBench bench(settings);
-  bench.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); }, LogLevel::Warn);
-  bench.broker.append(kT0, 2);
-  ASSERT_FALSE(bench.core->assign({kT0}));
-  EXPECT_EQ(bench.poll().size(), 2U);
-  bench.broker.commitErrors = {ErrorCode::OffsetMetadataTooLarge, ErrorCode::GroupAuthorizationFailed};
-  ASSERT_FALSE(bench.core->commitAsync(std::nullopt, {}));
-  bench.advance(6s);
-  (void)bench.poll();
+  CoreFixture fixture(settings);
+  fixture.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); }, LogLevel::Warn);
+  fixture.broker.append(kT0, 2);
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  fixture.broker.commitErrors = {ErrorCode::OffsetMetadataTooLarge, ErrorCode::GroupAuthorizationFailed};
+  ASSERT_FALSE(fixture.core->commitAsync(std::nullopt, {}));
+  fixture.advance(6s);
+  (void)fixture.poll();
   EXPECT_NE(lines.find("OFFSET_METADATA_TOO_LARGE"), std::string::npos) << lines;
   EXPECT_NE(lines.find("GROUP_AUTHORIZATION_FAILED"), std::string::npos) << lines;
 }
@@ -197,14 +198,14 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
 TEST(Close, LogsFailedFinalAutoCommit) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
-  CoreBench bench(settings);
+  CoreFixture fixture(settings);
   std::string lines;
-  bench.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); });
-  bench.broker.append(kT0, 2);
-  ASSERT_FALSE(bench.core->subscribe({"t"}, {}));
-  EXPECT_EQ(bench.poll().size(), 2U);
-  bench.broker.commitErrors = {ErrorCode::UnknownMemberId};
-  EXPECT_FALSE(bench.core->close(1000ms));
+  fixture.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); });
+  fixture.broker.append(kT0, 2);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  fixture.broker.commitErrors = {ErrorCode::UnknownMemberId};
+  EXPECT_FALSE(fixture.core->close(1000ms));
   EXPECT_NE(lines.find("the final positions were not committed"), std::string::npos) << lines;
 }
 

@@ -103,7 +103,7 @@ class QuorumControllerTest : public testing::Test {
     request.topics[0].replicationFactor = 1;
     request.timeoutMs = timeoutMs;
     controller_->createTopics(std::move(request), [this](protocol::CreateTopicsResponse response) {
-      answers_.push_back(response.topics[0].errorCode);
+      results_.push_back(response.topics[0].errorCode);
     });
   }
 
@@ -118,7 +118,7 @@ class QuorumControllerTest : public testing::Test {
   std::unique_ptr<QuorumController> controller_;
   std::shared_ptr<const image::ClusterImage> published_;
   std::size_t changed_ = 0;
-  std::vector<ErrorCode> answers_;
+  std::vector<ErrorCode> results_;
   bool holdApplied_ = false;
   std::vector<InlineFunction<void(), 64>> held_;
 };
@@ -130,20 +130,20 @@ TEST_F(QuorumControllerTest, WaitsUntilAnImageIsAppliedToRespondAndPublishTheNex
   worker_.runAll();
   EXPECT_NE(published_->topic("orders"), nullptr);
   EXPECT_EQ(published_->topic("payments"), nullptr) << "should publish one image at a time";
-  EXPECT_TRUE(answers_.empty());
+  EXPECT_TRUE(results_.empty());
   held_[0]();
-  EXPECT_EQ(answers_.size(), 1U);
+  EXPECT_EQ(results_.size(), 1U);
   EXPECT_NE(published_->topic("payments"), nullptr);
   held_[1]();
-  EXPECT_EQ(answers_.size(), 2U);
+  EXPECT_EQ(results_.size(), 2U);
 }
 
 TEST_F(QuorumControllerTest, RespondsOnceRecordsAreDurableAndInTheImage) {
   create("orders");
-  EXPECT_TRUE(answers_.empty());
+  EXPECT_TRUE(results_.empty());
   EXPECT_EQ(published_, nullptr);
   worker_.runAll();
-  EXPECT_EQ(answers_, std::vector<ErrorCode>{ErrorCode::None});
+  EXPECT_EQ(results_, std::vector<ErrorCode>{ErrorCode::None});
   EXPECT_NE(published_->topic("orders"), nullptr);
   EXPECT_EQ(controller_->image(), published_);
 }
@@ -156,13 +156,13 @@ TEST_F(QuorumControllerTest, DoesNotAcknowledgeAChangeWhenOnlyEarlierRecordsAreS
   removal.topicNames = {"orders"};
   removal.timeoutMs = 1000;
   controller_->deleteTopics(std::move(removal), [this](const protocol::DeleteTopicsResponse& response) {
-    answers_.push_back(response.responses[0].errorCode);
+    results_.push_back(response.responses[0].errorCode);
   });
   worker_.runOne();
-  EXPECT_EQ(answers_.size(), 2U);
+  EXPECT_EQ(results_.size(), 2U);
   EXPECT_NE(published_->topic("orders"), nullptr) << "a power loss could still undo the deletion";
   worker_.runAll();
-  EXPECT_EQ(answers_.size(), 3U);
+  EXPECT_EQ(results_.size(), 3U);
   EXPECT_EQ(published_->topic("orders"), nullptr);
 }
 
@@ -170,7 +170,7 @@ TEST_F(QuorumControllerTest, ValidatesAgainstUncommittedChanges) {
   create("orders");
   create("orders");
   worker_.runAll();
-  EXPECT_EQ(answers_, (std::vector<ErrorCode>{ErrorCode::None, ErrorCode::TopicAlreadyExists}));
+  EXPECT_EQ(results_, (std::vector<ErrorCode>{ErrorCode::None, ErrorCode::TopicAlreadyExists}));
 }
 
 TEST_F(QuorumControllerTest, RecoversItsStateAndStartsANewEpochAfterACrash) {
@@ -212,10 +212,10 @@ TEST_F(QuorumControllerTest, TimesOutAtTheDeadlineButStillCommits) {
   EXPECT_EQ(controller_->nextDeadline(), clock_.now() + std::chrono::milliseconds(50));
   clock_.now_ += std::chrono::milliseconds(50);
   controller_->expire(clock_.now());
-  EXPECT_EQ(answers_, std::vector<ErrorCode>{ErrorCode::RequestTimedOut});
+  EXPECT_EQ(results_, std::vector<ErrorCode>{ErrorCode::RequestTimedOut});
   EXPECT_EQ(controller_->nextDeadline(), std::nullopt);
   worker_.runAll();
-  EXPECT_EQ(answers_.size(), 1U);
+  EXPECT_EQ(results_.size(), 1U);
   EXPECT_NE(published_->topic("orders"), nullptr);
 }
 
@@ -223,7 +223,7 @@ TEST_F(QuorumControllerTest, SyncsABurstWithOneOrTwoJobs) {
   for (int i = 0; i < 100; ++i) create("topic" + std::to_string(i));
   EXPECT_EQ(worker_.queue_.size(), 1U);
   worker_.runAll();
-  EXPECT_EQ(answers_.size(), 100U);
+  EXPECT_EQ(results_.size(), 100U);
   EXPECT_EQ(changed_, 100U);
 }
 
@@ -234,12 +234,12 @@ TEST_F(QuorumControllerTest, FailsPendingRequestsAndStopsWhenTheDiskFails) {
   worker_.broken_ = true;
   metadata_->partitionLog().takeOffline(Error(ErrorCode::KafkaStorageError, "the disk fails"));  // as the node does
   worker_.runAll();
-  EXPECT_EQ(answers_, std::vector<ErrorCode>{ErrorCode::KafkaStorageError});
+  EXPECT_EQ(results_, std::vector<ErrorCode>{ErrorCode::KafkaStorageError});
   ASSERT_TRUE(failure);
   EXPECT_EQ(published_, nullptr);
   EXPECT_EQ(controller_->image()->topic("orders"), nullptr);
   create("payments");
-  EXPECT_EQ(answers_.back(), ErrorCode::NotController);
+  EXPECT_EQ(results_.back(), ErrorCode::NotController);
 }
 
 /// Returns a registration for broker 2 on `port`. Each port represents a separate process.
@@ -256,17 +256,17 @@ protocol::BrokerRegistrationRequest processOn(std::uint16_t port) {
 }
 
 TEST_F(QuorumControllerTest, ANewProcessCanReuseABrokerIdOnceTheOldSessionExpires) {
-  ErrorCode answer = ErrorCode::None;
+  ErrorCode result = ErrorCode::None;
   std::int64_t epoch = -1;
   const auto registerOn = [&](std::uint16_t port) {
     controller_->registerBroker(processOn(port), [&](const protocol::BrokerRegistrationResponse& response) {
-      answer = response.errorCode;
+      result = response.errorCode;
       epoch = response.brokerEpoch;
     });
     worker_.runAll();
   };
   registerOn(9092);
-  ASSERT_EQ(answer, ErrorCode::None);
+  ASSERT_EQ(result, ErrorCode::None);
   protocol::BrokerHeartbeatRequest heartbeat;
   heartbeat.brokerId = 2;
   heartbeat.brokerEpoch = heartbeat.currentMetadataOffset = epoch;
@@ -277,13 +277,13 @@ TEST_F(QuorumControllerTest, ANewProcessCanReuseABrokerIdOnceTheOldSessionExpire
   for (int seconds = 0; seconds < 12; seconds += 2) {
     registerOn(9093);
     if (seconds < 8) {
-      ASSERT_EQ(answer, ErrorCode::DuplicateBrokerRegistration) << seconds;
+      ASSERT_EQ(result, ErrorCode::DuplicateBrokerRegistration) << seconds;
     }
     clock_.now_ += std::chrono::seconds(2);
     controller_->expire(clock_.now());
     worker_.runAll();
   }
-  EXPECT_EQ(answer, ErrorCode::None);
+  EXPECT_EQ(result, ErrorCode::None);
 }
 
 TEST_F(QuorumControllerTest, ANoOpSucceedsOnlyAfterEarlierChangesAreCommitted) {
@@ -299,24 +299,24 @@ TEST_F(QuorumControllerTest, ANoOpSucceedsOnlyAfterEarlierChangesAreCommitted) {
     config.value = "1000";
     controller_->incrementalAlterConfigs(std::move(request),
                                          [this](const protocol::IncrementalAlterConfigsResponse& response) {
-                                           answers_.push_back(response.responses[0].errorCode);
+                                           results_.push_back(response.responses[0].errorCode);
                                          });
   };
-  answers_.clear();
+  results_.clear();
   setRetention();
   setRetention();  // there is nothing left to change
-  EXPECT_TRUE(answers_.empty());
+  EXPECT_TRUE(results_.empty());
   worker_.broken_ = true;
   metadata_->partitionLog().takeOffline(Error(ErrorCode::KafkaStorageError, "the disk fails"));
   worker_.runAll();
-  EXPECT_EQ(answers_, (std::vector<ErrorCode>{ErrorCode::KafkaStorageError, ErrorCode::KafkaStorageError}));
+  EXPECT_EQ(results_, (std::vector<ErrorCode>{ErrorCode::KafkaStorageError, ErrorCode::KafkaStorageError}));
 }
 
 TEST_F(QuorumControllerTest, RejectsABrokerThatDoesNotSupportAFinalizedFeatureLevel) {
   auto request = processOn(9092);
   request.features = {{"metadata.version", 7, 30}};
-  controller_->registerBroker(request, [&](const auto& response) { answers_.push_back(response.errorCode); });
-  EXPECT_EQ(answers_, std::vector{ErrorCode::UnsupportedVersion});
+  controller_->registerBroker(request, [&](const auto& response) { results_.push_back(response.errorCode); });
+  EXPECT_EQ(results_, std::vector{ErrorCode::UnsupportedVersion});
 }
 
 TEST_F(QuorumControllerTest, AbortsATransactionThatAnEarlierLeaderLeftOpen) {

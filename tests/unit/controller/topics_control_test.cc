@@ -115,9 +115,9 @@ TEST_F(TopicsControl, RejectsATopicListedTwiceButCreatesTheOthers) {
 }
 
 TEST_F(TopicsControl, ValidateOnlyChangesNothing) {
-  CreateRequest asked = request({topic("orders", 2)});
-  asked.validateOnly = true;
-  const auto outcome = createTopics(context(), asked);
+  CreateRequest wanted = request({topic("orders", 2)});
+  wanted.validateOnly = true;
+  const auto outcome = createTopics(context(), wanted);
   EXPECT_EQ(outcome.response.topics[0].errorCode, ErrorCode::None);
   EXPECT_EQ(outcome.response.topics[0].numPartitions, 2);
   EXPECT_TRUE(outcome.records.empty());
@@ -125,9 +125,9 @@ TEST_F(TopicsControl, ValidateOnlyChangesNothing) {
 
 TEST_F(TopicsControl, ValidatesTopicConfigs) {
   const auto with = [](const char* key, std::optional<std::string> value) {
-    auto asked = topic("t");
-    asked.configs.push_back({key, std::move(value), {}});
-    return asked;
+    auto wanted = topic("t");
+    wanted.configs.push_back({key, std::move(value), {}});
+    return wanted;
   };
   EXPECT_EQ(create(with("segment.bytes", "zero")), ErrorCode::InvalidConfig);
   EXPECT_EQ(last_.errorMessage, "Invalid value zero for configuration segment.bytes: Not a number of type INT");
@@ -142,9 +142,9 @@ TEST_F(TopicsControl, ValidatesTopicConfigs) {
 }
 
 TEST_F(TopicsControl, WarnsAboutASettingThatHasNoEffectYet) {
-  auto asked = topic("t");
-  asked.configs.push_back({"cleanup.policy", "compact", {}});
-  ASSERT_EQ(create(asked), ErrorCode::None);
+  auto wanted = topic("t");
+  wanted.configs.push_back({"cleanup.policy", "compact", {}});
+  ASSERT_EQ(create(wanted), ErrorCode::None);
   ASSERT_EQ(warnings_.size(), 1U);
   EXPECT_NE(warnings_[0].find("cleanup.policy=compact"), std::string::npos);
 }
@@ -161,10 +161,10 @@ TEST_F(TopicsControlOfThree, SpreadsPartitionsAndRejectsMoreReplicasThanBrokers)
 }
 
 TEST_F(TopicsControlOfThree, AcceptsAManualReplicaAssignment) {
-  auto asked = topic("orders", -1, -1);
-  asked.assignments.push_back({1, {3}, {}});
-  asked.assignments.push_back({0, {2}, {}});
-  ASSERT_EQ(create(asked), ErrorCode::None);
+  auto wanted = topic("orders", -1, -1);
+  wanted.assignments.push_back({1, {3}, {}});
+  wanted.assignments.push_back({0, {2}, {}});
+  ASSERT_EQ(create(wanted), ErrorCode::None);
   EXPECT_EQ(image_->partition("orders", 0)->replicas, std::vector<std::int32_t>{2});
   EXPECT_EQ(image_->partition("orders", 1)->leader, 3);
 }
@@ -172,9 +172,9 @@ TEST_F(TopicsControlOfThree, AcceptsAManualReplicaAssignment) {
 TEST_F(TopicsControlOfThree, RejectsInvalidReplicas) {
   const auto assigned = [&](std::vector<std::pair<std::int32_t, std::vector<std::int32_t>>> partitions,
                             std::int32_t count = -1) {
-    auto asked = topic("t", count, -1);
-    for (auto& [index, brokers] : partitions) asked.assignments.push_back({index, std::move(brokers), {}});
-    return create(asked);
+    auto wanted = topic("t", count, -1);
+    for (auto& [index, brokers] : partitions) wanted.assignments.push_back({index, std::move(brokers), {}});
+    return create(wanted);
   };
   EXPECT_EQ(assigned({{0, {1}}}, 1), ErrorCode::InvalidRequest);
   EXPECT_EQ(assigned({{1, {1}}}), ErrorCode::InvalidReplicaAssignment);
@@ -188,14 +188,14 @@ TEST_F(TopicsControlOfThree, RejectsInvalidReplicas) {
 TEST_F(TopicsControl, DeletesByNameAndById) {
   ASSERT_EQ(create(topic("a")), ErrorCode::None);
   ASSERT_EQ(create(topic("b")), ErrorCode::None);
-  protocol::DeleteTopicsRequest asked;
-  asked.topics.resize(4);
-  asked.topics[0].name = "a";
-  asked.topics[1].topicId = last_.topicId;
-  asked.topics[2].name = "missing";
-  asked.topics[3].topicId = Uuid{4, 4};
-  for (int i : {1, 3}) asked.topics[static_cast<std::size_t>(i)].name = std::nullopt;
-  const auto outcome = deleteTopics(context(), asked);
+  protocol::DeleteTopicsRequest wanted;
+  wanted.topics.resize(4);
+  wanted.topics[0].name = "a";
+  wanted.topics[1].topicId = last_.topicId;
+  wanted.topics[2].name = "missing";
+  wanted.topics[3].topicId = Uuid{4, 4};
+  for (int i : {1, 3}) wanted.topics[static_cast<std::size_t>(i)].name = std::nullopt;
+  const auto outcome = deleteTopics(context(), wanted);
   EXPECT_EQ(outcome.response.responses[0].errorCode, ErrorCode::None);
   EXPECT_EQ(outcome.response.responses[1].name, "b");
   EXPECT_EQ(outcome.response.responses[2].errorCode, ErrorCode::UnknownTopicOrPartition);
@@ -207,9 +207,9 @@ TEST_F(TopicsControl, DeletesByNameAndById) {
 TEST_F(TopicsControl, DeletesNothingWhenTopicDeletionIsDisabled) {
   ASSERT_EQ(create(topic("a")), ErrorCode::None);
   config_.set("delete.topic.enable", "false");
-  protocol::DeleteTopicsRequest asked;
-  asked.topicNames = {"a"};
-  const auto outcome = deleteTopics(context(), asked);
+  protocol::DeleteTopicsRequest wanted;
+  wanted.topicNames = {"a"};
+  const auto outcome = deleteTopics(context(), wanted);
   EXPECT_EQ(outcome.response.responses[0].errorCode, ErrorCode::TopicDeletionDisabled);
   EXPECT_TRUE(outcome.records.empty());
 }
@@ -217,12 +217,12 @@ TEST_F(TopicsControl, DeletesNothingWhenTopicDeletionIsDisabled) {
 TEST_F(TopicsControl, PartitionCountCanOnlyIncrease) {
   ASSERT_EQ(create(topic("a", 2)), ErrorCode::None);
   const auto grow = [&](std::int32_t count) {
-    protocol::CreatePartitionsRequest asked;
-    asked.topics.emplace_back();
-    asked.topics[0].name = "a";
-    asked.topics[0].count = count;
-    asked.topics[0].assignments = std::nullopt;
-    const auto outcome = createPartitions(context(), asked);
+    protocol::CreatePartitionsRequest wanted;
+    wanted.topics.emplace_back();
+    wanted.topics[0].name = "a";
+    wanted.topics[0].count = count;
+    wanted.topics[0].assignments = std::nullopt;
+    const auto outcome = createPartitions(context(), wanted);
     apply(outcome.records);
     return outcome.response.results[0].errorCode;
   };

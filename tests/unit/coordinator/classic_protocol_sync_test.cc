@@ -52,9 +52,9 @@ TEST_F(Sync, WaitingFollowersMustRejoinWhenTheRebalanceRestarts) {
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   const auto waiting = sync(second->memberId, 2);
-  EXPECT_FALSE(waiting.answered());
+  EXPECT_FALSE(waiting.hasResponse());
   const auto third = joinTwice({});
-  ASSERT_TRUE(waiting.answered());
+  ASSERT_TRUE(waiting.hasResponse());
   EXPECT_EQ(waiting->errorCode, ErrorCode::RebalanceInProgress);
   EXPECT_EQ(sync(first.id, 2)->errorCode, ErrorCode::RebalanceInProgress);
 }
@@ -77,7 +77,7 @@ TEST_F(Sync, TheAssignmentResetsTheSessionTimeout) {
   const auto waiting = sync(second->memberId, 2);
   advance(9s);  // the session timeout is 10 s
   EXPECT_EQ(sync(first.id, 2)->errorCode, ErrorCode::None);
-  ASSERT_TRUE(waiting.answered());
+  ASSERT_TRUE(waiting.hasResponse());
   advance(9s);
   EXPECT_EQ(describe().members.size(), 2U);
   advance(1s);
@@ -90,7 +90,7 @@ TEST_F(Sync, RemovesMembersThatJoinButNeverSync) {
   const auto again = join({.memberId = first.id, .session = 100'000, .rebalance = 20'000});
   const auto waiting = sync(second->memberId, 2);  // the leader stays silent
   advance(20s);
-  ASSERT_TRUE(waiting.answered());
+  ASSERT_TRUE(waiting.hasResponse());
   EXPECT_EQ(waiting->errorCode, ErrorCode::RebalanceInProgress);
   EXPECT_EQ(heartbeat(first.id, 2), ErrorCode::UnknownMemberId);
   EXPECT_EQ(heartbeat(second->memberId, 2), ErrorCode::RebalanceInProgress);
@@ -193,9 +193,9 @@ TEST_F(Sync, LeavingTriggersARebalance) {
 TEST_F(Sync, ARebalanceStopsWaitingForAMemberThatLeaves) {
   const auto [leader, follower] = stablePair();
   const auto again = join({.memberId = leader.id});
-  EXPECT_FALSE(again.answered());
+  EXPECT_FALSE(again.hasResponse());
   EXPECT_EQ(leave(follower.id)->members.front().errorCode, ErrorCode::None);
-  ASSERT_TRUE(again.answered());
+  ASSERT_TRUE(again.hasResponse());
   EXPECT_EQ(again->members.size(), 1U);
 }
 
@@ -215,7 +215,7 @@ TEST_F(Sync, ABatchLeaveReturnsAResultPerMember) {
   request.members[2].groupInstanceId = "nobody";
   request.members[3].memberId = follower.id;
   Call<LeaveGroupResponse> call;
-  runtime_->run([&](GroupShard& shard, Moment now) { return shard.leave(request, call.answer(), now); });
+  runtime_->run([&](GroupShard& shard, Moment now) { return shard.leave(request, call.callback(), now); });
   ASSERT_EQ(call->members.size(), 4U);
   EXPECT_EQ(call->members[0].errorCode, ErrorCode::None);
   EXPECT_EQ(call->members[1].errorCode, ErrorCode::UnknownMemberId);
@@ -231,7 +231,7 @@ TEST_F(Sync, ABatchLeaveTriggersARebalanceIfAnyMemberIsKnown) {
     request.groupId = "g";
     for (const std::string& id : ids) request.members.emplace_back().memberId = id;
     Call<LeaveGroupResponse> call;
-    runtime_->run([&](GroupShard& shard, Moment now) { return shard.leave(request, call.answer(), now); });
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.leave(request, call.callback(), now); });
   };
   leaveAll({"ghost", "stranger"});
   EXPECT_EQ(heartbeat(leader.id, leader.generation), ErrorCode::None);
@@ -245,7 +245,7 @@ TEST_F(Sync, FailsTheParkedRequestsOfARemovedMember) {
   const auto again = join({.memberId = first.id});
   const auto parked = sync(second->memberId, 2);
   EXPECT_EQ(leave(second->memberId)->members.front().errorCode, ErrorCode::None);
-  ASSERT_TRUE(parked.answered());
+  ASSERT_TRUE(parked.hasResponse());
   EXPECT_EQ(parked->errorCode, ErrorCode::UnknownMemberId);
 }
 

@@ -7,8 +7,8 @@
 #include <set>
 
 #include "base/random.h"
-#include "support/virtual_loop.h"
 #include "support/memory_partition_writer.h"
+#include "support/virtual_loop.h"
 #include "unit/coordinator/test_topics.h"
 
 namespace klamm::broker::coordinator {
@@ -53,10 +53,10 @@ class Coordinator : public ::testing::Test {
     request.protocolType = "consumer";
     request.protocols.resize(protocols);
     request.protocols.back().name = "range";
-    std::optional<protocol::JoinGroupResponse> answered;
+    std::optional<protocol::JoinGroupResponse> result;
     coordinator_->join({.version = version, .clientId = "c"}, request,
-                       [&](protocol::JoinGroupResponse response) { answered = std::move(response); });
-    return answered.value();
+                       [&](protocol::JoinGroupResponse response) { result = std::move(response); });
+    return result.value();
   }
   ErrorCode commit(const std::string& group, const std::string& topic = "t") {
     protocol::OffsetCommitRequest request;
@@ -79,10 +79,11 @@ class Coordinator : public ::testing::Test {
       requests[i].topics.reset();
     }
     std::vector<std::pair<ErrorCode, std::size_t>> found;
-    coordinator_->fetchOffsets(
-        requests, [&](const std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>& answered) {
-          for (const auto& group : answered) found.emplace_back(group.errorCode, group.topics.size());
-        });
+    coordinator_->fetchOffsets(requests,
+                               [&](const std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>& result) {
+                                 for (const auto& group : result)
+                                   found.emplace_back(group.errorCode, group.topics.size());
+                               });
     return found;
   }
   /// Returns a group id that maps to the partition.
@@ -131,7 +132,7 @@ TEST_F(Coordinator, RejectsRequestsThatListTooManyMembers) {
   leave.groupId = "g";
   protocol::SyncGroupRequest sync;
   sync.groupId = "g";
-  const auto answers = [&] {
+  const auto results = [&] {
     std::pair<ErrorCode, ErrorCode> errors;
     coordinator_->leave(leave,
                         [&](const protocol::LeaveGroupResponse& response) { errors.first = response.errorCode; });
@@ -140,10 +141,10 @@ TEST_F(Coordinator, RejectsRequestsThatListTooManyMembers) {
   };
   leave.members.resize(config_.maxNamedMembers);
   sync.assignments.resize(config_.maxNamedMembers);
-  EXPECT_EQ(answers(), std::pair(ErrorCode::None, ErrorCode::UnknownMemberId));
+  EXPECT_EQ(results(), std::pair(ErrorCode::None, ErrorCode::UnknownMemberId));
   leave.members.emplace_back();
   sync.assignments.emplace_back();
-  EXPECT_EQ(answers(), std::pair(ErrorCode::InvalidRequest, ErrorCode::InvalidRequest));
+  EXPECT_EQ(results(), std::pair(ErrorCode::InvalidRequest, ErrorCode::InvalidRequest));
 }
 
 TEST_F(Coordinator, ReturnsGroupsFromSeveralShardsInRequestOrder) {

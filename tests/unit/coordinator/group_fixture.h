@@ -33,13 +33,13 @@ using FetchedGroup = protocol::OffsetFetchResponse::OffsetFetchResponseGroup;
 template <class Response>
 class Call {
  public:
-  [[nodiscard]] Answer<Response> answer() {
+  [[nodiscard]] Answer<Response> callback() {
     return [state = state_](Response response) {
-      EXPECT_FALSE(state->has_value()) << "answered twice";
+      EXPECT_FALSE(state->has_value()) << "got a second response";
       *state = std::move(response);
     };
   }
-  [[nodiscard]] bool answered() const { return state_->has_value(); }
+  [[nodiscard]] bool hasResponse() const { return state_->has_value(); }
   [[nodiscard]] const Response& operator*() const { return state_->value(); }
   [[nodiscard]] const Response* operator->() const { return &state_->value(); }
 
@@ -99,13 +99,13 @@ class GroupFixture : public ::testing::Test {
     }
     Call<JoinGroupResponse> call;
     const RequestInfo info{.version = options.version, .clientId = "client", .clientHost = "/127.0.0.1"};
-    runtime_->run([&](GroupShard& shard, Moment now) { return shard.join(info, request, call.answer(), now); });
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.join(info, request, call.callback(), now); });
     return call;
   }
   /// Joins, and joins again with the assigned member id if the response is MEMBER_ID_REQUIRED.
   Call<JoinGroupResponse> joinTwice(JoinOptions options) {
     const auto first = join(options);
-    if (!first.answered() || first->errorCode != ErrorCode::MemberIdRequired) return first;
+    if (!first.hasResponse() || first->errorCode != ErrorCode::MemberIdRequired) return first;
     options.memberId = first->memberId;
     return join(options);
   }
@@ -125,7 +125,7 @@ class GroupFixture : public ::testing::Test {
   }
   Call<SyncGroupResponse> sync(const SyncGroupRequest& request) {
     Call<SyncGroupResponse> call;
-    runtime_->run([&](GroupShard& shard, Moment now) { return shard.sync(request, call.answer(), now); });
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.sync(request, call.callback(), now); });
     return call;
   }
   ErrorCode heartbeat(const std::string& member, std::int32_t generation, std::optional<std::string> instance = {}) {
@@ -135,7 +135,7 @@ class GroupFixture : public ::testing::Test {
     request.generationId = generation;
     request.groupInstanceId = std::move(instance);
     Call<HeartbeatResponse> call;
-    runtime_->run([&](GroupShard& shard, Moment now) { return shard.heartbeat(request, call.answer(), now); });
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.heartbeat(request, call.callback(), now); });
     return call->errorCode;
   }
   Call<LeaveGroupResponse> leave(const std::string& member, std::optional<std::string> instance = {}) {
@@ -145,7 +145,7 @@ class GroupFixture : public ::testing::Test {
     request.members.back().memberId = member;
     request.members.back().groupInstanceId = std::move(instance);
     Call<LeaveGroupResponse> call;
-    runtime_->run([&](GroupShard& shard, Moment now) { return shard.leave(request, call.answer(), now); });
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.leave(request, call.callback(), now); });
     return call;
   }
   /// Commits `offset` in partition 0 of topic "t".
@@ -165,7 +165,7 @@ class GroupFixture : public ::testing::Test {
   Call<OffsetCommitResponse> commit(const OffsetCommitRequest& request, std::int16_t version) {
     Call<OffsetCommitResponse> call;
     runtime_->run([&](GroupShard& shard, Moment now) {
-      return shard.commitOffsets({.version = version}, request, call.answer(), now);
+      return shard.commitOffsets({.version = version}, request, call.callback(), now);
     });
     return call;
   }
@@ -181,25 +181,25 @@ class GroupFixture : public ::testing::Test {
     request.topics->back().name = "t";
     request.topics->back().partitionIndexes = {0};
     Call<FetchedGroup> call;
-    runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, call.answer()); });
+    runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, call.callback()); });
     return call->topics.front().partitions.front().committedOffset;
   }
   DescribedGroup describe(const std::string& group = "g", std::int16_t version = 6) {
     Call<DescribedGroup> call;
     runtime_->run(
-        [&](GroupShard& shard, Moment) { return shard.describe({.version = version}, group, call.answer()); });
+        [&](GroupShard& shard, Moment) { return shard.describe({.version = version}, group, call.callback()); });
     return *call;
   }
   ErrorCode deleteGroup(const std::string& group = "g") {
     Call<protocol::DeleteGroupsResponse::DeletableGroupResult> call;
-    runtime_->run([&](GroupShard& shard, Moment) { return shard.deleteGroup(group, call.answer()); });
+    runtime_->run([&](GroupShard& shard, Moment) { return shard.deleteGroup(group, call.callback()); });
     return call->errorCode;
   }
 
   /// Creates a Stable group with one member, whose assignment is "A".
   Joined stableMember(JoinOptions options = {}) {
     const auto joined = joinTwice(std::move(options));
-    EXPECT_TRUE(joined.answered());
+    EXPECT_TRUE(joined.hasResponse());
     EXPECT_EQ(joined->errorCode, ErrorCode::None);
     const auto synced = sync(joined->memberId, joined->generationId, {{joined->memberId, "A"}});
     EXPECT_EQ(synced->errorCode, ErrorCode::None);
@@ -210,7 +210,7 @@ class GroupFixture : public ::testing::Test {
     const Joined first = stableMember();
     const auto second = joinTwice({});
     const auto again = join({.memberId = first.id});
-    EXPECT_TRUE(second.answered() && again.answered());
+    EXPECT_TRUE(second.hasResponse() && again.hasResponse());
     const auto waiting = sync(second->memberId, second->generationId);
     EXPECT_EQ(sync(first.id, again->generationId, {{first.id, "A"}, {second->memberId, "B"}})->errorCode,
               ErrorCode::None);

@@ -40,7 +40,7 @@ TEST_F(LargeGroup, IsRebalancedInLinearTime) {
   std::vector<Call<JoinGroupResponse>> joins;
   for (std::size_t i = 0; i < kMany; ++i) joins.push_back(timed([&] { return join(member); }));
   timed([&] { advance(1s); });
-  ASSERT_TRUE(joins.front().answered());
+  ASSERT_TRUE(joins.front().hasResponse());
   const auto leader =
       std::find_if(joins.begin(), joins.end(), [](const auto& call) { return call->leader == call->memberId; });
   ASSERT_NE(leader, joins.end());

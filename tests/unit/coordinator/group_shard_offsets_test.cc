@@ -37,7 +37,7 @@ class Offsets : public GroupFixture {
     request.topics.back().name = topic;
     request.topics.back().partitions.emplace_back();
     Call<OffsetDeleteResponse> call;
-    runtime_->run([&](GroupShard& shard, Moment) { return shard.deleteOffsets(request, call.answer()); });
+    runtime_->run([&](GroupShard& shard, Moment) { return shard.deleteOffsets(request, call.callback()); });
     return *call;
   }
   std::vector<std::string> list(std::vector<std::string> states = {}, std::vector<std::string> types = {}) {
@@ -46,7 +46,7 @@ class Offsets : public GroupFixture {
     request.typesFilter = std::move(types);
     Call<ListGroupsResponse> call;
     std::string from;
-    runtime_->run([&](GroupShard& shard, Moment) { return shard.list(GroupFilter(request), from, call.answer()); });
+    runtime_->run([&](GroupShard& shard, Moment) { return shard.list(GroupFilter(request), from, call.callback()); });
     EXPECT_TRUE(from.empty());
     std::vector<std::string> listed;
     for (const auto& group : call->groups)
@@ -136,7 +136,7 @@ TEST_F(Offsets, OversizedCommitIsRejectedBeforeRecordsAreBuilt) {
   request.topics.back().partitions.resize(100);
   Call<OffsetCommitResponse> call;
   runtime_->run([&](GroupShard& shard, Moment now) {
-    Step step = shard.commitOffsets({.version = 9}, request, call.answer(), now, 4'000);
+    Step step = shard.commitOffsets({.version = 9}, request, call.callback(), now, 4'000);
     EXPECT_TRUE(step.records.empty());
     return step;
   });
@@ -155,7 +155,7 @@ TEST_F(Offsets, FetchWithoutATopicListReturnsAllTopics) {
   request.groupId = "g";
   request.topics.reset();
   Call<FetchedGroup> call;
-  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, call.answer()); });
+  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, call.callback()); });
   ASSERT_EQ(call->topics.size(), 1U);
   EXPECT_EQ(call->topics.front().name, "t");
   EXPECT_EQ(call->topics.front().partitions.front().committedOffset, 3);

@@ -75,9 +75,9 @@ class Replay : public GroupFixture {
 
   std::uint64_t pick(std::uint64_t bound) { return random_->below(bound); }
   template <class Response, class Event>
-  Call<Response> ask(Event event) {
+  Call<Response> send(Event event) {
     Call<Response> call;
-    runtime_->run([&](GroupShard& shard, Moment now) { return event(shard, call.answer(), now); });
+    runtime_->run([&](GroupShard& shard, Moment now) { return event(shard, call.callback(), now); });
     return call;
   }
 
@@ -133,9 +133,10 @@ class Replay : public GroupFixture {
     request.memberId = client.id;
     request.generationId = client.generation;
     request.groupInstanceId = client.instance;
-    const auto call = ask<HeartbeatResponse>(
-        [&](GroupShard& shard, auto answer, Moment now) { return shard.heartbeat(request, std::move(answer), now); });
-    if (call.answered()) hear(client, call->errorCode);
+    const auto call = send<HeartbeatResponse>([&](GroupShard& shard, auto response, Moment now) {
+      return shard.heartbeat(request, std::move(response), now);
+    });
+    if (call.hasResponse()) hear(client, call->errorCode);
   }
   void join(Client& client) {
     JoinGroupRequest request;
@@ -159,8 +160,9 @@ class Replay : public GroupFixture {
     const RequestInfo info{.version = client.version,
                            .clientId = "client " + std::to_string(pick(3)),
                            .clientHost = "/127.0.0." + std::to_string(pick(3))};
-    client.joining = ask<JoinGroupResponse>(
-        [&](GroupShard& shard, auto answer, Moment now) { return shard.join(info, request, std::move(answer), now); });
+    client.joining = send<JoinGroupResponse>([&](GroupShard& shard, auto response, Moment now) {
+      return shard.join(info, request, std::move(response), now);
+    });
   }
   void sync(Client& client) {
     SyncGroupRequest request;
@@ -174,8 +176,8 @@ class Replay : public GroupFixture {
       request.assignments.back().memberId = member;
       request.assignments.back().assignment = Buffer::copyOf("part " + std::to_string(pick(100)));
     }
-    client.syncing = ask<SyncGroupResponse>(
-        [&](GroupShard& shard, auto answer, Moment now) { return shard.sync(request, std::move(answer), now); });
+    client.syncing = send<SyncGroupResponse>(
+        [&](GroupShard& shard, auto response, Moment now) { return shard.sync(request, std::move(response), now); });
   }
   void leave(Client& client) {
     LeaveGroupRequest request;
@@ -183,8 +185,8 @@ class Replay : public GroupFixture {
     request.members.emplace_back();
     request.members.back().memberId = client.instance && pick(2) == 0 ? "" : client.id;
     request.members.back().groupInstanceId = client.instance;
-    (void)ask<LeaveGroupResponse>(
-        [&](GroupShard& shard, auto answer, Moment now) { return shard.leave(request, std::move(answer), now); });
+    (void)send<LeaveGroupResponse>(
+        [&](GroupShard& shard, auto response, Moment now) { return shard.leave(request, std::move(response), now); });
   }
 
   OffsetCommitRequest offsetsOf(const std::string& group) {
@@ -207,8 +209,8 @@ class Replay : public GroupFixture {
     return request;
   }
   void commitOffsets(const OffsetCommitRequest& request) {
-    (void)ask<OffsetCommitResponse>([&](GroupShard& shard, auto answer, Moment now) {
-      return shard.commitOffsets({.version = 9}, request, std::move(answer), now);
+    (void)send<OffsetCommitResponse>([&](GroupShard& shard, auto response, Moment now) {
+      return shard.commitOffsets({.version = 9}, request, std::move(response), now);
     });
   }
   void commitAsMember(const Client& client) {
@@ -234,12 +236,12 @@ class Replay : public GroupFixture {
       for (std::int32_t i = 0; i < 3; ++i)
         request.topics.back().partitions[static_cast<std::size_t>(i)].partitionIndex = i;
     }
-    (void)ask<protocol::OffsetDeleteResponse>(
-        [&](GroupShard& shard, auto answer, Moment) { return shard.deleteOffsets(request, std::move(answer)); });
+    (void)send<protocol::OffsetDeleteResponse>(
+        [&](GroupShard& shard, auto response, Moment) { return shard.deleteOffsets(request, std::move(response)); });
   }
   void deleteGroup(const std::string& group) {
-    (void)ask<protocol::DeleteGroupsResponse::DeletableGroupResult>(
-        [&](GroupShard& shard, auto answer, Moment) { return shard.deleteGroup(group, std::move(answer)); });
+    (void)send<protocol::DeleteGroupsResponse::DeletableGroupResult>(
+        [&](GroupShard& shard, auto response, Moment) { return shard.deleteGroup(group, std::move(response)); });
   }
   void changeTopics() {
     const std::string& topic = kTopics[pick(kTopics.size())];
@@ -256,21 +258,21 @@ class Replay : public GroupFixture {
   }
 
   void collect(Client& client) {
-    if (client.joining && client.joining->answered()) {
-      const JoinGroupResponse answer = **std::exchange(client.joining, std::nullopt);
-      if (answer.errorCode == ErrorCode::MemberIdRequired) {
-        client.id = answer.memberId;
-      } else if (answer.errorCode == ErrorCode::None) {
-        client.id = answer.memberId;
-        client.generation = answer.generationId;
+    if (client.joining && client.joining->hasResponse()) {
+      const JoinGroupResponse response = **std::exchange(client.joining, std::nullopt);
+      if (response.errorCode == ErrorCode::MemberIdRequired) {
+        client.id = response.memberId;
+      } else if (response.errorCode == ErrorCode::None) {
+        client.id = response.memberId;
+        client.generation = response.generationId;
         client.isAssigned = false;
         client.members.clear();
-        for (const auto& member : answer.members) client.members.push_back(member.memberId);
+        for (const auto& member : response.members) client.members.push_back(member.memberId);
       } else {
-        hear(client, answer.errorCode);
+        hear(client, response.errorCode);
       }
     }
-    if (client.syncing && client.syncing->answered()) {
+    if (client.syncing && client.syncing->hasResponse()) {
       const ErrorCode error = (**std::exchange(client.syncing, std::nullopt)).errorCode;
       client.isAssigned = error == ErrorCode::None;
       hear(client, error);

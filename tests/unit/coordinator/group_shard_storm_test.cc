@@ -94,7 +94,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
       client.syncing = sync(client.id, client.generation, assignments);
     } else if (pick(4) == 0) {
       const auto call = commit(client.id, client.generation, static_cast<std::int64_t>(pick(1'000)));
-      EXPECT_TRUE(!call.answered() || outcome(call) != ErrorCode::None || isCurrent(client));
+      EXPECT_TRUE(!call.hasResponse() || outcome(call) != ErrorCode::None || isCurrent(client));
     } else {
       heartbeatOf(client);
     }
@@ -106,8 +106,8 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     request.generationId = client.generation;
     request.groupInstanceId = client.instance;
     Call<HeartbeatResponse> call;
-    runtime_->run([&](GroupShard& shard, Moment now) { return shard.heartbeat(request, call.answer(), now); });
-    if (call.answered()) heard(client, call->errorCode);
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.heartbeat(request, call.callback(), now); });
+    if (call.hasResponse()) heard(client, call->errorCode);
   }
   /// Simulates a client crash, which abandons its pending requests.
   void forget(Client& client) {
@@ -128,11 +128,11 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     // A rebalance in progress is forgotten. Everything else is unchanged.
     const std::string after = durableState();
     EXPECT_TRUE(before.empty() || after == before) << before << " became " << after;
-    for (const auto& call : abandonedJoins_) EXPECT_TRUE(call.answered());
-    for (const auto& call : abandonedSyncs_) EXPECT_TRUE(call.answered());
+    for (const auto& call : abandonedJoins_) EXPECT_TRUE(call.hasResponse());
+    for (const auto& call : abandonedSyncs_) EXPECT_TRUE(call.hasResponse());
     for (const Client& client : clients_) {
-      EXPECT_TRUE(!client.joining || client.joining->answered());
-      EXPECT_TRUE(!client.syncing || client.syncing->answered());
+      EXPECT_TRUE(!client.joining || client.joining->hasResponse());
+      EXPECT_TRUE(!client.syncing || client.syncing->hasResponse());
     }
     abandonedJoins_.clear();
     abandonedSyncs_.clear();
@@ -160,45 +160,45 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
 
   void collect() {
     for (Client& client : clients_) {
-      if (client.joining && client.joining->answered()) {
-        const JoinGroupResponse answer = **client.joining;
+      if (client.joining && client.joining->hasResponse()) {
+        const JoinGroupResponse response = **client.joining;
         client.joining.reset();
-        joined(client, answer);
+        joined(client, response);
       }
-      if (client.syncing && client.syncing->answered()) {
-        const SyncGroupResponse answer = **client.syncing;
+      if (client.syncing && client.syncing->hasResponse()) {
+        const SyncGroupResponse response = **client.syncing;
         client.syncing.reset();
-        if (answer.errorCode == ErrorCode::None) {
+        if (response.errorCode == ErrorCode::None) {
           client.assigned = true;
-          const std::string given(answer.assignment.text());
+          const std::string given(response.assignment.text());
           EXPECT_TRUE(given.empty() || given.rfind("to ", 0) == 0U) << given;
         } else {
-          heard(client, answer.errorCode);
+          heard(client, response.errorCode);
         }
       }
     }
   }
-  void joined(Client& client, const JoinGroupResponse& answer) {
-    if (answer.errorCode == ErrorCode::MemberIdRequired) {
-      client.id = answer.memberId;
+  void joined(Client& client, const JoinGroupResponse& response) {
+    if (response.errorCode == ErrorCode::MemberIdRequired) {
+      client.id = response.memberId;
       return;
     }
-    if (answer.errorCode != ErrorCode::None) return heard(client, answer.errorCode);
-    client.id = answer.memberId;
-    client.generation = answer.generationId;
+    if (response.errorCode != ErrorCode::None) return heard(client, response.errorCode);
+    client.id = response.memberId;
+    client.generation = response.generationId;
     client.assigned = false;
-    client.leads = answer.leader == answer.memberId;
+    client.leads = response.leader == response.memberId;
     client.others.clear();
-    for (const auto& member : answer.members) client.others.push_back(member.memberId);
+    for (const auto& member : response.members) client.others.push_back(member.memberId);
     if (!client.leads) {
-      EXPECT_TRUE(answer.members.empty());
+      EXPECT_TRUE(response.members.empty());
       return;
     }
-    if (answer.skipAssignment) return;
+    if (response.skipAssignment) return;
     // A generation has one leader, although a static leader may rejoin with a new member id.
-    const auto [it, isNew] = leaders_.try_emplace(answer.generationId, client.instance.value_or(answer.memberId));
-    EXPECT_EQ(it->second, client.instance.value_or(answer.memberId))
-        << "two leaders in generation " << answer.generationId;
+    const auto [it, isNew] = leaders_.try_emplace(response.generationId, client.instance.value_or(response.memberId));
+    EXPECT_EQ(it->second, client.instance.value_or(response.memberId))
+        << "two leaders in generation " << response.generationId;
   }
   void heard(Client& client, ErrorCode error) {
     if (error == ErrorCode::None) return;
@@ -269,8 +269,8 @@ TEST_P(Storm, EachGenerationHasOneLeaderAndEachRequestOneResponse) {
     advance(1s);
   }
   EXPECT_TRUE(settled()) << "the group did not settle; state " << groupStateName(state());
-  for (const auto& call : abandonedJoins_) EXPECT_TRUE(call.answered());
-  for (const auto& call : abandonedSyncs_) EXPECT_TRUE(call.answered());
+  for (const auto& call : abandonedJoins_) EXPECT_TRUE(call.hasResponse());
+  for (const auto& call : abandonedSyncs_) EXPECT_TRUE(call.hasResponse());
   if (HasFailure()) ADD_FAILURE() << "repeat with KLAMM_SEED=" << GetParam();
 }
 

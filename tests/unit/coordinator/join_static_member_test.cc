@@ -16,7 +16,7 @@ class StaticMember : public GroupFixture {
 
 TEST_F(StaticMember, JoinsImmediatelyWithAMemberIdDerivedFromItsInstanceId) {
   const auto joined = join({.instance = "i"});
-  ASSERT_TRUE(joined.answered());
+  ASSERT_TRUE(joined.hasResponse());
   EXPECT_EQ(joined->errorCode, ErrorCode::None);
   EXPECT_EQ(joined->memberId.rfind("i-", 0), 0U);
   EXPECT_EQ(joined->members.front().groupInstanceId, "i");
@@ -25,7 +25,7 @@ TEST_F(StaticMember, JoinsImmediatelyWithAMemberIdDerivedFromItsInstanceId) {
 TEST_F(StaticMember, RejoinsWithoutARebalanceAndSkipsTheAssignment) {
   const Joined before = stableStatic();
   const auto again = join({.instance = "i"});
-  ASSERT_TRUE(again.answered());
+  ASSERT_TRUE(again.hasResponse());
   EXPECT_EQ(again->errorCode, ErrorCode::None);
   EXPECT_NE(again->memberId, before.id);
   EXPECT_EQ(again->generationId, before.generation);
@@ -82,12 +82,12 @@ TEST_F(StaticMember, FencesItsPreviousInstance) {
 TEST_F(StaticMember, FencesThePendingJoinOfItsPreviousInstance) {
   const Joined leader = stableMember();
   const auto older = join({.instance = "i"});
-  ASSERT_FALSE(older.answered());
+  ASSERT_FALSE(older.hasResponse());
   const auto newer = join({.instance = "i"});
-  ASSERT_TRUE(older.answered());
+  ASSERT_TRUE(older.hasResponse());
   EXPECT_EQ(older->errorCode, ErrorCode::FencedInstanceId);
   const auto leaderAgain = join({.memberId = leader.id});
-  ASSERT_TRUE(newer.answered());
+  ASSERT_TRUE(newer.hasResponse());
   EXPECT_EQ(newer->errorCode, ErrorCode::None);
 }
 
@@ -96,18 +96,18 @@ TEST_F(StaticMember, FencesThePendingSyncOfItsPreviousInstanceAndRestartsTheReba
   const auto older = join({.instance = "i"});
   const auto leaderAgain = join({.memberId = leader.id});
   const auto parked = sync(older->memberId, 2);
-  ASSERT_FALSE(parked.answered());
+  ASSERT_FALSE(parked.hasResponse());
   const auto newer = join({.instance = "i"});
-  ASSERT_TRUE(parked.answered());
+  ASSERT_TRUE(parked.hasResponse());
   EXPECT_EQ(parked->errorCode, ErrorCode::FencedInstanceId);
-  EXPECT_FALSE(newer.answered());
+  EXPECT_FALSE(newer.hasResponse());
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
 }
 
 TEST_F(StaticMember, TriggersARebalanceIfRejoiningChangesTheProtocol) {
   const Joined before = stableMember({.instance = "i", .protocols = {{"a", ""}, {"b", ""}}});
   const auto again = join({.instance = "i", .protocols = {{"b", ""}, {"a", ""}}});
-  ASSERT_TRUE(again.answered());
+  ASSERT_TRUE(again.hasResponse());
   EXPECT_EQ(again->generationId, before.generation + 1);
   EXPECT_EQ(again->protocolName, "b");
   EXPECT_FALSE(again->skipAssignment);
@@ -137,9 +137,9 @@ TEST_F(StaticMember, CanBeRemovedByInstanceIdAlone) {
 TEST_F(StaticMember, IsKeptThroughARebalanceThatItMisses) {
   const Joined member = stableStatic(60'000);
   const auto other = joinTwice({.session = 60'000, .rebalance = 20'000});
-  ASSERT_FALSE(other.answered());
+  ASSERT_FALSE(other.hasResponse());
   advance(60s);  // the rebalance timeout and the member's session both expire
-  ASSERT_TRUE(other.answered());
+  ASSERT_TRUE(other.hasResponse());
   EXPECT_EQ(other->errorCode, ErrorCode::None);
 }
 
@@ -147,7 +147,7 @@ TEST_F(StaticMember, AnAllStaticGroupKeepsMembersThatDoNotRejoin) {
   const Joined first = stableMember({.instance = "a", .session = 600'000, .rebalance = 5'000});
   const auto second = join({.instance = "b", .session = 600'000, .rebalance = 5'000});
   advance(5s);  // "a" did not rejoin but is kept, so the new generation has both members
-  ASSERT_TRUE(second.answered());
+  ASSERT_TRUE(second.hasResponse());
   EXPECT_EQ(second->members.size(), 2U);
   EXPECT_EQ(second->leader, second->memberId);
   EXPECT_EQ(heartbeat(first.id, 2, "a"), ErrorCode::None);

@@ -12,14 +12,14 @@ class Join : public GroupFixture {};
 
 TEST_F(Join, AssignsAMemberIdFirstAndAdmitsTheMemberOnItsSecondJoin) {
   const auto first = join({});
-  ASSERT_TRUE(first.answered());
+  ASSERT_TRUE(first.hasResponse());
   EXPECT_EQ(first->errorCode, ErrorCode::MemberIdRequired);
   EXPECT_EQ(first->memberId.rfind("client-", 0), 0U);
   EXPECT_EQ(first->memberId.size(), std::string("client-").size() + 36);
   EXPECT_EQ(state(), GroupState::Empty);
 
   const auto second = join({.memberId = first->memberId});
-  ASSERT_TRUE(second.answered());
+  ASSERT_TRUE(second.hasResponse());
   EXPECT_EQ(second->errorCode, ErrorCode::None);
   EXPECT_EQ(second->generationId, 1);
   EXPECT_EQ(second->leader, first->memberId);
@@ -32,7 +32,7 @@ TEST_F(Join, AssignsAMemberIdFirstAndAdmitsTheMemberOnItsSecondJoin) {
 
 TEST_F(Join, AdmitsAnOldClientOnItsFirstJoin) {
   const auto joined = join({.version = 3});
-  ASSERT_TRUE(joined.answered());
+  ASSERT_TRUE(joined.hasResponse());
   EXPECT_EQ(joined->errorCode, ErrorCode::None);
   EXPECT_EQ(joined->generationId, 1);
 }
@@ -59,13 +59,13 @@ TEST_F(Join, RejectsAMemberWithoutProtocolsOrType) {
 }
 
 TEST_F(Join, AGroupWithOnlyAPendingMemberKeepsItsProtocolType) {
-  ASSERT_TRUE(join({.instance = "a"}).answered());
-  ASSERT_FALSE(join({.instance = "b"}).answered()) << "should wait for the first member";
+  ASSERT_TRUE(join({.instance = "a"}).hasResponse());
+  ASSERT_FALSE(join({.instance = "b"}).hasResponse()) << "should wait for the first member";
   ASSERT_EQ(join({})->errorCode, ErrorCode::MemberIdRequired);
   for (const char* instance : {"a", "b"}) ASSERT_EQ(leave("", instance)->errorCode, ErrorCode::None);
   ASSERT_EQ(state(), GroupState::PreparingRebalance);
   EXPECT_EQ(join({.version = 3, .type = "connect"})->errorCode, ErrorCode::InconsistentGroupProtocol);
-  EXPECT_FALSE(join({.version = 3, .protocols = {{"sticky", ""}}}).answered());
+  EXPECT_FALSE(join({.version = 3, .protocols = {{"sticky", ""}}}).hasResponse());
 }
 
 TEST_F(Join, RejectsAMemberWithIncompatibleProtocols) {
@@ -88,11 +88,11 @@ TEST_F(Join, ChoosesTheProtocolThatMostMembersPrefer) {
 TEST_F(Join, WaitsForAllMembersAndSendsTheMemberListOnlyToTheLeader) {
   const Joined first = stableMember();
   const auto second = joinTwice({});
-  EXPECT_FALSE(second.answered());
+  EXPECT_FALSE(second.hasResponse());
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
   EXPECT_EQ(heartbeat(first.id, first.generation), ErrorCode::RebalanceInProgress);
   const auto again = join({.memberId = first.id});
-  ASSERT_TRUE(second.answered() && again.answered());
+  ASSERT_TRUE(second.hasResponse() && again.hasResponse());
   EXPECT_EQ(again->generationId, 2);
   EXPECT_EQ(second->generationId, 2);
   EXPECT_EQ(again->leader, first.id);
@@ -105,9 +105,9 @@ TEST_F(Join, RemovesAMemberThatDoesNotRejoinWithinTheRebalanceTimeout) {
   const Joined first = stableMember({.session = 100'000, .rebalance = 30'000});
   const auto second = joinTwice({.session = 100'000, .rebalance = 20'000});
   advance(29s);
-  EXPECT_FALSE(second.answered());
+  EXPECT_FALSE(second.hasResponse());
   advance(1s);
-  ASSERT_TRUE(second.answered());
+  ASSERT_TRUE(second.hasResponse());
   EXPECT_EQ(second->leader, second->memberId);
   EXPECT_EQ(second->members.size(), 1U);
   EXPECT_EQ(heartbeat(first.id, first.generation), ErrorCode::UnknownMemberId);
@@ -118,9 +118,9 @@ TEST_F(Join, WaitsForAPendingMemberUntilItsSessionExpires) {
   const auto pending = join({.session = 8'000});
   ASSERT_EQ(pending->errorCode, ErrorCode::MemberIdRequired);
   const auto again = join({.memberId = first.id, .session = 100'000});  // the leader forces a rebalance
-  EXPECT_FALSE(again.answered());
+  EXPECT_FALSE(again.hasResponse());
   advance(8s);
-  ASSERT_TRUE(again.answered());
+  ASSERT_TRUE(again.hasResponse());
   EXPECT_EQ(again->generationId, 2);
   EXPECT_EQ(join({.memberId = pending->memberId})->errorCode, ErrorCode::UnknownMemberId);
 }
@@ -130,7 +130,7 @@ TEST_F(Join, ARetryAfterALostResponseGetsTheSameGeneration) {
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   const auto lost = join({.memberId = second->memberId});
-  ASSERT_TRUE(lost.answered());
+  ASSERT_TRUE(lost.hasResponse());
   EXPECT_EQ(lost->generationId, 2);
   EXPECT_TRUE(lost->members.empty());
   const auto lostByLeader = join({.memberId = first.id});
@@ -141,17 +141,17 @@ TEST_F(Join, ARetryAfterALostResponseGetsTheSameGeneration) {
 TEST_F(Join, AFollowerRejoiningWithUnchangedMetadataTriggersNoRebalance) {
   const auto [leader, follower] = stablePair();
   const auto again = join({.memberId = follower.id});
-  ASSERT_TRUE(again.answered());
+  ASSERT_TRUE(again.hasResponse());
   EXPECT_EQ(again->generationId, follower.generation);
   EXPECT_EQ(state(), GroupState::Stable);
-  EXPECT_FALSE(join({.memberId = follower.id, .protocols = {{"range", "other topics"}}}).answered());
+  EXPECT_FALSE(join({.memberId = follower.id, .protocols = {{"range", "other topics"}}}).hasResponse());
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
 }
 
 TEST_F(Join, ALeaderRejoiningAStableGroupTriggersARebalance) {
   const auto [leader, follower] = stablePair();
   const auto again = join({.memberId = leader.id});
-  EXPECT_FALSE(again.answered());
+  EXPECT_FALSE(again.hasResponse());
   EXPECT_EQ(heartbeat(follower.id, follower.generation), ErrorCode::RebalanceInProgress);
 }
 
@@ -162,11 +162,11 @@ TEST_F(Join, FailsTheOlderRequestWhenAMemberJoinsTwice) {
   for (const auto& [memberId, member] : group()->members())
     if (memberId != first.id) id = memberId;
   const auto newer = join({.memberId = id});
-  ASSERT_TRUE(waiting.answered());
+  ASSERT_TRUE(waiting.hasResponse());
   EXPECT_EQ(waiting->errorCode, ErrorCode::RebalanceInProgress);
-  EXPECT_FALSE(newer.answered());
+  EXPECT_FALSE(newer.hasResponse());
   const auto leader = join({.memberId = first.id});
-  ASSERT_TRUE(newer.answered());
+  ASSERT_TRUE(newer.hasResponse());
   EXPECT_EQ(newer->errorCode, ErrorCode::None);
 }
 
@@ -186,7 +186,7 @@ TEST_F(Join, EnforcesTheMaximumSizeDuringARebalance) {
   const auto first = join({.version = 3});
   const auto second = join({.version = 3});
   const auto third = join({.version = 3});
-  ASSERT_TRUE(third.answered());
+  ASSERT_TRUE(third.hasResponse());
   EXPECT_EQ(third->errorCode, ErrorCode::GroupMaxSizeReached);
   advance(3s);
   advance(3s);
@@ -224,12 +224,12 @@ TEST_F(Join, ExtendsTheInitialRebalanceDelayWhileMembersKeepJoining) {
   advance(2s);
   const auto second = join({.version = 3, .rebalance = 7'000});
   advance(1s);  // a member joined during the delay, which extends it by 3 s
-  EXPECT_FALSE(first.answered());
+  EXPECT_FALSE(first.hasResponse());
   const auto third = join({.version = 3, .rebalance = 7'000});
   advance(3s);  // extended again, but only 1 s of the rebalance timeout is left
-  EXPECT_FALSE(first.answered());
+  EXPECT_FALSE(first.hasResponse());
   advance(1s);
-  ASSERT_TRUE(first.answered() && second.answered() && third.answered());
+  ASSERT_TRUE(first.hasResponse() && second.hasResponse() && third.hasResponse());
   EXPECT_EQ(first->generationId, 1);
   EXPECT_EQ(first->members.size(), 3U);
 }
@@ -238,9 +238,9 @@ TEST_F(Join, RemovesANewMemberWhoseJoinIsPendingForFiveMinutes) {
   const Joined first = stableMember({.session = 1'000'000, .rebalance = 1'000'000});
   const auto second = joinTwice({.session = 1'000'000, .rebalance = 1'000'000});
   advance(299s);
-  EXPECT_FALSE(second.answered());
+  EXPECT_FALSE(second.hasResponse());
   advance(1s);
-  ASSERT_TRUE(second.answered());
+  ASSERT_TRUE(second.hasResponse());
   EXPECT_EQ(second->errorCode, ErrorCode::UnknownMemberId);
   EXPECT_EQ(group()->members().size(), 1U);
 }
@@ -251,7 +251,7 @@ TEST_F(Join, APendingJoinKeepsTheSessionAlive) {
   advance(9s);
   EXPECT_EQ(heartbeat(follower.id, follower.generation), ErrorCode::RebalanceInProgress);
   advance(9s);  // the leader has sent nothing for 18 s, but its JoinGroup is still pending
-  EXPECT_FALSE(again.answered());
+  EXPECT_FALSE(again.hasResponse());
   EXPECT_EQ(group()->members().size(), 2U);
 }
 

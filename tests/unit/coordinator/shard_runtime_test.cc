@@ -14,10 +14,10 @@ class Runtime : public GroupFixture {};
 TEST_F(Runtime, ParksAResponseUntilItsRecordsAreCommitted) {
   writer_.autoCommit = false;
   const auto call = commit("", -1, 5);
-  EXPECT_FALSE(call.answered());
+  EXPECT_FALSE(call.hasResponse());
   EXPECT_EQ(runtime_->parkedCount(), 1U);
   writer_.commitAll();
-  ASSERT_TRUE(call.answered());
+  ASSERT_TRUE(call.hasResponse());
   EXPECT_EQ(outcome(call), ErrorCode::None);
 }
 
@@ -37,20 +37,20 @@ TEST_F(Runtime, ReadsSeeUncommittedWritesButRespondOnlyAfterTheCommit) {
   request.groupId = "g";
   request.topics.reset();
   Call<FetchedGroup> read;
-  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, read.answer()); });
-  EXPECT_FALSE(read.answered());
+  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, read.callback()); });
+  EXPECT_FALSE(read.hasResponse());
   writer_.commitAll();
-  ASSERT_TRUE(read.answered());
+  ASSERT_TRUE(read.hasResponse());
   EXPECT_EQ(read->topics.front().partitions.front().committedOffset, 5);
 }
 
-TEST_F(Runtime, ASyncIsAnsweredWhenTheAssignmentIsCommitted) {
+TEST_F(Runtime, ASyncCompletesWhenTheAssignmentIsCommitted) {
   const auto joined = joinTwice({});
   writer_.autoCommit = false;
   const auto synced = sync(joined->memberId, 1, {{joined->memberId, "A"}});
-  EXPECT_FALSE(synced.answered());
+  EXPECT_FALSE(synced.hasResponse());
   writer_.commitAll();
-  ASSERT_TRUE(synced.answered());
+  ASSERT_TRUE(synced.hasResponse());
   EXPECT_EQ(synced->assignment.text(), "A");
 }
 
@@ -73,7 +73,7 @@ TEST_F(Runtime, ANewGroupWhoseRecordIsRejectedIsNotCreated) {
   EXPECT_EQ(join({})->errorCode, ErrorCode::CoordinatorNotAvailable);
   EXPECT_EQ(group(), nullptr);
   const auto old = join({.version = 3});
-  ASSERT_TRUE(old.answered());
+  ASSERT_TRUE(old.hasResponse());
   EXPECT_EQ(old->errorCode, ErrorCode::CoordinatorNotAvailable);
   EXPECT_EQ(group(), nullptr);
   writer_.refuseWith.reset();
@@ -84,10 +84,10 @@ TEST_F(Runtime, AWriteThatTimesOutReturnsAnErrorButIsNotRolledBack) {
   writer_.autoCommit = false;
   const auto call = commit("", -1, 5);
   advance(4'999ms);
-  EXPECT_FALSE(call.answered());
+  EXPECT_FALSE(call.hasResponse());
   EXPECT_EQ(runtime_->nextDeadline(), clock_.now() + 1ms);
   advance(1ms);
-  ASSERT_TRUE(call.answered());
+  ASSERT_TRUE(call.hasResponse());
   EXPECT_EQ(outcome(call), ErrorCode::CoordinatorNotAvailable);
   EXPECT_EQ(runtime_->state(), ShardRuntime<GroupShard>::State::Active);
   writer_.commitAll();
@@ -100,7 +100,7 @@ TEST_F(Runtime, FailsPendingRequestsAndUnloadsWhenTheLogIsLost) {
   writer_.autoCommit = false;
   const auto parked = commit(member.id, member.generation, 5);
   writer_.lose(kPartition);
-  ASSERT_TRUE(parked.answered() && waiting.answered());
+  ASSERT_TRUE(parked.hasResponse() && waiting.hasResponse());
   EXPECT_EQ(outcome(parked), ErrorCode::NotCoordinator);
   EXPECT_EQ(waiting->errorCode, ErrorCode::NotCoordinator);
   EXPECT_EQ(runtime_->availability(), ErrorCode::NotCoordinator);
@@ -111,14 +111,14 @@ TEST_F(Runtime, IgnoresCommitsAfterResignationOrDestruction) {
   writer_.autoCommit = false;
   const auto call = commit("", -1, 5);
   runtime_->resign();
-  ASSERT_TRUE(call.answered());
+  ASSERT_TRUE(call.hasResponse());
   EXPECT_EQ(outcome(call), ErrorCode::NotCoordinator);
   writer_.commitAll();
   start();
   const auto next = commit("", -1, 6);
   runtime_.reset();
   writer_.commitAll();
-  EXPECT_FALSE(next.answered());
+  EXPECT_FALSE(next.hasResponse());
 }
 
 TEST_F(Runtime, IsNotAvailableWhileItLoads) {
@@ -145,10 +145,10 @@ TEST_F(Runtime, ResponsesWaitUntilLoadedRecordsAreCommitted) {
   request.groupId = "g";
   request.topics.reset();
   Call<FetchedGroup> read;
-  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, read.answer()); });
-  EXPECT_FALSE(read.answered());
+  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, read.callback()); });
+  EXPECT_FALSE(read.hasResponse());
   writer_.commitAll();
-  EXPECT_TRUE(read.answered());
+  EXPECT_TRUE(read.hasResponse());
 }
 
 TEST_F(Runtime, MembersContinueAfterARestart) {
@@ -178,7 +178,7 @@ TEST_F(Runtime, ARestartDuringARebalanceRestoresThePreviousGeneration) {
   const Joined member = stableMember();
   const auto other = joinTwice({});
   restart();
-  ASSERT_TRUE(other.answered());
+  ASSERT_TRUE(other.hasResponse());
   EXPECT_EQ(other->errorCode, ErrorCode::NotCoordinator);
   EXPECT_EQ(state(), GroupState::Stable);
   EXPECT_EQ(heartbeat(member.id, member.generation), ErrorCode::None);
@@ -191,7 +191,7 @@ TEST_F(Runtime, AnOversizedGroupIsRebalancedAfterLoading) {
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
   const auto first = join({.memberId = leader.id});
   EXPECT_EQ(join({.memberId = follower.id})->errorCode, ErrorCode::GroupMaxSizeReached);
-  ASSERT_TRUE(first.answered());
+  ASSERT_TRUE(first.hasResponse());
   EXPECT_EQ(first->members.size(), 1U);
 }
 

@@ -24,26 +24,26 @@ class TransactionShardTest : public ::testing::Test {
     clock_.advance(by);
     runtime_.runTimers();
   }
-  Call<TransactionResult> ask(const auto& handler) {
+  Call<TransactionResult> send(const auto& handler) {
     Call<TransactionResult> call;
     runtime_.run([&](TransactionShard& shard, Moment now) {
       TransactionShard::Step step;
-      step.reply(call.answer(), handler(shard, now, step));
+      step.reply(call.callback(), handler(shard, now, step));
       return step;
     });
     return call;
   }
   Call<TransactionResult> init(ProducerIdentity producer = {}) {
-    return ask(
+    return send(
         [&](auto& shard, Moment now, auto& step) { return shard.initProducer({"t", producer}, 60'000, now, step); });
   }
   Call<TransactionResult> add(ProducerIdentity producer, std::int32_t partition = 0) {
-    return ask([&](auto& shard, Moment now, auto& step) {
+    return send([&](auto& shard, Moment now, auto& step) {
       return shard.addPartitions({"t", producer, isV2_}, PartitionSet{TopicPartition{"orders", partition}}, now, step);
     });
   }
   Call<TransactionResult> end(ProducerIdentity producer, bool isCommit) {
-    return ask([&](auto& shard, Moment now, auto& step) {
+    return send([&](auto& shard, Moment now, auto& step) {
       return shard.endTransaction({"t", producer, isV2_}, isCommit, now, step);
     });
   }

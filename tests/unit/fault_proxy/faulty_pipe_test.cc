@@ -125,7 +125,7 @@ TEST(FaultyPipe, TheSeedChoosesTheFaultRegardlessOfChunking) {
   }
 }
 
-TEST(FaultyPipe, HitsAboutTheFractionOfFramesThatIsAskedFor) {
+TEST(FaultyPipe, HitsAboutTheRequestedFractionOfFrames) {
   std::size_t passed = 0;
   for (std::uint64_t seed = 0; seed < 400; ++seed) {
     FaultyPipe pipe({.reset = 0.1}, seed);

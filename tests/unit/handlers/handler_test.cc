@@ -13,7 +13,7 @@ namespace {
 class NotedTarget final : public server::ResponseTarget {
  public:
   void answer(protocol::ConstMessage, std::int16_t version) override {
-    ++answers_;
+    ++responses_;
     version_ = version;
   }
   void answerNothing() override { ++nothings_; }
@@ -21,7 +21,7 @@ class NotedTarget final : public server::ResponseTarget {
     ++closes_;
     reason_ = std::move(reason);
   }
-  int answers_ = 0, nothings_ = 0, closes_ = 0;
+  int responses_ = 0, nothings_ = 0, closes_ = 0;
   std::int16_t version_ = -1;
   Error reason_;
 };
@@ -71,7 +71,7 @@ class HandlerTest : public testing::Test {
 TEST_F(HandlerTest, DecodesAndRespondsInTheRequestsVersion) {
   ASSERT_TRUE(run<AtOnce>(body()));
   EXPECT_EQ(AtOnce::last, ErrorCode::None);
-  EXPECT_EQ(target_->answers_, 1);
+  EXPECT_EQ(target_->responses_, 1);
   EXPECT_EQ(target_->version_, 3);
   EXPECT_EQ(target_->closes_, 0);
 }
@@ -83,17 +83,17 @@ TEST_F(HandlerTest, RejectsEveryTruncatedBodyWithoutCallingTheHandler) {
     const Status status = run<AtOnce>(whole.slice(0, length));
     ASSERT_FALSE(status) << length;
     EXPECT_NE(status.error().context().find("Heartbeat"), std::string::npos) << status.error().context();
-    EXPECT_EQ(target_->answers_, 0);
+    EXPECT_EQ(target_->responses_, 0);
   }
 }
 
 TEST_F(HandlerTest, KeepsAParkedReplyUntilItIsUsed) {
   ASSERT_TRUE(run<Later>(body()));
-  EXPECT_EQ(target_->answers_ + target_->closes_, 0);
+  EXPECT_EQ(target_->responses_ + target_->closes_, 0);
   Later::parked.front()({});
   EXPECT_FALSE(Later::parked.front().pending());
   Later::parked.clear();
-  EXPECT_EQ(target_->answers_, 1);
+  EXPECT_EQ(target_->responses_, 1);
   EXPECT_EQ(target_->closes_, 0);
 }
 

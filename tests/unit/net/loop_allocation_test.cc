@@ -131,7 +131,7 @@ TEST(ConnectionAllocations, FailureNeverLeavesCallerWaiting) {
     };
     failAllocations(good);
     const bool begun = attempt([&] {
-      const auto connection = transport->connect(at, {}, loop.now() + kPatience, handler);
+      const auto connection = transport->connect(at, {}, loop.now() + kTestTimeout, handler);
       (void)connection->send(Parts(framed("hello")));
     });
     while (begun && !attempt([&] { loop.run(); })) {

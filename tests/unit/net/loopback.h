@@ -16,7 +16,7 @@
 
 namespace klamm::net {
 
-inline constexpr auto kPatience = std::chrono::seconds(20);  ///< only a failing test waits this long
+inline constexpr auto kTestTimeout = std::chrono::seconds(20);  ///< only a failing test waits this long
 
 inline Buffer framed(std::string_view body) {
   std::vector<std::byte> bytes(4);
@@ -60,19 +60,19 @@ class Recorder : public ConnectionHandler {
 
   bool waitOpen() {
     MutexLock lock(mutex_);
-    return changed_.waitUntil(mutex_, systemClock().now() + kPatience, [this] { return opened_; });
+    return changed_.waitUntil(mutex_, systemClock().now() + kTestTimeout, [this] { return opened_; });
   }
   bool waitFrames(std::size_t count) {
     MutexLock lock(mutex_);
-    return changed_.waitUntil(mutex_, systemClock().now() + kPatience, [&] { return frames_.size() >= count; });
+    return changed_.waitUntil(mutex_, systemClock().now() + kTestTimeout, [&] { return frames_.size() >= count; });
   }
   bool waitDrained() {
     MutexLock lock(mutex_);
-    return changed_.waitUntil(mutex_, systemClock().now() + kPatience, [this] { return drained_ > 0; });
+    return changed_.waitUntil(mutex_, systemClock().now() + kTestTimeout, [this] { return drained_ > 0; });
   }
   Error waitClosed() {
     MutexLock lock(mutex_);
-    if (!changed_.waitUntil(mutex_, systemClock().now() + kPatience, [this] { return closed_ > 0; })) return Error();
+    if (!changed_.waitUntil(mutex_, systemClock().now() + kTestTimeout, [this] { return closed_ > 0; })) return Error();
     EXPECT_EQ(closed_, 1);
     return reason_;
   }
@@ -144,7 +144,7 @@ class Loopback {
     });
   }
   std::shared_ptr<Connection> connect(const Endpoint& to, std::shared_ptr<ConnectionHandler> handler,
-                                      ConnectionOptions options = {}, Duration timeout = kPatience) {
+                                      ConnectionOptions options = {}, Duration timeout = kTestTimeout) {
     return transport->connect(to, options, loop->now() + timeout, std::move(handler));
   }
 

@@ -240,11 +240,11 @@ TEST(Connection, ResolveErrorNamesTheHost) {
 
 TEST(Connection, HungLookupDelaysNeitherTimeoutNorShutdown) {
   std::promise<void> never;
-  const std::shared_future<void> answer = never.get_future().share();
+  const std::shared_future<void> response = never.get_future().share();
   std::promise<void> over;
   {
-    Loopback net([answer, &over](const std::string&, std::uint16_t) -> Result<std::vector<SocketAddress>> {
-      answer.wait();
+    Loopback net([response, &over](const std::string&, std::uint16_t) -> Result<std::vector<SocketAddress>> {
+      response.wait();
       over.set_value();
       return fail(ErrorCode::ResolveFailed, "too late");
     });
@@ -256,7 +256,7 @@ TEST(Connection, HungLookupDelaysNeitherTimeoutNorShutdown) {
     net.stop();
   }
   never.set_value();
-  EXPECT_EQ(over.get_future().wait_for(kPatience), std::future_status::ready);
+  EXPECT_EQ(over.get_future().wait_for(kTestTimeout), std::future_status::ready);
 }
 
 TEST(Connection, ClosesWithErrorOnInvalidFrameLength) {
@@ -394,7 +394,7 @@ TEST(Connection, DeliversEverythingToSlowReaderBeforeClosing) {
     ASSERT_TRUE(connection->send(Parts(framed(body))));
   }
   EXPECT_GT(connection->queuedBytes(), 0U);
-  connection->closeWhenSent(Error(ErrorCode::Closed), systemClock().now() + kPatience);
+  connection->closeWhenSent(Error(ErrorCode::Closed), systemClock().now() + kTestTimeout);
   EXPECT_FALSE(connection->send(Parts(framed("too late"))));
   EXPECT_TRUE(readToEnd(peer) == expected);
   EXPECT_EQ(server->waitClosed().code(), ErrorCode::Closed);

@@ -102,7 +102,7 @@ TEST_F(TlsConnection, SendsQueuedDataBeforeClosing) {
   const auto connection = connect(serve());
   const std::string large(3'000'000, 'q');
   ASSERT_TRUE(connection->send(Parts(framed(large))));
-  connection->closeWhenSent(Error(ErrorCode::Closed, "done"), net_.loop->now() + kPatience);
+  connection->closeWhenSent(Error(ErrorCode::Closed, "done"), net_.loop->now() + kTestTimeout);
   ASSERT_TRUE(server_->waitFrames(1));
   EXPECT_TRUE(server_->frames()[0] == large);
   EXPECT_EQ(client_->waitClosed().context(), "done");
@@ -262,7 +262,7 @@ TEST_F(TlsConnection, SendsBufferedCiphertextBeforeClosing) {
   const std::string large(10'000, 'e');
   std::size_t sent = 1;  // the first frames may fit in the window advertised before the buffer shrank
   for (; connection->queuedBytes() == 0; ++sent) ASSERT_TRUE(connection->send(Parts(framed(large))));
-  connection->closeWhenSent(Error(ErrorCode::Closed, "done"), net_.loop->now() + kPatience);
+  connection->closeWhenSent(Error(ErrorCode::Closed, "done"), net_.loop->now() + kTestTimeout);
   for (std::size_t count = 2; count <= sent; ++count) {
     net_.run([this] {
       net_.accepted.front()->resumeReading();
@@ -276,15 +276,15 @@ TEST_F(TlsConnection, SendsBufferedCiphertextBeforeClosing) {
 
 TEST_F(TlsConnection, HandshakeTimesOutAtDeadline) {
   const auto silent = klamm::test::Socket::listen();
-  const auto connection =
-      net_.connect({"127.0.0.1", silent.port()}, client_, options(clientSettings(), TlsRole::Client), Millis(50 * kSlowdown));
+  const auto connection = net_.connect({"127.0.0.1", silent.port()}, client_,
+                                       options(clientSettings(), TlsRole::Client), Millis(50 * kSlowdown));
   const Error client = client_->waitClosed();
   EXPECT_EQ(client.code(), ErrorCode::RequestTimedOut);
   EXPECT_TRUE(has(client, "timed out waiting for the peer")) << client.message();
 
-  ConnectionOptions impatient = options(serverSettings(certificates().server), TlsRole::Server);
-  impatient.tlsHandshakeTimeout = std::chrono::milliseconds(50);
-  const Endpoint to = net_.listen([this] { return server_; }, impatient);
+  ConnectionOptions shortHandshake = options(serverSettings(certificates().server), TlsRole::Server);
+  shortHandshake.tlsHandshakeTimeout = std::chrono::milliseconds(50);
+  const Endpoint to = net_.listen([this] { return server_; }, shortHandshake);
   const auto mute = std::make_shared<Recorder>();
   const auto plain = net_.connect(to, mute);
   EXPECT_EQ(server_->waitClosed().code(), ErrorCode::RequestTimedOut);

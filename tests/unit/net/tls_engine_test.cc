@@ -225,7 +225,7 @@ TEST(TlsEngine, DistinguishesCloseNotifyFromTruncation) {
 /// Java treats an orderly close during the handshake as a broken connection and retries. TlsFailed would stop a
 /// producer permanently.
 TEST(TlsEngine, TreatsCloseNotifyDuringHandshakeAsNetworkError) {
-  const auto answeredBy = [](std::string_view bytes) {
+  const auto resultOf = [](std::string_view bytes) {
     TlsPair pair(clientSettings(), serverSettings(certificates().server));
     EXPECT_TRUE(pair.client->handshake());
     const Status status = pair.client->received(asBytes(bytes));
@@ -233,13 +233,13 @@ TEST(TlsEngine, TreatsCloseNotifyDuringHandshakeAsNetworkError) {
     return status ? Error() : status.error();
   };
   // | alert | 3 3 | length 2 | level, description |
-  const Error goodbye = answeredBy(std::string_view("\x15\x03\x03\x00\x02\x01\x00", 7));
+  const Error goodbye = resultOf(std::string_view("\x15\x03\x03\x00\x02\x01\x00", 7));
   EXPECT_EQ(goodbye.code(), ErrorCode::NetworkException) << goodbye.message();
   EXPECT_TRUE(has(goodbye, "the broker closed the connection during the TLS handshake")) << goodbye.message();
-  const Error internal = answeredBy(std::string_view("\x15\x03\x03\x00\x02\x02\x50", 7));
+  const Error internal = resultOf(std::string_view("\x15\x03\x03\x00\x02\x02\x50", 7));
   EXPECT_EQ(internal.code(), ErrorCode::NetworkException) << internal.message();
   EXPECT_TRUE(has(internal, "internal error")) << internal.message();
-  const Error refused = answeredBy(std::string_view("\x15\x03\x03\x00\x02\x02\x28", 7));
+  const Error refused = resultOf(std::string_view("\x15\x03\x03\x00\x02\x02\x28", 7));
   EXPECT_EQ(refused.code(), ErrorCode::TlsFailed) << refused.message();
 }
 

@@ -42,7 +42,7 @@ class OddClient {
     }
     (void)BIO_reset(out_);
   }
-  void takeAnswer() {
+  void takeResponse() {
     std::array<std::byte, 32 * 1024> bytes;
     const ssize_t count = ::recv(sockets_[0], bytes.data(), bytes.size(), MSG_DONTWAIT);
     if (count > 0) BIO_write(in_, bytes.data(), static_cast<int>(count));
@@ -68,7 +68,7 @@ class TlsStreamTest : public testing::Test {
       client.continueHandshake();
       ASSERT_TRUE(stream_->read(client.serverSocket(), reader_));
       ASSERT_TRUE(stream_->write(client.serverSocket(), queue_, 1 << 20, true));
-      client.takeAnswer();
+      client.takeResponse();
     }
     ASSERT_TRUE(stream_->engine().established());
   }

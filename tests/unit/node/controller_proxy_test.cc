@@ -63,7 +63,7 @@ class ControllerProxyTest : public ::testing::Test {
     config.value = "1000";
     proxy_->incrementalAlterConfigs(std::move(request),
                                     [this](const protocol::IncrementalAlterConfigsResponse& response) {
-                                      answer_ = response.responses.at(0).errorCode;
+                                      result_ = response.responses.at(0).errorCode;
                                     });
   }
   void loseLeadership() {
@@ -85,19 +85,19 @@ class ControllerProxyTest : public ::testing::Test {
   std::unique_ptr<controller::QuorumController> controller_;
   std::unique_ptr<ControllerChannel> channel_;
   std::unique_ptr<ControllerProxy> proxy_;
-  std::optional<ErrorCode> answer_;
+  std::optional<ErrorCode> result_;
 };
 
 TEST_F(ControllerProxyTest, RetriesAnUncommittedRequestOnTheNextController) {
   alterDefaults();
-  EXPECT_EQ(answer_, std::nullopt);
+  EXPECT_EQ(result_, std::nullopt);
   loseLeadership();
   loop_.advance(50ms);
-  EXPECT_EQ(answer_, std::nullopt) << "the client should not see the controller change";
+  EXPECT_EQ(result_, std::nullopt) << "the client should not see the controller change";
   ASSERT_FALSE(transport_.connections.empty());
   EXPECT_EQ(transport_.last().to.port, 2);
   loop_.advance(40s);
-  EXPECT_EQ(answer_, ErrorCode::RequestTimedOut);
+  EXPECT_EQ(result_, ErrorCode::RequestTimedOut);
 }
 
 TEST_F(ControllerProxyTest, ForwardsCreateTopicsEvenWithAZeroTimeout) {
@@ -106,10 +106,10 @@ TEST_F(ControllerProxyTest, ForwardsCreateTopicsEvenWithAZeroTimeout) {
   request.topics.emplace_back().name = "orders";
   request.timeoutMs = 0;
   proxy_->createTopics(std::move(request), [this](const protocol::CreateTopicsResponse& response) {
-    answer_ = response.topics.at(0).errorCode;
+    result_ = response.topics.at(0).errorCode;
   });
   loop_.runPosted();
-  EXPECT_EQ(answer_, std::nullopt);
+  EXPECT_EQ(result_, std::nullopt);
   ASSERT_FALSE(transport_.connections.empty());
   EXPECT_EQ(transport_.last().to.port, 2);
 }

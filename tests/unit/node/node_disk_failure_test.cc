@@ -37,15 +37,15 @@ void createOnAFullDisk(Running& node, MemoryDisk& disk, std::int32_t partitions,
   request.topics[0].numPartitions = partitions;
   request.topics[0].replicationFactor = 1;
   request.timeoutMs = 600'000;
-  std::optional<ErrorCode> answer;
+  std::optional<ErrorCode> result;
   node.node->context().controller.createTopics(
-      std::move(request), [&](protocol::CreateTopicsResponse response) { answer = response.topics[0].errorCode; });
+      std::move(request), [&](protocol::CreateTopicsResponse response) { result = response.topics[0].errorCode; });
   while (disk.bytes("/data/__cluster_metadata-0/00000000000000000000.log").size() == before) node.loop.runRound();
   disk.setSpace(0);
-  for (int i = 0; i < rounds && !answer; ++i) node.loop.runRound();
+  for (int i = 0; i < rounds && !result; ++i) node.loop.runRound();
   disk.setSpace(std::nullopt);
-  while (!answer) node.loop.runRound();
-  EXPECT_EQ(answer, ErrorCode::None);
+  while (!result) node.loop.runRound();
+  EXPECT_EQ(result, ErrorCode::None);
 }
 
 int countOffline(Running& node, std::int32_t partitions) {

@@ -52,12 +52,12 @@ class LargeRequests : public NodeRequests {
     create.topics.push_back({.name = name, .numPartitions = partitions, .replicationFactor = 1});
     remove.timeoutMs = create.timeoutMs = 60'000;
     const auto removed = serve(remove, 6);
-    while (removed->answers == 0 && loop_.runOne()) {
+    while (removed->responses == 0 && loop_.runOne()) {
     }
     const auto created = serve(create, 7);
-    while (created->answers == 0 && loop_.runOne()) {
+    while (created->responses == 0 && loop_.runOne()) {
     }
-    ASSERT_EQ(created->answers, 1);
+    ASSERT_EQ(created->responses, 1);
     ASSERT_EQ(created->response.topics.at(0).errorCode, ErrorCode::None);
   }
 
@@ -67,13 +67,13 @@ class LargeRequests : public NodeRequests {
     SCOPED_TRACE(Request::kInfo.name);
     loop_.setTick(std::chrono::microseconds(100));
     const auto kept = serve(request, version);
-    EXPECT_EQ(kept->answers, 0) << "the request should yield to others before it completes";
+    EXPECT_EQ(kept->responses, 0) << "the request should yield to others before it completes";
     int rounds = 0;
-    while (kept->answers == 0 && loop_.runOne()) ++rounds;
+    while (kept->responses == 0 && loop_.runOne()) ++rounds;
     loop_.runPosted();
     loop_.setTick({});
     EXPECT_GE(rounds, 5);
-    EXPECT_EQ(kept->answers, 1) << kept->closed.message();
+    EXPECT_EQ(kept->responses, 1) << kept->closed.message();
     return kept->response;
   }
 };
@@ -224,10 +224,10 @@ TEST_F(LargeRequests, ATopicMayBeDeletedDuringAnOffsetCommit) {
   loop_.setTick(std::chrono::microseconds(100));
   const auto kept = serve(commit, 7);
   recreate("t", 1);
-  ASSERT_EQ(kept->answers, 0);
+  ASSERT_EQ(kept->responses, 0);
   EXPECT_FALSE(topic.expired()) << "the request is still iterating over the topic's partitions";
   loop_.runPosted();
-  ASSERT_EQ(kept->answers, 1);
+  ASSERT_EQ(kept->responses, 1);
   ASSERT_EQ(kept->response.topics.at(0).partitions.size(), 4'000U);
   for (const auto& partition : kept->response.topics[0].partitions) ASSERT_EQ(partition.errorCode, ErrorCode::None);
 }
@@ -245,9 +245,9 @@ TEST_F(LargeRequests, RecordsForADeletedTopicAreNotAppendedToTheRecreatedTopic) 
   loop_.setTick(std::chrono::microseconds(100));
   const auto kept = serve(produce, 13);
   recreate("t", 1);
-  ASSERT_EQ(kept->answers, 0);
+  ASSERT_EQ(kept->responses, 0);
   loop_.runPosted();
-  ASSERT_EQ(kept->answers, 1);
+  ASSERT_EQ(kept->responses, 1);
   const auto& partitions = kept->response.responses.at(0).partitionResponses;
   EXPECT_EQ(partitions.front().errorCode, ErrorCode::None);
   EXPECT_EQ(partitions.back().errorCode, ErrorCode::UnknownTopicId);
@@ -262,7 +262,7 @@ TEST_F(LargeRequests, DuplicateEntriesAreReportedOnce) {
   commit.groupId = "g";
   commit.topics.emplace_back().name = "t";
   commit.topics[0].partitions.emplace_back().committedMetadata = std::string(4'000, 'm');
-  ASSERT_EQ(answerTo(commit, 7).topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
+  ASSERT_EQ(responseTo(commit, 7).topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
 
   protocol::MetadataRequest metadata;
   metadata.topics.emplace();
@@ -281,10 +281,10 @@ TEST_F(LargeRequests, DuplicateEntriesAreReportedOnce) {
       group.topics->back().partitionIndexes = {0, 0, 0};
     }
   }
-  EXPECT_EQ(answerTo(metadata, 9).topics.size(), 1U);
-  EXPECT_EQ(answerTo(configs, 4).results.size(), 1U);
-  EXPECT_EQ(answerTo(groups, 5).groups.size(), 1U);
-  const auto fetched = answerTo(offsets, 8);
+  EXPECT_EQ(responseTo(metadata, 9).topics.size(), 1U);
+  EXPECT_EQ(responseTo(configs, 4).results.size(), 1U);
+  EXPECT_EQ(responseTo(groups, 5).groups.size(), 1U);
+  const auto fetched = responseTo(offsets, 8);
   ASSERT_EQ(fetched.groups.size(), 1U);
   std::size_t reported = 0;
   for (const auto& topic : fetched.groups[0].topics) reported += topic.partitions.size();
@@ -297,7 +297,7 @@ TEST_F(LargeRequests, ACursorPastTheLastPartitionEndsPagination) {
   request.topics.emplace_back().name = "t";
   request.responsePartitionLimit = 2000;
   request.cursor = {.topicName = "t", .partitionIndex = INT32_MAX};
-  const auto response = answerTo(request, 0);
+  const auto response = responseTo(request, 0);
   EXPECT_FALSE(response.nextCursor) << "returning a cursor would make the client repeat the same page";
 }
 
@@ -313,7 +313,7 @@ TEST_F(LargeRequests, PagesOfAnySizeListEveryPartitionOnce) {
       request.responsePartitionLimit = limit;
       std::string reported;
       for (int pages = 0; pages < 10; ++pages) {
-        const auto response = answerTo(request, 0);
+        const auto response = responseTo(request, 0);
         for (const auto& topic : response.topics)
           for (const auto& partition : topic.partitions)
             reported += topic.name.value() + std::to_string(partition.partitionIndex) + " ";
@@ -332,7 +332,7 @@ TEST_F(LargeRequests, MetadataListsEveryPartitionOfALargeTopic) {
     createTopic(name, partitions);
     protocol::MetadataRequest metadata;
     metadata.topics.emplace().emplace_back().name = name;
-    EXPECT_EQ(answerTo(metadata, 9).topics.at(0).partitions.size(), static_cast<std::size_t>(partitions));
+    EXPECT_EQ(responseTo(metadata, 9).topics.at(0).partitions.size(), static_cast<std::size_t>(partitions));
   }
 }
 
@@ -345,7 +345,7 @@ TEST_F(LargeRequests, AutoCreationHasTheSamePartitionLimitAsCreateTopics) {
   protocol::MetadataRequest metadata;
   metadata.topics.emplace();
   for (int i = 0; i < 3; ++i) metadata.topics->emplace_back().name = nameOf(i);
-  const auto response = answerTo(metadata, 9);
+  const auto response = responseTo(metadata, 9);
   EXPECT_EQ(response.topics.at(0).errorCode, ErrorCode::None);
   EXPECT_EQ(response.topics.at(1).errorCode, ErrorCode::UnknownTopicOrPartition);
   EXPECT_EQ(node_->context().image->topics().size(), 1U);
@@ -361,10 +361,10 @@ TEST_F(LargeRequests, ALongPollCompletesWhenItsClientHalfCloses) {
   fetch.topics[0].partitions.emplace_back().partitionMaxBytes = 1000;
   const auto kept = serve(fetch, 11);
   loop_.runPosted();
-  EXPECT_EQ(kept->answers, 0);
+  EXPECT_EQ(kept->responses, 0);
   ASSERT_TRUE(kept->ended);
   kept->ended();
-  EXPECT_EQ(kept->answers, 1) << "a client that has only stopped sending should still get its response";
+  EXPECT_EQ(kept->responses, 1) << "a client that has only stopped sending should still get its response";
 }
 
 TEST_F(LargeRequests, ALeaderHintNamesTheAddressThatTheClientConnectedTo) {
@@ -377,7 +377,7 @@ TEST_F(LargeRequests, ALeaderHintNamesTheAddressThatTheClientConnectedTo) {
   fetch.maxBytes = 1000;
   fetch.topics.emplace_back().topicId = node_->context().image->topic("t")->id;
   fetch.topics[0].partitions.emplace_back().currentLeaderEpoch = 0;
-  const auto response = answerTo(fetch, 16);
+  const auto response = responseTo(fetch, 16);
   ASSERT_EQ(response.responses.at(0).partitions.at(0).errorCode, ErrorCode::FencedLeaderEpoch);
   ASSERT_EQ(response.nodeEndpoints.size(), 1U);
   EXPECT_EQ(response.nodeEndpoints[0].host, "10.0.0.7") << "no advertised address is configured";
@@ -393,12 +393,12 @@ TEST_F(LargeRequests, ASessionThatContinuesInAnOlderVersionGetsNoDivergingEpoch)
   partition.lastFetchedEpoch = 0;
   partition.partitionMaxBytes = fetch.maxBytes = 1000;
   fetch.sessionEpoch = 0;
-  const auto first = answerTo(fetch, 12);
+  const auto first = responseTo(fetch, 12);
   EXPECT_EQ(first.responses.at(0).partitions.at(0).divergingEpoch.endOffset, 0);
   fetch.sessionId = first.sessionId;
   fetch.sessionEpoch = 1;
   fetch.topics.clear();
-  const auto next = answerTo(fetch, 11);
+  const auto next = responseTo(fetch, 11);
   EXPECT_EQ(next.responses.at(0).partitions.at(0).errorCode, ErrorCode::OffsetOutOfRange);
   EXPECT_TRUE(protocol::encodeToBuffer(next, 11)) << "the response must encode, or the connection would be closed";
 }

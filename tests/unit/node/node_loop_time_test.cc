@@ -12,9 +12,9 @@
 #include "node/node.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/decode_limits.h"
+#include "support/fixtures/random_message.h"
 #include "support/memory_disk.h"
 #include "support/virtual_loop.h"
-#include "support/fixtures/random_message.h"
 
 namespace klamm::broker {
 namespace {
@@ -136,16 +136,16 @@ class Crowd final : public protocol::Visitor {
   std::string path_;
 };
 
-class Answered final : public server::ResponseTarget {
+class ResponseCounter final : public server::ResponseTarget {
  public:
   void answer(protocol::ConstMessage body, std::int16_t version) override {
     bytes = protocol::test::encodeAny(body, version)->size();
-    ++answers;
+    ++responses;
   }
-  void answerNothing() override { ++answers; }
+  void answerNothing() override { ++responses; }
   void close(Error reason) override { closed = std::move(reason); }
   std::size_t bytes = 0;
-  int answers = 0;
+  int responses = 0;
   Error closed = {};
 };
 
@@ -166,20 +166,21 @@ class LoopTime : public testing::Test {
   }
   ~LoopTime() override { node_->close(); }
 
-  std::shared_ptr<Answered> serve(const server::HandlerEntry& handler, std::int16_t version, const Buffer& body) {
-    const auto answered = std::make_shared<Answered>();
+  std::shared_ptr<ResponseCounter> serve(const server::HandlerEntry& handler, std::int16_t version,
+                                         const Buffer& body) {
+    const auto counter = std::make_shared<ResponseCounter>();
     request_.api = handler.api;
     request_.apiVersion = version;
     meter_.measure([&] {
-      server::ResponseSlot slot(answered);
+      server::ResponseSlot slot(counter);
       const Status served = handler.serve(node_->context(), request_, body, slot);
       if (!served) slot.close(served.error());
     });
     meter_.runPosted();
-    return answered;
+    return counter;
   }
   template <class Request>
-  std::shared_ptr<Answered> serve(const Request& request, std::int16_t version) {
+  std::shared_ptr<ResponseCounter> serve(const Request& request, std::int16_t version) {
     return serve(*handlers::handlerTable().find(Request::kApiKey), version,
                  protocol::encodeToBuffer(request, version).value());
   }
@@ -199,7 +200,7 @@ TEST_F(LoopTime, DISABLED_EachListOfEachRequest) {
   create.timeoutMs = 60'000;
   for (const char* name : {"t", "__consumer_offsets", "__transaction_state"})
     create.topics.push_back({.name = name, .numPartitions = 3, .replicationFactor = 1});
-  ASSERT_EQ(serve(create, 7)->answers, 1);
+  ASSERT_EQ(serve(create, 7)->responses, 1);
   for (const server::HandlerEntry* handler : handlers::handlerTable().entries) {
     const protocol::ApiInfo& api = protocol::apiInfo(handler->api);
     if (const char* only = std::getenv("KLAMM_API"); only != nullptr && api.name != only) continue;
@@ -221,11 +222,11 @@ TEST_F(LoopTime, DISABLED_EachListOfEachRequest) {
           }
           if (path.empty()) break;
           (void)meter_.takeLongest();
-          const auto answered = serve(*handler, version, body);
+          const auto counter = serve(*handler, version, body);
           const double longest = std::chrono::duration<double, std::milli>(meter_.takeLongest()).count();
-          std::cout << fmt::format("{:9.2f} ms  {} v{} {} x {} {}  ({} bytes, answer {} {})\n", longest, api.name,
-                                   version, path, length, sameNames ? "same" : "unique", body.size(), answered->bytes,
-                                   answered->closed ? answered->closed.message() : "");
+          std::cout << fmt::format("{:9.2f} ms  {} v{} {} x {} {}  ({} bytes, response {} {})\n", longest, api.name,
+                                   version, path, length, sameNames ? "same" : "unique", body.size(), counter->bytes,
+                                   counter->closed ? counter->closed.message() : "");
         }
       }
     }

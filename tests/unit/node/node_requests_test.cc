@@ -23,20 +23,20 @@ TEST_F(NodeRequests, EveryApiWithALeaderEpochValidatesNonNegativeEpochs) {
     SCOPED_TRACE(epoch);
     protocol::FetchRequest fetch;
     fetch.topics.push_back({.topic = "t", .partitions = {{.currentLeaderEpoch = epoch}}});
-    EXPECT_EQ(answerTo(fetch, 12).responses.at(0).partitions.at(0).errorCode, expected);
+    EXPECT_EQ(responseTo(fetch, 12).responses.at(0).partitions.at(0).errorCode, expected);
     protocol::ListOffsetsRequest list{.replicaId = -1};
     list.topics.push_back({.name = "t", .partitions = {{.currentLeaderEpoch = epoch, .timestamp = -1}}});
-    EXPECT_EQ(answerTo(list, 7).topics.at(0).partitions.at(0).errorCode, expected);
+    EXPECT_EQ(responseTo(list, 7).topics.at(0).partitions.at(0).errorCode, expected);
     protocol::OffsetForLeaderEpochRequest end{.replicaId = -1};
     end.topics.push_back({.topic = "t", .partitions = {{.currentLeaderEpoch = epoch}}});
-    EXPECT_EQ(answerTo(end, 4).topics.at(0).partitions.at(0).errorCode, expected);
+    EXPECT_EQ(responseTo(end, 4).topics.at(0).partitions.at(0).errorCode, expected);
   }
 }
 
 TEST_F(NodeRequests, ABrokerRefusesToChangeTheSettingsOfAnotherBroker) {
   const auto alter = [this](const std::string& broker) {
     const protocol::IncrementalAlterConfigsRequest request{{{4, broker, {{"log.roll.ms", 0, "60000"}}}}};
-    return answerTo(request, 1).responses.at(0).errorCode;
+    return responseTo(request, 1).responses.at(0).errorCode;
   };
   EXPECT_EQ(alter(""), ErrorCode::None);
   EXPECT_EQ(alter(std::to_string(node_->context().nodeId)), ErrorCode::None);
@@ -44,9 +44,9 @@ TEST_F(NodeRequests, ABrokerRefusesToChangeTheSettingsOfAnotherBroker) {
 }
 
 TEST_F(NodeRequests, ATopicIsCreatedOnDemandAfterAFailedAttemptAndAfterItsDeletion) {
-  const auto answers = std::make_shared<int>(0);
+  const auto responses = std::make_shared<int>(0);
   const auto createsOnDemand = [&] {
-    node_->context().topicCreator.create({"a.b"}, [answers] { ++*answers; });
+    node_->context().topicCreator.create({"a.b"}, [responses] { ++*responses; });
     loop_.advance(Millis(10));
     return node_->context().image->topic("a.b") != nullptr;
   };
@@ -54,10 +54,10 @@ TEST_F(NodeRequests, ATopicIsCreatedOnDemandAfterAFailedAttemptAndAfterItsDeleti
   EXPECT_FALSE(createsOnDemand()) << "the names collide";
   for (const char* topic : {"a_b", "a.b"}) {
     const protocol::DeleteTopicsRequest request{.topicNames = {topic}, .timeoutMs = 1000};
-    ASSERT_EQ(answerTo(request, 5).responses.at(0).errorCode, ErrorCode::None);
+    ASSERT_EQ(responseTo(request, 5).responses.at(0).errorCode, ErrorCode::None);
     EXPECT_TRUE(createsOnDemand()) << "after deleting " << topic;
   }
-  EXPECT_EQ(*answers, 3);
+  EXPECT_EQ(*responses, 3);
 }
 
 }  // namespace

@@ -50,22 +50,22 @@ class UnavailablePartition : public NodeRequests {
   ErrorCode produce(std::int16_t version) {
     protocol::ProduceRequest request{.acks = 1, .timeoutMs = 1000};
     request.topicData.push_back({.name = "t", .partitionData = {{.records = Parts(log::test::batchOf({}))}}});
-    return answerTo(request, version).responses.at(0).partitionResponses.at(0).errorCode;
+    return responseTo(request, version).responses.at(0).partitionResponses.at(0).errorCode;
   }
   ErrorCode fetch(std::int16_t version) {
     protocol::FetchRequest request;
     request.topics.push_back({.topic = "t", .partitions = {{.partition = 0}}});
-    return answerTo(request, version).responses.at(0).partitions.at(0).errorCode;
+    return responseTo(request, version).responses.at(0).partitions.at(0).errorCode;
   }
   ErrorCode listEnd(std::int16_t version, std::int32_t replicaId = -1) {
     protocol::ListOffsetsRequest request{.replicaId = replicaId};
     request.topics.push_back({.name = "t", .partitions = {{.timestamp = -1}}});
-    return answerTo(request, version).topics.at(0).partitions.at(0).errorCode;
+    return responseTo(request, version).topics.at(0).partitions.at(0).errorCode;
   }
   auto describe(std::int16_t version) {
     protocol::MetadataRequest request;
     request.topics.emplace().emplace_back().name = "t";
-    return answerTo(request, version).topics.at(0).partitions.at(0);
+    return responseTo(request, version).topics.at(0).partitions.at(0);
   }
 };
 

@@ -22,14 +22,14 @@ class Kept final : public server::ResponseTarget {
  public:
   void answer(protocol::ConstMessage body, std::int16_t) override {
     response = *static_cast<const Response*>(body.object);
-    ++answers;
+    ++responses;
   }
-  void answerNothing() override { ++answers; }
+  void answerNothing() override { ++responses; }
   void close(Error reason) override { closed = std::move(reason); }
   void whenClientEnds(InlineFunction<void(), 64> callback) override { ended = std::move(callback); }
   server::RequestContext request = {};
   Response response = {};
-  int answers = 0;
+  int responses = 0;
   Error closed = {};
   InlineFunction<void(), 64> ended = {};
 };
@@ -69,17 +69,17 @@ class NodeRequests : public testing::Test {
     return kept;
   }
   template <class Request>
-  typename Request::Response answerTo(const Request& request, std::int16_t version) {
+  typename Request::Response responseTo(const Request& request, std::int16_t version) {
     const auto kept = serve(request, version);
     loop_.runPosted();
-    EXPECT_EQ(kept->answers, 1) << kept->closed.message();
+    EXPECT_EQ(kept->responses, 1) << kept->closed.message();
     return kept->response;
   }
   void createTopic(const std::string& name, int partitions) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back({.name = name, .numPartitions = partitions, .replicationFactor = 1});
     request.timeoutMs = 1000;
-    EXPECT_EQ(answerTo(request, 7).topics[0].errorCode, ErrorCode::None);
+    EXPECT_EQ(responseTo(request, 7).topics[0].errorCode, ErrorCode::None);
   }
 
   config::BrokerConfig config_;

@@ -52,28 +52,28 @@ class Running {
     request.topics[0].numPartitions = partitions;
     request.topics[0].replicationFactor = 1;
     request.timeoutMs = 30'000;
-    const auto answer = std::make_shared<ErrorCode>(ErrorCode::RequestTimedOut);
-    node->context().controller.createTopics(std::move(request), [answer](protocol::CreateTopicsResponse response) {
-      *answer = response.topics[0].errorCode;
+    const auto reply = std::make_shared<ErrorCode>(ErrorCode::RequestTimedOut);
+    node->context().controller.createTopics(std::move(request), [reply](protocol::CreateTopicsResponse response) {
+      *reply = response.topics[0].errorCode;
     });
     settle();
-    return *answer;
+    return *reply;
   }
   ErrorCode erase(const std::string& name) {
     protocol::DeleteTopicsRequest request;
     request.topicNames = {name};
     request.timeoutMs = 30'000;
-    ErrorCode answer = ErrorCode::RequestTimedOut;
+    ErrorCode reply = ErrorCode::RequestTimedOut;
     node->context().controller.deleteTopics(
-        std::move(request), [&](protocol::DeleteTopicsResponse response) { answer = response.responses[0].errorCode; });
+        std::move(request), [&](protocol::DeleteTopicsResponse response) { reply = response.responses[0].errorCode; });
     settle();
-    return answer;
+    return reply;
   }
   log::AppendResult produce(const std::string& topic, int records = 10) {
-    log::AppendResult answer{.error = Error(ErrorCode::RequestTimedOut)};
+    log::AppendResult reply{.error = Error(ErrorCode::RequestTimedOut)};
     node->context().replicas.append({topic, 0}, batchOf({.records = records}), {},
-                                    [&](log::AppendResult result) { answer = std::move(result); });
-    return answer;
+                                    [&](log::AppendResult result) { reply = std::move(result); });
+    return reply;
   }
   std::int64_t offset(const std::string& topic, std::int64_t timestamp) {
     const auto listed = node->context().replicas.listOffset({topic, 0}, timestamp, IsolationLevel::ReadUncommitted, {});

@@ -18,21 +18,21 @@ namespace klamm::producer {
 
 /// Answers each Produce request immediately on the loop, unless `hold` is set.
 /// Threading: same rules as NetworkClient.
-class AnsweringNetwork final : public client::NetworkClient {
+class RespondingNetwork final : public client::NetworkClient {
  public:
-  explicit AnsweringNetwork(net::Loop& loop) : loop_(loop) {}
+  explicit RespondingNetwork(net::Loop& loop) : loop_(loop) {}
 
   std::atomic<bool> hold = false;
   std::atomic<std::size_t> requests = 0;
 
   void submit(client::NodeId, client::Channel, std::unique_ptr<client::Call> call) override {
     const auto held = std::make_shared<std::unique_ptr<client::Call>>(std::move(call));
-    if (!loop_.post([this, held] { answer(std::move(*held)); }) && *held != nullptr) (*held)->fail(ErrorCode::Closed);
+    if (!loop_.post([this, held] { respond(std::move(*held)); }) && *held != nullptr) (*held)->fail(ErrorCode::Closed);
   }
-  void answerHeld() {
+  void respondToHeld() {
     hold = false;
     loop_.post([this] {
-      for (auto& call : std::exchange(held_, {})) answer(std::move(call));
+      for (auto& call : std::exchange(held_, {})) respond(std::move(call));
     });
   }
   /// Must be called on the loop's thread.
@@ -54,7 +54,7 @@ class AnsweringNetwork final : public client::NetworkClient {
   }
 
  private:
-  void answer(std::unique_ptr<client::Call> call) {
+  void respond(std::unique_ptr<client::Call> call) {
     if (auto* id = dynamic_cast<client::TypedCall<protocol::InitProducerIdRequest>*>(call.get())) {
       protocol::InitProducerIdResponse response;
       response.producerId = 5;
@@ -66,10 +66,10 @@ class AnsweringNetwork final : public client::NetworkClient {
     protocol::ProduceResponse response;
     const auto request = produce.request(12);
     for (const auto& topic : (*request)->topicData) {
-      auto& answered = response.responses.emplace_back();
-      answered.name = topic.name;
+      auto& topicResponse = response.responses.emplace_back();
+      topicResponse.name = topic.name;
       for (const auto& partition : topic.partitionData)
-        answered.partitionResponses.emplace_back().index = partition.index;
+        topicResponse.partitionResponses.emplace_back().index = partition.index;
     }
     produce.succeed(std::move(response));
   }
@@ -85,7 +85,7 @@ class LoopClient final : public client::Client {
   [[nodiscard]] const client::ClientSettings& settings() const override { return settings_; }
   [[nodiscard]] const Log& log() const override { return log_; }
   [[nodiscard]] net::Loop& loop() override { return *loop_; }
-  [[nodiscard]] AnsweringNetwork& network() override { return network_; }
+  [[nodiscard]] RespondingNetwork& network() override { return network_; }
   [[nodiscard]] klamm::test::FakeMetadata& metadata() override { return metadata_; }
   [[nodiscard]] client::CoordinatorFinder& coordinators() override { return coordinators_; }
   void close() override {
@@ -108,7 +108,7 @@ class LoopClient final : public client::Client {
   client::ClientSettings settings_;
   Log log_;
   std::unique_ptr<net::Loop> loop_ = net::makeLoop();
-  AnsweringNetwork network_{*loop_};
+  RespondingNetwork network_{*loop_};
   klamm::test::FakeMetadata metadata_;
   NoCoordinators coordinators_;
   std::thread thread_{[this] { loop_->run(); }};

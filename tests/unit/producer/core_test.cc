@@ -219,7 +219,7 @@ TEST_F(ProducerApi, CallbackMayDestroyProducerWithoutLosingRecords) {
     destroyed.set_value();
   });
   std::future<RecordMetadata> other = producer->send({.topic = "t", .partition = 1});
-  client->network().answerHeld();
+  client->network().respondToHeld();
   destroyed.get_future().get();
   EXPECT_EQ(other.get().partition, 1);
 }
@@ -245,7 +245,7 @@ TEST_F(ProducerApi, SendsImmediatelyAfterFullInFlightWindowDrains) {
   client->network().hold = true;
   auto first = producer.send({.topic = "t", .partition = 0, .value = "1"});
   auto second = producer.send({.topic = "t", .partition = 0, .value = "2"});
-  client->network().answerHeld();
+  client->network().respondToHeld();
   first.get();
   second.get();
   auto third = producer.send({.topic = "t", .partition = 0, .value = "3"});

@@ -124,13 +124,13 @@ class SenderHarness : public ::testing::Test {
     }
     clock.advance(end - clock.now());
   }
-  void answerProducerId(std::int64_t id = 7000, std::int16_t epoch = 0) {
-    auto asked = network.find<InitProducerIdRequest>();
-    ASSERT_TRUE(asked) << "the sender should have requested a producer id";
+  void respondToProducerId(std::int64_t id = 7000, std::int16_t epoch = 0) {
+    auto pending = network.find<InitProducerIdRequest>();
+    ASSERT_TRUE(pending) << "the sender should have requested a producer id";
     InitProducerIdResponse response;
     response.producerId = id;
     response.producerEpoch = epoch;
-    asked.respond(response);
+    pending.respond(response);
   }
   [[nodiscard]] static std::vector<SentBatch> batchesOf(const Taken& taken) {
     std::vector<SentBatch> batches;
@@ -163,14 +163,14 @@ class SenderHarness : public ::testing::Test {
     return only(lookedAt_.back());
   }
   /// Returns a response for every partition in the request.
-  [[nodiscard]] static ProduceResponse answerFor(const Taken& taken, ErrorCode error, std::int64_t baseOffset = 0) {
+  [[nodiscard]] static ProduceResponse responseFor(const Taken& taken, ErrorCode error, std::int64_t baseOffset = 0) {
     ProduceResponse response;
     for (const auto& topic : taken.request.topicData) {
-      auto& answered = response.responses.emplace_back();
-      answered.name = topic.name;
-      answered.topicId = topic.topicId;
+      auto& topicResponse = response.responses.emplace_back();
+      topicResponse.name = topic.name;
+      topicResponse.topicId = topic.topicId;
       for (const auto& partition : topic.partitionData) {
-        auto& one = answered.partitionResponses.emplace_back();
+        auto& one = topicResponse.partitionResponses.emplace_back();
         one.index = partition.index;
         one.errorCode = error;
         one.baseOffset = error == ErrorCode::None ? baseOffset : -1;
@@ -179,11 +179,11 @@ class SenderHarness : public ::testing::Test {
     return response;
   }
   static void succeed(Taken&& taken, std::int64_t baseOffset = 0) {
-    auto response = answerFor(taken, ErrorCode::None, baseOffset);
+    auto response = responseFor(taken, ErrorCode::None, baseOffset);
     taken.respond(std::move(response));
   }
   static void refuse(Taken&& taken, ErrorCode error) {
-    auto response = answerFor(taken, error);
+    auto response = responseFor(taken, error);
     taken.respond(std::move(response));
   }
   [[nodiscard]] Taken take() { return network.take<ProduceRequest>(); }

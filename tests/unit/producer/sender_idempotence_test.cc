@@ -12,7 +12,7 @@ class IdempotentSender : public SenderHarness {
   void startIdempotent(const std::vector<client::NodeId>& leaders = {1}) {
     start(leaders);
     send("warm");
-    answerProducerId();
+    respondToProducerId();
     succeed(take(), 0);
     results.clear();
   }
@@ -22,7 +22,7 @@ TEST_F(IdempotentSender, SendsNothingBeforeItHasAProducerId) {
   start();
   send("a");
   EXPECT_EQ(waiting(), 1U);
-  answerProducerId(7000, 3);
+  respondToProducerId(7000, 3);
   const SentBatch batch = next();
   EXPECT_EQ(batch.producerId, 7000);
   EXPECT_EQ(batch.epoch, 3);
@@ -279,7 +279,7 @@ TEST_F(IdempotentSender, BumpsTheEpochWhenTheBrokerForgotTheProducer) {
   startIdempotent();
   send("a");
   auto request = take();
-  auto response = answerFor(request, ErrorCode::UnknownProducerId);
+  auto response = responseFor(request, ErrorCode::UnknownProducerId);
   response.responses[0].partitionResponses[0].logStartOffset = 100;
   request.respond(response);
   advance(300ms);
@@ -368,12 +368,12 @@ TEST_F(IdempotentSender, BumpsTheEpochAfterInFlightBatchExpires) {
 TEST_F(IdempotentSender, RequestsNewProducerIdWhenEpochsAreExhausted) {
   start();
   send("warm");
-  answerProducerId(7000, 32767);
+  respondToProducerId(7000, 32767);
   succeed(take(), 0);
   send("a");
   refuse(take(), ErrorCode::InvalidRecord);
   send("b");
-  answerProducerId(8000, 0);
+  respondToProducerId(8000, 0);
   const SentBatch batch = next();
   EXPECT_EQ(batch.producerId, 8000);
   EXPECT_EQ(batch.epoch, 0);
@@ -385,7 +385,7 @@ TEST_F(IdempotentSender, SplitBatchesKeepTheOriginalSequences) {
   start();
   for (const char* value : {"a", "b", "c", "d"}) send(value + std::string(100, '.'));
   advance(5ms);
-  answerProducerId();
+  respondToProducerId();
   refuse(take(), ErrorCode::MessageTooLarge);
   std::int32_t next = 0;
   for (int guard = 0; guard < 10 && next < 4; ++guard) {
@@ -418,7 +418,7 @@ TEST_F(IdempotentSender, IgnoresDuplicateAndUnrequestedPartitionsInResponse) {
   startIdempotent();
   send("a");
   auto request = take();
-  auto response = answerFor(request, ErrorCode::None, 8);
+  auto response = responseFor(request, ErrorCode::None, 8);
   auto twice = response.responses[0];
   response.responses.push_back(twice);
   twice.name = "someone else's";
@@ -440,10 +440,10 @@ TEST_F(IdempotentSender, RetriesAfterMalformedResponse) {
 TEST_F(IdempotentSender, RejectsNegativeProducerId) {
   start();
   send("a");
-  answerProducerId(-5, 0);
+  respondToProducerId(-5, 0);
   EXPECT_EQ(waiting(), 0U);
   advance(300ms);
-  answerProducerId(1, 0);
+  respondToProducerId(1, 0);
   EXPECT_EQ(next().producerId, 1);
 }
 

@@ -330,7 +330,7 @@ TEST_F(Sender, TimeoutRefreshesMetadataAndRetriesOnNewLeader) {
   send("a");
   const int before = metadata.updatesRequested;
   auto request = take();
-  request.fail(Error(ErrorCode::RequestTimedOut, "no answer in time"));
+  request.fail(Error(ErrorCode::RequestTimedOut, "no response in time"));
   EXPECT_GT(metadata.updatesRequested, before) << "the broker may be frozen and no longer the leader";
   metadata.setTopic("t", {2}, 1);
   advance(200ms);
@@ -347,7 +347,7 @@ TEST_F(Sender, TimeoutRefreshesMetadataEvenIfEveryBatchHasExpired) {
   advance(settings.deliveryTimeout);
   ASSERT_EQ(results, Strings{"a!REQUEST_TIMED_OUT"});
   const int before = metadata.updatesRequested;
-  request.fail(Error(ErrorCode::RequestTimedOut, "no answer in time"));
+  request.fail(Error(ErrorCode::RequestTimedOut, "no response in time"));
   EXPECT_GT(metadata.updatesRequested, before);
 }
 
@@ -368,7 +368,7 @@ TEST_F(Sender, ForwardsLeaderHintFromResponse) {
   startPlain({1});
   send("a");
   auto request = take();
-  auto response = answerFor(request, ErrorCode::NotLeaderOrFollower);
+  auto response = responseFor(request, ErrorCode::NotLeaderOrFollower);
   response.responses[0].partitionResponses[0].currentLeader.leaderId = 5;
   response.responses[0].partitionResponses[0].currentLeader.leaderEpoch = 9;
   request.respond(response);
@@ -508,7 +508,7 @@ TEST_F(Sender, InvalidRecordFailsEveryRecordInItsBatch) {
   send("bad");
   advance(5ms);
   auto request = take();
-  auto response = answerFor(request, ErrorCode::InvalidRecord);
+  auto response = responseFor(request, ErrorCode::InvalidRecord);
   response.responses[0].partitionResponses[0].recordErrors = {{.batchIndex = 1, .batchIndexErrorMessage = "no key"}};
   request.respond(response);
   EXPECT_EQ(results, (Strings{"good!INVALID_RECORD", "bad!INVALID_RECORD"}));
@@ -518,7 +518,7 @@ TEST_F(Sender, SingleInvalidRecordGetsTheBatchErrorCode) {
   startPlain();
   send("old");
   auto request = take();
-  auto response = answerFor(request, ErrorCode::InvalidTimestamp);
+  auto response = responseFor(request, ErrorCode::InvalidTimestamp);
   response.responses[0].partitionResponses[0].recordErrors = {{.batchIndex = 0, .batchIndexErrorMessage = "too old"}};
   request.respond(response);
   EXPECT_EQ(results, Strings{"old!INVALID_TIMESTAMP"});
@@ -589,7 +589,7 @@ TEST_F(Sender, CallbackMaySendAndThrow) {
   ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t"}, callback, deadline));
   sender->drive();
   auto request = network.take<ProduceRequest>();
-  auto response = answerFor(request, ErrorCode::None);
+  auto response = responseFor(request, ErrorCode::None);
   request.respond(response);
   EXPECT_EQ(next().values, Strings{"from the callback"});
 }

@@ -31,7 +31,7 @@ class DrivenSender {
     ioThread_.join();
     sender.abort(Error(ErrorCode::Closed, "the test ends"));
   }
-  void answerAll() {
+  void respondToAll() {
     while (!network.pending().empty()) network.disconnect(1, client::Channel::General, ErrorCode::Closed);
   }
   /// Returns an incompressible value.
@@ -77,12 +77,12 @@ TEST(SenderThreads, ABatchMayExpireWhileAnotherThreadEncodesIt) {
     }));
     driven.sender.drive();
   }
-  const TimePoint patience = systemClock().now() + 30s;
-  while (callbacks < kBatches && systemClock().now() < patience) std::this_thread::yield();
+  const TimePoint deadline = systemClock().now() + 30s;
+  while (callbacks < kBatches && systemClock().now() < deadline) std::this_thread::yield();
   driven.stop();
   EXPECT_EQ(callbacks, kBatches) << "every callback should run once";
   EXPECT_EQ(callbacksForOneRecord, kBatches) << "every batch should expire and report its record count";
-  driven.answerAll();
+  driven.respondToAll();
   EXPECT_EQ(callbacks, kBatches);
 }
 
@@ -112,7 +112,7 @@ TEST(SenderThreads, ABatchMayExpireWhileTheThreadThatFilledItCompressesIt) {
   }
   for (std::thread& thread : senders) thread.join();
   driven.stop();
-  driven.answerAll();
+  driven.respondToAll();
   EXPECT_EQ(callbacks, kThreads * kRecords) << "every callback should run once";
 }
 

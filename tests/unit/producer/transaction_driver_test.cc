@@ -31,8 +31,8 @@ class Transactions : public SenderHarness {
   void open(std::int16_t level, std::int16_t initVersion = 5) {
     create();
     EXPECT_EQ(call(Call::Init), kPending);
-    answerFeatures(level, initVersion);
-    answerProducerId(7, 5);
+    respondToFeatures(level, initVersion);
+    respondToProducerId(7, 5);
     EXPECT_EQ(call(Call::Init), kOk);
     EXPECT_EQ(call(Call::Begin), kOk);
   }
@@ -41,13 +41,13 @@ class Transactions : public SenderHarness {
     const GroupOffsets offsets{{{{"in", 0}, {.offset = offset}}}, {"g", 4, "member", "instance"}};
     return transactions->call(Call::SendOffsets, std::make_shared<GroupOffsets>(offsets)).code();
   }
-  void answerFeatures(std::int16_t level, std::int16_t initVersion = 5) {
+  void respondToFeatures(std::int16_t level, std::int16_t initVersion = 5) {
     protocol::ApiVersionsResponse response;
     response.apiKeys.push_back({.apiKey = 22, .maxVersion = initVersion});
     if (level > 0) response.finalizedFeatures.push_back({.name = "transaction.version", .maxVersionLevel = level});
     network.take<protocol::ApiVersionsRequest>().respond(response);
   }
-  std::vector<std::int32_t> answerAdd(ErrorCode code = kOk) {
+  std::vector<std::int32_t> respondToAdd(ErrorCode code = kOk) {
     auto add = network.take<protocol::AddPartitionsToTxnRequest>();
     protocol::AddPartitionsToTxnResponse response;
     auto& topic = response.resultsByTopicV3AndBelow.emplace_back();
@@ -58,7 +58,7 @@ class Transactions : public SenderHarness {
     return partitions;
   }
   /// Returns a summary of the request.
-  std::string answerOffsets(ErrorCode code = kOk) {
+  std::string respondToOffsets(ErrorCode code = kOk) {
     auto commit = network.take<protocol::TxnOffsetCommitRequest>();
     if (!commit) return "none";
     const auto summary = fmt::format("v{} to {}: {} {} {}", commit.options().maxVersion, commit.node,
@@ -70,7 +70,7 @@ class Transactions : public SenderHarness {
     return summary;
   }
   /// Returns a summary of the request.
-  std::string answerEnd(ErrorCode code = kOk, ProducerIdentity nextIdentity = {7, 6}) {
+  std::string respondToEnd(ErrorCode code = kOk, ProducerIdentity nextIdentity = {7, 6}) {
     auto end = network.take<protocol::EndTxnRequest>();
     if (!end) return "none";
     const auto summary = fmt::format("v{} to {}: {} epoch {}", end.options().maxVersion, end.node,
@@ -79,7 +79,7 @@ class Transactions : public SenderHarness {
     return summary;
   }
   /// Returns "id/epoch/sequence".
-  std::string answerProduce() {
+  std::string respondToProduce() {
     Taken taken = take();
     const SentBatch batch = only(taken);
     succeed(std::move(taken));
@@ -87,12 +87,12 @@ class Transactions : public SenderHarness {
   }
   std::string produce(bool addsPartition = false) {
     send("a");
-    if (addsPartition) answerAdd();
-    return answerProduce();
+    if (addsPartition) respondToAdd();
+    return respondToProduce();
   }
   void endAndBegin(Call how) {
     EXPECT_EQ(call(how), kPending);
-    answerEnd();
+    respondToEnd();
     EXPECT_EQ(call(how), kOk);
     EXPECT_EQ(call(Call::Begin), kOk);
   }
@@ -115,7 +115,7 @@ TEST_F(Transactions, V2CommitsWithTwoRequestsAndDoesNotLinger) {
   EXPECT_EQ(taken.request.transactionalId, "id");
   EXPECT_EQ(waiting(), 0U) << "EndTxn must wait for the records";
   succeed(std::move(taken));
-  EXPECT_EQ(answerEnd(), "v5 to 10: commit epoch 5");
+  EXPECT_EQ(respondToEnd(), "v5 to 10: commit epoch 5");
   EXPECT_EQ(call(Call::Commit), kOk);
   EXPECT_EQ(waiting(), 0U);
 }
@@ -125,7 +125,7 @@ TEST_F(Transactions, V1AddsEachPartitionOncePerTransactionAndKeepsItsSequences) 
   append("a", 0);
   send("b", 1);
   EXPECT_EQ(waiting(), 1U);
-  EXPECT_THAT(answerAdd(), ElementsAre(0, 1));
+  EXPECT_THAT(respondToAdd(), ElementsAre(0, 1));
   ASSERT_EQ(waiting(), 1U);
   EXPECT_EQ(network.pending().front().call->maxVersion(), 11);
   succeed(take());
@@ -149,12 +149,12 @@ TEST_F(Transactions, IllegalCallsAreRejectedAndEmptyTransactionsSendNothing) {
 TEST_F(Transactions, InitCanBeRepeatedAfterAnAuthorizationFailure) {
   create();
   EXPECT_EQ(call(Call::Init), kPending);
-  answerFeatures(2);
+  respondToFeatures(2);
   network.take<InitProducerIdRequest>().respond({.errorCode = ErrorCode::TransactionalIdAuthorizationFailed});
   EXPECT_EQ(call(Call::Init), ErrorCode::TransactionalIdAuthorizationFailed);
   EXPECT_EQ(call(Call::Begin), ErrorCode::IllegalState);
   EXPECT_EQ(call(Call::Init), kPending);
-  answerProducerId();
+  respondToProducerId();
   EXPECT_EQ(call(Call::Init), kOk);
 }
 
@@ -174,7 +174,7 @@ TEST_F(Transactions, V1BumpsTheEpochWhenALostEndTxnMayStillArrive) {
   open(0);
   produce(true);
   EXPECT_EQ(call(Call::Commit), kPending);
-  answerEnd(ErrorCode::NetworkException);
+  respondToEnd(ErrorCode::NetworkException);
   advance(1s);
   endAndBegin(Call::Commit);
   send("b");
@@ -182,18 +182,18 @@ TEST_F(Transactions, V1BumpsTheEpochWhenALostEndTxnMayStillArrive) {
   EXPECT_EQ(bump.request.producerEpoch, 5);
   EXPECT_EQ(waiting(), 0U);
   bump.respond({.producerId = 7, .producerEpoch = 6});
-  answerAdd();
-  EXPECT_EQ(answerProduce(), "7/6/0");
+  respondToAdd();
+  EXPECT_EQ(respondToProduce(), "7/6/0");
 }
 
 TEST_F(Transactions, V1RetriesQuicklyWhileTheOldMarkersAreWritten) {
   open(1);
   send("a");
-  answerAdd(ErrorCode::ConcurrentTransactions);
+  respondToAdd(ErrorCode::ConcurrentTransactions);
   EXPECT_EQ(waiting(), 0U);
   advance(1ms);
-  answerAdd();
-  EXPECT_EQ(answerProduce(), "7/5/0");
+  respondToAdd();
+  EXPECT_EQ(respondToProduce(), "7/5/0");
 }
 
 TEST_F(Transactions, V2PipelinesANewEpochAndRetriesQuicklyWhileTheOldMarkersAreWritten) {
@@ -206,20 +206,20 @@ TEST_F(Transactions, V2PipelinesANewEpochAndRetriesQuicklyWhileTheOldMarkersAreW
   refuse(take(), ErrorCode::ConcurrentTransactions);
   network.take<ProduceRequest>().fail(ErrorCode::OutOfOrderSequenceNumber);
   advance(1ms);
-  EXPECT_EQ(answerProduce(), "7/6/0");
-  EXPECT_EQ(answerProduce(), "7/6/1");
+  EXPECT_EQ(respondToProduce(), "7/6/0");
+  EXPECT_EQ(respondToProduce(), "7/6/1");
 }
 
 TEST_F(Transactions, EndTxnIsRepeatedUnchangedAfterTheCoordinatorMoves) {
   open(2);
   produce();
   EXPECT_EQ(call(Call::Commit), kPending);
-  answerEnd(ErrorCode::NetworkException);
+  respondToEnd(ErrorCode::NetworkException);
   EXPECT_THAT(transactions->call(Call::Abort).message(), HasSubstr("commitTransaction() timed out"));
   advance(1s);
-  EXPECT_EQ(answerEnd(ErrorCode::ConcurrentTransactions), "v5 to 11: commit epoch 5");
+  EXPECT_EQ(respondToEnd(ErrorCode::ConcurrentTransactions), "v5 to 11: commit epoch 5");
   advance(2ms);
-  EXPECT_EQ(answerEnd(kOk, {8, 0}), "v5 to 11: commit epoch 5");
+  EXPECT_EQ(respondToEnd(kOk, {8, 0}), "v5 to 11: commit epoch 5");
   EXPECT_EQ(call(Call::Begin), ErrorCode::IllegalState) << "the application has not seen the result";
   EXPECT_EQ(call(Call::Commit), kOk);
   EXPECT_EQ(call(Call::Begin), kOk);
@@ -233,7 +233,7 @@ TEST_F(Transactions, ADroppedRequestAndAResponseWithoutAnEpochAreRetried) {
   static_cast<void>(network.take<protocol::EndTxnRequest>());
   sender->driveSoon();
   advance(1s);
-  answerEnd(kOk, {});
+  respondToEnd(kOk, {});
   advance(1s);
   endAndBegin(Call::Commit);
 }
@@ -251,7 +251,7 @@ TEST_F(Transactions, ATimedOutV2ProducerAbortsAndContinues) {
   EXPECT_EQ(produce(), "7/6/0");
 
   EXPECT_EQ(call(Call::Commit), kPending);
-  answerEnd(ErrorCode::InvalidTxnState);
+  respondToEnd(ErrorCode::InvalidTxnState);
   EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable);
   endAndBegin(Call::Abort);
 }
@@ -259,10 +259,10 @@ TEST_F(Transactions, ATimedOutV2ProducerAbortsAndContinues) {
 TEST_F(Transactions, ATimedOutV1ProducerIsFenced) {
   open(1);
   send("a");
-  answerAdd();
+  respondToAdd();
   refuse(take(), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(call(Call::Abort), kPending);
-  EXPECT_EQ(answerEnd(ErrorCode::InvalidProducerEpoch), "v4 to 10: abort epoch 5");
+  EXPECT_EQ(respondToEnd(ErrorCode::InvalidProducerEpoch), "v4 to 10: abort epoch 5");
   for (const Call any : {Call::Abort, Call::Begin, Call::Init}) EXPECT_EQ(call(any), ErrorCode::ProducerFenced);
   EXPECT_TRUE(transactions->sendError().fatal());
 }
@@ -273,14 +273,14 @@ TEST_F(Transactions, V1GetsANewEpochFromTheCoordinatorAfterASequenceGap) {
   send("b");
   refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
   endAndBegin(Call::Abort);
-  answerProducerId(7, 9);
+  respondToProducerId(7, 9);
   EXPECT_EQ(produce(true), "7/9/0");
 }
 
 TEST_F(Transactions, ASequenceGapIsFatalIfTheCoordinatorCannotBumpTheEpoch) {
   open(0, 2);
   send("a");
-  answerAdd();
+  respondToAdd();
   refuse(take(), ErrorCode::InvalidRecord);
   EXPECT_EQ(call(Call::Abort), ErrorCode::UnsupportedVersion);
 }
@@ -295,7 +295,7 @@ TEST_F(Transactions, AbortDropsQueuedRecordsAndWaitsForThoseInFlight) {
   EXPECT_THAT(results, ElementsAre("b!" + std::string(errorName(kDroppedRecord))));
   EXPECT_EQ(waiting(), 0U);
   succeed(std::move(inFlight));
-  EXPECT_EQ(answerEnd(), "v5 to 10: abort epoch 5");
+  EXPECT_EQ(respondToEnd(), "v5 to 10: abort epoch 5");
 }
 
 TEST_F(Transactions, V1AbortsTransactionWhileItsOnlyAddPartitionsIsInFlight) {
@@ -303,19 +303,19 @@ TEST_F(Transactions, V1AbortsTransactionWhileItsOnlyAddPartitionsIsInFlight) {
   send("a");
   EXPECT_EQ(call(Call::Abort), kPending);
   advance(0ms);
-  answerAdd();
-  EXPECT_EQ(answerEnd(), "v4 to 10: abort epoch 5");
+  respondToAdd();
+  EXPECT_EQ(respondToEnd(), "v4 to 10: abort epoch 5");
 }
 
 TEST_F(Transactions, V1AddsAGroupOnceAndSendsItsMetadata) {
   open(1);
   EXPECT_EQ(sendOffsets(), kPending);
   network.take<protocol::AddOffsetsToTxnRequest>().respond({});
-  EXPECT_EQ(answerOffsets(), "v4 to 20: 4 member instance");
+  EXPECT_EQ(respondToOffsets(), "v4 to 20: 4 member instance");
   EXPECT_EQ(sendOffsets(4), ErrorCode::IllegalState) << "the pending result belongs to a call with different offsets";
   EXPECT_EQ(sendOffsets(), kOk);
   EXPECT_EQ(sendOffsets(4), kPending);
-  answerOffsets(ErrorCode::IllegalGeneration);
+  respondToOffsets(ErrorCode::IllegalGeneration);
   EXPECT_EQ(sendOffsets(4), ErrorCode::CommitFailed);
   EXPECT_EQ(call(Call::Commit), ErrorCode::CommitFailed);
   endAndBegin(Call::Abort);
@@ -324,18 +324,18 @@ TEST_F(Transactions, V1AddsAGroupOnceAndSendsItsMetadata) {
 TEST_F(Transactions, OffsetsOfADeletedTopicDoNotBlockAnAbort) {
   open(2);
   EXPECT_EQ(sendOffsets(), kPending);
-  EXPECT_EQ(answerOffsets(ErrorCode::UnknownTopicOrPartition), "v5 to 20: 4 member instance");
+  EXPECT_EQ(respondToOffsets(ErrorCode::UnknownTopicOrPartition), "v5 to 20: 4 member instance");
   EXPECT_EQ(call(Call::Commit), ErrorCode::IllegalState);
   EXPECT_EQ(call(Call::Abort), kPending);
   advance(1s);
-  answerOffsets(ErrorCode::UnknownTopicOrPartition);
+  respondToOffsets(ErrorCode::UnknownTopicOrPartition);
   endAndBegin(Call::Abort);
 }
 
 TEST_F(Transactions, V2TimeoutDetectedByTxnOffsetCommitIsAbortable) {
   open(2);
   EXPECT_EQ(sendOffsets(), kPending);
-  answerOffsets(ErrorCode::InvalidProducerEpoch);
+  respondToOffsets(ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(sendOffsets(), ErrorCode::TransactionAbortable);
   endAndBegin(Call::Abort);
 }
@@ -370,8 +370,8 @@ TEST_F(Transactions, V1AbortsPromptlyWhenItsFirstPartitionWasDeleted) {
   send("a");
   EXPECT_EQ(call(Call::Abort), kPending);
   advance(0ms);
-  answerAdd(ErrorCode::UnknownTopicOrPartition);
-  answerEnd(ErrorCode::InvalidTxnState);
+  respondToAdd(ErrorCode::UnknownTopicOrPartition);
+  respondToEnd(ErrorCode::InvalidTxnState);
   EXPECT_EQ(call(Call::Abort), kOk);
 }
 
@@ -379,9 +379,9 @@ TEST_F(Transactions, V1AbortsBeforeBumpingEpochIfAddPartitionsGotNoResponse) {
   open(1);
   send("a");
   advance(settings.deliveryTimeout);
-  answerAdd(ErrorCode::NetworkException);
+  respondToAdd(ErrorCode::NetworkException);
   endAndBegin(Call::Abort);
-  answerProducerId(7, 6);
+  respondToProducerId(7, 6);
 }
 
 TEST_F(Transactions, WaitingForMarkersDoesNotUseUpRetries) {
@@ -392,7 +392,7 @@ TEST_F(Transactions, WaitingForMarkersDoesNotUseUpRetries) {
     refuse(take(), ErrorCode::ConcurrentTransactions);
     advance(10ms);
   }
-  EXPECT_EQ(answerProduce(), "7/5/0");
+  EXPECT_EQ(respondToProduce(), "7/5/0");
 }
 
 TEST_F(Transactions, UpgradesToV2BetweenTransactionsWithANewEpoch) {
@@ -401,9 +401,9 @@ TEST_F(Transactions, UpgradesToV2BetweenTransactionsWithANewEpoch) {
   produce(true);
   endAndBegin(Call::Commit);
   send("b");
-  answerFeatures(2);
-  answerProducerId(7, 6);
-  EXPECT_EQ(answerProduce(), "7/6/0");
+  respondToFeatures(2);
+  respondToProducerId(7, 6);
+  EXPECT_EQ(respondToProduce(), "7/6/0");
 }
 
 }  // namespace

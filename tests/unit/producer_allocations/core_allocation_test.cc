@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "support/allocations.h"
 #include "unit/producer/client_fixture.h"
 #include "unit/producer/sender_harness.h"
-#include "support/allocations.h"
 
 namespace klamm::producer {
 namespace {
@@ -93,9 +93,9 @@ TEST(Allocations, FailureDoesNotStopTheProducer) {
 }
 
 /// Fails each allocation for a response once. The batch must still get exactly one result.
-class StarvedAnswer : public SenderHarness {
+class StarvedResponse : public SenderHarness {
  protected:
-  void expectOneResultAfter(ErrorCode answer) {
+  void expectOneResultAfter(ErrorCode result) {
     settings.idempotent = false;
     for (int at = 0, reached = 1; reached != 0; ++at) {
       ASSERT_LT(at, 200);
@@ -107,7 +107,7 @@ class StarvedAnswer : public SenderHarness {
           accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t", .value = {}}, callback, deadline));
       sender->drive();
       auto taken = take();
-      auto response = answerFor(taken, answer);
+      auto response = responseFor(taken, result);
       response.responses.at(0).partitionResponses.at(0).errorMessage = "The broker explains it in a whole sentence.";
       failAllocations(at);
       taken.respond(std::move(response));
@@ -120,9 +120,9 @@ class StarvedAnswer : public SenderHarness {
   }
 };
 
-TEST_F(StarvedAnswer, LosesNoBatchOnSuccess) { expectOneResultAfter(ErrorCode::None); }
-TEST_F(StarvedAnswer, LosesNoBatchOnRetry) { expectOneResultAfter(ErrorCode::NotLeaderOrFollower); }
-TEST_F(StarvedAnswer, LosesNoBatchOnFailure) { expectOneResultAfter(ErrorCode::TopicAuthorizationFailed); }
+TEST_F(StarvedResponse, LosesNoBatchOnSuccess) { expectOneResultAfter(ErrorCode::None); }
+TEST_F(StarvedResponse, LosesNoBatchOnRetry) { expectOneResultAfter(ErrorCode::NotLeaderOrFollower); }
+TEST_F(StarvedResponse, LosesNoBatchOnFailure) { expectOneResultAfter(ErrorCode::TopicAuthorizationFailed); }
 
 /// Fails each allocation in one step of an idempotent sender in turn. Every record must still get one result.
 class StarvedSender : public SenderHarness {
@@ -135,7 +135,7 @@ class StarvedSender : public SenderHarness {
     for (failing_ = 0; hasFailed_; ++failing_) {
       ASSERT_LT(failing_, 500);
       start(std::vector<client::NodeId>(kPartitions, 1));
-      answerProducerId();
+      respondToProducerId();
       reported_ = 0;
       for (int i = 0; i < kRecords; ++i) appendCounted(i % kPartitions);
       step();
@@ -184,7 +184,7 @@ TEST_F(StarvedSender, LosesNoBatchThatIsSplit) {
   expectAllResultsAfter([&] {
     sender->drive();
     auto taken = take();
-    auto response = answerFor(taken, ErrorCode::MessageTooLarge);
+    auto response = responseFor(taken, ErrorCode::MessageTooLarge);
     starve([&] { taken.respond(std::move(response)); });
     acceptAll();
   });

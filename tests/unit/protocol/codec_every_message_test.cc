@@ -1,4 +1,4 @@
-// Rules that hold for every message in every version, checked with random values.
+// Invariants that hold for every message in every version, checked with random values.
 
 #include <gtest/gtest.h>
 

@@ -61,9 +61,9 @@ TEST(Frame, ReadsBackWhatItWrote) {
     EXPECT_EQ(parsed->header.clientId, "client");
     EXPECT_EQ(*decode<HeartbeatRequest>(parsed->body, version), request);
     const HeartbeatResponse response{.errorCode = ErrorCode::RebalanceInProgress};
-    const Buffer answer = unframed(*encodeResponse(response, version, -7));
-    EXPECT_EQ(*correlationIdOf(answer), -7);
-    EXPECT_EQ(*decode<HeartbeatResponse>(parseResponse(answer, ApiKey::Heartbeat, version)->body, version), response);
+    const Buffer result = unframed(*encodeResponse(response, version, -7));
+    EXPECT_EQ(*correlationIdOf(result), -7);
+    EXPECT_EQ(*decode<HeartbeatResponse>(parseResponse(result, ApiKey::Heartbeat, version)->body, version), response);
   }
 }
 

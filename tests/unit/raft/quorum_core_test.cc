@@ -109,8 +109,8 @@ TEST_F(QuorumCoreTest, AVoteIsPersistedBeforeItIsSent) {
 TEST_F(QuorumCoreTest, RejectsPreVotesWhileTheLeaderIsAlive) {
   restart({.leaderId = 2, .leaderEpoch = 4, .voters = {1, 2, 3}});
   core->start(now);
-  const auto asked = take<Send>();
-  core->onAnswer(2, std::get<FetchRequest>(asked.at(0).request), {.known = {2, 4}, .highWatermark = 0}, now);
+  const auto sent = take<Send>();
+  core->onAnswer(2, std::get<FetchRequest>(sent.at(0).request), {.known = {2, 4}, .highWatermark = 0}, now);
   EXPECT_FALSE(core->onVote(vote(3, 4, true), now).isGranted) << "should reject a pre-vote while the leader is alive";
   EXPECT_EQ(core->epoch(), 4);
   EXPECT_TRUE(take<Persist>().empty()) << "a pre-vote should not write to disk";
@@ -140,8 +140,8 @@ TEST_F(QuorumCoreTest, ANewLeaderReportsNoHighWatermarkUntilItCommitsInItsEpoch)
   grow(40, 1);
   restart({.leaderId = 2, .leaderEpoch = 1, .voters = {1, 2, 3}});
   core->start(now);
-  const auto asked = std::get<FetchRequest>(take<Send>().at(0).request);
-  core->onAnswer(2, asked, {.known = {2, 1}, .highWatermark = 30},
+  const auto sent = std::get<FetchRequest>(take<Send>().at(0).request);
+  core->onAnswer(2, sent, {.known = {2, 1}, .highWatermark = 30},
                  now);  // the leader then commits all 40 records and dies
   core->onNoAnswer(2, std::get<FetchRequest>(take<Send>().at(0).request), true, now);
   core->onAnswer(3, vote(1, 1, true), {.isGranted = true}, now);
@@ -216,10 +216,10 @@ TEST_F(QuorumCoreTest, ALeaderResignsWhenFollowersStopFetching) {
 TEST_F(QuorumCoreTest, IgnoresALateFetchResponseFromAnEarlierLeader) {
   core->start(now);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
-  const auto asked = std::get<FetchRequest>(take<Send>().back().request);
+  const auto sent = std::get<FetchRequest>(take<Send>().back().request);
   (void)core->onBeginEpoch({.leadership = {3, 5}}, now);
   (void)core->takeActions();
-  core->onAnswer(2, asked, {.known = {2, 4}, .highWatermark = 7, .records = Buffer::copyOf(asBytes("late"))}, now);
+  core->onAnswer(2, sent, {.known = {2, 4}, .highWatermark = 7, .records = Buffer::copyOf(asBytes("late"))}, now);
   EXPECT_TRUE(take<AppendFetched>().empty());
 }
 
@@ -228,8 +228,8 @@ TEST_F(QuorumCoreTest, TruncatesToTheEndOffsetOfTheDivergingEpoch) {
   restart({.leaderEpoch = 2, .voters = {1, 2, 3}});
   core->start(now);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
-  const auto asked = std::get<FetchRequest>(take<Send>().back().request);
-  core->onAnswer(2, asked, {.known = {2, 4}, .diverging = LogEnd{80, 2}}, now);
+  const auto sent = std::get<FetchRequest>(take<Send>().back().request);
+  core->onAnswer(2, sent, {.known = {2, 4}, .diverging = LogEnd{80, 2}}, now);
   const auto cuts = take<Truncate>();
   ASSERT_EQ(cuts.size(), 1U);
   EXPECT_EQ(cuts[0].offset, 80);
@@ -238,8 +238,8 @@ TEST_F(QuorumCoreTest, TruncatesToTheEndOffsetOfTheDivergingEpoch) {
 TEST_F(QuorumCoreTest, ARefusedConnectionToTheLeaderStartsAnElection) {
   core->start(now);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
-  const auto asked = take<Send>().back();
-  core->onNoAnswer(2, asked.request, true, now);
+  const auto sent = take<Send>().back();
+  core->onNoAnswer(2, sent.request, true, now);
   EXPECT_EQ(core->role(), Role::Prospective);
   EXPECT_EQ(take<Send>().size(), 2U);
   core->onAnswer(3, vote(1, 4, true), {.known = {-1, 4}, .isGranted = true}, now);

@@ -56,32 +56,32 @@ class SnapshotTransfer : public testing::Test, protected QuorumNetwork {
     driver_->serve(BeginEpochRequest{{1, 5}}, [](const EpochResponse&) {});
   }
   void send(std::int32_t to, const Request& request, Done done) override {
-    if (to == 1) asked_.emplace_back(request, std::move(done));
+    if (to == 1) requests_.emplace_back(request, std::move(done));
   }
   /// Returns the newest request if it has this type.
   template <class R>
   [[nodiscard]] const R* last() const {
-    return asked_.empty() ? nullptr : std::get_if<R>(&asked_.back().first);
+    return requests_.empty() ? nullptr : std::get_if<R>(&requests_.back().first);
   }
-  void answer(Answer answer) {
-    const Done done = asked_.back().second;
-    done(std::move(answer));
+  void respond(Answer response) {
+    const Done done = requests_.back().second;
+    done(std::move(response));
   }
   void nameSnapshot() {
     ASSERT_NE(last<FetchRequest>(), nullptr);
-    answer(FetchResponse{.known = {1, 5}, .highWatermark = 12, .snapshot = kSnapshot});
+    respond(FetchResponse{.known = {1, 5}, .highWatermark = 12, .snapshot = kSnapshot});
   }
   void sendSnapshot(const std::string& file, std::size_t pieceSize, Millis delay = {}) {
     for (std::size_t at = 0; at < file.size(); at += pieceSize) {
       loop_.advance(delay);
-      const auto* asked = last<SnapshotRequest>();
-      ASSERT_NE(asked, nullptr);
-      EXPECT_EQ(asked->snapshot, kSnapshot);
-      ASSERT_EQ(asked->position, static_cast<std::int64_t>(at));
-      answer(SnapshotResponse{.known = {1, 5},
-                              .size = static_cast<std::int64_t>(file.size()),
-                              .position = asked->position,
-                              .bytes = Buffer::copyOf(std::string_view(file).substr(at, pieceSize))});
+      const auto* pending = last<SnapshotRequest>();
+      ASSERT_NE(pending, nullptr);
+      EXPECT_EQ(pending->snapshot, kSnapshot);
+      ASSERT_EQ(pending->position, static_cast<std::int64_t>(at));
+      respond(SnapshotResponse{.known = {1, 5},
+                               .size = static_cast<std::int64_t>(file.size()),
+                               .position = pending->position,
+                               .bytes = Buffer::copyOf(std::string_view(file).substr(at, pieceSize))});
     }
   }
   std::vector<std::string> replayed(MetadataLog& log) {
@@ -97,7 +97,7 @@ class SnapshotTransfer : public testing::Test, protected QuorumNetwork {
   VirtualLoop loop_;
   InlineDiskWorker worker_;
   std::unique_ptr<Random> random_ = seededRandom(1);
-  std::vector<std::pair<Request, Done>> asked_;
+  std::vector<std::pair<Request, Done>> requests_;
   std::unique_ptr<MetadataLog> log_;
   std::unique_ptr<RaftDriver> driver_;
   std::int64_t committed_ = 0;
@@ -146,7 +146,7 @@ TEST_F(SnapshotTransfer, TheSnapshotSurvivesARestart) {
 TEST_F(SnapshotTransfer, RestartsWhenAResponseIsLost) {
   nameSnapshot();
   ASSERT_NE(last<SnapshotRequest>(), nullptr);
-  answer(Silence{});
+  respond(Silence{});
   loop_.advance(std::chrono::milliseconds(100));
   ASSERT_NE(last<FetchRequest>(), nullptr) << "should retry long before an election";
   nameSnapshot();

@@ -6,15 +6,15 @@
 #include <random>
 
 #include "record/batch_builder.h"
-#include "unit/record/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
+#include "unit/record/kafka_batches.h"
 
 namespace klamm::record {
 namespace {
 
 using namespace test;  // NOLINT(google-build-using-namespace)
 
-BatchVerdict judged(std::vector<std::byte> bytes, const BatchRules& rules = {}) {
+BatchVerdict validated(std::vector<std::byte> bytes, const BatchRules& rules = {}) {
   updateCrc(bytes);
   const auto batch = RecordBatchView::parse(Buffer::adopt(std::move(bytes)));
   EXPECT_TRUE(batch);
@@ -33,7 +33,7 @@ TEST(ValidateBatch, AcceptsWhatKafkaWroteInEveryCodec) {
 }
 
 TEST(ValidateBatch, FindsTheFirstRecordWithTheLargestTimestamp) {
-  const BatchVerdict verdict = judged(three());
+  const BatchVerdict verdict = validated(three());
   EXPECT_FALSE(verdict.error);
   EXPECT_EQ(verdict.maxTimestamp, kTime + 300);
   EXPECT_EQ(verdict.offsetDeltaOfMaxTimestamp, 1);
@@ -44,15 +44,15 @@ TEST(ValidateBatch, FindsTheLargestTimestampInAnyOrder) {
   do {
     BatchBuilder builder;
     for (const std::int64_t time : times) ASSERT_TRUE(builder.append(time, std::nullopt, asBytes("value")));
-    const BatchVerdict verdict = judged(copyOf(*builder.close({})));
+    const BatchVerdict verdict = validated(copyOf(*builder.close({})));
     EXPECT_EQ(verdict.maxTimestamp, kTime + 2);
     EXPECT_EQ(verdict.offsetDeltaOfMaxTimestamp, std::max_element(times.begin(), times.end()) - times.begin());
   } while (std::next_permutation(times.begin(), times.end()));
 }
 
 TEST(ValidateBatch, LogAppendTimeOverridesRecordTimestamps) {
-  const BatchVerdict verdict =
-      judged(three(), {.timestampType = TimestampType::LogAppendTime, .nowMillis = 77, .timestampAfterMaxMillis = 1});
+  const BatchVerdict verdict = validated(
+      three(), {.timestampType = TimestampType::LogAppendTime, .nowMillis = 77, .timestampAfterMaxMillis = 1});
   EXPECT_FALSE(verdict.error);
   EXPECT_EQ(verdict.maxTimestamp, 77);
   EXPECT_EQ(verdict.offsetDeltaOfMaxTimestamp, 0);
@@ -75,7 +75,8 @@ TEST(ValidateBatch, CountAndLastOffsetDeltaMustMatchTheRecords) {
     auto bytes = three();
     storeBigEndian(bytes.data() + 57, c.count);
     storeBigEndian(bytes.data() + 23, c.lastOffsetDelta);
-    EXPECT_EQ(judged(std::move(bytes)).error.code(), ErrorCode::InvalidRecord) << c.count << " " << c.lastOffsetDelta;
+    EXPECT_EQ(validated(std::move(bytes)).error.code(), ErrorCode::InvalidRecord)
+        << c.count << " " << c.lastOffsetDelta;
   }
 }
 
@@ -83,13 +84,13 @@ TEST(ValidateBatch, OffsetDeltasMustBeConsecutive) {
   auto bytes = three();
   // record 0: length, attributes, timestampDelta, offsetDelta
   bytes[61 + 3] = std::byte{2};
-  const BatchVerdict verdict = judged(std::move(bytes));
+  const BatchVerdict verdict = validated(std::move(bytes));
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidRecord);
   EXPECT_EQ(verdict.badRecord, 0);
 }
 
 TEST(ValidateBatch, IdentifiesRecordWithoutRequiredKey) {
-  const BatchVerdict verdict = judged(three(), {.requiresKey = true});
+  const BatchVerdict verdict = validated(three(), {.requiresKey = true});
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidRecord);
   EXPECT_EQ(verdict.badRecord, 1);
 }
@@ -119,12 +120,12 @@ TEST(ValidateBatch, DistinguishesEmptyFromNullInRecordsOfAnySizeAndCodec) {
 
 TEST(ValidateBatch, RejectsTimestampsOutsideAllowedRange) {
   EXPECT_FALSE(
-      judged(three(), {.nowMillis = kTime + 100, .timestampBeforeMaxMillis = 103, .timestampAfterMaxMillis = 200})
+      validated(three(), {.nowMillis = kTime + 100, .timestampBeforeMaxMillis = 103, .timestampAfterMaxMillis = 200})
           .error);
-  BatchVerdict verdict = judged(three(), {.nowMillis = kTime + 100, .timestampAfterMaxMillis = 199});
+  BatchVerdict verdict = validated(three(), {.nowMillis = kTime + 100, .timestampAfterMaxMillis = 199});
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidTimestamp);
   EXPECT_EQ(verdict.badRecord, 1);
-  verdict = judged(three(), {.nowMillis = kTime + 100, .timestampBeforeMaxMillis = 102});
+  verdict = validated(three(), {.nowMillis = kTime + 100, .timestampBeforeMaxMillis = 102});
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidTimestamp);
   EXPECT_EQ(verdict.badRecord, 2);
 }
@@ -135,20 +136,20 @@ TEST(ValidateBatch, RejectsBrokerOnlyFlagsAndInvalidHeaderFieldsFromClients) {
     storeBigEndian(bytes.data() + 21, flag);
     return bytes;
   };
-  EXPECT_EQ(judged(flagged(BatchHeader::kControlFlag)).error.code(), ErrorCode::InvalidRecord);
-  EXPECT_EQ(judged(flagged(BatchHeader::kTimestampTypeFlag)).error.code(), ErrorCode::InvalidTimestamp);
-  EXPECT_FALSE(judged(flagged(BatchHeader::kControlFlag), {.fromClient = false}).error);
-  EXPECT_EQ(judged(flagged(5)).error.code(), ErrorCode::UnknownServerError);
+  EXPECT_EQ(validated(flagged(BatchHeader::kControlFlag)).error.code(), ErrorCode::InvalidRecord);
+  EXPECT_EQ(validated(flagged(BatchHeader::kTimestampTypeFlag)).error.code(), ErrorCode::InvalidTimestamp);
+  EXPECT_FALSE(validated(flagged(BatchHeader::kControlFlag), {.fromClient = false}).error);
+  EXPECT_EQ(validated(flagged(5)).error.code(), ErrorCode::UnknownServerError);
   auto noSequence = three();
   storeBigEndian<std::int64_t>(noSequence.data() + 43, 5);
-  EXPECT_EQ(judged(std::move(noSequence)).error.code(), ErrorCode::InvalidRecord);
+  EXPECT_EQ(validated(std::move(noSequence)).error.code(), ErrorCode::InvalidRecord);
 }
 
 TEST(ValidateBatch, RejectsCorruptOrMislabelledPayloadWithoutCrashing) {
   for (const int codec : {1, 2, 3, 4}) {
     auto bytes = three();
     storeBigEndian(bytes.data() + 21, static_cast<std::int16_t>(codec));
-    EXPECT_EQ(judged(std::move(bytes)).error.code(), ErrorCode::InvalidRecord) << codec;
+    EXPECT_EQ(validated(std::move(bytes)).error.code(), ErrorCode::InvalidRecord) << codec;
   }
   std::mt19937 random(7);
   for (std::string_view hex :
@@ -158,7 +159,7 @@ TEST(ValidateBatch, RejectsCorruptOrMislabelledPayloadWithoutCrashing) {
       auto bytes = copyOf(fromHex(hex));
       for (int flips = 0; flips < 2; ++flips)
         bytes[57 + random() % (bytes.size() - 57)] = static_cast<std::byte>(random());
-      refused += judged(std::move(bytes)).error ? 1 : 0;
+      refused += validated(std::move(bytes)).error ? 1 : 0;
     }
     EXPECT_GT(refused, 100);
   }

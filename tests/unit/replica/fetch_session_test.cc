@@ -17,10 +17,10 @@ protocol::FetchRequest request(std::int32_t id, std::int32_t epoch,
   fetch.sessionEpoch = epoch;
   if (!partitions.empty()) fetch.topics.emplace_back().topic = "orders";
   for (const auto& [partition, offset] : partitions) {
-    auto& asked = fetch.topics.back().partitions.emplace_back();
-    asked.partition = partition;
-    asked.fetchOffset = offset;
-    asked.partitionMaxBytes = 1000;
+    auto& requested = fetch.topics.back().partitions.emplace_back();
+    requested.partition = partition;
+    requested.fetchOffset = offset;
+    requested.partitionMaxBytes = 1000;
   }
   return fetch;
 }
@@ -30,10 +30,10 @@ class FetchSessionTest : public testing::Test {
   struct Finished : FetchAnswer {
     std::vector<bool> included = {};
   };
-  Finished finish(FetchContext context, const std::vector<SessionAnswer>& answers, TimePoint now) {
+  Finished finish(FetchContext context, const std::vector<SessionAnswer>& responses, TimePoint now) {
     Finished result{sessions_.finish(context, now)};
-    for (std::size_t i = 0; i < answers.size() && result.error == ErrorCode::None; ++i)
-      result.included.push_back(sessions_.report(context, context.partitions[i].key, answers[i]));
+    for (std::size_t i = 0; i < responses.size() && result.error == ErrorCode::None; ++i)
+      result.included.push_back(sessions_.report(context, context.partitions[i].key, responses[i]));
     return result;
   }
   /// Runs a full fetch of these partitions and returns its session id.
@@ -61,9 +61,9 @@ TEST_F(FetchSessionTest, AnIncrementalFetchReadsAllAndReportsOnlyWhatChanged) {
   SessionAnswer records = quiet_;
   records.hasRecords = true;
   records.highWatermark = 20;
-  Finished answer = finish(context, {quiet_, records, quiet_}, at(1));
-  EXPECT_EQ(answer.sessionId, id);
-  EXPECT_THAT(answer.included, ElementsAre(false, true, false));
+  Finished response = finish(context, {quiet_, records, quiet_}, at(1));
+  EXPECT_EQ(response.sessionId, id);
+  EXPECT_THAT(response.included, ElementsAre(false, true, false));
 
   context = sessions_.begin(request(id, 2, {{1, 20}}), false, at(2));
   EXPECT_THAT(numbers(context), ElementsAre(0, 2, 1)) << "a partition that returned records should move to the end";
@@ -214,8 +214,8 @@ TEST_F(FetchSessionTest, AWaitingFetchFailsIfItsSessionIsReplaced) {
   const std::int32_t id = open({{0, 10}});
   const FetchContext waiting = sessions_.begin(request(id, 1, {}), false, at(1));
   ASSERT_EQ(sessions_.begin(request(id, 0, {{0, 10}}), false, at(1)).kind, Kind::Full);
-  const Finished answer = finish(waiting, {quiet_}, at(2));
-  EXPECT_EQ(answer.error, ErrorCode::FetchSessionIdNotFound);
+  const Finished response = finish(waiting, {quiet_}, at(2));
+  EXPECT_EQ(response.error, ErrorCode::FetchSessionIdNotFound);
 }
 
 }  // namespace

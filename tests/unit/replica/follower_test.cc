@@ -10,16 +10,16 @@ class FollowerAtLogStart : public testing::Test {
  protected:
   FollowerAtLogStart() {
     EXPECT_FALSE(log_.append(log::test::idempotent(7, 0, 0, 3)).error);
-    answer_.logStartOffset = answer_.highWatermark = 3;
+    response_.logStartOffset = response_.highWatermark = 3;
   }
   Followed apply(std::int32_t leaderEpoch, bool hasMatched) {
-    return follow(*log_.log, leaderEpoch, hasMatched, answer_, 0).value();
+    return follow(*log_.log, leaderEpoch, hasMatched, response_, 0).value();
   }
   bool knowsProducer() { return log_->producers().all().contains(7); }
 
   klamm::test::MemoryDisk disk_;
   log::test::LogUnderTest log_{disk_};
-  protocol::FetchResponse::PartitionData answer_;
+  protocol::FetchResponse::PartitionData response_;
 };
 
 TEST_F(FollowerAtLogStart, ForgetsProducersThatANewLeaderCannotConfirm) {

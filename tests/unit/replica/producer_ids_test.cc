@@ -10,31 +10,31 @@ using testing::ElementsAre;
 class ProducerIdsTest : public testing::Test {
  protected:
   void take() {
-    ids_.take([this] { ++asked_; }, [this](const Result<std::int64_t>& id) { given_.push_back(id ? *id : -1); });
+    ids_.take([this] { ++requests_; }, [this](const Result<std::int64_t>& id) { given_.push_back(id ? *id : -1); });
   }
   void arrive(std::int64_t first, std::int32_t count) {
-    ids_.blockArrived(first, count, [this] { ++asked_; });
+    ids_.blockArrived(first, count, [this] { ++requests_; });
   }
   ProducerIds ids_;
-  int asked_ = 0;
+  int requests_ = 0;
   std::vector<std::int64_t> given_;
 };
 
 TEST_F(ProducerIdsTest, RequestsOneBlockAndServesAllWaiters) {
   for (int i = 0; i < 3; ++i) take();
-  EXPECT_EQ(asked_, 1);
+  EXPECT_EQ(requests_, 1);
   EXPECT_TRUE(given_.empty());
   arrive(1000, 1000);
   EXPECT_THAT(given_, ElementsAre(1000, 1001, 1002));
   take();
   EXPECT_EQ(given_.back(), 1003);
-  EXPECT_EQ(asked_, 1);
+  EXPECT_EQ(requests_, 1);
 }
 
 TEST_F(ProducerIdsTest, RequestsAnotherBlockWhenOneIsTooSmallForAllWaiters) {
   for (int i = 0; i < 3; ++i) take();
   arrive(0, 2);
-  EXPECT_EQ(asked_, 2);
+  EXPECT_EQ(requests_, 2);
   arrive(2, 2);
   EXPECT_THAT(given_, ElementsAre(0, 1, 2));
 }
@@ -45,7 +45,7 @@ TEST_F(ProducerIdsTest, AnErrorFailsAllWaitersAndTheNextCallerRetries) {
   ids_.blockRefused(ErrorCode::NotController);
   EXPECT_THAT(given_, ElementsAre(-1, -1));
   take();
-  EXPECT_EQ(asked_, 2);
+  EXPECT_EQ(requests_, 2);
 }
 
 }  // namespace

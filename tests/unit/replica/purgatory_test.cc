@@ -31,7 +31,7 @@ struct Waiter final : DelayedOperation {
 class PurgatoryTest : public testing::Test {
  protected:
   Waiter* add(const std::string& name, bool& ready, std::vector<Purgatory::Key> keys, int deadlineMs) {
-    auto waiter = std::make_unique<Waiter>(told_, name, ready);
+    auto waiter = std::make_unique<Waiter>(events_, name, ready);
     Waiter* raw = waiter.get();
     purgatory_.add(purgatory_.newId(), std::move(waiter), std::move(keys), TimePoint(Millis(deadlineMs)));
     return raw;
@@ -44,7 +44,7 @@ class PurgatoryTest : public testing::Test {
     }
   }
   Purgatory purgatory_;
-  std::vector<std::string> told_;
+  std::vector<std::string> events_;
   bool yes_ = true;
   bool no_ = false;
   int one_ = 1;
@@ -56,10 +56,10 @@ TEST_F(PurgatoryTest, WakesTheWatchersOfAKeyInArrivalOrder) {
   add("b", yes_, {&two_}, 100);
   add("c", yes_, {&one_, &two_}, 100);
   wake(&one_);
-  EXPECT_THAT(told_, ElementsAre("a done", "c done"));
+  EXPECT_THAT(events_, ElementsAre("a done", "c done"));
   EXPECT_EQ(purgatory_.size(), 1U);
   wake(&two_);
-  EXPECT_THAT(told_, ElementsAre("a done", "c done", "b done"));
+  EXPECT_THAT(events_, ElementsAre("a done", "c done", "b done"));
   EXPECT_FALSE(purgatory_.nextDeadline());
 }
 
@@ -67,10 +67,10 @@ TEST_F(PurgatoryTest, AnOperationThatIsNotReadyKeepsWaiting) {
   bool ready = false;
   add("a", ready, {&one_}, 100);
   wake(&one_);
-  EXPECT_THAT(told_, IsEmpty());
+  EXPECT_THAT(events_, IsEmpty());
   ready = true;
   wake(&one_);
-  EXPECT_THAT(told_, ElementsAre("a done"));
+  EXPECT_THAT(events_, ElementsAre("a done"));
 }
 
 TEST_F(PurgatoryTest, ExpiresOperationsAtTheirDeadline) {
@@ -78,12 +78,12 @@ TEST_F(PurgatoryTest, ExpiresOperationsAtTheirDeadline) {
   add("early", no_, {&one_}, 100);
   EXPECT_EQ(purgatory_.nextDeadline(), TimePoint(Millis(100)));
   expire(99);
-  EXPECT_THAT(told_, IsEmpty());
+  EXPECT_THAT(events_, IsEmpty());
   expire(100);
-  EXPECT_THAT(told_, ElementsAre("early expired"));
+  EXPECT_THAT(events_, ElementsAre("early expired"));
   EXPECT_EQ(purgatory_.nextDeadline(), TimePoint(Millis(200)));
   purgatory_.expireAll();
-  EXPECT_THAT(told_, ElementsAre("early expired", "late expired"));
+  EXPECT_THAT(events_, ElementsAre("early expired", "late expired"));
 }
 
 TEST_F(PurgatoryTest, AWakeUpDuringTryCompleteIsNotLost) {
@@ -107,7 +107,7 @@ TEST_F(PurgatoryTest, TryCompleteMayAddAndWakeOtherOperations) {
     wake(&two_);
   };
   wake(&one_);
-  EXPECT_THAT(told_, ElementsAre("second done", "first done"));
+  EXPECT_THAT(events_, ElementsAre("second done", "first done"));
   EXPECT_EQ(purgatory_.size(), 0U);
 }
 

@@ -82,7 +82,7 @@ TEST_F(ReplicaManagerTest, AFollowerServesConsumersUpToItsHighWatermarkWhileItIs
   lead({1, 2}, {2}, 1, 2, 2);
   fetch({.acceptsFollower = true}, 0);
   ASSERT_EQ(fetched_.size(), 3U);
-  for (const auto& answer : fetched_) EXPECT_EQ(answer.at(0).error, ErrorCode::NotLeaderOrFollower);
+  for (const auto& response : fetched_) EXPECT_EQ(response.at(0).error, ErrorCode::NotLeaderOrFollower);
 }
 
 TEST_F(ReplicaManagerTest, AFollowerFetchReturnsWhenItsReportedHighWatermarkBecomesStale) {
@@ -101,11 +101,11 @@ TEST_F(ReplicaManagerTest, AFollowerThatDivergesAtTheLeadersLogStartKeepsNothing
   lead({1, 2}, {1, 2});
   for (int i = 0; i < 2; ++i) append(batchOf({.records = 3}));
   lead({1, 2}, {2}, 1, 1, 2);
-  protocol::FetchResponse::PartitionData answer;
-  answer.divergingEpoch.epoch = 0;
-  answer.divergingEpoch.endOffset = answer.logStartOffset = 3;
+  protocol::FetchResponse::PartitionData response;
+  response.divergingEpoch.epoch = 0;
+  response.divergingEpoch.endOffset = response.logStartOffset = 3;
   log::PartitionLog& log = manager_->find(kOrders)->log();
-  ASSERT_TRUE(follow(log, 1, false, answer, 0));
+  ASSERT_TRUE(follow(log, 1, false, response, 0));
   EXPECT_EQ(log.logStartOffset(), 3);
   EXPECT_EQ(log.sizeInBytes(), 0U);
 }

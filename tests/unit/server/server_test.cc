@@ -23,7 +23,7 @@ Status park(BrokerContext&, const RequestContext&, const Buffer&, ResponseSlot& 
   parked.push_back(std::move(slot));
   return {};
 }
-Status answerAtOnce(BrokerContext&, const RequestContext& request, const Buffer&, ResponseSlot& slot) {
+Status respondAtOnce(BrokerContext&, const RequestContext& request, const Buffer&, ResponseSlot& slot) {
   ++served;
   slot.answer(protocol::ApiVersionsResponse{}, request.apiVersion);
   return {};
@@ -35,7 +35,7 @@ Status refuseBody(BrokerContext&, const RequestContext&, const Buffer&, Response
 constexpr HandlerEntry kProduce{ApiKey::Produce, &park};
 constexpr HandlerEntry kHeartbeat{ApiKey::Heartbeat, &park};
 constexpr HandlerEntry kLeave{ApiKey::LeaveGroup, &refuseBody};
-constexpr HandlerEntry kApiVersions{ApiKey::ApiVersions, &answerAtOnce};
+constexpr HandlerEntry kApiVersions{ApiKey::ApiVersions, &respondAtOnce};
 constexpr const HandlerEntry* kEntries[] = {&kProduce, &kHeartbeat, &kLeave, &kApiVersions};
 
 class ServerTest : public testing::Test {
@@ -73,7 +73,7 @@ class ServerTest : public testing::Test {
   static std::int32_t correlationOf(const Parts& sent) {
     return loadBigEndian<std::int32_t>(std::get<Buffer>(sent.list().front()).data() + 4);
   }
-  void answer() {
+  void respond() {
     ResponseSlot slot = std::move(parked.front());
     parked.erase(parked.begin());
     slot.answer(protocol::HeartbeatResponse{}, 0);
@@ -92,12 +92,12 @@ class ServerTest : public testing::Test {
   std::unique_ptr<Server> server_;
 };
 
-TEST_F(ServerTest, AnswersTheRequestsOfAConnectionOneByOneInOrder) {
+TEST_F(ServerTest, ServesTheRequestsOfAConnectionOneByOneInOrder) {
   const auto connection = client();
   for (int i = 1; i <= 3; ++i) connection->receive(heartbeat(i));
   EXPECT_EQ(served, 1) << "the second request should wait until the first is answered";
   EXPECT_TRUE(connection->paused_);
-  for (int i = 1; i <= 3; ++i) answer();
+  for (int i = 1; i <= 3; ++i) respond();
   ASSERT_EQ(connection->sent_.size(), 3U);
   for (int i = 0; i < 3; ++i) EXPECT_EQ(correlationOf(connection->sent_[static_cast<std::size_t>(i)]), i + 1);
   EXPECT_FALSE(connection->paused_);
@@ -116,7 +116,7 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
   parked.at(2).answer(protocol::HeartbeatResponse{}, 0);
   loop_.runPosted();
   EXPECT_TRUE(connection->sent_.empty());
-  answer();
+  respond();
   EXPECT_EQ(served, 3);
   parked.front().answerNothing();
   loop_.runPosted();
@@ -126,13 +126,13 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
   EXPECT_FALSE(connection->paused_);
 }
 
-TEST_F(ServerTest, AHalfClosedConnectionStaysOpenUntilItsProduceIsAnswered) {
+TEST_F(ServerTest, AHalfClosedConnectionStaysOpenUntilItsProduceCompletes) {
   const auto connection = client();
   connection->receive(frame(ApiKey::Produce, 3, 1));
   parked.back().admitNextProduce();
   connection->handler_->onPeerEnded(*connection);
   EXPECT_TRUE(connection->paused_);
-  answer();
+  respond();
   EXPECT_EQ(connection->sent_.size(), 1U);
   connection->handler_->onPeerEnded(*connection);
   EXPECT_FALSE(connection->paused_);
@@ -147,7 +147,7 @@ TEST_F(ServerTest, AtMostSixteenProduceRequestsOverlap) {
     loop_.runPosted();
   }
   EXPECT_EQ(served, 16);
-  answer();
+  respond();
   EXPECT_EQ(served, 17);
 }
 
@@ -171,7 +171,7 @@ TEST_F(ServerTest, DropsAResponseToAClosedConnection) {
   connection->close(Error(ErrorCode::NetworkException, "the peer closed the connection"));
   loop_.runPosted();
   EXPECT_EQ(server().connectionCount(), 0U);
-  answer();
+  respond();
   EXPECT_TRUE(connection->sent_.empty());
 }
 
@@ -181,7 +181,7 @@ TEST_F(ServerTest, ToleratesAResponseAfterTheServerIsDestroyed) {
   server_.reset();
   loop_.runPosted();
   EXPECT_TRUE(connection->closed_);
-  answer();
+  respond();
 }
 
 TEST_F(ServerTest, ClosesAndLogsOnceOnUnknownUnsupportedOrTruncatedRequests) {
@@ -244,7 +244,7 @@ TEST_F(ServerTest, NotifiesAPendingRequestWhenItsClientHalfCloses) {
   loop_.jump(std::chrono::seconds(10));
   EXPECT_EQ(ended, 1);
   EXPECT_FALSE(connection->closed_) << "the client may only have stopped sending";
-  answer();
+  respond();
   EXPECT_EQ(connection->sent_.size(), 1U);
 }
 
@@ -366,7 +366,7 @@ TEST_F(ServerTest, LogsEachRequestIfEnabled) {
   options_.requests = all_;
   const auto connection = client();
   connection->receive(heartbeat(1));
-  answer();
+  respond();
   ASSERT_EQ(lines_.size(), 1U);
   EXPECT_NE(lines_[0].find("request Heartbeat(12) v0 client=- from=10.0.0.1:50000 took="), std::string::npos)
       << lines_[0];

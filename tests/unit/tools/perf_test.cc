@@ -61,10 +61,10 @@ TEST(Pace, WaitsUntilARoundIsDueOrUntilStopped) {
   const auto never = [] { return false; };
   Pace(-1, past).await(1'000'000'000, never);
   Pace(1000, past).await(1000, never);  // long overdue
-  int asked = 0;
-  Pace(1, past).await(1'000'000, [&asked] { return ++asked > 0; });  // far in the future, so only a stop ends the wait
-  Pace(0, past).await(0, [&asked] { return ++asked > 1; });
-  EXPECT_EQ(asked, 2);
+  int calls = 0;
+  Pace(1, past).await(1'000'000, [&calls] { return ++calls > 0; });  // far in the future, so only a stop ends the wait
+  Pace(0, past).await(0, [&calls] { return ++calls > 1; });
+  EXPECT_EQ(calls, 2);
 }
 
 }  // namespace

@@ -26,11 +26,11 @@ class VerifiableEventLines : public ::testing::Test {
     ::close(descriptor_);
     ::unlink(path_.c_str());
   }
-  template <class Tell>
-  std::string lines(Tell&& tell) {
+  template <class Report>
+  std::string lines(Report&& report) {
     std::int64_t time = 0;
     VerifiableEvents events(descriptor_, [&time] { return ++time; });
-    tell(events);
+    report(events);
     std::stringstream text;
     text << std::ifstream(path_).rdbuf();
     return text.str();

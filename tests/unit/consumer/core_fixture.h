@@ -182,12 +182,12 @@ struct FakeBroker {
       }
       protocol::OffsetCommitResponse response;
       for (const auto& topic : call.request.topics) {
-        auto& answer = response.topics.emplace_back();
-        answer.name = topic.name;
+        auto& result = response.topics.emplace_back();
+        result.name = topic.name;
         for (const auto& one : topic.partitions) {
           offsets[{topic.name, one.partitionIndex}] = {one.committedOffset, one.committedLeaderEpoch,
                                                        *one.committedMetadata};
-          auto& entry = answer.partitions.emplace_back();
+          auto& entry = result.partitions.emplace_back();
           entry.partitionIndex = one.partitionIndex;
           entry.errorCode = error;
         }
@@ -202,9 +202,9 @@ struct FakeBroker {
     if (auto call = network.find<protocol::OffsetFetchRequest>()) {
       EXPECT_TRUE(call.request.requireStable);
       protocol::OffsetFetchResponse response;
-      auto& answer = response.groups.emplace_back();
+      auto& result = response.groups.emplace_back();
       for (const auto& topic : *call.request.groups.at(0).topics) {
-        auto& entry = answer.topics.emplace_back();
+        auto& entry = result.topics.emplace_back();
         entry.name = topic.name;
         for (const std::int32_t partition : topic.partitionIndexes) {
           auto& one = entry.partitions.emplace_back();
@@ -221,10 +221,10 @@ struct FakeBroker {
     if (auto call = network.find<protocol::ListOffsetsRequest>()) {
       protocol::ListOffsetsResponse response;
       for (const auto& topic : call.request.topics) {
-        auto& answer = response.topics.emplace_back();
-        answer.name = topic.name;
+        auto& result = response.topics.emplace_back();
+        result.name = topic.name;
         for (const auto& one : topic.partitions) {
-          auto& entry = answer.partitions.emplace_back();
+          auto& entry = result.partitions.emplace_back();
           entry.partitionIndex = one.partitionIndex;
           entry.offset = one.timestamp == -2 ? 0 : ends[{topic.name, one.partitionIndex}];
           entry.leaderEpoch = 5;
@@ -236,10 +236,10 @@ struct FakeBroker {
     if (auto call = network.find<protocol::OffsetForLeaderEpochRequest>()) {
       protocol::OffsetForLeaderEpochResponse response;
       for (const auto& topic : call.request.topics) {
-        auto& answer = response.topics.emplace_back();
-        answer.topic = topic.topic;
+        auto& result = response.topics.emplace_back();
+        result.topic = topic.topic;
         for (const auto& one : topic.partitions) {
-          auto& entry = answer.partitions.emplace_back();
+          auto& entry = result.partitions.emplace_back();
           entry.partition = one.partition;
           entry.leaderEpoch = one.leaderEpoch;
           entry.endOffset = epochEnd.value_or(ends[{topic.topic, one.partition}]);
@@ -256,10 +256,10 @@ struct FakeBroker {
       protocol::FetchResponse response;
       bool any = at->request.sessionEpoch < 0 || fetchError != ErrorCode::None || std::exchange(expired_, false);
       for (const auto& topic : at->request.topics) {
-        auto& answer = response.responses.emplace_back();
-        answer.topic = topic.topic;
+        auto& result = response.responses.emplace_back();
+        result.topic = topic.topic;
         for (const auto& one : topic.partitions) {
-          auto& entry = answer.partitions.emplace_back();
+          auto& entry = result.partitions.emplace_back();
           entry.partitionIndex = one.partition;
           entry.highWatermark = ends[{topic.topic, one.partition}];
           entry.errorCode = fetchError;
@@ -286,7 +286,7 @@ struct FakeBroker {
 };
 
 /// A manual clock that can advance on each read, so that blocking calls time out. Threading: one thread.
-class BenchClock final : public Clock {
+class FixtureClock final : public Clock {
  public:
   [[nodiscard]] TimePoint now() const noexcept override {
     clock_.advance(perLook);
@@ -303,8 +303,8 @@ class BenchClock final : public Clock {
 };
 
 /// One consumer with all its dependencies. Threading: the test's thread.
-struct CoreBench {
-  explicit CoreBench(ConsumerSettings base = {}, bool group = true) {
+struct CoreFixture {
+  explicit CoreFixture(ConsumerSettings base = {}, bool group = true) {
     settings = std::move(base);
     settings.hasGroup = group;
     settings.group.groupId = "g";
@@ -316,7 +316,7 @@ struct CoreBench {
     shared = owned.get();
     core = std::make_unique<Core>(settings, std::move(owned), std::move(thread));
   }
-  ~CoreBench() {
+  ~CoreFixture() {
     if (!core) return;  // a test has moved the core into a Consumer
     broker.silent = false;
     run();
@@ -325,26 +325,28 @@ struct CoreBench {
 
   /// Runs tasks at once, and lets the broker answer. Threading: the test's thread.
   struct Thread final : EngineThread {
-    Thread(CoreBench& bench, ConsumerShared& shared)
-        : bench(bench),
-          engine_(bench.settings, shared,
-                  EngineParts{bench.network, bench.metadata, bench.coordinators, bench.clock, *bench.random, {}, {}}) {}
+    Thread(CoreFixture& fixture, ConsumerShared& shared)
+        : fixture(fixture),
+          engine_(
+              fixture.settings, shared,
+              EngineParts{
+                  fixture.network, fixture.metadata, fixture.coordinators, fixture.clock, *fixture.random, {}, {}}) {}
     Engine& engine() override { return engine_; }
-    client::Metadata& metadata() override { return bench.metadata; }
-    const Clock& clock() const override { return bench.clock; }
-    const Log& log() const override { return bench.log; }
+    client::Metadata& metadata() override { return fixture.metadata; }
+    const Clock& clock() const override { return fixture.clock; }
+    const Log& log() const override { return fixture.log; }
     bool post(net::Task task) override {
       if (stopped) return false;
-      if (bench.isBusy) {
-        bench.waiting.push_back(std::move(task));
+      if (fixture.isBusy) {
+        fixture.waiting.push_back(std::move(task));
         return true;
       }
       task();
-      bench.broker.pump(bench.network);
+      fixture.broker.pump(fixture.network);
       return true;
     }
     void stop() override { stopped = true; }
-    CoreBench& bench;
+    CoreFixture& fixture;
     Engine engine_;
     bool stopped = false;
   };
@@ -390,7 +392,7 @@ struct CoreBench {
     return error;
   }
 
-  BenchClock clock;
+  FixtureClock clock;
   std::unique_ptr<Random> random = seededRandom(3);
   test::MockNetworkClient network;
   FakeMetadata metadata;

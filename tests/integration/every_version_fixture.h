@@ -57,16 +57,16 @@ class PlainClient final : public net::ConnectionHandler, public std::enable_shar
   std::string closed_;
 };
 
-/// Fixture for one listener. `asked_` lists the APIs that the test file sends. ask() checks that each API it sends is
-/// listed, and a test in the file checks that the list is complete.
-class AsksEveryVersion : public testing::Test {
+/// Fixture for one listener. `sentApis_` lists the APIs that the test file sends. sendAll() checks that each API it
+/// sends is listed, and a test in the file checks that the list is complete.
+class EveryVersionFixture : public testing::Test {
  protected:
-  explicit AsksEveryVersion(const std::set<ApiKey>& asked)
-      : asked_(asked),
+  explicit EveryVersionFixture(const std::set<ApiKey>& sentApis)
+      : sentApis_(sentApis),
         loop_(net::makeLoop()),
         transport_(net::makeTransport(*loop_)),
         thread_([this] { loop_->run(); }) {}
-  ~AsksEveryVersion() override {
+  ~EveryVersionFixture() override {
     loop_->stop();
     thread_.join();
     transport_.reset();
@@ -75,10 +75,10 @@ class AsksEveryVersion : public testing::Test {
 
   /// Sends the request in every version, using `make` to build each one. Returns the last response.
   template <class Request, class Make>
-  typename Request::Response ask(Make make) {
+  typename Request::Response sendAll(Make make) {
     typename Request::Response last;
     const Versions versions = apiInfo(Request::kApiKey).stableVersions;
-    EXPECT_TRUE(asked_.contains(Request::kApiKey));
+    EXPECT_TRUE(sentApis_.contains(Request::kApiKey));
     for (std::int16_t version = versions.first; version <= versions.last; ++version) {
       SCOPED_TRACE("version " + std::to_string(version));
       Request request;
@@ -90,11 +90,11 @@ class AsksEveryVersion : public testing::Test {
       EXPECT_TRUE(frame) << frame.error().message();
       if (!frame) continue;
       EXPECT_TRUE(connection->send(*frame));
-      const Buffer answer = client->next();
+      const Buffer response = client->next();
       connection->close(Error(ErrorCode::Cancelled));
-      EXPECT_FALSE(answer.empty()) << "no response";
-      if (answer.empty()) continue;
-      const auto parsed = parseResponse(answer, Request::kApiKey, version);
+      EXPECT_FALSE(response.empty()) << "no response";
+      if (response.empty()) continue;
+      const auto parsed = parseResponse(response, Request::kApiKey, version);
       EXPECT_TRUE(parsed);
       EXPECT_EQ(parsed->correlationId, 7);
       auto body = decodePrefix<typename Request::Response>(parsed->body, version);
@@ -106,38 +106,38 @@ class AsksEveryVersion : public testing::Test {
     return last;
   }
   template <class Request>
-  typename Request::Response askPlain() {
-    return ask<Request>([](Request&, std::int16_t) {});
+  typename Request::Response sendPlain() {
+    return sendAll<Request>([](Request&, std::int16_t) {});
   }
   /// Sends the requests that both kinds of listener serve. The target is node 1, with static voters.
-  void askForClusterChanges() {
-    EXPECT_EQ(askPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
-    EXPECT_EQ(askPlain<UnregisterControllerRequest>().errorCode, ErrorCode::ControllerIdNotRegistered);
-    const auto elected = ask<ElectLeadersRequest>(
+  void sendClusterChanges() {
+    EXPECT_EQ(sendPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
+    EXPECT_EQ(sendPlain<UnregisterControllerRequest>().errorCode, ErrorCode::ControllerIdNotRegistered);
+    const auto elected = sendAll<ElectLeadersRequest>(
         [](auto& request, std::int16_t) { request.topicPartitions.emplace().push_back({"absent", {0}}); });
     EXPECT_EQ(elected.replicaElectionResults.at(0).partitionResult.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
-    const auto moved = ask<AlterPartitionReassignmentsRequest>(
+    const auto moved = sendAll<AlterPartitionReassignmentsRequest>(
         [](auto& request, std::int16_t) { request.topics.push_back({"absent", {{0}}}); });
     EXPECT_EQ(moved.responses.at(0).partitions.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
     const auto unknownType = [](auto& request, std::int16_t version) { request.electionType = version > 0 ? 2 : 0; };
-    EXPECT_EQ(ask<ElectLeadersRequest>(unknownType).errorCode, ErrorCode::InvalidRequest);
-    EXPECT_EQ(askPlain<ListPartitionReassignmentsRequest>().errorCode, ErrorCode::None);
+    EXPECT_EQ(sendAll<ElectLeadersRequest>(unknownType).errorCode, ErrorCode::InvalidRequest);
+    EXPECT_EQ(sendPlain<ListPartitionReassignmentsRequest>().errorCode, ErrorCode::None);
     const auto nameVoter = [](auto& request, std::int16_t) {
       request.clusterId = std::nullopt;
       request.voterId = 2;
       request.voterDirectoryId = Uuid{2, 2};
       if constexpr (requires { request.listeners; }) request.listeners.push_back({"CONTROLLER", "localhost", 1});
     };
-    EXPECT_EQ(ask<AddRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
-    EXPECT_EQ(ask<RemoveRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
+    EXPECT_EQ(sendAll<AddRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
+    EXPECT_EQ(sendAll<RemoveRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
     const auto keepLevel = [](UpdateFeaturesRequest& request, std::int16_t) {
       request.featureUpdates.push_back({"metadata.version", 33});
     };
-    EXPECT_EQ(ask<UpdateFeaturesRequest>(keepLevel).errorCode, ErrorCode::None);
+    EXPECT_EQ(sendAll<UpdateFeaturesRequest>(keepLevel).errorCode, ErrorCode::None);
   }
 
  private:
-  const std::set<ApiKey>& asked_;
+  const std::set<ApiKey>& sentApis_;
   std::unique_ptr<net::Loop> loop_;
   std::unique_ptr<net::Transport> transport_;
   std::thread thread_;
