@@ -11,7 +11,7 @@ set(klamm_unbatched_sources
     # package.quiet allows these objects, by name, to use standard error or signals.
     "/base/state_table.cc" "/faults/http.cc"
     # These define main() or operator new.
-    "/main.cc" "memory.cc" "allocations?(_test)?.cc")
+    "/main.cc" "memory.cc" "/allocations.cc")
 
 set(klamm_batch_list ${PROJECT_BINARY_DIR}/batches/sources.txt)  # the input of batches.py
 

@@ -16,9 +16,9 @@ add_dependencies(bench_programs bench-producer-forms)
 # The micro-benchmarks are skipped if Google Benchmark is not installed.
 find_package(benchmark QUIET)
 if(benchmark_FOUND AND NOT KLAMM_THREADS_ONLY)
-  add_executable(bench-micro micro/micro_bench.cc micro/allocations.cc)
+  add_executable(bench-micro micro/micro_bench.cc)
   klamm_compile_settings(bench-micro)
-  target_link_libraries(bench-micro PRIVATE klamm_record klamm_protocol klamm_compress benchmark::benchmark)
+  target_link_libraries(bench-micro PRIVATE klamm_test_allocations klamm_record klamm_protocol klamm_compress benchmark::benchmark)
   add_dependencies(bench_programs bench-micro)
 endif()
 

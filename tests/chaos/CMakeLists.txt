@@ -1,15 +1,10 @@
 # The fault proxy and its tests: seeded produce and consume runs with broker kills, and close and wakeup during every blocking
 # call. The long forms are ./dev stress chaos-records and chaos-calls.
 add_library(klamm_fault_proxy STATIC ../support/fault_proxy/fault_profile.cc ../support/fault_proxy/faulty_pipe.cc
-            ../support/fault_proxy/socket.cc ../support/fault_proxy/fault_proxy.cc ../support/broker_process.cc)
+            ../support/fault_proxy/fault_proxy.cc)
 klamm_compile_settings(klamm_fault_proxy)
 klamm_precompile(klamm_fault_proxy)
-target_link_libraries(klamm_fault_proxy PUBLIC klamm_base)
-
-add_executable(klamm-fault-proxy ../support/fault_proxy/main.cc)
-klamm_harness_settings(klamm-fault-proxy)
-target_compile_options(klamm-fault-proxy PRIVATE ${compile_quickly})
-target_link_libraries(klamm-fault-proxy PRIVATE klamm_fault_proxy CLI11::CLI11)
+target_link_libraries(klamm_fault_proxy PUBLIC klamm_test_support)
 klamm_unit_tests(fault_proxy TIER full LIBRARIES klamm_fault_proxy)
 
 if(KLAMM_BUILD_BROKER)
@@ -29,6 +24,6 @@ if(KLAMM_BUILD_BROKER)
   set(options TIER full TARGETS klamm-chaos TIMEOUT 600 PROPERTIES COST 100)
   set(broker --broker $<TARGET_FILE:klamm-broker>)
   klamm_test(chaos.records ${options} COMMAND klamm-chaos records ${broker} --runs 8 --seed 1)
-  klamm_test(chaos.calls ${options} COMMAND klamm-chaos calls ${broker} --cases 336 --seed 1)
-  klamm_test(chaos.calls_planted ${options} COMMAND klamm-chaos calls ${broker} --cases 42 --seed 1 --planted)
+  klamm_test(chaos.calls ${options} COMMAND klamm-chaos calls ${broker} --runs 336 --seed 1)
+  klamm_test(chaos.calls_mutants ${options} COMMAND klamm-chaos calls ${broker} --runs 42 --seed 1 --mutants)
 endif()

@@ -1,11 +1,11 @@
-# Random sequences of requests to klamm-broker and to Apache Kafka, whose answers must be the same. The long form is
+# Random sequences of requests to klamm-broker and to Apache Kafka, whose responses must be the same. The long form is
 # ./dev stress differential.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_library(klamm_compare STATIC ${sources})
 klamm_harness_settings(klamm_compare)
 target_compile_options(klamm_compare PRIVATE ${compile_quickly})
-target_link_libraries(klamm_compare PUBLIC klamm_fault_proxy klamm_record klamm_protocol nlohmann_json::nlohmann_json)
+target_link_libraries(klamm_compare PUBLIC klamm_test_support klamm_record klamm_protocol nlohmann_json::nlohmann_json)
 
 add_executable(klamm-compare main.cc)
 klamm_harness_settings(klamm-compare)

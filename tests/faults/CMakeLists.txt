@@ -1,5 +1,5 @@
 # Tests every fault on embedded and multi-process clusters, through the C++ API, HTTP and scenario files.
-klamm_test_program(faults_tests . klamm_broker klamm::klamm)
+klamm_test_program(faults_tests . klamm_test_support klamm_broker klamm::klamm)
 klamm_cases(faults PROGRAM faults_tests TIER quick DISCOVERY TEST_FILTER -Processes/* NO_PRETTY_VALUES)
 
 if(KLAMM_BUILD_TOOLS)

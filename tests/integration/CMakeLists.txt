@@ -11,7 +11,7 @@ target_compile_definitions(klamm_test_cluster PRIVATE KLAMM_SOURCE_DIR="${PROJEC
 target_link_libraries(klamm_test_cluster PUBLIC klamm_test_certificates klamm_broker klamm::klamm klamm_net GTest::gtest GTest::gmock)
 klamm_test_program(clients_tests clients klamm_test_cluster)
 klamm_test_program(cluster_tests cluster klamm_test_cluster)
-klamm_test_program(conformance ../conformance klamm_test_cluster)
+klamm_test_program(conformance ../conformance klamm_test_cluster klamm_test_support)
 target_sources(conformance PRIVATE ../conformance/conformance.cc ../conformance/controller.cc ../conformance/topics.cc ../conformance/transactions.cc)
 
 # On Klamm, each case is a separate CTest entry with its own broker.
