@@ -3,6 +3,7 @@
 #include <klamm/producer.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <filesystem>
 
 #include "fixture.h"
