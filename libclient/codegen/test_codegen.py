@@ -3,19 +3,17 @@
 
 import copy
 import pathlib
-import sys
 import tempfile
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
-import check_against_kafka  # noqa: E402
-import import_from_kafka  # noqa: E402
-import kafka_json  # noqa: E402
-import klamm_codegen  # noqa: E402
-from kdef_parser import Parser, schema_files  # noqa: E402
-from model import SchemaError, Versions, snake  # noqa: E402
+import check_against_kafka
+import import_from_kafka
+import kafka_json
+import klamm_codegen
+from kdef_parser import Parser, schema_files
+from model import SchemaError, Versions, snake
 
+HERE = pathlib.Path(__file__).resolve().parent
 SCHEMA = HERE.parent / "schema"
 API = "api 12 Heartbeat  versions 0-4  flexible 4+\nrequest\n{}\nresponse\n"
 

@@ -12,19 +12,21 @@ import sys
 import time
 import traceback
 
+from klammtest.kafka import KafkaCluster
+from klammtest.run import ROOT
+
 import cases
 import clients
 import goals
 import machine
 import micro
 import report
-from brokers import ApacheKafka, Brokers
+from brokers import Brokers
 from latency import Latency
 from results import Results
 from startup import Startup
 from throughput import Context, Throughput, Wrong
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 DOCS, QUICK_OUT = ROOT / "docs" / "bench", ROOT / "build" / "bench-quick"
 IDLE_WAIT = 30
 
@@ -83,7 +85,7 @@ class Progress:
     def __init__(self, steps):
         self.steps, self.done, self.begin = steps, 0, time.monotonic()
 
-    def say(self, text):
+    def report(self, text):
         self.done += 1
         left = (time.monotonic() - self.begin) / self.done * (self.steps - self.done)
         print(f"bench: {self.done}/{self.steps}, {left / 60:.0f} min left: {text}", file=sys.stderr, flush=True)
@@ -108,7 +110,7 @@ def absences(found, bin_folder):
     """Returns the missing components, each with a reason."""
     absent = {client.name: client.absent for client in found if client.absent}
     if absence_reason := clients.Java().absent:
-        absent[ApacheKafka.name] = absence_reason
+        absent[KafkaCluster.name] = absence_reason
     if not (bin_folder / micro.PROGRAM).exists():
         absent[micro.PROGRAM] = "not built: it needs Google Benchmark"
     if importlib.util.find_spec("matplotlib") is None:
@@ -127,14 +129,14 @@ def in_short_form(client, broker):
 
 
 def cells_of(case, options, present):
-    asked = options.broker or (case.brokers if options.quick else case.usual)
-    brokers = [broker for broker in case.brokers if broker in asked]
+    requested = options.broker or (case.brokers if options.quick else case.usual)
+    brokers = [broker for broker in case.brokers if broker in requested]
     return [(client, broker) for broker in brokers for client in present
             if client.name in case.clients and not needs(case, client.name, broker) & set(options.absent)
             and (not options.quick or in_short_form(client.name, broker))]
 
 
-def tell(error, text):
+def report_error(error, text):
     print("bench: " + text, file=sys.stderr)
     if not isinstance(error, Wrong):
         traceback.print_exception(error)
@@ -145,7 +147,7 @@ def give_up(context, broker):
     try:
         context.brokers.release(broker)
     except Exception as error:
-        tell(error, f"{broker} could not be stopped: {error}")
+        report_error(error, f"{broker} could not be stopped: {error}")
 
 
 def end_of_case(context, case):
@@ -154,7 +156,7 @@ def end_of_case(context, case):
         context.end_of_case()
         return []
     except Exception as error:
-        tell(error, f"{case.name}: what it left could not be removed: {error}")
+        report_error(error, f"{case.name}: what it left could not be removed: {error}")
         return [f"{case.name}: what it left could not be removed: {error}"]
 
 
@@ -175,11 +177,11 @@ def run_case(context, case, options, present, progress):
                 sample = runner.round(client, broker)
             except Exception as error:  # one failed cell must not abort an overnight run
                 failed[client, broker] = f"{case.name}: {client.name} on {broker}: {error}"
-                tell(error, failed[client, broker])
+                report_error(error, failed[client, broker])
                 give_up(context, broker)
                 continue
             context.results.add(case.name, client.name, broker, {**sample, "round": number, "idle": idle})
-            progress.say(show(case.name, client.name, broker, sample))
+            progress.report(show(case.name, client.name, broker, sample))
     return list(failed.values())
 
 

@@ -5,12 +5,9 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-PEERS = ROOT / "build" / "peers"
-sys.path.insert(0, str(ROOT / "tests" / "peers"))
-import kafka  # noqa: E402
+from klammtest import kafka
+from klammtest.run import PEERS, ROOT
 
 # The settings that every client uses in the pinned cases.
 BATCH, LINGER_MS, IN_FLIGHT, BUFFER = 1_000_000, 5, 5, 32 * 1024 * 1024
@@ -92,8 +89,8 @@ class OwnProgram:
     """A client driven by one of this repository's programs, which prints one line of JSON."""
 
     def outcome(self, work, finished):
-        said = json.loads(finished.out.strip().splitlines()[-1])
-        return Outcome(said["records"], said["seconds"], said["bytes"] if work["kind"] == "consume" else None)
+        result = json.loads(finished.out.strip().splitlines()[-1])
+        return Outcome(result["records"], result["seconds"], result["bytes"] if work["kind"] == "consume" else None)
 
     def words(self, work, bootstrap, topic, count, settings):
         words = ["--bootstrap", bootstrap, "--topic", topic, "--count", count, "--payload", work["payload"], "--partitions", work["partitions"],

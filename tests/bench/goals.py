@@ -24,77 +24,77 @@ def ratio(results, case, field, broker=HERE, peer=PEER):
     return (ours / theirs, ours, theirs) if positive(ours, theirs) else None
 
 
-def apart(results, case, cell, other):
+def remark_on(results, case, cell, other):
     """Returns a note if two (client, broker) cells were not interleaved, or were measured on different machines."""
     if results.machines_of(case, *cell) != results.machines_of(case, *other):
         return ", measured on another machine"
     return "" if results.taken_at(case, *cell) == results.taken_at(case, *other) else ", measured in separate runs"
 
 
-def judged(results, case, cell, other, met):
-    """Gives no verdict if the cells come from different machines."""
+def met_if_comparable(results, case, cell, other, met):
+    """Returns None if the cells come from different machines."""
     return met if results.machines_of(case, *cell) == results.machines_of(case, *other) else None
 
 
 def at_most(limit, case, field, unit, scale=1.0, broker=HERE):
     """A goal of the form: ours is at most `limit` times theirs."""
-    def judge(results):
+    def check(results):
         found = ratio(results, case, field, broker)
         if found is None:
             return None
         share, ours, theirs = found
-        remark = apart(results, case, (OURS, broker), (PEER, broker))
+        remark = remark_on(results, case, (OURS, broker), (PEER, broker))
         times = f"1/{1 / share:.1f}" if limit <= 0.5 else f"{share:.2f}×"  # same notation as the goal
-        return f"{times}: {short(ours * scale)} beside {short(theirs * scale)} {unit}{remark}", judged(results, case, (OURS, broker), (PEER, broker), share <= limit)
-    return judge
+        return f"{times}: {short(ours * scale)} beside {short(theirs * scale)} {unit}{remark}", met_if_comparable(results, case, (OURS, broker), (PEER, broker), share <= limit)
+    return check
 
 
 def at_least(limit, case, field="rate", unit="M/s", scale=1e-6, broker=HERE):
-    def judge(results):
+    def check(results):
         found = ratio(results, case, field, broker)
         if found is None:
             return None
         share, ours, theirs = found
-        remark = apart(results, case, (OURS, broker), (PEER, broker))
-        return f"{share:.2f}×: {short(ours * scale)} beside {short(theirs * scale)} {unit}{remark}", judged(results, case, (OURS, broker), (PEER, broker), share >= limit)
-    return judge
+        remark = remark_on(results, case, (OURS, broker), (PEER, broker))
+        return f"{share:.2f}×: {short(ours * scale)} beside {short(theirs * scale)} {unit}{remark}", met_if_comparable(results, case, (OURS, broker), (PEER, broker), share >= limit)
+    return check
 
 
 def below(limit, case, client, field, unit, broker=HERE):
-    def judge(results):
+    def check(results):
         figure = results.median(case, client, broker, field)
         return None if figure is None else (f"{short(figure)} {unit}", figure <= limit)
-    return judge
+    return check
 
 
 def all_below(limit, cases, client, field, unit, broker=HERE):
     """A goal that applies to the largest figure among several cases."""
-    def judge(results):
+    def check(results):
         figures = [results.median(case, client, broker, field) for case in cases]
         return None if None in figures else (f"{short(max(figures))} {unit}", max(figures) <= limit)
-    return judge
+    return check
 
 
 def same_client(limit, case, field="broker_cpu_ns"):
     """Compares our broker with Apache Kafka, using our client for both."""
-    def judge(results):
+    def check(results):
         ours, theirs = results.median(case, OURS, HERE, field), results.median(case, OURS, THERE, field)
         if not positive(ours, theirs):
             return None
         cells = (OURS, HERE), (OURS, THERE)
-        return f"1/{theirs / ours:.1f}: {short(ours)} beside {short(theirs)} ns{apart(results, case, *cells)}", judged(results, case, *cells, ours <= limit * theirs)
-    return judge
+        return f"1/{theirs / ours:.1f}: {short(ours)} beside {short(theirs)} ns{remark_on(results, case, *cells)}", met_if_comparable(results, case, *cells, ours <= limit * theirs)
+    return check
 
 
 def within(limit, case, plain, other):
     """A goal on the median per-round overhead of one client over another."""
-    def judge(results):
+    def check(results):
         pairs = [pair for pair in results.pairs(case, plain, other, HERE, "client_cpu_ns") if positive(*pair)]
         if not pairs:
             return None
         more = statistics.median(100 * (second / first - 1) for first, second in pairs)
         return f"{more:+.1f} % ({len(pairs)} pairs, medians {short(statistics.median(a for a, _ in pairs))} and {short(statistics.median(b for _, b in pairs))} ns)", more <= limit
-    return judge
+    return check
 
 
 def ack(rate):
@@ -102,7 +102,7 @@ def ack(rate):
 
 
 def rows():
-    """Returns (work, goal, judge) rows. A judge returns (figure, met), or None if nothing was measured."""
+    """Returns (work, goal, check) rows. A check returns (figure, met), or None if nothing was measured."""
     yield "client CPU per record, produce", "≤ 1/5 of librdkafka's", at_most(1 / 5, PLAIN, "client_cpu_ns", "ns")
     yield "records/s, produce, with a callback per record", "≥ 4× librdkafka", at_least(4, PLAIN)
     yield "client CPU per record, idempotent produce with acks=all", "at most 5 % more than with acks=1", within(5, "idempotence/100B/pinned", "klamm acks=1", "klamm idempotent")
@@ -130,7 +130,7 @@ def rows():
         yield f"data on disk: records/s, {kind}", f"≥ {times}×", at_least(times, case, broker=ON_DISK)
 
 
-class Asked:
+class RequestedCases:
     """A stub for the results object that records which cases are requested."""
 
     def __init__(self):
@@ -146,10 +146,10 @@ class Asked:
 
 def cases_used():
     """Returns the names of the cases that the goals table uses."""
-    asked = Asked()
-    for _, _, judge in rows():
-        judge(asked)
-    return list(dict.fromkeys(asked.cases))
+    requested = RequestedCases()
+    for _, _, check in rows():
+        check(requested)
+    return list(dict.fromkeys(requested.cases))
 
 
 def compared(results, ending="/pinned"):

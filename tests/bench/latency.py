@@ -3,15 +3,17 @@ import ctypes
 import json
 import subprocess
 
-import clients
+from klammtest import kafka
+from klammtest.run import PEERS, ROOT
+
 import machine
 from brokers import Topic, broker_cpu
 from throughput import Wrong
 
 WARMUP_SECONDS = 1.0
-SOURCES = clients.ROOT / "tests" / "bench" / "java"
+SOURCES = ROOT / "tests" / "bench" / "java"
 OUR_SCHEDULE = ("klamm", "librdkafka")  # clients that use the schedule in bench_client.h
-CLASSES = clients.PEERS / "bench-java"
+CLASSES = PEERS / "bench-java"
 
 
 def sharpen_timers():
@@ -25,9 +27,9 @@ def java_program(name):
     source, target = SOURCES / f"{name}.java", CLASSES / f"{name}.class"
     if not target.exists() or target.stat().st_mtime <= source.stat().st_mtime:
         CLASSES.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-cp", f"{clients.kafka.LIBS}/*", "-d", str(CLASSES), str(source)], check=True)
-    return ["java", "-Xmx512m", *clients.kafka.server_options(), f"-Dlog4j2.configurationFile={clients.kafka.HOME}/log4j2-tool.properties",
-            "-cp", f"{clients.kafka.LIBS}/*:{CLASSES}", name]
+        subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-cp", f"{kafka.LIBS}/*", "-d", str(CLASSES), str(source)], check=True)
+    return ["java", "-Xmx512m", *kafka.server_options(), f"-Dlog4j2.configurationFile={kafka.HOME}/log4j2-tool.properties",
+            "-cp", f"{kafka.LIBS}/*:{CLASSES}", name]
 
 
 def program(client, mode):
@@ -78,11 +80,11 @@ class Latency:
             finished = machine.run_measured([*program(client, mode), *self.words(broker, topic.name, count, warmup), *words], self.context.folder)
             if finished.code != 0:
                 raise Wrong(f"{client.name} ended with {finished.code}: {finished.errors[-600:]}")
-            said = json.loads(finished.out.strip().splitlines()[-1])
+            result = json.loads(finished.out.strip().splitlines()[-1])
             used = broker_cpu(broker) - before
-            if said["records"] != count or topic.records() != count + warmup:
-                raise Wrong(f"{client.name}: {count} records wanted, {said['records']} timed, {topic.records()} stored with {warmup} of the warm-up")
+            if result["records"] != count or topic.records() != count + warmup:
+                raise Wrong(f"{client.name}: {count} records wanted, {result['records']} timed, {topic.records()} stored with {warmup} of the warm-up")
         total = count + warmup
-        return {**said, "client_cpu_ns": machine.per_record(finished.cpu - pace * total, total),
+        return {**result, "client_cpu_ns": machine.per_record(finished.cpu - pace * total, total),
                 "client_cpu_raw_ns": machine.per_record(finished.cpu, total), "pace_cpu_ns": round(pace * 1e9, 1),
                 "broker_cpu_ns": round(used / total * 1e9, 1), "client_memory_mb": round(finished.peak, 1), "verified": True}

@@ -11,18 +11,18 @@ LEVELS = ["DEBUG", "INFO", "INFO", "INFO", "INFO", "WARN", "ERROR"]
 SERVICES = ["checkout", "billing", "search", "catalog", "gateway", "auth", "mailer"]
 
 
-def line(chance, moment, size):
+def line(rng, moment, size):
     """Returns one line of `size` bytes. If the usual fields do not fit, the line is a number in braces."""
     if size < 40:
-        return f'{{"n":{chance.randrange(10 ** (size - 7), 10 ** (size - 6))}}}'
-    fields = {"ts": moment, "level": chance.choice(LEVELS), "svc": chance.choice(SERVICES)}
+        return f'{{"n":{rng.randrange(10 ** (size - 7), 10 ** (size - 6))}}}'
+    fields = {"ts": moment, "level": rng.choice(LEVELS), "svc": rng.choice(SERVICES)}
     if size >= 300:
-        fields.update(host=f"node-{chance.randrange(40)}", trace=f"{chance.getrandbits(64):016x}", path=f"/v1/{chance.choice(WORDS)}/{chance.randrange(10 ** 6)}",
-                      status=chance.choice([200, 200, 200, 204, 301, 404, 500]), ms=round(chance.expovariate(0.05), 3))
+        fields.update(host=f"node-{rng.randrange(40)}", trace=f"{rng.getrandbits(64):016x}", path=f"/v1/{rng.choice(WORDS)}/{rng.randrange(10 ** 6)}",
+                      status=rng.choice([200, 200, 200, 204, 301, 404, 500]), ms=round(rng.expovariate(0.05), 3))
     room = size - len(json.dumps({**fields, "msg": ""}, separators=(",", ":")))
     text = ""
     while len(text) < room:
-        text += chance.choice(WORDS) + (f"={chance.randrange(10 ** 4)} " if chance.random() < 0.2 else " ")
+        text += rng.choice(WORDS) + (f"={rng.randrange(10 ** 4)} " if rng.random() < 0.2 else " ")
     return json.dumps({**fields, "msg": text[:room]}, separators=(",", ":"))
 
 
@@ -37,10 +37,10 @@ def strange(values, lines):
 
 
 def write(path, size, lines, seed=7):
-    chance, moment = random.Random(seed * 1_000_003 + size), 1_700_000_000_000
+    rng, moment = random.Random(seed * 1_000_003 + size), 1_700_000_000_000
     with open(path, "w", encoding="ascii") as file:
         for number in range(lines):
-            moment += chance.randrange(50)
-            text = line(chance, moment, size)
+            moment += rng.randrange(50)
+            text = line(rng, moment, size)
             assert len(text) == size, (size, text)
             file.write(text + ("\n" if number + 1 < lines else ""))

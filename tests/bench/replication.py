@@ -13,7 +13,6 @@ partitions  Creates topics of 1,000 partitions while a client of each node sends
 import argparse
 import contextlib
 import multiprocessing
-import pathlib
 import signal
 import statistics
 import struct
@@ -21,12 +20,14 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
-import machine  # noqa: E402
-from harness import BIN, kafka, klamm, wait_until  # noqa: E402
-from quorum import KafkaQuorum, Quorum  # noqa: E402
-from verifiable import VerifiableClient, clients, now_ms  # noqa: E402
-from wire import Wire, array, text  # noqa: E402
+from klammtest import kafka
+from klammtest.broker import KlammCluster
+from klammtest.kafka import KafkaCluster
+from klammtest.run import BIN, klamm, wait_until
+from klammtest.verifiable import VerifiableClient, clients, now_ms
+from klammtest.wire import Wire
+
+import machine
 
 SETTINGS = "min.insync.replicas=2\nlog.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100\ngroup.initial.rebalance.delay.ms=0\n"
 RECORD_SIZES = (100, 1000)
@@ -49,20 +50,16 @@ def cpu_seconds(cluster):
 
 def end_offsets(cluster, topic, partitions):
     """Returns the high watermarks of the partitions that their leaders serve."""
-    request = struct.pack(">i", -1) + array([text(topic) + array([struct.pack(">iq", number, -1) for number in range(partitions)])])
-    answers = []
+    results = []
     for node in cluster.nodes:
-        with cluster.ask(node, 120) as asker:
-            reader = asker.ask(2, 1, request)
-        reader.skip(4)
-        reader.text()
-        answers += [reader.take("ihqq") for _ in range(reader.take("i"))]
-    return [offset for _, error, _, offset in answers if error == 0]
+        with cluster.connect(node, 120) as wire:
+            results += wire.list_offsets(topic, partitions)
+    return [offset for error, offset in results if error == 0]
 
 
 def create(cluster, topic, partitions):
     topics(cluster, "--create", "--topic", topic, "--partitions", partitions, "--replication-factor", 3)
-    wait_until(lambda: len(end_offsets(cluster, topic, partitions)) == partitions, f"{topic} is served", 120, cluster.log_text)
+    wait_until(lambda: len(end_offsets(cluster, topic, partitions)) == partitions, f"{topic} is served", 120, cluster.log_tails)
 
 
 def produce(cluster, options, size, warm):
@@ -85,7 +82,7 @@ def produce(cluster, options, size, warm):
 
 def records(cluster, options):
     warm = machine.WarmMemory(4 * options.megabytes * 10 ** 6)
-    warm_until = time.monotonic() + (options.warm_up if isinstance(cluster, KafkaQuorum) else 0)
+    warm_until = time.monotonic() + (options.warm_up if isinstance(cluster, KafkaCluster) else 0)
     produce(cluster, options, RECORD_SIZES[0], warm)
     while time.monotonic() < warm_until:
         for size in RECORD_SIZES:
@@ -110,7 +107,7 @@ def kill_leader(cluster, leader, case):
     with clients() as started:
         def await_progress():
             known = max(client.reached.get(0, 0) for client in started) + 100
-            wait_until(lambda: all(client.reached.get(0, 0) > known for client in started), "the clients continue", 60, cluster.log_text)
+            wait_until(lambda: all(client.reached.get(0, 0) > known for client in started), "the clients continue", 60, cluster.log_tails)
         started.append(VerifiableClient("klamm", "producer", "producer", cluster.bootstrap, topic, "--throughput", 200, "--command-config", defaults))
         started.append(VerifiableClient("klamm", "consumer", "consumer", cluster.bootstrap, topic, "--group-id", topic, "--verbose", "--enable-autocommit"))
         await_progress()
@@ -118,8 +115,7 @@ def kill_leader(cluster, leader, case):
         cluster.kill(leader)
         await_progress()
         figures = [(f"failover of {case}, {client.name} (ms)", longest_pause(client, killed)) for client in started]
-    cluster.launch(leader)
-    cluster.await_ready(leader)
+    cluster.start(leader)
     cluster.await_in_sync()
     return figures
 
@@ -152,7 +148,7 @@ def probes(cluster):
     for process in processes:
         process.join(120)
         if process.exitcode != 0:
-            raise AssertionError(f"a node stopped answering ApiVersions\n{cluster.log_text()}")
+            raise AssertionError(f"a node stopped responding to ApiVersions\n{cluster.log_tails()}")
 
 
 def partitions(cluster, options):
@@ -169,18 +165,19 @@ def partitions(cluster, options):
     yield f"{name}: created and served (ms)", created
     yield f"{name}: longest stall of another client (ms)", max(value.value for value in longest)
     node = cluster.leader()[0] % 3 + 1
-    with cluster.ask(node) as asker:
+    with cluster.connect(node) as wire:
         begin = time.monotonic()
-        asker.ask(3, 1, struct.pack(">i", -1))
+        wire.request(3, 1, struct.pack(">i", -1))
         yield f"{name}: Metadata of all topics (ms)", ms_since(begin)
-    cluster.stop(node, 120)
+    cluster.stop(node, seconds=120)
     begin = time.monotonic()
-    cluster.launch(node)
-    cluster.await_ready(node)
+    cluster.start(node)
     yield f"{name}: a node loads them and is ready (ms)", ms_since(begin)
 
 
 def ready(cluster, _):
+    if not cluster.formats_itself:
+        cluster.format()
     begin = time.monotonic()
     cluster.start()
     yield "ready (ms)", ms_since(begin)
@@ -198,7 +195,7 @@ def out_of_time(*_):
 
 
 def measure(kind, options, figures):
-    with contextlib.closing(kind(more=SETTINGS + "\n".join(options.broker))) as cluster:
+    with kind(3, SETTINGS + "\n".join(options.broker)) as cluster:
         for part in [ready, *(PARTS[name] for name in PARTS if name in (options.parts or PARTS))]:
             for name, figure in part(cluster, options):
                 print(f"{kind.name}: {name}: {figure:,.0f}", file=sys.stderr)
@@ -239,7 +236,7 @@ def main():
     machine.use_huge_pages(False)
     tempfile.tempdir = options.data or str(machine.data_disk())
     print(f"Data on {options.data or machine.disk_of_data()}; the machine was {machine.idle_percent():.0f} % idle.\n", flush=True)
-    kinds, figures = [Quorum] if options.ours else [Quorum, KafkaQuorum], {}
+    kinds, figures = [KlammCluster] if options.ours else [KlammCluster, KafkaCluster], {}
     signal.signal(signal.SIGALRM, out_of_time)
     signal.alarm(options.limit)
     try:

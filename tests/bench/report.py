@@ -122,10 +122,10 @@ def order(client):
 
 def goal_table(results):
     lines = ["| measurement | goal | measured | result |", "|---|---|---|---|"]
-    for work, goal, judge in goals.rows():
-        found = judge(results)
-        figure, verdict = ("not measured yet", "") if found is None else (found[0], {True: "met", False: "**missed**", None: ""}[found[1]])
-        lines.append(f"| {work} | {goal} | {figure} | {verdict} |")
+    for work, goal, check in goals.rows():
+        found = check(results)
+        figure, status = ("not measured yet", "") if found is None else (found[0], {True: "met", False: "**missed**", None: ""}[found[1]])
+        lines.append(f"| {work} | {goal} | {figure} | {status} |")
     return "\n".join([*lines, peer_goal(results, goals.compared(results))]) + "\n"
 
 
@@ -135,8 +135,8 @@ def peer_goal(results, compared):
     wanted = len({(case, broker, peer) for case, broker, _, peer, _ in compared}.union(goals.to_compare(cases.all_cases())))
     slower, shorter = slower_ones(compared), short_ones(results, compared)
     brief = f", {shorter} of them in fewer or shorter rounds than {ROUNDS} × {SECONDS:.0f} s, too short to warm up a JVM" if shorter else ""
-    verdict = f"**missed** in {len(slower)}: " + "; ".join(slower) if slower else "met" if len(compared) == wanted else "none slower so far" if compared else ""
-    return f"| records/s, all pinned cases, brokers and peers | not slower than any peer | {len(compared)} of {wanted} cells measured{brief} | {verdict} |"
+    status = f"**missed** in {len(slower)}: " + "; ".join(slower) if slower else "met" if len(compared) == wanted else "none slower so far" if compared else ""
+    return f"| records/s, all pinned cases, brokers and peers | not slower than any peer | {len(compared)} of {wanted} cells measured{brief} | {status} |"
 
 
 def short_ones(results, compared):

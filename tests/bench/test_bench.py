@@ -1,29 +1,31 @@
 #!/usr/bin/env python3
-"""Tests the benchmark's payloads, checksums, samples, verdicts, tables and error handling."""
+"""Tests the benchmark's payloads, checksums, samples, goals, tables and error handling."""
 import argparse
 import io
 import json
 import pathlib
 import random
 import signal
+import subprocess
 import sys
 import tempfile
 import unittest
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import bench  # noqa: E402
-import brokers  # noqa: E402
-import cases  # noqa: E402
-import clients  # noqa: E402
-import goals  # noqa: E402
-import latency  # noqa: E402
-import machine  # noqa: E402
-import payload  # noqa: E402
-import report  # noqa: E402
-import throughput  # noqa: E402
-import wire  # noqa: E402
-from results import Results  # noqa: E402
+from klammtest.cluster import ClusterError
+from klammtest.wire import ProtocolError, crc32c
+
+import bench
+import brokers
+import cases
+import clients
+import goals
+import latency
+import machine
+import payload
+import report
+import throughput
+from results import Results
 
 RUN = {"date": "2026-11-21", "commit": "c0ffee", "processors": 2, "model": "x", "memory_gb": 8, "system": "s", "kernel": "k",
        "congestion_control": "cubic", "disk": "tmpfs", "versions": {"klamm": "1"}, "absent": {"Java": "no java"}}
@@ -53,7 +55,7 @@ class Bench(unittest.TestCase):
             self.assertTrue(all(json.loads(line) for line in lines))
 
     def test_checksum_is_crc32c(self):
-        self.assertEqual(wire.crc32c(b"123456789"), 0xE3069283)
+        self.assertEqual(crc32c(b"123456789"), 0xE3069283)
 
     def test_remeasuring_a_case_replaces_only_its_own_samples(self):
         self.samples(goals.PLAIN, "klamm", [1, 2, 3])
@@ -76,12 +78,12 @@ class Bench(unittest.TestCase):
         again.begin(dict(RUN))
         self.assertEqual(len(again.runs), 1)
 
-    def test_a_goal_is_judged_by_the_ratio_of_medians(self):
-        judge = goals.at_most(1 / 5, goals.PLAIN, "client_cpu_ns", "ns")
-        self.assertIsNone(judge(self.results))
+    def test_a_goal_is_checked_by_the_ratio_of_medians(self):
+        check = goals.at_most(1 / 5, goals.PLAIN, "client_cpu_ns", "ns")
+        self.assertIsNone(check(self.results))
         self.samples(goals.PLAIN, "klamm", [60, 70, 900])
         self.samples(goals.PLAIN, "librdkafka", [300, 350, 360])
-        self.assertEqual(judge(self.results), ("1/5.0: 70 beside 350 ns", True))
+        self.assertEqual(check(self.results), ("1/5.0: 70 beside 350 ns", True))
         self.assertFalse(goals.at_most(1 / 6, goals.PLAIN, "client_cpu_ns", "ns")(self.results)[1])
 
     def test_idempotence_goal_uses_per_round_pairs(self):
@@ -109,9 +111,9 @@ class Bench(unittest.TestCase):
             self.samples(case, client, [-3.0])
         self.samples(case, "librdkafka", [9.0])
         self.samples(case, "klamm", [0.0], broker=goals.THERE)
-        for judge in (goals.at_most(1, case, "client_cpu_ns", "ns"), goals.within(5, case, "klamm acks=1", "klamm idempotent"),
+        for check in (goals.at_most(1, case, "client_cpu_ns", "ns"), goals.within(5, case, "klamm acks=1", "klamm idempotent"),
                       goals.same_client(1, case, "client_cpu_ns")):
-            self.assertIsNone(judge(self.results))
+            self.assertIsNone(check(self.results))
         self.assertIsNone(machine.per_record(-0.1, 1000))
         self.assertIsNone(machine.per_record(0.1, 0))
         self.assertEqual(machine.per_record(0.1, 1000), 100000.0)
@@ -184,10 +186,10 @@ class FakeBroker:
     """A broker with an address that nothing listens on."""
 
     def __init__(self, name):
-        self.name, self.released, self.stopped, self.bootstrap, self.folder = name, False, False, "127.0.0.1:1", pathlib.Path("/nowhere")
+        self.name, self.closed, self.bootstrap = name, False, "127.0.0.1:1"
 
-    def stop(self):
-        self.stopped = True
+    def close(self):
+        self.closed = True
 
 
 class FakeRunner:
@@ -224,7 +226,7 @@ class Failures(unittest.TestCase):
         return wrong, context
 
     def test_failure_discards_the_failed_cell_and_its_broker_but_keeps_other_cells(self):
-        for error in (bench.Wrong("bad"), wire.Broken("gone"), KeyError("x"), brokers.subprocess.TimeoutExpired("klamm", 60)):
+        for error in (bench.Wrong("bad"), ProtocolError("gone"), KeyError("x"), subprocess.TimeoutExpired("klamm", 60)):
             wrong, context = self.run_case({goals.THERE: error})
             self.assertEqual(len(wrong), 1, wrong)
             self.assertIn(goals.THERE, wrong[0])
@@ -271,24 +273,24 @@ class Failures(unittest.TestCase):
         self.assertFalse(topic.__exit__(KeyError, KeyError("x"), None))
         with self.assertRaises(OSError):
             topic.__exit__(None, None, None)
-        broker.released = True
+        broker.closed = True
         topic.__exit__(None, None, None)
 
     def test_remaining_brokers_are_stopped_if_one_fails_to_stop(self):
         both = brokers.Brokers("klamm-broker")
         both.running = {name: FakeBroker(name) for name in (goals.HERE, goals.THERE)}
         here, there = both.running.values()
-        there.stop = mock.Mock(side_effect=OSError("stuck"))
+        there.close = mock.Mock(side_effect=OSError("stuck"))
         with self.assertRaises(OSError):
             both.close()
-        self.assertTrue(here.stopped and here.released)
+        self.assertTrue(here.closed)
         self.assertFalse(both.folder.exists())
 
     def test_failed_cluster_start_raises_an_error_but_a_signal_exits(self):
-        with self.assertRaises(RuntimeError), brokers.exits_as_errors():
-            sys.exit("kafka: node 1 did not start")
-        with self.assertRaises(SystemExit), brokers.exits_as_errors():
-            sys.exit(143)
+        with brokers.create_broker(goals.HERE, "false", self.folder / "broker") as broker:
+            self.assertRaises(ClusterError, broker.start)
+            with mock.patch.object(broker, "await_ready", side_effect=SystemExit(143)):
+                self.assertRaises(SystemExit, broker.start)
 
     def test_first_signal_exits_and_ignored_signals_stay_ignored(self):
         for one in bench.ENDING:

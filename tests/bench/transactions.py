@@ -39,7 +39,7 @@ def command_of(client, bootstrap, payload_file):
 
 
 class Driver:
-    """A client process that lives for the whole run, so that the JVM stays warm. It reads lines of TOPIC ENDING RECORDS MILLIS and answers
+    """A client process that lives for the whole run, so that the JVM stays warm. It reads lines of TOPIC ENDING RECORDS MILLIS and responds to
     each with two lines of JSON."""
 
     topics = (f"transactions-{number}" for number in itertools.count())

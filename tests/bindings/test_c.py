@@ -1,17 +1,15 @@
 """Tests the C library from a C program, on klamm-broker and on Apache Kafka (KLAMM_TEST_CLUSTER)."""
 import os
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
-import harness  # noqa: E402
+from klammtest import harness
+from klammtest.run import BIN, run
 
 
 class CTest(harness.InteropTest):
     def test_every_call_from_c(self):
         cluster = harness.cluster()
         self.addCleanup(cluster.close)
-        done = harness.run(os.environ.get("C_CLIENT", harness.BIN / "c_client"), cluster.bootstrap, *cluster.properties.split(), timeout=300)
+        done = run(os.environ.get("C_CLIENT", BIN / "c_client"), cluster.bootstrap, *cluster.properties.split(), timeout=300)
         print(done.stdout.decode(), end="", flush=True)
         # The library may log unusable topics and slow brokers here, but nothing else.
         surprises = [line for line in done.stderr.splitlines() if not line.startswith((b"klamm: topic '", b"klamm: closing the consumer"))]

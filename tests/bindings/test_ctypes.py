@@ -1,15 +1,13 @@
 """Tests the C library from Python, on klamm-broker and on Apache Kafka (KLAMM_TEST_CLUSTER)."""
 import ctypes
 import pathlib
-import sys
 import threading
 import time
 from ctypes import byref, c_int32, c_int64, c_size_t, c_void_p, string_at
 
-import klamm_ctypes as klamm
+from klammtest import harness
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
-import harness  # noqa: E402
+import klamm_ctypes as klamm
 
 RECORDS = 10_000
 
@@ -124,12 +122,12 @@ class CtypesTest(harness.InteropTest):
         self.assertFalse({row[0] for row in got[0]} & {row[0] for row in got[1]})
         for member in members:
             klamm.call("consumer_commit_sync", member, None, c_int64(klamm.DEFAULT_TIMEOUT))
-        asked = klamm.partitions(*((topic, n, -1) for n in range(4)))
-        committed = klamm.made("consumer_committed", members[0], asked, c_int64(klamm.DEFAULT_TIMEOUT))
+        requested = klamm.partitions(*((topic, n, -1) for n in range(4)))
+        committed = klamm.made("consumer_committed", members[0], requested, c_int64(klamm.DEFAULT_TIMEOUT))
         rows = [klamm.partitions_at(committed, n).contents for n in range(klamm.partitions_count(committed))]
         self.assertEqual(sum(row.offset for row in rows), RECORDS)
         klamm.partitions_free(committed)
-        klamm.partitions_free(asked)
+        klamm.partitions_free(requested)
 
     def test_only_committed_transactions_are_read(self):
         topic = self.topic("transactions")

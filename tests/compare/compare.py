@@ -1,20 +1,15 @@
 #!/usr/bin/env python3
-"""Random sequences of requests to klamm-broker and to a fresh Apache Kafka: starts Kafka, then runs klamm-compare.
-
-usage: compare.py [groups|sessions|times] [--runs N] [--seed S] [--set KEY=VALUE] [--verbose]
-"""
+"""Random sequences of requests to klamm-broker and to a fresh Apache Kafka: starts Kafka, then runs klamm-compare."""
 import contextlib
-import os
-import pathlib
 import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "peers"))
-import kafka  # noqa: E402
+from klammtest import kafka, stress
+from klammtest.kafka import DetachedKafkaCluster
+from klammtest.run import BIN
 
-PROGRAM = pathlib.Path(os.environ.get("KLAMM_BIN", ROOT / "build" / "release" / "bin")) / "klamm-compare"
+PROGRAM = BIN / "klamm-compare"
 # Makes Kafka predictable: it handles requests in order, responds immediately, compacts logs at once, and has room for the fetch
 # sessions of earlier runs.
 CONFIG = """num.network.threads=1
@@ -30,23 +25,22 @@ max.incremental.fetch.session.cache.slots=1000000
 def apache_kafka():
     """Starts a node and yields its directory, which klamm-compare takes as --kafka-home."""
     kafka.need_java()
-    with tempfile.TemporaryDirectory(prefix="klamm-compare-") as home:
-        cluster = kafka.Cluster(1, home=pathlib.Path(home) / "kafka", base_port=0, more=lambda node: CONFIG)
+    with DetachedKafkaCluster(tempfile.mkdtemp(prefix="klamm-compare-"), 1, CONFIG) as cluster:
         print("compare: starting Apache Kafka", file=sys.stderr)
-        try:
-            cluster.start()
-            yield cluster.home
-        finally:
-            if cluster.pid_file(1).exists():
-                cluster.kill_node(1)
+        yield cluster.start().home
 
 
-def main(arguments):
-    if "--help" in arguments or "-h" in arguments:
-        return subprocess.run([PROGRAM, *arguments]).returncode
+def main():
+    parser = stress.argument_parser("differential", __doc__, runs=300, jobs=1, kafka=False)
+    parser.allow_abbrev, parser.epilog = False, "Other arguments go to klamm-compare; `klamm-compare --help` lists them."
+    options, others = parser.parse_known_args()
+    if options.jobs != 1:
+        parser.error("--jobs must be 1, because the runs share two brokers and restart them")
+    if "--kafka" in others:
+        parser.error("--kafka does not apply, because every run uses both brokers")
     with apache_kafka() as home:
-        return subprocess.run([PROGRAM, *arguments, "--kafka-home", home]).returncode
+        return subprocess.call([PROGRAM, *others, "--runs", str(options.runs), "--seed", str(options.seed), "--kafka-home", home])
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main())

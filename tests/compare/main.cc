@@ -36,7 +36,7 @@ struct Arguments {
 
 void say(const std::string& line) { std::cout << line << std::endl; }
 
-/// Finds the Apache Kafka node that tests/peers/kafka.py started.
+/// Finds the Apache Kafka node that compare.py started.
 Broker findKafka(const std::string& home) {
   std::ifstream file(home + "/bootstrap");
   std::string address;
@@ -45,7 +45,8 @@ Broker findKafka(const std::string& home) {
   if (colon == std::string::npos) throw std::runtime_error("no Apache Kafka runs in " + home);
   const auto control = [home](const std::string& verb) {
     const std::string command =
-        fmt::format("python3 -B '{}/tests/peers/kafka.py' {} 1 --home '{}'", KLAMM_SOURCE_DIR, verb, home);
+        fmt::format("PYTHONPATH='{}/tests/support/python' python3 -B -m klammtest.kafka {} 1 --home '{}'",
+                    KLAMM_SOURCE_DIR, verb, home);
     if (std::system(command.c_str()) != 0) throw std::runtime_error("failed: " + command);
   };
   return {.name = "Apache Kafka",
@@ -171,7 +172,7 @@ int main(int argc, char** argv) {
   app.add_option("--most", arguments.most, "stop after this many differences of one kind (10)");
   app.add_option("--set", arguments.settings, "KEY=VALUE in klamm-broker's configuration, to see what it changes");
   app.add_option("--broker", arguments.broker, "path of klamm-broker");
-  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that tests/peers/kafka.py has started")
+  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that compare.py has started")
       ->required();
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
   CLI11_PARSE(app, argc, argv);

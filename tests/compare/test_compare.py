@@ -1,4 +1,4 @@
-"""The short form of ./dev compare. Also checks that it detects brokers configured to differ from Apache Kafka."""
+"""The short form of ./dev stress differential. Also checks that it detects brokers configured to differ from Apache Kafka."""
 import os
 import subprocess
 import sys
@@ -23,10 +23,10 @@ class CompareTest(unittest.TestCase):
         self.assertEqual(self.compare("--runs", RUNS).returncode, 0)
 
     def test_a_differently_configured_broker_is_detected(self):
-        planted = {"groups": "offset.metadata.max.bytes=3",  # commits carry 4 bytes
+        mutants = {"groups": "offset.metadata.max.bytes=3",  # commits carry 4 bytes
                    "sessions": "max.incremental.fetch.session.cache.slots=0",
                    "times": "log.message.timestamp.before.max.ms=1000"}
-        for kind, setting in planted.items():
+        for kind, setting in mutants.items():
             with self.subTest(kind):
                 done = self.compare(kind, "--runs", 20, "--most", 1, "--set", setting)
                 self.assertEqual(done.returncode, 1)

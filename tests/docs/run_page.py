@@ -15,10 +15,10 @@ import sys
 import tempfile
 import time
 
-import pages
+from klammtest.broker import KlammBroker
+from klammtest.run import BIN, reserve_ports
 
-sys.path.insert(0, str(pages.ROOT / "tests" / "interop"))
-import harness  # noqa: E402
+import pages
 
 SECONDS = 60
 PORTS = ("9092", "19443", "19093", "29092", "29093", "39092", "39093")
@@ -65,16 +65,16 @@ class Page:
         self.programs = pathlib.Path(programs)
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="klamm-docs-"))
         self.started = []
-        self.ports = dict(zip(PORTS, harness.kafka.reserve_ports(len(PORTS))))
+        self.ports = dict(zip(PORTS, reserve_ports(len(PORTS))))
 
     def run(self):
         """Runs the blocks and returns how many ran."""
         own = any("broker" in block.words for block in self.blocks)
-        broker = None if own or not self.blocks else harness.KlammBroker().start()
+        broker = None if own or not self.blocks else KlammBroker().start()
         if broker:
             self.ports["9092"] = broker.port
         (self.folder / "build" / "release").mkdir(parents=True)
-        (self.folder / "build" / "release" / "bin").symlink_to(harness.BIN)
+        (self.folder / "build" / "release" / "bin").symlink_to(BIN)
         try:
             return sum(self.one(block) for block in self.blocks)
         finally:
@@ -134,7 +134,7 @@ class Page:
             raise Failure(f"printed\n{printed}instead of\n{self.here(output)}{errors}")
 
     def place(self):
-        environment = dict(os.environ, PATH=f"{harness.BIN}:{os.environ['PATH']}", DOCS_SERVERS=f"localhost:{self.ports['9092']}", HOME=str(self.folder))
+        environment = dict(os.environ, PATH=f"{BIN}:{os.environ['PATH']}", DOCS_SERVERS=f"localhost:{self.ports['9092']}", HOME=str(self.folder))
         return {"cwd": self.folder, "env": environment, "stdin": subprocess.DEVNULL}
 
     def here(self, text):
@@ -144,7 +144,7 @@ class Page:
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("page")
-    parser.add_argument("--programs", default=harness.BIN.parent / "docs")
+    parser.add_argument("--programs", default=BIN.parent / "docs")
     arguments = parser.parse_args()
     try:
         ran = Page(arguments.page, arguments.programs).run()

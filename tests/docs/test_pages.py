@@ -10,8 +10,8 @@ def blocks(text):
     return pages.blocks_of("page.md", text)
 
 
-class Rules(unittest.TestCase):
-    def refused(self, text, why):
+class Parsing(unittest.TestCase):
+    def rejected(self, text, why):
         with self.assertRaisesRegex(pages.PageError, why):
             blocks(text)
 
@@ -23,16 +23,16 @@ class Rules(unittest.TestCase):
     def test_text_block_is_the_expected_output_of_the_previous_block(self):
         [block] = blocks("```sh\necho a\n```\nprints\n```text\na\n```\n")
         self.assertEqual(block.output, "a\n")
-        self.refused("```text\na\n```\n", "page.md:2: a text block must follow")
+        self.rejected("```text\na\n```\n", "page.md:2: a text block must follow")
 
     def test_blocks_that_would_not_be_run_are_rejected(self):
-        self.refused("```java\nx\n```\n", "page.md:2: 'java' is not run; give a reason")
-        self.refused("```\nx\n```\n", "'' is not run")
-        self.refused("```cpp conumser\nx\n```\n", "cpp does not know the word conumser")
-        self.refused("a\n\n    indented\n", "page.md:3: an indented block is not run")
-        self.refused(" ```cpp\nx\n ```\n", "must begin in the first column")
-        self.refused("```cpp\nx\n", "page.md:1: the block has no end")
-        self.refused("```sh not run:\nx\n```\n", "does not know the word")
+        self.rejected("```java\nx\n```\n", "page.md:2: 'java' is not run; give a reason")
+        self.rejected("```\nx\n```\n", "'' is not run")
+        self.rejected("```cpp conumser\nx\n```\n", "cpp does not know the word conumser")
+        self.rejected("a\n\n    indented\n", "page.md:3: an indented block is not run")
+        self.rejected(" ```cpp\nx\n ```\n", "must begin in the first column")
+        self.rejected("```cpp\nx\n", "page.md:1: the block has no end")
+        self.rejected("```sh not run:\nx\n```\n", "does not know the word")
 
     def test_not_run_and_compiled_only_markers_are_parsed(self):
         java, cpp = blocks("```java not run: for comparison\nx\n```\n```cpp compiled only: needs a cluster\nx\n```\n")

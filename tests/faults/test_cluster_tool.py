@@ -28,7 +28,7 @@ class ClusterTool(unittest.TestCase):
         """Returns the last word of the next line that starts with `word`."""
         return next(line for line in self.tool.stdout if line.startswith(word)).split()[-1]
 
-    def ask(self, method, body=None, path="/", **headers):
+    def request(self, method, body=None, path="/", **headers):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
         self.addCleanup(connection.close)
         connection.request(method, path, body, headers)
@@ -74,15 +74,15 @@ class ClusterTool(unittest.TestCase):
         for garbage in (b"\xff\x00" * 100, b"POST / HTTP/1.1\r\nContent-Length: 7\r\n\r\nkill 1"):
             with socket.create_connection(("127.0.0.1", self.port)) as connection:
                 connection.sendall(garbage)
-        self.assertEqual(self.ask("POST", "kill 9"), (400, "expected a node (1), got '9'\n"))
-        self.assertEqual(self.ask("POST", "")[0], 400)
-        self.assertEqual(self.ask("POST", "kill 1" + " " * 2**20)[0], 400)
-        self.assertEqual(self.ask("POST", "kill 1", Origin="http://example.com")[0], 403)
-        self.assertEqual(self.ask("POST", "kill 1", path="/other")[0], 404)
-        self.assertEqual(self.ask("POST", "move-leader t 0 1 timeout=0s")[0], 504)
-        self.assertEqual(self.ask("POST", iter([b"ki", b"ll 1"])), (200, ""))
-        self.assertEqual(self.ask("POST", "move-leader t 0 1"), (409, "node 1 does not serve clients\n"))
-        self.assertEqual(self.ask("GET")[1].splitlines()[::2], SYNTAX)
+        self.assertEqual(self.request("POST", "kill 9"), (400, "expected a node (1), got '9'\n"))
+        self.assertEqual(self.request("POST", "")[0], 400)
+        self.assertEqual(self.request("POST", "kill 1" + " " * 2**20)[0], 400)
+        self.assertEqual(self.request("POST", "kill 1", Origin="http://example.com")[0], 403)
+        self.assertEqual(self.request("POST", "kill 1", path="/other")[0], 404)
+        self.assertEqual(self.request("POST", "move-leader t 0 1 timeout=0s")[0], 504)
+        self.assertEqual(self.request("POST", iter([b"ki", b"ll 1"])), (200, ""))
+        self.assertEqual(self.request("POST", "move-leader t 0 1"), (409, "node 1 does not serve clients\n"))
+        self.assertEqual(self.request("GET")[1].splitlines()[::2], SYNTAX)
 
     def test_the_guide_lists_every_command(self):
         guide = (ROOT / "docs/guide/testing.md").read_text()

@@ -15,9 +15,12 @@ import sys
 import tempfile
 import time
 
-from suites import HERE, HOME, SUITES, kafka
-from machines import sandbox
-from quorum import KafkaQuorum, Quorum
+from klammtest import kafka
+from klammtest.broker import KlammCluster
+from klammtest.kafka import KafkaCluster
+from klammtest.run import sandbox
+
+from suites import HERE, HOME, SUITES
 
 GOOD = {"passed", "skipped", "failed as expected"}
 EXPECTED_FAILURE_SECONDS = 40  # some of these tests would retry forever
@@ -29,7 +32,7 @@ def expected_failures(suite):
     return {test: symptom for name, test, symptom in rows if name == suite.name}
 
 
-def judge(test, code, output, symptom):
+def classify(test, code, output, symptom):
     if code != 0:
         return "failed as expected" if symptom and symptom in output else "FAILED"
     if f"--- PASS: {test} " not in output:
@@ -43,12 +46,12 @@ def run_test(suite, test, symptom, seconds):
     with open(log, "wb") as output:
         command = ["timeout", "--foreground", str(seconds + 60), suite.programs[0].path, "-test.v", f"-test.run=^{test}$", f"-test.timeout={seconds}s"]
         code = subprocess.call(command, stdout=output, stderr=output, cwd=suite.folder, env=suite.environment)
-    verdict = judge(test, code, log.read_text(errors="replace"), symptom)
-    print(f"{suite.name} {test}: {verdict} ({time.monotonic() - begin:.0f} s){'' if verdict in GOOD else f', see {log}'}", flush=True)
+    result = classify(test, code, log.read_text(errors="replace"), symptom)
+    print(f"{suite.name} {test}: {result} ({time.monotonic() - begin:.0f} s){'' if result in GOOD else f', see {log}'}", flush=True)
     suite.after_test()
     if any(process.poll() is not None for process in suite.cluster.processes.values()):
-        raise AssertionError(f"a broker exited during {test}\n{suite.cluster.log_text()}")
-    return verdict
+        raise AssertionError(f"a broker exited during {test}\n{suite.cluster.log_tails()}")
+    return result
 
 
 def run_suite(options):
@@ -56,20 +59,20 @@ def run_suite(options):
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
     tempfile.tempdir = str(folder)
-    suite = SUITES[options.inside](KafkaQuorum if options.kafka else Quorum)
+    suite = SUITES[options.inside](KafkaCluster if options.kafka else KlammCluster)
     expected = {} if options.kafka else expected_failures(suite)
     tests = [test for test in suite.tests() if re.search(options.tests, test)]
     if not tests:
-        sys.exit(f"foreign: no test of {suite.name} matches '{options.tests}'")
+        sys.exit(f"third-party: no test of {suite.name} matches '{options.tests}'")
     suite.start()
     with concurrent.futures.ThreadPoolExecutor(suite.jobs) as pool:
-        verdicts = collections.Counter(pool.map(lambda test: run_test(suite, test, expected.get(test), options.timeout), tests))
-    print(f"foreign: {suite.name} on {suite.cluster.name}:", ", ".join(f"{count} {verdict}" for verdict, count in verdicts.most_common()))
-    return 0 if set(verdicts) <= GOOD else 1
+        results = collections.Counter(pool.map(lambda test: run_test(suite, test, expected.get(test), options.timeout), tests))
+    print(f"third-party: {suite.name} on {suite.cluster.name}:", ", ".join(f"{count} {result}" for result, count in results.most_common()))
+    return 0 if set(results) <= GOOD else 1
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev foreign", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(prog="./dev stress third-party", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("suite", nargs="?", choices=SUITES, help="default: both")
     parser.add_argument("--tests", default="", metavar="REGEX", help="run only the tests whose names match")
     parser.add_argument("--timeout", type=int, default=300, metavar="SECONDS", help="for each test (%(default)s)")

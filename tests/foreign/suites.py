@@ -1,4 +1,4 @@
-"""How each foreign test suite is built, and the cluster that it expects. Ports are fixed, since the suites run in a private network."""
+"""How each third-party test suite is built, and the cluster that it expects. Ports are fixed, since the suites run in a private network."""
 import contextlib
 import http.client
 import json
@@ -10,11 +10,10 @@ import sys
 import threading
 import xmlrpc.server
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "interop"))
-from harness import ROOT, kafka, run, wait_until  # noqa: E402
-from fetch import go_command  # noqa: E402
+from klammtest import peers
+from klammtest.run import ROOT, port_in_use, run, wait_until
 
+HERE = pathlib.Path(__file__).resolve().parent
 HOME = ROOT / "build" / "foreign"
 
 
@@ -29,13 +28,13 @@ class GoProgram:
     def build(self):
         if self.path.exists() and self.source.exists():
             return
-        print(f"foreign: building {self.module}", file=sys.stderr)
+        print(f"third-party: building {self.module}", file=sys.stderr)
         HOME.mkdir(parents=True, exist_ok=True)
-        go, environment = go_command()
+        go, environment = peers.go_command()
         options = {"env": {**environment, "GOFLAGS": ""}, "timeout": 1800}
         found = json.loads(run(go, "mod", "download", "-json", self.module, cwd=HOME, **options).stdout)
         if found["Sum"] != self.checksum:
-            sys.exit(f"foreign: {self.module} has the checksum {found['Sum']} instead of {self.checksum}")
+            sys.exit(f"third-party: {self.module} has the checksum {found['Sum']} instead of {self.checksum}")
         self.source.unlink(missing_ok=True)
         self.source.symlink_to(found["Dir"])
         run(go, self.build_words[0], "-o", self.path, *self.build_words[1:], cwd=found["Dir"], **options)
@@ -52,7 +51,7 @@ class Franz:
     folder = programs[0].source / "pkg" / "kgo"
 
     def __init__(self, kind):
-        self.cluster = kind(3, more="group.initial.rebalance.delay.ms=0\n")
+        self.cluster = kind(3, "group.initial.rebalance.delay.ms=0\n")
         self.environment = {"KGO_TEST_RECORDS": "50000", **os.environ, "KGO_SEEDS": self.cluster.bootstrap, "KGO_TEST_RF": "3"}
 
     def tests(self):
@@ -102,7 +101,7 @@ group.initial.rebalance.delay.ms=0
         proxies.write_text(json.dumps([{"name": f"kafka{node}", "listen": f":{29090 + node}", "upstream": f"127.0.0.1:{19090 + node}"}
                                        for node in self.cluster.nodes]))
         subprocess.Popen([self.programs[1].path, "-host", "127.0.0.1", "-config", proxies], env={"LOG_LEVEL": "fatal"})  # ends with the sandbox
-        wait_until(lambda: kafka.port_in_use(self.TOXIPROXY_PORT), "toxiproxy listens")
+        wait_until(lambda: port_in_use(self.TOXIPROXY_PORT), "toxiproxy listens")
         server = xmlrpc.server.SimpleXMLRPCServer(("127.0.0.1", self.COMPOSE_PORT), logRequests=False)
         server.register_function(self.compose)
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -113,9 +112,8 @@ group.initial.rebalance.delay.ms=0
             self.cluster.stop(node)
         if verb == "start" and node in self.stopped:
             self.stopped.remove(node)
-            self.cluster.launch(node)
-            self.cluster.await_ready(node)
-        return self.cluster.log_file(node).read_text() if verb == "logs" else ""
+            self.cluster.start(node)
+        return self.cluster.log_text(node) if verb == "logs" else ""
 
     def after_test(self):
         """Undoes the faults of a test that failed halfway."""

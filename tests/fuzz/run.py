@@ -48,7 +48,7 @@ def golden_folder(target, folder):
         return None
     if folder and pathlib.Path(folder, target).is_dir():
         return folder
-    missing = f"fuzz {target}: there are no seeds of Kafka's classes in {folder or '$KLAMM_GOLDEN_SEEDS'}: ./dev test makes them"
+    missing = f"fuzz {target}: there are no seeds of Kafka's classes in {folder or '$KLAMM_GOLDEN_SEEDS'}: ./dev test golden makes them"
     if os.environ.get("CI"):
         sys.exit(missing)
     print(missing, flush=True)

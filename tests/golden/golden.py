@@ -1,6 +1,6 @@
 """Shared support for the golden tests: finds Kafka's jars and the programs under test, and compiles our Java program.
 
-KLAMM_KAFKA_LIBS   folder with Kafka's jars; by default, tests/peers/kafka.py downloads them from Maven Central
+KLAMM_KAFKA_LIBS   folder with Kafka's jars; by default, they are downloaded from Maven Central
 KLAMM_BIN          folder with golden_messages and the other programs; default build/release/bin
 KLAMM_SEED         the seed that a failed run printed, to repeat that run
 KLAMM_GOLDEN_SAMPLES  number of samples of each message version and each kind of batch; default 8
@@ -12,14 +12,13 @@ import pathlib
 import random
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
+from klammtest import kafka
+from klammtest.run import BIN, ROOT, skip
+
 HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-BIN = pathlib.Path(os.environ.get("KLAMM_BIN") or ROOT / "build/release/bin")
-SKIPPED = 77
 
 
 def seed():
@@ -33,9 +32,7 @@ def samples():
 def kafka_libs():
     if os.environ.get("KLAMM_KAFKA_LIBS"):
         return pathlib.Path(os.environ["KLAMM_KAFKA_LIBS"])
-    sys.path.insert(0, str(ROOT / "tests" / "peers"))
-    import kafka
-    return pathlib.Path(kafka.jars())
+    return kafka.jars()
 
 
 def missing_programs():
@@ -76,8 +73,8 @@ class KafkaAgrees(unittest.TestCase):
         self.assertTrue((BIN / program).exists(), f"{BIN / program} is not built")
         return [str(BIN / program), *map(str, words)]
 
-    def planted(self, lines, *command):
-        """Runs a checker on lines with a planted fault. The checker must fail. Returns its output."""
+    def rejects(self, lines, *command):
+        """Runs a checker on mutated lines. The checker must fail. Returns its output."""
         done = subprocess.run(command, input="\n".join(lines) + "\n", capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
         return done.stdout
@@ -99,10 +96,6 @@ class KafkaAgrees(unittest.TestCase):
 
 
 def main():
-    missing = missing_programs()
-    if missing and os.environ.get("CI"):
-        sys.exit(f"CI must have {missing}")
-    if missing:
-        print(f"SKIPPED: {missing} not found; run ./dev test to install what the tests need", file=sys.stderr)
-        sys.exit(SKIPPED)
+    if missing := missing_programs():
+        skip(f"{missing} not found; ./dev test all installs what the tests need")
     unittest.main(verbosity=2)

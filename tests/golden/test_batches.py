@@ -35,7 +35,7 @@ class Batches(golden.KafkaAgrees):
         def with_columns(timestamps=columns[3], data=columns[4], json=columns[5]):
             return lines[:number] + ["\t".join(columns[:3] + [timestamps, data, json])] + lines[number + 1:]
 
-        for fault, said in (
+        for mutant, message in (
                 (with_columns(data=columns[4][:-2] + "7f"), "does not read"),
                 (with_columns(data=columns[4][:-2]), "does not read"),
                 (with_columns(json=columns[5].replace('"offset":0', '"offset":1')), "reads as"),
@@ -44,9 +44,9 @@ class Batches(golden.KafkaAgrees):
                 (lines[:number] + [lines[number].replace("none-CREATE", "new-CREATE")] + lines[number + 1:], "is an unexpected kind"),
                 (lines[1:], "Kafka has other codecs"),
                 (lines[:-1], "the last line is missing")):
-            self.assertIn(said, self.planted(fault, *check))
+            self.assertIn(message, self.rejects(mutant, *check))
         ours = ["\t".join(columns[:5] + [columns[5].replace('"count":1', '"count":2')]), "end\t1"]
-        self.assertIn("1 differences", self.planted(ours, *self.java("read-batches")))
+        self.assertIn("1 differences", self.rejects(ours, *self.java("read-batches")))
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ class Evictions(golden.KafkaAgrees):
 
     def test_a_mismatch_in_the_kept_sessions_is_detected(self):
         lines = ["cache\t1", "open\t0\t1\t0", "open\t1\t1\t0 1", "end\t1"]
-        self.assertIn("Kafka keeps 0 1, Klamm 0", self.planted(lines, *self.ours("golden_evictions")))
+        self.assertIn("Kafka keeps 0 1, Klamm 0", self.rejects(lines, *self.ours("golden_evictions")))
 
 
 if __name__ == "__main__":

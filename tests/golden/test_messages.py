@@ -40,7 +40,7 @@ class Messages(golden.KafkaAgrees):
         last = pairs[-1]
         flip = lambda text: text[:-1] + ("0" if text[-1] != "0" else "1")
         check = self.ours("golden_messages", "check", 1)
-        for fault, said in (
+        for mutant, message in (
                 (changed(lines, last, body, flip), "HeartbeatRequestData v4 seed"),
                 (changed(lines, last, body, lambda text: text + "00"), "leaves 1 bytes"),
                 (changed(lines, last, body, lambda text: text[:-2]), "does not decode"),
@@ -48,10 +48,10 @@ class Messages(golden.KafkaAgrees):
                 (changed(lines, last, whole, lambda text: lines[pairs[0]].split("\t")[printed]), "from its JSON"),
                 (changed(lines, last, front, lambda text: "0013" + text[4:]), "has a frame that"),
                 (changed(lines, last, front, lambda text: text + "00"), "has a header that leaves bytes")):
-            self.assertIn(said, self.planted(fault, *check))
+            self.assertIn(message, self.rejects(mutant, *check))
         # No other message was written.
-        self.assertIn("ProduceRequestData v3: the pair of seed 0 is missing", self.planted(lines, *check))
-        self.assertIn("the last line is missing", self.planted([line for line in lines if "Heartbeat" in line], *check))
+        self.assertIn("ProduceRequestData v3: the pair of seed 0 is missing", self.rejects(lines, *check))
+        self.assertIn("the last line is missing", self.rejects([line for line in lines if "Heartbeat" in line], *check))
 
 
 if __name__ == "__main__":

@@ -7,7 +7,6 @@ The seed fixes the schedule and the clients' settings, but not the timing of the
 """
 import argparse
 import collections
-import concurrent.futures
 import json
 import pathlib
 import random
@@ -18,11 +17,14 @@ import sys
 import tempfile
 import time
 
-from harness import kafka, wait_until
+from klammtest import kafka, stress
+from klammtest.broker import KlammCluster
+from klammtest.kafka import KafkaCluster
+from klammtest.run import wait_until
+from klammtest.wire import ProtocolError
+
 from load import Load
 from machines import Machines, sandbox
-from quorum import KafkaQuorum, Quorum
-from wire import Broken
 
 # The timeouts are short so that some faults end before they expire, and others after.
 SETTINGS = """min.insync.replicas=2
@@ -34,6 +36,7 @@ offsets.topic.num.partitions=3
 group.initial.rebalance.delay.ms=0
 log.roll.ms=10000
 """
+NAME = "chaos-cluster"
 KINDS = ("kill", "freeze", "cut", "isolate", "fill")
 PAUSE = 1.5  # seconds between two rounds, recovery included
 RUN_LIMIT = 1800
@@ -44,25 +47,25 @@ Event = collections.namedtuple("Event", "at kind node begins")
 def schedule(seed, seconds):
     """Returns rounds of events. Times count from the start of the round. No kind of fault repeats until all
     kinds have occurred."""
-    chance, rounds, deck = random.Random(seed), [], []
+    rng, rounds, deck = random.Random(seed), [], []
     while seconds > PAUSE:
         events = []
-        for position, node in enumerate(chance.sample((1, 2, 3), chance.choice((1, 1, 2, 2, 3)))):
-            deck = deck or chance.sample(KINDS, len(KINDS))
-            kind, begin = deck.pop(), chance.uniform(0, 3) if position else 0
-            end = begin + (chance.uniform(0, 2) if kind == "kill" else chance.uniform(1, 6))
+        for position, node in enumerate(rng.sample((1, 2, 3), rng.choice((1, 1, 2, 2, 3)))):
+            deck = deck or rng.sample(KINDS, len(KINDS))
+            kind, begin = deck.pop(), rng.uniform(0, 3) if position else 0
+            end = begin + (rng.uniform(0, 2) if kind == "kill" else rng.uniform(1, 6))
             events += [Event(begin, kind, node, True), Event(end, kind, node, False)]
         rounds.append(sorted(events))
         seconds -= rounds[-1][-1].at + PAUSE
     return rounds
 
 
-class KlammMachines(Machines, Quorum):
-    patience = 60
+class KlammMachines(Machines, KlammCluster):
+    recovery_timeout = 60
 
 
-class KafkaMachines(Machines, KafkaQuorum):
-    patience = 180
+class KafkaMachines(Machines, KafkaCluster):
+    recovery_timeout = 180
 
     def command(self, node):
         """Uses light JIT compilation, since each JVM lives only seconds. Each node gets its own session, so that
@@ -74,7 +77,7 @@ def sleep_until(moment):
     time.sleep(max(0, moment - time.monotonic()))
 
 
-class Run:
+class Player:
     """Plays one schedule. Each kind of fault is a method that begins or ends it."""
 
     def __init__(self, cluster):
@@ -96,7 +99,7 @@ class Run:
 
     def fill(self, node, begins):
         (self.cluster.fill_disk if begins else self.cluster.free_disk)(node)
-        if not begins and isinstance(self.cluster, KafkaQuorum):  # Kafka never reuses a failed directory
+        if not begins and isinstance(self.cluster, KafkaCluster):  # Kafka never reuses a failed directory
             self.restart_after_full_disk(node)
 
     def restart_after_full_disk(self, node):
@@ -110,17 +113,17 @@ class Run:
             if process.poll() is None:
                 continue
             if process.returncode != 1 or b"No space left" not in self.cluster.log_file(node).read_bytes().splitlines()[-1]:
-                raise AssertionError(f"node {node} exited with {process.returncode}\n{self.cluster.log_text()}")
+                raise AssertionError(f"node {node} exited with {process.returncode}\n{self.cluster.log_tails()}")
             self.restart_after_full_disk(node)
 
     def all_serve(self):
         self.supervise()
         try:
             for node in self.cluster.nodes:
-                with self.cluster.ask(node, 1) as asker:
-                    if node not in asker.metadata()[0]:
+                with self.cluster.connect(node, 1) as wire:
+                    if node not in wire.metadata()[0]:
                         return False
-        except (OSError, Broken):
+        except (OSError, ProtocolError):
             return False
         return True
 
@@ -131,65 +134,63 @@ class Run:
             print(time.strftime("%T", time.gmtime()), event.kind, event.node, "begins" if event.begins else "ends", file=sys.stderr)
             getattr(self, event.kind)(event.node, event.begins)
             self.counts[event.kind] += event.begins
-        load.await_progress(self.cluster.patience, self.supervise)
+        load.await_progress(self.cluster.recovery_timeout, self.supervise)
         sleep_until(begin + events[-1].at + PAUSE)
-        wait_until(self.all_serve, "all nodes serve clients", self.cluster.patience, self.cluster.log_text)
+        wait_until(self.all_serve, "all nodes serve clients", self.cluster.recovery_timeout, self.cluster.log_tails)
 
-    def play(self, seed, seconds, planted):
-        with Load(self.cluster.start(), seed, planted=planted) as load:
-            load.await_progress(self.cluster.patience)
+    def play(self, seed, seconds, mutant):
+        with Load(self.cluster.start(), seed, mutant=mutant) as load:
+            load.await_progress(self.cluster.recovery_timeout)
             for events in schedule(seed, seconds):
                 self.play_round(events, load)
-            self.cluster.await_in_sync(self.cluster.patience)
+            self.cluster.await_in_sync(self.cluster.recovery_timeout)
             try:
                 load.finish()
             finally:
                 self.counts.update(load.counts)
-        self.cluster.await_equal_replicas(self.cluster.patience)
+        self.cluster.await_equal_replicas(self.cluster.recovery_timeout)
         self.supervise()
 
 
 def run_inside(options):
     """Plays one seed inside its sandbox and prints the counts. The disks vanish with the sandbox, so they are copied out on failure."""
     tempfile.tempdir = options.inside
-    cluster = (KafkaMachines if options.kafka else KlammMachines)(more=SETTINGS + "\n".join(options.broker))
-    run = Run(cluster)
+    cluster = (KafkaMachines if options.kafka else KlammMachines)(3, SETTINGS + "\n".join(options.broker))
+    player = Player(cluster)
     try:
-        run.play(options.seed, options.seconds, options.planted)
+        player.play(options.seed, options.seconds, options.mutant)
     except Exception:
         for node in cluster.processes:
             cluster.kill(node)
             subprocess.run(["cp", "-r", cluster.data(node), cluster.home / f"data{node}"], check=False)
         raise
     finally:
-        print(json.dumps(run.counts))
+        print(json.dumps(player.counts))
 
 
 def describe(counts):
     return ", ".join(f"{count} {name}" for name, count in counts.items())
 
 
-def run_seed(prefix, seed, seconds):
+def run_seed(prefix, seed, options):
     """Returns whether the run passed, and its counts."""
     folder, begin = pathlib.Path(tempfile.mkdtemp(prefix=f"klamm-chaos-{seed}-")), time.monotonic()
-    done = subprocess.run(["timeout", "--foreground", "--verbose", "--signal=KILL", str(RUN_LIMIT + seconds), *prefix, sys.executable, "-B", *sys.argv,
+    done = subprocess.run(["timeout", "--foreground", "--verbose", "--signal=KILL", str(RUN_LIMIT + options.seconds), *prefix, sys.executable, "-B", *sys.argv,
                            "--seed", str(seed), "--inside", folder], capture_output=True, text=True)
     counts, passed = json.loads(done.stdout or "{}"), done.returncode == 0
-    verdict = "good" if passed else f"BAD\n{done.stderr}data and logs: {folder}\nto repeat it, add: --runs 1 --seed {seed}"
-    print(f"seed {seed}: {describe(counts)}; {time.monotonic() - begin:.0f} s: {verdict}", flush=True)
+    settings = [f"--broker={setting}" for setting in options.broker]
+    hint = stress.repeat_hint(NAME, seed, options.kafka, "--seconds", options.seconds, *settings, *["--mutant"] * options.mutant)
+    result = "good" if passed else f"BAD\n{done.stderr}data and logs: {folder}\n{hint}"
+    print(f"seed {seed}: {describe(counts)}; {time.monotonic() - begin:.0f} s: {result}", flush=True)
     if passed:
         shutil.rmtree(folder)
     return passed, counts
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev chaos cluster", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--runs", type=int, default=4, help="(%(default)s)")
-    parser.add_argument("--jobs", type=int, help="runs side by side (4; 1 with --kafka)")
-    parser.add_argument("--seed", type=int, default=1, help="seed of the first run (%(default)s)")
+    parser = stress.argument_parser(NAME, __doc__, runs=4, jobs="4; 1 with --kafka")
     parser.add_argument("--seconds", type=int, default=60, help="length of a schedule (%(default)s); slow recoveries add to it")
-    parser.add_argument("--kafka", action="store_true", help="run Apache Kafka instead of klamm-broker")
-    parser.add_argument("--planted", action="store_true", help="test this test: produce with acks=1, and succeed only if records are lost")
+    parser.add_argument("--mutant", action="store_true", help="test this test: produce with acks=1, and succeed only if records are lost")
     parser.add_argument("--broker", action="append", default=[], metavar="KEY=VALUE", help="a setting for all brokers")
     parser.add_argument("--inside", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -199,12 +200,12 @@ def main():
         kafka.jars()
     prefix, total, failed = sandbox(), collections.Counter(), []
     seeds = range(options.seed, options.seed + options.runs)
-    with concurrent.futures.ThreadPoolExecutor(options.jobs or (1 if options.kafka else 4)) as pool:
-        for seed, (passed, counts) in zip(seeds, pool.map(lambda seed: run_seed(prefix, seed, options.seconds), seeds)):
-            total.update(counts)
-            failed += [] if passed else [seed]
-    print(f"chaos cluster: {options.runs} runs from seed {options.seed}: {describe(total)}; failed seeds: {failed or 'none'}")
-    succeeded = total["lost"] > 0 if options.planted else not failed
+    jobs = options.jobs or (1 if options.kafka else 4)
+    for seed, (passed, counts) in zip(seeds, stress.run_all(lambda seed: run_seed(prefix, seed, options), seeds, jobs)):
+        total.update(counts)
+        failed += [] if passed else [seed]
+    print(f"{NAME}: {options.runs} runs from seed {options.seed}: {describe(total)}; failed seeds: {failed or 'none'}")
+    succeeded = total["lost"] > 0 if options.mutant else not failed
     return 0 if succeeded else 1
 
 

@@ -10,9 +10,7 @@ the controller and the group coordinator. The application must commit again afte
 Our consumer reads the output during the run, and kcat reads it afterwards. Both must see exactly the expected records.
 The seed chooses the order of the kills and transaction.version. A failed run leaves its logs and data in build/transactions.
 """
-import argparse
 import collections
-import concurrent.futures
 import contextlib
 import itertools
 import random
@@ -22,15 +20,18 @@ import sys
 import threading
 import time
 
-from harness import BIN, ROOT, InteropTest, kafka, klamm, run, wait_until
-from transactional import KafkaCluster, KlammCluster, read_topic
-import fetch
+from klammtest import kafka, peers, stress
+from klammtest.broker import KlammCluster
+from klammtest.harness import InteropTest
+from klammtest.run import BIN, ROOT, klamm, run, wait_until
+
+from transactional import KafkaNodes, formatted_cluster, read_topic
 
 INPUT, OUTPUT, NAME, END = "input", "output", "application", "end"
 LED_TOPICS = {"transaction coordinator": "__transaction_state", "leader": OUTPUT, "group coordinator": "__consumer_offsets"}
 NODE_ROLES = [*LED_TOPICS, "controller"]
 MAX_LAG = 300  # records
-PATIENCE = 120  # seconds
+TIMEOUT = 120  # seconds
 
 
 class Application:
@@ -87,9 +88,9 @@ class Application:
     def finish(self):
         """Ends the input and returns the expected output."""
         self.stopping.set()
-        self.feeding.join(PATIENCE)
+        self.feeding.join(TIMEOUT)
         self.feeder.stdin.close()
-        assert self.feeder.wait(PATIENCE) == 0, "the input could not be written"
+        assert self.feeder.wait(TIMEOUT) == 0, "the input could not be written"
         return self.transform(self.fed)
 
 
@@ -124,7 +125,7 @@ class Copier(Application):
     def finish(self):
         """The output must be the input up to the committed offset."""
         self.kill()
-        with self.cluster.ask(node_with_role(self.cluster, "group coordinator")) as coordinator:
+        with self.cluster.connect(node_with_role(self.cluster, "group coordinator")) as coordinator:
             return self.fed[:coordinator.committed(NAME, INPUT)]
 
 
@@ -132,7 +133,7 @@ class Streams(Application):
     runs, kills, outputs_per_input = 1, 5, 2
 
     def command(self):
-        return kafka.java("WordCount", self.bootstrap, INPUT, OUTPUT, NAME, self.cluster.home / "state", class_path=fetch.java_peers())
+        return kafka.java("WordCount", self.bootstrap, INPUT, OUTPUT, NAME, self.cluster.home / "state", class_path=peers.java_peers())
 
     def line(self, number):
         return f"word{number % 7} word{number % 31}"
@@ -162,8 +163,7 @@ APPLICATIONS = {"copier": Copier, "streams": Streams, "loop": Loop}
 def node_with_role(cluster, role):
     if role == "controller":
         return cluster.leader()[0]
-    with cluster.ask(1) as asker:
-        return asker.metadata()[1][LED_TOPICS[role]][0][1]
+    return cluster.topics()[LED_TOPICS[role]][0][1]
 
 
 class Trial:
@@ -183,7 +183,7 @@ class Trial:
         self.await_commits("the start")
 
     def wait(self, condition, what):
-        wait_until(condition, what, PATIENCE, lambda: self.application.log_text() + self.cluster.log_text())
+        wait_until(condition, what, TIMEOUT, lambda: self.application.log_text() + self.cluster.log_tails())
 
     def await_commits(self, event):
         """Waits for the output to grow three times, since transactions from before the event may still become visible."""
@@ -204,9 +204,8 @@ class Trial:
         node = node_with_role(self.cluster, victim)
         self.cluster.kill(node)
         self.await_commits(f"the kill of the {victim}, node {node}")
-        self.cluster.launch(node)
-        self.cluster.await_ready(node)
-        self.cluster.await_in_sync(PATIENCE)
+        self.cluster.start(node)
+        self.cluster.await_in_sync(TIMEOUT)
 
     def verify(self):
         def by_sequence(values):
@@ -223,30 +222,30 @@ class Trial:
         return f"{len(expected) - len(self.files)} records exactly once, {aborted} aborted"
 
 
-def run_on(cluster, kind, victims, chance):
+def run_on(cluster, kind, victims, rng):
     """Runs an application of class `kind` while the victims are killed one by one. Returns a summary."""
     with contextlib.ExitStack() as stack:
         trial = Trial(kind(cluster, stack))
         for victim in victims:
-            time.sleep(chance.uniform(0, 0.1))
+            time.sleep(rng.uniform(0, 0.1))
             trial.kill(victim)
         return f"{len(victims)} kills, {trial.verify()}"
 
 
 def run_seed(name, seed, kills, node_kills, cluster_kind=KlammCluster):
     """One run on a new cluster. Returns whether it passed."""
-    chance, version, begin = random.Random(seed), [2, 2, 1, 2, 0][seed % 5], time.monotonic()
+    rng, version, begin = random.Random(seed), [2, 2, 1, 2, 0][seed % 5], time.monotonic()
     victims = ["application"] * kills + list(itertools.islice(itertools.cycle(NODE_ROLES), node_kills))
-    chance.shuffle(victims)
+    rng.shuffle(victims)
     title = f"{name} on {cluster_kind.name}, seed {seed}, transaction.version {version}"
-    with contextlib.closing(cluster_kind(3, version)) as cluster:
+    with formatted_cluster(cluster_kind, 3, version) as cluster:
         try:
-            summary = run_on(cluster.start(), APPLICATIONS[name], victims, chance)
+            summary = run_on(cluster.start(), APPLICATIONS[name], victims, rng)
         except Exception as error:
             kept = ROOT / "build" / "transactions" / f"{name}-{seed}"
-            print(f"{title}: FAILED: {type(error).__name__}: {error}\nsee {kept}", flush=True)
-            for node in cluster.processes:
-                cluster.kill(node)
+            hint = stress.repeat_hint("transactions", seed, cluster_kind is KafkaNodes, name, "--kills", kills, "--node-kills", node_kills)
+            print(f"{title}: FAILED: {type(error).__name__}: {error}\nsee {kept}\n{hint}", flush=True)
+            cluster.kill()
             shutil.rmtree(kept, ignore_errors=True)
             shutil.copytree(cluster.home, kept)
             return False
@@ -255,21 +254,17 @@ def run_seed(name, seed, kills, node_kills, cluster_kind=KlammCluster):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev transactions", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = stress.argument_parser("transactions", __doc__, runs="of each application; see above", jobs=2)
     parser.add_argument("application", nargs="?", choices=APPLICATIONS, help="default: all")
-    parser.add_argument("--runs", type=int, help="runs of each application")
     parser.add_argument("--kills", type=int, help="kills of the application in each run")
     parser.add_argument("--node-kills", type=int, default=len(NODE_ROLES), help="kills of nodes in each run (%(default)s)")
-    parser.add_argument("--seed", type=int, default=1, help="seed of the first run (%(default)s)")
-    parser.add_argument("--jobs", type=int, default=2, help="runs at a time (%(default)s)")
-    parser.add_argument("--kafka", action="store_true", help="run Apache Kafka instead of klamm-broker")
     options = parser.parse_args()
-    fetch.java_peers()
-    cluster_kind = KafkaCluster if options.kafka else KlammCluster
+    if options.application != "loop" or options.kafka:
+        peers.java_peers()  # before several runs would fetch them at once
+    cluster_kind = KafkaNodes if options.kafka else KlammCluster
     runs = [(name, options.seed + number, kind.kills if options.kills is None else options.kills)
             for name, kind in APPLICATIONS.items() if options.application in (None, name) for number in range(options.runs or kind.runs)]
-    with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        passed = sum(pool.map(lambda one: run_seed(*one, options.node_kills, cluster_kind), runs))
+    passed = sum(stress.run_all(lambda one: run_seed(*one, options.node_kills, cluster_kind), runs, options.jobs))
     print(f"transactions: {passed} of {len(runs)} runs were exact")
     return int(passed < len(runs))
 

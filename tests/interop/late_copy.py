@@ -14,8 +14,11 @@ import sys
 import threading
 import time
 
-from harness import KafkaBroker, create_served_topic, kafka, klamm
-from relay import Relay
+from klammtest import kafka
+from klammtest.harness import create_served_topic
+from klammtest.kafka import SmallKafkaCluster
+from klammtest.relay import Relay
+from klammtest.run import klamm
 
 TOPIC = "late"
 TIMEOUT = 12  # request and delivery timeout, in seconds
@@ -46,7 +49,7 @@ class HoldingProxy(Relay):
     def __init__(self, target):
         self.seen = 0
         self.held = []
-        self.answered = threading.Event()
+        self.responded = threading.Event()
         super().__init__(target)
 
     def connect(self, near):
@@ -68,7 +71,7 @@ class HoldingProxy(Relay):
         while self.held and epoch_and_sequence(request)[0] > 0:
             produce(*self.held.pop(0), "(held back)")
         response = produce(far, request)
-        self.answered.set()
+        self.responded.set()
         return response
 
 
@@ -79,7 +82,7 @@ def run_producer(proxy):
     command = kafka.tool("kafka-console-producer", "--bootstrap-server", f"127.0.0.1:{proxy.port}", "--topic", TOPIC, *options)
     with subprocess.Popen(command, stdin=subprocess.PIPE, bufsize=0) as producer:
         producer.stdin.write(b"first\n")
-        proxy.answered.wait(120)
+        proxy.responded.wait(120)
         time.sleep(1)
         producer.stdin.write(b"expires\n")
         time.sleep(TIMEOUT * 2 / 3)
@@ -88,9 +91,9 @@ def run_producer(proxy):
 
 
 def main():
-    with KafkaBroker() as broker:
+    with SmallKafkaCluster().start() as broker:
         create_served_topic(broker.bootstrap, TOPIC)
-        run_producer(HoldingProxy(int(broker.bootstrap.split(":")[1])))
+        run_producer(HoldingProxy(broker.ports[1]))
         log = klamm("console-consumer", "--bootstrap-server", broker.bootstrap, "--topic", TOPIC, "--partition", 0, "--offset", 0,
                     "--timeout-ms", 5000, check=False).stdout.decode().split()
     print("the log:", *log)

@@ -1,34 +1,20 @@
 """Gives each node of a cluster a network stack and a small disk, with Linux namespaces."""
 import errno
-import os
-import sys
 
-from harness import SKIPPED, run
+from klammtest.run import run
 
 DISK_SIZE = "32m"
 
 
-def sandbox():
-    """Returns a command prefix for private network, mount and process namespaces. Its processes and mounts end with the command.
-    Exits with SKIPPED if the system does not allow that."""
-    user = [] if os.geteuid() == 0 else ["--map-root-user"]
-    prefix = ["unshare", *user, "--net", "--pid", "--mount-proc", "--kill-child", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-    trial = run(*prefix, "ip", "link", "add", "type", "veth", check=False)
-    if trial.returncode != 0:
-        print(f"SKIPPED: cannot create a private network: {trial.stderr.decode().strip()}", file=sys.stderr)
-        sys.exit(SKIPPED)
-    return prefix
-
-
 class Machines:
-    """A mixin for Quorum, to be used inside sandbox(). The sandbox routes between the nodes; its clients always reach all of them."""
+    """A mixin for a cluster, to be used inside sandbox(). The sandbox routes between the nodes; its clients always reach all of them."""
 
-    def __init__(self, **options):
-        super().__init__(**options)
+    def __init__(self, *args, **options):
+        super().__init__(*args, **options)
         with open("/proc/sys/net/ipv4/ip_forward", "w") as forwarding:
             forwarding.write("1")
         for node in self.nodes:
-            self.connect(node)
+            self.create_network(node)
             self.disk(node).mkdir()
             run("mount", "-t", "tmpfs", "-o", f"size={DISK_SIZE}", "disk", self.disk(node))
 
@@ -50,7 +36,7 @@ class Machines:
     def command(self, node):
         return self.inside(node) + super().command(node)
 
-    def connect(self, node):
+    def create_network(self, node):
         router = f"10.0.{node}.1"
         self.network(node).touch()
         run("unshare", f"--net={self.network(node)}", "ip", "link", "set", "lo", "up")

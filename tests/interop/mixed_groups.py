@@ -2,26 +2,24 @@
 """Runs Java and Klamm members in one classic group. Members join, leave, crash, return, freeze and replace each other. The
 topic grows, and the broker is killed and restarted.
 
-usage: mixed_groups.py [--broker klamm|kafka|both] [--rounds N] [--seed S]
-
 Each round performs one or more actions chosen by the seed; the first rounds cover every action once. After a round, every
 partition must have an owner and every acknowledged record must be read. A Java and a Klamm producer send throughout. At the
-end, the members' output is checked against verifiable_rules.py and the broker's committed offsets.
+end, the members' output is checked against klammtest/invariants.py and the broker's committed offsets.
 """
-import argparse
 import collections
 import json
-import os
 import random
 import signal
 import sys
 import tempfile
 import time
 
-import harness
-import verifiable_rules as rules
-from verifiable import MAKES, VerifiableClient, clients, committed_offsets, now_ms
-from verifiable_rules import Partition
+from klammtest import invariants, kafka, stress
+from klammtest.broker import KlammBroker
+from klammtest.invariants import Partition
+from klammtest.kafka import SmallKafkaCluster
+from klammtest.run import ROOT, klamm
+from klammtest.verifiable import MAKES, VerifiableClient, clients, committed_offsets, now_ms
 
 PARTITIONS = 6              # initial count
 MOST_PARTITIONS = 9
@@ -33,7 +31,7 @@ RANGE = "org.apache.kafka.clients.consumer.RangeAssignor"
 KAFKAS_DEFAULT = RANGE + ",org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 
 
-class GroupFault(AssertionError):
+class GroupError(AssertionError):
     """The group misbehaved."""
 
 
@@ -43,7 +41,7 @@ class MixedGroup:
     def __init__(self, broker, seed, started, options):
         self.broker, self.bootstrap, self.started = broker, broker.bootstrap, started
         self.options = ["--command-config", options]
-        self.chance = random.Random(seed)
+        self.rng = random.Random(seed)
         self.partitions = PARTITIONS
         self.topic = self.group = f"mixed-{seed}"
         self.members, self.consumers, self.producers = [], [], []
@@ -51,8 +49,8 @@ class MixedGroup:
         self.slowest = 0.0
         self.deck = [self.join, self.join_static, self.leave, self.crash, self.crash_and_return, self.replace, self.freeze, self.grow,
                      self.restart_broker]
-        self.chance.shuffle(self.deck)
-        harness.klamm("topics", "--bootstrap-server", self.bootstrap, "--create", "--topic", self.topic, "--partitions", PARTITIONS)
+        self.rng.shuffle(self.deck)
+        klamm("topics", "--bootstrap-server", self.bootstrap, "--create", "--topic", self.topic, "--partitions", PARTITIONS)
         for make in MAKES:
             prefix = 1 + len(self.producers)
             self.producers.append(self.start(make, "producer", f"{make}-producer", "--throughput", 40, "--repeating-keys", 29,
@@ -69,10 +67,10 @@ class MixedGroup:
     # Actions.
 
     def join(self, make=None, static=None):
-        make = make or self.chance.choice(MAKES)
+        make = make or self.rng.choice(MAKES)
         name = f"m{len(self.consumers)}-{make}" + (f"-{static}" if static else "")
         args = ["--group-id", self.group, "--session-timeout", SESSION_MS, "--verbose",
-                "--assignment-strategy", self.chance.choice([RANGE, KAFKAS_DEFAULT])]
+                "--assignment-strategy", self.rng.choice([RANGE, KAFKAS_DEFAULT])]
         member = self.start(make, "consumer", name, *args, *(["--group-instance-id", static] if static else []))
         member.static = static
         self.members.append(member)
@@ -81,18 +79,18 @@ class MixedGroup:
 
     def join_static(self):
         free = [name for name in STATIC_NAMES if name not in [member.static for member in self.members]]
-        return self.join(static=self.chance.choice(free)) if free else self.join()
+        return self.join(static=self.rng.choice(free)) if free else self.join()
 
     def pick(self):
-        member = self.chance.choice(self.members)
+        member = self.rng.choice(self.members)
         self.members.remove(member)
         return member
 
     def leave(self):
         member = self.pick()
-        code = member.stop(number=self.chance.choice([signal.SIGTERM, signal.SIGINT]))
+        code = member.stop(number=self.rng.choice([signal.SIGTERM, signal.SIGINT]))
         if code not in (128 + signal.SIGTERM, 128 + signal.SIGINT):
-            raise GroupFault(f"{member.name} ended with {code}\n{member.log_text()[-2000:]}")
+            raise GroupError(f"{member.name} ended with {code}\n{member.log_text()[-2000:]}")
         return f"leave {member.name}"
 
     def crash(self):
@@ -111,7 +109,7 @@ class MixedGroup:
         static = [member for member in self.members if member.static]
         if not static:
             return self.crash_and_return(static=STATIC_NAMES[0])
-        member = self.chance.choice(static)
+        member = self.rng.choice(static)
         self.wait_for(lambda: member.counts["partitions_assigned"], f"{member.name} is a member")  # otherwise it might join second
         self.members.remove(member)
         words = f"replace {member.name}, {self.join(static=member.static)}"
@@ -121,7 +119,7 @@ class MixedGroup:
 
     def freeze(self):
         """Freezes a member past its session timeout. It resumes while other members read its partitions."""
-        member = self.chance.choice(self.members)
+        member = self.rng.choice(self.members)
         member.run.frozen.append(now_ms())
         member.process.send_signal(signal.SIGSTOP)
         time.sleep(SESSION_MS / 1000 + 2)
@@ -132,27 +130,27 @@ class MixedGroup:
         """Adds a partition. The group leader sees it in the metadata and reassigns."""
         if self.partitions < MOST_PARTITIONS:
             self.partitions += 1
-            harness.klamm("topics", "--bootstrap-server", self.bootstrap, "--alter", "--topic", self.topic, "--partitions", self.partitions)
+            klamm("topics", "--bootstrap-server", self.bootstrap, "--alter", "--topic", self.topic, "--partitions", self.partitions)
         return f"grow to {self.partitions} partitions"
 
     def restart_broker(self):
         """Kills and restarts the broker, which reloads the group and its offsets from the log."""
-        harness.restart(self.broker, pause=self.chance.choice([0, 0, 1, 3]))
+        self.broker.restart(pause=self.rng.choice([0, 0, 1, 3]))
         return "kill and start the broker"
 
-    def deeds(self):
+    def actions(self):
         if self.deck:
             return [self.deck.pop()]
         few, many = len(self.members) <= 2, len(self.members) >= MAX_MEMBERS
         choice = [self.join, self.join, self.join_static] * (not many) + [self.leave, self.leave, self.crash] * (not few)
         choice += [self.crash_and_return, self.replace, self.freeze] * 2 + [self.restart_broker]
         choice += [self.grow] * (self.partitions < MOST_PARTITIONS)
-        return self.chance.choices(choice, k=self.chance.choice([1, 1, 1, 2, 3]))
+        return self.rng.choices(choice, k=self.rng.choice([1, 1, 1, 2, 3]))
 
     def one_round(self):
         """Runs one round and returns its description."""
         words = []
-        for action in self.deeds():
+        for action in self.actions():
             if action in (self.leave, self.crash) and len(self.members) <= 1:
                 action = self.join
             if action in (self.join, self.join_static) and len(self.members) >= MAX_MEMBERS:
@@ -169,7 +167,7 @@ class MixedGroup:
         while True:
             for client in [*self.members, *self.producers]:
                 if not client.alive:
-                    raise GroupFault(f"{client.name} ended by itself\n{client.log_text()[-3000:]}")
+                    raise GroupError(f"{client.name} ended by itself\n{client.log_text()[-3000:]}")
             held = [member.held for member in self.members]  # all alive, see above
             owned = all(held) and sorted(number for numbers in held for number in numbers) == list(range(self.partitions))
             if owned:
@@ -178,7 +176,7 @@ class MixedGroup:
                 if all(read.get(partition, -1) >= offset for partition, offset in wanted.items()):
                     break
             if time.monotonic() - begin > seconds:
-                raise GroupFault(f"not settled within {seconds} s: "
+                raise GroupError(f"not settled within {seconds} s: "
                                  f"{ {member.name: sorted(numbers) for member, numbers in zip(self.members, held)} }, "
                                  f"acknowledged {wanted}, read {self.reached(self.consumers)}")
             time.sleep(0.02)
@@ -191,7 +189,7 @@ class MixedGroup:
         begin = time.monotonic()
         while not condition():
             if time.monotonic() - begin > seconds:
-                raise GroupFault(f"not within {seconds} s: {what}")
+                raise GroupError(f"not within {seconds} s: {what}")
             time.sleep(0.02)
 
     @staticmethod
@@ -204,7 +202,7 @@ class MixedGroup:
         return highest
 
     def finish(self):
-        """Stops all clients and returns the rule violations."""
+        """Stops all clients and returns the invariant violations."""
         for producer in self.producers:
             producer.stop()
         producers, self.producers = self.producers, []
@@ -215,10 +213,12 @@ class MixedGroup:
             member.stop()
         committed = committed_offsets(self.bootstrap, self.group)[0]
         found = [f"{client.name} wrote no JSON: {client.bad_lines[:2]}" for client in self.consumers + producers if client.bad_lines]
-        found += [sentence for producer in producers for sentence in rules.check_producer(producer.run)]
-        named = lambda offsets: {Partition(self.topic, number): offset for number, offset in offsets.items()}  # noqa: E731
-        found += rules.check_group([consumer.run for consumer in self.consumers], committed=named(committed))
-        found += rules.check_topic([producer.run for producer in producers], [consumer.run for consumer in self.consumers], named(ends))
+        found += [sentence for producer in producers for sentence in invariants.check_producer(producer.run)]
+
+        def named(offsets):
+            return {Partition(self.topic, number): offset for number, offset in offsets.items()}
+        found += invariants.check_group([consumer.run for consumer in self.consumers], committed=named(committed))
+        found += invariants.check_topic([producer.run for producer in producers], [consumer.run for consumer in self.consumers], named(ends))
         if committed != ends:
             found.append(f"everything was read, but the committed offsets are {committed}, not {ends}")
         self.records = sum(ends.values())
@@ -234,7 +234,7 @@ def keep_evidence(folder, broker, started):
     (folder / "broker.log").write_text(broker.log_text())
 
 
-def run_rounds(broker, rounds, seed, tell=lambda line: None):
+def run_rounds(broker, rounds, seed, report):
     """Runs the rounds and returns a summary line. Raises AssertionError on failure."""
     begin = time.monotonic()
     with tempfile.NamedTemporaryFile("w", suffix=".properties") as options, clients() as started:
@@ -245,44 +245,41 @@ def run_rounds(broker, rounds, seed, tell=lambda line: None):
             for number in range(1, rounds + 1):
                 words = group.one_round()
                 took = group.settle()
-                tell(f"round {number}/{rounds}: {words}; {len(group.members)} members, settled in {took:.1f} s")
+                report(f"round {number}/{rounds}: {words}; {len(group.members)} members, settled in {took:.1f} s")
             found = group.finish()
             if found:
-                raise GroupFault(f"{len(found)} violations:\n" + "\n".join(map(str, found[:20])))
-        except AssertionError as fault:
-            folder = harness.ROOT / "build" / "groups" / f"{type(broker).__name__}-{seed}"
+                raise GroupError(f"{len(found)} violations:\n" + "\n".join(map(str, found[:20])))
+        except AssertionError as error:
+            folder = ROOT / "build" / "groups" / f"{type(broker).__name__}-{seed}"
             keep_evidence(folder, broker, started)
-            raise GroupFault(f"{fault}\nall lines and logs are in {folder}") from None
+            raise GroupError(f"{error}\nall lines and logs are in {folder}") from None
         makes = collections.Counter(consumer.make for consumer in group.consumers)
-    deeds = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(group.done.items()))
-    return (f"{rounds} rounds ({deeds}), {makes['java']} Java and {makes['klamm']} Klamm members, {group.records} records, "
+    actions = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(group.done.items()))
+    return (f"{rounds} rounds ({actions}), {makes['java']} Java and {makes['klamm']} Klamm members, {group.records} records, "
             f"each read, one owner each; slowest settling {group.slowest:.1f} s; {time.monotonic() - begin:.0f} s in all")
 
 
-def broker_of(kind):
-    return harness.KlammBroker() if kind == "klamm" else harness.KafkaBroker(f"groups-{os.getpid()}")
+def run_seed(seed, rounds, on_kafka):
+    """One run on a new broker. Returns whether it passed."""
+    with (SmallKafkaCluster() if on_kafka else KlammBroker()).start() as broker:
+        def report(line):
+            print(f"groups on {broker.name}, seed {seed}: {line}", flush=True)
+        try:
+            report(f"passed: {run_rounds(broker, rounds, seed, report)}")
+        except AssertionError as error:
+            report(f"FAILED: {error}\n{stress.repeat_hint('groups', seed, on_kafka, '--rounds', rounds)}")
+            return False
+    return True
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev groups", description="Java and Klamm members in one classic group.")
-    parser.add_argument("--broker", choices=["klamm", "kafka", "both"], default="both")
-    parser.add_argument("--rounds", type=int, default=50)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1, 1_000_000))
+    parser = stress.argument_parser("groups", __doc__, runs=1, jobs=1)
+    parser.add_argument("--rounds", type=stress.positive, default=50, metavar="N", help="rounds in each run (%(default)s)")
     options = parser.parse_args()
-    failed = False
-    for kind in ["klamm", "kafka"] if options.broker == "both" else [options.broker]:
-        print(f"groups: {kind} as the broker, {options.rounds} rounds, seed {options.seed}", flush=True)
-        with broker_of(kind) as broker:
-            try:
-                summary = run_rounds(broker, options.rounds, options.seed, tell=lambda line: print(f"groups: {line}", flush=True))
-                print(f"groups: {kind}: passed: {summary}", flush=True)
-            except AssertionError as fault:
-                failed = True
-                print(f"groups: {kind}: FAILED: {fault}\ngroups: repeat it: ./dev groups --broker {kind} --rounds {options.rounds} "
-                      f"--seed {options.seed}", flush=True)
-    return 1 if failed else 0
+    kafka.jars()  # before several runs would fetch them at once
+    seeds = range(options.seed, options.seed + options.runs)
+    return int(not all(stress.run_all(lambda seed: run_seed(seed, options.rounds, options.kafka), seeds, options.jobs)))
 
 
 if __name__ == "__main__":
-    os.environ.setdefault("KLAMM_BIN", str(harness.BIN))
     sys.exit(main())

@@ -1,13 +1,14 @@
 """kcat, confluent-kafka-python and franz-go produce to klamm-broker and consume from it; groups commit."""
-
-import harness
-from harness import CODECS, LINES, PEERS, ROOT, InteropTest, KlammBroker, klamm, run
+from klammtest import harness
+from klammtest.broker import KlammBroker
+from klammtest.harness import CODECS, LINES, InteropTest
+from klammtest.run import BIN, PEERS, ROOT, klamm, run
 
 RECORDS = 20_000
 PYTHON = PEERS / "venv" / "bin" / "python3"
 CONFLUENT = [PYTHON, ROOT / "tests" / "peers" / "confluent.py"]
 FRANZ = [PEERS / "franz"]
-KLAMM = [harness.BIN / "klamm-peer"]
+KLAMM = [BIN / "klamm-peer"]
 
 
 class ClientsTest(InteropTest):

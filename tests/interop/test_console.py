@@ -2,8 +2,11 @@
 import subprocess
 import threading
 
-import harness
-from harness import CODECS, LINES, InteropTest, KlammBroker, java_tool, kafka, klamm
+from klammtest import harness, kafka
+from klammtest.broker import KlammBroker
+from klammtest.harness import CODECS, LINES, InteropTest
+from klammtest.kafka import java_tool
+from klammtest.run import klamm, run
 
 
 class ConsoleTest(InteropTest):
@@ -41,7 +44,7 @@ class KillTest(InteropTest):
         harness.need("java")
         text = harness.real_text()
         half = text.index(b"\n", len(text) // 2) + 1
-        with KlammBroker() as broker:
+        with KlammBroker().start() as broker:
             self.create_topic(broker, "killed")
             command = kafka.tool("kafka-console-producer", "--bootstrap-server", broker.bootstrap, "--topic", "killed",
                                  "--command-property", "linger.ms=5", "--command-property", "request.timeout.ms=5000")
@@ -52,8 +55,7 @@ class KillTest(InteropTest):
             producer.stdin.write(text[:half])
             producer.stdin.flush()
             self.wait_until(lambda: self.end_offset(broker) > LINES // 10, "a tenth of the lines is stored")
-            broker.kill()
-            broker.start()
+            broker.restart()
             producer.stdin.write(text[half:])
             producer.stdin.close()
             self.assertEqual(producer.wait(120), 0, errors)
@@ -64,7 +66,7 @@ class KillTest(InteropTest):
             self.assert_same_lines(text, got)
 
     def end_offset(self, broker):
-        from_kcat = harness.run("kcat", "-b", broker.bootstrap, "-Q", "-t", "killed:0:-1").stdout.decode()
+        from_kcat = run("kcat", "-b", broker.bootstrap, "-Q", "-t", "killed:0:-1").stdout.decode()
         return int(from_kcat.rsplit(" ", 1)[1])
 
 

@@ -5,10 +5,13 @@ import shutil
 import struct
 import tempfile
 
-import harness
-from test_bad_input import RawClient
+from klammtest import harness
+from klammtest.broker import KlammBroker
+from klammtest.harness import CODECS, InteropTest
+from klammtest.kafka import SmallKafkaCluster, java_tool
+from klammtest.run import klamm, run
+
 from test_replica_tools import JavaTools
-from harness import CODECS, InteropTest, KafkaBroker, KlammBroker, java_tool, klamm, run
 
 COMPLAINTS = re.compile(r"^(?!\| ).*(Mismatches|Non-consecutive|Found|corrupt|Exception)", re.MULTILINE)
 LINES = 5_000
@@ -54,59 +57,58 @@ class DumpLogTest(InteropTest):
     def test_kafka_dumps_our_log_and_its_own_identically(self):
         """Sends the batches that klamm-broker stored to Apache Kafka unchanged. The dumps of both logs must match."""
         text = b"".join(line + b"\n" for line in harness.real_text(LINES).split(b"\n") if b" " in line.strip())
-        with KlammBroker() as ours, KafkaBroker() as theirs:
+        with KlammBroker().start() as ours, SmallKafkaCluster().start() as theirs:
             self.fill(ours.bootstrap, text)
             ours.stop()
             for codec in CODECS:
                 harness.create_served_topic(theirs.bootstrap, f"dump-{codec}")
-                client = RawClient(theirs.ports[0])
-                for batch in batches_of(ours.data / f"dump-{codec}-0" / FIRST_SEGMENT):
-                    self.assertEqual(client.produce(batch, topic=f"dump-{codec}".encode()), 0)
-                client.close()
+                with theirs.connect() as wire:
+                    for batch in batches_of(ours.data() / f"dump-{codec}-0" / FIRST_SEGMENT):
+                        self.assertEqual(wire.produce(f"dump-{codec}", batch), 0)
             theirs.stop()
             for codec in CODECS:
                 with self.subTest(codec=codec):
                     folder = f"dump-{codec}-0"
-                    self.assertNotRegex(self.dump(ours.data / folder, "--print-data-log", "--deep-iteration"), COMPLAINTS)
-                    our_dump = self.dump(ours.data / folder, "--print-data-log").replace(str(ours.data), "")
-                    their_dump = self.dump(theirs.data(1) / folder, "--print-data-log").replace(str(theirs.data(1)), "")
+                    self.assertNotRegex(self.dump(ours.data() / folder, "--print-data-log", "--deep-iteration"), COMPLAINTS)
+                    our_dump = self.dump(ours.data() / folder, "--print-data-log").replace(str(ours.data()), "")
+                    their_dump = self.dump(theirs.data() / folder, "--print-data-log").replace(str(theirs.data()), "")
                     self.assert_same_lines(their_dump, our_dump)
 
     def test_several_files_from_a_shell_glob_are_accepted(self):
-        with KlammBroker() as broker:
+        with KlammBroker().start() as broker:
             for topic in ("pattern-a", "pattern-b", "pattern-c"):
                 klamm("console-producer", "--bootstrap-server", broker.bootstrap, "--topic", topic, data=topic.encode() + b"\n")
             broker.stop()
-            files = sorted(broker.data.glob("pattern-*/*.log"))
+            files = sorted(broker.data().glob("pattern-*/*.log"))
             printed = klamm("dump-log", "--files", *files, "--print-data-log").stdout.decode()
             self.assertEqual(re.findall("Dumping (.*)", printed), [str(file) for file in files])
             self.assertEqual(re.findall("payload: (.*)", printed), ["pattern-a", "pattern-b", "pattern-c"])
 
     def test_kafka_decodes_our_metadata_log_and_our_group_log(self):
-        with KlammBroker() as broker:
+        with KlammBroker().start() as broker:
             self.create_topic(broker, "seen", partitions=2)
             klamm("console-producer", "--bootstrap-server", broker.bootstrap, "--topic", "seen", data=b"one\ntwo\n")
             klamm("console-consumer", "--bootstrap-server", broker.bootstrap, "--topic", "seen", "--group", "readers",
                   "--from-beginning", "--max-messages", "2")
             broker.stop()
             metadata = java_tool("kafka-dump-log", "--cluster-metadata-decoder", "--files",
-                                 next((broker.data / "__cluster_metadata-0").glob("*.log"))).stdout.decode()
+                                 next((broker.data() / "__cluster_metadata-0").glob("*.log"))).stdout.decode()
             for record in ("FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", "TOPIC_RECORD", "PARTITION_RECORD"):
                 self.assertIn(record, metadata)
             self.assertNotRegex(metadata, r"Mismatches|Non-consecutive|Found|Could not|Exception")
             groups = "".join(java_tool("kafka-dump-log", "--offsets-decoder", "--print-data-log", "--files", path).stdout.decode()
-                             for path in broker.data.glob("__consumer_offsets-*/*.log") if path.stat().st_size)
+                             for path in broker.data().glob("__consumer_offsets-*/*.log") if path.stat().st_size)
             self.assertIn("readers", groups)
             self.assertNotRegex(groups, r"Mismatches|Non-consecutive|Found|Exception")
 
     def test_our_dump_of_kafkas_files_matches_kafkas_dump(self):
         text = b"".join(line + b"\n" for line in harness.real_text(LINES).split(b"\n") if b" " in line.strip())
         with tempfile.TemporaryDirectory() as folder:
-            with KafkaBroker() as theirs:
+            with SmallKafkaCluster().start() as theirs:
                 self.fill(theirs.bootstrap, text)
                 theirs.stop()
                 copy = pathlib.Path(folder) / "kafka"
-                shutil.copytree(theirs.data(1), copy)
+                shutil.copytree(theirs.data(), copy)
             for codec in CODECS:
                 for path in [*segments(copy / f"dump-{codec}-0"), *(copy / f"dump-{codec}-0").glob("*.snapshot")]:
                     for args in (["--files", path], ["--files", path, "--print-data-log"]):

@@ -1,5 +1,6 @@
-"""The short form of ./dev transactions: one run of each application, with few kills."""
-import harness
+"""The short form of ./dev stress transactions: one run of each application, with few kills."""
+from klammtest import harness
+
 from exactly_once import run_seed
 
 

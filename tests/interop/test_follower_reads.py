@@ -1,10 +1,11 @@
 """Consumers read from the replica in their rack (KIP-392). kcat names the broker that served each record."""
-import contextlib
 import json
 
-import harness
-from harness import InteropTest, klamm, run
-from quorum import Quorum
+from klammtest import harness
+from klammtest.broker import KlammCluster
+from klammtest.harness import InteropTest
+from klammtest.kafka import java_tool
+from klammtest.run import klamm, run
 
 SELECTOR = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n"
 VALUES = ["one", "two", "three"]
@@ -20,10 +21,9 @@ class FollowerReadsTest(InteropTest):
     def test_consumers_fetch_from_the_nearest_live_replica(self):
         harness.need("kcat")
         harness.need("java")
-        with contextlib.closing(Quorum(more=SELECTOR)) as self.quorum:
+        with KlammCluster(3, SELECTOR) as self.quorum:
             for node in self.quorum.nodes:
-                with open(self.quorum.properties(node), "a") as properties:
-                    properties.write(f"broker.rack=rack-{node}\n")
+                self.quorum.configure(node, f"broker.rack=rack-{node}\n")
             self.quorum.start()
             topic = ("--bootstrap-server", self.quorum.bootstrap, "--topic", "near")
             klamm("topics", *topic, "--create", "--replica-assignment", "1:2:3")
@@ -31,7 +31,7 @@ class FollowerReadsTest(InteropTest):
             for rack, node in (("rack-1", 1), ("rack-2", 2), ("rack-3", 3), ("elsewhere", 1)):
                 self.assertEqual(self.brokers_that_serve(rack), {node})
             read = (*topic, "--partition", 0, "--offset", 0, "--max-messages", len(VALUES), "--command-property", "client.rack=rack-3")
-            for done in (klamm("console-consumer", *read), harness.java_tool("kafka-console-consumer", *read)):
+            for done in (klamm("console-consumer", *read), java_tool("kafka-console-consumer", *read)):
                 self.assertEqual(done.stdout.decode().split(), VALUES)
             self.quorum.stop(3)
             self.assertEqual(self.brokers_that_serve("rack-3"), {1})

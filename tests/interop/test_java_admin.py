@@ -1,7 +1,9 @@
 """Kafka's Java admin tools against klamm-broker."""
-
-import harness
-from harness import InteropTest, KlammBroker, java_tool, klamm
+from klammtest import harness
+from klammtest.broker import KlammBroker
+from klammtest.harness import InteropTest
+from klammtest.kafka import java_tool
+from klammtest.run import ROOT, klamm
 
 LINES = 1000
 
@@ -25,8 +27,8 @@ class JavaAdminTest(InteropTest):
         self.assertRegex(described, r"Topic: shop\tPartition: 2\tLeader: 1\tReplicas: 1\tIsr: 1")
         self.assertIn("shop\n", self.java("kafka-topics", "--list"))
         self.assertIn("already exists", self.java("kafka-topics", "--create", "--topic", "shop", check=False))
-        refused = self.java("kafka-topics", "--create", "--topic", "bad", "--config", "segment.bytes=zero", check=False)
-        self.assertRegex(refused, "(?i)invalid value zero|segment.bytes")
+        rejected = self.java("kafka-topics", "--create", "--topic", "bad", "--config", "segment.bytes=zero", check=False)
+        self.assertRegex(rejected, "(?i)invalid value zero|segment.bytes")
         self.java("kafka-topics", "--delete", "--topic", "shop")
         self.assertNotIn("shop\n", self.java("kafka-topics", "--list"))
 
@@ -67,7 +69,7 @@ class JavaAdminTest(InteropTest):
             return found
 
         ours = versions(self.java("kafka-broker-api-versions"))
-        wanted = versions((harness.ROOT / "tests" / "interop" / "api_versions.txt").read_text())
+        wanted = versions((ROOT / "tests" / "interop" / "api_versions.txt").read_text())
         self.assertGreaterEqual(len(ours), 24)
         for name, span in ours.items():
             self.assertEqual(span, wanted[name], name)

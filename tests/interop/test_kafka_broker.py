@@ -2,8 +2,11 @@
 import concurrent.futures
 import subprocess
 
-import harness
-from harness import CODECS, LINES, InteropTest, KafkaBroker, KlammBroker, java_tool, kafka, klamm
+from klammtest import harness, kafka
+from klammtest.broker import KlammBroker
+from klammtest.harness import CODECS, LINES, InteropTest
+from klammtest.kafka import SmallKafkaCluster, java_tool
+from klammtest.run import BIN, klamm
 
 PARTITIONS = 4
 
@@ -13,7 +16,7 @@ class KafkaBrokerTest(InteropTest):
     def setUpClass(cls):
         harness.need("java")
         cls.text = harness.real_text()
-        cls.kafka = KafkaBroker()
+        cls.kafka = SmallKafkaCluster()
         cls.addClassCleanup(cls.kafka.close)
         cls.kafka.start()
 
@@ -41,7 +44,7 @@ class KafkaBrokerTest(InteropTest):
         self.share_a_group(self.kafka.bootstrap, "there")
 
     def test_java_and_klamm_share_a_group_on_klamm_broker(self):
-        with KlammBroker() as broker:
+        with KlammBroker().start() as broker:
             self.share_a_group(broker.bootstrap, "here")
 
     def share_a_group(self, bootstrap, name):
@@ -49,7 +52,7 @@ class KafkaBrokerTest(InteropTest):
         klamm("topics", "--bootstrap-server", bootstrap, "--create", "--topic", name, "--partitions", PARTITIONS)
         options = ["--bootstrap-server", bootstrap, "--topic", name, "--group", name, "--from-beginning", "--timeout-ms", "15000",
                    "--command-property", "auto.commit.interval.ms=200"]
-        commands = [kafka.tool("kafka-console-consumer", *options), [str(harness.BIN / "klamm-console-consumer"), *options]]
+        commands = [kafka.tool("kafka-console-consumer", *options), [str(BIN / "klamm-console-consumer"), *options]]
         readers = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) for command in commands]
         self.wait_until(lambda: self.owners(bootstrap, name) == 2, "both members own partitions", seconds=60)
         # A key per line spreads them over the partitions.

@@ -1,8 +1,11 @@
 """Checks that producer-perf-test and consumer-perf-test print the same format as Kafka's tools, with consistent figures."""
 import re
 
-import harness
-from harness import InteropTest, KlammBroker, java_tool, klamm, need
+from klammtest import harness
+from klammtest.broker import KlammBroker
+from klammtest.harness import InteropTest, need
+from klammtest.kafka import java_tool
+from klammtest.run import klamm
 
 RECORDS = 60_000
 SIZE = 100
@@ -46,7 +49,7 @@ class PerfTest(InteropTest):
     @classmethod
     def setUpClass(cls):
         need("java")
-        cls.broker = cls.enterClassContext(KlammBroker())
+        cls.broker = cls.enterClassContext(KlammBroker()).start()
 
     def produce(self, tool, topic, *args, records=RECORDS):
         return lines(tool("producer-perf-test", "--bootstrap-server", self.broker.bootstrap, "--topic", topic, "--num-records", records,
@@ -60,17 +63,17 @@ class PerfTest(InteropTest):
             with self.subTest(who):
                 topic = f"produced-{len(who)}"
                 self.create_topic(self.broker, topic)
-                said = self.produce(tool, topic, "--warmup-records", 1000, "--reporting-interval", 100, "--print-metrics", "--command-property", "acks=1")
-                totals = [match for match in map(TOTAL.fullmatch, said) if match]
-                self.assertEqual([(match[2], match[1]) for match in totals], [(None, str(RECORDS)), ("steady state", str(RECORDS - 1000))], said)
+                output = self.produce(tool, topic, "--warmup-records", 1000, "--reporting-interval", 100, "--print-metrics", "--command-property", "acks=1")
+                totals = [match for match in map(TOTAL.fullmatch, output) if match]
+                self.assertEqual([(match[2], match[1]) for match in totals], [(None, str(RECORDS)), ("steady state", str(RECORDS - 1000))], output)
                 sent, rate, megabytes, percentiles = int(totals[0][1]), float(totals[0][3]), float(totals[0][4]), [int(totals[0][n]) for n in range(7, 11)]
                 self.assertAlmostEqual(megabytes, rate * SIZE / 2**20, delta=0.02 * megabytes + 0.02)
                 self.assertEqual(percentiles, sorted(percentiles))
                 self.assertLessEqual(percentiles[-1], float(totals[0][6]) + 1)
-                windows = [match for match in map(WINDOW.fullmatch, said) if match]
+                windows = [match for match in map(WINDOW.fullmatch, output) if match]
                 self.assertLessEqual(sum(int(match[1]) for match in windows), sent)
-                self.assertTrue(any(line.startswith("In steady state") for line in said), said)
-                counted, _ = metrics(said)
+                self.assertTrue(any(line.startswith("In steady state") for line in output), output)
+                counted, _ = metrics(output)
                 self.assertEqual(float(counted["producer-metrics", "record-send-total"]), RECORDS)
                 self.assertEqual(float(counted["producer-metrics", "record-error-total"]), 0)
                 self.assertGreater(float(counted["producer-metrics", "request-latency-avg"]), 0)
@@ -81,11 +84,11 @@ class PerfTest(InteropTest):
         self.produce(klamm, "read")
         for who, tool in TOOLS.items():
             with self.subTest(who):
-                said = self.consume(tool, "read", "--print-metrics")
-                self.assertIn(HEADER, said)
-                match = next(match for match in map(SUMMARY.fullmatch, said) if match)
+                output = self.consume(tool, "read", "--print-metrics")
+                self.assertIn(HEADER, output)
+                match = next(match for match in map(SUMMARY.fullmatch, output) if match)
                 self.check_columns([float(match[n]) for n in range(3, 11)])
-                counted, _ = metrics(said)
+                counted, _ = metrics(output)
                 group = "consumer-fetch-manager-metrics"
                 self.assertGreaterEqual(float(counted[group, "records-consumed-total"]), RECORDS)
                 self.assertGreaterEqual(float(counted[group, "bytes-consumed-total"]), RECORDS * SIZE)
@@ -107,11 +110,11 @@ class PerfTest(InteropTest):
             with self.subTest(who):
                 # Ask for more records than exist, so the tools wait. Kafka's tool reports only intervals with records; ours
                 # reports all.
-                said = lines(tool("consumer-perf-test", "--bootstrap-server", self.broker.bootstrap, "--topic", "watched", "--num-records", RECORDS + 1,
+                output = lines(tool("consumer-perf-test", "--bootstrap-server", self.broker.bootstrap, "--topic", "watched", "--num-records", RECORDS + 1,
                                   "--show-detailed-stats", "--reporting-interval", 200, "--timeout", 2000, "--hide-header"))
-                intervals = [match for match in map(INTERVAL.fullmatch, said) if match]
-                self.assertGreaterEqual(len(intervals), 1 if tool is kafkas else 3, said)
-                self.assertNotIn("threadId", "".join(said))
+                intervals = [match for match in map(INTERVAL.fullmatch, output) if match]
+                self.assertGreaterEqual(len(intervals), 1 if tool is kafkas else 3, output)
+                self.assertNotIn("threadId", "".join(output))
                 counts = [int(match[4]) for match in intervals]
                 self.assertEqual(counts, sorted(counts))
                 self.assertLessEqual(counts[-1], RECORDS)
@@ -121,8 +124,8 @@ class PerfTest(InteropTest):
     def test_every_metric_uses_kafkas_name(self):
         self.create_topic(self.broker, "named")
         for produced in (True, False):
-            ask = (lambda tool: self.produce(tool, "named", "--print-metrics")) if produced else (lambda tool: self.consume(tool, "named", "--print-metrics"))
-            theirs, ours = metrics(ask(kafkas))[0], metrics(ask(klamm))[0]
+            run_tool = (lambda tool: self.produce(tool, "named", "--print-metrics")) if produced else (lambda tool: self.consume(tool, "named", "--print-metrics"))
+            theirs, ours = metrics(run_tool(kafkas))[0], metrics(run_tool(klamm))[0]
             self.assertGreater(len(ours), 5)
             self.assertEqual([name for name in ours if name not in theirs], [])
 

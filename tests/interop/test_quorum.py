@@ -1,6 +1,6 @@
 """Three klamm-brokers elect a controller and share their metadata, whatever happens to the leader.
 
-KLAMM_QUORUM_ROUNDS=100 python3 tests/interop/test_quorum.py QuorumTest
+For a longer run: KLAMM_QUORUM_ROUNDS=100 ./dev test 'interop.quorum$'
 """
 import os
 import random
@@ -9,29 +9,30 @@ import signal
 import threading
 import time
 
-import harness
-from harness import InteropTest
-from quorum import CLUSTER_ID, INVALID_PARTITIONS, NO_ERROR, TOPIC_EXISTS, UNKNOWN_TOPIC, Quorum
-from wire import Broken
+from klammtest import harness
+from klammtest.broker import KlammCluster
+from klammtest.cluster import CLUSTER_ID
+from klammtest.harness import InteropTest
+from klammtest.kafka import java_tool
+from klammtest.wire import INVALID_PARTITIONS, NOT_SERVED_YET, NO_ERROR, TOPIC_EXISTS, UNKNOWN_TOPIC, ProtocolError, one_record_batch
 
 ROUNDS = int(os.environ.get("KLAMM_QUORUM_ROUNDS", "6"))
 SEED = int(os.environ.get("KLAMM_QUORUM_SEED", str(random.randrange(1_000_000))))
 LEADS_WITHIN = 5  # seconds; 0.5 is the goal, but a busy machine must not fail the test
-NOT_SERVED_YET = (UNKNOWN_TOPIC, 5, 6)  # LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER
 
 
 class Topics(threading.Thread):
     """Creates, alters and deletes its own topics on any node, and records the acknowledged changes.
 
-    An unanswered request may have been applied, so it is retried until a response arrives.
+    A request without a response may have been applied, so it is retried until a response arrives.
     """
 
     def __init__(self, quorum, name, seed):
         super().__init__(daemon=True)
-        self.quorum, self.prefix, self.chance = quorum, name, random.Random(seed)
+        self.quorum, self.prefix, self.rng = quorum, name, random.Random(seed)
         self.present = {}  # name: (partitions, retention.ms or None)
         self.written = {}  # (name, partition): how many records were acknowledged
-        self.deleted, self.faults, self.requests, self.number = set(), [], 0, 0
+        self.deleted, self.errors, self.requests, self.number = set(), [], 0, 0
         self.ends = threading.Event()
 
     def run(self):
@@ -40,58 +41,58 @@ class Topics(threading.Thread):
                 self.step()
                 time.sleep(0.005)
         except Exception as error:  # a thread's exception would be lost
-            self.faults.append(repr(error))
+            self.errors.append(repr(error))
 
     def step(self):
-        kind = self.chance.choice(["create", "create", "grow", "alter", "delete", "write", "write"])
+        kind = self.rng.choice(["create", "create", "grow", "alter", "delete", "write", "write"])
         if kind == "create" or not self.present:
             topic = f"{self.prefix}-{self.number}"
             self.number += 1
-            partitions = self.chance.randint(1, 3)
-            self.certain(f"create {topic}", lambda asker: asker.create(topic, partitions), TOPIC_EXISTS)
+            partitions = self.rng.randint(1, 3)
+            self.retry(f"create {topic}", lambda wire: wire.create(topic, partitions), TOPIC_EXISTS)
             self.present[topic] = (partitions, None)
             return
-        topic = self.chance.choice(sorted(self.present))
+        topic = self.rng.choice(sorted(self.present))
         partitions, retention = self.present[topic]
         if kind == "grow":
-            self.certain(f"grow {topic}", lambda asker: asker.add_partitions(topic, partitions + 1), INVALID_PARTITIONS)
+            self.retry(f"grow {topic}", lambda wire: wire.add_partitions(topic, partitions + 1), INVALID_PARTITIONS)
             self.present[topic] = (partitions + 1, retention)
         elif kind == "write":
-            self.write(topic, self.chance.randrange(partitions))
+            self.write(topic, self.rng.randrange(partitions))
         elif kind == "alter":
-            retention = str(self.chance.randrange(10**9, 10**10))
-            self.certain(f"alter {topic}", lambda asker: asker.set_config(topic, "retention.ms", retention), None)
+            retention = str(self.rng.randrange(10**9, 10**10))
+            self.retry(f"alter {topic}", lambda wire: wire.set_config(topic, "retention.ms", retention), None)
             self.present[topic] = (partitions, retention)
         else:
-            self.certain(f"delete {topic}", lambda asker: asker.delete(topic), UNKNOWN_TOPIC)
+            self.retry(f"delete {topic}", lambda wire: wire.delete(topic), UNKNOWN_TOPIC)
             del self.present[topic]
             self.deleted.add(topic)
 
     def write(self, topic, partition):
         """Sends one record without retrying. Its broker may be down."""
         try:
-            with self.quorum.ask(self.chance.choice(self.quorum.nodes), 3) as asker:
-                leader = dict((number, leader) for number, leader, _, _ in asker.metadata()[1].get(topic, [])).get(partition, -1)
+            with self.quorum.connect(self.rng.choice(self.quorum.nodes), 3) as wire:
+                leader = dict((number, leader) for number, leader, _, _ in wire.metadata()[1].get(topic, [])).get(partition, -1)
             if leader < 0:
                 return
-            with self.quorum.ask(leader, 3) as asker:
-                error = asker.produce(topic, partition, topic.encode())
-        except (OSError, Broken):
+            with self.quorum.connect(leader, 3) as wire:
+                error = wire.produce(topic, one_record_batch(topic.encode()), partition)
+        except (OSError, ProtocolError):
             return
         if error == NO_ERROR:
             self.written[topic, partition] = self.written.get((topic, partition), 0) + 1
         elif error not in NOT_SERVED_YET:
             raise AssertionError(f"produce to {topic}-{partition}: error {error}")
 
-    def certain(self, what, ask, done_before):
+    def retry(self, what, send, done_before):
         """Retries on any node until one responds. The error `done_before` means that an earlier attempt was applied."""
         tries, deadline = 0, time.monotonic() + 60
         while time.monotonic() < deadline:
             try:
-                with self.quorum.ask(self.chance.choice(self.quorum.nodes), 3) as asker:
+                with self.quorum.connect(self.rng.choice(self.quorum.nodes), 3) as wire:
                     self.requests += 1
-                    error = ask(asker)
-            except (OSError, Broken):
+                    error = send(wire)
+            except (OSError, ProtocolError):
                 tries += 1
                 time.sleep(0.01)
                 continue
@@ -104,7 +105,7 @@ class Topics(threading.Thread):
             if error == done_before:
                 return
             raise AssertionError(f"{what}: error {error} after {tries} tries")
-        raise AssertionError(f"{what}: no answer in 60 s")
+        raise AssertionError(f"{what}: no response in 60 s")
 
 
 class QuorumTest(InteropTest):
@@ -117,22 +118,22 @@ class QuorumTest(InteropTest):
 
     def survive(self, faults, rounds):
         print(f"{rounds} rounds, KLAMM_QUORUM_SEED={SEED}", flush=True)
-        chance = random.Random(SEED)
-        with Quorum(relayed="cut" in faults) as quorum:
+        rng = random.Random(SEED)
+        with KlammCluster(3, relayed="cut" in faults).start() as quorum:
             writers = [Topics(quorum, f"w{n}", SEED + n) for n in range(3)]
             for writer in writers:
                 writer.start()
             took = {fault: [] for fault in faults}
             for number in range(rounds):
-                time.sleep(chance.uniform(0, 0.3))
+                time.sleep(rng.uniform(0, 0.3))
                 fault = faults[number % len(faults)]
-                took[fault].append(self.disturb(quorum, fault, chance))
-                self.assertEqual([], [fault for writer in writers for fault in writer.faults], quorum.log_text())
+                took[fault].append(self.disturb(quorum, fault, rng))
+                self.assertEqual([], [error for writer in writers for error in writer.errors], quorum.log_tails())
             for writer in writers:
                 writer.ends.set()
             for writer in writers:
                 writer.join(90)
-            self.assertEqual([], [fault for writer in writers for fault in writer.faults], quorum.log_text())
+            self.assertEqual([], [error for writer in writers for error in writer.errors], quorum.log_tails())
             for fault, seconds in took.items():
                 ordered = sorted(seconds)
                 print(f"{fault}: {len(ordered)} times, the next controller leads after {ordered[len(ordered) // 2] * 1000:.0f} ms "
@@ -144,7 +145,7 @@ class QuorumTest(InteropTest):
                            {place: count for writer in writers for place, count in writer.written.items()})
             self.check_logs(quorum)
 
-    def disturb(self, quorum, fault, chance):
+    def disturb(self, quorum, fault, rng):
         """Returns how long the quorum had no leader."""
         node, epoch = quorum.leader()
         others = [other for other in quorum.nodes if other != node]
@@ -161,21 +162,20 @@ class QuorumTest(InteropTest):
         seconds = time.monotonic() - begin
         if fault == "stop":
             quorum.stop(node)
-        time.sleep(chance.uniform(0, 0.3))
+        time.sleep(rng.uniform(0, 0.3))
         if fault == "freeze":
             quorum.signal(node, signal.SIGCONT)
         elif fault == "cut":
             quorum.heal()
         else:
-            quorum.launch(node)
-            quorum.await_ready(node)
+            quorum.start(node)
         return seconds
 
     def views(self, quorum):
         views = []
         for node in quorum.nodes:
-            with quorum.ask(node) as asker:
-                views.append(asker.metadata())
+            with quorum.connect(node) as wire:
+                views.append(wire.metadata())
         return views
 
     def check_all(self, quorum, expected, written):
@@ -188,25 +188,24 @@ class QuorumTest(InteropTest):
         topics = self.views(quorum)[0][1]
         self.assertEqual({name: partitions for name, (partitions, _) in expected.items()},
                          {name: len(partitions) for name, partitions in topics.items()})
-        askers = {node: quorum.ask(node) for node in quorum.nodes}
+        wires = {node: quorum.connect(node) for node in quorum.nodes}
         for name, (_, retention) in expected.items():
             if retention is not None:
-                self.assertEqual([retention] * 3, [asker.config(name, "retention.ms") for asker in askers.values()], name)
+                self.assertEqual([retention] * 3, [wire.config(name, "retention.ms") for wire in wires.values()], name)
             for partition, leader, _, _ in topics[name]:
-                self.assertEqual(askers[leader].produce(name, partition, name.encode()), 0, f"{name}-{partition}")
+                self.assertEqual(wires[leader].produce(name, one_record_batch(name.encode()), partition), 0, f"{name}-{partition}")
         for name, partitions in topics.items():
             for partition, leader, _, _ in partitions:
-                error, batches = askers[leader].records(name, partition)
+                error, batches = wires[leader].fetch(name, partition)
                 self.assertEqual(error, 0, f"{name}-{partition}")
                 # An acknowledgement that got lost is not counted.
                 self.assertGreaterEqual(batches.count(name.encode()), 1 + written.get((name, partition), 0), f"{name}-{partition}: {batches}")
-        for asker in askers.values():
-            asker.socket.close()
+        for wire in wires.values():
+            wire.socket.close()
 
     def check_logs(self, quorum):
         """Checks that the three metadata logs are byte-identical up to the end of the shortest."""
-        for node in quorum.nodes:
-            quorum.stop(node)
+        quorum.stop()
         logs = [quorum.metadata_log(node) for node in quorum.nodes]
         shortest = min(map(len, logs))
         print(f"metadata logs of {[len(log) for log in logs]} bytes", flush=True)
@@ -219,9 +218,9 @@ class KafkaToolsTest(InteropTest):
 
     def test_tools(self):
         harness.need("java")
-        with Quorum(more="metadata.log.max.snapshot.interval.ms=200") as quorum:
-            with quorum.ask(1) as asker:
-                self.assertEqual([asker.create("seen", 3), asker.set_config("seen", "retention.ms", "1234567")], [0, 0])
+        with KlammCluster(3, "metadata.log.max.snapshot.interval.ms=200").start() as quorum:
+            with quorum.connect(1) as wire:
+                self.assertEqual([wire.create("seen", 3), wire.set_config("seen", "retention.ms", "1234567")], [0, 0])
             leader, epoch = quorum.leader()
             server, controller = ("--bootstrap-server", quorum.bootstrap), ("--bootstrap-controller", quorum.controllers)
             voters = ", ".join(f'{{"id": {node}, "endpoints": ["CONTROLLER://127.0.0.1:{port}"]}}'
@@ -244,8 +243,7 @@ class KafkaToolsTest(InteropTest):
                 r"PartitionCount: 3\s+ReplicationFactor: 1\s+Configs: min.insync.replicas=1,retention.ms=1234567",
                 *(rf"Leader: {node}\s+Replicas: {node}\s+Isr: {node}" for node in quorum.nodes)]
             self.check(expected)
-            for node in quorum.nodes:
-                quorum.stop(node)
+            quorum.stop()
             logs = [quorum.data(node) / "__cluster_metadata-0" / f"{0:020}.log" for node in quorum.nodes]
             self.check({("kafka-dump-log", "--cluster-metadata-decoder", "--files", ",".join(map(str, logs))): [
                             r"LeaderChange: .*" + rf'"leaderId":{leader}',
@@ -261,7 +259,7 @@ class KafkaToolsTest(InteropTest):
         together = [command for command in expected if command not in alone]
         results = dict(zip(together, harness.java_tools(together)))
         for command in alone:
-            done = harness.java_tool(*command, check=False)
+            done = java_tool(*command, check=False)
             results[command] = done.returncode, done.stdout.decode(), done.stderr.decode()
         for command, (code, output, errors) in results.items():
             with self.subTest(" ".join(map(str, command))):

@@ -6,9 +6,10 @@ voters are static.
 import shutil
 import time
 
-import harness
-from harness import InteropTest
-from quorum import Quorum
+from klammtest import harness
+from klammtest.broker import MixedCluster
+from klammtest.harness import InteropTest
+from klammtest.wire import Wire
 
 THEIRS = 3
 SETTINGS = """broker.heartbeat.interval.ms=500
@@ -23,39 +24,34 @@ class MixedQuorumTest(InteropTest):
         harness.need("java")
 
     def test_kafka_and_klamm_take_turns_as_leader(self):
-        with Quorum(nodes=2, kafkas=1, more=SETTINGS) as quorum:
+        with MixedCluster(2, SETTINGS, controllers=1).start() as quorum:
             self.expected = {}
-            self.wait_until(lambda: self.is_followed(quorum), "Apache Kafka follows", 120, quorum.log_text)
+            self.wait_until(lambda: self.is_followed(quorum), "Apache Kafka follows", 120, quorum.log_tails)
             self.change(quorum, "first")
             leaders = self.lead_in_turn(quorum)
             print(f"leaders in turn: {leaders}", flush=True)
             self.load_snapshot(quorum)
-            for node in quorum.controller_ports:
-                quorum.stop(node, 60)
+            quorum.stop(seconds=60)
             self.check_logs(quorum)
-            self.assertNotRegex(quorum.log_file(THEIRS).read_text(), "Encountered .*fault")
+            self.assertNotRegex(quorum.log_text(THEIRS), "Encountered .*fault")
 
     def is_followed(self, quorum):
         """Returns whether both followers have nearly caught up."""
-        with quorum.asker(quorum.controller_ports[quorum.leader()[0]]) as asker:
-            error, _, _, ends = asker.leadership()
+        with Wire(quorum.controller_address(quorum.leader()[0])) as wire:
+            error, _, _, ends = wire.describe_quorum()
         return error == 0 and len(ends) == 3 and min(ends.values()) > max(ends.values()) - 5
 
     def change(self, quorum, name):
         """Creates and deletes topics through both brokers, and checks that they agree."""
         for node in quorum.nodes:
             topic = f"{name}-{node}"
-            with quorum.ask(node) as asker:
-                self.assertEqual([asker.create(topic, 2), asker.add_partitions(topic, 3), asker.set_config(topic, "retention.ms", "1234567"),
-                                  asker.create(f"{topic}-gone", 1), asker.delete(f"{topic}-gone")], [0] * 5, quorum.log_text())
+            with quorum.connect(node) as wire:
+                self.assertEqual([wire.create(topic, 2), wire.add_partitions(topic, 3), wire.set_config(topic, "retention.ms", "1234567"),
+                                  wire.create(f"{topic}-gone", 1), wire.delete(f"{topic}-gone")], [0] * 5, quorum.log_tails())
             self.expected[topic] = 3
 
         def views():
-            found = []
-            for node in quorum.nodes:
-                with quorum.ask(node) as asker:
-                    found.append({topic: len(partitions) for topic, partitions in asker.metadata()[1].items()})
-            return found
+            return [{topic: len(partitions) for topic, partitions in quorum.topics(node).items()} for node in quorum.nodes]
         self.wait_until(lambda: views() == [self.expected] * 2, f"both brokers describe the {len(self.expected)} topics", state=lambda: str(views()))
 
     def lead_in_turn(self, quorum):
@@ -65,10 +61,8 @@ class MixedQuorumTest(InteropTest):
             node, epoch = quorum.leader()
             quorum.kill(node)
             leaders.append(quorum.leader([other for other in quorum.controller_ports if other != node], after=epoch)[0])
-            quorum.launch(node)
-            if node != THEIRS:
-                quorum.await_ready(node)
-            self.wait_until(lambda: self.is_followed(quorum), "all follow the new leader", 120, quorum.log_text)
+            quorum.start(node)
+            self.wait_until(lambda: self.is_followed(quorum), "all follow the new leader", 120, quorum.log_tails)
             self.change(quorum, f"turn{len(leaders)}")
             if THEIRS in leaders[:-1] and leaders[-1] != THEIRS:
                 return leaders
@@ -80,15 +74,13 @@ class MixedQuorumTest(InteropTest):
             node, epoch = quorum.leader()
             quorum.kill(node)
             quorum.leader([other for other in quorum.controller_ports if other != node], after=epoch)
-            quorum.launch(node)
-            quorum.await_ready(node)
+            quorum.start(node)
         self.wait_until(lambda: len(list((quorum.data(THEIRS) / "__cluster_metadata-0").glob("*.checkpoint"))) > 1, "Apache Kafka writes a snapshot")
         quorum.kill(1)
         time.sleep(0.1)
         shutil.rmtree(quorum.data(1))
-        quorum.launch(1)
-        quorum.await_ready(1)
-        self.assertRegex(quorum.log_file(1).read_text(), f"node {THEIRS} is sending a snapshot")
+        quorum.start(1)
+        self.assertRegex(quorum.log_text(1), f"node {THEIRS} is sending a snapshot")
         self.change(quorum, "after-the-snapshot")
 
     def check_logs(self, quorum):

@@ -4,22 +4,19 @@ import re
 import subprocess
 import tempfile
 
-import harness
-from harness import BIN, InteropTest, KafkaBroker, KlammBroker, java_tools, kafka, klamm
+from klammtest import harness, kafka
+from klammtest.broker import KlammBroker
+from klammtest.cluster import CLUSTER_ID
+from klammtest.harness import InteropTest, java_tools
+from klammtest.kafka import SmallKafkaCluster
+from klammtest.run import BIN, klamm, reserve_ports
 
-CLUSTER = "klammTestKafkaCluster0"
 DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 
 
-class FormattedByKlamm(KafkaBroker):
-    """One combined node, the only voter of a dynamic quorum."""
-
-    def __init__(self):
-        super().__init__(home="quorum_tools", more=lambda node: (
-            f"controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=127.0.0.1:{self.controller_ports[0]}\n"))
-
-    def format_command(self, cluster_id, config):
-        return [str(BIN / "klamm-storage"), "format", "-t", cluster_id, "-c", str(config), "--standalone"]
+class FormattedByKlamm(SmallKafkaCluster):
+    def storage_tool(self):
+        return [BIN / "klamm-storage"]
 
 
 def steady(text):
@@ -32,11 +29,11 @@ class QuorumToolsTest(InteropTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java")
-        cls.broker = FormattedByKlamm()
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(FormattedByKlamm(dynamic=True))
+        cls.broker.format(flags=["--standalone"])
         cls.broker.start()
         cls.servers = ["--bootstrap-server", cls.broker.bootstrap]
-        cls.controllers = ["--bootstrap-controller", f"127.0.0.1:{cls.broker.controller_ports[0]}"]
+        cls.controllers = ["--bootstrap-controller", cls.broker.controllers]
 
     def compare(self, commands):
         """Checks for the same output and exit code. On failure, our output must include Kafka's first error line."""
@@ -103,17 +100,17 @@ class QuorumToolsTest(InteropTest):
         """Formats a second node and makes it a voter, using Klamm's tools. Runs last, because the leader keeps
         listing that node as an observer for minutes."""
         with tempfile.TemporaryDirectory() as folder:
-            port = kafka.free_ports(1)[0]
+            port = reserve_ports(1)[0]
             config, log = pathlib.Path(folder) / "node2.properties", pathlib.Path(folder) / "node2.log"
             config.write_text(f"""process.roles=controller
 node.id=2
-controller.quorum.bootstrap.servers=127.0.0.1:{self.broker.controller_ports[0]}
+controller.quorum.bootstrap.servers={self.broker.controllers}
 controller.listener.names=CONTROLLER
 listeners=CONTROLLER://127.0.0.1:{port}
 compression.type=producer
 log.dirs={folder}/data
 """)
-            klamm("storage", "format", "-t", CLUSTER, "-c", config, "--no-initial-controllers")
+            klamm("storage", "format", "-t", CLUSTER_ID, "-c", config, "--no-initial-controllers")
             with open(log, "wb") as output:
                 node = subprocess.Popen(kafka.java("kafka.Kafka", config, log="broker"), stdout=output, stderr=output)
             try:
@@ -174,7 +171,7 @@ class StorageToolTest(InteropTest):
         commands, ours = [], []
         for name, how, options in cases:
             theirs, mine = self.config(name, **how)
-            cluster = [] if "-t" in options else ["-t", CLUSTER]
+            cluster = [] if "-t" in options else ["-t", CLUSTER_ID]
             commands += [["kafka-storage", "format", *cluster, "-c", theirs, *options], ["kafka-storage", "info", "-c", theirs]]
             ours += [["format", *cluster, "-c", mine, *options], ["info", "-c", mine]]
         for mine, (code, output, errors) in zip(ours, java_tools(commands)):
@@ -207,9 +204,9 @@ class StorageToolTest(InteropTest):
     def test_klamm_broker_starts_on_a_formatted_folder(self):
         _, config = self.config("own", quorum="controller.quorum.voters=1@127.0.0.1:9093")
         config.write_text(config.read_text().replace("node.id=5", "node.id=1"))
-        klamm("storage", "format", "-t", CLUSTER, "-c", config, "-f", "group.version=0")
-        with KlammBroker(data=self.folder / "own-klamm" / "a") as broker:
-            self.assertEqual(klamm("cluster", "cluster-id", "--bootstrap-server", broker.bootstrap).stdout, f"Cluster ID: {CLUSTER}\n".encode())
+        klamm("storage", "format", "-t", CLUSTER_ID, "-c", config, "-f", "group.version=0")
+        with KlammBroker(data=self.folder / "own-klamm" / "a").start() as broker:
+            self.assertEqual(klamm("cluster", "cluster-id", "--bootstrap-server", broker.bootstrap).stdout, f"Cluster ID: {CLUSTER_ID}\n".encode())
 
 
 if __name__ == "__main__":

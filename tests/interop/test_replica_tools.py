@@ -12,32 +12,33 @@ import subprocess
 import tempfile
 import time
 
-import harness
-from harness import BIN, ROOT, InteropTest, kafka, klamm
-from quorum import Asker, Quorum
+from klammtest import harness, kafka
+from klammtest.broker import KlammCluster
+from klammtest.harness import InteropTest
+from klammtest.run import BIN, klamm, run
+from klammtest.wire import REQUEST_TIMED_OUT, Wire
 
 SETTINGS = "auto.leader.rebalance.enable=false\nreplica.fetch.max.bytes=16384\nmin.insync.replicas=1\n"
 REASSIGN, ELECT = "reassign-partitions", "leader-election"
-PATIENCE = 120
-REQUEST_TIMED_OUT = 7
+TIMEOUT = 120
 
 
 class JavaTools:
     """Runs Kafka's tools one after another in a single JVM."""
 
     def __init__(self):
-        self.process = subprocess.Popen(kafka.java(ROOT / "tests" / "interop" / "java" / "ManyTools.java"), bufsize=0,
+        self.process = subprocess.Popen(kafka.java(harness.MANY_TOOLS), bufsize=0,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def __call__(self, tool, *words):
         self.process.stdin.write(("\t".join([kafka.TOOLS[f"kafka-{tool}"], *map(str, words)]) + "\n").encode())
-        answer = b""
-        while answer.count(b"\0") < 3:
-            part = select.select([self.process.stdout], [], [], PATIENCE)[0] and self.process.stdout.read(65536)
+        response = b""
+        while response.count(b"\0") < 3:
+            part = select.select([self.process.stdout], [], [], TIMEOUT)[0] and self.process.stdout.read(65536)
             if not part:
                 raise AssertionError(f"kafka-{tool} {words} did not finish")
-            answer += part
-        code, output, errors, _ = answer.decode().split("\0")
+            response += part
+        code, output, errors, _ = response.decode().split("\0")
         return int(code), output, errors
 
     def close(self):
@@ -46,7 +47,7 @@ class JavaTools:
 
 
 def our_tools(tool, *words):
-    done = harness.run(BIN / "kafka" / f"kafka-{tool}.sh", *words, check=False)
+    done = run(BIN / "kafka" / f"kafka-{tool}.sh", *words, check=False)
     return done.returncode, done.stdout.decode(), done.stderr.decode()
 
 
@@ -68,9 +69,7 @@ class ReplicaToolsTest(InteropTest):
         cls.addClassCleanup(cls.folder.cleanup)
         cls.bootstrap, cls.controllers = os.environ.get("KLAMM_TEST_BOOTSTRAP"), None
         if not cls.bootstrap:
-            quorum = Quorum(more=SETTINGS)
-            cls.addClassCleanup(quorum.close)
-            quorum.start()
+            quorum = cls.enterClassContext(KlammCluster(3, SETTINGS)).start()
             cls.bootstrap, cls.controllers = quorum.bootstrap, quorum.controllers
         cls.server = ("--bootstrap-server", cls.bootstrap)
 
@@ -85,7 +84,7 @@ class ReplicaToolsTest(InteropTest):
         return "--reassignment-json-file", self.file({"version": 1, "partitions": entries})
 
     def await_value(self, read, expected):
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT
         while (value := read()) != expected and time.monotonic() < deadline:
             time.sleep(0.05)
         self.assertEqual(value, expected)
@@ -93,16 +92,16 @@ class ReplicaToolsTest(InteropTest):
     def await_everywhere(self, read, expected):
         """Waits until every broker has seen a change, because a tool may ask any of them."""
         for address in self.bootstrap.split(","):
-            with Asker(address) as asker:
-                self.await_value(lambda: read(asker), expected)
+            with Wire(address) as wire:
+                self.await_value(lambda: read(wire), expected)
 
     def await_replicas(self, topic, *replicas):
-        self.await_everywhere(lambda asker: [list(row[2]) for row in asker.metadata()[1].get(topic, [])], list(replicas))
+        self.await_everywhere(lambda wire: [list(row[2]) for row in wire.metadata()[1].get(topic, [])], list(replicas))
         self.await_value(lambda: our_tools("log-dirs", *self.server, "--describe", "--topic-list", topic)[1].count('"size"'), sum(map(len, replicas)))
 
     def await_throttled(self, topic, leaders, followers):
         keys = [f"{side}.replication.throttled.replicas" for side in ("leader", "follower")]
-        self.await_everywhere(lambda asker: [asker.config(topic, key) for key in keys], [leaders, followers])
+        self.await_everywhere(lambda wire: [wire.config(topic, key) for key in keys], [leaders, followers])
 
     def create(self, topic, *replicas, records=0):
         klamm("topics", *self.server, "--create", "--topic", topic, "--replica-assignment", ",".join(":".join(map(str, ids)) for ids in replicas))
@@ -113,26 +112,26 @@ class ReplicaToolsTest(InteropTest):
 
     def same(self, tool, *words, code=0, server=None):
         """Runs a command that changes nothing with both tools, and returns the output."""
-        theirs, ours = (run(tool, *(server or self.server), *words) for run in (self.java, our_tools))
+        theirs, ours = (tools(tool, *(server or self.server), *words) for tools in (self.java, our_tools))
         self.assertEqual((theirs[0], ours[0]), (code, code), (words, theirs, ours))
         self.assertEqual(ordered(ours[1]), ordered(theirs[1]), words)
         return ours[1]
 
-    def refused(self, reason, tool, *words):
+    def rejected(self, reason, tool, *words):
         with self.subTest(reason):
-            for run in (self.java, our_tools):
-                code, output, errors = run(tool, *self.server, *words)
+            for tools in (self.java, our_tools):
+                code, output, errors = tools(tool, *self.server, *words)
                 self.assertIn(reason, output + errors)
                 self.assertEqual(code, 1)
 
     def replay(self, scenario):
         """Runs a scenario that changes the cluster once with each set of tools, and compares everything they print."""
         transcripts = []
-        for make, run in (("java", self.java), ("ours", our_tools)):
-            topic, transcript = f"{scenario.__name__}-{make}", []
+        for name, tools in (("java", self.java), ("ours", our_tools)):
+            topic, transcript = f"{scenario.__name__}-{name}", []
 
             def step(expected, tool, *words):
-                code, output, errors = run(tool, *self.server, *words)
+                code, output, errors = tools(tool, *self.server, *words)
                 self.assertEqual(code, 0, output + errors)
                 self.assertIn(expected, output)
                 transcript.append(ordered(output).replace(topic, "TOPIC"))
@@ -151,7 +150,7 @@ class ReplicaToolsTest(InteropTest):
         if self.controllers:
             self.assertIn("adding: 3.", self.same(REASSIGN, "--list", server=("--bootstrap-controller", self.controllers)))
         self.assertNotIn("Clearing", step("is still in progress", REASSIGN, "--verify", *plan))
-        self.refused("there is an existing partition assignment", REASSIGN, "--execute", *plan)
+        self.rejected("there is an existing partition assignment", REASSIGN, "--execute", *plan)
         step("Successfully cancelled", REASSIGN, "--cancel", *plan)
         self.await_replicas(topic, [1, 2])
         self.await_throttled(topic, "", "")
@@ -166,7 +165,7 @@ class ReplicaToolsTest(InteropTest):
         self.await_throttled(topic, "", "")
 
         plan = plan[0], self.file(json.loads(rollback))  # names the log directories
-        step(f"for replica {topic}-0 with broker 2", REASSIGN, "--execute", *plan, "--timeout", PATIENCE * 1000)
+        step(f"for replica {topic}-0 with broker 2", REASSIGN, "--execute", *plan, "--timeout", TIMEOUT * 1000)
         self.await_replicas(topic, [1, 2])
         step(f"replica {topic}-0-2 completed successfully", REASSIGN, "--verify", *plan)
         step("No partition reassignments found.", REASSIGN, "--list")
@@ -185,7 +184,7 @@ class ReplicaToolsTest(InteropTest):
         step(f"Valid replica already elected for partitions {topic}-0\n", *preferred, "--path-to-json-file", three)
         step("Valid replica already elected", ELECT, "--election-type", "UNCLEAN", "--topic", topic, "--partition", 3)
         step(f"(PREFERRED) for partitions {topic}-3\n", *preferred, "--all-topic-partitions")
-        self.await_everywhere(lambda asker: [row[1] for row in asker.metadata()[1][topic]], [2] * 4)
+        self.await_everywhere(lambda wire: [row[1] for row in wire.metadata()[1][topic]], [2] * 4)
 
     def test_preferred_leaders_are_elected(self):
         self.replay(self.elected)
@@ -193,13 +192,13 @@ class ReplicaToolsTest(InteropTest):
     def test_bad_elections_are_rejected(self):
         tool = ELECT, "--election-type", "preferred"
         self.assertIn("UnknownTopicOrPartitionException", self.same(*tool, "--topic", "missing", "--partition", 0, code=1))
-        self.refused("Missing required option(s): election-type", ELECT, "--all-topic-partitions")
-        self.refused("Cannot parse argument 'best' of option election-type", ELECT, "--election-type", "best", "--all-topic-partitions")
-        self.refused("One and only one of the following options is required", *tool)
-        self.refused("Missing required option(s): partition", *tool, "--topic", "t")
-        self.refused("Option partition is only allowed if topic is used", *tool, "--all-topic-partitions", "--partition", 0)
-        self.refused('is missing "partitions" field', *tool, "--path-to-json-file", self.file({}))
-        self.refused("duplicate partitions: [t-0]", *tool, "--path-to-json-file", self.file({"partitions": [{"topic": "t", "partition": 0}] * 2}))
+        self.rejected("Missing required option(s): election-type", ELECT, "--all-topic-partitions")
+        self.rejected("Cannot parse argument 'best' of option election-type", ELECT, "--election-type", "best", "--all-topic-partitions")
+        self.rejected("One and only one of the following options is required", *tool)
+        self.rejected("Missing required option(s): partition", *tool, "--topic", "t")
+        self.rejected("Option partition is only allowed if topic is used", *tool, "--all-topic-partitions", "--partition", 0)
+        self.rejected('is missing "partitions" field', *tool, "--path-to-json-file", self.file({}))
+        self.rejected("duplicate partitions: [t-0]", *tool, "--path-to-json-file", self.file({"partitions": [{"topic": "t", "partition": 0}] * 2}))
 
     def test_bad_plans_are_rejected(self):
         self.create("kept", [1, 2])
@@ -217,30 +216,30 @@ class ReplicaToolsTest(InteropTest):
                 ('Option "[preserve-throttles]" can\'t be used with action "[execute]"', *self.plan("kept", [1]), "--preserve-throttles"),
                 ('Missing required argument "[reassignment-json-file]"',),
                 ("Command must include exactly one action", "--list")):
-            self.refused(reason, REASSIGN, "--execute", *words)
+            self.rejected(reason, REASSIGN, "--execute", *words)
         self.assertIn("is not being moved", self.same(REASSIGN, "--verify", *self.plan("kept", [1, 3], log_dirs=["/a", "/b"])))
         self.assertIn("replica set is  rather than 1", self.same(REASSIGN, "--verify", *self.plan("missing", [1]), "--preserve-throttles"))
 
     def test_plans_are_generated(self):
         self.create("spread", [1, 2], [1, 3])
         tool = REASSIGN, "--generate", "--topics-to-move-json-file", self.file({"topics": [{"topic": "spread"}]})
-        theirs, ours = (run(*tool, *self.server, "--broker-list", "2,3")[1] for run in (self.java, our_tools))
+        theirs, ours = (tools(*tool, *self.server, "--broker-list", "2,3")[1] for tools in (self.java, our_tools))
         self.assertRegex(ours, r"Proposed.*\n.*\[2,3\].*\[3,2\]")
         self.assertEqual(ours.replace("[3,2]", "[2,3]"), theirs.replace("[3,2]", "[2,3]"))  # Kafka's choice is random
-        self.refused("Broker list contains duplicate entries: [2]", *tool, "--broker-list", "2,2")
-        self.refused("only 1 ", *tool, "--broker-list", "2,9")
+        self.rejected("Broker list contains duplicate entries: [2]", *tool, "--broker-list", "2,2")
+        self.rejected("only 1 ", *tool, "--broker-list", "2,9")
 
     def test_log_directories_are_described(self):
         self.create("sized", [1, 2], [2, 3], records=10)
         tool = "log-dirs", "--describe"
         self.assertRegex(self.same(*tool), r'"sized-\d","size":\d{4}')
         self.assertEqual(self.same(*tool, "--broker-list", "3,2", "--topic-list", "sized,missing").count('"size"'), 3)
-        self.refused("do not exist from --broker-list: 9. Current existent brokers: 1,2,3", *tool, "--broker-list", "1,9")
-        self.refused('Missing required argument "[describe]"', "log-dirs")
+        self.rejected("do not exist from --broker-list: 9. Current existent brokers: 1,2,3", *tool, "--broker-list", "1,9")
+        self.rejected('Missing required argument "[describe]"', "log-dirs")
 
     def test_our_broker_lists_only_log_dirs_and_refuses_moves_between_them(self):
         home = pathlib.Path(self.folder.name).resolve()
-        with Quorum(1, more=f"log.dirs={home}/a/,{home}/b\nmetadata.log.dir={home}/metadata\n") as node:
+        with KlammCluster(1, f"log.dirs={home}/a/,{home}/b\nmetadata.log.dir={home}/metadata\n").start() as node:
             server = "--bootstrap-server", node.bootstrap
             harness.create_served_topic(node.bootstrap, "t")
             described = json.loads(our_tools("log-dirs", *server, "--describe")[1].splitlines()[2])["brokers"][0]["logDirs"]
@@ -251,12 +250,12 @@ class ReplicaToolsTest(InteropTest):
 
     def test_our_broker_reports_a_timeout_for_each_partition(self):
         """Java's client checks only the per-partition results in the response."""
-        with Quorum(2) as pair, pair.ask(1) as asker:
-            self.assertEqual(asker.create("t", 1), 0)
+        with KlammCluster(2).start() as pair, pair.connect(1) as wire:
+            self.assertEqual(wire.create("t", 1), 0)
             pair.kill(2)
             partition = b"\x02\x02t\x02" + struct.pack(">i", 0)
-            answer = asker.ask(45, 0, b"\0" + struct.pack(">i", 100) + partition + b"\x03" + struct.pack(">ii", 1, 2) + b"\0\0\0")
-            self.assertIn(partition + struct.pack(">h", REQUEST_TIMED_OUT), answer.data)
+            response = wire.request(45, 0, struct.pack(">i", 100) + partition + b"\x03" + struct.pack(">ii", 1, 2) + b"\0\0\0", flexible=True)
+            self.assertIn(partition + struct.pack(">h", REQUEST_TIMED_OUT), response.data)
 
     def test_offsets_are_listed(self):
         self.create("one", [3, 1], records=5)
@@ -270,11 +269,11 @@ class ReplicaToolsTest(InteropTest):
         self.assertEqual(self.same(tool, "--topic", "one,w.*", "--partitions", "0,2"), "one:0:5\nwide:0:0\nwide:2:0\n")
         self.assertEqual(self.same(tool, "--topic-partitions", "one,wide:-1,w.*:3-5,:7,wide:11-").split(),
                          ["one:0:5", "wide:0:0", "wide:11:0", "wide:3:0", "wide:4:0", "wide:7:0"])
-        self.refused("Could not match any topic-partitions", tool, "--topic", "on")
-        self.refused("Invalid rule specification: one:1-2-3", tool, "--topic-partitions", "one:1-2-3")
-        self.refused("--topic-partitions cannot be used with --topic or --partitions", tool, "--topic-partitions", "one", "--topic", "one")
-        self.refused("list of numeric partition ids, but received: 1,x", tool, "--partitions", "1,x")
-        self.refused("Malformed time argument noon. Please use -1 or latest / -2 or earliest / -3", tool, "--time", "noon")
+        self.rejected("Could not match any topic-partitions", tool, "--topic", "on")
+        self.rejected("Invalid rule specification: one:1-2-3", tool, "--topic-partitions", "one:1-2-3")
+        self.rejected("--topic-partitions cannot be used with --topic or --partitions", tool, "--topic-partitions", "one", "--topic", "one")
+        self.rejected("list of numeric partition ids, but received: 1,x", tool, "--partitions", "1,x")
+        self.rejected("Malformed time argument noon. Please use -1 or latest / -2 or earliest / -3", tool, "--time", "noon")
 
 
 if __name__ == "__main__":

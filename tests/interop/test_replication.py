@@ -1,7 +1,7 @@
 """Three klamm-brokers replicate a topic under load while one after another is killed, frozen or stopped. Java's clients and ours must not
 lose, repeat or reorder a record, and Apache Kafka's tools must find the replicas equal.
 
-KLAMM_REPLICATION_ROUNDS=60 python3 tests/interop/test_replication.py
+For a longer run: KLAMM_REPLICATION_ROUNDS=60 ./dev test interop.replication
 """
 import os
 import random
@@ -11,10 +11,12 @@ import statistics
 import subprocess
 import time
 
-import harness
-from harness import InteropTest, kafka, klamm
-from quorum import Quorum
-from verifiable import MAKES, VerifiableClient, clients
+from klammtest import harness, kafka
+from klammtest.broker import KlammCluster
+from klammtest.harness import InteropTest
+from klammtest.kafka import java_tool
+from klammtest.run import klamm
+from klammtest.verifiable import MAKES, VerifiableClient, clients
 
 ROUNDS = int(os.environ.get("KLAMM_REPLICATION_ROUNDS", "6"))
 FAULTS = ["kill", "kill", "freeze", "kill", "stop", "kill"]
@@ -25,7 +27,7 @@ TOPIC, OFFSETS = "ledger", "__consumer_offsets"
 class ReplicationTest(InteropTest):
     def test_every_acknowledged_record_survives(self):
         harness.need("java")
-        with Quorum(more=SETTINGS) as self.quorum, clients() as self.started:
+        with KlammCluster(3, SETTINGS).start() as self.quorum, clients() as self.started:
             server = ("--bootstrap-server", self.quorum.bootstrap)
             klamm("topics", *server, "--create", "--topic", TOPIC, "--partitions", "1", "--replication-factor", "3")
             self.start_clients()
@@ -35,7 +37,7 @@ class ReplicationTest(InteropTest):
                 print(f"{fault}: {len(took)} times, all clients go on after {statistics.median(took):.0f} ms (median), {max(took):.0f} ms (most)")
             self.move_coordinator()
             self.check_records()
-            harness.java_tool("kafka-leader-election", *server, "--election-type", "preferred", "--all-topic-partitions")
+            java_tool("kafka-leader-election", *server, "--election-type", "preferred", "--all-topic-partitions")
             self.wait_until(lambda: self.partition()[1] == self.partition()[2][0], "the preferred replica leads")
             self.check_replicas()
             self.check_dumps()
@@ -50,7 +52,7 @@ class ReplicationTest(InteropTest):
         self.await_progress()
 
     def state(self):
-        return "\n".join(client.state() for client in self.started) + self.quorum.log_text()
+        return "\n".join(client.state() for client in self.started) + self.quorum.log_tails()
 
     def await_progress(self):
         """Waits until every client is past all records that are currently known or in flight."""
@@ -58,8 +60,7 @@ class ReplicationTest(InteropTest):
         self.wait_until(lambda: all(client.reached.get(0, 0) > known for client in self.started), "all clients go on", 120, self.state)
 
     def partition(self, node=1, topic=TOPIC):
-        with self.quorum.ask(node) as asker:
-            return asker.metadata()[1][topic][0]
+        return self.quorum.topics(node)[topic][0]
 
     def disturb(self, fault):
         quorum, leader = self.quorum, self.partition()[1]
@@ -74,8 +75,7 @@ class ReplicationTest(InteropTest):
         self.await_progress()
         took = time.monotonic() - begin
         if fault != "freeze":
-            quorum.launch(leader)
-            quorum.await_ready(leader)
+            quorum.start(leader)
         quorum.await_in_sync()
         return fault, took
 
@@ -89,8 +89,7 @@ class ReplicationTest(InteropTest):
         for consumer in self.consumers:
             before = commits(consumer)
             self.wait_until(lambda: commits(consumer) > before + 1, "the next coordinator accepts commits", 60, self.state)
-        self.quorum.launch(coordinator)
-        self.quorum.await_ready(coordinator)
+        self.quorum.start(coordinator)
         self.quorum.await_in_sync()
 
     def check_records(self):

@@ -10,8 +10,11 @@ import socket
 import tempfile
 import time
 
-import harness
-from harness import BIN, InteropTest, KlammBroker, java_tool, kafka, klamm, run
+from klammtest import harness
+from klammtest.broker import KlammBroker, overrides
+from klammtest.harness import InteropTest
+from klammtest.kafka import java_tool
+from klammtest.run import BIN, klamm, reserve_ports, run
 
 LINES = 500
 SOON = 15  # seconds within which a tool must fail, well below its 60 s of retries
@@ -75,14 +78,14 @@ class Secure:
 class TlsBroker(KlammBroker):
     def __init__(self, secure):
         super().__init__("--log-requests")
-        self.ports = dict(zip(LISTENERS, kafka.reserve_ports(len(LISTENERS))))
-        self.lines = secure.broker(self.ports, "PLAINTEXT://127.0.0.1:0")
+        self.tls_ports = dict(zip(LISTENERS, reserve_ports(len(LISTENERS))))
+        self.lines = secure.broker(self.tls_ports, f"PLAINTEXT://{self.bootstrap}")
 
-    def where(self):
-        return [word for key, value in self.lines.items() for word in ("--override", f"{key}={value}")]
+    def listener_options(self):
+        return overrides(self.lines)
 
     def at(self, listener):
-        return f"localhost:{self.ports[listener]}"
+        return f"localhost:{self.tls_ports[listener]}"
 
 
 class TlsTest(InteropTest):
@@ -107,7 +110,7 @@ class TlsTest(InteropTest):
         self.round_trip(*(lambda *args, name=name, **how: java_tool(name, *args, **how)
                           for name in ("kafka-console-producer", "kafka-console-consumer", "kafka-topics")), broker, listener, config, topic)
 
-    def refusals(self, broker):
+    def rejections(self, broker):
         """Covers the errors that our client reports, with either broker."""
         client, known = self.secure.client, self.secure.known
         return [
@@ -126,8 +129,8 @@ class TlsTest(InteropTest):
             ("OPEN", client(security_protocol="PLAINTEXT"), r"responded with TLS: set security.protocol=SSL"),
         ]
 
-    def check_refusals(self, broker):
-        for listener, config, pattern in self.refusals(broker):
+    def check_rejections(self, broker):
+        for listener, config, pattern in self.rejections(broker):
             for tool in ("topics", "console-producer", "console-consumer"):
                 with self.subTest(listener=listener, config=pathlib.Path(config).read_text(), tool=tool):
                     begin = time.monotonic()
@@ -210,7 +213,7 @@ class KlammBrokerOverTls(TlsTest):
         klamm("topics", "--bootstrap-server", self.broker.at("OPEN"), "--list", "--command-config", self.secure.client(ssl_truststore_type=None))
 
     def test_one_clear_error_per_tls_problem(self):
-        self.check_refusals(self.broker)
+        self.check_rejections(self.broker)
 
     def test_the_broker_logs_in_one_line_why_a_client_was_refused(self):
         client = self.secure.client
@@ -250,7 +253,7 @@ class KlammBrokerOverTls(TlsTest):
             self.assertIn("SslAuthenticationException", (done.stdout + done.stderr).decode())
 
     def test_a_stalled_handshake_does_not_block_other_clients(self):
-        port = self.broker.ports["OPEN"]
+        port = self.broker.tls_ports["OPEN"]
         silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(20)]
         silent[0].sendall(b"\x16\x03\x01")
         klamm("topics", "--bootstrap-server", self.broker.at("OPEN"), "--command-config", self.secure.client(), "--list", timeout=SOON)
@@ -261,23 +264,23 @@ class KlammBrokerOverTls(TlsTest):
 class KlammBrokerStart(TlsTest):
     """The broker reports its own configuration errors at startup, in one line."""
 
-    def refused(self, **overrides):
+    def rejected(self, **changes):
         lines = {"listeners": "SSL://127.0.0.1:0", "ssl.keystore.type": "PEM", "ssl.keystore.location": self.secure.path("server.pem")}
-        lines.update({key.replace("_", "."): value for key, value in overrides.items()})
-        words = [word for key, value in lines.items() if value is not None for word in ("--override", f"{key}={value}")]
+        lines.update({key.replace("_", "."): value for key, value in changes.items()})
+        words = overrides({key: value for key, value in lines.items() if value is not None})
         done = run(BIN / "klamm-broker", *words, check=False, timeout=SOON)
         self.assertEqual(done.returncode, 1)
         last = done.stderr.decode().splitlines()[-1]
         return last
 
     def test_invalid_tls_settings_prevent_startup(self):
-        self.assertIn("a TLS listener needs a certificate", self.refused(ssl_keystore_location=None))
-        self.assertIn("only PEM is supported", self.refused(ssl_keystore_type="PKCS12"))
-        self.assertIn("cannot read /nowhere.pem", self.refused(ssl_keystore_location="/nowhere.pem"))
-        self.assertIn("no readable private key", self.refused(ssl_keystore_location=self.secure.path("ca.pem")))
-        self.assertIn("ssl.client.auth", self.refused(ssl_client_auth="maybe"))
-        self.assertIn("no such cipher suite", self.refused(ssl_cipher_suites="TLS_NONE"))
-        self.assertIn("security.inter.broker.protocol", self.refused(security_inter_broker_protocol="PLAINTEXT"))
+        self.assertIn("a TLS listener needs a certificate", self.rejected(ssl_keystore_location=None))
+        self.assertIn("only PEM is supported", self.rejected(ssl_keystore_type="PKCS12"))
+        self.assertIn("cannot read /nowhere.pem", self.rejected(ssl_keystore_location="/nowhere.pem"))
+        self.assertIn("no readable private key", self.rejected(ssl_keystore_location=self.secure.path("ca.pem")))
+        self.assertIn("ssl.client.auth", self.rejected(ssl_client_auth="maybe"))
+        self.assertIn("no such cipher suite", self.rejected(ssl_cipher_suites="TLS_NONE"))
+        self.assertIn("security.inter.broker.protocol", self.rejected(security_inter_broker_protocol="PLAINTEXT"))
 
 
 if __name__ == "__main__":

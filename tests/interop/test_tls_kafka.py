@@ -1,14 +1,17 @@
 """Tests our clients over TLS on Apache Kafka, with the listeners and error cases of test_tls.py."""
-import harness
-from harness import KafkaBroker, kafka
+from klammtest import harness
+from klammtest.kafka import SmallKafkaCluster
+from klammtest.run import reserve_ports
+
 from test_tls import LISTENERS, TlsTest
 
 
-class TlsKafka(KafkaBroker):
+class TlsKafka(SmallKafkaCluster):
     def __init__(self, secure):
-        self.tls_ports = dict(zip(LISTENERS, kafka.reserve_ports(len(LISTENERS))))
-        super().__init__(more=lambda node: "".join(f"{key}={value}\n" for key, value in secure.broker(
-            self.tls_ports, f"PLAINTEXT://127.0.0.1:{self.ports[0]},CONTROLLER://127.0.0.1:{self.controller_ports[0]}").items()))
+        self.tls_ports = dict(zip(LISTENERS, reserve_ports(len(LISTENERS))))
+        super().__init__()
+        lines = secure.broker(self.tls_ports, f"PLAINTEXT://{self.bootstrap},CONTROLLER://{self.controllers}")
+        self.configure(1, "".join(f"{key}={value}\n" for key, value in lines.items()))
 
     def at(self, listener):
         return f"localhost:{self.tls_ports[listener]}"
@@ -30,7 +33,7 @@ class ApacheKafkaOverTls(TlsTest):
                 self.ours(self.broker, listener, config, f"ours-{listener}")
 
     def test_one_clear_error_per_tls_problem(self):
-        self.check_refusals(self.broker)
+        self.check_rejections(self.broker)
 
 
 if __name__ == "__main__":

@@ -11,8 +11,9 @@ import subprocess
 import tempfile
 import time
 
-import harness
-from harness import InteropTest, klamm, run
+from klammtest import harness
+from klammtest.harness import InteropTest
+from klammtest.run import BIN, klamm, run
 
 
 class ToolsTest(InteropTest):
@@ -31,7 +32,7 @@ class ToolsTest(InteropTest):
         return self.tool("console-consumer", "--topic", topic, "--from-beginning", *args).stdout
 
     def start(self, name, *args, **options):
-        command = [str(harness.BIN / f"klamm-{name}"), "--bootstrap-server", self.broker.bootstrap, *self.broker.options, *args]
+        command = [str(BIN / f"klamm-{name}"), "--bootstrap-server", self.broker.bootstrap, *self.broker.options, *args]
         return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
 
     def group_row(self, group, topic):
@@ -135,7 +136,7 @@ class ToolsTest(InteropTest):
         os.close(ours)
         os.close(theirs)
         self.assertEqual(self.consume("prompted", "--max-messages", "2"), b"a\ntyped\n")
-        self.assertNotIn(b"\x1b", run(harness.BIN / "klamm", "nonsense", check=False).stderr)
+        self.assertNotIn(b"\x1b", run(BIN / "klamm", "nonsense", check=False).stderr)
 
     def test_topics_are_created_changed_and_deleted(self):
         self.assertEqual(self.tool("topics", "--create", "--topic", "life", "--partitions", "2", "--config", "segment.bytes=2000000").stdout, b"Created topic life.\n")
@@ -223,10 +224,10 @@ class ToolsTest(InteropTest):
 
     def test_kafka_script_names_and_abbreviated_options_work(self):
         for name in ("kafka-topics", "kafka-topics.sh"):
-            done = run(harness.BIN / "kafka" / name, "--boot", self.broker.bootstrap, *self.broker.options, "--lis")
+            done = run(BIN / "kafka" / name, "--boot", self.broker.bootstrap, *self.broker.options, "--lis")
             self.assertEqual(done.returncode, 0)
-        self.assertEqual(run(harness.BIN / "klamm", "topics", "--help").stdout.split(b"\n")[0], b"Creates, lists, describes, alters and deletes topics.")
-        self.assertIn(b"console-producer", run(harness.BIN / "klamm").stdout)
+        self.assertEqual(run(BIN / "klamm", "topics", "--help").stdout.split(b"\n")[0], b"Creates, lists, describes, alters and deletes topics.")
+        self.assertIn(b"console-producer", run(BIN / "klamm").stdout)
 
     def test_properties_can_be_read_from_files(self):
         with tempfile.TemporaryDirectory() as folder:

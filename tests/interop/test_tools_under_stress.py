@@ -12,9 +12,13 @@ import subprocess
 import tempfile
 import time
 
-import harness
+from klammtest import harness
+from klammtest.broker import KlammBroker
+from klammtest.harness import InteropTest
+from klammtest.kafka import java_tool
+from klammtest.run import BIN, klamm
+
 import tool_situations
-from harness import InteropTest, KlammBroker, java_tool, klamm
 
 SECONDS = 30  # a tool that takes this long has hung
 
@@ -40,7 +44,7 @@ class StressTest(InteropTest):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
 
     def command(self, name, *args, bootstrap=None):
-        return [str(harness.BIN / f"klamm-{name}"), "--bootstrap-server", bootstrap or self.broker.bootstrap, *map(str, args)]
+        return [str(BIN / f"klamm-{name}"), "--bootstrap-server", bootstrap or self.broker.bootstrap, *map(str, args)]
 
     def tool(self, name, *args, **options):
         return klamm(name, "--bootstrap-server", self.broker.bootstrap, *args, **options)
@@ -75,7 +79,7 @@ class SituationsTest(InteropTest):
     """tool_situations.py lists the tools and situations. kafka_tools.json records how Apache Kafka's tools behave in them."""
 
     def test_every_tool_exits_like_its_kafka_counterpart(self):
-        with KlammBroker() as broker:
+        with KlammBroker().start() as broker:
             situations = tool_situations.Situations(tool_situations.klamm_tool, broker.bootstrap, SECONDS)
             ours = situations.all(broker.kill, threads=4)
             broker.start()
@@ -102,9 +106,9 @@ class SituationsTest(InteropTest):
 class StreamsTest(StressTest):
     def test_output_to_a_full_disk_gives_exit_code_1(self):
         self.produce("streams", b"a\nb\nc\n")
-        segment = self.broker.data / "streams-0" / "00000000000000000000.log"
-        for command in (self.command("topics", "--list"), [harness.BIN / "klamm-dump-log", "--files", segment], [harness.BIN / "klamm", "help"],
-                        [harness.BIN / "klamm-topics", "--help"], [harness.BIN / "klamm", "completion", "bash"]):
+        segment = self.broker.data() / "streams-0" / "00000000000000000000.log"
+        for command in (self.command("topics", "--list"), [BIN / "klamm-dump-log", "--files", segment], [BIN / "klamm", "help"],
+                        [BIN / "klamm-topics", "--help"], [BIN / "klamm", "completion", "bash"]):
             with self.subTest(command):
                 done = shell(">/dev/full", *command)
                 self.assertEqual(done.returncode, 1)
@@ -114,7 +118,7 @@ class StreamsTest(StressTest):
 
     def test_a_usage_error_exits_with_1_even_if_stderr_is_unwritable(self):
         for how in ("2>&-", "2>/dev/full"):
-            self.assertEqual(shell(how, harness.BIN / "klamm-topics", "--frobnicate").returncode, 1)
+            self.assertEqual(shell(how, BIN / "klamm-topics", "--frobnicate").returncode, 1)
 
     def test_input_that_cannot_be_read_is_an_error(self):
         done = shell("</", *self.command("console-producer", "--topic", "unread"))
@@ -138,12 +142,12 @@ class StreamsTest(StressTest):
         self.assertEqual(rest.splitlines(), lines[written:])
 
     def test_events_lost_to_a_full_disk_are_not_committed(self):
-        self.produce("untold", b"a\nb\n")
+        self.produce("unprinted", b"a\nb\n")
         for how in ([], ["--enable-autocommit"]):
             with self.subTest(how):
-                done = shell(">/dev/full", *self.command("verifiable-consumer", "--topic", "untold", "--group-id", f"untold{len(how)}", *how))
+                done = shell(">/dev/full", *self.command("verifiable-consumer", "--topic", "unprinted", "--group-id", f"unprinted{len(how)}", *how))
                 self.assertEqual(done.returncode, 1)
-                self.assertEqual(self.committed(f"untold{len(how)}", "untold"), 0)
+                self.assertEqual(self.committed(f"unprinted{len(how)}", "unprinted"), 0)
 
 
 class RecordsTest(StressTest):
@@ -185,8 +189,8 @@ class RecordsTest(StressTest):
 class IdleTest(StressTest):
     def test_a_connection_closed_while_idle_is_not_logged(self):
         """Either side may close it first."""
-        with KlammBroker("--override", "connections.max.idle.ms=500") as impatient:
-            for broker, options in ((impatient, []), (self.broker, ["--command-property", "connections.max.idle.ms=500"])):
+        with KlammBroker("--override", "connections.max.idle.ms=500").start() as closes_idle:
+            for broker, options in ((closes_idle, []), (self.broker, ["--command-property", "connections.max.idle.ms=500"])):
                 klamm("topics", "--bootstrap-server", broker.bootstrap, "--create", "--topic", "idle")
                 producer = self.start("console-producer", "--topic", "idle", "--timeout", 0, *options, bootstrap=broker.bootstrap, stdin=subprocess.PIPE)
                 producer.stdin.write(b"a\n")
@@ -200,7 +204,7 @@ class SignalTest(StressTest):
     seed = random.randrange(1 << 32)
 
     def setUp(self):
-        self.chance = random.Random(self.seed)
+        self.rng = random.Random(self.seed)
         print(f"seed {self.seed}", flush=True)
 
     def interrupt(self, process, number=signal.SIGINT, seconds=SECONDS):
@@ -221,9 +225,9 @@ class SignalTest(StressTest):
                 topic = f"cut{attempt}"
                 self.tool("topics", "--create", "--topic", topic)
                 producer = self.start("console-producer", "--topic", topic, stdin=source)
-                time.sleep(self.chance.uniform(0.02, 0.3))
+                time.sleep(self.rng.uniform(0.02, 0.3))
                 # A signal that comes before the tool is ready, or after it is done, has its usual effect.
-                self.assertIn(self.interrupt(producer, self.chance.choice([signal.SIGINT, signal.SIGTERM])), (130, 143, -2, -15, 0))
+                self.assertIn(self.interrupt(producer, self.rng.choice([signal.SIGINT, signal.SIGTERM])), (130, 143, -2, -15, 0))
                 stored = self.stored(topic)
                 self.assertTrue(lines.startswith(stored), stored[-100:])
                 self.assertTrue(not stored or stored.endswith(b"\n"))
@@ -249,7 +253,7 @@ class SignalTest(StressTest):
         for attempt in range(6):
             with open(self.folder / f"part{attempt}", "wb") as part:
                 consumer = self.start("console-consumer", *args, stdout=part)
-                time.sleep(self.chance.uniform(0.02, 0.2))
+                time.sleep(self.rng.uniform(0.02, 0.2))
                 self.assertIn(self.interrupt(consumer), (130, -2))
             printed += pathlib.Path(part.name).read_bytes()
             self.assertEqual(self.committed("shared", "shared"), printed.count(b"\n"))

@@ -1,12 +1,14 @@
 """Third-party clients write and read transactions on klamm-broker. kcat takes part in every test."""
-import harness
-from transactional import KlammCluster, TransactionTest
+from klammtest import harness
+from klammtest.broker import KlammCluster
+
+from transactional import TransactionTest, formatted_cluster
 
 
 class TransactionClientsTest(TransactionTest):
     def check_client(self, name, version=2):
         harness.need("kcat")
-        with KlammCluster(1, version) as cluster:
+        with formatted_cluster(KlammCluster, 1, version).start() as cluster:
             self.bootstrap = cluster.bootstrap
             peer = self.peer(name)
             self.check_transactions(name, peer, peer)

@@ -2,11 +2,13 @@
 import re
 import struct
 
-import harness
-from harness import InteropTest, KlammBroker, wait_until
-from quorum import Asker
+from klammtest import harness
+from klammtest.broker import KlammBroker
+from klammtest.harness import InteropTest
+from klammtest.run import wait_until
+from klammtest.wire import array, one_record_batch, text
+
 from test_replica_tools import JavaTools, our_tools
-from wire import array, one_record_batch, text
 
 
 class TransactionToolsTest(InteropTest):
@@ -48,19 +50,17 @@ class TransactionToolsTest(InteropTest):
     def begin(self, name, adds_partition):
         """Leaves a transaction with one record open. Returns the producer id."""
         self.rows("forceTerminateTransaction", "--transactionalId", name)  # creates the coordinator
-        with Asker(self.broker.bootstrap) as wire:
-            _, error, *producer = wire.ask(22, 0, text(name) + struct.pack(">i", 900_000)).take("ihqh")
+        with self.broker.connect() as wire:
+            _, error, *producer = wire.request(22, 0, text(name) + struct.pack(">i", 900_000)).take("ihqh")
             self.assertEqual(error, 0)
             if adds_partition:
-                wire.ask(24, 0, text(name) + struct.pack(">qh", *producer) + array([text("t") + array([bytes(4)])]))
+                wire.request(24, 0, text(name) + struct.pack(">qh", *producer) + array([text("t") + array([bytes(4)])]))
         self.write(name, producer)
         return str(producer[0])
 
     def write(self, name, producer):
-        batch = one_record_batch(name.encode(), producer)
-        data = array([text("t") + array([struct.pack(">ii", 0, len(batch)) + batch])])
-        with Asker(self.broker.bootstrap) as wire:
-            wire.ask(0, 3, text(name) + struct.pack(">hi", -1, 10_000) + data)
+        with self.broker.connect() as wire:
+            wire.produce("t", one_record_batch(name.encode(), producer), acks=-1, transactional_id=name)
 
     def consume(self, isolation, count):
         return self.output(our_tools, "console-consumer", "--topic", "t", "--partition", 0, "--offset", 0, "--max-messages", count,
@@ -97,7 +97,7 @@ class TransactionToolsTest(InteropTest):
         self.broker.stop()
         for file, expected, *words in ((f"t-0/{0:020}.txnindex", "producerId: 777 firstOffset: 2 lastOffset: 5"),
                                        (f"__transaction_state-0/{0:020}.log", '"live"', "--transaction-log-decoder")):
-            theirs, ours = (self.output(tools, "dump-log", "--files", self.broker.data / file, *words) for tools in (self.java, our_tools))
+            theirs, ours = (self.output(tools, "dump-log", "--files", self.broker.data() / file, *words) for tools in (self.java, our_tools))
             self.assertEqual(ours, theirs)
             self.assertIn(expected, ours)
 

@@ -3,17 +3,17 @@ node's folder, and Kafka's DumpLogSegments reads what it appends. All steps shar
 import random
 import re
 
+from klammtest import harness
+from klammtest.run import klamm
+
 import exactly_once
-import harness
-from harness import klamm
-from quorum import Quorum
-from transactional import KafkaCluster, TransactionTest, read_topic
+from transactional import KafkaNodes, TransactionTest, formatted_cluster, read_topic
 
 
 class TransactionsOnKafkaTest(TransactionTest):
     def test_transactions_on_kafka_and_in_its_folder(self):
         harness.need("java", "kcat")
-        with KafkaCluster(1, version=0) as self.cluster:
+        with formatted_cluster(KafkaNodes, 1, version=0).start() as self.cluster:
             self.bootstrap = self.cluster.bootstrap
             self.java, self.ours = self.peer("java"), self.peer("klamm")
             for version in range(3):
@@ -45,11 +45,10 @@ class TransactionsOnKafkaTest(TransactionTest):
         def contents():
             return [read_topic(self.bootstrap, topic, isolation) for topic in ("moved", "version-0", "version-1", "version-2")
                     for isolation in ("read_committed", "read_uncommitted")]
-        cluster, before = self.cluster, contents()
-        cluster.stop(1, seconds=120)
-        cluster.command = lambda node: Quorum.command(cluster, node)
-        Quorum.launch(cluster, 1)
-        Quorum.await_ready(cluster, 1)
+        before = contents()
+        self.cluster.stop()
+        self.cluster.kafkas.clear()
+        self.cluster.start()
         self.assertEqual(contents(), before)
 
     def continue_on_klamm(self):

@@ -6,11 +6,12 @@ import tempfile
 import time
 from unittest import mock
 
-import harness
-import verifiable_rules as rules
-from harness import InteropTest, KlammBroker, create_served_topic, klamm
-from verifiable import MAKES, VerifiableClient, clients, committed_offsets
-from verifiable_rules import Partition
+from klammtest import harness, invariants, kafka
+from klammtest.broker import KlammBroker
+from klammtest.harness import InteropTest, create_served_topic
+from klammtest.invariants import Partition
+from klammtest.run import BIN, PEERS, klamm, run
+from klammtest.verifiable import MAKES, VerifiableClient, clients, committed_offsets
 
 RECORDS = 2_000
 PARTITIONS = 3
@@ -51,7 +52,7 @@ class Pairings:
                         state=consumer.state)
 
     def pair(self, producer_make, consumer_make, topic, producer_args=(), consumer_args=()):
-        """Runs a producer to completion and stops a consumer with a signal. Checks every rule and returns both."""
+        """Runs a producer to completion and stops a consumer with a signal. Checks every invariant and returns both."""
         create_served_topic(self.bootstrap, topic, PARTITIONS)
         with clients() as started:
             consumer = VerifiableClient(consumer_make, "consumer", f"{consumer_make}-consumer", self.bootstrap, topic,
@@ -67,9 +68,9 @@ class Pairings:
             self.assertEqual(consumer.stop(), 128 + signal.SIGTERM, consumer.log_text())
         self.assert_same_shapes(producer, consumer)
         self.assertEqual(sum(ends.values()), RECORDS)
-        self.assert_no_violations(rules.check_producer(producer.run) +
-                                  rules.check_group([consumer.run], committed=self.named(topic, committed)) +
-                                  rules.check_topic([producer.run], [consumer.run], self.named(topic, ends)))
+        self.assert_no_violations(invariants.check_producer(producer.run) +
+                                  invariants.check_group([consumer.run], committed=self.named(topic, committed)) +
+                                  invariants.check_topic([producer.run], [consumer.run], self.named(topic, ends)))
         return producer, consumer
 
     def committed_at_end(self, group):
@@ -111,7 +112,7 @@ class Pairings:
                          ["partitions_revoked", "shutdown_complete", "shutdown_requested"])
         committed, _ = committed_offsets(self.bootstrap, group)
         self.assertEqual(sum(committed.values()), 100)
-        self.assert_no_violations(rules.check_group([consumer.run], committed=self.named(topic, committed)))
+        self.assert_no_violations(invariants.check_group([consumer.run], committed=self.named(topic, committed)))
 
     def test_signals_stop_a_throttled_producer(self):
         create_served_topic(self.bootstrap, "slow")
@@ -122,7 +123,7 @@ class Pairings:
                     started.append(producer)
                     self.wait_until(lambda: producer.counts["producer_send_success"] >= 30, "30 records are acknowledged")
                     self.assertEqual(producer.stop(number=number), 128 + number)
-                    self.assert_no_violations(rules.check_producer(producer.run))
+                    self.assert_no_violations(invariants.check_producer(producer.run))
                     self.assert_same_shapes(producer)
                     times = [event["timestamp"] for event in producer.run.events[:31]]
                     self.assertGreater(times[-1] - times[0], 500, "50 a second are not 30 at once")
@@ -139,7 +140,7 @@ class Pairings:
                 errors = [event for event in producer.run.events if event["name"] == "producer_send_error"]
                 self.assertEqual(len(errors), 3)
                 self.assert_same_shapes(producer)
-                self.assert_no_violations(rules.check_producer(producer.run))
+                self.assert_no_violations(invariants.check_producer(producer.run))
                 shapes.append({(event["exception"], event["value"]) for event in errors})
         self.assertEqual(*shapes)
 
@@ -156,15 +157,15 @@ class Pairings:
                 self.assertEqual(consumer.stop(), 128 + signal.SIGTERM)
                 self.assertEqual(consumer.counts["offsets_committed"], 0)
                 self.assertEqual(committed_offsets(self.bootstrap, make)[0], {0: 100})
-                self.assert_no_violations(rules.check_consumer(consumer.run))
+                self.assert_no_violations(invariants.check_consumer(consumer.run))
 
     def test_our_consumer_auto_commits_only_printed_records(self):
-        topic = "told"
+        topic = "printed"
         create_served_topic(self.bootstrap, topic, PARTITIONS)
         klamm("verifiable-producer", "--broker-list", self.bootstrap, "--topic", topic, "--max-messages", 100, "--repeating-keys", 17)
-        told = klamm("verifiable-consumer", "--broker-list", self.bootstrap, "--topic", topic, "--group-id", topic, "--max-messages", 10,
+        output = klamm("verifiable-consumer", "--broker-list", self.bootstrap, "--topic", topic, "--group-id", topic, "--max-messages", 10,
                      "--enable-autocommit", "--verbose").stdout
-        self.assertEqual(told.count(b"record_data"), 10)
+        self.assertEqual(output.count(b"record_data"), 10)
         self.assertEqual(sum(committed_offsets(self.bootstrap, topic)[0].values()), 10)
 
     def test_a_consumer_that_fails_still_reports_its_shutdown(self):
@@ -180,7 +181,7 @@ class Pairings:
                 self.assertEqual([event["name"] for event in consumer.run.events],
                                  ["startup_complete", "partitions_assigned", "partitions_revoked", "shutdown_complete", "shutdown_requested"])
                 self.assertNotEqual(consumer.log_text(), "")
-                self.assert_no_violations(rules.check_consumer(consumer.run))
+                self.assert_no_violations(invariants.check_consumer(consumer.run))
 
 
 class WrongCallsTest(InteropTest):
@@ -198,10 +199,10 @@ class WrongCallsTest(InteropTest):
         harness.need("java")
         for role, words, code in self.CALLS:
             # Run our tool under the name of Kafka's script.
-            ours = [str(harness.BIN / "kafka" / f"kafka-verifiable-{role}.sh"), *words]
-            for command in (ours, harness.kafka.tool(f"kafka-verifiable-{role}", *words)):
+            ours = [str(BIN / "kafka" / f"kafka-verifiable-{role}.sh"), *words]
+            for command in (ours, kafka.tool(f"kafka-verifiable-{role}", *words)):
                 with self.subTest(command=command[0], role=role, words=words):
-                    done = harness.run(*command, check=False)
+                    done = run(*command, check=False)
                     self.assertEqual(done.returncode, code, done.stderr)
                     self.assertNotIn(b"timestamp", done.stdout)
                     self.assertNotEqual(done.stdout + done.stderr, b"")
@@ -225,7 +226,7 @@ class VerifiableOnKlammBrokerTest(Pairings, InteropTest):
     @classmethod
     def start_broker(cls):
         # These cases compare the order of JSON fields, which the class archive would change.
-        cls.enterClassContext(mock.patch.object(harness.kafka, "CLASS_ARCHIVE", harness.PEERS / "no-archive"))
+        cls.enterClassContext(mock.patch.object(kafka, "CLASS_ARCHIVE", PEERS / "no-archive"))
         broker = KlammBroker()
         cls.addClassCleanup(broker.close)
         return broker.start()

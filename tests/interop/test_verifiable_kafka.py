@@ -1,6 +1,8 @@
 """The pairings of test_verifiable.py on Apache Kafka."""
-import harness
-from harness import InteropTest, KafkaBroker
+from klammtest import harness
+from klammtest.harness import InteropTest
+from klammtest.kafka import SmallKafkaCluster
+
 from test_verifiable import Pairings
 
 
@@ -9,7 +11,7 @@ class VerifiableOnApacheKafkaTest(Pairings, InteropTest):
 
     @classmethod
     def start_broker(cls):
-        broker = KafkaBroker()
+        broker = SmallKafkaCluster()
         cls.addClassCleanup(broker.close)
         broker.start()
         return broker

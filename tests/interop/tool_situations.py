@@ -2,7 +2,7 @@
 records stored or committed. interop.tools_under_stress compares Klamm's tools with kafka_tools.json. This program writes
 that file by running Apache Kafka's tools against Apache Kafka:
 
-    python3 tests/interop/tool_situations.py
+    PYTHONPATH=tests/support/python python3 tests/interop/tool_situations.py
 """
 import itertools
 import json
@@ -16,9 +16,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-import harness
-from harness import kafka
-from wire import Wire
+from klammtest import kafka
+from klammtest.kafka import SmallKafkaCluster
+from klammtest.run import BIN
+from klammtest.wire import Wire
 
 RESULTS = pathlib.Path(__file__).with_name("kafka_tools.json")
 LINES = b"a\nb\nc\n"  # the initial records of each topic, and the input of each console producer
@@ -53,7 +54,7 @@ ENDLESS = {
 
 
 def klamm_tool(name, *args):
-    return [str(harness.BIN / f"klamm-{name}"), *args]
+    return [str(BIN / f"klamm-{name}"), *args]
 
 
 def kafka_tool(name, *args):
@@ -161,15 +162,15 @@ class Situations:
             for name in ENDLESS:
                 for number in (signal.SIGINT, signal.SIGTERM):
                     runs[name][number.name] = pool.submit(self.after_signal, name, number)
-            results = {name: {how: run.result() for how, run in hows.items()} for name, hows in runs.items()}
+            results = {name: {how: future.result() for how, future in hows.items()} for name, hows in runs.items()}
         for name, outcome in self.after_broker(kill).items():
             results[name]["SIGINT without its broker"] = outcome
         return results
 
 
 def main():
-    with harness.KafkaBroker() as broker:
-        results = Situations(kafka_tool, broker.bootstrap, seconds=180).all(lambda: broker.kill_node(1), threads=2)
+    with SmallKafkaCluster().start() as broker:
+        results = Situations(kafka_tool, broker.bootstrap, seconds=180).all(broker.kill, threads=2)
     lines = [f'  {json.dumps(name)}: {{\n' + ",\n".join(f"    {json.dumps(how)}: {json.dumps(outcome)}" for how, outcome in hows.items()) + "\n  }"
              for name, hows in results.items()]
     RESULTS.write_text("{\n" + ",\n".join(lines) + "\n}\n")

@@ -3,27 +3,37 @@ import select
 import subprocess
 import tempfile
 
-from harness import BIN, ROOT, InteropTest, kafka, run
-from quorum import CLUSTER_ID, KafkaQuorum, Quorum
-from wire import Wire
-import fetch
+from klammtest import kafka, peers
+from klammtest.broker import MixedCluster
+from klammtest.harness import InteropTest
+from klammtest.kafka import KafkaCluster
+from klammtest.run import BIN, ROOT, run
+from klammtest.wire import Wire
 
 SOURCES = ROOT / "tests" / "peers" / "transactions"
 PEER_COMMANDS = {
     "klamm": lambda: [BIN / "klamm-transaction-peer"],
-    "java": lambda: kafka.java("JavaPeer", class_path=fetch.java_peers()),
-    "confluent": lambda: [fetch.install("venv", fetch.CONFLUENT) / "python3", SOURCES / "confluent_peer.py"],
-    "aiokafka": lambda: [fetch.install("aiokafka", fetch.AIOKAFKA) / "python3", SOURCES / "aiokafka_peer.py"],
-    "kafkajs": lambda: ["env", f"NODE_PATH={fetch.kafkajs()}", "node", SOURCES / "kafkajs_peer.js"],
+    "java": lambda: kafka.java("JavaPeer", class_path=peers.java_peers()),
+    "confluent": lambda: [peers.confluent(), SOURCES / "confluent_peer.py"],
+    "aiokafka": lambda: [peers.aiokafka(), SOURCES / "aiokafka_peer.py"],
+    "kafkajs": lambda: ["env", f"NODE_PATH={peers.kafkajs()}", "node", SOURCES / "kafkajs_peer.js"],
 }
 
 
-class KlammCluster(Quorum):
-    """Each internal topic has one partition, so its leader is the coordinator of every group or transaction."""
+class KafkaNodes(MixedCluster):
+    """Apache Kafka on folders that klamm-broker can take over."""
 
-    def __init__(self, nodes, version):
-        majority = nodes // 2 + 1
-        super().__init__(nodes, more=f"""default.replication.factor={nodes}
+    name, jvm = KafkaCluster.name, {"heap": "512m"}  # the tools' JVM options give a faster start
+
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.kafkas = set(self.nodes)
+
+
+def formatted_cluster(kind, nodes, version):
+    """Each internal topic has one partition, so its leader is the coordinator of every group or transaction."""
+    majority = nodes // 2 + 1
+    settings = f"""default.replication.factor={nodes}
 min.insync.replicas={majority}
 offsets.topic.num.partitions=1
 offsets.topic.replication.factor={nodes}
@@ -35,18 +45,10 @@ group.initial.rebalance.delay.ms=0
 group.min.session.timeout.ms=1000
 broker.heartbeat.interval.ms=500
 broker.session.timeout.ms=6000
-""")
-        levels = ["group.version=0", "share.version=0", "streams.version=0", f"transaction.version={version}"]
-        for node in self.nodes:
-            run(BIN / "klamm", "storage", "format", "-t", CLUSTER_ID, "-c", self.properties(node), *(f"--feature={level}" for level in levels))
-
-
-class KafkaCluster(KlammCluster, KafkaQuorum):
-    def format(self, node):
-        """The constructor has already formatted the folder."""
-
-    def command(self, node):
-        return kafka.java("kafka.Kafka", self.properties(node), heap="512m")  # the tools' JVM options give a faster start
+"""
+    cluster = kind(nodes, settings)
+    cluster.format(flags=[f"--feature=transaction.version={version}"])
+    return cluster
 
 
 def read_topic(bootstrap, topic, isolation="read_committed"):
@@ -63,18 +65,18 @@ class Peer:
         self.process = subprocess.Popen([*PEER_COMMANDS[name](), bootstrap], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         stderr=self.log, text=True)
 
-    def ask(self, command):
+    def request(self, command):
         print(command, file=self.process.stdin, flush=True)
-        return self.process.stdout.readline() if select.select([self.process.stdout], [], [], 90)[0] else "no answer within 90 s"
+        return self.process.stdout.readline() if select.select([self.process.stdout], [], [], 90)[0] else "no response within 90 s"
 
     def run(self, *commands):
-        """Runs commands that must succeed, and returns the values in the last answer."""
+        """Runs commands that must succeed, and returns the values in the last response."""
         for command in commands:
-            answer = self.ask(command)
-            if not answer.startswith("ok"):
+            response = self.request(command)
+            if not response.startswith("ok"):
                 self.log.seek(0)
-                raise AssertionError(f"{self.name}: {command}: {answer}\n{self.log.read()[-3000:]}")
-        return answer.split()[1:]
+                raise AssertionError(f"{self.name}: {command}: {response}\n{self.log.read()[-3000:]}")
+        return response.split()[1:]
 
     def close(self):
         with self.process, self.log:
@@ -114,7 +116,7 @@ class TransactionTest(InteropTest):
         self.await_offset(name, name, 1)
         writer.run("commit", "begin", f"send {name} fenced", f"offset {name} {name} 4")
         run("kcat", "-b", self.bootstrap, "-P", "-t", name, "-m", 60, "-X", f"transactional.id={name}", data=b"end\n")
-        self.assertRegex(writer.ask("commit"), "(?i)^error .*(fenced|epoch)")
+        self.assertRegex(writer.request("commit"), "(?i)^error .*(fenced|epoch)")
         self.assertEqual(reader.run(f"read {name} end"), ["a", "b", "c", "end"])
         self.assertEqual(read_topic(self.bootstrap, name, "read_uncommitted"), ["a", "b", "aborted", "c", "fenced", "end"])
         self.await_committed(other, ["x"])

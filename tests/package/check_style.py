@@ -9,10 +9,9 @@ import re
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "peers"))
-import fetch  # noqa: E402
+from klammtest import peers
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 LINE_LIMIT = int(re.search(r"ColumnLimit: (\d+)", (ROOT / ".clang-format").read_text())[1])
 
 
@@ -31,7 +30,7 @@ def complaints(*command):
 
 
 def unformatted(paths):
-    report = "\n".join(complaints(fetch.clang_format(), "--dry-run", "--Werror", *paths))
+    report = "\n".join(complaints(peers.clang_format(), "--dry-run", "--Werror", *paths))
     names = sorted(set(re.findall(r"^(\S+):\d+:\d+: error:", report, re.M)))
     return [f"{path}: is not formatted; run ./dev lint --fix" for path in names] or report.splitlines()
 
@@ -54,7 +53,7 @@ def main():
         sys.exit(__doc__)
     cpp = files("*.h", "*.cc")
     if sys.argv[1] == "--fix":
-        sys.exit(subprocess.call([fetch.clang_format(), "-i", *cpp], cwd=ROOT))
+        sys.exit(subprocess.call([peers.clang_format(), "-i", *cpp], cwd=ROOT))
     problems = [
         *unformatted(cpp),
         *long_lines(cpp),

@@ -110,7 +110,7 @@ class KafkaCluster final : public TestCluster {
     if (!knownBootstrap().empty()) return {};
     return "Apache Kafka is not running: neither KLAMM_TEST_BOOTSTRAP=host:port nor KLAMM_TEST_KAFKA_HOME=folder tells "
            "where "
-           "(tests/peers/kafka.py up 1 --home FOLDER starts one)";
+           "(./dev kafka up 1 --home FOLDER starts one)";
   }
 
  private:
@@ -119,8 +119,8 @@ class KafkaCluster final : public TestCluster {
   static void control(const std::string& verb, int node) {
     if (home().empty())
       throw std::runtime_error("only a cluster with KLAMM_TEST_KAFKA_HOME can be told to " + verb + " a node");
-    const std::string command = "python3 '" KLAMM_SOURCE_DIR "/tests/peers/kafka.py' " + verb + " " +
-                                std::to_string(node) + " --home '" + home() + "'";
+    const std::string command = "PYTHONPATH='" KLAMM_SOURCE_DIR "/tests/support/python' python3 -m klammtest.kafka " +
+                                verb + " " + std::to_string(node) + " --home '" + home() + "'";
     if (std::system(command.c_str()) != 0) throw std::runtime_error("failed: " + command);
   }
 

@@ -21,7 +21,7 @@ namespace klamm::test {
 /// tests that assume that all brokers learn of a change at once.
 ///
 /// Apache Kafka's address comes from KLAMM_TEST_BOOTSTRAP, or from the file `bootstrap` in KLAMM_TEST_KAFKA_HOME.
-/// `tests/peers/kafka.py up N --home FOLDER` creates that folder. Killing and starting nodes requires it.
+/// `./dev kafka up N --home FOLDER` creates that folder. Killing and starting nodes requires it.
 ///
 /// To add a kind, add a class and a table row in test_cluster.cc. Tests should check for capabilities, not for
 /// kinds.

@@ -1,6 +1,6 @@
 // Writes kafka_batches.h: record batches made by Apache Kafka's own MemoryRecordsBuilder.
 //   javac -cp 'LIBS/*' -d /tmp/kb KafkaBatches.java && java -cp '/tmp/kb:LIBS/*' KafkaBatches > kafka_batches.h
-// LIBS is the folder with Kafka's jars, as printed by `python3 tests/peers/kafka.py jars`.
+// LIBS is the folder with Kafka's jars, as printed by `./dev kafka jars`.
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

@@ -9,8 +9,9 @@ import tempfile
 import threading
 import time
 
-import harness
-from verifiable_rules import Run
+from . import kafka
+from .invariants import Run
+from .run import BIN, klamm
 
 MAKES = ["klamm", "java"]
 
@@ -27,8 +28,8 @@ class VerifiableClient:
 
     def __init__(self, make, role, name, bootstrap, topic, *args, limited=False):
         words = ["--bootstrap-server", bootstrap, "--topic", topic, *map(str, args)]
-        command = ([str(harness.BIN / f"klamm-verifiable-{role}"), *words] if make == "klamm" else
-                   harness.kafka.tool(f"kafka-verifiable-{role}", *words))
+        command = ([str(BIN / f"klamm-verifiable-{role}"), *words] if make == "klamm" else
+                   kafka.tool(f"kafka-verifiable-{role}", *words))
         self.make, self.role, self.name = make, role, name
         self.run = Run(name, [], end="running", limited=limited)
         self.bad_lines = []
@@ -119,6 +120,6 @@ def clients():
 
 def committed_offsets(bootstrap, group):
     """Returns the broker's committed offsets and end offsets, as two dicts keyed by partition number."""
-    described = harness.klamm("consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group).stdout.decode()
+    described = klamm("consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group).stdout.decode()
     rows = [line.split() for line in described.splitlines() if line.startswith(group + " ")]
     return ({int(row[2]): int(row[3]) for row in rows if row[3] != "-"}, {int(row[2]): int(row[4]) for row in rows if row[4] != "-"})

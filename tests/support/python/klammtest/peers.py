@@ -1,19 +1,18 @@
-#!/usr/bin/env python3
-"""Fetches and builds the interoperability tests' peers in build/peers: Kafka's jars and third-party clients."""
+"""Fetches and builds other people's programs in build/peers. A peer that is already there is not fetched again."""
+import argparse
 import os
-import pathlib
 import re
 import shutil
 import signal
 import subprocess
 import sys
 import zlib
+from unittest import mock
 
-import class_archive
-import kafka
+from . import kafka
+from .run import PEERS, ROOT
 
-HERE = pathlib.Path(__file__).resolve().parent
-PEERS = kafka.ROOT / "build" / "peers"
+SOURCES = ROOT / "tests" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKAJS = "kafkajs@2.2.4"
@@ -46,6 +45,16 @@ def install(folder, requirement):
     return fetch_once(folder, requirement, fetch) / "bin"
 
 
+def confluent():
+    """Returns a Python that has confluent-kafka."""
+    return install("venv", CONFLUENT) / "python3"
+
+
+def aiokafka():
+    """Returns a Python that has aiokafka."""
+    return install("aiokafka", AIOKAFKA) / "python3"
+
+
 def kafkajs():
     """Returns the folder for NODE_PATH."""
     def fetch(folder):
@@ -59,13 +68,13 @@ def streams_jar():
     artifact = f"org.apache.kafka:kafka-streams:{version}"
 
     def fetch(folder):
-        run("mvn", "-B", "-q", "-f", HERE / "pom.xml", "dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={folder}")
+        run("mvn", "-B", "-q", "-f", kafka.POM, "dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={folder}")
     return fetch_once("streams", artifact, fetch) / f"kafka-streams-{version}.jar"
 
 
 def java_peers():
-    """Compiles the Java programs in transactions/, and returns the class path entries they need in addition to Kafka's jars."""
-    sources, streams = sorted((HERE / "transactions").glob("*.java")), streams_jar()
+    """Compiles the Java programs in transactions/. Returns their class path, without Kafka's jars."""
+    sources, streams = sorted((SOURCES / "transactions").glob("*.java")), streams_jar()
     digest = zlib.crc32(b"".join(source.read_bytes() for source in sources))
 
     def build(folder):
@@ -73,11 +82,40 @@ def java_peers():
     return [streams, fetch_once("java", f"the Java peers ({digest:08x})", build)]
 
 
-def archive_classes():
-    digest = zlib.crc32(class_archive.inputs().encode())
+def list_loaded_classes(folder):
+    """Runs a broker and the most used tools. Each JVM writes the classes that it loads to a file in `folder`."""
+    options = f'"-XX:DumpLoadedClassList={folder}/%p.list"'
+    with mock.patch.dict(os.environ, JDK_JAVA_OPTIONS=options, KLAMM_SHORT_LIVED_KAFKA="1"):
+        with kafka.SmallKafkaCluster(home=folder / "run").start() as cluster:
+            topic = ("--bootstrap-server", cluster.bootstrap, "--topic", "t")
+            kafka.java_tool("kafka-topics", *topic, "--create")
+            kafka.java_tool("kafka-verifiable-producer", *topic, "--max-messages", 1)
+            kafka.java_tool("kafka-console-consumer", *topic, "--from-beginning", "--max-messages", 1)
+
+
+def merged(lists):
+    """Joins class lists. Drops a line that a kill has cut short, and the ids, which are valid only within one list."""
+    lines = (line for path in lists for line in path.read_text().split("\n")[:-1] if " source: " not in line)
+    return "".join(dict.fromkeys(re.sub(r" id: \d+$", "", line) + "\n" for line in lines))
+
+
+def build_class_archive(folder):
+    list_loaded_classes(folder)
+    (folder / "classes").write_text(merged(sorted(folder.glob("*.list"))))
+    subprocess.run(["java", "-Xshare:dump", "-Xmx512m", f"-XX:SharedClassListFile={folder}/classes",
+                    f"-XX:SharedArchiveFile={folder}/partial", "-cp", f"{kafka.LIBS}/*"], check=True, capture_output=True)
+    (folder / "partial").rename(kafka.CLASS_ARCHIVE)
+
+
+def apache_kafka():
+    """Fetches the jars and builds a class data archive, which halves the CPU time that a JVM needs to start."""
+    marker = kafka.jars() / ".complete"
+    # The JVM ignores an archive that was built with a different JVM or different jars.
+    jvm = subprocess.run(["java", "--full-version"], check=True, capture_output=True, text=True).stdout
+    digest = zlib.crc32(f"{jvm} {kafka.LIBS} {marker.stat().st_mtime}".encode())
     try:
-        fetch_once(kafka.CLASS_ARCHIVE.parent.name, f"an archive of Kafka's classes ({digest:08x})", class_archive.build)
-    except subprocess.SubprocessError as error:
+        fetch_once(kafka.CLASS_ARCHIVE.parent.name, f"an archive of Kafka's classes ({digest:08x})", build_class_archive)
+    except (subprocess.SubprocessError, AssertionError) as error:
         print(f"peers: Java programs will start slowly without a class archive: {error}", file=sys.stderr)
 
 
@@ -93,11 +131,12 @@ def go_command():
     if (major, minor) >= (1, 21):
         return "go", environment  # fetches a newer toolchain by itself when it has to
     home = PEERS / "go"
+    home.mkdir(parents=True, exist_ok=True)
     if not (home / ".complete").exists():
         print("peers: fetching a newer Go toolchain", file=sys.stderr)
-        answer = subprocess.run(["go", "mod", "download", "-json", GO_TOOLCHAIN], check=True, capture_output=True, text=True,
+        download = subprocess.run(["go", "mod", "download", "-json", GO_TOOLCHAIN], check=True, capture_output=True, text=True,
                                 env={**environment, "GONOSUMDB": "golang.org/toolchain", "GOFLAGS": ""}, cwd=PEERS).stdout
-        source = re.search(r'"Dir": "([^"]+)"', answer).group(1)
+        source = re.search(r'"Dir": "([^"]+)"', download).group(1)
         shutil.rmtree(home, ignore_errors=True)
         shutil.copytree(source, home)
         run("chmod", "-R", "u+w", home)
@@ -109,25 +148,25 @@ def go_command():
 
 def franz():
     program = PEERS / "franz"
-    newest = max(path.stat().st_mtime for path in (HERE / "franz").iterdir())
+    newest = max(path.stat().st_mtime for path in (SOURCES / "franz").iterdir())
     if program.exists() and program.stat().st_mtime > newest:
         return
     print("peers: building the franz-go peer", file=sys.stderr)
     go, environment = go_command()
-    run(go, "build", "-o", program, ".", cwd=HERE / "franz", env=environment)
+    run(go, "build", "-o", program, ".", cwd=SOURCES / "franz", env=environment)
+
+
+FETCHERS = {"kafka": apache_kafka, "confluent": confluent, "aiokafka": aiokafka, "franz": franz, "streams": java_peers, "kafkajs": kafkajs, "clang-format": clang_format}
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # lets archive_classes() stop its broker
+    parser = argparse.ArgumentParser("python3 -m klammtest.peers", description=__doc__)
+    parser.add_argument("names", nargs="+", choices=FETCHERS, metavar="NAME", help=", ".join(FETCHERS))
+    names = parser.parse_args().names
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # lets apache_kafka() stop its broker
     PEERS.mkdir(parents=True, exist_ok=True)
-    kafka.jars()
-    install("venv", CONFLUENT)
-    install("aiokafka", AIOKAFKA)
-    clang_format()
-    franz()
-    java_peers()
-    kafkajs()
-    archive_classes()
+    for name in names:
+        FETCHERS[name]()
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
-"""Rules for the histories of verifiable clients. They apply to any client and broker implementation.
+"""Invariants for the histories of verifiable clients. They apply to any client and broker implementation.
 
 Pure functions turn histories into violation messages. A history is a Run: the JSON lines of one process and how it ended.
-The rules follow Kafka's own system tests:
+The invariants follow Kafka's own system tests:
 
 one client   lines are in time order; startup_complete first, shutdown_complete once after a clean end and never
              after a crash
@@ -41,7 +41,7 @@ def partitions_of(event):
 
 
 def check_life(run):
-    """Checks the rules that apply to every client."""
+    """Checks the invariants that apply to every client."""
     found = []
     # Java reads the clock before it takes the output lock, and these two events come from other threads.
     times = [event["timestamp"] for event in run.events if event["name"] not in ("shutdown_requested", "producer_send_error")]
@@ -51,7 +51,7 @@ def check_life(run):
     if names and (names[0] != "startup_complete" or names.count("startup_complete") != 1):
         found.append(f"{run.name}: startup_complete must come first and once, the lines begin {names[:3]}")
     if not names and run.end == "stopped":
-        found.append(f"{run.name}: told nothing")
+        found.append(f"{run.name}: printed nothing")
     wanted = {"stopped": [1], "killed": [0, 1], "running": [0]}[run.end]  # it may have been killed just as it finished
     if names and names.count("shutdown_complete") not in wanted:
         found.append(f"{run.name}: {run.end}, and shutdown_complete came {names.count('shutdown_complete')} times")
@@ -91,27 +91,27 @@ class Holdings:
         self.verbose = {}        # partition -> offsets of record_data since the last summary
         self.ever_verbose = any(event["name"] == "record_data" for event in run.events)
 
-    def say(self, sentence):
-        self.found.append(f"{self.run.name}: {sentence}")
+    def report_violation(self, violation):
+        self.found.append(f"{self.run.name}: {violation}")
 
     def partitions_assigned(self, event):
         got = partitions_of(event)
         if self.run.eager and self.positions:
-            self.say(f"was assigned {got} while it held {sorted(self.positions)}")
+            self.report_violation(f"was assigned {got} while it held {sorted(self.positions)}")
         for partition in got:
             if partition in self.positions:
-                self.say(f"was assigned {partition}, which it held")
+                self.report_violation(f"was assigned {partition}, which it held")
             self.positions[partition] = None
 
     def partitions_revoked(self, event):
         gone = partitions_of(event)
         strange = [partition for partition in gone if partition not in self.positions]
         if strange:
-            self.say(f"gave up {strange}, which it did not hold")
+            self.report_violation(f"gave up {strange}, which it did not hold")
         for partition in gone:
             self.positions.pop(partition, None)
         if self.run.eager and self.positions:
-            self.say(f"kept {sorted(self.positions)} when it gave up the others")
+            self.report_violation(f"kept {sorted(self.positions)} when it gave up the others")
 
     def record_data(self, event):
         self.verbose.setdefault(Partition(event["topic"], event["partition"]), []).append(event["offset"])
@@ -122,19 +122,19 @@ class Holdings:
             partition = Partition(entry["topic"], entry["partition"])
             first, last, total = entry["minOffset"], entry["maxOffset"], total + entry["count"]
             if partition not in self.positions:
-                self.say(f"read {first}..{last} of {partition}, which it did not hold")
+                self.report_violation(f"read {first}..{last} of {partition}, which it did not hold")
             elif self.positions[partition] is not None and first != self.positions[partition]:
-                self.say(f"read {first}..{last} of {partition} where {self.positions[partition]} was next")
+                self.report_violation(f"read {first}..{last} of {partition} where {self.positions[partition]} was next")
             if entry["count"] != last - first + 1:
-                self.say(f"counts {entry['count']} records in {first}..{last} of {partition}")
+                self.report_violation(f"counts {entry['count']} records in {first}..{last} of {partition}")
             if self.ever_verbose and self.verbose.pop(partition, []) != list(range(first, last + 1)):
-                self.say(f"the records reported for {partition} are not {first}..{last}")
+                self.report_violation(f"the records reported for {partition} are not {first}..{last}")
             self.positions[partition] = last + 1
         if self.verbose:
-            self.say(f"reported records of {sorted(self.verbose)} that are in no summary")
+            self.report_violation(f"reported records of {sorted(self.verbose)} that are in no summary")
             self.verbose = {}
         if total != event["count"] and not (self.run.limited and total < event["count"]):
-            self.say(f"counts {event['count']} records, the partitions have {total}")
+            self.report_violation(f"counts {event['count']} records, the partitions have {total}")
 
     def offsets_committed(self, event):
         if not event["success"]:
@@ -142,9 +142,9 @@ class Holdings:
         for entry in event["offsets"]:
             partition = Partition(entry["topic"], entry["partition"])
             if partition not in self.positions:
-                self.say(f"committed {entry['offset']} of {partition}, which it did not hold")
+                self.report_violation(f"committed {entry['offset']} of {partition}, which it did not hold")
             elif self.positions[partition] is None or entry["offset"] > self.positions[partition]:
-                self.say(f"committed {entry['offset']} of {partition} but its position is {self.positions[partition]}")
+                self.report_violation(f"committed {entry['offset']} of {partition} but its position is {self.positions[partition]}")
 
 
 def check_consumer(run):
@@ -154,7 +154,7 @@ def check_consumer(run):
         if handle:
             handle(event)
     if run.end == "stopped" and holdings.positions:
-        holdings.say(f"ended while it held {sorted(holdings.positions)}")
+        holdings.report_violation(f"ended while it held {sorted(holdings.positions)}")
     return check_life(run) + holdings.found
 
 
@@ -254,7 +254,7 @@ def check_group(runs, start=0, committed=None):
 
     `start` is the initial position without a commit. `committed` holds the broker's final offsets.
     """
-    found = [sentence for run in runs for sentence in check_consumer(run)] + check_owners(runs)
+    found = [violation for run in runs for violation in check_consumer(run)] + check_owners(runs)
     progress = GroupProgress(start)
     for run, event in in_time(runs):
         progress.read(run, event)

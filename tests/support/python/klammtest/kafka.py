@@ -1,0 +1,274 @@
+"""Downloads Apache Kafka from Maven Central, and runs its broker and tools.
+
+usage: python3 -m klammtest.kafka COMMAND
+
+  jars                     fetch the jars, print their folder
+  up [NODES] [--home DIR]  start NODES combined nodes (default 1); the first listens on 127.0.0.1:19092
+  down [--home DIR]        stop them and remove their data
+  kill NODE [--home DIR]   kill -9 one of them
+  start NODE [--home DIR]  start it again on its folder and port
+  tool NAME ARGS...        run one of Kafka's tools by the name of its script, e.g. kafka-topics --list
+
+With --home, the cluster uses the folder DIR and free ports, and writes its address to DIR/bootstrap.
+KLAMM_KAFKA_VERSION=4.3.1 overrides the release in tests/peers/pom.xml. That release's jars go in a separate folder.
+"""
+import contextlib
+import os
+import pathlib
+import random
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+
+from .cluster import Cluster, ClusterError
+from .run import PEERS, ROOT, port_in_use, run, skip, wait_until
+
+POM = ROOT / "tests" / "peers" / "pom.xml"
+OTHER_VERSION = os.environ.get("KLAMM_KAFKA_VERSION")
+HOME = PEERS / (f"kafka-{OTHER_VERSION}" if OTHER_VERSION else "kafka")
+LIBS = HOME / "libs"
+CLASS_ARCHIVE = HOME.with_name(f"{HOME.name}-classes") / "kafka.jsa"  # peers.py builds it
+BASE_PORT = 19092
+
+TOOLS = {
+    "kafka-topics": "org.apache.kafka.tools.TopicCommand",
+    "kafka-console-producer": "org.apache.kafka.tools.ConsoleProducer",
+    "kafka-console-consumer": "org.apache.kafka.tools.consumer.ConsoleConsumer",
+    "kafka-consumer-groups": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+    "kafka-get-offsets": "org.apache.kafka.tools.GetOffsetShell",
+    "kafka-dump-log": "org.apache.kafka.tools.DumpLogSegments",
+    "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
+    "kafka-configs": "org.apache.kafka.tools.ConfigCommand",
+    "kafka-storage": "kafka.tools.StorageTool",
+    "kafka-log-dirs": "org.apache.kafka.tools.LogDirsCommand",
+    "kafka-delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
+    "kafka-leader-election": "org.apache.kafka.tools.LeaderElectionCommand",
+    "kafka-reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
+    "kafka-replica-verification": "org.apache.kafka.tools.ReplicaVerificationTool",
+    "kafka-metadata-quorum": "org.apache.kafka.tools.MetadataQuorumCommand",
+    "kafka-features": "org.apache.kafka.tools.FeatureCommand",
+    "kafka-cluster": "org.apache.kafka.tools.ClusterTool",
+    "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
+    "kafka-producer-perf-test": "org.apache.kafka.tools.ProducerPerformance",
+    "kafka-consumer-perf-test": "org.apache.kafka.tools.ConsumerPerformance",
+    "kafka-verifiable-producer": "org.apache.kafka.tools.VerifiableProducer",
+    "kafka-verifiable-consumer": "org.apache.kafka.tools.VerifiableConsumer",
+    "kafka-metadata-shell": "org.apache.kafka.shell.MetadataShell",
+}
+
+LOG_CONFIG = """rootLogger.level=WARN
+rootLogger.appenderRefs=c
+rootLogger.appenderRef.c.ref=C
+appender.c.type=Console
+appender.c.name=C
+appender.c.target={target}
+appender.c.layout.type=PatternLayout
+appender.c.layout.pattern=%d %p %m (%c{{1}})%n
+logger.k.name=kafka.server.KafkaRaftServer
+logger.k.level=INFO
+"""
+
+
+def jars():
+    """Downloads Kafka's jars once. A marker file records that the download is complete."""
+    marker = LIBS / ".complete"
+    pom = POM.read_text()
+    if marker.exists() and marker.read_text() == pom:
+        return LIBS
+    shutil.rmtree(LIBS, ignore_errors=True)  # the previous release's jars would stay on the class path
+    LIBS.mkdir(parents=True)
+    print("kafka: fetching the jars of Apache Kafka from Maven Central", file=sys.stderr)
+    subprocess.run(["mvn", "-B", "-q", "-f", str(POM), "dependency:copy-dependencies",
+                    *([f"-Dkafka.version={OTHER_VERSION}"] if OTHER_VERSION else []), "-DincludeScope=runtime",
+                    f"-DoutputDirectory={LIBS}"], check=True, stdout=sys.stderr)
+    marker.write_text(pom)
+    (HOME / "log4j2-tool.properties").write_text(LOG_CONFIG.format(target="SYSTEM_ERR"))
+    (HOME / "log4j2-broker.properties").write_text(LOG_CONFIG.format(target="SYSTEM_OUT"))
+    return LIBS
+
+
+def quick_start_options():
+    """Returns options for a short-lived JVM. Its class path must start with Kafka's jars."""
+    # The JVM would warn about an outdated archive on standard output.
+    archive = [f"-XX:SharedArchiveFile={CLASS_ARCHIVE}", "-Xlog:disable"] if CLASS_ARCHIVE.exists() else []
+    return ["-XX:TieredStopAtLevel=1", *archive]
+
+
+def server_options():
+    """Returns the JVM options of a broker or a measured client. They favor a quick start only in ./dev test."""
+    return ["-XX:+UseG1GC", *(quick_start_options() if os.environ.get("KLAMM_SHORT_LIVED_KAFKA") else [])]
+
+
+def java(main_class, *args, heap="256m", log="tool", class_path=()):
+    """Returns the command line for one of Kafka's main classes."""
+    jars()
+    options = ["-XX:+UseSerialGC", *quick_start_options()] if log == "tool" else server_options()
+    return ["java", f"-Xmx{heap}", *options, "-Djava.awt.headless=true",
+            f"-Dlog4j2.configurationFile={HOME}/log4j2-{log}.properties", "-cp", ":".join([f"{LIBS}/*", *map(str, class_path)]),
+            main_class, *map(str, args)]
+
+
+def tool(name, *args):
+    """Returns the command line for a tool. `name` is the name of its script."""
+    return java(TOOLS[name], *args)
+
+
+def java_tool(name, *args, **options):
+    return run(*tool(name, *args), **options)
+
+
+def need_java():
+    if shutil.which("java") is None:
+        skip("java not found; ./dev test all installs it")
+
+
+class KafkaCluster(Cluster):
+    """Apache Kafka with its default settings."""
+
+    name, jvm = "Apache Kafka", {"heap": "1g", "log": "broker"}
+    formats_itself, logs_to_stdout, stop_seconds, clean_exit_codes = False, True, 120, [0, 128 + signal.SIGTERM]
+
+    def storage_tool(self):
+        return tool("kafka-storage")
+
+    def command(self, node):
+        return java("kafka.Kafka", self.config_file(node), **self.jvm)
+
+    def await_ready(self, node):
+        def is_ready():
+            if (code := self.processes[node].poll()) is not None:
+                raise ClusterError(f"node {node} exited with {code} while it started\n{self.log_tails()}")
+            return b"Kafka Server started" in self.log_file(node).read_bytes()[self.log_starts[node]:]
+        wait_until(is_ready, f"node {node} is ready", 300, self.log_tails)
+
+
+class SmallKafkaCluster(KafkaCluster):
+    """Apache Kafka with a small heap, small internal topics and short timeouts. A single node needs these settings."""
+
+    jvm = {"heap": "512m", "log": "broker"}
+
+    def node_settings(self, node, dynamic):
+        copies = min(len(self.nodes), 3)
+        return f"""{super().node_settings(node, dynamic)}
+num.partitions=1
+default.replication.factor={copies}
+min.insync.replicas={max(1, copies - 1)}
+offsets.topic.replication.factor={copies}
+offsets.topic.num.partitions=8
+transaction.state.log.replication.factor={copies}
+transaction.state.log.min.isr={max(1, copies - 1)}
+transaction.state.log.num.partitions=8
+transaction.abort.timed.out.transaction.cleanup.interval.ms=500
+share.coordinator.state.topic.replication.factor={copies}
+share.coordinator.state.topic.min.isr={max(1, copies - 1)}
+group.initial.rebalance.delay.ms=0
+broker.heartbeat.interval.ms=1000
+broker.session.timeout.ms=6000
+"""
+
+
+class DetachedKafkaCluster(SmallKafkaCluster):
+    """Nodes that outlive this process. Any process can kill and start them by opening `home` with `nodes=0`."""
+
+    def __init__(self, home, nodes=0, settings="", ports=None):
+        super().__init__(nodes, settings, home=home, ports=ports, start_new_session=True)
+
+    def pid_file(self, node):
+        return self.home / f"node{node}.pid"
+
+    def pid(self, node):
+        """Returns None unless the node runs. Another program may have reused its process id."""
+        with contextlib.suppress(OSError):
+            pid = int(self.pid_file(node).read_text())
+            return pid if b"kafka.Kafka" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes() else None
+
+    def start(self, *nodes):
+        super().start(*nodes)
+        if self.nodes:
+            (self.home / "bootstrap").write_text(self.bootstrap)
+        return self
+
+    def launch(self, node=1):
+        super().launch(node)
+        self.pid_file(node).write_text(str(self.processes[node].pid))
+
+    def kill(self, *nodes):
+        for node in nodes or [int(file.stem.removeprefix("node")) for file in self.home.glob("node*.pid")]:
+            if pid := self.pid(node):
+                os.kill(pid, signal.SIGKILL)
+            wait_until(lambda: not self.pid(node), f"node {node} ends")
+        super().kill(*nodes)
+
+
+def free_ports(count):
+    """Returns distinct unused ports for nodes that outlive this process.
+
+    They are below the ephemeral range that outgoing connections and reserve_ports() use, so a killed node can get its
+    port back.
+    """
+    held, ports = [], []
+    while len(ports) < count:
+        port, candidate = random.randrange(20_000, 32_000), socket.socket()
+        try:
+            candidate.bind(("127.0.0.1", port))
+        except OSError:
+            candidate.close()
+            continue
+        held.append(candidate)
+        ports.append(port)
+    for one in held:
+        one.close()
+    return ports
+
+
+def up(home, nodes, has_own_home):
+    need_java()
+    DetachedKafkaCluster(home).close()
+    fixed_ports = [first + n for first in (BASE_PORT, BASE_PORT + 101) for n in range(nodes)]
+    ports = free_ports(2 * nodes) if has_own_home else fixed_ports
+    if port_in_use(ports[0]):
+        raise ClusterError(f"another program listens on port {ports[0]}; stop it first")
+    print(f"kafka: starting {nodes} node(s)", file=sys.stderr)
+    cluster = DetachedKafkaCluster(home, nodes, ports=ports).start()
+    option = f" --home {home}" if has_own_home else ""
+    print(f"Apache Kafka is ready on {cluster.bootstrap} (stop it: ./dev kafka down{option})")
+
+
+def main(args):
+    home, has_own_home = HOME / "run", "--home" in args[:-1]
+    if has_own_home:
+        at = args.index("--home")
+        home, args = pathlib.Path(args[at + 1]), args[:at] + args[at + 2:]
+    verb, *rest = args or [None]
+    if verb == "jars":
+        print(jars())
+    elif verb == "up":
+        up(home, int(rest[0]) if rest else 1, has_own_home)
+    elif verb == "down":
+        DetachedKafkaCluster(home).close()
+        print("Apache Kafka is stopped, its data removed")
+    elif verb in ("kill", "start") and len(rest) == 1:
+        cluster, node = DetachedKafkaCluster(home), int(rest[0])
+        if not cluster.config_file(node).exists():
+            raise ClusterError(f"there is no node {node} in {home}")
+        if verb == "kill":
+            cluster.kill(node)
+        elif not cluster.pid(node):
+            cluster.launch(node)
+            cluster.await_ready(node)
+    elif verb == "tool" and rest:
+        name = rest[0].removesuffix(".sh")
+        if name not in TOOLS:
+            sys.exit(f"kafka: no tool '{name}'; there are: {', '.join(sorted(TOOLS))}")
+        os.execvp("java", tool(name, *rest[1:]))
+    else:
+        sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    try:
+        main(sys.argv[1:])
+    except AssertionError as error:
+        sys.exit(f"kafka: {error}")

@@ -1,0 +1,85 @@
+"""Finds and runs programs, waits for conditions, and reserves ports."""
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[4]
+BIN = pathlib.Path(os.environ.get("KLAMM_BIN") or ROOT / "build" / "release" / "bin")
+PEERS = ROOT / "build" / "peers"
+SKIPPED = 77  # CTest's exit code for a skipped test
+
+
+def run(*command, data=None, timeout=120, check=True, **options):
+    """Runs a program to its end; returns its CompletedProcess with bytes in stdout and stderr."""
+    command = [str(word) for word in command]
+    source = {"stdin": data} if hasattr(data, "read") else {"input": data or b""}
+    done = subprocess.run(command, capture_output=True, timeout=timeout, **source, **options)
+    if check and done.returncode != 0:
+        output = (done.stdout[-2000:] + b"\n" + done.stderr[-3000:]).decode(errors="replace")
+        raise AssertionError(f"{' '.join(command)} exited with {done.returncode}\n{output}")
+    return done
+
+
+def klamm(name, *args, **options):
+    return run(BIN / f"klamm-{name}", *args, **options)
+
+
+def skip(reason):
+    """Exits with SKIPPED. In CI, fails instead."""
+    print(f"SKIPPED: {reason}", file=sys.stderr)
+    sys.exit(1 if os.environ.get("CI") else SKIPPED)
+
+
+def wait_until(condition, what, seconds=30, state=lambda: ""):
+    """Polls `condition`. After `seconds` it fails, with the text of `state` in the message."""
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise AssertionError(f"not within {seconds} s: {what}; {state()}")
+        time.sleep(0.05)
+
+
+def sandbox():
+    """Returns a command prefix for private network, mount and process namespaces.
+
+    The processes and mounts end with the command. Exits with SKIPPED if the system does not allow namespaces.
+    """
+    user = [] if os.geteuid() == 0 else ["--map-root-user"]
+    prefix = ["unshare", *user, "--net", "--pid", "--mount-proc", "--kill-child"]
+    prefix += ["sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+    trial = run(*prefix, "ip", "link", "add", "type", "veth", check=False)
+    if trial.returncode != 0:
+        print(f"SKIPPED: cannot create a private network: {trial.stderr.decode().strip()}", file=sys.stderr)
+        sys.exit(SKIPPED)
+    return prefix
+
+
+def port_in_use(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+reserved = {}  # port: its socket
+
+
+def reserve_ports(count):
+    """Reserves ports until release_ports() or the end of this process, by binding sockets without listening.
+
+    A broker can still listen on them, even after a kill, because both sides set SO_REUSEADDR.
+    """
+    ports = []
+    for _ in range(count):
+        holder = socket.socket()
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        ports.append(holder.getsockname()[1])
+        reserved[ports[-1]] = holder
+    return ports
+
+
+def release_ports(ports):
+    for port in ports:
+        reserved.pop(port).close()
