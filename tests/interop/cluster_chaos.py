@@ -158,7 +158,7 @@ def run_inside(options):
     cluster = (KafkaMachines if options.kafka else KlammMachines)(3, SETTINGS + "\n".join(options.broker))
     player = Player(cluster)
     try:
-        player.play(options.seed, options.seconds, options.mutant)
+        player.play(options.seed, options.seconds, options.mutants)
     except Exception:
         for node in cluster.processes:
             cluster.kill(node)
@@ -179,7 +179,7 @@ def run_seed(prefix, seed, options):
                            "--seed", str(seed), "--inside", folder], capture_output=True, text=True)
     counts, passed = json.loads(done.stdout or "{}"), done.returncode == 0
     settings = [f"--broker={setting}" for setting in options.broker]
-    hint = stress.repeat_hint(NAME, seed, options.kafka, "--seconds", options.seconds, *settings, *["--mutant"] * options.mutant)
+    hint = stress.repeat_hint(NAME, seed, options.kafka, "--seconds", options.seconds, *settings, *["--mutants"] * options.mutants)
     result = "good" if passed else f"BAD\n{done.stderr}data and logs: {folder}\n{hint}"
     print(f"seed {seed}: {describe(counts)}; {time.monotonic() - begin:.0f} s: {result}", flush=True)
     if passed:
@@ -190,7 +190,7 @@ def run_seed(prefix, seed, options):
 def main():
     parser = stress.argument_parser(NAME, __doc__, runs=4, jobs="4; 1 with --kafka")
     parser.add_argument("--seconds", type=int, default=60, help="length of a schedule (%(default)s); slow recoveries add to it")
-    parser.add_argument("--mutant", action="store_true", help="test this test: produce with acks=1, and succeed only if records are lost")
+    parser.add_argument("--mutants", action="store_true", help="test this test: produce with acks=1, and succeed only if records are lost")
     parser.add_argument("--broker", action="append", default=[], metavar="KEY=VALUE", help="a setting for all brokers")
     parser.add_argument("--inside", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -205,7 +205,7 @@ def main():
         total.update(counts)
         failed += [] if passed else [seed]
     print(f"{NAME}: {options.runs} runs from seed {options.seed}: {describe(total)}; failed seeds: {failed or 'none'}")
-    succeeded = total["lost"] > 0 if options.mutant else not failed
+    succeeded = total["lost"] > 0 if options.mutants else not failed
     return 0 if succeeded else 1
 
 

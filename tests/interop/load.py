@@ -15,7 +15,7 @@ class Load:
         self.cluster = cluster
         self.counts = {}  # records sent, acknowledged, lost, duplicated, reordered and invented; finish() sets them
         self.process = subprocess.Popen([BIN / "klamm-chaos", "load", "--bootstrap-server", cluster.bootstrap, "--seed", str(seed),
-                                         "--replication-factor", str(replicas), "--folder", cluster.home, *(["--planted"] if mutant else [])],
+                                         "--replication-factor", str(replicas), "--folder", cluster.home, *(["--mutants"] if mutant else [])],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
 
     def positions(self):
