@@ -8,7 +8,8 @@ import pathlib
 import re
 import sys
 
-# The expansion of one row, keyed by the end of the macro that the header defines for its #include. Fields follow the .def file.
+# The expansion of one row, keyed by the end of the macro that the header defines for its #include. Fields follow the
+# .def file.
 FORMS = {
     "error.h": lambda row: f"  {row[1]} = {row[0]},  ///< {row[2]}: {row[5]}",
     "exceptions.h": lambda row: None if row[3] == "KafkaException" else f"/// {row[2]}: {row[5]}\nusing {row[3]} = CodedException<ErrorCode::{row[1]}, {row[4]}>;",

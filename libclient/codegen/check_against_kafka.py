@@ -3,10 +3,10 @@
 
     check_against_kafka.py JARS [SCHEMA_DIRECTORY]
 
-JARS is a directory of Kafka's jars (or of unpacked ones). Prints one line per difference and a summary such as
-"89 of 89 APIs, 84 records, 0 differences"; exits with 1 when anything differs, is missing or is extra. Everything is
-compared except the `about` sentences. Two differences are ignored: the case of the first letter of a field's name (Kafka writes both
-`TimeoutMs` and `timeoutMs`), and `error` for an int16 that holds an error code.
+JARS is a directory of Kafka's jars (or of unpacked ones). Prints one line per difference and a summary such as "89 of
+89 APIs, 84 records, 0 differences"; exits with 1 when anything differs, is missing or is extra. Everything is compared
+except the `about` sentences. Two differences are ignored: the case of the first letter of a field's name (Kafka writes
+both `TimeoutMs` and `timeoutMs`), and `error` for an int16 that holds an error code.
 """
 
 import pathlib

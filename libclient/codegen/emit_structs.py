@@ -136,9 +136,9 @@ class StructWriter:
         kind = "".join(part.capitalize() for part in m.kind.split("-"))
         lines += [
             f"constexpr MessageInfo {m.name}::kInfo{{",
-            f'    "{m.name}", MessageKind::{kind}, {-1 if m.key is None else m.key}, {m.name}::kVersions, {m.name}::kFlexible, &{m.name}::kOps,',
-            f"    []() -> void* {{ return new {m.name}(); }}, [](void* message) {{ delete static_cast<{m.name}*>(message); }},",
-            f"    [](const void* a, const void* b) {{ return *static_cast<const {m.name}*>(a) == *static_cast<const {m.name}*>(b); }}}};",
+            f'    "{m.name}", MessageKind::{kind}, {-1 if m.key is None else m.key}, {m.name}::kVersions, ' f'{m.name}::kFlexible, &{m.name}::kOps,',
+            f"    []() -> void* {{ return new {m.name}(); }}, [](void* message) {{ delete " f"static_cast<{m.name}*>(message); }},",
+            f"    [](const void* a, const void* b) {{ return *static_cast<const {m.name}*>(a) == *static_cast<const " f"{m.name}*>(b); }}}};",
             ""]
         return lines
 

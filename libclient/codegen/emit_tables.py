@@ -25,7 +25,7 @@ def api_table_source(files, headers):
         stable = Versions(m.versions.first, m.versions.last - 1) if m.unstable else m.versions
         listeners = " | ".join(f"k{name.capitalize()}Listener" for name in m.listeners) or "0"
         flexible = "kNoVersions" if m.flexible == NONE else f"Versions{cpp_versions(m.flexible)}"
-        lines.append(f'    {{ApiKey::{api}, "{api}", {cpp_versions(m.versions)}, {cpp_versions(stable)}, {flexible}, {listeners}, '
+        lines.append(f'    {{ApiKey::{api}, "{api}", {cpp_versions(m.versions)}, {cpp_versions(stable)}, {flexible}, ' f'{listeners}, '
                      f"{'true' if m.unstable else 'false'}, &{api}Request::kInfo, &{api}Response::kInfo}},")
     lines += ["};", "", "constexpr const MessageInfo* kMessages[] = {"]
     messages = [m for file in files for m in file.messages if not m.versions.empty()]

@@ -13,7 +13,7 @@ import sys
 
 from kafka_json import kafka_messages
 from kdef_parser import schema_files
-from model import ALL, NONE, snake
+from model import ALL, snake
 
 RETIRED = "# APIs that brokers no longer serve. Their keys stay reserved.\n\n"
 

@@ -4,7 +4,7 @@ import json
 import pathlib
 import zipfile
 
-from model import ALL, ENTITIES, Field, INTEGERS, Message, NONE, Struct, Versions
+from model import ENTITIES, Field, INTEGERS, Message, NONE, Struct, Versions
 
 LEFT_OUT = ("RemoteLogSegmentMetadataRecord", "RemoteLogSegmentMetadataUpdateRecord",
             "RemoteLogSegmentMetadataSnapshotRecord", "RemotePartitionDeleteMetadataRecord")

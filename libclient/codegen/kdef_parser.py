@@ -2,7 +2,7 @@
 
 import re
 
-from model import ALL, ENTITIES, Field, INTEGERS, Message, NONE, PRIMITIVES, SchemaError, SchemaFile, Struct, Versions
+from model import ALL, ENTITIES, Field, INTEGERS, Message, SchemaError, SchemaFile, Struct, Versions
 
 VERSIONS = re.compile(r"^(none|\d+(\+|-\d+)?)$")
 TYPE = re.compile(r"^(\[)?([A-Za-z][A-Za-z0-9]*)(?(1)\])(\?(none|\d+(?:\+|-\d+)?)?)?$")
@@ -251,7 +251,7 @@ class Checks:
                     self._elements_take_bytes(f)
 
     def _elements_take_bytes(self, f):
-        """The decoder checks the element count against the remaining bytes, so each element must take at least one byte."""
+        """The decoder checks the element count against the remaining bytes, so no element may be empty."""
         inner = next(s.fields for s in self.message.structs() if s.name == f.type)
         for version in range(self.message.versions.first, self.message.versions.last + 1):
             at = Versions(version, version)

@@ -5,7 +5,8 @@
     klamm_codegen.py --list SCHEMA_DIRECTORY OUTPUT_DIRECTORY    print their names and do nothing
 
 One header and one source per API (protocol/12_heartbeat.h), one header per stored record (protocol/records/x.h) with
-one source per kind of record, api_key.h, field_versions.h and the tables of all APIs. An error prints as `file:line: message`.
+one source per kind of record, api_key.h, field_versions.h and the tables of all APIs. An error prints as
+`file:line: message`.
 """
 
 import pathlib

@@ -46,7 +46,7 @@ class ParserReads(unittest.TestCase):
         self.assertEqual([s.name for s in request.structs()], ["Shared", "Entry"])
 
     def test_message_line_and_record_kinds(self):
-        file = parse("metadata 3 PartitionRecord versions 0-2 flexible 0+\n  a int32\n\ndata Plain versions 1 flexible none\n  b int8\n")
+        file = parse("metadata 3 PartitionRecord versions 0-2 flexible 0+\n  a int32\n\ndata Plain versions 1 flexible none\n" "  b int8\n")
         self.assertEqual([(m.kind, m.key, str(m.versions)) for m in file.messages], [("metadata", 3, "0-2"), ("data", None, "1")])
         api = parse(API.format("").replace("4+", "4+ listeners broker controller unstable")).messages[0]
         self.assertEqual((api.listeners, api.unstable), (["broker", "controller"], True))

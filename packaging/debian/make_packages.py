@@ -28,7 +28,7 @@ PACKAGES = {
                        " runs inside a process, for tests.\n .\n This package contains the shared libraries."},
     "libklamm-dev": {
         "Section": "libdevel", "Multi-Arch": "same", "Recommends": "pkgconf | pkg-config",
-        "Depends": f"libklamm1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev",
+        "Depends": (f"libklamm1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, liblz4-dev, libsnappy-dev, " "libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev"),
         "Description": "native C++20 client for Apache Kafka - development files\n"
                        " Headers, static libraries, and what CMake's find_package(klamm) and pkg-config\n"
                        " need to build programs with Klamm."},

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""./dev bench: measures Klamm and every available peer, interleaved in one run. Writes tables, plots and raw results."""
+"""./dev bench: measures Klamm and every available peer, interleaved in one run.
+
+Writes tables, plots and raw results.
+"""
 import argparse
 import importlib.util
 import math
@@ -69,14 +72,17 @@ def commit():
 
 
 def require_idle(busy_ok):
-    """Returns the idle CPU share. Waits briefly for the machine to become idle, and refuses to measure on a busy one."""
+    """Returns the idle CPU share.
+
+    Waits briefly for the machine to become idle, and refuses to measure on a busy one.
+    """
     deadline = time.monotonic() + IDLE_WAIT
     while True:
         idle = machine.idle_percent()
         if idle >= machine.IDLE_WANTED or busy_ok:
             return round(idle, 1)
         if time.monotonic() > deadline:
-            raise SystemExit(f"bench: this machine is busy ({idle:.0f} % idle, {machine.IDLE_WANTED:.0f} % required): stop other programs, or pass --busy-ok")
+            raise SystemExit(f"bench: this machine is busy ({idle:.0f} % idle, {machine.IDLE_WANTED:.0f} % required): " "stop other programs, or pass --busy-ok")
 
 
 class Progress:
@@ -93,7 +99,7 @@ class Progress:
 
 def show(case, client, broker, sample):
     if "rate" in sample:
-        return (f"{case} {client} on {broker}: {sample['rate'] / 1e6:.2f} M/s, client {sample['client_cpu_ns'] or math.nan:.0f} ns, "
+        return (f"{case} {client} on {broker}: {sample['rate'] / 1e6:.2f} M/s, " f"client {sample['client_cpu_ns'] or math.nan:.0f} ns, "
                 f"broker {sample['broker_cpu_ns']:.0f} ns, {sample['client_memory_mb']:.0f} MB")
     return f"{case} {client} on {broker}: " + ", ".join(f"{name} {figure:,.1f}" for name, figure in sample.items() if isinstance(figure, float))
 

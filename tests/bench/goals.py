@@ -93,7 +93,7 @@ def within(limit, case, plain, other):
         if not pairs:
             return None
         more = statistics.median(100 * (second / first - 1) for first, second in pairs)
-        return f"{more:+.1f} % ({len(pairs)} pairs, medians {short(statistics.median(a for a, _ in pairs))} and {short(statistics.median(b for _, b in pairs))} ns)", more <= limit
+        return f"{more:+.1f} % ({len(pairs)} pairs, medians {short(statistics.median(a for a, _ in pairs))} and " f"{short(statistics.median(b for _, b in pairs))} ns)", more <= limit
     return check
 
 

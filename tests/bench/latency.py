@@ -83,7 +83,7 @@ class Latency:
             result = json.loads(finished.out.strip().splitlines()[-1])
             used = broker_cpu(broker) - before
             if result["records"] != count or topic.records() != count + warmup:
-                raise Wrong(f"{client.name}: {count} records wanted, {result['records']} timed, {topic.records()} stored with {warmup} of the warm-up")
+                raise Wrong(f"{client.name}: {count} records wanted, {result['records']} timed, " f"{topic.records()} stored with {warmup} of the warm-up")
         total = count + warmup
         return {**result, "client_cpu_ns": machine.per_record(finished.cpu - pace * total, total),
                 "client_cpu_raw_ns": machine.per_record(finished.cpu, total), "pace_cpu_ns": round(pace * 1e9, 1),

@@ -21,8 +21,8 @@ IDLE_WANTED = 90.0  # percent idle CPU required before a measurement
 TICKS = os.sysconf("SC_CLK_TCK")
 MEMORY_DISK, ROOM = pathlib.Path("/dev/shm"), 10 * 10 ** 9
 REAL_DISK = pathlib.Path(__file__).resolve().parents[2] / "build"  # not the temporary directory, which may be in memory
-# Sets up a private loopback whose routes force cubic on every socket, and a RAM disk with huge pages if the kernel supports
-# them. Nothing outside the namespaces changes.
+# Sets up a private loopback whose routes force cubic on every socket, and a RAM disk with huge pages if the kernel
+# supports them. Nothing outside the namespaces changes.
 ENTER = f"""ip link set lo up
 mount -t tmpfs -o huge=always,mode=1777 klamm-bench {MEMORY_DISK} 2>/dev/null
 for net in 127.0.0.0/8 127.0.0.1; do
@@ -42,7 +42,7 @@ def congestion_of_new_connections():
 
 
 def enter():
-    """Re-executes this program in namespaces with a cubic loopback and a huge-page RAM disk, if the system allows it."""
+    """Re-executes this program in namespaces with a cubic loopback and a huge-page RAM disk, if it can."""
     if os.environ.get(INSIDE):
         return
     os.environ[INSIDE] = "1"
@@ -61,7 +61,7 @@ def use_huge_pages(wanted):
 
 @functools.cache
 def data_disk():
-    """Chooses the brokers' data location once: the RAM disk if it has a few gigabytes free, otherwise the temporary directory."""
+    """Chooses the brokers' data location once: the RAM disk if it has room, otherwise the temporary directory."""
     roomy = MEMORY_DISK.is_dir() and shutil.disk_usage(MEMORY_DISK).free > ROOM
     return MEMORY_DISK if roomy else pathlib.Path(tempfile.gettempdir())
 
@@ -80,9 +80,8 @@ def disk_of_data():
 class WarmMemory:
     """Holds pre-touched memory and releases it gradually as processes need it.
 
-    A virtual machine may return free pages to its host every two seconds. The first touch of such a page is then several
-    times slower than normal use.
-    Threading: one thread.
+    A virtual machine may return free pages to its host every two seconds. The first touch of such a page is then
+    several times slower than normal use. Threading: one thread.
     """
     HUGE_PAGES, POPULATE_WRITE = 14, 23  # madvise(2) constants
     PIECE, AHEAD = 2 ** 24, 2 ** 27
@@ -211,7 +210,7 @@ def run_measured(command, folder, seconds=110, environment=None, warm=None):
                 if warm:
                     warm.feed(int(peak * 1e6))
                 if time.monotonic() - begin > seconds:
-                    raise TimeoutError(f"{pathlib.Path(str(command[0])).name} still runs after {seconds} s: {errors_path.read_text(errors='replace')[-500:]}")
+                    raise TimeoutError(f"{pathlib.Path(str(command[0])).name} still runs after {seconds} s: " f"{errors_path.read_text(errors='replace')[-500:]}")
                 time.sleep(0.01 if warm else 0.1)  # sampling every 10 ms would disturb 1% of the latencies
                 pid, status, usage = os.wait4(process.pid, os.WNOHANG)
         finally:

@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
-"""Compares the client of this build with that of an older build: they take turns to produce and consume 100-byte records on this build's
-broker. Prints the median change over the pairs, and writes no files."""
+"""Compares the client of this build with that of an older build: they take turns to produce and consume 100-byte
+records on this build's broker.
+
+Prints the median change over the pairs, and writes no files.
+"""
 import argparse
 import contextlib
 import pathlib

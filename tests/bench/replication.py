@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
-"""Measures three nodes of klamm-broker, then three of Apache Kafka, with replication factor 3 and min.insync.replicas=2.
-Other broker settings are the defaults, apart from the delays for deleting files and for a group's first rebalance.
+"""Measures three nodes of klamm-broker, then three of Apache Kafka, with replication factor 3 and
+min.insync.replicas=2. Other broker settings are the defaults, apart from the delays for deleting files and for a
+group's first rebalance.
 
 ready       Time from starting the processes on empty folders until all nodes serve clients. Always measured.
 records     Records per CPU second of the three brokers together, from Klamm's producer with acks=all to 6 partitions.
             The median of the rounds, after a warm-up.
-failover    The longest pause of a default producer, and of a default group member, when the partition's leader gets kill -9.
-            The leader is the active controller in one case, and another node in the other.
-partitions  Creates topics of 1,000 partitions while a client of each node sends ApiVersions every 2 ms. Then times a Metadata
-            request for all topics, and a node's start after a clean stop.
+failover    The longest pause of a default producer, and of a default group member, when the partition's leader gets
+            kill -9. The leader is the active controller in one case, and another node in the other.
+partitions  Creates topics of 1,000 partitions while a client of each node sends ApiVersions every 2 ms. Then times
+            a Metadata request for all topics, and a node's start after a clean stop.
 """
 import argparse
 import contextlib
@@ -29,7 +30,7 @@ from klammtest.wire import Wire
 
 import machine
 
-SETTINGS = "min.insync.replicas=2\nlog.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100\ngroup.initial.rebalance.delay.ms=0\n"
+SETTINGS = ("min.insync.replicas=2\nlog.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100\n" "group.initial.rebalance.delay.ms=0\n")
 RECORD_SIZES = (100, 1000)
 WARM_UP_SECONDS = 45  # to warm up Java's JIT compiler; klamm-broker gets one round
 PARTITIONS_PER_TOPIC = 1000

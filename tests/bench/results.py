@@ -1,4 +1,7 @@
-"""Stores all samples in one JSON file, one per line. Measuring a case again replaces its samples; --append adds to them."""
+"""Stores all samples in one JSON file, one per line.
+
+Measuring a case again replaces its samples; --append adds to them.
+"""
 import json
 import os
 import pathlib

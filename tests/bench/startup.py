@@ -1,4 +1,4 @@
-"""Broker cases: the time from process start to the first response and the first acknowledged record, and idle resource use."""
+"""Broker cases: the time to the first response and the first acknowledged record, and idle resource use."""
 import contextlib
 import tempfile
 import time

@@ -145,7 +145,7 @@ class Bench(unittest.TestCase):
         self.samples(goals.READ, "franz-go", [2e6], "rate")
         self.samples(goals.PLAIN, "klamm", [1e6], "rate")
         self.assertEqual(list(goals.compared(self.results)), [(goals.READ, goals.HERE, 1e6, "franz-go", 2e6)])
-        self.assertIn(f"1 of {wanted} cells measured, 1 of them in fewer or shorter rounds than 5 × 5 s, too short to warm up a JVM | **missed** in 1", report.goal_table(self.results))
+        self.assertIn(f"1 of {wanted} cells measured, 1 of them in fewer or shorter rounds than 5 × 5 s, " "too short to warm up a JVM | **missed** in 1", report.goal_table(self.results))
 
     def test_peer_goal_is_met_only_when_all_cells_are_measured(self):
         cells = [(case, broker, 2e6, peer, 1e6) for case, broker, peer in goals.to_compare(cases.all_cases())]
@@ -354,7 +354,7 @@ class Rounds(unittest.TestCase):
         self.assertEqual([one["client_cpu_raw_ns"] for one in samples], [25000.0] * 3)
 
     def test_consumer_time_includes_joining_the_group(self):
-        line = "2026-11-21 10:00:00:000, 2026-11-21 10:00:02:000, 9.5367, 4.7684, 100000, 50000.0, 500, 1500, 6.3578, 66666.6\n"
+        line = ("2026-11-21 10:00:00:000, 2026-11-21 10:00:02:000, 9.5367, 4.7684, 100000, 50000.0, 500, 1500, 6.3578, " "66666.6\n")
         outcome = clients.Klamm("bin").outcome({"kind": "consume"}, machine.Finished(0, line, "", 0.1, 1.0, 2.0))
         self.assertEqual((outcome.records, outcome.seconds), (100_000, 2.0))
 

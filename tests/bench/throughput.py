@@ -83,7 +83,10 @@ class Throughput:
         return (self.produce if self.work["kind"] == "produce" else self.consume)(client, broker, records, checked)
 
     def baseline(self, client, broker):
-        """Returns the CPU seconds of a run with almost no records. Measured once for producing and once for consuming."""
+        """Returns the CPU seconds of a run with almost no records.
+
+        Measured once for producing and once for consuming.
+        """
         key = (client.name, broker.name, self.work["kind"])
         if key not in self.context.baselines:
             self.context.baselines[key] = min(self.once(client, broker, BASELINE, False)["cpu"] for _ in range(3))
@@ -163,7 +166,7 @@ class Context:
         values = done.stdout.split(b"\n")[:-1]
         strange = payload.strange(values, lines)
         if len(values) != records or strange:
-            raise Wrong(f"read back {len(values)} of {records} records from {topic}, {strange} of them not as they were sent: {done.stderr[-300:]}")
+            raise Wrong(f"read back {len(values)} of {records} records from {topic}, {strange} of them not as they were sent: " f"{done.stderr[-300:]}")
 
     def end_of_case(self):
         """Deletes a case's topics and payloads. The next case starts with an empty directory even if this fails."""

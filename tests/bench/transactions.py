@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
-"""Measures transactions of our producer, librdkafka's and Java's in one run, and writes the tables of docs/bench/transactions.md.
-That page describes the method."""
+"""Measures transactions of our producer, librdkafka's and Java's in one run, and writes the tables of
+docs/bench/transactions.md.
+
+That page describes the method.
+"""
 import argparse
 import collections
 import contextlib
@@ -39,8 +42,10 @@ def command_of(client, bootstrap, payload_file):
 
 
 class Driver:
-    """A client process that lives for the whole run, so that the JVM stays warm. It reads lines of TOPIC ENDING RECORDS MILLIS and responds to
-    each with two lines of JSON."""
+    """A client process that lives for the whole run, so that the JVM stays warm.
+
+    It reads lines of TOPIC ENDING RECORDS MILLIS and responds to each with two lines of JSON.
+    """
 
     topics = (f"transactions-{number}" for number in itertools.count())
 
@@ -69,7 +74,7 @@ class Driver:
         deadline = time.monotonic() + 30
         while topic.records() != expected:
             if time.monotonic() > deadline:
-                sys.exit(f"bench: {self.name} should have written {expected} records and markers, but the topic has {topic.records()}")
+                sys.exit(f"bench: {self.name} should have written {expected} records and markers, " f"but the topic has {topic.records()}")
             time.sleep(0.01)
 
 
@@ -114,8 +119,8 @@ def tables(samples):
 
 def conditions(found, idle, rounds, turn):
     run = machine.description()
-    return (f"{time.strftime('%Y-%m-%d')}, commit {bench.commit()}: {run['processors']} × {run['model']}, {idle:.0f} % idle before the run, "
-            f"data on {run['disk']}.\n{', '.join(f'{client.name} {client.version()}' for client in found)}. {rounds} rounds of {turn:.2f} s.\n")
+    return (f"{time.strftime('%Y-%m-%d')}, commit {bench.commit()}: {run['processors']} × {run['model']}, " f"{idle:.0f} % idle before the run, "
+            f"data on {run['disk']}.\n{', '.join(f'{client.name} {client.version()}' for client in found)}. " f"{rounds} rounds of {turn:.2f} s.\n")
 
 
 def main():
@@ -137,7 +142,7 @@ def main():
         payload.write(payload_file, 100, 4000)
         samples = measure([Driver(client, broker, payload_file, stack) for client in found], options.seconds)
     heading = f"## On {broker.name}\n\n"
-    section = f"{heading}{conditions(found, idle, len(samples[goals.OURS][LARGE]), options.seconds / TURNS)}\n{tables(samples)}\n"
+    section = (f"{heading}{conditions(found, idle, len(samples[goals.OURS][LARGE]), options.seconds / TURNS)}\n" f"{tables(samples)}\n")
     print(section)
     if not options.busy_ok:
         page = bench.DOCS / "transactions.md"

@@ -60,10 +60,10 @@ for name, result, *arguments in [
 
 class Error(Exception):
     def __init__(self, error):
-        self.code, self.name, self.retriable = error_code(error), error_name(error).decode(), bool(error_is_retriable(error))  # noqa: F821
-        self.abortable, self.fatal = bool(error_is_abortable(error)), bool(error_is_fatal(error))  # noqa: F821
-        super().__init__(error_message(error).decode())  # noqa: F821
-        error_free(error)  # noqa: F821
+        self.code, self.name, self.retriable = LIBRARY.klamm_error_code(error), LIBRARY.klamm_error_name(error).decode(), bool(LIBRARY.klamm_error_is_retriable(error))
+        self.abortable, self.fatal = bool(LIBRARY.klamm_error_is_abortable(error)), bool(LIBRARY.klamm_error_is_fatal(error))
+        super().__init__(LIBRARY.klamm_error_message(error).decode())
+        LIBRARY.klamm_error_free(error)
 
 
 def call(name, *arguments):
@@ -86,7 +86,7 @@ def sized(struct, **fields):
 
 def partitions(*entries):
     """Builds a partition list from (topic, partition, offset) entries."""
-    made_list = c_void_p(partitions_new())  # noqa: F821
+    made_list = c_void_p(LIBRARY.klamm_partitions_new())
     for topic, partition, offset in entries:
         call("partitions_add", made_list, topic, c_int32(partition), c_int64(offset))
     return made_list

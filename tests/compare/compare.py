@@ -10,8 +10,8 @@ from klammtest.kafka import DetachedKafkaCluster
 from klammtest.run import BIN
 
 PROGRAM = BIN / "klamm-compare"
-# Makes Kafka predictable: it handles requests in order, responds immediately, compacts logs at once, and has room for the fetch
-# sessions of earlier runs.
+# Makes Kafka predictable: it handles requests in order, responds immediately, compacts logs at once, and has room for
+# the fetch sessions of earlier runs.
 CONFIG = """num.network.threads=1
 num.io.threads=1
 group.coordinator.append.linger.ms=0

@@ -172,8 +172,7 @@ int main(int argc, char** argv) {
   app.add_option("--most", arguments.most, "stop after this many differences of one kind (10)");
   app.add_option("--set", arguments.settings, "KEY=VALUE in klamm-broker's configuration, to see what it changes");
   app.add_option("--broker", arguments.broker, "path of klamm-broker");
-  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that compare.py has started")
-      ->required();
+  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that compare.py has started")->required();
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
   CLI11_PARSE(app, argc, argv);
   try {

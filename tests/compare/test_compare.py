@@ -1,4 +1,7 @@
-"""The short form of ./dev stress differential. Also checks that it detects brokers configured to differ from Apache Kafka."""
+"""The short form of ./dev stress differential.
+
+Also checks that it detects brokers configured to differ from Apache Kafka.
+"""
 import os
 import subprocess
 import sys

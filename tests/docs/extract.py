@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Extracts the pages' cpp and c blocks into source files. CMake runs it at configure time:
 
-    extract.py OUT       OUT/NAME_N.cc for each whole program and test, OUT/NAME.cc with all fragments of a page, OUT/NAME_N.c
+    extract.py OUT       OUT/NAME_N.cc for each whole program and test, OUT/NAME.cc with all fragments of a page,
+                         OUT/NAME_N.c
     extract.py --list    a line for each of them, "KIND NAME", and "page NAME PATH" for each page with blocks
 
 Compiler errors point to the line in the page. "localhost:9092" becomes the address of the test broker.

@@ -2,8 +2,8 @@
 
 A fence is ```LANGUAGE WORDS...:
 
-    cpp               compiled and run: a whole program if it has main(), a GoogleTest file if it has TEST(), else the body
-                      of a function that sees what fragment.h gives it
+    cpp               compiled and run: a whole program if it has main(), a GoogleTest file if it has TEST(), else the
+                      body of a function that sees what fragment.h gives it
     c, python         whole programs that use the C library
     sh, console       run by bash; in console a command begins with "$ ", what follows is what it prints
     text              the previous block's output: "..." matches any text; on its own line, any number of lines
@@ -93,7 +93,7 @@ def checked(block):
     if block.language == "properties" and len(block.words) == 1:
         return block
     if block.language not in WORDS:
-        raise PageError(f"{block.place}: '{block.language}' is not run; give a reason after 'not run:', or use cpp, c, python, sh, console, text or properties NAME")
+        raise PageError(f"{block.place}: '{block.language}' is not run; give a reason after 'not run:', or use cpp, c, python, " "sh, console, text or properties NAME")
     if wrong := set(block.words) - WORDS[block.language]:
         raise PageError(f"{block.place}: {block.language} does not know the word {sorted(wrong)[0]}")
     return block
@@ -110,7 +110,7 @@ def add(blocks, block):
 
 
 def matches(expected, printed):
-    """Returns whether the output matches. "..." matches any text in a line, or any number of lines if it stands alone."""
+    """Returns whether the output matches. "..." matches any text in a line; alone, it matches any lines."""
     parts = []
     for line in expected.splitlines():
         if line.strip() == "...":

@@ -1,4 +1,7 @@
-"""How each third-party test suite is built, and the cluster that it expects. Ports are fixed, since the suites run in a private network."""
+"""How each third-party test suite is built, and the cluster that it expects.
+
+Ports are fixed, since the suites run in a private network.
+"""
 import contextlib
 import http.client
 import json
@@ -81,7 +84,8 @@ class Sarama:
 
     def settings(self, node):
         direct = f"PLAINTEXT://{self.cluster.address(node)}"
-        return f"""listeners={direct},PROXIED://127.0.0.1:{19090 + node},CONTROLLER://127.0.0.1:{self.cluster.controller_ports[node]}
+        controller = f"CONTROLLER://{self.cluster.controller_address(node)}"
+        return f"""listeners={direct},PROXIED://127.0.0.1:{19090 + node},{controller}
 advertised.listeners={direct},PROXIED://localhost:{29090 + node}
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,PROXIED:PLAINTEXT,CONTROLLER:PLAINTEXT
 broker.rack={node}

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Runs the fuzz targets of a build.
 
-usage: run.py --build DIR [TARGET] [--seconds N] [--jobs N]     look for new inputs, N seconds for each target (more for some)
+usage: run.py --build DIR [TARGET] [--seconds N] [--jobs N]     look for new inputs, N seconds for each target
+                                                                (more for some)
        run.py --build DIR --total N                             the same within about N seconds for all of them together
        run.py --minimise --build DIR [TARGET]                   reduce the inputs found to a small corpus
        run.py --replay TARGET --program P --seeds DIR [--golden DIR]      replay every known input once
 
-The time limit starts after all seeds have been replayed. A target fails if it tries no new input in that time.
-Seeds come from fuzz_make_seeds, the committed corpus, and the output of Kafka's classes in $KLAMM_GOLDEN_SEEDS. If Kafka's
+The time limit starts after all seeds have been replayed. A target fails if it tries no new input in that time. Seeds
+come from fuzz_make_seeds, the committed corpus, and the output of Kafka's classes in $KLAMM_GOLDEN_SEEDS. If Kafka's
 seeds are missing, the run prints a warning, or fails if $CI is set.
 
 An input that crashes a target is kept in DIR/fuzz/findings/TARGET; the last lines say how to reproduce it. Inputs
@@ -48,7 +49,7 @@ def golden_folder(target, folder):
         return None
     if folder and pathlib.Path(folder, target).is_dir():
         return folder
-    missing = f"fuzz {target}: there are no seeds of Kafka's classes in {folder or '$KLAMM_GOLDEN_SEEDS'}: ./dev test golden makes them"
+    missing = (f"fuzz {target}: there are no seeds of Kafka's classes in {folder or '$KLAMM_GOLDEN_SEEDS'}: " "./dev test golden makes them")
     if os.environ.get("CI"):
         sys.exit(missing)
     print(missing, flush=True)
@@ -99,7 +100,7 @@ def fuzz(build, target, seconds, golden):
     tried = int((re.findall(r"stat::number_of_executed_units:\s*(\d+)", text) or [0])[0]) - replayed
     kept = (re.findall(r"stat::new_units_added:\s*(\d+)", text) or ["?"])[0]
     cover = (re.findall(r"cov: (\d+)", text) or ["?"])[-1]
-    line = f"fuzz {target}: {replayed} seeds replayed, {max(tried, 0)} new inputs tried in {seconds} s, {kept} kept, {cover} edges"
+    line = (f"fuzz {target}: {replayed} seeds replayed, {max(tried, 0)} new inputs tried in {seconds} s, {kept} kept, " f"{cover} edges")
     if code == 0 and tried > 0:
         return True, line
     tail = "\n".join(text.splitlines()[-40:])

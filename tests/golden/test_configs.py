@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Compares Klamm's configuration keys with Apache Kafka's ConfigDef.
 
-Covers names, types, defaults, accepted values, importance, update modes and topic synonyms. config_differences.txt lists
-the deliberate differences. Any other difference fails the test, and so does a stale line.
+Covers names, types, defaults, accepted values, importance, update modes and topic synonyms. config_differences.txt
+lists the deliberate differences. Any other difference fails the test, and so does a stale line.
 """
 import subprocess
 

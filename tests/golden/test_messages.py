@@ -38,7 +38,9 @@ class Messages(golden.KafkaAgrees):
         self.assertEqual(len(pairs), len([line for line in lines if "HeartbeatRequestData" in line]))
         front, body, printed, whole = 6, 7, 8, 9
         last = pairs[-1]
-        flip = lambda text: text[:-1] + ("0" if text[-1] != "0" else "1")
+
+        def flip(text):
+            return text[:-1] + ("0" if text[-1] != "0" else "1")
         check = self.ours("golden_messages", "check", 1)
         for mutant, message in (
                 (changed(lines, last, body, flip), "HeartbeatRequestData v4 seed"),

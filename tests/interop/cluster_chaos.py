@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Runs three nodes under load while a seeded schedule kills them, freezes them, cuts their links and fills their disks.
 
-A schedule is a series of rounds. In each, up to three overlapping faults hit different nodes. After a round every partition must
-get new records. After the last one all replicas must be in sync and equal, and the clients' history must have no anomaly.
-The seed fixes the schedule and the clients' settings, but not the timing of the processes.
+A schedule is a series of rounds. In each, up to three overlapping faults hit different nodes. After a round every
+partition must get new records. After the last one all replicas must be in sync and equal, and the clients' history must
+have no anomaly. The seed fixes the schedule and the clients' settings, but not the timing of the processes.
 """
 import argparse
 import collections
@@ -153,7 +153,10 @@ class Player:
 
 
 def run_inside(options):
-    """Plays one seed inside its sandbox and prints the counts. The disks vanish with the sandbox, so they are copied out on failure."""
+    """Plays one seed inside its sandbox and prints the counts.
+
+    The disks vanish with the sandbox, so they are copied out on failure.
+    """
     tempfile.tempdir = options.inside
     cluster = (KafkaMachines if options.kafka else KlammMachines)(3, SETTINGS + "\n".join(options.broker))
     player = Player(cluster)

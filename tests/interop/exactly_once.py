@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
-"""Checks that applications process each record exactly once while they and the nodes of a three-node cluster get kill -9.
+"""Checks that applications process each record exactly once while they and three nodes get kill -9.
 
   copier   Kafka's TransactionalMessageCopier with random aborts (50 runs with 1 kill each)
   streams  a Kafka Streams word count with exactly_once_v2 (1 run with 5 kills)
   loop     examples/exactly-once (1 run with 50 kills)
 
-Each run has a new cluster. Between kills of the application, it kills the transaction coordinator, the output topic's leader,
-the controller and the group coordinator. The application must commit again after each kill, and must not exit by itself.
-Our consumer reads the output during the run, and kcat reads it afterwards. Both must see exactly the expected records.
-The seed chooses the order of the kills and transaction.version. A failed run leaves its logs and data in build/transactions.
+Each run has a new cluster. Between kills of the application, it kills the transaction coordinator, the output topic's
+leader, the controller and the group coordinator. The application must commit again after each kill, and must not exit
+by itself. Our consumer reads the output during the run, and kcat reads it afterwards. Both must see exactly the
+expected records. The seed chooses the order of the kills and transaction.version. A failed run leaves its logs and data
+in build/transactions.
 """
 import collections
 import contextlib
@@ -35,7 +36,7 @@ TIMEOUT = 120  # seconds
 
 
 class Application:
-    """A program that turns INPUT into OUTPUT. The first word of an output value names a sequence whose order must be kept."""
+    """A program that turns INPUT into OUTPUT. Output values with the same first word must stay in order."""
 
     partitions, outputs_per_input = 3, 1
 
@@ -186,7 +187,7 @@ class Trial:
         wait_until(condition, what, TIMEOUT, lambda: self.application.log_text() + self.cluster.log_tails())
 
     def await_commits(self, event):
-        """Waits for the output to grow three times, since transactions from before the event may still become visible."""
+        """Waits for the output to grow three times, since earlier transactions may still become visible."""
         sizes = set()
 
         def has_grown():

@@ -1,8 +1,8 @@
 """Shows that Java's idempotent producer on Apache Kafka can store a record twice.
 tests/sim/README.md allows Klamm the same behavior.
 
-A proxy holds back two Produce requests, as a slow broker or network would. The first batch expires, so the producer sends the
-second one again under a new epoch. Just before that copy, the proxy delivers what it has held back.
+A proxy holds back two Produce requests, as a slow broker or network would. The first batch expires, so the producer
+sends the second one again under a new epoch. Just before that copy, the proxy delivers what it has held back.
 
 usage: late_copy.py      prints each Produce request and the log; exits with 0 if the log has the duplicate
 """

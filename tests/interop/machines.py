@@ -7,7 +7,10 @@ DISK_SIZE = "32m"
 
 
 class Machines:
-    """A mixin for a cluster, to be used inside sandbox(). The sandbox routes between the nodes; its clients always reach all of them."""
+    """A mixin for a cluster, to be used inside sandbox().
+
+    The sandbox routes between the nodes; its clients always reach all of them.
+    """
 
     def __init__(self, *args, **options):
         super().__init__(*args, **options)

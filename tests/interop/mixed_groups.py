@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
-"""Runs Java and Klamm members in one classic group. Members join, leave, crash, return, freeze and replace each other. The
-topic grows, and the broker is killed and restarted.
+"""Runs Java and Klamm members in one classic group.
 
-Each round performs one or more actions chosen by the seed; the first rounds cover every action once. After a round, every
-partition must have an owner and every acknowledged record must be read. A Java and a Klamm producer send throughout. At the
-end, the members' output is checked against klammtest/invariants.py and the broker's committed offsets.
+Members join, leave, crash, return, freeze and replace each other. The topic grows, and the broker is killed and
+restarted.
+
+Each round performs one or more actions chosen by the seed; the first rounds cover every action once. After a round,
+every partition must have an owner and every acknowledged record must be read. A Java and a Klamm producer send
+throughout. At the end, the members' output is checked against klammtest/invariants.py and the broker's committed
+offsets.
 """
 import collections
 import json
@@ -162,7 +165,9 @@ class MixedGroup:
     # Checks.
 
     def settle(self, seconds=SETTLE_SECONDS):
-        """Waits until each partition has one owner, each member owns a partition, and all records acknowledged so far are read."""
+        """Waits until each partition has one owner, each member owns a partition, and all records acknowledged so far
+        are read.
+        """
         begin, wanted = time.monotonic(), None
         while True:
             for client in [*self.members, *self.producers]:
@@ -255,7 +260,7 @@ def run_rounds(broker, rounds, seed, report):
             raise GroupError(f"{error}\nall lines and logs are in {folder}") from None
         makes = collections.Counter(consumer.make for consumer in group.consumers)
     actions = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(group.done.items()))
-    return (f"{rounds} rounds ({actions}), {makes['java']} Java and {makes['klamm']} Klamm members, {group.records} records, "
+    return (f"{rounds} rounds ({actions}), {makes['java']} Java and {makes['klamm']} Klamm members, " f"{group.records} records, "
             f"each read, one owner each; slowest settling {group.slowest:.1f} s; {time.monotonic() - begin:.0f} s in all")
 
 

@@ -58,7 +58,8 @@ class KafkaBrokerTest(InteropTest):
         # A key per line spreads them over the partitions.
         keyed = b"".join(b"%d\t%s\n" % (number, line) for number, line in enumerate(self.text.splitlines()))
         klamm("console-producer", "--bootstrap-server", bootstrap, "--topic", name, "--reader-property", "parse.key=true", data=keyed)
-        with concurrent.futures.ThreadPoolExecutor() as pool:  # read both concurrently, so that neither blocks on a full pipe
+        # Read both concurrently, so that neither blocks on a full pipe.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
             outputs = list(pool.map(lambda reader: reader.communicate(timeout=120)[0], readers))
         for output in outputs:
             self.assertGreater(len(output.splitlines()), LINES // 4)

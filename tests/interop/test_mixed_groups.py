@@ -1,5 +1,7 @@
-"""The short form of ./dev stress groups: a few rounds on klamm-broker. test_mixed_groups_kafka.py runs them on Apache Kafka.
-Set KLAMM_SEED to get different rounds."""
+"""The short form of ./dev stress groups: a few rounds on klamm-broker.
+
+test_mixed_groups_kafka.py runs them on Apache Kafka. Set KLAMM_SEED to get different rounds.
+"""
 import os
 import unittest
 

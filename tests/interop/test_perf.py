@@ -1,4 +1,4 @@
-"""Checks that producer-perf-test and consumer-perf-test print the same format as Kafka's tools, with consistent figures."""
+"""Checks that the two perf tools print the same format as Kafka's, with consistent figures."""
 import re
 
 from klammtest import harness
@@ -10,8 +10,8 @@ from klammtest.run import klamm
 RECORDS = 60_000
 SIZE = 100
 NUMBER = r"\d+(?:\.\d+)?"
-WINDOW = re.compile(rf"(\d+) records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), ({NUMBER}) ms avg latency, ({NUMBER}) ms max latency\.")
-TOTAL = re.compile(rf"(\d+) (?:(steady state) )?records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), ({NUMBER}) ms avg latency, ({NUMBER}) ms max latency, "
+WINDOW = re.compile(rf"(\d+) records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), ({NUMBER}) ms avg latency, " rf"({NUMBER}) ms max latency\.")
+TOTAL = re.compile(rf"(\d+) (?:(steady state) )?records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), " rf"({NUMBER}) ms avg latency, ({NUMBER}) ms max latency, "
                    r"(\d+) ms 50th, (\d+) ms 95th, (\d+) ms 99th, (\d+) ms 99\.9th\.")
 DATE = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}"
 FIGURE = r"-?(?:\d+\.\d{4}|Infinity|NaN)"
@@ -19,7 +19,7 @@ COLUMNS = rf"(\d+\.\d{{4}}), ({FIGURE}), (\d+), ({FIGURE}), (-?\d+), (-?\d+), ({
 SUMMARY = re.compile(rf"({DATE}), ({DATE}), {COLUMNS}")
 INTERVAL = re.compile(rf"({DATE}), 0, {COLUMNS}")
 METRIC = re.compile(r"(\S+?):(\S+?):\{(.*)\} +: (-?\d+(?:\.\d{3})?|NaN|-?Infinity|\S.*)")
-HEADER = "start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec"
+HEADER = ("start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, " "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec")
 
 
 def kafkas(name, *args):
@@ -108,8 +108,8 @@ class PerfTest(InteropTest):
         self.produce(klamm, "watched")
         for who, tool in TOOLS.items():
             with self.subTest(who):
-                # Ask for more records than exist, so the tools wait. Kafka's tool reports only intervals with records; ours
-                # reports all.
+                # Ask for more records than exist, so the tools wait. Kafka's tool reports only intervals with records;
+                # ours reports all.
                 output = lines(tool("consumer-perf-test", "--bootstrap-server", self.broker.bootstrap, "--topic", "watched", "--num-records", RECORDS + 1,
                                   "--show-detailed-stats", "--reporting-interval", 200, "--timeout", 2000, "--hide-header"))
                 intervals = [match for match in map(INTERVAL.fullmatch, output) if match]

@@ -136,9 +136,9 @@ class QuorumTest(InteropTest):
             self.assertEqual([], [error for writer in writers for error in writer.errors], quorum.log_tails())
             for fault, seconds in took.items():
                 ordered = sorted(seconds)
-                print(f"{fault}: {len(ordered)} times, the next controller leads after {ordered[len(ordered) // 2] * 1000:.0f} ms "
+                print(f"{fault}: {len(ordered)} times, the next controller leads after " f"{ordered[len(ordered) // 2] * 1000:.0f} ms "
                       f"(median), {ordered[-1] * 1000:.0f} ms (most)", flush=True)
-            print(f"{sum(writer.requests for writer in writers)} requests, {sum(writer.number for writer in writers)} topics created, "
+            print(f"{sum(writer.requests for writer in writers)} requests, " f"{sum(writer.number for writer in writers)} topics created, "
                   f"{sum(len(writer.deleted) for writer in writers)} deleted", flush=True)
             self.assertLess(max(took.get("kill", [0])), LEADS_WITHIN)
             self.check_all(quorum, {name: what for writer in writers for name, what in writer.present.items()},
@@ -229,7 +229,7 @@ class KafkaToolsTest(InteropTest):
                       rf"CurrentVoters: +{re.escape(f'[{voters}]')}\n", r"CurrentObservers: +\[\]"]
             replication = [rf"(?m)^{node}\s+A{{22}}\s+\d+\s+0\s+\d+\s+\d+\s+{'Leader' if node == leader else 'Follower'}"
                            for node in quorum.nodes]
-            features = [r"metadata.version\s+SupportedMinVersion: 4.3-IV0\s+SupportedMaxVersion: 4.4-IV2\s+FinalizedVersionLevel: 4.4-IV2"]
+            features = [r"metadata.version\s+SupportedMinVersion: 4.3-IV0\s+SupportedMaxVersion: 4.4-IV2\s+" r"FinalizedVersionLevel: 4.4-IV2"]
             expected = {("kafka-metadata-quorum", *where, "describe", "--status"): status for where in (server, controller)}
             expected |= {("kafka-metadata-quorum", *where, "describe", "--replication"): replication for where in (server, controller)}
             expected |= {("kafka-features", *where, "describe"): features for where in (server, controller)}

@@ -1,4 +1,5 @@
-"""One quorum of klamm-brokers and a controller of Apache Kafka: they elect each other, follow each other and keep the same log.
+"""One quorum of klamm-brokers and a controller of Apache Kafka: they elect each other, follow each other and keep the
+same log.
 
 Apache Kafka is formatted with level 0 for the features that klamm-broker lacks. kraft.version is 0 because the
 voters are static.

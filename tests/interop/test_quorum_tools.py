@@ -1,4 +1,4 @@
-"""Compares Klamm's quorum, feature and storage tools with Kafka's, on an Apache Kafka formatted by `klamm storage format`."""
+"""Compares Klamm's quorum, feature and storage tools with Kafka's, on an Apache Kafka that our tool formatted."""
 import pathlib
 import re
 import subprocess
@@ -150,7 +150,7 @@ class StorageToolTest(InteropTest):
             files.append(self.folder / f"{name}-{who}.properties")
             listeners = ["PLAINTEXT://:9092"] * ("broker" in roles) + ["CONTROLLER://:9093"] * ("controller" in roles)
             files[-1].write_text(f"process.roles={roles}\nnode.id=5\n{quorum}\ncontroller.listener.names=CONTROLLER\n"
-                                 f"listeners={','.join(listeners)}\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
+                                 f"listeners={','.join(listeners)}\n" "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
                                  f"log.dirs={self.folder}/{name}-{who}/a,{self.folder}/{name}-{who}/b\n")
         return files
 

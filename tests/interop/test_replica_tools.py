@@ -1,6 +1,8 @@
-"""Kafka's leader-election, reassign-partitions, log-dirs and get-offsets work on three klamm-brokers, and ours print the same.
+"""Kafka's leader-election, reassign-partitions, log-dirs and get-offsets work on three klamm-brokers, and ours print
+the same.
 
-KLAMM_TEST_BOOTSTRAP=HOST:PORT,... runs the same tests on a fresh cluster of Apache Kafka with the nodes 1 to 3 and SETTINGS.
+KLAMM_TEST_BOOTSTRAP=HOST:PORT,... runs the same tests on a fresh cluster of Apache Kafka with the nodes 1 to 3 and
+SETTINGS.
 """
 import json
 import os

@@ -1,5 +1,7 @@
-"""Three klamm-brokers replicate a topic under load while one after another is killed, frozen or stopped. Java's clients and ours must not
-lose, repeat or reorder a record, and Apache Kafka's tools must find the replicas equal.
+"""Three klamm-brokers replicate a topic under load while one after another is killed, frozen or stopped.
+
+Java's clients and ours must not lose, repeat or reorder a record, and Apache Kafka's tools must find the replicas
+equal.
 
 For a longer run: KLAMM_REPLICATION_ROUNDS=60 ./dev test interop.replication
 """
@@ -20,7 +22,7 @@ from klammtest.verifiable import MAKES, VerifiableClient, clients
 
 ROUNDS = int(os.environ.get("KLAMM_REPLICATION_ROUNDS", "6"))
 FAULTS = ["kill", "kill", "freeze", "kill", "stop", "kill"]
-SETTINGS = "min.insync.replicas=2\nbroker.heartbeat.interval.ms=500\nbroker.session.timeout.ms=3000\noffsets.topic.num.partitions=1\n"
+SETTINGS = ("min.insync.replicas=2\nbroker.heartbeat.interval.ms=500\nbroker.session.timeout.ms=3000\n" "offsets.topic.num.partitions=1\n")
 TOPIC, OFFSETS = "ledger", "__consumer_offsets"
 
 
@@ -34,7 +36,7 @@ class ReplicationTest(InteropTest):
             pauses = [self.disturb(FAULTS[number % len(FAULTS)]) for number in range(ROUNDS)]
             for fault in sorted(set(FAULTS[:ROUNDS])):
                 took = [seconds * 1000 for kind, seconds in pauses if kind == fault]
-                print(f"{fault}: {len(took)} times, all clients go on after {statistics.median(took):.0f} ms (median), {max(took):.0f} ms (most)")
+                print(f"{fault}: {len(took)} times, all clients go on after {statistics.median(took):.0f} ms (median), " f"{max(took):.0f} ms (most)")
             self.move_coordinator()
             self.check_records()
             java_tool("kafka-leader-election", *server, "--election-type", "preferred", "--all-topic-partitions")
@@ -80,7 +82,10 @@ class ReplicationTest(InteropTest):
         return fault, took
 
     def move_coordinator(self):
-        """Kills the coordinator of both groups. The next one must accept the members' commits; check_records() rules out a rebalance."""
+        """Kills the coordinator of both groups.
+
+        The next one must accept the members' commits; check_records() rules out a rebalance.
+        """
         def commits(consumer):
             return sum(event["name"] == "offsets_committed" and event["success"] for event in consumer.run.events)
         coordinator = self.partition(topic=OFFSETS)[1]

@@ -1,5 +1,6 @@
-"""Tests TLS between klamm-broker and Java's tools, kcat and Klamm. Every certificate or protocol problem must give a clear
-error.
+"""Tests TLS between klamm-broker and Java's tools, kcat and Klamm.
+
+Every certificate or protocol problem must give a clear error.
 
 test_tls_kafka.py runs our clients against Apache Kafka with the same broker properties.
 """

@@ -145,7 +145,7 @@ class ToolsTest(InteropTest):
         self.assertIn(b"Topic 'life' already exists.", again.stderr)
         self.tool("topics", "--create", "--topic", "life", "--if-not-exists")
         described = self.tool("topics", "--describe", "--topic", "life").stdout.decode()
-        self.assertRegex(described, r"\ATopic: life\tTopicId: \S{22}\tPartitionCount: 2\tReplicationFactor: [13]\tConfigs: .*segment.bytes=2000000.*\n"
+        self.assertRegex(described, r"\ATopic: life\tTopicId: \S{22}\tPartitionCount: 2\tReplicationFactor: [13]\tConfigs: " r".*segment.bytes=2000000.*\n"
                                     r"\tTopic: life\tPartition: 0\tLeader: [123]\tReplicas: [123,]+\tIsr: [123,]+\tElr: .*\tLastKnownElr: .*\n"
                                     r"\tTopic: life\tPartition: 1\t.*\n\Z")
         self.assertIn(b"life\n", self.tool("topics", "--list").stdout)

@@ -76,7 +76,10 @@ class StressTest(InteropTest):
 
 
 class SituationsTest(InteropTest):
-    """tool_situations.py lists the tools and situations. kafka_tools.json records how Apache Kafka's tools behave in them."""
+    """tool_situations.py lists the tools and situations.
+
+    kafka_tools.json records how Apache Kafka's tools behave in them.
+    """
 
     def test_every_tool_exits_like_its_kafka_counterpart(self):
         with KlammBroker().start() as broker:

@@ -52,7 +52,9 @@ class TransactionsOnKafkaTest(TransactionTest):
         self.assertEqual(contents(), before)
 
     def continue_on_klamm(self):
-        """The coordinators must have loaded the open transactions: one commits with its offset, and a new producer aborts the other."""
+        """The coordinators must have loaded the open transactions: one commits with its offset, and a new producer
+        aborts the other.
+        """
         self.await_offset("moved", "moved", 1)
         self.java.run("commit")
         self.await_offset("moved", "moved", 2)

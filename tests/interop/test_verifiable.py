@@ -18,7 +18,10 @@ PARTITIONS = 3
 
 
 class Pairings:
-    """The test cases. A subclass chooses the broker, and defines `fields`, which lists an event's fields for comparison."""
+    """The test cases.
+
+    A subclass chooses the broker, and defines `fields`, which lists an event's fields for comparison.
+    """
 
     @classmethod
     def setUpClass(cls):
@@ -169,7 +172,10 @@ class Pairings:
         self.assertEqual(sum(committed_offsets(self.bootstrap, topic)[0].values()), 10)
 
     def test_a_consumer_that_fails_still_reports_its_shutdown(self):
-        """With no commit and no reset policy, nothing can be read. Only signals and usage errors give a non-zero exit code."""
+        """With no commit and no reset policy, nothing can be read.
+
+        Only signals and usage errors give a non-zero exit code.
+        """
         topic = "nowhere"
         create_served_topic(self.bootstrap, topic)
         for make in MAKES:

@@ -38,7 +38,10 @@ def sent(time, partition, offset):
 
 
 def valid_history():
-    """Returns a valid history with a producer and two members. A reads both partitions, B joins and takes one, A dies, and B gets both."""
+    """Returns a valid history with a producer and two members.
+
+    A reads both partitions, B joins and takes one, A dies, and B gets both.
+    """
     producer = Run("P", [line(1, "startup_complete"), *[sent(2, 0, n) for n in range(6)], *[sent(3, 1, n) for n in range(4)],
                          line(4, "shutdown_complete"), line(4, "tool_data", sent=10, acked=10, target_throughput=-1, avg_throughput=1.0)])
     a = Run("A", [line(5, "startup_complete"), assigned(6, 0, 1), *consumed(7, 0, 0, 1), committed(8, 0, 2), *consumed(9, 1, 0, 1),

@@ -1,6 +1,8 @@
-"""Records how console tools behave with closed or full streams, signals and a lost broker: the exit code, and the number of
-records stored or committed. interop.tools_under_stress compares Klamm's tools with kafka_tools.json. This program writes
-that file by running Apache Kafka's tools against Apache Kafka:
+"""Records how console tools behave with closed or full streams, signals and a lost broker: the exit code, and the
+number of records stored or committed.
+
+interop.tools_under_stress compares Klamm's tools with kafka_tools.json. This program writes that file by running Apache
+Kafka's tools against Apache Kafka:
 
     PYTHONPATH=tests/support/python python3 tests/interop/tool_situations.py
 """
@@ -103,7 +105,10 @@ class Situations:
         return self.outcome(tool, process.returncode, topic, group)
 
     def start(self, name):
-        """Starts a long-running tool and waits until it is ready. Returns the process and the names of its topic and group."""
+        """Starts a long-running tool and waits until it is ready.
+
+        Returns the process and the names of its topic and group.
+        """
         tool = ENDLESS[name]
         command, topic, group = self.prepare(tool)
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
@@ -124,7 +129,10 @@ class Situations:
         return process, topic, group
 
     def wait(self, process):
-        """Returns the exit code, or "none" if the process keeps running. Keeps stdin open, because EOF would also stop it."""
+        """Returns the exit code, or "none" if the process keeps running.
+
+        Keeps stdin open, because EOF would also stop it.
+        """
         output = threading.Thread(target=process.stdout.read)
         output.start()
         try:

@@ -1,4 +1,6 @@
-"""Shared by the transaction tests: clusters at a given transaction.version, the peers of tests/peers/transactions, and their checks."""
+"""Shared by the transaction tests: clusters at a given transaction.version, the peers of tests/peers/transactions, and
+their checks.
+"""
 import select
 import subprocess
 import tempfile
@@ -106,7 +108,10 @@ class TransactionTest(InteropTest):
                             state=lambda: wire.committed(group, topic))
 
     def check_transactions(self, name, writer, reader):
-        """Commits, aborts and fences transactions that span two topics and a group. `name` is the id, the group and the first topic."""
+        """Commits, aborts and fences transactions that span two topics and a group.
+
+        `name` is the id, the group and the first topic.
+        """
         other = f"{name}-other"
         self.create_topics(name, other)
         writer.run(f"init {name}", "begin", f"send {name} a b", f"send {other} x", f"offset {name} {name} 1", "commit",

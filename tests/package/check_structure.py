@@ -109,7 +109,7 @@ def check_seams(path, text):
                 yield f"{path}:{number}: bypasses a seam (time, randomness, sockets, process): {code.strip()}"
 
 
-FUNCTION = re.compile(r"^(\s*)(?!namespace\b)(?!(?:class|struct)\b)(?!.*\b(?:if|for|while|switch|namespace|class|struct|enum|catch|do|else)\b\s*[({:])(\S.*\)[^;{}=]*)\{$")
+FUNCTION = re.compile(r"^(\s*)(?!namespace\b)(?!(?:class|struct)\b)(?!.*\b(?:if|for|while|switch|namespace|class|struct|enum|catch|do|" r"else)\b\s*[({:])(\S.*\)[^;{}=]*)\{$")
 
 
 def opening(lines, number):
@@ -142,13 +142,13 @@ def check_lengths(path, text, allowed):
 
 
 def check_unit_tests(layers):
-    """A test file is SOURCE_test.cc or SOURCE_ASPECT_test.cc, where SOURCE is a file or subfolder of the tested layer."""
+    """A test file is SOURCE_test.cc or SOURCE_ASPECT_test.cc, where SOURCE is a file or subfolder of its layer."""
     for tests in sorted((ROOT / "tests" / "unit").iterdir()):
         folders = [layers[tests.name][0]] if tests.name in layers else TESTED_FOLDERS.get(tests.name, [])
         prefixes = tuple(re.sub(r"^\d+_", "", path.stem) + "_" for folder in folders for path in (ROOT / folder).rglob("*"))
         for test in sorted(tests.rglob("*_test.cc")):
             if not test.name.startswith(prefixes):
-                yield f"{test.relative_to(ROOT)}: matches no source in {folders}; name it SOURCE_test.cc or SOURCE_ASPECT_test.cc"
+                yield (f"{test.relative_to(ROOT)}: matches no source in {folders}; " "name it SOURCE_test.cc or SOURCE_ASPECT_test.cc")
             if (lines := len(test.read_text().splitlines())) > MAX_FILE:
                 yield f"{test.relative_to(ROOT)}: {lines} lines; a file has at most {MAX_FILE}"
 

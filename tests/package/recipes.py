@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Checks that packaging/ matches the build: the version, the options, every library dependency, and a locked-down sandbox."""
+"""Checks that packaging/ matches the build: the version, the options, every library dependency, and a locked-down
+sandbox.
+"""
 import json
 import pathlib
 import re

@@ -6,10 +6,12 @@ implementation.
 import functools
 import re
 
-# Header -> the uses that need it. klamm_precompiled_headers() in libclient/cmake/klamm_layer.cmake pulls in all of these.
+# Header -> the uses that need it. klamm_precompiled_headers() in libclient/cmake/klamm_layer.cmake pulls in all of
+# these.
 USES = {
-    "algorithm": r"std::(sort|stable_sort|find|find_if|any_of|all_of|none_of|min|max|clamp|copy|copy_n|fill|fill_n|lower_bound|upper_bound|equal_range|"
-                 r"count_if|transform|reverse|remove_if|rotate|(min|max|minmax)_element|unique|binary_search|mismatch|search|partition)\(",
+    "algorithm": r"std::(sort|stable_sort|find|find_if|any_of|all_of|none_of|min|max|clamp|copy|copy_n|fill|"
+                 r"fill_n|lower_bound|upper_bound|equal_range|count_if|transform|reverse|remove_if|rotate|"
+                 r"(min|max|minmax)_element|unique|binary_search|mismatch|search|partition)\(",
     "array": r"std::array\b",
     "atomic": r"std::atomic\b",
     "bit": r"std::(countl_zero|countr_zero|popcount|bit_width|bit_ceil|bit_cast|endian)\b",

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
-"""Installs the Debian packages on a bare Debian in a chroot, uses them as a new user would, and checks that removing them leaves nothing.
+"""Installs the Debian packages on a bare Debian in a chroot, uses them as a new user would, and checks that removing
+them leaves nothing.
 
-usage: test_debs.py FOLDER_OF_DEBS [--suite bookworm]      needs root, debootstrap, mounts and Debian's mirror; otherwise exits with 77
+usage: test_debs.py FOLDER_OF_DEBS [--suite bookworm]
+
+It needs root, debootstrap, mounts and Debian's mirror; otherwise it exits with 77.
 """
 import argparse
 import contextlib
@@ -28,8 +31,10 @@ for i in $(seq 100); do [ -s /tmp/ready ] && break; sleep 0.1; done
 address=$(cut -d' ' -f2 /tmp/ready)
 klamm topics --bootstrap-server "$address" --create --topic orders
 echo hello | klamm-console-producer --bootstrap-server "$address" --topic orders
-PATH=/usr/libexec/klamm/kafka:$PATH kafka-console-consumer.sh --bootstrap-server "$address" --topic orders --from-beginning --max-messages 1 | grep -x hello
-klamm-broker /etc/klamm/server.properties --override listeners=PLAINTEXT://localhost:0 > /tmp/service 2> /tmp/service.log & service=$!
+PATH=/usr/libexec/klamm/kafka:$PATH kafka-console-consumer.sh --bootstrap-server "$address" --topic orders \
+  --from-beginning --max-messages 1 | grep -x hello
+klamm-broker /etc/klamm/server.properties --override listeners=PLAINTEXT://localhost:0 \
+  > /tmp/service 2> /tmp/service.log & service=$!
 for i in $(seq 100); do [ -s /tmp/service ] && break; sleep 0.1; done
 klamm topics --bootstrap-server "$(cut -d' ' -f2 /tmp/service)" --create --topic kept
 kill $broker $service; wait $service; wait $broker || true; ls /var/lib/klamm-broker/kept-0 >/dev/null
@@ -42,13 +47,15 @@ trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 apt-get install -y -qq --no-install-recommends g++ cmake ninja-build pkg-config libgtest-dev >/dev/null
 cp -r /debs/stranger /tmp/stranger
 test -z "$(pkg-config --cflags klamm klamm_broker klamm-c | sed 's/-pthread//; s/ //g')"  # re2 adds -pthread
-test -e /usr/share/doc/libklamm-dev/guide/producer.md; test -e /usr/share/doc/libklamm-dev/examples/simple-producer/main.cc
+test -e /usr/share/doc/libklamm-dev/guide/producer.md
+test -e /usr/share/doc/libklamm-dev/examples/simple-producer/main.cc
 klamm-broker --port 0 > /tmp/ready 2>/dev/null & broker=$!
 g++ -std=c++20 /tmp/stranger/client.cc $(pkg-config --cflags --libs klamm) -o /tmp/client
 /tmp/client "$(cut -d' ' -f2 /tmp/ready)"
 kill $broker; wait $broker
 for static in OFF ON; do
-  cmake -G Ninja -S /tmp/stranger -B /tmp/stranger/$static -DCMAKE_CXX_STANDARD=20 -Dklamm_USE_STATIC_LIBS=$static >/dev/null
+  cmake -G Ninja -S /tmp/stranger -B /tmp/stranger/$static -DCMAKE_CXX_STANDARD=20 \
+    -Dklamm_USE_STATIC_LIBS=$static >/dev/null
   cmake --build /tmp/stranger/$static >/dev/null
   ctest --test-dir /tmp/stranger/$static --output-on-failure --no-tests=error | grep 'tests passed'
 done

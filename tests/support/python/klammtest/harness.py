@@ -37,7 +37,10 @@ def main():
 
 
 def java_tools(commands):
-    """Runs Kafka tools in one JVM and returns (exit code, stdout, stderr) for each. A command starts with a script name."""
+    """Runs Kafka tools in one JVM and returns (exit code, stdout, stderr) for each.
+
+    A command starts with a script name.
+    """
     lines = "".join("\t".join([kafka.TOOLS[name], *map(str, args)]) + "\n" for name, *args in commands)
     fields = run(*kafka.java(MANY_TOOLS), data=lines.encode(), timeout=300).stdout.decode().split("\0")
     return [(int(fields[n]), fields[n + 1], fields[n + 2]) for n in range(0, len(fields) - 1, 3)]

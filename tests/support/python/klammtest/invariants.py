@@ -1,13 +1,13 @@
 """Invariants for the histories of verifiable clients. They apply to any client and broker implementation.
 
-Pure functions turn histories into violation messages. A history is a Run: the JSON lines of one process and how it ended.
-The invariants follow Kafka's own system tests:
+Pure functions turn histories into violation messages. A history is a Run: the JSON lines of one process and how it
+ended. The invariants follow Kafka's own system tests:
 
 one client   lines are in time order; startup_complete first, shutdown_complete once after a clean end and never
              after a crash
 producer     reports each value once, as acknowledged or failed; the counts in tool_data match
-consumer     reads and commits only partitions it owns; offsets have no gaps within an assignment; the records printed by
-             --verbose match the summary; never commits unread records; with eager assignors everything is
+consumer     reads and commits only partitions it owns; offsets have no gaps within an assignment; the records printed
+             by --verbose match the summary; never commits unread records; with eager assignors everything is
              revoked before anything is assigned
 group        a partition has one owner at any time; a new owner starts at the group's committed offset
 topic        every acknowledged record was read, unchanged; nothing was read that was not sent; no offset was skipped;
@@ -21,10 +21,12 @@ Partition = collections.namedtuple("Partition", "topic partition")
 
 @dataclasses.dataclass
 class Run:
-    """One process. `end` is "stopped" (by itself or a handled signal), "killed" or "running". Times are in milliseconds.
+    """One process.
 
-    A frozen or replaced member may still believe that it owns partitions that have moved. Its ownership therefore ends when
-    it is frozen, or when its replacement gets an assignment. Its commits must fail from then on.
+    `end` is "stopped" (by itself or a handled signal), "killed" or "running". Times are in milliseconds.
+
+    A frozen or replaced member may still believe that it owns partitions that have moved. Its ownership therefore ends
+    when it is frozen, or when its replacement gets an assignment. Its commits must fail from then on.
     """
     name: str
     events: list

@@ -23,7 +23,8 @@ def now_ms():
 class VerifiableClient:
     """A verifiable producer or consumer. Its events are added to its Run as they arrive.
 
-    Threading: the owner's thread, except for `run.events`, `counts`, `reached` and `held`, which the reader thread writes.
+    Threading: the owner's thread, except for `run.events`, `counts`, `reached` and `held`, which the reader thread
+    writes.
     """
 
     def __init__(self, make, role, name, bootstrap, topic, *args, limited=False):
