@@ -13,7 +13,7 @@ import sys
 FORMS = {
     "error.h": lambda row: f"  {row[1]} = {row[0]},  ///< {row[2]}: {row[5]}",
     "exceptions.h": lambda row: None if row[3] == "KafkaException" else f"/// {row[2]}: {row[5]}\nusing {row[3]} = CodedException<ErrorCode::{row[1]}, {row[4]}>;",
-    "config_keys.h": lambda row: f"/// {row[2]}: {row[8]}\ninline constexpr ConfigKey<{row[4]}> {row[1]}{{\"{row[2]}\"}};",
+    "config_keys.h": lambda row: (f"/// {row[2]}: {row[8]}\n" f'inline constexpr ConfigKey<{row[4]}> {row[1]}{{"{row[2]}"}};'),
 }
 FIRST_ONLY = {"exceptions.h", "config_keys.h"}  # a _AGAIN row declares nothing there
 
