@@ -8,7 +8,8 @@ execute_process(COMMAND ${python} ${pages}/extract.py --list OUTPUT_VARIABLE lis
 string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
-set(options_c klamm-c example_programs)
+set(options_broker NEEDS openssl)
+set(options_c klamm-c)
 set(options_examples example_programs NEEDS sqlite)
 set(options_transactions exactly-once)
 

@@ -27,7 +27,7 @@ set(previous_cluster "")
 foreach(nodes 1 3)
   string(REPLACE kafka1 kafka kind kafka${nodes})
   set(home ${CMAKE_BINARY_DIR}/peers/${kind})
-  set(script ${python} ${PROJECT_SOURCE_DIR}/tests/peers/kafka.py)
+  set(script ${python} -m klammtest.kafka)
   klamm_test(peers.${kind}.up TIER full NEEDS kafka PROVIDES ${kind} TIMEOUT 300 COMMAND ${script} up ${nodes} --home ${home}
              PROPERTIES RESOURCE_LOCK kafka ${previous_cluster})
   klamm_test(peers.${kind}.down TIER full COMMAND ${script} down --home ${home} PROPERTIES FIXTURES_CLEANUP ${kind} RESOURCE_LOCK kafka)
