@@ -20,11 +20,11 @@ import time
 from klammtest import kafka, stress
 from klammtest.broker import KlammCluster
 from klammtest.kafka import KafkaCluster
-from klammtest.run import wait_until
+from klammtest.run import sandbox, wait_until
 from klammtest.wire import ProtocolError
 
 from load import Load
-from machines import Machines, sandbox
+from machines import Machines
 
 # The timeouts are short so that some faults end before they expire, and others after.
 SETTINGS = """min.insync.replicas=2
