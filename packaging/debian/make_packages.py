@@ -102,6 +102,12 @@ def tidy(stage):
             path.chmod(0o755 if executable else 0o644)
 
 
+def write_checksums(stage, control):
+    sums = [f"{run('md5sum', path).split()[0]}  {path.relative_to(stage)}\n" for path in sorted(stage.rglob("*"))
+            if path.is_file() and not path.is_symlink() and control not in path.parents and "etc" not in path.relative_to(stage).parts[:1]]
+    (control / "md5sums").write_text("".join(sums))
+
+
 def make(name, build, output, work):
     stage = work / name
     stage.mkdir()
@@ -126,9 +132,7 @@ def make(name, build, output, work):
     lines = {"Package": name, "Source": "klamm", "Version": VERSION, "Architecture": run("dpkg", "--print-architecture").strip(),
              "Maintainer": MAINTAINER, "Installed-Size": str(size), "Priority": "optional", **fields, "Description": description}
     (control / "control").write_text("".join(f"{key}: {value}\n" for key, value in lines.items()))
-    sums = [f"{run('md5sum', path).split()[0]}  {path.relative_to(stage)}\n" for path in sorted(stage.rglob("*"))
-            if path.is_file() and not path.is_symlink() and control not in path.parents and "etc" not in path.relative_to(stage).parts[:1]]
-    (control / "md5sums").write_text("".join(sums))
+    write_checksums(stage, control)
     for path in control.iterdir():
         path.chmod(0o755 if path.name in ("postinst", "prerm", "postrm") else 0o644)
     target = output / f"{name}_{VERSION}_{lines['Architecture']}.deb"

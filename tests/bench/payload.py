@@ -7,7 +7,7 @@ import json
 import math
 import random
 
-WORDS = ("timeout connection refused retry accepted user session order payment cart inventory shipped queue worker cache " "miss hit index rebuilt replica lag leader elected snapshot written disk full warning request served " "upstream closed token expired renewed partition assigned revoked commit offset reset schema upgraded metric flushed trace sampled").split()
+WORDS = ("timeout connection refused retry accepted user session order payment cart inventory shipped queue worker cache " "miss hit index rebuilt replica lag leader elected snapshot written disk full warning request served " "upstream closed token expired renewed partition assigned revoked commit offset reset schema " "upgraded metric flushed trace sampled").split()
 LEVELS = ["DEBUG", "INFO", "INFO", "INFO", "INFO", "WARN", "ERROR"]
 SERVICES = ["checkout", "billing", "search", "catalog", "gateway", "auth", "mailer"]
 

@@ -244,14 +244,17 @@ class KafkaToolsTest(InteropTest):
                 *(rf"Leader: {node}\s+Replicas: {node}\s+Isr: {node}" for node in quorum.nodes)]
             self.check(expected)
             quorum.stop()
-            logs = [quorum.data(node) / "__cluster_metadata-0" / f"{0:020}.log" for node in quorum.nodes]
-            self.check({("kafka-dump-log", "--cluster-metadata-decoder", "--files", ",".join(map(str, logs))): [
-                            r"LeaderChange: .*" + rf'"leaderId":{leader}',
-                            "FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", '"TOPIC_RECORD".*"name":"seen"'],
-                        ("kafka-dump-log", "--cluster-metadata-decoder", "--files", quorum.snapshots(1)[-1]): [
-                            "SnapshotHeader", "REGISTER_CONTROLLER_RECORD", '"CONFIG_RECORD".*1234567', "SnapshotFooter"],
-                        ("kafka-metadata-shell", "--snapshot", quorum.snapshots(1)[-1], "tree", "/image"): [
-                            "seen", "PartitionRegistration", *(rf"BrokerRegistration\(id={node}," for node in quorum.nodes)]})
+            self.check_files(quorum, leader)
+
+    def check_files(self, quorum, leader):
+        logs = [quorum.data(node) / "__cluster_metadata-0" / f"{0:020}.log" for node in quorum.nodes]
+        self.check({("kafka-dump-log", "--cluster-metadata-decoder", "--files", ",".join(map(str, logs))): [
+                        r"LeaderChange: .*" + rf'"leaderId":{leader}',
+                        "FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", '"TOPIC_RECORD".*"name":"seen"'],
+                    ("kafka-dump-log", "--cluster-metadata-decoder", "--files", quorum.snapshots(1)[-1]): [
+                        "SnapshotHeader", "REGISTER_CONTROLLER_RECORD", '"CONFIG_RECORD".*1234567', "SnapshotFooter"],
+                    ("kafka-metadata-shell", "--snapshot", quorum.snapshots(1)[-1], "tree", "/image"): [
+                        "seen", "PartitionRegistration", *(rf"BrokerRegistration\(id={node}," for node in quorum.nodes)]})
 
     def check(self, expected):
         """Runs the tools in one shared JVM, except those that would terminate it."""
