@@ -26,7 +26,7 @@ class Batches(golden.KafkaAgrees):
             self.assertRegex(printed, r"^\d+ batches read by Kafka, 0 differences\n$")
             print(printed.strip())
 
-    def test_the_checker_detects_planted_errors(self):
+    def test_the_checker_detects_injected_errors(self):
         lines = self.pipe(self.java("write-batches", 1, 1)).splitlines()
         number = next(i for i, line in enumerate(lines) if "none-CREATE_TIME-plain" in line)
         columns = lines[number].split("\t")

@@ -32,7 +32,7 @@ class Messages(golden.KafkaAgrees):
         self.assertRegex(printed, r"^\d+ pairs read by Kafka, 0 differences\n$")
         print(printed.strip())
 
-    def test_the_checker_detects_planted_errors(self):
+    def test_the_checker_detects_injected_errors(self):
         lines = self.pipe(self.java("write-messages", self.libs, 2, 1, "HeartbeatRequestData")).splitlines()
         pairs = [number for number, line in enumerate(lines) if line.startswith("pair\t")]
         self.assertEqual(len(pairs), len([line for line in lines if "HeartbeatRequestData" in line]))

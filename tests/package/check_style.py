@@ -24,6 +24,13 @@ def files(*patterns):
     return [path for path in listed if (ROOT / path).exists()]
 
 
+def scripts(suffix, interpreter):
+    """Lists the files with this suffix, and those without a suffix whose first line names the interpreter."""
+    first_line = re.compile(rb"#!.*%b\n" % interpreter.encode())
+    bare = [path for path in files() if not pathlib.Path(path).suffix]
+    return files(f"*{suffix}") + [path for path in bare if first_line.match((ROOT / path).read_bytes())]
+
+
 def complaints(*command):
     done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     return (done.stdout.strip().splitlines() or [f"{command[0]} failed"]) if done.returncode else []
@@ -51,15 +58,20 @@ def unbuilt(paths, tree):
 def main():
     if len(sys.argv) != 2 or sys.argv[1] == "--help":
         sys.exit(__doc__)
-    cpp = files("*.h", "*.cc")
+    cpp, python, shell = files("*.h", "*.cc"), scripts(".py", "python3"), scripts(".sh", "sh")
     if sys.argv[1] == "--fix":
-        sys.exit(subprocess.call([peers.clang_format(), "-i", *cpp], cwd=ROOT))
+        output_of(peers.clang_format(), "-i", *cpp)
+        output_of(peers.black(), "--quiet", *python)
+        return
     problems = [
         *unformatted(cpp),
         *long_lines(cpp),
         *unbuilt(files("*.cc"), pathlib.Path(sys.argv[1]).resolve()),
+        *complaints(peers.black(), "--check", *python),
+        *complaints("flake8", *python),
+        *complaints("shellcheck", "--format=gcc", *shell),
     ]
-    print(*problems, f"style: {len(cpp)} files, {len(problems)} problems", sep="\n")
+    print(*problems, f"style: {len(cpp)} C++, {len(python)} Python and {len(shell)} shell files, {len(problems)} problems", sep="\n")
     sys.exit(1 if problems else 0)
 
 

@@ -16,7 +16,9 @@ SOURCES = ROOT / "tests" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKAJS = "kafkajs@2.2.4"
-CLANG_FORMAT = "clang-format==23.1.5"  # versions format differently
+# Versions of the formatters differ in their output, so Debian's would not do on both releases.
+CLANG_FORMAT = "clang-format==23.1.5"
+BLACK = "black==23.1.0"
 # Go's official toolchain module, used if the installed Go is too old for franz-go.
 GO_TOOLCHAIN = "golang.org/toolchain@v0.0.1-go1.26.0.linux-amd64"
 
@@ -123,6 +125,14 @@ def clang_format():
     return install("format", CLANG_FORMAT) / "clang-format"
 
 
+def black():
+    return install("black", BLACK) / "black"
+
+
+def formatters():
+    return clang_format(), black()
+
+
 def go_command():
     """Returns a go command that can compile franz-go, and its environment."""
     environment = {**os.environ, "GOFLAGS": "-mod=mod", "GOTOOLCHAIN": "auto", "CGO_ENABLED": "0"}
@@ -156,7 +166,7 @@ def franz():
     run(go, "build", "-o", program, ".", cwd=SOURCES / "franz", env=environment)
 
 
-FETCHERS = {"kafka": apache_kafka, "confluent": confluent, "aiokafka": aiokafka, "franz": franz, "streams": java_peers, "kafkajs": kafkajs, "clang-format": clang_format}
+FETCHERS = {"kafka": apache_kafka, "confluent": confluent, "aiokafka": aiokafka, "franz": franz, "streams": java_peers, "kafkajs": kafkajs, "linters": formatters}
 
 
 def main():
