@@ -12,8 +12,12 @@ import sys
 # .def file.
 FORMS = {
     "error.h": lambda row: f"  {row[1]} = {row[0]},  ///< {row[2]}: {row[5]}",
-    "exceptions.h": lambda row: None if row[3] == "KafkaException" else f"/// {row[2]}: {row[5]}\nusing {row[3]} = CodedException<ErrorCode::{row[1]}, {row[4]}>;",
-    "config_keys.h": lambda row: (f"/// {row[2]}: {row[8]}\n" f'inline constexpr ConfigKey<{row[4]}> {row[1]}{{"{row[2]}"}};'),
+    "exceptions.h": lambda row: None
+    if row[3] == "KafkaException"
+    else f"/// {row[2]}: {row[5]}\nusing {row[3]} = CodedException<ErrorCode::{row[1]}, {row[4]}>;",
+    "config_keys.h": lambda row: (
+        f"/// {row[2]}: {row[8]}\n" f'inline constexpr ConfigKey<{row[4]}> {row[1]}{{"{row[2]}"}};'
+    ),
 }
 FIRST_ONLY = {"exceptions.h", "config_keys.h"}  # a _AGAIN row declares nothing there
 
@@ -39,11 +43,15 @@ def main():
     path = pathlib.Path(sys.argv[1])
     text = path.read_text().replace('[[gnu::visibility("default")]] ', "")
     if path.name in FORMS:
+
         def expanded(match):
             table = (path.parent / match.group(1)).read_text()
             lines = [FORMS[path.name](row) for row in rows(table, path.name not in FIRST_ONLY)]
             return "\n".join(line for line in lines if line) + "\n"
-        text = re.sub(r"#define KLAMM_(?:ERROR|CONFIG)\(.*?#include <klamm/(\w+\.def)>\n", expanded, text, count=1, flags=re.S)
+
+        text = re.sub(
+            r"#define KLAMM_(?:ERROR|CONFIG)\(.*?#include <klamm/(\w+\.def)>\n", expanded, text, count=1, flags=re.S
+        )
     sys.stdout.write(text)
 
 

@@ -24,14 +24,21 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-INCLUDE_FOLDERS = [ROOT / name for name in ("libclient/src", "libclient/include", "broker-ref/src", "broker-ref/include", "tools", "tests")]
+INCLUDE_FOLDERS = [
+    ROOT / name
+    for name in ("libclient/src", "libclient/include", "broker-ref/src", "broker-ref/include", "tools", "tests")
+]
 MAX_LINES = 4000  # bounds the compiler's memory, and the time to rebuild after an edit
 GENERATED_PER_BATCH = 24
-PRECOMPILED_HEADER = re.compile(r" -Winvalid-pch|(?: -Xclang)? -include(?:-pch)?(?: -Xclang)? (?:\"[^\"]*|\S*)cmake_pch\S*")
+PRECOMPILED_HEADER = re.compile(
+    r" -Winvalid-pch|(?: -Xclang)? -include(?:-pch)?(?: -Xclang)? (?:\"[^\"]*|\S*)cmake_pch\S*"
+)
 
 COMMENT_OR_LITERAL = re.compile(r"""//.*|R"(\w*)\((?s:.*?)\)\1"|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\])'""")
 TYPE_OR_MACRO = re.compile(r"^(?:class|struct|enum class|enum|#define) (?:KLAMM_\w+ )?(\w+)(?![\w;:])", re.M)
-FUNCTION_OR_VALUE = re.compile(r"^(?!namespace [\w:]+ \{|template|class|struct|enum)[\w\[:].*?[ *&](\w+)(?:[({\[;]| =)", re.M)
+FUNCTION_OR_VALUE = re.compile(
+    r"^(?!namespace [\w:]+ \{|template|class|struct|enum)[\w\[:].*?[ *&](\w+)(?:[({\[;]| =)", re.M
+)
 
 
 class File:
@@ -39,13 +46,21 @@ class File:
         text = path.read_text()
         code = COMMENT_OR_LITERAL.sub("", text)
         self.lines = text.count("\n")
-        self.includes = [(folder / name).resolve() for name in re.findall(r'^#include ["<](.+\.(?:h|inc))[">]', text, re.M)
-                         for folder in (path.parent, *INCLUDE_FOLDERS) if (folder / name).is_file()]
+        self.includes = [
+            (folder / name).resolve()
+            for name in re.findall(r'^#include ["<](.+\.(?:h|inc))[">]', text, re.M)
+            for folder in (path.parent, *INCLUDE_FOLDERS)
+            if (folder / name).is_file()
+        ]
         self.used = set(re.findall(r"(?<![\w.:>])\w+", code))
         self.qualifiers = set(re.findall(r"(?<![\w:])(\w+)::", code))
-        self.namespaces = set(re.findall(r"^namespace (\w+::\w+::[\w:]+) \{", code, re.M))  # only nested ones hide others
+        self.namespaces = set(
+            re.findall(r"^namespace (\w+::\w+::[\w:]+) \{", code, re.M)
+        )  # only nested ones hide others
         self.imported = set(re.findall(r"^using ([\w:]+);", code, re.M))
-        self.imported |= {f"{meaning}::{name}" for name, meaning in re.findall(r"^using (\w+) =\s+([^;]+);", code, re.M)}
+        self.imported |= {
+            f"{meaning}::{name}" for name, meaning in re.findall(r"^using (\w+) =\s+([^;]+);", code, re.M)
+        }
         self.directives = set(re.findall(r"^using namespace (?!std::|config_ranges)([\w:]+)", code, re.M))
         self.declared = set(TYPE_OR_MACRO.findall(code))
         if path.suffix == ".cc":  # its other functions are declared in headers
@@ -90,7 +105,10 @@ def batch_numbers(sources):
     batches, sizes = [], []
     for source in sources:
         files, lines = with_headers(source, set()), read(source).lines
-        number = next((n for n, batch in enumerate(batches) if sizes[n] + lines <= MAX_LINES and may_follow(batch, files)), len(batches))
+        number = next(
+            (n for n, batch in enumerate(batches) if sizes[n] + lines <= MAX_LINES and may_follow(batch, files)),
+            len(batches),
+        )
         if number == len(batches):
             batches.append(set())
             sizes.append(0)
@@ -121,7 +139,9 @@ class Batches:
         """Returns {file of the batch: the sources that it includes}."""
         files = {self.directory / f"{name}.cc": [source for source in self.sources[name] if source not in self.edited]}
         if self.edits:
-            files[self.directory / f"{name}_edited.cc"] = [source for source in self.sources[name] if source in self.edited]
+            files[self.directory / f"{name}_edited.cc"] = [
+                source for source in self.sources[name] if source in self.edited
+            ]
         return files
 
     def all_files(self):
@@ -134,7 +154,9 @@ class Batches:
         """Writes the files. Their paths are relative, so that ccache hits in another clone."""
         self.edited = sorted(edited_files().intersection(sum(self.sources.values(), []))) if self.edits else []
         for file, sources in self.all_files().items():
-            names = [os.path.relpath(source, self.directory if self.is_generated(source) else ROOT) for source in sources]
+            names = [
+                os.path.relpath(source, self.directory if self.is_generated(source) else ROOT) for source in sources
+            ]
             write_if_changed(file, "".join(f'#include "{name}"\n' for name in names))
         self.state.write_text(json.dumps([self.sources, self.edits, self.edited]))
 
@@ -174,7 +196,9 @@ def update(batches):
     before = set(batches.edited)
     if batches.edits:
         batches.save()
-    if before - set(batches.edited):  # a source that returns to its batch may now clash with it, so let CMake form new ones
+    if before - set(
+        batches.edited
+    ):  # a source that returns to its batch may now clash with it, so let CMake form new ones
         (batches.directory / "sources.txt").touch()
 
 

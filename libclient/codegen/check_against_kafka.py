@@ -17,7 +17,19 @@ from kdef_parser import schema_files
 from model import SchemaError
 
 MESSAGE_FACTS = ("kind", "key", "versions", "flexible", "unstable")
-FIELD_FACTS = ("array", "versions", "nullable", "default", "tag", "tagged", "flexible", "ignorable", "map_key", "zero_copy", "entity")
+FIELD_FACTS = (
+    "array",
+    "versions",
+    "nullable",
+    "default",
+    "tag",
+    "tagged",
+    "flexible",
+    "ignorable",
+    "map_key",
+    "zero_copy",
+    "entity",
+)
 
 
 def wire_type(f):
@@ -82,7 +94,10 @@ def compare(ours, theirs):
         if len(comparison.differences) > before and name in theirs:
             if theirs[name].kind in ("request", "response"):
                 same.discard(theirs[name].key)
-    return f"{len(same)} of {len(alive)} APIs, {records} records, {len(comparison.differences)} differences", comparison.differences
+    return (
+        f"{len(same)} of {len(alive)} APIs, {records} records, {len(comparison.differences)} differences",
+        comparison.differences,
+    )
 
 
 def main(arguments):

@@ -2,12 +2,62 @@
 
 from model import ENDLESS, NONE, ALL, Versions
 
-CPP_TYPES = {"bool": "bool", "int8": "std::int8_t", "int16": "std::int16_t", "uint16": "std::uint16_t", "int32": "std::int32_t",
-             "uint32": "std::uint32_t", "int64": "std::int64_t", "float64": "double", "uuid": "Uuid", "string": "std::string",
-             "bytes": "Buffer", "records": "Parts", "error": "ErrorCode"}
-KEYWORDS = {"default", "operator", "class", "struct", "delete", "new", "namespace", "register", "template", "this", "union", "private",
-            "public", "protected", "switch", "case", "export", "explicit", "friend", "goto", "int", "long", "short", "signed", "unsigned",
-            "static", "typename", "using", "virtual", "void", "volatile", "and", "or", "not", "xor", "concept", "requires", "enum", "auto"}
+CPP_TYPES = {
+    "bool": "bool",
+    "int8": "std::int8_t",
+    "int16": "std::int16_t",
+    "uint16": "std::uint16_t",
+    "int32": "std::int32_t",
+    "uint32": "std::uint32_t",
+    "int64": "std::int64_t",
+    "float64": "double",
+    "uuid": "Uuid",
+    "string": "std::string",
+    "bytes": "Buffer",
+    "records": "Parts",
+    "error": "ErrorCode",
+}
+KEYWORDS = {
+    "default",
+    "operator",
+    "class",
+    "struct",
+    "delete",
+    "new",
+    "namespace",
+    "register",
+    "template",
+    "this",
+    "union",
+    "private",
+    "public",
+    "protected",
+    "switch",
+    "case",
+    "export",
+    "explicit",
+    "friend",
+    "goto",
+    "int",
+    "long",
+    "short",
+    "signed",
+    "unsigned",
+    "static",
+    "typename",
+    "using",
+    "virtual",
+    "void",
+    "volatile",
+    "and",
+    "or",
+    "not",
+    "xor",
+    "concept",
+    "requires",
+    "enum",
+    "auto",
+}
 INCLUDES = """#include <cstdint>
 #include <optional>
 #include <string>
@@ -60,7 +110,7 @@ def initial(f):
 def number_literal(text):
     if text is None:
         return "0"
-    if text == str(-2**63):
+    if text == str(-(2**63)):
         return "INT64_MIN"
     return text
 
@@ -106,7 +156,9 @@ class StructWriter:
         elif m.key is not None:
             lines.append(f"  static constexpr std::int16_t kApiKey = {m.key};")
         lines.append(f"  static constexpr Versions kVersions{cpp_versions(m.versions)};")
-        lines.append(f"  static constexpr Versions kFlexible{'{0, -1}' if m.flexible == NONE else cpp_versions(m.flexible)};")
+        lines.append(
+            f"  static constexpr Versions kFlexible{'{0, -1}' if m.flexible == NONE else cpp_versions(m.flexible)};"
+        )
         lines.append("  static const StructOps kOps;")
         lines.append("  static const MessageInfo kInfo;")
         if self.response:
@@ -131,15 +183,21 @@ class StructWriter:
         m = self.message
         lines = []
         for struct in self.structs:
-            lines += self._definition_of(f"{m.name}::{struct.name}", f"{m.name}_{struct.name}", struct.fields, struct.name in self.direct)
+            lines += self._definition_of(
+                f"{m.name}::{struct.name}", f"{m.name}_{struct.name}", struct.fields, struct.name in self.direct
+            )
         lines += self._definition_of(m.name, m.name, m.fields, False)
         kind = "".join(part.capitalize() for part in m.kind.split("-"))
         lines += [
             f"constexpr MessageInfo {m.name}::kInfo{{",
-            f'    "{m.name}", MessageKind::{kind}, {-1 if m.key is None else m.key}, {m.name}::kVersions, ' f'{m.name}::kFlexible, &{m.name}::kOps,',
-            f"    []() -> void* {{ return new {m.name}(); }}, [](void* message) {{ delete " f"static_cast<{m.name}*>(message); }},",
-            f"    [](const void* a, const void* b) {{ return *static_cast<const {m.name}*>(a) == *static_cast<const " f"{m.name}*>(b); }}}};",
-            ""]
+            f'    "{m.name}", MessageKind::{kind}, {-1 if m.key is None else m.key}, {m.name}::kVersions, '
+            f"{m.name}::kFlexible, &{m.name}::kOps,",
+            f"    []() -> void* {{ return new {m.name}(); }}, [](void* message) {{ delete "
+            f"static_cast<{m.name}*>(message); }},",
+            f"    [](const void* a, const void* b) {{ return *static_cast<const {m.name}*>(a) == *static_cast<const "
+            f"{m.name}*>(b); }}}};",
+            "",
+        ]
         return lines
 
     def _definition_of(self, cpp, plain, fields, direct):
@@ -153,14 +211,22 @@ class StructWriter:
                 lines += [f"  v.visit(k{plain}_{f.name}, m.{cpp_name(f.name)});" for f in members]
                 lines.append("}")
         lines.append("}  // namespace")
-        tags = f"[](void* self) {{ return &static_cast<{cpp}*>(self)->unknownTaggedFields; }}" if self.tags else "nullptr"
-        same = f"[](const void* self) {{ return *static_cast<const {cpp}*>(self) == {cpp}(); }}" if direct else "nullptr"
-        lines += [f"constexpr StructOps {cpp}::kOps{{",
-                  "    " + self._walk(cpp, plain, "fields", "const "),
-                  "    " + (self._walk(cpp, plain, "taggedFields", "const ") if tagged else "nullptr,"),
-                  "    " + self._walk(cpp, plain, "fields", ""),
-                  "    " + (self._walk(cpp, plain, "taggedFields", "") if tagged else "nullptr,"),
-                  f"    {tags},", f"    {same}}};", ""]
+        tags = (
+            f"[](void* self) {{ return &static_cast<{cpp}*>(self)->unknownTaggedFields; }}" if self.tags else "nullptr"
+        )
+        same = (
+            f"[](const void* self) {{ return *static_cast<const {cpp}*>(self) == {cpp}(); }}" if direct else "nullptr"
+        )
+        lines += [
+            f"constexpr StructOps {cpp}::kOps{{",
+            "    " + self._walk(cpp, plain, "fields", "const "),
+            "    " + (self._walk(cpp, plain, "taggedFields", "const ") if tagged else "nullptr,"),
+            "    " + self._walk(cpp, plain, "fields", ""),
+            "    " + (self._walk(cpp, plain, "taggedFields", "") if tagged else "nullptr,"),
+            f"    {tags},",
+            f"    {same}}};",
+            "",
+        ]
         return lines
 
     @staticmethod
@@ -171,8 +237,12 @@ class StructWriter:
     @staticmethod
     def _field(f):
         parts = [f'.name = "{f.name}"']
-        for word, versions, usual in (("versions", f.versions, ALL), ("nullable", f.nullable, NONE), ("tagged", f.tagged, NONE),
-                                      ("flexible", f.flexible or ALL, ALL)):
+        for word, versions, usual in (
+            ("versions", f.versions, ALL),
+            ("nullable", f.nullable, NONE),
+            ("tagged", f.tagged, NONE),
+            ("flexible", f.flexible or ALL, ALL),
+        ):
             if word == "flexible" and f.flexible is not None:
                 versions = f.flexible
             if versions != usual:

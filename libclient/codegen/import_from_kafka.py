@@ -104,15 +104,26 @@ def main():
         message = messages[name]
         if message.kind == "request":
             api, response = name[: -len("Request")], messages[name[: -len("Request")] + "Response"]
-            if (response.versions, response.flexible, response.key) != (message.versions, message.flexible, message.key):
+            if (response.versions, response.flexible, response.key) != (
+                message.versions,
+                message.flexible,
+                message.key,
+            ):
                 sys.exit(f"{name}: versions of request and response differ; the grammar cannot express that")
             if message.versions.empty():
                 retired += head(message, "api", api) + "\n"
                 continue
-            lines = [head(message, "api", api), "", "request"] + body_lines(message) + ["", "response"] + body_lines(response)
+            lines = (
+                [head(message, "api", api), "", "request"]
+                + body_lines(message)
+                + ["", "response"]
+                + body_lines(response)
+            )
             files[f"{message.key:02d}_{snake(api)}.kdef"] = lines
         elif message.kind == "header":
-            files.setdefault("headers.kdef", []).extend([head(message, message.kind, name)] + body_lines(message) + [""])
+            files.setdefault("headers.kdef", []).extend(
+                [head(message, message.kind, name)] + body_lines(message) + [""]
+            )
         elif message.kind != "response":
             lines = files.setdefault(f"records/{stem_of(message)}.kdef", [])
             lines += ([""] if lines else []) + [head(message, message.kind, name)] + body_lines(message)

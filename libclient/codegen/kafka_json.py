@@ -6,14 +6,41 @@ import zipfile
 
 from model import ENTITIES, Field, INTEGERS, Message, NONE, Struct, Versions
 
-LEFT_OUT = ("RemoteLogSegmentMetadataRecord", "RemoteLogSegmentMetadataUpdateRecord",
-            "RemoteLogSegmentMetadataSnapshotRecord", "RemotePartitionDeleteMetadataRecord")
+LEFT_OUT = (
+    "RemoteLogSegmentMetadataRecord",
+    "RemoteLogSegmentMetadataUpdateRecord",
+    "RemoteLogSegmentMetadataSnapshotRecord",
+    "RemotePartitionDeleteMetadataRecord",
+)
 # These messages pass only between Kafka Streams instances. No client or broker reads them.
 JARS_LEFT_OUT = "kafka-streams-"
-FIELD_KEYS = {"name", "type", "versions", "about", "default", "fields", "nullableVersions", "entityType", "ignorable", "mapKey",
-              "tag", "taggedVersions", "zeroCopy", "flexibleVersions"}
-MESSAGE_KEYS = {"type", "name", "apiKey", "validVersions", "flexibleVersions", "fields", "listeners", "commonStructs",
-                "latestVersionUnstable"}
+FIELD_KEYS = {
+    "name",
+    "type",
+    "versions",
+    "about",
+    "default",
+    "fields",
+    "nullableVersions",
+    "entityType",
+    "ignorable",
+    "mapKey",
+    "tag",
+    "taggedVersions",
+    "zeroCopy",
+    "flexibleVersions",
+}
+MESSAGE_KEYS = {
+    "type",
+    "name",
+    "apiKey",
+    "validVersions",
+    "flexibleVersions",
+    "fields",
+    "listeners",
+    "commonStructs",
+    "latestVersionUnstable",
+}
 
 
 def lower_first(name):
@@ -71,14 +98,22 @@ def read_message(raw):
     unknown = set(raw) - MESSAGE_KEYS
     if unknown:
         raise ValueError(f"unknown attributes {sorted(unknown)}")
-    message = Message(kind=raw["type"], name=raw["name"], key=raw.get("apiKey"), versions=Versions.parse(raw["validVersions"]))
+    message = Message(
+        kind=raw["type"], name=raw["name"], key=raw.get("apiKey"), versions=Versions.parse(raw["validVersions"])
+    )
     message.flexible = Versions.parse(raw.get("flexibleVersions", "none"))
     message.listeners = raw.get("listeners", [])
     message.unstable = raw.get("latestVersionUnstable", False)
     message.fields = [read_field(f) for f in raw.get("fields", [])]
     for common in raw.get("commonStructs", []):
-        message.commons.append(Struct(common["name"], 0, Versions.parse(common.get("versions", "0+")),
-                                      [read_field(f) for f in common["fields"]]))
+        message.commons.append(
+            Struct(
+                common["name"],
+                0,
+                Versions.parse(common.get("versions", "0+")),
+                [read_field(f) for f in common["fields"]],
+            )
+        )
     return message
 
 

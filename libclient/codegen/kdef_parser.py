@@ -38,13 +38,15 @@ class Parser:
             indent = len(body) - len(body.lstrip(" "))
             if indent % 2:
                 self.fail(number, "indentation is two spaces per level")
-            self.lines.append(_Line(number, indent // 2, body.split(), " ".join(doc + ([doc_here] if doc_here else []))))
+            self.lines.append(
+                _Line(number, indent // 2, body.split(), " ".join(doc + ([doc_here] if doc_here else [])))
+            )
             doc = []
 
     @staticmethod
     def _split_comment(raw):
         match = re.search(r"(^|\s)#", raw)
-        return (raw, "") if match is None else (raw[:match.start()], raw[match.end():].strip())
+        return (raw, "") if match is None else (raw[: match.start()], raw[match.end() :].strip())
 
     def fail(self, line, message):
         raise SchemaError(self.path, line, message)
@@ -59,7 +61,9 @@ class Parser:
             elif line.words[0] in RECORD_KINDS:
                 self._record(line)
             else:
-                self.fail(line.number, f"unknown kind of message '{line.words[0]}': expected api, " + ", ".join(RECORD_KINDS))
+                self.fail(
+                    line.number, f"unknown kind of message '{line.words[0]}': expected api, " + ", ".join(RECORD_KINDS)
+                )
         return self.file
 
     # Messages ------------------------------------------------------------------------------------------------------
@@ -91,8 +95,15 @@ class Parser:
         self.file.api = name
         self.at += 1
         for kind in ("request", "response"):
-            message = Message(kind=kind, name=name + kind.capitalize(), line=line.number, key=key, versions=base.versions,
-                              flexible=base.flexible, doc=line.doc)
+            message = Message(
+                kind=kind,
+                name=name + kind.capitalize(),
+                line=line.number,
+                key=key,
+                versions=base.versions,
+                flexible=base.flexible,
+                doc=line.doc,
+            )
             if kind == "request":
                 message.listeners, message.unstable = base.listeners, base.unstable
             if not base.versions.empty():
@@ -228,7 +239,10 @@ class Checks:
 
         def define(name, line):
             if name in defined:
-                self.fail(line, f"struct {name} is defined twice (first in line {defined[name]}); use 'struct' for a common one")
+                self.fail(
+                    line,
+                    f"struct {name} is defined twice (first in line {defined[name]}); use 'struct' for a common one",
+                )
             defined[name] = line
 
         def collect(fields):
@@ -339,7 +353,9 @@ def parse_file(path):
 
 def schema_files(directory):
     """Parses the .kdef files under `directory` in a fixed order. Keys and names must be unique."""
-    files = [parse_file(path) for path in sorted(directory.glob("*.kdef")) + sorted((directory / "records").glob("*.kdef"))]
+    files = [
+        parse_file(path) for path in sorted(directory.glob("*.kdef")) + sorted((directory / "records").glob("*.kdef"))
+    ]
     names, keys = {}, {}
     for file in files:
         for message in file.messages:
@@ -348,6 +364,8 @@ def schema_files(directory):
             names[message.name] = file.path
             if message.kind == "request":
                 if message.key in keys:
-                    raise SchemaError(file.path, message.line, f"API key {message.key} is also used in {keys[message.key]}")
+                    raise SchemaError(
+                        file.path, message.line, f"API key {message.key} is also used in {keys[message.key]}"
+                    )
                 keys[message.key] = file.path
     return files

@@ -47,7 +47,9 @@ def outputs(files):
             headers.append(name)
             by_kind.setdefault(writer.message.kind.split("-")[0], []).append((name, writer))
     for kind, found in by_kind.items():
-        texts[f"protocol/records/{kind}_records.cc"] = source_file("records/", [n for n, _ in found], [w for _, w in found])
+        texts[f"protocol/records/{kind}_records.cc"] = source_file(
+            "records/", [n for n, _ in found], [w for _, w in found]
+        )
     texts["protocol/api_table_rows.cc"] = api_table_source(files, headers)
     return texts
 

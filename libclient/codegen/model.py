@@ -4,11 +4,38 @@ from dataclasses import dataclass, field
 from typing import List, Optional
 
 ENDLESS = 32767
-PRIMITIVES = ("bool", "int8", "int16", "uint16", "int32", "uint32", "int64", "float64", "uuid", "string", "bytes", "records", "error")
-INTEGERS = {"int8": (-2**7, 2**7 - 1), "int16": (-2**15, 2**15 - 1), "uint16": (0, 2**16 - 1), "int32": (-2**31, 2**31 - 1),
-            "uint32": (0, 2**32 - 1), "int64": (-2**63, 2**63 - 1), "error": (-2**15, 2**15 - 1)}
+PRIMITIVES = (
+    "bool",
+    "int8",
+    "int16",
+    "uint16",
+    "int32",
+    "uint32",
+    "int64",
+    "float64",
+    "uuid",
+    "string",
+    "bytes",
+    "records",
+    "error",
+)
+INTEGERS = {
+    "int8": (-(2**7), 2**7 - 1),
+    "int16": (-(2**15), 2**15 - 1),
+    "uint16": (0, 2**16 - 1),
+    "int32": (-(2**31), 2**31 - 1),
+    "uint32": (0, 2**32 - 1),
+    "int64": (-(2**63), 2**63 - 1),
+    "error": (-(2**15), 2**15 - 1),
+}
 # The word in a schema line -> Kafka's entityType.
-ENTITIES = {"topic": "topicName", "group": "groupId", "broker": "brokerId", "producer": "producerId", "transaction": "transactionalId"}
+ENTITIES = {
+    "topic": "topicName",
+    "group": "groupId",
+    "broker": "brokerId",
+    "producer": "producerId",
+    "transaction": "transactionalId",
+}
 
 
 class SchemaError(Exception):
@@ -21,6 +48,7 @@ class SchemaError(Exception):
 @dataclass(frozen=True)
 class Versions:
     """`3`, `0-2`, `3+` or `none` (first > last)."""
+
     first: int
     last: int
 
@@ -60,20 +88,20 @@ ALL = Versions(0, ENDLESS)
 
 @dataclass
 class Field:
-    name: str                       # lower camel case
-    type: str                       # a primitive or the name of a struct
+    name: str  # lower camel case
+    type: str  # a primitive or the name of a struct
     line: int = 0
     array: bool = False
     versions: Versions = ALL
     nullable: Versions = NONE
-    default: Optional[str] = None   # "null", "true", a number or a string; None means the zero value
+    default: Optional[str] = None  # "null", "true", a number or a string; None means the zero value
     tag: Optional[int] = None
     tagged: Versions = NONE
     flexible: Optional[Versions] = None
     ignorable: bool = False
     map_key: bool = False
     zero_copy: bool = False
-    entity: Optional[str] = None    # a key of ENTITIES
+    entity: Optional[str] = None  # a key of ENTITIES
     doc: str = ""
     fields: Optional[List["Field"]] = None  # members of the struct that this field defines
 
@@ -91,8 +119,8 @@ class Struct:
 
 @dataclass
 class Message:
-    kind: str                       # request response header data metadata coordinator-key coordinator-value
-    name: str                       # Kafka's name, e.g. ProduceRequest, OffsetCommitKey
+    kind: str  # request response header data metadata coordinator-key coordinator-value
+    name: str  # Kafka's name, e.g. ProduceRequest, OffsetCommitKey
     line: int = 0
     key: Optional[int] = None
     versions: Versions = ALL
@@ -136,7 +164,7 @@ class Message:
 class SchemaFile:
     path: str
     stem: str
-    api: Optional[str] = None       # the name of the API, when the file holds one
+    api: Optional[str] = None  # the name of the API, when the file holds one
     messages: List[Message] = field(default_factory=list)
 
 

@@ -28,7 +28,9 @@ def parse_fields(*lines):
 
 class ParserReads(unittest.TestCase):
     def test_every_word_of_a_field(self):
-        f, = parse_fields("names [string]?2+ 1+ tag 3 4+ topic key ignorable zerocopy flexible 4 = null   # What for.")
+        (f,) = parse_fields(
+            "names [string]?2+ 1+ tag 3 4+ topic key ignorable zerocopy flexible 4 = null   # What for."
+        )
         self.assertEqual((f.name, f.type, f.array), ("names", "string", True))
         self.assertEqual((str(f.versions), str(f.nullable), f.tag, str(f.tagged)), ("1+", "2+", 3, "4+"))
         self.assertEqual((f.entity, f.map_key, f.ignorable, f.zero_copy), ("topic", True, True, True))
@@ -40,14 +42,21 @@ class ParserReads(unittest.TestCase):
         self.assertEqual((str(g.versions), g.nullable.empty(), g.tag, g.default), ("0+", True, None, None))
 
     def test_nesting_and_common_structs(self):
-        file = parse(API.format("  struct Shared\n    x int32\n  list [Entry]\n    inner Shared\n    y int64\n  last bool"))
+        file = parse(
+            API.format("  struct Shared\n    x int32\n  list [Entry]\n    inner Shared\n    y int64\n  last bool")
+        )
         request = file.messages[0]
         self.assertEqual([f.name for f in request.fields], ["list", "last"])
         self.assertEqual([s.name for s in request.structs()], ["Shared", "Entry"])
 
     def test_message_line_and_record_kinds(self):
-        file = parse("metadata 3 PartitionRecord versions 0-2 flexible 0+\n  a int32\n\ndata Plain versions 1 flexible none\n" "  b int8\n")
-        self.assertEqual([(m.kind, m.key, str(m.versions)) for m in file.messages], [("metadata", 3, "0-2"), ("data", None, "1")])
+        file = parse(
+            "metadata 3 PartitionRecord versions 0-2 flexible 0+\n  a int32\n\ndata Plain versions 1 flexible none\n"
+            "  b int8\n"
+        )
+        self.assertEqual(
+            [(m.kind, m.key, str(m.versions)) for m in file.messages], [("metadata", 3, "0-2"), ("data", None, "1")]
+        )
         api = parse(API.format("").replace("4+", "4+ listeners broker controller unstable")).messages[0]
         self.assertEqual((api.listeners, api.unstable), (["broker", "controller"], True))
 
@@ -68,13 +77,26 @@ class ParserRefuses(unittest.TestCase):
 
     def test_faults_of_a_field(self):
         for text, words in (
-                ("Name int32", "not a field name"), ("name", "has no type"), ("name int33", "unknown type 'int33'"),
-                ("name Missing", "unknown type 'Missing'"), ("name [int32", "is no type"), ("name int32 3-1", "before the first"),
-                ("name int32? 0+", "cannot be nullable"), ("name int32 surprise", "unknown word 'surprise'"),
-                ("name int8 = 128", "does not fit"), ("name int32 = x", "no number"), ("name bool = yes", "no bool"),
-                ("name string = null", "not nullable"), ("name string = text", "only null"), ("name int32 =", "expected a value"),
-                ("name int32 tag", "expected a number"), ("name int32 3+ tag 0", "not flexible"),
-                ("name int32 4+ tag 0 3+", "does not exist"), ("name [bool]", "arrays of bool"), ("name int32 flexible", "flexible: expected")):
+            ("Name int32", "not a field name"),
+            ("name", "has no type"),
+            ("name int33", "unknown type 'int33'"),
+            ("name Missing", "unknown type 'Missing'"),
+            ("name [int32", "is no type"),
+            ("name int32 3-1", "before the first"),
+            ("name int32? 0+", "cannot be nullable"),
+            ("name int32 surprise", "unknown word 'surprise'"),
+            ("name int8 = 128", "does not fit"),
+            ("name int32 = x", "no number"),
+            ("name bool = yes", "no bool"),
+            ("name string = null", "not nullable"),
+            ("name string = text", "only null"),
+            ("name int32 =", "expected a value"),
+            ("name int32 tag", "expected a number"),
+            ("name int32 3+ tag 0", "not flexible"),
+            ("name int32 4+ tag 0 3+", "does not exist"),
+            ("name [bool]", "arrays of bool"),
+            ("name int32 flexible", "flexible: expected"),
+        ):
             with self.subTest(text):
                 self.field(text, words)
 
@@ -114,7 +136,9 @@ class GeneratorWrites(unittest.TestCase):
         self.texts = klamm_codegen.outputs(schema_files(SCHEMA))
 
     def test_one_header_and_one_source_per_api(self):
-        headers = [name for name in self.texts if name.startswith("protocol/") and name[9].isdigit() and name.endswith(".h")]
+        headers = [
+            name for name in self.texts if name.startswith("protocol/") and name[9].isdigit() and name.endswith(".h")
+        ]
         self.assertEqual(len(headers), 91)
         for name in headers:
             self.assertIn(name.replace(".h", ".cc"), self.texts)
@@ -129,14 +153,17 @@ class GeneratorWrites(unittest.TestCase):
     def test_version_constants_named_by_path(self):
         file = parse(API.format("  always int32\n  topicData [T]?2+ 1+\n    name string 0-2\n    index int32 1+"))
         header = klamm_codegen.outputs([file])["protocol/field_versions.h"]
-        self.assertIn("""namespace heartbeat_request {
+        self.assertIn(
+            """namespace heartbeat_request {
 inline constexpr Versions kTopicData{1, 4};
 inline constexpr Versions kTopicDataNullable{2, 4};
 }
 namespace heartbeat_request::topic_data {
 inline constexpr Versions kName{1, 2};
 }
-""", header)
+""",
+            header,
+        )
 
     def test_the_same_code_whatever_the_comments_say(self):
         plain, commented = parse(API.format("  a int32")), parse("# An API.\n" + API.format("  a int32  # A field."))
@@ -185,17 +212,36 @@ class CheckFinds(unittest.TestCase):
         self.assertTrue(summary.startswith("90 of 91 APIs"))
 
     def test_a_change_of_any_fact(self):
-        values = {"array": True, "versions": Versions(7, 9), "nullable": Versions(7, 9), "default": "1234", "tag": 99, "tagged": Versions(7, 9),
-                  "flexible": Versions(7, 9), "ignorable": True, "map_key": True, "zero_copy": True, "entity": "topic", "type": "bool",
-                  "name": "other"}
+        values = {
+            "array": True,
+            "versions": Versions(7, 9),
+            "nullable": Versions(7, 9),
+            "default": "1234",
+            "tag": 99,
+            "tagged": Versions(7, 9),
+            "flexible": Versions(7, 9),
+            "ignorable": True,
+            "map_key": True,
+            "zero_copy": True,
+            "entity": "topic",
+            "type": "bool",
+            "name": "other",
+        }
         self.assertLessEqual(set(check_against_kafka.FIELD_FACTS), set(values))
         for fact, value in values.items():
             with self.subTest(fact):
                 changed = copy.deepcopy(self.ours)
                 setattr(changed["HeartbeatRequest"].fields[1], fact, value)
                 self.assertTrue(check_against_kafka.compare(changed, self.theirs)[1])
-        values = {"kind": "data", "key": 1, "versions": Versions(7, 9), "flexible": Versions(7, 9), "unstable": True, "listeners": ["controller"],
-                  "commons": self.ours["AddPartitionsToTxnRequest"].commons}
+        values = {
+            "kind": "data",
+            "key": 1,
+            "versions": Versions(7, 9),
+            "flexible": Versions(7, 9),
+            "unstable": True,
+            "listeners": ["controller"],
+            "commons": self.ours["AddPartitionsToTxnRequest"].commons,
+        }
         for fact, value in values.items():
             with self.subTest(fact):
                 changed = copy.deepcopy(self.ours)
@@ -205,8 +251,10 @@ class CheckFinds(unittest.TestCase):
     def test_a_change_deep_inside_and_in_a_common_struct(self):
         changed = copy.deepcopy(self.ours)
         changed["ProduceRequest"].fields[3].fields[2].fields[0].ignorable = True
-        self.assertRegex(check_against_kafka.compare(changed, self.theirs)[1][0],
-                         r"^ProduceRequest\.topicData\.partitionData\.index: ignorable: schema True, Kafka False$")
+        self.assertRegex(
+            check_against_kafka.compare(changed, self.theirs)[1][0],
+            r"^ProduceRequest\.topicData\.partitionData\.index: ignorable: schema True, Kafka False$",
+        )
         changed = copy.deepcopy(self.ours)
         changed["AddPartitionsToTxnRequest"].commons[0].fields[0].default = "null"
         self.assertTrue(check_against_kafka.compare(changed, self.theirs)[1])
@@ -227,8 +275,12 @@ class ImporterReads(unittest.TestCase):
             for message in file.messages:
                 if message.kind != "data":
                     continue
-                text = "\n".join([import_from_kafka.head(message, "data", message.name)] + import_from_kafka.body_lines(message))
-                self.assertEqual(check_against_kafka.compare({message.name: parse(text).messages[0]}, {message.name: message})[1], [])
+                text = "\n".join(
+                    [import_from_kafka.head(message, "data", message.name)] + import_from_kafka.body_lines(message)
+                )
+                self.assertEqual(
+                    check_against_kafka.compare({message.name: parse(text).messages[0]}, {message.name: message})[1], []
+                )
 
     def test_existing_fields_keep_their_meanings(self):
         message = parse(API.format("  a int32\n  b [S]\n    a int8")).messages[0]
@@ -236,8 +288,10 @@ class ImporterReads(unittest.TestCase):
         self.assertEqual(import_from_kafka.body_lines(message), ["  a int32   # Bytes.", "  b [S]", "    a int8"])
 
     def test_file_names(self):
-        self.assertEqual([snake(n) for n in ("OffsetCommitKey", "InitProducerId", "NoOpRecord")],
-                         ["offset_commit_key", "init_producer_id", "no_op_record"])
+        self.assertEqual(
+            [snake(n) for n in ("OffsetCommitKey", "InitProducerId", "NoOpRecord")],
+            ["offset_commit_key", "init_producer_id", "no_op_record"],
+        )
 
 
 if __name__ == "__main__":

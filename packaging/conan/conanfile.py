@@ -19,7 +19,12 @@ class KlammConan(ConanFile):
     topics = ("kafka", "client", "broker", "messaging")
     package_type = "library"
     settings = "os", "arch", "compiler", "build_type"
-    options = {"shared": [True, False], "fPIC": [True, False], "with_broker": [True, False], "with_tools": [True, False]}
+    options = {
+        "shared": [True, False],
+        "fPIC": [True, False],
+        "with_broker": [True, False],
+        "with_tools": [True, False],
+    }
     default_options = {"shared": False, "fPIC": True, "with_broker": True, "with_tools": False}
 
     def export_sources(self):
@@ -27,7 +32,13 @@ class KlammConan(ConanFile):
         copy(self, "CMakeLists.txt", root, self.export_sources_folder)
         copy(self, "LICENSE", root, self.export_sources_folder)
         for folder in ("libclient", "broker-ref", "tools", "packaging"):
-            copy(self, "*", os.path.join(root, folder), os.path.join(self.export_sources_folder, folder), excludes=["*.pyc"])
+            copy(
+                self,
+                "*",
+                os.path.join(root, folder),
+                os.path.join(self.export_sources_folder, folder),
+                excludes=["*.pyc"],
+            )
 
     def configure(self):
         if self.options.shared:
@@ -37,7 +48,16 @@ class KlammConan(ConanFile):
         cmake_layout(self)
 
     def requirements(self):
-        for reference in ("fmt/10.2.1", "libdeflate/1.19", "lz4/1.9.4", "openssl/[>=3.0 <4]", "re2/20230301", "snappy/1.1.10", "zlib/[>=1.2.11 <2]", "zstd/1.5.5"):
+        for reference in (
+            "fmt/10.2.1",
+            "libdeflate/1.19",
+            "lz4/1.9.4",
+            "openssl/[>=3.0 <4]",
+            "re2/20230301",
+            "snappy/1.1.10",
+            "zlib/[>=1.2.11 <2]",
+            "zstd/1.5.5",
+        ):
             self.requires(reference)
         for reference in ("asio/1.28.1", "tl-expected/1.1.0"):  # not exposed by our headers
             self.requires(reference, visible=False)
@@ -54,9 +74,16 @@ class KlammConan(ConanFile):
 
     def generate(self):
         toolchain = CMakeToolchain(self)
-        toolchain.cache_variables.update({
-            "KLAMM_LIBRARIES": "shared" if self.options.shared else "static", "KLAMM_BUILD_BROKER": bool(self.options.with_broker),
-            "KLAMM_BUILD_TOOLS": bool(self.options.with_tools), "KLAMM_BUILD_TESTS": False, "KLAMM_BUILD_EXAMPLES": False, "KLAMM_BUILD_BINDINGS": False})
+        toolchain.cache_variables.update(
+            {
+                "KLAMM_LIBRARIES": "shared" if self.options.shared else "static",
+                "KLAMM_BUILD_BROKER": bool(self.options.with_broker),
+                "KLAMM_BUILD_TOOLS": bool(self.options.with_tools),
+                "KLAMM_BUILD_TESTS": False,
+                "KLAMM_BUILD_EXAMPLES": False,
+                "KLAMM_BUILD_BINDINGS": False,
+            }
+        )
         toolchain.generate()
         CMakeDeps(self).generate()
         PkgConfigDeps(self).generate()
@@ -79,7 +106,16 @@ class KlammConan(ConanFile):
         client.set_property("pkg_config_name", "klamm")
         client.libs = ["klamm"]
         client.system_libs = ["m", "pthread"]
-        needed = ["fmt::fmt", "libdeflate::libdeflate", "lz4::lz4", "openssl::ssl", "re2::re2", "snappy::snappy", "zlib::zlib", "zstd::zstd"]
+        needed = [
+            "fmt::fmt",
+            "libdeflate::libdeflate",
+            "lz4::lz4",
+            "openssl::ssl",
+            "re2::re2",
+            "snappy::snappy",
+            "zlib::zlib",
+            "zstd::zstd",
+        ]
         inside = ["asio::asio", "tl-expected::tl-expected"]
         if self.options.with_broker or self.options.with_tools:
             inside += ["cli11::cli11", "nlohmann_json::nlohmann_json"]

@@ -21,29 +21,42 @@ MAINTAINER = re.search(r"^ -- (.*)  ", CHANGELOG, re.M).group(1)
 # libklamm-dev depends on the libraries that klamm.pc and the static libraries require.
 PACKAGES = {
     "libklamm1": {
-        "Section": "libs", "Multi-Arch": "same",
+        "Section": "libs",
+        "Multi-Arch": "same",
         "Description": "native C++20 client for Apache Kafka\n"
-                       " Producer, consumer and admin client with the names and the semantics of Kafka's\n"
-                       " Java clients, written in C++ throughout, and a Kafka-compatible broker that\n"
-                       " runs inside a process, for tests.\n .\n This package contains the shared libraries."},
+        " Producer, consumer and admin client with the names and the semantics of Kafka's\n"
+        " Java clients, written in C++ throughout, and a Kafka-compatible broker that\n"
+        " runs inside a process, for tests.\n .\n This package contains the shared libraries.",
+    },
     "libklamm-dev": {
-        "Section": "libdevel", "Multi-Arch": "same", "Recommends": "pkgconf | pkg-config",
-        "Depends": (f"libklamm1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, liblz4-dev, libsnappy-dev, " "libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev"),
+        "Section": "libdevel",
+        "Multi-Arch": "same",
+        "Recommends": "pkgconf | pkg-config",
+        "Depends": (
+            f"libklamm1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, liblz4-dev, libsnappy-dev, "
+            "libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev"
+        ),
         "Description": "native C++20 client for Apache Kafka - development files\n"
-                       " Headers, static libraries, and what CMake's find_package(klamm) and pkg-config\n"
-                       " need to build programs with Klamm."},
+        " Headers, static libraries, and what CMake's find_package(klamm) and pkg-config\n"
+        " need to build programs with Klamm.",
+    },
     "klamm-tools": {
-        "Section": "net", "Suggests": "klamm-broker",
+        "Section": "net",
+        "Suggests": "klamm-broker",
         "Description": "Apache Kafka's console tools as a native program\n"
-                       " Topics, console producer and consumer, consumer groups, performance tests, with\n"
-                       " the options, the output and the exit codes of Kafka's own tools. Kafka's names\n"
-                       " (kafka-topics.sh and so on) are links in /usr/libexec/klamm/kafka."},
+        " Topics, console producer and consumer, consumer groups, performance tests, with\n"
+        " the options, the output and the exit codes of Kafka's own tools. Kafka's names\n"
+        " (kafka-topics.sh and so on) are links in /usr/libexec/klamm/kafka.",
+    },
     "klamm-broker": {
-        "Section": "net", "Suggests": "klamm-tools", "Depends": "init-system-helpers (>= 1.54)",
+        "Section": "net",
+        "Suggests": "klamm-tools",
+        "Depends": "init-system-helpers (>= 1.54)",
         "Description": "compact Kafka-compatible broker\n"
-                       " One process that speaks Apache Kafka's protocol and keeps Kafka's files, ready\n"
-                       " within milliseconds. As a service it listens on localhost:9092 and may do\n"
-                       " nothing but write to its own folder."},
+        " One process that speaks Apache Kafka's protocol and keeps Kafka's files, ready\n"
+        " within milliseconds. As a service it listens on localhost:9092 and may do\n"
+        " nothing but write to its own folder.",
+    },
 }
 
 
@@ -53,7 +66,11 @@ def run(*words, **more):
 
 def depends_of(stage, work):
     """Returns the versioned packages that the binaries in `stage` link against."""
-    binaries = [path for path in stage.rglob("*") if path.is_file() and not path.is_symlink() and path.open("rb").read(4) == b"\x7fELF"]
+    binaries = [
+        path
+        for path in stage.rglob("*")
+        if path.is_file() and not path.is_symlink() and path.open("rb").read(4) == b"\x7fELF"
+    ]
     if not binaries:
         return ""
     (work / "debian").mkdir(exist_ok=True)
@@ -84,7 +101,10 @@ def add_development_files(stage, folder):
 
 
 def add_service(stage, control, folder):
-    for source, target in ((HERE / "klamm-broker.service", "usr/lib/systemd/system"), (HERE / "server.properties", "etc/klamm")):
+    for source, target in (
+        (HERE / "klamm-broker.service", "usr/lib/systemd/system"),
+        (HERE / "server.properties", "etc/klamm"),
+    ):
         (stage / target).mkdir(parents=True)
         shutil.copy(source, stage / target / source.name)
     shutil.copy(ROOT / "docs" / "config" / "broker.md", folder)
@@ -98,20 +118,41 @@ def tidy(stage):
     """Sets the permissions that Debian requires, regardless of the umask."""
     for path in stage.rglob("*"):
         if not path.is_symlink():
-            executable = path.is_dir() or path.stat().st_mode & 0o100 and not path.name.endswith((".so", ".a")) and ".so." not in path.name
+            executable = (
+                path.is_dir()
+                or path.stat().st_mode & 0o100
+                and not path.name.endswith((".so", ".a"))
+                and ".so." not in path.name
+            )
             path.chmod(0o755 if executable else 0o644)
 
 
 def write_checksums(stage, control):
-    sums = [f"{run('md5sum', path).split()[0]}  {path.relative_to(stage)}\n" for path in sorted(stage.rglob("*"))
-            if path.is_file() and not path.is_symlink() and control not in path.parents and "etc" not in path.relative_to(stage).parts[:1]]
+    sums = [
+        f"{run('md5sum', path).split()[0]}  {path.relative_to(stage)}\n"
+        for path in sorted(stage.rglob("*"))
+        if path.is_file()
+        and not path.is_symlink()
+        and control not in path.parents
+        and "etc" not in path.relative_to(stage).parts[:1]
+    ]
     (control / "md5sums").write_text("".join(sums))
 
 
 def make(name, build, output, work):
     stage = work / name
     stage.mkdir()
-    run("cmake", "--install", build, "--prefix", "/usr", "--component", name, "--strip", env={**os.environ, "DESTDIR": str(stage)})
+    run(
+        "cmake",
+        "--install",
+        build,
+        "--prefix",
+        "/usr",
+        "--component",
+        name,
+        "--strip",
+        env={**os.environ, "DESTDIR": str(stage)},
+    )
     fields = dict(PACKAGES[name])
     folder = document(stage, name)
     if name == "libklamm-dev":
@@ -124,13 +165,27 @@ def make(name, build, output, work):
         add_service(stage, control, folder)
     if name == "libklamm1":
         (control / "triggers").write_text("activate-noawait ldconfig\n")
-        (control / "shlibs").write_text("".join(f"{library} 1 libklamm1 (>= {VERSION.split('-')[0]})\n" for library in ("libklamm", "libklamm_broker", "libklamm-c")))
+        (control / "shlibs").write_text(
+            "".join(
+                f"{library} 1 libklamm1 (>= {VERSION.split('-')[0]})\n"
+                for library in ("libklamm", "libklamm_broker", "libklamm-c")
+            )
+        )
     size = sum(path.lstat().st_size for path in stage.rglob("*") if not path.is_dir()) // 1024
     if depends:
         fields["Depends"] = ", ".join(depends)
     description = fields.pop("Description")
-    lines = {"Package": name, "Source": "klamm", "Version": VERSION, "Architecture": run("dpkg", "--print-architecture").strip(),
-             "Maintainer": MAINTAINER, "Installed-Size": str(size), "Priority": "optional", **fields, "Description": description}
+    lines = {
+        "Package": name,
+        "Source": "klamm",
+        "Version": VERSION,
+        "Architecture": run("dpkg", "--print-architecture").strip(),
+        "Maintainer": MAINTAINER,
+        "Installed-Size": str(size),
+        "Priority": "optional",
+        **fields,
+        "Description": description,
+    }
     (control / "control").write_text("".join(f"{key}: {value}\n" for key, value in lines.items()))
     write_checksums(stage, control)
     for path in control.iterdir():

@@ -40,24 +40,47 @@ def positive(kind):
         if not number > 0:
             raise ValueError
         return number
+
     parse.__name__ = f"positive {kind.__name__}"  # argparse says "invalid positive int value"
     return parse
 
 
 def arguments():
-    parser = argparse.ArgumentParser(prog="./dev bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        prog="./dev bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
     parser.add_argument("--list", action="store_true", help="print the names of the cases that would run")
-    parser.add_argument("--rounds", type=positive(int), default=report.ROUNDS, help="rounds of each case (default %(default)s)")
-    parser.add_argument("--seconds", type=positive(float), default=report.SECONDS, help="approximate duration of one client's round (default %(default)s)")
+    parser.add_argument(
+        "--rounds", type=positive(int), default=report.ROUNDS, help="rounds of each case (default %(default)s)"
+    )
+    parser.add_argument(
+        "--seconds",
+        type=positive(float),
+        default=report.SECONDS,
+        help="approximate duration of one client's round (default %(default)s)",
+    )
     parser.add_argument("--client", action="append", choices=cases.CLIENTS, help="this client only; may be repeated")
-    parser.add_argument("--broker", action="append", choices=[*cases.BROKERS, goals.ON_DISK], help="this broker only, even for cases that normally skip it; may be repeated")
-    parser.add_argument("--append", action="store_true", help="add rounds to those in the results instead of replacing them")
-    parser.add_argument("--quick", action="store_true", help="run a few short cases to check the harness; the figures are meaningless")
+    parser.add_argument(
+        "--broker",
+        action="append",
+        choices=[*cases.BROKERS, goals.ON_DISK],
+        help="this broker only, even for cases that normally skip it; may be repeated",
+    )
+    parser.add_argument(
+        "--append", action="store_true", help="add rounds to those in the results instead of replacing them"
+    )
+    parser.add_argument(
+        "--quick", action="store_true", help="run a few short cases to check the harness; the figures are meaningless"
+    )
     parser.add_argument("--busy-ok", action="store_true", help="measure even if the machine is busy")
-    parser.add_argument("--report", action="store_true", help="measure nothing: write tables and plots from the results")
+    parser.add_argument(
+        "--report", action="store_true", help="measure nothing: write tables and plots from the results"
+    )
     parser.add_argument("--out", default=DOCS, type=pathlib.Path, help="folder of the results (default docs/bench)")
-    parser.add_argument("--bin", default=ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs")
+    parser.add_argument(
+        "--bin", default=ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs"
+    )
     options = parser.parse_args()
     if options.quick:
         options.rounds, options.seconds, options.busy_ok, options.cases = 1, 0.3, True, options.cases or cases.QUICK
@@ -68,7 +91,10 @@ def arguments():
 def commit():
     def git(*words):
         return subprocess.run(["git", "-C", ROOT, *words], capture_output=True, text=True, check=False).stdout.strip()
-    return (git("rev-parse", "--short=10", "HEAD") or "unknown") + (" with changes" if git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs/bench") else "")
+
+    return (git("rev-parse", "--short=10", "HEAD") or "unknown") + (
+        " with changes" if git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs/bench") else ""
+    )
 
 
 def require_idle(busy_ok):
@@ -82,7 +108,10 @@ def require_idle(busy_ok):
         if idle >= machine.IDLE_WANTED or busy_ok:
             return round(idle, 1)
         if time.monotonic() > deadline:
-            raise SystemExit(f"bench: this machine is busy ({idle:.0f} % idle, {machine.IDLE_WANTED:.0f} % required): " "stop other programs, or pass --busy-ok")
+            raise SystemExit(
+                f"bench: this machine is busy ({idle:.0f} % idle, {machine.IDLE_WANTED:.0f} % required): "
+                "stop other programs, or pass --busy-ok"
+            )
 
 
 class Progress:
@@ -99,13 +128,20 @@ class Progress:
 
 def show(case, client, broker, sample):
     if "rate" in sample:
-        return (f"{case} {client} on {broker}: {sample['rate'] / 1e6:.2f} M/s, " f"client {sample['client_cpu_ns'] or math.nan:.0f} ns, "
-                f"broker {sample['broker_cpu_ns']:.0f} ns, {sample['client_memory_mb']:.0f} MB")
-    return f"{case} {client} on {broker}: " + ", ".join(f"{name} {figure:,.1f}" for name, figure in sample.items() if isinstance(figure, float))
+        return (
+            f"{case} {client} on {broker}: {sample['rate'] / 1e6:.2f} M/s, "
+            f"client {sample['client_cpu_ns'] or math.nan:.0f} ns, "
+            f"broker {sample['broker_cpu_ns']:.0f} ns, {sample['client_memory_mb']:.0f} MB"
+        )
+    return f"{case} {client} on {broker}: " + ", ".join(
+        f"{name} {figure:,.1f}" for name, figure in sample.items() if isinstance(figure, float)
+    )
 
 
 def runner_of(context, case):
-    return {"produce": Throughput, "consume": Throughput, "latency": Latency, "startup": Startup, "micro": micro.Micro}[case.kind](context, case)
+    return {"produce": Throughput, "consume": Throughput, "latency": Latency, "startup": Startup, "micro": micro.Micro}[
+        case.kind
+    ](context, case)
 
 
 def rounds_of(case, options):
@@ -137,9 +173,14 @@ def in_short_form(client, broker):
 def cells_of(case, options, present):
     requested = options.broker or (case.brokers if options.quick else case.usual)
     brokers = [broker for broker in case.brokers if broker in requested]
-    return [(client, broker) for broker in brokers for client in present
-            if client.name in case.clients and not needs(case, client.name, broker) & set(options.absent)
-            and (not options.quick or in_short_form(client.name, broker))]
+    return [
+        (client, broker)
+        for broker in brokers
+        for client in present
+        if client.name in case.clients
+        and not needs(case, client.name, broker) & set(options.absent)
+        and (not options.quick or in_short_form(client.name, broker))
+    ]
 
 
 def report_error(error, text):
@@ -173,10 +214,12 @@ def run_case(context, case, options, present, progress):
     if not cells:
         return []
     for number in range(rounds_of(case, options)):
-        for client, broker in cells[number % len(cells):] + cells[:number % len(cells)]:
+        for client, broker in cells[number % len(cells) :] + cells[: number % len(cells)]:
             if (client, broker) in failed:
                 continue
-            idle = 0.0 if options.quick else require_idle(options.busy_ok)  # measuring it takes longer than a quick round
+            idle = (
+                0.0 if options.quick else require_idle(options.busy_ok)
+            )  # measuring it takes longer than a quick round
             if number == 0 and not options.append:
                 context.results.forget(case.name, client.name, broker)
             try:
@@ -192,16 +235,29 @@ def run_case(context, case, options, present, progress):
 
 
 def measure(options, selected, results):
-    found = [client for client in clients.all_clients(options.bin) if not options.client or client.name in options.client]
+    found = [
+        client for client in clients.all_clients(options.bin) if not options.client or client.name in options.client
+    ]
     by_name = {client.name: client for client in found}
     options.absent = absences(found, options.bin)
     for name, why in options.absent.items():
         print(f"bench: {name}: absent ({why})", file=sys.stderr)
-    variants = [clients.Variant(by_name[base], name, idempotent=idempotent) for name, (base, idempotent) in cases.VARIANTS.items() if base in by_name]
+    variants = [
+        clients.Variant(by_name[base], name, idempotent=idempotent)
+        for name, (base, idempotent) in cases.VARIANTS.items()
+        if base in by_name
+    ]
     present = [client for client in [*found, *variants, clients.NoClient()] if not client.absent]
-    results.begin({**machine.description(), "commit": commit(), "date": time.strftime("%Y-%m-%d"),
-                   "versions": {client.name: client.version() for client in found if not client.absent},
-                   "absent": options.absent, "librdkafka_tuned": True})
+    results.begin(
+        {
+            **machine.description(),
+            "commit": commit(),
+            "date": time.strftime("%Y-%m-%d"),
+            "versions": {client.name: client.version() for client in found if not client.absent},
+            "absent": options.absent,
+            "librdkafka_tuned": True,
+        }
+    )
     brokers, wrong = Brokers(options.bin / "klamm-broker"), []
     context = Context(brokers, results, clients.Klamm(options.bin), options.seconds, options.quick)
     progress = Progress(sum(rounds_of(case, options) * len(cells_of(case, options, present)) for case in selected))
@@ -225,7 +281,9 @@ def what_is_missing(results, selected, out):
     for case in selected:
         for broker in case.brokers:
             for client in (client for client in case.clients if in_short_form(client, broker)):
-                if not needs(case, client, broker) & excused and not any(one["verified"] for one in results.of(case.name, client, broker)):
+                if not needs(case, client, broker) & excused and not any(
+                    one["verified"] for one in results.of(case.name, client, broker)
+                ):
                     yield f"{case.name}: nothing from {client} on {broker}"
     page = (out / "README.md").read_text()
     for case in selected:
@@ -233,7 +291,11 @@ def what_is_missing(results, selected, out):
         if wanted not in page and not (case.kind == "micro" and micro.PROGRAM in excused):
             yield f"{wanted} is not in {out}/README.md"
     pictures = list(out.glob("*.png"))
-    if "matplotlib" not in excused and not pictures or not all(picture.read_bytes().startswith(b"\x89PNG") for picture in pictures):
+    if (
+        "matplotlib" not in excused
+        and not pictures
+        or not all(picture.read_bytes().startswith(b"\x89PNG") for picture in pictures)
+    ):
         yield f"no pictures in {out}"
 
 

@@ -9,9 +9,18 @@ BROKERS = ["klamm-broker", "Apache Kafka"]
 SIZES, CODECS = [10, 100, 1000], ["none", "lz4", "zstd", "gzip"]
 
 
-QUICK = ["produce/100B/lz4/acks1/p1/pinned", "produce/100B/none/p1/defaults", "consume/100B/none/batch/p16/pinned", "consume/100B/none/one/p1/defaults",
-         "idempotence/100B/pinned", "latency/ack/1000/pinned", "latency/end-to-end/1000/pinned", "broker/start/temporary", "broker/1000-idle-connections",
-         "micro/all"]
+QUICK = [
+    "produce/100B/lz4/acks1/p1/pinned",
+    "produce/100B/none/p1/defaults",
+    "consume/100B/none/batch/p16/pinned",
+    "consume/100B/none/one/p1/defaults",
+    "idempotence/100B/pinned",
+    "latency/ack/1000/pinned",
+    "latency/end-to-end/1000/pinned",
+    "broker/start/temporary",
+    "broker/1000-idle-connections",
+    "micro/all",
+]
 
 
 class Case:
@@ -25,7 +34,16 @@ class Case:
         self.name, self.kind, self.clients, self.brokers = name, kind, clients, brokers
         self.usual = brokers if kind not in ("produce", "consume") or name in (goals.PLAIN, goals.READ) else brokers[:1]
         self.rounds = rounds  # minimum number of rounds
-        self.work = {"kind": kind, "codec": "none", "idempotent": False, "one": False, "partitions": 1, "pinned": True, "size": 100, **work}
+        self.work = {
+            "kind": kind,
+            "codec": "none",
+            "idempotent": False,
+            "one": False,
+            "partitions": 1,
+            "pinned": True,
+            "size": 100,
+            **work,
+        }
 
 
 def produce_cases():
@@ -55,8 +73,12 @@ def latency_cases():
         yield Case(f"latency/end-to-end/{rate}/pinned", "latency", mode="end-to-end", rate=rate)
 
 
-VARIANTS = {"klamm acks=1": ("klamm", False), "klamm idempotent": ("klamm", True),
-            "librdkafka acks=1": ("librdkafka", False), "librdkafka idempotent": ("librdkafka", True)}
+VARIANTS = {
+    "klamm acks=1": ("klamm", False),
+    "klamm idempotent": ("klamm", True),
+    "librdkafka acks=1": ("librdkafka", False),
+    "librdkafka idempotent": ("librdkafka", True),
+}
 
 
 def idempotence_cases():
@@ -65,8 +87,12 @@ def idempotence_cases():
 
 
 def broker_cases():
-    for name, brokers, work in (("start/temporary", BROKERS[:1], {"temporary": True}), ("start/durable", BROKERS, {}),
-                                ("start/1000-partitions", BROKERS, {"partitions_there": True}), ("1000-idle-connections", BROKERS, {"connections": True})):
+    for name, brokers, work in (
+        ("start/temporary", BROKERS[:1], {"temporary": True}),
+        ("start/durable", BROKERS, {}),
+        ("start/1000-partitions", BROKERS, {"partitions_there": True}),
+        ("1000-idle-connections", BROKERS, {"connections": True}),
+    ):
         yield Case(f"broker/{name}", "startup", clients=["none"], brokers=brokers, **work)
 
 
@@ -75,7 +101,15 @@ def micro_cases():
 
 
 def all_cases():
-    return [*produce_cases(), *idempotence_cases(), *consume_cases(), *disk_cases(), *latency_cases(), *broker_cases(), *micro_cases()]
+    return [
+        *produce_cases(),
+        *idempotence_cases(),
+        *consume_cases(),
+        *disk_cases(),
+        *latency_cases(),
+        *broker_cases(),
+        *micro_cases(),
+    ]
 
 
 def chosen(cases, patterns):
@@ -92,4 +126,6 @@ def chosen(cases, patterns):
 
 
 def fits(case, pattern):
-    return fnmatch.fnmatch(case.name, pattern) or case.name == pattern or case.name.startswith(pattern.rstrip("/") + "/")
+    return (
+        fnmatch.fnmatch(case.name, pattern) or case.name == pattern or case.name.startswith(pattern.rstrip("/") + "/")
+    )

@@ -19,8 +19,17 @@ def kafka_producer(work):
     """Returns producer settings under Kafka's names, which Java and Klamm share."""
     settings = {"compression.type": work["codec"]}
     if work["pinned"]:
-        settings |= {"batch.size": BATCH, "linger.ms": LINGER_MS, "max.in.flight.requests.per.connection": IN_FLIGHT, "buffer.memory": BUFFER}
-        settings |= {"acks": "all", "enable.idempotence": "true"} if work["idempotent"] else {"acks": "1", "enable.idempotence": "false"}
+        settings |= {
+            "batch.size": BATCH,
+            "linger.ms": LINGER_MS,
+            "max.in.flight.requests.per.connection": IN_FLIGHT,
+            "buffer.memory": BUFFER,
+        }
+        settings |= (
+            {"acks": "all", "enable.idempotence": "true"}
+            if work["idempotent"]
+            else {"acks": "1", "enable.idempotence": "false"}
+        )
     return settings
 
 
@@ -39,13 +48,39 @@ class PerfTools:
 
     def produce(self, work, bootstrap, topic, count):
         settings = [f"{key}={value}" for key, value in {"bootstrap.servers": bootstrap, **kafka_producer(work)}.items()]
-        return self.tool("producer-perf-test", "--topic", topic, "--num-records", count, "--throughput", -1, "--payload-file", work["payload"],
-                         "--bootstrap-server", bootstrap, "--command-property", *settings)
+        return self.tool(
+            "producer-perf-test",
+            "--topic",
+            topic,
+            "--num-records",
+            count,
+            "--throughput",
+            -1,
+            "--payload-file",
+            work["payload"],
+            "--bootstrap-server",
+            bootstrap,
+            "--command-property",
+            *settings,
+        )
 
     def consume(self, work, bootstrap, topic, count):
-        settings = [word for key, value in kafka_consumer(work).items() for word in ("--command-property", f"{key}={value}")]
-        return self.tool("consumer-perf-test", "--bootstrap-server", bootstrap, "--topic", topic, "--num-records", count, "--timeout", 30_000,
-                         "--hide-header", *settings)
+        settings = [
+            word for key, value in kafka_consumer(work).items() for word in ("--command-property", f"{key}={value}")
+        ]
+        return self.tool(
+            "consumer-perf-test",
+            "--bootstrap-server",
+            bootstrap,
+            "--topic",
+            topic,
+            "--num-records",
+            count,
+            "--timeout",
+            30_000,
+            "--hide-header",
+            *settings,
+        )
 
     def outcome(self, work, finished):
         if work["kind"] == "produce":
@@ -64,7 +99,9 @@ class Klamm(PerfTools):
         self.absent = None if (self.bin / "klamm").exists() else "klamm is not built"
 
     def version(self):
-        return subprocess.run([self.bin / "klamm", "--version"], capture_output=True, text=True, check=True).stdout.split()[-1]
+        return subprocess.run(
+            [self.bin / "klamm", "--version"], capture_output=True, text=True, check=True
+        ).stdout.split()[-1]
 
     def tool(self, name, *args):
         return [self.bin / "klamm", name, *map(str, args)]
@@ -74,15 +111,28 @@ class Java(PerfTools):
     name = "Java"
 
     def __init__(self):
-        self.absent = None if shutil.which("java") and (kafka.LIBS / ".complete").exists() else "java or Kafka's jars are absent"
+        self.absent = (
+            None if shutil.which("java") and (kafka.LIBS / ".complete").exists() else "java or Kafka's jars are absent"
+        )
 
     def version(self):
-        return re.search(r"kafka-clients-(.+)\.jar", " ".join(glob.glob(str(kafka.LIBS / "kafka-clients-*.jar")))).group(1)
+        return re.search(
+            r"kafka-clients-(.+)\.jar", " ".join(glob.glob(str(kafka.LIBS / "kafka-clients-*.jar")))
+        ).group(1)
 
     def tool(self, name, *args):
         """Returns the command that kafka-run-class would use, with its default heap size."""
-        return ["java", "-Xmx512m", *kafka.server_options(), "-Djava.awt.headless=true", f"-Dlog4j2.configurationFile={kafka.HOME}/log4j2-tool.properties",
-                "-cp", f"{kafka.LIBS}/*", kafka.TOOLS[f"kafka-{name}"], *map(str, args)]
+        return [
+            "java",
+            "-Xmx512m",
+            *kafka.server_options(),
+            "-Djava.awt.headless=true",
+            f"-Dlog4j2.configurationFile={kafka.HOME}/log4j2-tool.properties",
+            "-cp",
+            f"{kafka.LIBS}/*",
+            kafka.TOOLS[f"kafka-{name}"],
+            *map(str, args),
+        ]
 
 
 class OwnProgram:
@@ -93,8 +143,20 @@ class OwnProgram:
         return Outcome(result["records"], result["seconds"], result["bytes"] if work["kind"] == "consume" else None)
 
     def words(self, work, bootstrap, topic, count, settings):
-        words = ["--bootstrap", bootstrap, "--topic", topic, "--count", count, "--payload", work["payload"], "--partitions", work["partitions"],
-                 "--one", int(work["one"])]
+        words = [
+            "--bootstrap",
+            bootstrap,
+            "--topic",
+            topic,
+            "--count",
+            count,
+            "--payload",
+            work["payload"],
+            "--partitions",
+            work["partitions"],
+            "--one",
+            int(work["one"]),
+        ]
         for key, value in settings.items():
             words += ["--set", f"{key}={value}"]
         return words
@@ -113,7 +175,13 @@ class Librdkafka(OwnProgram):
         self.program = pathlib.Path(bin_folder) / "bench-rdkafka"
         found = glob.glob(str(PEERS / "venv/lib/python3*/site-packages/confluent_kafka.libs/librdkafka-*.so*"))
         self.library = found[0] if found else None
-        self.absent = "the confluent-kafka wheel is absent" if not found else None if self.program.exists() else "bench-rdkafka is not built"
+        self.absent = (
+            "the confluent-kafka wheel is absent"
+            if not found
+            else None
+            if self.program.exists()
+            else "bench-rdkafka is not built"
+        )
 
     def version(self):
         return subprocess.run(self.command("version"), capture_output=True, text=True, check=True).stdout.strip()
@@ -123,20 +191,35 @@ class Librdkafka(OwnProgram):
 
     def produce(self, work, bootstrap, topic, count):
         """In pinned cases the program picks the partition, which is faster than librdkafka's partitioner."""
-        return [*super().produce(work, bootstrap, topic, count), "--records-per-partition", RDKAFKA_BATCH if work["pinned"] else 0]
+        return [
+            *super().produce(work, bootstrap, topic, count),
+            "--records-per-partition",
+            RDKAFKA_BATCH if work["pinned"] else 0,
+        ]
 
     def producer(self, work):
         settings = {"compression.codec": work["codec"]}
         if work["pinned"]:
-            settings |= {"batch.size": BATCH, "batch.num.messages": RDKAFKA_BATCH, "linger.ms": LINGER_MS, "max.in.flight.requests.per.connection": IN_FLIGHT,
-                         "queue.buffering.max.messages": 100_000, "queue.buffering.max.kbytes": BUFFER // 1024}
+            settings |= {
+                "batch.size": BATCH,
+                "batch.num.messages": RDKAFKA_BATCH,
+                "linger.ms": LINGER_MS,
+                "max.in.flight.requests.per.connection": IN_FLIGHT,
+                "queue.buffering.max.messages": 100_000,
+                "queue.buffering.max.kbytes": BUFFER // 1024,
+            }
             settings |= {"acks": -1, "enable.idempotence": "true"} if work["idempotent"] else {"acks": 1}
         return settings
 
     def consumer(self, work):
         settings = {"group.id": "bench", "enable.auto.commit": "false"}
         if work["pinned"]:  # with the default queue, it stalls for a second whenever 100,000 messages are queued
-            settings |= {"fetch.message.max.bytes": FETCH, "fetch.max.bytes": FETCH_ALL, "check.crcs": "true", "queued.min.messages": 1_000_000}
+            settings |= {
+                "fetch.message.max.bytes": FETCH,
+                "fetch.max.bytes": FETCH_ALL,
+                "check.crcs": "true",
+                "queued.min.messages": 1_000_000,
+            }
         return settings
 
 
@@ -156,7 +239,13 @@ class Franz(OwnProgram):
     def producer(self, work):
         settings = {"codec": work["codec"], "idempotent": str(work["idempotent"] or not work["pinned"]).lower()}
         if work["pinned"]:
-            settings |= {"batch": BATCH, "linger-ms": LINGER_MS, "in-flight": IN_FLIGHT, "buffered-bytes": BUFFER, "acks": "all" if work["idempotent"] else "1"}
+            settings |= {
+                "batch": BATCH,
+                "linger-ms": LINGER_MS,
+                "in-flight": IN_FLIGHT,
+                "buffered-bytes": BUFFER,
+                "acks": "all" if work["idempotent"] else "1",
+            }
         return settings
 
     def consumer(self, work):
@@ -181,6 +270,7 @@ class Variant:
 
 class NoClient:
     """A placeholder for cases that measure only a broker."""
+
     name, absent = "none", None
 
 

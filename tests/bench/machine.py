@@ -19,7 +19,7 @@ CONGESTION = "cubic"
 INSIDE = "KLAMM_BENCH_INSIDE"
 IDLE_WANTED = 90.0  # percent idle CPU required before a measurement
 TICKS = os.sysconf("SC_CLK_TCK")
-MEMORY_DISK, ROOM = pathlib.Path("/dev/shm"), 10 * 10 ** 9
+MEMORY_DISK, ROOM = pathlib.Path("/dev/shm"), 10 * 10**9
 REAL_DISK = pathlib.Path(__file__).resolve().parents[2] / "build"  # not the temporary directory, which may be in memory
 # Sets up a private loopback whose routes force cubic on every socket, and a RAM disk with huge pages if the kernel
 # supports them. Nothing outside the namespaces changes.
@@ -56,7 +56,10 @@ def enter():
 def use_huge_pages(wanted):
     """Turns huge pages on or off for enter()'s RAM disk. With them, even the smallest file takes 2 MB."""
     if f"klamm-bench {MEMORY_DISK} " in pathlib.Path("/proc/mounts").read_text():
-        subprocess.run(["mount", "--options-mode", "ignore", "-o", f"remount,huge={'always' if wanted else 'never'}", MEMORY_DISK], check=True)
+        subprocess.run(
+            ["mount", "--options-mode", "ignore", "-o", f"remount,huge={'always' if wanted else 'never'}", MEMORY_DISK],
+            check=True,
+        )
 
 
 @functools.cache
@@ -83,10 +86,11 @@ class WarmMemory:
     A virtual machine may return free pages to its host every two seconds. The first touch of such a page is then
     several times slower than normal use. Threading: one thread.
     """
-    HUGE_PAGES, POPULATE_WRITE = 14, 23  # madvise(2) constants
-    PIECE, AHEAD = 2 ** 24, 2 ** 27
 
-    def __init__(self, held=3 * 10 ** 9):
+    HUGE_PAGES, POPULATE_WRITE = 14, 23  # madvise(2) constants
+    PIECE, AHEAD = 2**24, 2**27
+
+    def __init__(self, held=3 * 10**9):
         self.most, self.pieces, self.given, self.before = held, [], 0, 0
 
     def hold(self):
@@ -129,7 +133,7 @@ def free_in_group():
     with contextlib.suppress(OSError, ValueError, IndexError):
         group = pathlib.Path("/sys/fs/cgroup" + pathlib.Path("/proc/self/cgroup").read_text().split("::")[1].split()[0])
         return int((group / "memory.max").read_text()) - int((group / "memory.current").read_text())
-    return 2 ** 62
+    return 2**62
 
 
 def process_cpu(pid):
@@ -173,14 +177,25 @@ def first_line(path, prefix, otherwise="unknown"):
 
 
 def file_system(folder):
-    return subprocess.run(["df", "--output=fstype", folder], capture_output=True, text=True, check=False).stdout.partition("\n")[2].strip()
+    return (
+        subprocess.run(["df", "--output=fstype", folder], capture_output=True, text=True, check=False)
+        .stdout.partition("\n")[2]
+        .strip()
+    )
 
 
 def description():
     memory_kb = int(first_line("/proc/meminfo", "MemTotal").split()[0])
-    return {"processors": os.cpu_count(), "model": first_line("/proc/cpuinfo", "model name"), "memory_gb": round(memory_kb * 1024 / 1e9, 1),
-            "kernel": platform.release(), "system": first_line("/etc/os-release", "PRETTY_NAME"),
-            "congestion_control": congestion_of_new_connections(), "disk": disk_of_data(), "real_disk": file_system(REAL_DISK)}
+    return {
+        "processors": os.cpu_count(),
+        "model": first_line("/proc/cpuinfo", "model name"),
+        "memory_gb": round(memory_kb * 1024 / 1e9, 1),
+        "kernel": platform.release(),
+        "system": first_line("/etc/os-release", "PRETTY_NAME"),
+        "congestion_control": congestion_of_new_connections(),
+        "disk": disk_of_data(),
+        "real_disk": file_system(REAL_DISK),
+    }
 
 
 class Finished:
@@ -201,8 +216,13 @@ def run_measured(command, folder, seconds=110, environment=None, warm=None):
         warm.begin()
     with open(out_path, "wb") as out, open(errors_path, "wb") as errors:
         begin = time.monotonic()
-        process = subprocess.Popen([str(word) for word in command], stdout=out, stderr=errors, stdin=subprocess.DEVNULL,
-                                   env={**os.environ, **(environment or {})})
+        process = subprocess.Popen(
+            [str(word) for word in command],
+            stdout=out,
+            stderr=errors,
+            stdin=subprocess.DEVNULL,
+            env={**os.environ, **(environment or {})},
+        )
         peak, pid = 0.0, 0
         try:
             while pid == 0:
@@ -210,7 +230,10 @@ def run_measured(command, folder, seconds=110, environment=None, warm=None):
                 if warm:
                     warm.feed(int(peak * 1e6))
                 if time.monotonic() - begin > seconds:
-                    raise TimeoutError(f"{pathlib.Path(str(command[0])).name} still runs after {seconds} s: " f"{errors_path.read_text(errors='replace')[-500:]}")
+                    raise TimeoutError(
+                        f"{pathlib.Path(str(command[0])).name} still runs after {seconds} s: "
+                        f"{errors_path.read_text(errors='replace')[-500:]}"
+                    )
                 time.sleep(0.01 if warm else 0.1)  # sampling every 10 ms would disturb 1% of the latencies
                 pid, status, usage = os.wait4(process.pid, os.WNOHANG)
         finally:
@@ -219,5 +242,11 @@ def run_measured(command, folder, seconds=110, environment=None, warm=None):
                 process.wait()
             else:
                 process.returncode = os.waitstatus_to_exitcode(status)
-    return Finished(process.returncode, out_path.read_text(errors="replace"), errors_path.read_text(errors="replace"),
-                    usage.ru_utime + usage.ru_stime, peak, time.monotonic() - begin)
+    return Finished(
+        process.returncode,
+        out_path.read_text(errors="replace"),
+        errors_path.read_text(errors="replace"),
+        usage.ru_utime + usage.ru_stime,
+        peak,
+        time.monotonic() - begin,
+    )

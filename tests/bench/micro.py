@@ -15,7 +15,10 @@ class Micro:
 
     def round(self, _client, _broker):
         program = self.context.filler.bin / PROGRAM
-        finished = machine.run_measured([program, "--benchmark_format=json", f"--benchmark_min_time={min(0.5, self.context.seconds / 10)}"], self.context.folder)
+        finished = machine.run_measured(
+            [program, "--benchmark_format=json", f"--benchmark_min_time={min(0.5, self.context.seconds / 10)}"],
+            self.context.folder,
+        )
         if finished.code != 0 or "error_occurred" in finished.out:
             raise Wrong(f"{PROGRAM} ended with {finished.code}: {finished.errors[-500:]}{finished.out[-500:]}")
         parts = {}

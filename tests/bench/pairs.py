@@ -25,13 +25,20 @@ def compare(runner, old, new, pairs):
         for client in (old, new) if number % 2 else (new, old):
             samples[client].append(runner.round(client, goals.HERE))
     for title, field, scale in THROUGHPUT[:2]:
-        measured = [(before[field], after[field]) for before, after in zip(samples[old], samples[new]) if before[field] and after[field]]
+        measured = [
+            (before[field], after[field])
+            for before, after in zip(samples[old], samples[new])
+            if before[field] and after[field]
+        ]
         if not measured:
             raise SystemExit("bench: the turns are too short to measure; raise --seconds")
         before, after = (spread(figures, scale) for figures in zip(*measured))
         changes = [100 * (second / first - 1) for first, second in measured]
-        print(f"{runner.case.kind}, {title}: old {before}, new {after}: {statistics.median(changes):+.1f} %, "
-              f"higher in {sum(change > 0 for change in changes)} of {len(changes)} pairs", flush=True)
+        print(
+            f"{runner.case.kind}, {title}: old {before}, new {after}: {statistics.median(changes):+.1f} %, "
+            f"higher in {sum(change > 0 for change in changes)} of {len(changes)} pairs",
+            flush=True,
+        )
 
 
 def main():
@@ -40,7 +47,9 @@ def main():
     parser.add_argument("--pairs", type=bench.positive(int), default=11, help="default: %(default)s")
     parser.add_argument("--seconds", type=bench.positive(float), default=0.7, help="length of a turn (%(default)s)")
     parser.add_argument("--busy-ok", action="store_true", help="measure on a busy machine")
-    parser.add_argument("--bin", default=bench.ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of the new programs")
+    parser.add_argument(
+        "--bin", default=bench.ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of the new programs"
+    )
     options = parser.parse_args()
     old, new = clients.Klamm(options.old), clients.Klamm(options.bin)
     if old.absent:

@@ -7,7 +7,12 @@ import json
 import math
 import random
 
-WORDS = ("timeout connection refused retry accepted user session order payment cart inventory shipped queue worker cache " "miss hit index rebuilt replica lag leader elected snapshot written disk full warning request served " "upstream closed token expired renewed partition assigned revoked commit offset reset schema " "upgraded metric flushed trace sampled").split()
+WORDS = (
+    "timeout connection refused retry accepted user session order payment cart inventory shipped queue worker cache "
+    "miss hit index rebuilt replica lag leader elected snapshot written disk full warning request served "
+    "upstream closed token expired renewed partition assigned revoked commit offset reset schema "
+    "upgraded metric flushed trace sampled"
+).split()
 LEVELS = ["DEBUG", "INFO", "INFO", "INFO", "INFO", "WARN", "ERROR"]
 SERVICES = ["checkout", "billing", "search", "catalog", "gateway", "auth", "mailer"]
 
@@ -18,8 +23,13 @@ def line(rng, moment, size):
         return f'{{"n":{rng.randrange(10 ** (size - 7), 10 ** (size - 6))}}}'
     fields = {"ts": moment, "level": rng.choice(LEVELS), "svc": rng.choice(SERVICES)}
     if size >= 300:
-        fields.update(host=f"node-{rng.randrange(40)}", trace=f"{rng.getrandbits(64):016x}", path=f"/v1/{rng.choice(WORDS)}/{rng.randrange(10 ** 6)}",
-                      status=rng.choice([200, 200, 200, 204, 301, 404, 500]), ms=round(rng.expovariate(0.05), 3))
+        fields.update(
+            host=f"node-{rng.randrange(40)}",
+            trace=f"{rng.getrandbits(64):016x}",
+            path=f"/v1/{rng.choice(WORDS)}/{rng.randrange(10 ** 6)}",
+            status=rng.choice([200, 200, 200, 204, 301, 404, 500]),
+            ms=round(rng.expovariate(0.05), 3),
+        )
     room = size - len(json.dumps({**fields, "msg": ""}, separators=(",", ":")))
     text = ""
     while len(text) < room:

@@ -20,7 +20,9 @@ def bars(axes, results, cases, broker, field, scale):
     handles, labels = axes.get_legend_handles_labels()
     once = dict(zip(labels, handles))
     axes.legend(once.values(), once.keys(), fontsize=8)
-    axes.set_xticks(range(len(cases)), ["/".join(case.split("/")[1:-1]) for case in cases], rotation=20, ha="right", fontsize=8)
+    axes.set_xticks(
+        range(len(cases)), ["/".join(case.split("/")[1:-1]) for case in cases], rotation=20, ha="right", fontsize=8
+    )
     axes.spines[["top", "right"]].set_visible(False)
 
 
@@ -45,13 +47,23 @@ def draw(results, out):
         return []
     matplotlib.use("Agg")
     from matplotlib import pyplot
+
     drawn = []
     for kind in ("produce", "consume"):
         for broker in (goals.HERE, goals.THERE):
-            cases = [case for case in results.cases() if case.startswith(kind + "/") and case.endswith("/p1/pinned") and results.figures(case, "klamm", broker, "rate")]
+            cases = [
+                case
+                for case in results.cases()
+                if case.startswith(kind + "/")
+                and case.endswith("/p1/pinned")
+                and results.figures(case, "klamm", broker, "rate")
+            ]
             if not cases:
                 continue
-            file, title = f"{kind}-{broker.lower().replace(' ', '-')}.png", f"{kind}, one partition, pinned settings, {broker}"
+            file, title = (
+                f"{kind}-{broker.lower().replace(' ', '-')}.png",
+                f"{kind}, one partition, pinned settings, {broker}",
+            )
             picture(pyplot, results, sorted(cases, key=place), broker, out / file, title)
             drawn.append((file, title))
     return drawn

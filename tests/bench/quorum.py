@@ -58,7 +58,11 @@ def main():
     for number in range(rounds):
         for kind, figures in found.items():
             figures.append(measure(kind))
-            print(f"round {number + 1} of {rounds}: {kind.name}: ready {figures[-1][0]:.0f} ms, " f"next controller {figures[-1][1]:.0f} ms, {figures[-1][2]:.1f} MB", file=sys.stderr)
+            print(
+                f"round {number + 1} of {rounds}: {kind.name}: ready {figures[-1][0]:.0f} ms, "
+                f"next controller {figures[-1][1]:.0f} ms, {figures[-1][2]:.1f} MB",
+                file=sys.stderr,
+            )
     print("| three nodes | ready | next controller after kill -9 | memory of a node |\n|---|---|---|---|")
     for kind, figures in found.items():
         ready, failover, memory = (statistics.median(column) for column in zip(*figures))

@@ -30,7 +30,10 @@ from klammtest.wire import Wire
 
 import machine
 
-SETTINGS = ("min.insync.replicas=2\nlog.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100\n" "group.initial.rebalance.delay.ms=0\n")
+SETTINGS = (
+    "min.insync.replicas=2\nlog.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100\n"
+    "group.initial.rebalance.delay.ms=0\n"
+)
 RECORD_SIZES = (100, 1000)
 WARM_UP_SECONDS = 45  # to warm up Java's JIT compiler; klamm-broker gets one round
 PARTITIONS_PER_TOPIC = 1000
@@ -60,18 +63,38 @@ def end_offsets(cluster, topic, partitions):
 
 def create(cluster, topic, partitions):
     topics(cluster, "--create", "--topic", topic, "--partitions", partitions, "--replication-factor", 3)
-    wait_until(lambda: len(end_offsets(cluster, topic, partitions)) == partitions, f"{topic} is served", 120, cluster.log_tails)
+    wait_until(
+        lambda: len(end_offsets(cluster, topic, partitions)) == partitions, f"{topic} is served", 120, cluster.log_tails
+    )
 
 
 def produce(cluster, options, size, warm):
     """Returns records per second of broker CPU time, and records per second of wall time."""
-    topic, count = f"speed-{time.monotonic_ns()}", options.megabytes * 10 ** 6 // size
+    topic, count = f"speed-{time.monotonic_ns()}", options.megabytes * 10**6 // size
     create(cluster, topic, 6)
     machine.use_huge_pages(True)
     before = cpu_seconds(cluster)
-    done = machine.run_measured([BIN / "klamm", "producer-perf-test", "--bootstrap-server", cluster.bootstrap, "--topic", topic,
-                                 "--num-records", count, "--record-size", size, "--throughput", -1,
-                                 "--command-property", "acks=all", *options.producer], cluster.home, warm=warm)
+    done = machine.run_measured(
+        [
+            BIN / "klamm",
+            "producer-perf-test",
+            "--bootstrap-server",
+            cluster.bootstrap,
+            "--topic",
+            topic,
+            "--num-records",
+            count,
+            "--record-size",
+            size,
+            "--throughput",
+            -1,
+            "--command-property",
+            "acks=all",
+            *options.producer,
+        ],
+        cluster.home,
+        warm=warm,
+    )
     used = cpu_seconds(cluster) - before
     machine.use_huge_pages(False)
     if (stored := sum(end_offsets(cluster, topic, 6))) != count:
@@ -82,7 +105,7 @@ def produce(cluster, options, size, warm):
 
 
 def records(cluster, options):
-    warm = machine.WarmMemory(4 * options.megabytes * 10 ** 6)
+    warm = machine.WarmMemory(4 * options.megabytes * 10**6)
     warm_until = time.monotonic() + (options.warm_up if isinstance(cluster, KafkaCluster) else 0)
     produce(cluster, options, RECORD_SIZES[0], warm)
     while time.monotonic() < warm_until:
@@ -96,21 +119,63 @@ def records(cluster, options):
 
 
 def longest_pause(client, since):
-    times = [event["timestamp"] for event in client.run.events if event["name"] in ("producer_send_success", "records_consumed")]
+    times = [
+        event["timestamp"]
+        for event in client.run.events
+        if event["name"] in ("producer_send_success", "records_consumed")
+    ]
     return max(later - earlier for earlier, later in zip(times, times[1:]) if later >= since)
 
 
 def kill_leader(cluster, leader, case):
     topic = f"failover-{time.monotonic_ns()}"
-    topics(cluster, "--create", "--topic", topic, "--replica-assignment", ":".join(str((leader + n - 1) % 3 + 1) for n in range(3)))
+    topics(
+        cluster,
+        "--create",
+        "--topic",
+        topic,
+        "--replica-assignment",
+        ":".join(str((leader + n - 1) % 3 + 1) for n in range(3)),
+    )
     defaults = cluster.home / "producer.properties"
     defaults.write_text("retries=2147483647\nenable.idempotence=true\n")  # the tool turns these defaults off
     with clients() as started:
+
         def await_progress():
             known = max(client.reached.get(0, 0) for client in started) + 100
-            wait_until(lambda: all(client.reached.get(0, 0) > known for client in started), "the clients continue", 60, cluster.log_tails)
-        started.append(VerifiableClient("klamm", "producer", "producer", cluster.bootstrap, topic, "--throughput", 200, "--command-config", defaults))
-        started.append(VerifiableClient("klamm", "consumer", "consumer", cluster.bootstrap, topic, "--group-id", topic, "--verbose", "--enable-autocommit"))
+            wait_until(
+                lambda: all(client.reached.get(0, 0) > known for client in started),
+                "the clients continue",
+                60,
+                cluster.log_tails,
+            )
+
+        started.append(
+            VerifiableClient(
+                "klamm",
+                "producer",
+                "producer",
+                cluster.bootstrap,
+                topic,
+                "--throughput",
+                200,
+                "--command-config",
+                defaults,
+            )
+        )
+        started.append(
+            VerifiableClient(
+                "klamm",
+                "consumer",
+                "consumer",
+                cluster.bootstrap,
+                topic,
+                "--group-id",
+                topic,
+                "--verbose",
+                "--enable-autocommit",
+            )
+        )
         await_progress()
         killed = now_ms()
         cluster.kill(leader)
@@ -138,8 +203,10 @@ def probe(address, stop, longest):
 def probes(cluster):
     """Yields the longest response time of each node. Uses processes so that the GIL does not add delay."""
     stop, longest = multiprocessing.Event(), [multiprocessing.Value("d") for _ in cluster.nodes]
-    processes = [multiprocessing.Process(target=probe, args=(cluster.address(node), stop, value), daemon=True)
-                 for node, value in zip(cluster.nodes, longest)]
+    processes = [
+        multiprocessing.Process(target=probe, args=(cluster.address(node), stop, value), daemon=True)
+        for node, value in zip(cluster.nodes, longest)
+    ]
     for process in processes:
         process.start()
     try:
@@ -212,17 +279,31 @@ def print_table(figures, kinds):
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(prog="./dev bench replication", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        prog="./dev bench replication", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("parts", nargs="*", metavar="PART", help="default: all")
     parser.add_argument("--ours", action="store_true", help="leave out Apache Kafka")
     parser.add_argument("--rounds", type=int, default=3, help="rounds for each record size (%(default)s)")
     parser.add_argument("--megabytes", type=int, default=200, help="size of a round (%(default)s)")
-    parser.add_argument("--warm-up", type=int, default=WARM_UP_SECONDS, metavar="SECONDS", help="for Apache Kafka (%(default)s)")
+    parser.add_argument(
+        "--warm-up", type=int, default=WARM_UP_SECONDS, metavar="SECONDS", help="for Apache Kafka (%(default)s)"
+    )
     parser.add_argument("--partitions", type=int, default=10_000, help="(%(default)s)")
-    parser.add_argument("--producer", action="append", default=[], metavar="KEY=VALUE", help="a producer setting for the part 'records'")
+    parser.add_argument(
+        "--producer", action="append", default=[], metavar="KEY=VALUE", help="a producer setting for the part 'records'"
+    )
     parser.add_argument("--broker", action="append", default=[], metavar="KEY=VALUE", help="a setting for all brokers")
-    parser.add_argument("--data", metavar="FOLDER", help="where the brokers store data (default: in memory, if there is room)")
-    parser.add_argument("--limit", type=int, default=235, metavar="SECONDS", help="stop after this time and print the results so far (%(default)s)")
+    parser.add_argument(
+        "--data", metavar="FOLDER", help="where the brokers store data (default: in memory, if there is room)"
+    )
+    parser.add_argument(
+        "--limit",
+        type=int,
+        default=235,
+        metavar="SECONDS",
+        help="stop after this time and print the results so far (%(default)s)",
+    )
     options = parser.parse_args()
     if set(options.parts) - set(PARTS):
         parser.error(f"the parts are {', '.join(PARTS)}")
@@ -236,7 +317,10 @@ def main():
     machine.enter()
     machine.use_huge_pages(False)
     tempfile.tempdir = options.data or str(machine.data_disk())
-    print(f"Data on {options.data or machine.disk_of_data()}; the machine was {machine.idle_percent():.0f} % idle.\n", flush=True)
+    print(
+        f"Data on {options.data or machine.disk_of_data()}; the machine was {machine.idle_percent():.0f} % idle.\n",
+        flush=True,
+    )
     kinds, figures = [KlammCluster] if options.ours else [KlammCluster, KafkaCluster], {}
     signal.signal(signal.SIGALRM, out_of_time)
     signal.alarm(options.limit)

@@ -6,13 +6,30 @@ import goals
 import machine
 
 ROUNDS, SECONDS = 5, 5.0  # the minimum for a reliable figure
-THROUGHPUT = [("records/s (M)", "rate", 1e-6), ("client CPU (ns)", "client_cpu_ns", 1), ("broker CPU (ns)", "broker_cpu_ns", 1),
-              ("client memory (MB)", "client_memory_mb", 1)]
-LATENCY = [("p50 (µs)", "p50_us", 1), ("p99 (µs)", "p99_us", 1), ("p99.9 (µs)", "p999_us", 1), ("p50 from the send call (µs)", "call_p50_us", 1),
-           ("client CPU (µs)", "client_cpu_ns", 1e-3), ("client CPU including pacing (µs)", "client_cpu_raw_ns", 1e-3),
-           ("broker CPU (µs)", "broker_cpu_ns", 1e-3), ("client memory (MB)", "client_memory_mb", 1)]
-BROKER = [("first response (ms)", "first_answer_ms", 1), ("first acknowledged record (ms)", "first_ack_ms", 1), ("idle memory (MB)", "idle_memory_mb", 1),
-          ("CPU at idle (ms/s)", "idle_cpu_ms_per_s", 1), ("memory per connection (kB)", "connection_kb", 1), ("stop (ms)", "stop_ms", 1)]
+THROUGHPUT = [
+    ("records/s (M)", "rate", 1e-6),
+    ("client CPU (ns)", "client_cpu_ns", 1),
+    ("broker CPU (ns)", "broker_cpu_ns", 1),
+    ("client memory (MB)", "client_memory_mb", 1),
+]
+LATENCY = [
+    ("p50 (µs)", "p50_us", 1),
+    ("p99 (µs)", "p99_us", 1),
+    ("p99.9 (µs)", "p999_us", 1),
+    ("p50 from the send call (µs)", "call_p50_us", 1),
+    ("client CPU (µs)", "client_cpu_ns", 1e-3),
+    ("client CPU including pacing (µs)", "client_cpu_raw_ns", 1e-3),
+    ("broker CPU (µs)", "broker_cpu_ns", 1e-3),
+    ("client memory (MB)", "client_memory_mb", 1),
+]
+BROKER = [
+    ("first response (ms)", "first_answer_ms", 1),
+    ("first acknowledged record (ms)", "first_ack_ms", 1),
+    ("idle memory (MB)", "idle_memory_mb", 1),
+    ("CPU at idle (ms/s)", "idle_cpu_ms_per_s", 1),
+    ("memory per connection (kB)", "connection_kb", 1),
+    ("stop (ms)", "stop_ms", 1),
+]
 
 INTRODUCTION = """# Klamm compared with its peers
 
@@ -85,10 +102,17 @@ def spread(figures, scale):
 def rounds(results, case, client, broker):
     """Returns the number of rounds, with any caveats."""
     busy = sum(one["idle"] < machine.IDLE_WANTED for one in results.of(case, client, broker))
-    beside = results.taken_at(case, " ".join([goals.OURS, *client.split()[1:]]), broker)  # compare "librdkafka acks=1" with "klamm acks=1"
+    beside = results.taken_at(
+        case, " ".join([goals.OURS, *client.split()[1:]]), broker
+    )  # compare "librdkafka acks=1" with "klamm acks=1"
     apart = beside and beside != results.taken_at(case, client, broker)
     seconds = results.median(case, client, broker, "seconds")
-    return f"{len(results.of(case, client, broker))}" + (f" × {seconds:.0f} s" if seconds else "") + (f", {busy} busy" if busy else "") + (", apart" if apart else "")
+    return (
+        f"{len(results.of(case, client, broker))}"
+        + (f" × {seconds:.0f} s" if seconds else "")
+        + (f", {busy} busy" if busy else "")
+        + (", apart" if apart else "")
+    )
 
 
 def runs(results, case, client, broker):
@@ -102,10 +126,17 @@ def table(results, chosen, columns):
     for case in results.cases():
         if not chosen(case):
             continue
-        cells = sorted({(one["broker"], one["client"]) for one in results.samples if one["case"] == case}, key=lambda cell: (cell[0] != goals.HERE, order(cell[1])))
+        cells = sorted(
+            {(one["broker"], one["client"]) for one in results.samples if one["case"] == case},
+            key=lambda cell: (cell[0] != goals.HERE, order(cell[1])),
+        )
         for broker, client in cells:
             figures = [spread(results.figures(case, client, broker, field), scale) for _, field, scale in columns]
-            rows.append(f"| {case} | {broker} | {client} | " + " | ".join(figures) + f" | {rounds(results, case, client, broker)} | {runs(results, case, client, broker)} |")
+            rows.append(
+                f"| {case} | {broker} | {client} | "
+                + " | ".join(figures)
+                + f" | {rounds(results, case, client, broker)} | {runs(results, case, client, broker)} |"
+            )
     if not rows:
         return "Not measured yet.\n"
     titles = ["case", "broker", "client", *(title for title, _, _ in columns), "rounds", "run"]
@@ -118,7 +149,10 @@ def micro_table(results):
     for name in rounds[0] if rounds else []:
         parts = [one[name] for one in rounds if name in one]
         speed = spread([part["gb_s"] for part in parts if "gb_s" in part], 1)
-        lines.append(f"| {name} | {spread([part['ns'] for part in parts], 1)} | {speed} | " f"{statistics.median(part['allocations'] for part in parts):g} |")
+        lines.append(
+            f"| {name} | {spread([part['ns'] for part in parts], 1)} | {speed} | "
+            f"{statistics.median(part['allocations'] for part in parts):g} |"
+        )
     return "\n".join(lines) + "\n" if rounds else "Not measured yet.\n"
 
 
@@ -131,7 +165,11 @@ def goal_table(results):
     lines = ["| measurement | goal | measured | result |", "|---|---|---|---|"]
     for work, goal, check in goals.rows():
         found = check(results)
-        figure, status = ("not measured yet", "") if found is None else (found[0], {True: "met", False: "**missed**", None: ""}[found[1]])
+        figure, status = (
+            ("not measured yet", "")
+            if found is None
+            else (found[0], {True: "met", False: "**missed**", None: ""}[found[1]])
+        )
         lines.append(f"| {work} | {goal} | {figure} | {status} |")
     return "\n".join([*lines, peer_goal(results, goals.compared(results))]) + "\n"
 
@@ -139,43 +177,87 @@ def goal_table(results):
 def peer_goal(results, compared):
     """Compares Klamm with each peer in the pinned cases. The goal is met only if every cell meets it."""
     compared = list(compared)
-    wanted = len({(case, broker, peer) for case, broker, _, peer, _ in compared}.union(goals.to_compare(cases.all_cases())))
+    wanted = len(
+        {(case, broker, peer) for case, broker, _, peer, _ in compared}.union(goals.to_compare(cases.all_cases()))
+    )
     slower, shorter = slower_ones(compared), short_ones(results, compared)
-    brief = f", {shorter} of them in fewer or shorter rounds than {ROUNDS} × {SECONDS:.0f} s, too short to warm up a JVM" if shorter else ""
-    status = f"**missed** in {len(slower)}: " + "; ".join(slower) if slower else "met" if len(compared) == wanted else "none slower so far" if compared else ""
-    return ("| records/s, all pinned cases, brokers and peers | not slower than any peer | " f"{len(compared)} of {wanted} cells measured{brief} | {status} |")
+    brief = (
+        f", {shorter} of them in fewer or shorter rounds than {ROUNDS} × {SECONDS:.0f} s, too short to warm up a JVM"
+        if shorter
+        else ""
+    )
+    status = (
+        f"**missed** in {len(slower)}: " + "; ".join(slower)
+        if slower
+        else "met"
+        if len(compared) == wanted
+        else "none slower so far"
+        if compared
+        else ""
+    )
+    return (
+        "| records/s, all pinned cases, brokers and peers | not slower than any peer | "
+        f"{len(compared)} of {wanted} cells measured{brief} | {status} |"
+    )
 
 
 def short_ones(results, compared):
     """Counts the cells with fewer or shorter rounds than required."""
+
     def is_short(case, client, broker):
-        return len(results.of(case, client, broker)) < ROUNDS or results.median(case, client, broker, "seconds") < 0.85 * SECONDS
-    return sum(is_short(case, goals.OURS, broker) or is_short(case, peer, broker) for case, broker, _, peer, _ in compared)
+        return (
+            len(results.of(case, client, broker)) < ROUNDS
+            or results.median(case, client, broker, "seconds") < 0.85 * SECONDS
+        )
+
+    return sum(
+        is_short(case, goals.OURS, broker) or is_short(case, peer, broker) for case, broker, _, peer, _ in compared
+    )
 
 
 def slower_ones(compared):
-    return [f"{case} on {broker}: {number(ours / 1e6)} beside {peer}'s {number(theirs / 1e6)} M/s"
-            for case, broker, ours, peer, theirs in compared if ours < theirs]
+    return [
+        f"{case} on {broker}: {number(ours / 1e6)} beside {peer}'s {number(theirs / 1e6)} M/s"
+        for case, broker, ours, peer, theirs in compared
+        if ours < theirs
+    ]
 
 
 def defaults_summary(results):
     compared = list(goals.compared(results, "/defaults"))
     slower = slower_ones(compared)
-    return f"klamm is slower than a peer in {len(slower)} of {len(compared)} cells" + (": " + "; ".join(slower) if slower else "") + ".\n\n" if compared else ""
+    return (
+        f"klamm is slower than a peer in {len(slower)} of {len(compared)} cells"
+        + (": " + "; ".join(slower) if slower else "")
+        + ".\n\n"
+        if compared
+        else ""
+    )
 
 
 def machines(results):
     idle = sorted(one["idle"] for one in results.samples)
     busy = sum(share < machine.IDLE_WANTED for share in idle)
-    lines = [f"- At the start of the {len(idle)} rounds, the processors were a median of {statistics.median(idle):.0f} %" f" idle (minimum: {idle[0]:.0f} %; {busy} rounds with less than "
-             f"{machine.IDLE_WANTED:.0f} %)"] if idle else []
+    lines = (
+        [
+            f"- At the start of the {len(idle)} rounds, the processors were a median of {statistics.median(idle):.0f} %"
+            f" idle (minimum: {idle[0]:.0f} %; {busy} rounds with less than "
+            f"{machine.IDLE_WANTED:.0f} %)"
+        ]
+        if idle
+        else []
+    )
     for number, run in enumerate(results.runs, 1):
         versions = ", ".join(f"{name} {version}" for name, version in run["versions"].items())
         absent = "".join(f"; **{name}: absent**" for name in run["absent"])
         disk = f" (disk cases: {run['real_disk']})" if run.get("real_disk") else ""
         untuned = "; librdkafka untuned" if goals.PEER in run["versions"] and not run.get("librdkafka_tuned") else ""
-        lines.append(f"- *run {number}*: {run['date']}, commit {run['commit']}: {run['processors']} × {run['model']}, " f"{run['memory_gb']} GB, {run['system']}, Linux {run['kernel']}, "
-                     f"TCP congestion control {run['congestion_control']} on every socket, data on {run['disk']}{disk}; " f"{versions}{untuned}{absent}")
+        lines.append(
+            f"- *run {number}*: {run['date']}, commit {run['commit']}: {run['processors']} × {run['model']}, "
+            f"{run['memory_gb']} GB, {run['system']}, Linux {run['kernel']}, "
+            f"TCP congestion control {run['congestion_control']} on every socket, data on {run['disk']}{disk}; "
+            f"{versions}{untuned}{absent}"
+        )
     return "\n".join(lines) + "\n"
 
 
@@ -186,24 +268,42 @@ def is_latency(case):
 def text(results, plots):
     def throughput(ending):
         return lambda case: case.endswith(ending) and not is_latency(case)
-    parts = [INTRODUCTION, "## Machine and versions\n\n" + machines(results), f"## Goals\n\n{GOALS}\n\n" + goal_table(results)]
+
+    parts = [
+        INTRODUCTION,
+        "## Machine and versions\n\n" + machines(results),
+        f"## Goals\n\n{GOALS}\n\n" + goal_table(results),
+    ]
     parts += [f"![{title}]({file})\n" for file, title in plots]
-    parts += [f"## Pinned settings\n\n{PINNED}\n\n" + table(results, throughput("/pinned"), THROUGHPUT),
-              f"## Data on disk\n\n{DISK}\n\n" + table(results, lambda case: case.startswith("disk/"), THROUGHPUT),
-              "## Each client's defaults\n\nOnly the codec is set. Defaults differ, " "so these are not like-for-like comparisons. Java and klamm send 16 KiB "
-              "batches,\nwhile librdkafka and franz-go send 1 MB batches. " "librdkafka stops fetching for a second whenever 100,000 messages are queued.\n\n" + defaults_summary(results) +
-              table(results, throughput("/defaults"), THROUGHPUT),
-              "## Latency\n\nRecords are sent on a fixed, open-loop schedule. " "Latency is measured from the time a record was due, even if earlier records delayed it.\n"
-              "Clients use linger 0, acks=1 and callbacks on a client thread. All clients run with a timer slack of 1 ns.\n"
-              "klamm and librdkafka use the same pacing code. Its CPU cost is measured before each round and subtracted " "from *client CPU*.\n\n" + table(results, is_latency, LATENCY),
-              "## Brokers\n\nStartup times are measured from the start of the process. " "The harness polls the broker every 0.2 ms.\n\n" + table(results, lambda case: case.startswith("broker/"), BROKER)]
-    parts.append("## Micro-benchmarks\n\nCPU time and allocations per iteration (one record, buffer or message).\n\n" + micro_table(results))
+    parts += [
+        f"## Pinned settings\n\n{PINNED}\n\n" + table(results, throughput("/pinned"), THROUGHPUT),
+        f"## Data on disk\n\n{DISK}\n\n" + table(results, lambda case: case.startswith("disk/"), THROUGHPUT),
+        "## Each client's defaults\n\nOnly the codec is set. Defaults differ, "
+        "so these are not like-for-like comparisons. Java and klamm send 16 KiB "
+        "batches,\nwhile librdkafka and franz-go send 1 MB batches. "
+        "librdkafka stops fetching for a second whenever 100,000 messages are queued.\n\n"
+        + defaults_summary(results)
+        + table(results, throughput("/defaults"), THROUGHPUT),
+        "## Latency\n\nRecords are sent on a fixed, open-loop schedule. "
+        "Latency is measured from the time a record was due, even if earlier records delayed it.\n"
+        "Clients use linger 0, acks=1 and callbacks on a client thread. All clients run with a timer slack of 1 ns.\n"
+        "klamm and librdkafka use the same pacing code. Its CPU cost is measured before each round and subtracted "
+        "from *client CPU*.\n\n" + table(results, is_latency, LATENCY),
+        "## Brokers\n\nStartup times are measured from the start of the process. "
+        "The harness polls the broker every 0.2 ms.\n\n"
+        + table(results, lambda case: case.startswith("broker/"), BROKER),
+    ]
+    parts.append(
+        "## Micro-benchmarks\n\nCPU time and allocations per iteration (one record, buffer or message).\n\n"
+        + micro_table(results)
+    )
     return "\n".join(parts)
 
 
 def write(results, out):
     """Writes OUT/README.md and the plots."""
     import plots
+
     out.mkdir(parents=True, exist_ok=True)
     drawn = plots.draw(results, out)
     (out / "README.md").write_text(text(results, drawn))

@@ -25,11 +25,15 @@ class Results:
         self.run, self.taken = self.runs.index(run), time.strftime("%Y-%m-%dT%H:%M:%S")
 
     def forget(self, case, client, broker):
-        self.samples = [one for one in self.samples if (one["case"], one["client"], one["broker"]) != (case, client, broker)]
+        self.samples = [
+            one for one in self.samples if (one["case"], one["client"], one["broker"]) != (case, client, broker)
+        ]
         self.save()
 
     def add(self, case, client, broker, sample):
-        self.samples.append({"case": case, "client": client, "broker": broker, "run": self.run, "taken": self.taken, **sample})
+        self.samples.append(
+            {"case": case, "client": client, "broker": broker, "run": self.run, "taken": self.taken, **sample}
+        )
         self.save()
 
     def save(self):
@@ -54,9 +58,14 @@ class Results:
 
     def pairs(self, case, one, other, broker, field):
         """Returns both clients' figures for each round that measured both."""
+
         def by_round(client):
-            return {(sample["taken"], sample["round"]): sample[field] for sample in self.of(case, client, broker)
-                    if sample.get(field) is not None and "round" in sample}
+            return {
+                (sample["taken"], sample["round"]): sample[field]
+                for sample in self.of(case, client, broker)
+                if sample.get(field) is not None and "round" in sample
+            }
+
         first, second = by_round(one), by_round(other)
         return [(first[key], second[key]) for key in first if key in second]
 
@@ -71,4 +80,7 @@ class Results:
 
     def cases(self):
         """Returns the cases in natural order, with numbers sorted by value."""
-        return sorted({one["case"] for one in self.samples}, key=lambda case: [(int(part), "") if part.isdigit() else (-1, part) for part in re.split(r"(\d+)", case)])
+        return sorted(
+            {one["case"] for one in self.samples},
+            key=lambda case: [(int(part), "") if part.isdigit() else (-1, part) for part in re.split(r"(\d+)", case)],
+        )

@@ -13,7 +13,7 @@ from throughput import Wrong
 
 RETRY_EVERY, GIVE_UP = 0.0002, 60
 PARTITIONS, CONNECTIONS = 1000, 1000
-MAX_TAKEN = 512 * 2 ** 20  # maximum memory that a starting JVM uses
+MAX_TAKEN = 512 * 2**20  # maximum memory that a starting JVM uses
 TOPIC = "first"
 
 
@@ -47,7 +47,10 @@ def at_idle(broker, seconds):
     time.sleep(min(3.0, seconds))
     before = broker_cpu(broker)
     time.sleep(seconds)
-    return {"idle_memory_mb": round(machine.memory(broker.processes[1].pid, "VmRSS"), 2), "idle_cpu_ms_per_s": round((broker_cpu(broker) - before) / seconds * 1000, 2)}
+    return {
+        "idle_memory_mb": round(machine.memory(broker.processes[1].pid, "VmRSS"), 2),
+        "idle_cpu_ms_per_s": round((broker_cpu(broker) - before) / seconds * 1000, 2),
+    }
 
 
 class TemporaryBroker(KlammBroker):
@@ -98,8 +101,11 @@ class Startup:
             responded = time.perf_counter()
             first_acknowledged(wire)
             acknowledged = time.perf_counter()
-        sample = {"first_answer_ms": round((responded - begin) * 1000, 2), "first_ack_ms": round((acknowledged - begin) * 1000, 2),
-                  **at_idle(broker, self.context.seconds)}
+        sample = {
+            "first_answer_ms": round((responded - begin) * 1000, 2),
+            "first_ack_ms": round((acknowledged - begin) * 1000, 2),
+            **at_idle(broker, self.context.seconds),
+        }
         stopping = time.perf_counter()
         broker.stop()
         return {**sample, "stop_ms": round((time.perf_counter() - stopping) * 1000, 1), "verified": True}

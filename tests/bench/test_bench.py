@@ -27,8 +27,19 @@ import report
 import throughput
 from results import Results
 
-RUN = {"date": "2026-11-21", "commit": "c0ffee", "processors": 2, "model": "x", "memory_gb": 8, "system": "s", "kernel": "k",
-       "congestion_control": "cubic", "disk": "tmpfs", "versions": {"klamm": "1"}, "absent": {"Java": "no java"}}
+RUN = {
+    "date": "2026-11-21",
+    "commit": "c0ffee",
+    "processors": 2,
+    "model": "x",
+    "memory_gb": 8,
+    "system": "s",
+    "kernel": "k",
+    "congestion_control": "cubic",
+    "disk": "tmpfs",
+    "versions": {"klamm": "1"},
+    "absent": {"Java": "no java"},
+}
 
 
 class Bench(unittest.TestCase):
@@ -68,9 +79,13 @@ class Bench(unittest.TestCase):
 
     def test_failed_write_leaves_results_file_intact(self):
         self.samples(goals.PLAIN, "klamm", [1])
-        with mock.patch.object(pathlib.Path, "write_text", side_effect=OSError("disk full")), self.assertRaises(OSError):
+        with mock.patch.object(pathlib.Path, "write_text", side_effect=OSError("disk full")), self.assertRaises(
+            OSError
+        ):
             self.samples(goals.PLAIN, "klamm", [2])
-        self.assertEqual(Results(self.folder / "results.json").figures(goals.PLAIN, "klamm", goals.HERE, "client_cpu_ns"), [1])
+        self.assertEqual(
+            Results(self.folder / "results.json").figures(goals.PLAIN, "klamm", goals.HERE, "client_cpu_ns"), [1]
+        )
 
     def test_identical_runs_are_stored_once(self):
         self.samples(goals.PLAIN, "klamm", [1])
@@ -111,8 +126,11 @@ class Bench(unittest.TestCase):
             self.samples(case, client, [-3.0])
         self.samples(case, "librdkafka", [9.0])
         self.samples(case, "klamm", [0.0], broker=goals.THERE)
-        for check in (goals.at_most(1, case, "client_cpu_ns", "ns"), goals.within(5, case, "klamm acks=1", "klamm idempotent"),
-                      goals.same_client(1, case, "client_cpu_ns")):
+        for check in (
+            goals.at_most(1, case, "client_cpu_ns", "ns"),
+            goals.within(5, case, "klamm acks=1", "klamm idempotent"),
+            goals.same_client(1, case, "client_cpu_ns"),
+        ):
             self.assertIsNone(check(self.results))
         self.assertIsNone(machine.per_record(-0.1, 1000))
         self.assertIsNone(machine.per_record(0.1, 0))
@@ -145,7 +163,11 @@ class Bench(unittest.TestCase):
         self.samples(goals.READ, "franz-go", [2e6], "rate")
         self.samples(goals.PLAIN, "klamm", [1e6], "rate")
         self.assertEqual(list(goals.compared(self.results)), [(goals.READ, goals.HERE, 1e6, "franz-go", 2e6)])
-        self.assertIn(f"1 of {wanted} cells measured, 1 of them in fewer or shorter rounds than 5 × 5 s, " "too short to warm up a JVM | **missed** in 1", report.goal_table(self.results))
+        self.assertIn(
+            f"1 of {wanted} cells measured, 1 of them in fewer or shorter rounds than 5 × 5 s, "
+            "too short to warm up a JVM | **missed** in 1",
+            report.goal_table(self.results),
+        )
 
     def test_peer_goal_is_met_only_when_all_cells_are_measured(self):
         cells = [(case, broker, 2e6, peer, 1e6) for case, broker, peer in goals.to_compare(cases.all_cases())]
@@ -221,7 +243,9 @@ class Failures(unittest.TestCase):
             context.results.add("broker/fake", "none", broker, {"idle": 99.0})
         options = argparse.Namespace(quick=False, rounds=rounds, broker=None, absent={}, busy_ok=True, append=False)
         case = cases.Case("broker/fake", "startup", clients=["none"])
-        with mock.patch.object(bench, "runner_of", lambda *_: FakeRunner(errors)), mock.patch.object(bench.machine, "idle_percent", lambda: 99.0):
+        with mock.patch.object(bench, "runner_of", lambda *_: FakeRunner(errors)), mock.patch.object(
+            bench.machine, "idle_percent", lambda: 99.0
+        ):
             wrong = bench.run_case(context, case, options, [clients.NoClient()], bench.Progress(4))
         return wrong, context
 
@@ -249,10 +273,17 @@ class Failures(unittest.TestCase):
         self.assertEqual(len(self.missing({}, {"CI": ""})), 3)
 
     def test_a_case_has_no_cells_if_its_program_is_missing(self):
-        micro_case, = cases.micro_cases()
+        (micro_case,) = cases.micro_cases()
         options = argparse.Namespace(quick=False, broker=None, absent={"bench-micro": "not built"})
         self.assertEqual(bench.cells_of(micro_case, options, [clients.NoClient()]), [])
-        self.assertEqual(len(bench.cells_of(micro_case, argparse.Namespace(quick=False, broker=None, absent={}), [clients.NoClient()])), 1)
+        self.assertEqual(
+            len(
+                bench.cells_of(
+                    micro_case, argparse.Namespace(quick=False, broker=None, absent={}), [clients.NoClient()]
+                )
+            ),
+            1,
+        )
 
     def test_reasons_for_absent_components_contain_no_local_paths(self):
         found = [clients.Klamm(self.folder), clients.Librdkafka(self.folder)]
@@ -314,14 +345,24 @@ class Rounds(unittest.TestCase):
             runner = throughput.Throughput(context, cases.Case("x", kind))
             runner.fill = lambda _broker: 7_000_000
             counts = []
-            runner.once = lambda _client, _broker, records, check: checked.append(check) or counts.append(records) or {
-                "cpu": records * 1e-7, "records": records, "seconds": records * 5e-8, "rate": 2e7, "broker_cpu": 0.1, "peak": 1.0}
+            runner.once = (
+                lambda _client, _broker, records, check: checked.append(check)
+                or counts.append(records)
+                or {
+                    "cpu": records * 1e-7,
+                    "records": records,
+                    "seconds": records * 5e-8,
+                    "rate": 2e7,
+                    "broker_cpu": 0.1,
+                    "peak": 1.0,
+                }
+            )
             sample = runner.round(clients.Klamm("bin"), goals.HERE)
             processes = sample["processes"]
             self.assertEqual(checked[-processes:], [False] * (processes - 1) + [True])
             self.assertEqual(checked.count(True), 1)
             self.assertGreater(sum(counts[-processes:]), 19_000_000, "the round should last as long as requested")
-            unmeasured = counts[:-processes - 3]  # the last three measure the startup cost
+            unmeasured = counts[: -processes - 3]  # the last three measure the startup cost
             self.assertGreaterEqual(max(unmeasured), 0.8 * runner.max_records())
             self.assertGreater(sample["client_cpu_ns"], 0)
             checked.clear()
@@ -340,12 +381,16 @@ class Rounds(unittest.TestCase):
         def run(command, _folder):
             runs.append("pace" in command)
             return machine.Finished(0, '{"records": 1000, "p50_us": 1.0}', "", 0.02 if runs[-1] else 0.05, 1.0, 1.0)
+
         context = mock.Mock(seconds=1.0)
         context.filler.bin = pathlib.Path("bin")
         topic = mock.MagicMock()
         topic.__enter__.return_value.records.return_value = 2000
-        with mock.patch.object(latency.machine, "run_measured", run), mock.patch.object(latency, "Topic", lambda *_: topic), \
-                mock.patch.object(latency, "broker_cpu", lambda _broker: 0.0), mock.patch.object(latency, "program", lambda *_: ["program"]):
+        with mock.patch.object(latency.machine, "run_measured", run), mock.patch.object(
+            latency, "Topic", lambda *_: topic
+        ), mock.patch.object(latency, "broker_cpu", lambda _broker: 0.0), mock.patch.object(
+            latency, "program", lambda *_: ["program"]
+        ):
             runner = latency.Latency(context, cases.Case("x", "latency", mode="latency", rate=1000))
             ours, java = clients.Klamm("bin"), clients.Java()
             samples = [runner.round(client, goals.HERE) for client in (ours, ours, java)]
@@ -354,7 +399,10 @@ class Rounds(unittest.TestCase):
         self.assertEqual([one["client_cpu_raw_ns"] for one in samples], [25000.0] * 3)
 
     def test_consumer_time_includes_joining_the_group(self):
-        line = ("2026-11-21 10:00:00:000, 2026-11-21 10:00:02:000, 9.5367, 4.7684, 100000, 50000.0, 500, 1500, 6.3578, " "66666.6\n")
+        line = (
+            "2026-11-21 10:00:00:000, 2026-11-21 10:00:02:000, 9.5367, 4.7684, 100000, 50000.0, 500, 1500, 6.3578, "
+            "66666.6\n"
+        )
         outcome = clients.Klamm("bin").outcome({"kind": "consume"}, machine.Finished(0, line, "", 0.1, 1.0, 2.0))
         self.assertEqual((outcome.records, outcome.seconds), (100_000, 2.0))
 

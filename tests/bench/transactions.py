@@ -27,7 +27,12 @@ from brokers import Brokers, Topic, broker_cpu
 from report import spread
 
 Load = collections.namedtuple("Load", "ending records")
-STREAM, FLUSHED, LARGE, SMALL = LOADS = [Load("nothing", 1000), Load("flush", 1000), Load("commit", 1000), Load("commit", 1)]
+STREAM, FLUSHED, LARGE, SMALL = LOADS = [
+    Load("nothing", 1000),
+    Load("flush", 1000),
+    Load("commit", 1000),
+    Load("commit", 1),
+]
 WORK = {"codec": "none", "pinned": True, "idempotent": True}
 TURNS = 150  # the length of a run divided by the length of a turn
 
@@ -37,8 +42,14 @@ def command_of(client, bootstrap, payload_file):
     pairs = [f"{key}={value}" for key, value in settings.items()]
     if client.name == "Java":
         return [*latency.java_program("TransactionClient"), payload_file, f"bootstrap.servers={bootstrap}", *pairs]
-    return [*latency.program(client, "transactions"), "--bootstrap", bootstrap, "--payload", payload_file,
-            *(word for pair in pairs for word in ("--set", pair))]
+    return [
+        *latency.program(client, "transactions"),
+        "--bootstrap",
+        bootstrap,
+        "--payload",
+        payload_file,
+        *(word for pair in pairs for word in ("--set", pair)),
+    ]
 
 
 class Driver:
@@ -52,7 +63,9 @@ class Driver:
     def __init__(self, client, broker, payload_file, stack):
         self.name, self.broker = client.name, broker
         command = command_of(client, broker.bootstrap, payload_file)
-        self.process = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0))
+        self.process = stack.enter_context(
+            subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        )
         stack.callback(self.process.kill)
 
     def read(self, seconds):
@@ -62,19 +75,29 @@ class Driver:
     def turn(self, load, seconds):
         with Topic(self.broker, next(self.topics), 1) as topic:
             before = broker_cpu(self.broker)
-            self.process.stdin.write(f"{topic.name} {load.ending} {load.records} {max(1, round(seconds * 1000))}\n".encode())
+            self.process.stdin.write(
+                f"{topic.name} {load.ending} {load.records} {max(1, round(seconds * 1000))}\n".encode()
+            )
             sample = self.read(seconds + 120) | self.read(120)
             records = sample["groups"] * load.records
-            sample |= {"rate": sample["groups"] / sample["seconds"], "cpu_ns": sample["cpu"] / records * 1e9,
-                       "broker_us": (broker_cpu(self.broker) - before) / sample["groups"] * 1e6}
-            self.await_end_offset(topic, (sample["groups"] + 1) * (load.records + (load.ending == "commit")))  # the first group is not measured
+            sample |= {
+                "rate": sample["groups"] / sample["seconds"],
+                "cpu_ns": sample["cpu"] / records * 1e9,
+                "broker_us": (broker_cpu(self.broker) - before) / sample["groups"] * 1e6,
+            }
+            self.await_end_offset(
+                topic, (sample["groups"] + 1) * (load.records + (load.ending == "commit"))
+            )  # the first group is not measured
         return sample
 
     def await_end_offset(self, topic, expected):
         deadline = time.monotonic() + 30
         while topic.records() != expected:
             if time.monotonic() > deadline:
-                sys.exit(f"bench: {self.name} should have written {expected} records and markers, " f"but the topic has {topic.records()}")
+                sys.exit(
+                    f"bench: {self.name} should have written {expected} records and markers, "
+                    f"but the topic has {topic.records()}"
+                )
             time.sleep(0.01)
 
 
@@ -108,27 +131,69 @@ def table(titles, rows):
 
 
 def tables(samples):
-    cpu = table(["client CPU per record (ns)", "transactions", "flushed", "streaming", "transactions over flushed", "over streaming"],
-                ([client, *(figures(of[load], "cpu_ns") for load in (LARGE, FLUSHED, STREAM)),
-                  extra_cpu(of[LARGE], of[FLUSHED]), extra_cpu(of[LARGE], of[STREAM])] for client, of in samples.items()))
-    commits = table(["records per transaction", "client", "commits/s", "commit p50 (µs)", "commit p99 (µs)", "broker CPU per transaction (µs)"],
-                    ([f"{load.records:,}", client, *(figures(of[load], field) for field in ("rate", "call_p50_us", "call_p99_us", "broker_us"))]
-                     for load in (SMALL, LARGE) for client, of in samples.items()))
+    cpu = table(
+        [
+            "client CPU per record (ns)",
+            "transactions",
+            "flushed",
+            "streaming",
+            "transactions over flushed",
+            "over streaming",
+        ],
+        (
+            [
+                client,
+                *(figures(of[load], "cpu_ns") for load in (LARGE, FLUSHED, STREAM)),
+                extra_cpu(of[LARGE], of[FLUSHED]),
+                extra_cpu(of[LARGE], of[STREAM]),
+            ]
+            for client, of in samples.items()
+        ),
+    )
+    commits = table(
+        [
+            "records per transaction",
+            "client",
+            "commits/s",
+            "commit p50 (µs)",
+            "commit p99 (µs)",
+            "broker CPU per transaction (µs)",
+        ],
+        (
+            [
+                f"{load.records:,}",
+                client,
+                *(figures(of[load], field) for field in ("rate", "call_p50_us", "call_p99_us", "broker_us")),
+            ]
+            for load in (SMALL, LARGE)
+            for client, of in samples.items()
+        ),
+    )
     return f"{cpu}\n{commits}"
 
 
 def conditions(found, idle, rounds, turn):
     run = machine.description()
-    return (f"{time.strftime('%Y-%m-%d')}, commit {bench.commit()}: {run['processors']} × {run['model']}, " f"{idle:.0f} % idle before the run, "
-            f"data on {run['disk']}.\n{', '.join(f'{client.name} {client.version()}' for client in found)}. " f"{rounds} rounds of {turn:.2f} s.\n")
+    return (
+        f"{time.strftime('%Y-%m-%d')}, commit {bench.commit()}: {run['processors']} × {run['model']}, "
+        f"{idle:.0f} % idle before the run, "
+        f"data on {run['disk']}.\n{', '.join(f'{client.name} {client.version()}' for client in found)}. "
+        f"{rounds} rounds of {turn:.2f} s.\n"
+    )
 
 
 def main():
     parser = argparse.ArgumentParser(prog="./dev bench transactions", description=__doc__)
-    parser.add_argument("--seconds", type=bench.positive(float), default=60, help="length of the whole run (%(default)s)")
+    parser.add_argument(
+        "--seconds", type=bench.positive(float), default=60, help="length of the whole run (%(default)s)"
+    )
     parser.add_argument("--kafka", action="store_true", help="measure on Apache Kafka instead of klamm-broker")
-    parser.add_argument("--busy-ok", action="store_true", help="measure on a busy machine, and leave the page unchanged")
-    parser.add_argument("--bin", default=bench.ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs")
+    parser.add_argument(
+        "--busy-ok", action="store_true", help="measure on a busy machine, and leave the page unchanged"
+    )
+    parser.add_argument(
+        "--bin", default=bench.ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs"
+    )
     options = parser.parse_args()
     machine.enter()
     bench.end_by_signals()
@@ -142,7 +207,10 @@ def main():
         payload.write(payload_file, 100, 4000)
         samples = measure([Driver(client, broker, payload_file, stack) for client in found], options.seconds)
     heading = f"## On {broker.name}\n\n"
-    section = (f"{heading}{conditions(found, idle, len(samples[goals.OURS][LARGE]), options.seconds / TURNS)}\n" f"{tables(samples)}\n")
+    section = (
+        f"{heading}{conditions(found, idle, len(samples[goals.OURS][LARGE]), options.seconds / TURNS)}\n"
+        f"{tables(samples)}\n"
+    )
     print(section)
     if not options.busy_ok:
         page = bench.DOCS / "transactions.md"

@@ -41,12 +41,18 @@ def error_codes():
 
 
 def known_errors():
-    rows = re.findall(r'^KLAMM_ERROR(?:_AGAIN)?\((-?\d+), \w+, "(\w+)"', (ROOT / "libclient/include/klamm/errors.def").read_text(), re.M)
+    rows = re.findall(
+        r'^KLAMM_ERROR(?:_AGAIN)?\((-?\d+), \w+, "(\w+)"',
+        (ROOT / "libclient/include/klamm/errors.def").read_text(),
+        re.M,
+    )
     return {"OK" if name == "NONE" else name: code for code, name in rows}
 
 
 def difference(what, ours, theirs):
-    return [f"{what}: only here: {sorted(ours - theirs)}; only there: {sorted(theirs - ours)}"] if ours != theirs else []
+    return (
+        [f"{what}: only here: {sorted(ours - theirs)}; only there: {sorted(theirs - ours)}"] if ours != theirs else []
+    )
 
 
 def main():
@@ -61,11 +67,18 @@ def main():
     if "NODELETE" not in needed:
         problems.append("dlclose() would unload the code of a name lookup that is still running")
     printed = subprocess.run([layout], check=True, capture_output=True, text=True).stdout.splitlines()
-    problems += difference("layout of structs and layout.txt", set(printed), set((HERE / "layout.txt").read_text().splitlines()))
+    problems += difference(
+        "layout of structs and layout.txt", set(printed), set((HERE / "layout.txt").read_text().splitlines())
+    )
     problems += difference("fields of klamm.h and layout.c", fields(), {line.split()[0] for line in printed})
     own = {"OUT_OF_MEMORY": "-1101", "UNEXPECTED": "-1102"}
-    problems += difference("klamm_errors.h and errors.def", set(error_codes().items()), set((known_errors() | own).items()))
-    print("\n".join(problems) or f"{len(shown)} functions, {len(printed)} fields, {len(error_codes())} error codes: as they were")
+    problems += difference(
+        "klamm_errors.h and errors.def", set(error_codes().items()), set((known_errors() | own).items())
+    )
+    print(
+        "\n".join(problems)
+        or f"{len(shown)} functions, {len(printed)} fields, {len(error_codes())} error codes: as they were"
+    )
     sys.exit(1 if problems else 0)
 
 

@@ -8,50 +8,125 @@ DEFAULT_TIMEOUT = -1
 
 
 class Partition(ctypes.Structure):
-    _fields_ = [("struct_size", c_size_t), ("topic", c_char_p), ("partition", c_int32), ("has_leader_epoch", c_int32), ("leader_epoch", c_int32),
-                ("reserved", c_int32), ("offset", c_int64), ("timestamp", c_int64), ("metadata", c_char_p)]
+    _fields_ = [
+        ("struct_size", c_size_t),
+        ("topic", c_char_p),
+        ("partition", c_int32),
+        ("has_leader_epoch", c_int32),
+        ("leader_epoch", c_int32),
+        ("reserved", c_int32),
+        ("offset", c_int64),
+        ("timestamp", c_int64),
+        ("metadata", c_char_p),
+    ]
 
 
 class ProducerRecord(ctypes.Structure):
-    _fields_ = [("struct_size", c_size_t), ("topic", c_char_p), ("key", c_char_p), ("key_size", c_size_t), ("value", c_char_p),
-                ("value_size", c_size_t), ("headers", c_void_p), ("header_count", c_size_t), ("has_partition", c_int32), ("partition", c_int32),
-                ("has_timestamp", c_int32), ("reserved", c_int32), ("timestamp", c_int64), ("user", c_void_p)]
+    _fields_ = [
+        ("struct_size", c_size_t),
+        ("topic", c_char_p),
+        ("key", c_char_p),
+        ("key_size", c_size_t),
+        ("value", c_char_p),
+        ("value_size", c_size_t),
+        ("headers", c_void_p),
+        ("header_count", c_size_t),
+        ("has_partition", c_int32),
+        ("partition", c_int32),
+        ("has_timestamp", c_int32),
+        ("reserved", c_int32),
+        ("timestamp", c_int64),
+        ("user", c_void_p),
+    ]
 
 
 class Delivery(ctypes.Structure):
-    _fields_ = [("struct_size", c_size_t), ("user", c_void_p), ("topic", c_char_p), ("offset", c_int64), ("timestamp", c_int64),
-                ("error", c_void_p), ("error_code", c_int32), ("partition", c_int32)]
+    _fields_ = [
+        ("struct_size", c_size_t),
+        ("user", c_void_p),
+        ("topic", c_char_p),
+        ("offset", c_int64),
+        ("timestamp", c_int64),
+        ("error", c_void_p),
+        ("error_code", c_int32),
+        ("partition", c_int32),
+    ]
 
 
 DELIVERY_FN = ctypes.CFUNCTYPE(None, POINTER(Delivery), c_void_p)
 
 
 class ProducerOptions(ctypes.Structure):
-    _fields_ = [("struct_size", c_size_t), ("on_delivery", DELIVERY_FN), ("user", c_void_p), ("delivery_queue_limit", c_size_t)]
+    _fields_ = [
+        ("struct_size", c_size_t),
+        ("on_delivery", DELIVERY_FN),
+        ("user", c_void_p),
+        ("delivery_queue_limit", c_size_t),
+    ]
 
 
 class ConsumerRecord(ctypes.Structure):
-    _fields_ = [("struct_size", c_size_t), ("topic", c_char_p), ("offset", c_int64), ("timestamp", c_int64), ("key", c_void_p),
-                ("key_size", c_size_t), ("value", c_void_p), ("value_size", c_size_t), ("headers", c_void_p), ("headers_size", c_size_t),
-                ("header_count", c_size_t), ("partition", c_int32), ("leader_epoch", c_int32), ("timestamp_type", c_int32), ("reserved", c_int32)]
+    _fields_ = [
+        ("struct_size", c_size_t),
+        ("topic", c_char_p),
+        ("offset", c_int64),
+        ("timestamp", c_int64),
+        ("key", c_void_p),
+        ("key_size", c_size_t),
+        ("value", c_void_p),
+        ("value_size", c_size_t),
+        ("headers", c_void_p),
+        ("headers_size", c_size_t),
+        ("header_count", c_size_t),
+        ("partition", c_int32),
+        ("leader_epoch", c_int32),
+        ("timestamp_type", c_int32),
+        ("reserved", c_int32),
+    ]
 
 
 class NewTopic(ctypes.Structure):
-    _fields_ = [("struct_size", c_size_t), ("name", c_char_p), ("partitions", c_int32), ("replication_factor", c_int32), ("configs", c_void_p),
-                ("config_count", c_size_t)]
+    _fields_ = [
+        ("struct_size", c_size_t),
+        ("name", c_char_p),
+        ("partitions", c_int32),
+        ("replication_factor", c_int32),
+        ("configs", c_void_p),
+        ("config_count", c_size_t),
+    ]
 
 
-STRUCTS = {"klamm_partition_t": Partition, "klamm_producer_record_t": ProducerRecord, "klamm_delivery_t": Delivery,
-           "klamm_producer_options_t": ProducerOptions, "klamm_consumer_record_t": ConsumerRecord, "klamm_new_topic_t": NewTopic}
+STRUCTS = {
+    "klamm_partition_t": Partition,
+    "klamm_producer_record_t": ProducerRecord,
+    "klamm_delivery_t": Delivery,
+    "klamm_producer_options_t": ProducerOptions,
+    "klamm_consumer_record_t": ConsumerRecord,
+    "klamm_new_topic_t": NewTopic,
+}
 
 for name, result, *arguments in [
-    ("error_code", c_int32, c_void_p), ("error_name", c_char_p, c_void_p), ("error_message", c_char_p, c_void_p),
-    ("error_is_retriable", c_int32, c_void_p), ("error_free", None, c_void_p), ("error_code_name", c_char_p, c_int32),
-    ("config_new", c_void_p), ("config_free", None, c_void_p), ("partitions_new", c_void_p), ("partitions_free", None, c_void_p),
-    ("partitions_count", c_size_t, c_void_p), ("partitions_at", POINTER(Partition), c_void_p, c_size_t),
-    ("producer_free", None, c_void_p), ("consumer_free", None, c_void_p), ("consumer_wakeup", None, c_void_p), ("admin_free", None, c_void_p),
-    ("deliveries_free", None, c_void_p), ("records_free", None, c_void_p), ("group_metadata_free", None, c_void_p),
-    ("error_is_abortable", c_int32, c_void_p), ("error_is_fatal", c_int32, c_void_p),
+    ("error_code", c_int32, c_void_p),
+    ("error_name", c_char_p, c_void_p),
+    ("error_message", c_char_p, c_void_p),
+    ("error_is_retriable", c_int32, c_void_p),
+    ("error_free", None, c_void_p),
+    ("error_code_name", c_char_p, c_int32),
+    ("config_new", c_void_p),
+    ("config_free", None, c_void_p),
+    ("partitions_new", c_void_p),
+    ("partitions_free", None, c_void_p),
+    ("partitions_count", c_size_t, c_void_p),
+    ("partitions_at", POINTER(Partition), c_void_p, c_size_t),
+    ("producer_free", None, c_void_p),
+    ("consumer_free", None, c_void_p),
+    ("consumer_wakeup", None, c_void_p),
+    ("admin_free", None, c_void_p),
+    ("deliveries_free", None, c_void_p),
+    ("records_free", None, c_void_p),
+    ("group_metadata_free", None, c_void_p),
+    ("error_is_abortable", c_int32, c_void_p),
+    ("error_is_fatal", c_int32, c_void_p),
 ]:
     function = getattr(LIBRARY, "klamm_" + name)
     function.restype, function.argtypes = result, arguments
@@ -60,8 +135,14 @@ for name, result, *arguments in [
 
 class Error(Exception):
     def __init__(self, error):
-        self.code, self.name, self.retriable = LIBRARY.klamm_error_code(error), LIBRARY.klamm_error_name(error).decode(), bool(LIBRARY.klamm_error_is_retriable(error))
-        self.abortable, self.fatal = bool(LIBRARY.klamm_error_is_abortable(error)), bool(LIBRARY.klamm_error_is_fatal(error))
+        self.code, self.name, self.retriable = (
+            LIBRARY.klamm_error_code(error),
+            LIBRARY.klamm_error_name(error).decode(),
+            bool(LIBRARY.klamm_error_is_retriable(error)),
+        )
+        self.abortable, self.fatal = bool(LIBRARY.klamm_error_is_abortable(error)), bool(
+            LIBRARY.klamm_error_is_fatal(error)
+        )
         super().__init__(LIBRARY.klamm_error_message(error).decode())
         LIBRARY.klamm_error_free(error)
 
@@ -100,4 +181,4 @@ def read(name, handle, struct, capacity=500):
         call(name, handle, rows, c_size_t(capacity), byref(count))
         if count.value == 0:
             return
-        yield from rows[:count.value]
+        yield from rows[: count.value]

@@ -9,10 +9,16 @@ class CTest(harness.InteropTest):
     def test_every_call_from_c(self):
         cluster = harness.cluster()
         self.addCleanup(cluster.close)
-        done = run(os.environ.get("C_CLIENT", BIN / "c_client"), cluster.bootstrap, *cluster.properties.split(), timeout=300)
+        done = run(
+            os.environ.get("C_CLIENT", BIN / "c_client"), cluster.bootstrap, *cluster.properties.split(), timeout=300
+        )
         print(done.stdout.decode(), end="", flush=True)
         # The library may log unusable topics and slow brokers here, but nothing else.
-        surprises = [line for line in done.stderr.splitlines() if not line.startswith((b"klamm: topic '", b"klamm: closing the consumer"))]
+        surprises = [
+            line
+            for line in done.stderr.splitlines()
+            if not line.startswith((b"klamm: topic '", b"klamm: closing the consumer"))
+        ]
         self.assertEqual(surprises, [])
 
 

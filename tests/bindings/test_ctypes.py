@@ -23,7 +23,11 @@ class CtypesTest(harness.InteropTest):
         config = c_void_p(klamm.config_new())
         self.addCleanup(klamm.config_free, config)
         pairs = [line.split("=", 1) for line in self.cluster.properties.split()]
-        for name, value in [("bootstrap.servers", self.cluster.bootstrap), *pairs, *((name.replace("_", "."), value) for name, value in more.items())]:
+        for name, value in [
+            ("bootstrap.servers", self.cluster.bootstrap),
+            *pairs,
+            *((name.replace("_", "."), value) for name, value in more.items()),
+        ]:
             klamm.call("config_set", config, name.encode(), value.encode())
         return config
 
@@ -31,7 +35,14 @@ class CtypesTest(harness.InteropTest):
         topic = f"{name}-{self.run_id}".encode()
         admin = klamm.made("admin_new", self.config())
         self.addCleanup(klamm.admin_free, admin)
-        klamm.call("admin_create_topics", admin, byref(klamm.sized(klamm.NewTopic, name=topic, partitions=partitions)), c_size_t(1), None, None)
+        klamm.call(
+            "admin_create_topics",
+            admin,
+            byref(klamm.sized(klamm.NewTopic, name=topic, partitions=partitions)),
+            c_size_t(1),
+            None,
+            None,
+        )
         return topic
 
     def produce(self, producer, topic, values):
@@ -42,7 +53,9 @@ class CtypesTest(harness.InteropTest):
         klamm.call("producer_send_batch", producer, batch, c_size_t(len(values)), None)
 
     def consumer(self, group, **more):
-        config = self.config(group_id=f"{group}-{self.run_id}", auto_offset_reset="earliest", enable_auto_commit="false", **more)
+        config = self.config(
+            group_id=f"{group}-{self.run_id}", auto_offset_reset="earliest", enable_auto_commit="false", **more
+        )
         consumer = klamm.made("consumer_new", config)
         self.addCleanup(klamm.consumer_free, consumer)
         return consumer
@@ -50,8 +63,10 @@ class CtypesTest(harness.InteropTest):
     def poll(self, consumer, timeout=500):
         """Returns (partition, offset, key, value) of each record."""
         records = klamm.made("consumer_poll", consumer, c_int64(timeout))
-        rows = [(row.partition, row.offset, row.key, string_at(row.value, row.value_size))
-                for row in klamm.read("records_read", records, klamm.ConsumerRecord)]
+        rows = [
+            (row.partition, row.offset, row.key, string_at(row.value, row.value_size))
+            for row in klamm.read("records_read", records, klamm.ConsumerRecord)
+        ]
         klamm.records_free(records)
         return rows
 
@@ -61,7 +76,9 @@ class CtypesTest(harness.InteropTest):
         return rows
 
     def test_struct_layouts_match_c(self):
-        rows = dict(line.split(" ", 1) for line in (pathlib.Path(__file__).parent / "layout.txt").read_text().splitlines())
+        rows = dict(
+            line.split(" ", 1) for line in (pathlib.Path(__file__).parent / "layout.txt").read_text().splitlines()
+        )
         for name, struct in klamm.STRUCTS.items():
             for field, _ in struct._fields_:
                 where = getattr(struct, field)
@@ -84,7 +101,9 @@ class CtypesTest(harness.InteropTest):
 
     def test_delivery_reports_can_be_polled_instead_of_using_a_callback(self):
         topic = self.topic("taken")
-        producer = klamm.made("producer_new", self.config(), byref(klamm.sized(klamm.ProducerOptions, delivery_queue_limit=RECORDS)))
+        producer = klamm.made(
+            "producer_new", self.config(), byref(klamm.sized(klamm.ProducerOptions, delivery_queue_limit=RECORDS))
+        )
         self.addCleanup(klamm.producer_free, producer)
         self.produce(producer, topic, [b"%d" % n for n in range(RECORDS)])
         offsets = []
@@ -112,12 +131,18 @@ class CtypesTest(harness.InteropTest):
             klamm.partitions_free(assignment)
             return count
 
-        self.wait_until(lambda: [owned(member) for member in members] == [2, 2], "two partitions for each member", seconds=60)
+        self.wait_until(
+            lambda: [owned(member) for member in members] == [2, 2], "two partitions for each member", seconds=60
+        )
         producer = klamm.made("producer_new", self.config(), None)
         self.produce(producer, topic, [b"%d" % n for n in range(RECORDS)])
         klamm.producer_free(producer)
         got = [[], []]
-        self.wait_until(lambda: [rows.extend(self.poll(member, 50)) for rows, member in zip(got, members)] and sum(map(len, got)) >= RECORDS, "all records")
+        self.wait_until(
+            lambda: [rows.extend(self.poll(member, 50)) for rows, member in zip(got, members)]
+            and sum(map(len, got)) >= RECORDS,
+            "all records",
+        )
         self.assertEqual(sorted(int(row[3]) for rows in got for row in rows), list(range(RECORDS)))
         self.assertFalse({row[0] for row in got[0]} & {row[0] for row in got[1]})
         for member in members:
@@ -131,7 +156,9 @@ class CtypesTest(harness.InteropTest):
 
     def test_only_committed_transactions_are_read(self):
         topic = self.topic("transactions")
-        producer = klamm.made("producer_new", self.config(transactional_id=topic.decode(), max_request_size="1000"), None)
+        producer = klamm.made(
+            "producer_new", self.config(transactional_id=topic.decode(), max_request_size="1000"), None
+        )
         self.addCleanup(klamm.producer_free, producer)
         consumer = self.consumer("reader", isolation_level="read_committed")
         group = klamm.made("consumer_group_metadata", consumer)
@@ -151,7 +178,9 @@ class CtypesTest(harness.InteropTest):
         self.produce(producer, topic, [b"too large" * 200])
         with self.assertRaises(klamm.Error) as raised:
             klamm.call("producer_commit_transaction", producer)
-        self.assertEqual((raised.exception.retriable, raised.exception.abortable, raised.exception.fatal), (False, True, False))
+        self.assertEqual(
+            (raised.exception.retriable, raised.exception.abortable, raised.exception.fatal), (False, True, False)
+        )
         klamm.call("producer_abort_transaction", producer)
 
         klamm.call("producer_begin_transaction", producer)

@@ -32,14 +32,19 @@ def apache_kafka():
 
 def main():
     parser = stress.argument_parser("differential", __doc__, runs=300, jobs=1, kafka=False)
-    parser.allow_abbrev, parser.epilog = False, "Other arguments go to klamm-compare; `klamm-compare --help` lists them."
+    parser.allow_abbrev, parser.epilog = (
+        False,
+        "Other arguments go to klamm-compare; `klamm-compare --help` lists them.",
+    )
     options, others = parser.parse_known_args()
     if options.jobs != 1:
         parser.error("--jobs must be 1, because the runs share two brokers and restart them")
     if "--kafka" in others:
         parser.error("--kafka does not apply, because every run uses both brokers")
     with apache_kafka() as home:
-        return subprocess.call([PROGRAM, *others, "--runs", str(options.runs), "--seed", str(options.seed), "--kafka-home", home])
+        return subprocess.call(
+            [PROGRAM, *others, "--runs", str(options.runs), "--seed", str(options.seed), "--kafka-home", home]
+        )
 
 
 if __name__ == "__main__":

@@ -18,7 +18,9 @@ class CompareTest(unittest.TestCase):
         cls.home = cls.enterClassContext(compare.apache_kafka())
 
     def compare(self, *arguments):
-        done = subprocess.run([compare.PROGRAM, *map(str, arguments), "--kafka-home", self.home], stdout=subprocess.PIPE, text=True)
+        done = subprocess.run(
+            [compare.PROGRAM, *map(str, arguments), "--kafka-home", self.home], stdout=subprocess.PIPE, text=True
+        )
         print(done.stdout, file=sys.stderr)
         return done
 
@@ -26,9 +28,11 @@ class CompareTest(unittest.TestCase):
         self.assertEqual(self.compare("--runs", RUNS).returncode, 0)
 
     def test_a_differently_configured_broker_is_detected(self):
-        mutants = {"groups": "offset.metadata.max.bytes=3",  # commits carry 4 bytes
-                   "sessions": "max.incremental.fetch.session.cache.slots=0",
-                   "times": "log.message.timestamp.before.max.ms=1000"}
+        mutants = {
+            "groups": "offset.metadata.max.bytes=3",  # commits carry 4 bytes
+            "sessions": "max.incremental.fetch.session.cache.slots=0",
+            "times": "log.message.timestamp.before.max.ms=1000",
+        }
         for kind, setting in mutants.items():
             with self.subTest(kind):
                 done = self.compare(kind, "--runs", 20, "--most", 1, "--set", setting)

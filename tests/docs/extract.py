@@ -47,9 +47,22 @@ def sources():
         if fragments:
             parts = [fragment(block) for block in fragments]
             includes = sorted({line for lines, _ in parts for line in lines})
-            table = "".join(f'  if (number == "{block.number}") return docs::run(block_{block.number});\n' for block in fragments)
-            yield "fragments", name, "\n".join(["#include \"docs/fragment.h\"", *includes, "namespace {", *(text for _, text in parts), "}",
-                                                "int main(int, char** argv) {\n  const std::string_view number = argv[1];\n" + table + "  return 2;\n}", ""])
+            table = "".join(
+                f'  if (number == "{block.number}") return docs::run(block_{block.number});\n' for block in fragments
+            )
+            yield "fragments", name, "\n".join(
+                [
+                    '#include "docs/fragment.h"',
+                    *includes,
+                    "namespace {",
+                    *(text for _, text in parts),
+                    "}",
+                    "int main(int, char** argv) {\n  const std::string_view number = argv[1];\n"
+                    + table
+                    + "  return 2;\n}",
+                    "",
+                ]
+            )
 
 
 def main():

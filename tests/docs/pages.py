@@ -18,7 +18,14 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 FENCE = re.compile(r"^```(.*)$")
 EXCUSE = re.compile(r"^(.*?)\b(not run|compiled only): (\S.*)$")
 FIXTURES = ("producer", "consumer", "admin")
-WORDS = {"cpp": {*FIXTURES, "background"}, "c": set(), "python": set(), "sh": {"background", "broker"}, "console": set(), "text": set()}
+WORDS = {
+    "cpp": {*FIXTURES, "background"},
+    "c": set(),
+    "python": set(),
+    "sh": {"background", "broker"},
+    "console": set(),
+    "text": set(),
+}
 
 
 class PageError(Exception):
@@ -40,7 +47,13 @@ class Block:
     def kind(self):
         if self.language != "cpp":
             return self.language
-        return "program" if re.search(r"\bint main\(", self.code) else "test" if re.search(r"^TEST(_F)?\(", self.code, re.M) else "fragment"
+        return (
+            "program"
+            if re.search(r"\bint main\(", self.code)
+            else "test"
+            if re.search(r"^TEST(_F)?\(", self.code, re.M)
+            else "fragment"
+        )
 
     @property
     def place(self):
@@ -49,7 +62,10 @@ class Block:
 
 def pages():
     """Returns every page whose blocks are run, README.md first."""
-    return ["README.md", *(path.relative_to(ROOT).as_posix() for path in sorted((ROOT / "docs" / "guide").glob("*.md")))]
+    return [
+        "README.md",
+        *(path.relative_to(ROOT).as_posix() for path in sorted((ROOT / "docs" / "guide").glob("*.md"))),
+    ]
 
 
 def name_of(page):
@@ -73,7 +89,7 @@ def blocks_of(page, text=None):
         end = next((n for n in range(at + 1, len(lines)) if lines[n].startswith("```")), None)
         if end is None:
             raise PageError(f"{page}:{at + 1}: the block has no end")
-        code = "\n".join(lines[at + 1:end]) + "\n"
+        code = "\n".join(lines[at + 1 : end]) + "\n"
         add(blocks, checked(Block(page, len(blocks) + 1, at + 2, *info_of(fence[1]), code)))
         at = end + 1
     return blocks
@@ -93,7 +109,10 @@ def checked(block):
     if block.language == "properties" and len(block.words) == 1:
         return block
     if block.language not in WORDS:
-        raise PageError(f"{block.place}: '{block.language}' is not run; give a reason after 'not run:', or use cpp, c, python, " "sh, console, text or properties NAME")
+        raise PageError(
+            f"{block.place}: '{block.language}' is not run; give a reason after 'not run:', or use cpp, c, python, "
+            "sh, console, text or properties NAME"
+        )
     if wrong := set(block.words) - WORDS[block.language]:
         raise PageError(f"{block.place}: {block.language} does not know the word {sorted(wrong)[0]}")
     return block
@@ -102,7 +121,12 @@ def checked(block):
 def add(blocks, block):
     """Appends a block. A text block instead becomes the expected output of the previous block."""
     if block.language == "text" and not block.excuse:
-        if not blocks or blocks[-1].output is not None or blocks[-1].excuse or blocks[-1].language not in ("cpp", "c", "python", "sh"):
+        if (
+            not blocks
+            or blocks[-1].output is not None
+            or blocks[-1].excuse
+            or blocks[-1].language not in ("cpp", "c", "python", "sh")
+        ):
             raise PageError(f"{block.place}: a text block must follow the program or sh block whose output it shows")
         blocks[-1].output = block.code
     else:
@@ -117,4 +141,6 @@ def matches(expected, printed):
             parts.append(r"(?:[^\n]*\n)*?")
         else:
             parts.append(r"[^\n]*?".join(re.escape(piece) for piece in line.rstrip().split("...")) + r"[ \t]*\n")
-    return re.fullmatch("".join(parts), printed if printed.endswith("\n") or not printed else printed + "\n") is not None
+    return (
+        re.fullmatch("".join(parts), printed if printed.endswith("\n") or not printed else printed + "\n") is not None
+    )

@@ -113,7 +113,10 @@ class Page:
     def run_console(self, block):
         for part in re.split(r"^\$ ", block.code, flags=re.M)[1:]:
             lines = part.replace("\\\n", "\\\x00").split("\n", 1)
-            self.expect(["bash", "-euo", "pipefail", "-c", self.here(lines[0].replace("\\\x00", "\\\n"))], lines[1].replace("\\\x00", "\\\n"))
+            self.expect(
+                ["bash", "-euo", "pipefail", "-c", self.here(lines[0].replace("\\\x00", "\\\n"))],
+                lines[1].replace("\\\x00", "\\\n"),
+            )
 
     def run_properties(self, block):
         (self.folder / block.words[0]).write_text(self.here(block.code))
@@ -134,11 +137,18 @@ class Page:
             raise Failure(f"printed\n{printed}instead of\n{self.here(output)}{errors}")
 
     def place(self):
-        environment = dict(os.environ, PATH=f"{BIN}:{os.environ['PATH']}", DOCS_SERVERS=f"localhost:{self.ports['9092']}", HOME=str(self.folder))
+        environment = dict(
+            os.environ,
+            PATH=f"{BIN}:{os.environ['PATH']}",
+            DOCS_SERVERS=f"localhost:{self.ports['9092']}",
+            HOME=str(self.folder),
+        )
         return {"cwd": self.folder, "env": environment, "stdin": subprocess.DEVNULL}
 
     def here(self, text):
-        return re.sub(rf"\b({'|'.join(PORTS)})\b", lambda match: str(self.ports[match[0]]), text).replace("/tmp/", f"{self.folder}/")
+        return re.sub(rf"\b({'|'.join(PORTS)})\b", lambda match: str(self.ports[match[0]]), text).replace(
+            "/tmp/", f"{self.folder}/"
+        )
 
 
 def main():

@@ -16,9 +16,13 @@ class Parsing(unittest.TestCase):
             blocks(text)
 
     def test_block_location_and_kind_are_parsed(self):
-        program, test, fragment = blocks("# A\n```cpp\nint main() {}\n```\n```cpp\nTEST(A, B) {}\n```\n```cpp consumer\nuse(consumer);\n```\n")
-        self.assertEqual([program.place, program.kind, test.kind, fragment.kind, fragment.words],
-                         ["page.md:3", "program", "test", "fragment", ["consumer"]])
+        program, test, fragment = blocks(
+            "# A\n```cpp\nint main() {}\n```\n```cpp\nTEST(A, B) {}\n```\n```cpp consumer\nuse(consumer);\n```\n"
+        )
+        self.assertEqual(
+            [program.place, program.kind, test.kind, fragment.kind, fragment.words],
+            ["page.md:3", "program", "test", "fragment", ["consumer"]],
+        )
 
     def test_text_block_is_the_expected_output_of_the_previous_block(self):
         [block] = blocks("```sh\necho a\n```\nprints\n```text\na\n```\n")
@@ -39,10 +43,21 @@ class Parsing(unittest.TestCase):
         self.assertEqual([java.excuse, java.language, cpp.excuse], ["not run", "java", "compiled only"])
 
     def test_output_is_compared(self):
-        for expected, printed, same in (("a\n", "a\n", True), ("a\n", "b\n", False), ("a\n", "a\nb\n", False), ("a...c\n", "abbc\n", True),
-                                        ("a...c\n", "a\nc\n", False), ("a\n...\nd\n", "a\nb\nc\nd\n", True), ("a\n...\nd\n", "a\nd\n", True),
-                                        ("...\nd\n", "a\nb\n", False), ("a.b\n", "axb\n", False), ("a\n", "", False),
-                                        ("", "", True), ("", "a\n", False), ("\na\n", "\na\n", True)):
+        for expected, printed, same in (
+            ("a\n", "a\n", True),
+            ("a\n", "b\n", False),
+            ("a\n", "a\nb\n", False),
+            ("a...c\n", "abbc\n", True),
+            ("a...c\n", "a\nc\n", False),
+            ("a\n...\nd\n", "a\nb\nc\nd\n", True),
+            ("a\n...\nd\n", "a\nd\n", True),
+            ("...\nd\n", "a\nb\n", False),
+            ("a.b\n", "axb\n", False),
+            ("a\n", "", False),
+            ("", "", True),
+            ("", "a\n", False),
+            ("\na\n", "\na\n", True),
+        ):
             with self.subTest(expected=expected, printed=printed):
                 self.assertEqual(pages.matches(expected, printed), same)
 
@@ -53,7 +68,12 @@ class Parsing(unittest.TestCase):
 
     def test_no_link_is_broken(self):
         for page in pages.pages():
-            for target in re.findall(r"\]\(([^)#]+)", re.sub(r"^```.*?^```|`[^`\n]*`", "", (pages.ROOT / page).read_text(encoding="utf-8"), flags=re.M | re.S)):
+            for target in re.findall(
+                r"\]\(([^)#]+)",
+                re.sub(
+                    r"^```.*?^```|`[^`\n]*`", "", (pages.ROOT / page).read_text(encoding="utf-8"), flags=re.M | re.S
+                ),
+            ):
                 if "://" not in target:
                     self.assertTrue((pages.ROOT / page).parent.joinpath(target).exists(), f"{page} links to {target}")
 

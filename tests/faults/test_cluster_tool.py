@@ -21,7 +21,9 @@ class ClusterTool(unittest.TestCase):
             print(scenario, file=file, flush=True)
             options += ("--scenario", file.name)
         command = ["timeout", "--foreground", "-k", "10", "60", BIN / "klamm", "cluster", "start", "-n", "1", *options]
-        self.tool = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+        self.tool = self.enterContext(
+            subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        )
         self.addCleanup(self.tool.terminate)
 
     def printed(self, word):
@@ -36,7 +38,9 @@ class ClusterTool(unittest.TestCase):
         return response.status, response.read().decode()
 
     def test_a_scenario_waits_for_a_client_request(self):
-        self.start(scenario="leader t 0\nhold-responses ListGroups\nrestart 1\nawait-held ListGroups\nkill 1\nrestart 1")
+        self.start(
+            scenario="leader t 0\nhold-responses ListGroups\nrestart 1\nawait-held ListGroups\nkill 1\nrestart 1"
+        )
         server = ("--bootstrap-server", self.printed("bootstrap"))
         # This client may lose its response in the restart.
         subprocess.run([BIN / "klamm", "topics", *server, "--create", "--topic", "t"], capture_output=True, timeout=60)
@@ -59,8 +63,11 @@ class ClusterTool(unittest.TestCase):
         self.assertEqual(self.tool.returncode, 1)
 
     def test_bad_input_starts_no_node(self):
-        for options, scenario, message in (((), "heal\nkill 2", "line 2: expected a node (1)"), (("--scenario", "absent"), None, "cannot read absent"),
-                                           (("--fault-port", "65536"), None, "0 to 65535")):
+        for options, scenario, message in (
+            ((), "heal\nkill 2", "line 2: expected a node (1)"),
+            (("--scenario", "absent"), None, "cannot read absent"),
+            (("--fault-port", "65536"), None, "0 to 65535"),
+        ):
             self.start(*options, scenario=scenario)
             output, errors = self.tool.communicate()
             self.assertIn(message, errors)

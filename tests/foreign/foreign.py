@@ -28,7 +28,11 @@ EXPECTED_FAILURE_SECONDS = 40  # some of these tests would retry forever
 
 def expected_failures(suite):
     """Returns {test: the text that its log must contain}."""
-    rows = [line.split(maxsplit=2) for line in (HERE / "expected_failures.txt").read_text().splitlines() if line and line[0] != "#"]
+    rows = [
+        line.split(maxsplit=2)
+        for line in (HERE / "expected_failures.txt").read_text().splitlines()
+        if line and line[0] != "#"
+    ]
     return {test: symptom for name, test, symptom in rows if name == suite.name}
 
 
@@ -44,10 +48,21 @@ def run_test(suite, test, symptom, seconds):
     seconds = EXPECTED_FAILURE_SECONDS if symptom else seconds
     log, begin = HOME / suite.name / f"{test}.log", time.monotonic()
     with open(log, "wb") as output:
-        command = ["timeout", "--foreground", str(seconds + 60), suite.programs[0].path, "-test.v", f"-test.run=^{test}$", f"-test.timeout={seconds}s"]
+        command = [
+            "timeout",
+            "--foreground",
+            str(seconds + 60),
+            suite.programs[0].path,
+            "-test.v",
+            f"-test.run=^{test}$",
+            f"-test.timeout={seconds}s",
+        ]
         code = subprocess.call(command, stdout=output, stderr=output, cwd=suite.folder, env=suite.environment)
     result = classify(test, code, log.read_text(errors="replace"), symptom)
-    print(f"{suite.name} {test}: {result} ({time.monotonic() - begin:.0f} s){'' if result in GOOD else f', see {log}'}", flush=True)
+    print(
+        f"{suite.name} {test}: {result} ({time.monotonic() - begin:.0f} s){'' if result in GOOD else f', see {log}'}",
+        flush=True,
+    )
     suite.after_test()
     if any(process.poll() is not None for process in suite.cluster.processes.values()):
         raise AssertionError(f"a broker exited during {test}\n{suite.cluster.log_tails()}")
@@ -66,13 +81,20 @@ def run_suite(options):
         sys.exit(f"third-party: no test of {suite.name} matches '{options.tests}'")
     suite.start()
     with concurrent.futures.ThreadPoolExecutor(suite.jobs) as pool:
-        results = collections.Counter(pool.map(lambda test: run_test(suite, test, expected.get(test), options.timeout), tests))
-    print(f"third-party: {suite.name} on {suite.cluster.name}:", ", ".join(f"{count} {result}" for result, count in results.most_common()))
+        results = collections.Counter(
+            pool.map(lambda test: run_test(suite, test, expected.get(test), options.timeout), tests)
+        )
+    print(
+        f"third-party: {suite.name} on {suite.cluster.name}:",
+        ", ".join(f"{count} {result}" for result, count in results.most_common()),
+    )
     return 0 if set(results) <= GOOD else 1
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev stress third-party", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        prog="./dev stress third-party", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("suite", nargs="?", choices=SUITES, help="default: both")
     parser.add_argument("--tests", default="", metavar="REGEX", help="run only the tests whose names match")
     parser.add_argument("--timeout", type=int, default=300, metavar="SECONDS", help="for each test (%(default)s)")

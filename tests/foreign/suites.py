@@ -44,18 +44,35 @@ class GoProgram:
 
 
 def tests_in(files):
-    return [name for file in sorted(files) for name in re.findall(r"^func (Test\w+)\(\w+ \*testing\.T\)", file.read_text(), re.M)]
+    return [
+        name
+        for file in sorted(files)
+        for name in re.findall(r"^func (Test\w+)\(\w+ \*testing\.T\)", file.read_text(), re.M)
+    ]
 
 
 class Franz:
     name, jobs = "franz-go", 3
-    programs = [GoProgram("github.com/twmb/franz-go@v1.22.2", "h1:EdwIHGzD/4mgCpl/sNS0C74JYn6cL/r2KYS+8UC96Ww=",
-                          "test", "-c", "-vet=off", "./pkg/kgo")]
+    programs = [
+        GoProgram(
+            "github.com/twmb/franz-go@v1.22.2",
+            "h1:EdwIHGzD/4mgCpl/sNS0C74JYn6cL/r2KYS+8UC96Ww=",
+            "test",
+            "-c",
+            "-vet=off",
+            "./pkg/kgo",
+        )
+    ]
     folder = programs[0].source / "pkg" / "kgo"
 
     def __init__(self, kind):
         self.cluster = kind(3, "group.initial.rebalance.delay.ms=0\n")
-        self.environment = {"KGO_TEST_RECORDS": "50000", **os.environ, "KGO_SEEDS": self.cluster.bootstrap, "KGO_TEST_RF": "3"}
+        self.environment = {
+            "KGO_TEST_RECORDS": "50000",
+            **os.environ,
+            "KGO_SEEDS": self.cluster.bootstrap,
+            "KGO_TEST_RF": "3",
+        }
 
     def tests(self):
         return tests_in(self.folder.glob("*_test.go"))
@@ -69,16 +86,35 @@ class Franz:
 
 class Sarama:
     name, jobs = "sarama", 1
-    programs = [GoProgram("github.com/IBM/sarama@v1.62.0", "h1:1kYGkjjPiMksLxF6H2dvt5dtjRU9mKnHEZOkwT4RvTc=",
-                          "test", "-c", "-vet=off", "-tags=functional", "."),
-                GoProgram("github.com/Shopify/toxiproxy/v2@v2.11.0", "h1:iXm78nBN50T2BTs1Z8w1fdC0Y1kltkJZQEyMcYyCgGQ=", "build", "./cmd/server")]
+    programs = [
+        GoProgram(
+            "github.com/IBM/sarama@v1.62.0",
+            "h1:1kYGkjjPiMksLxF6H2dvt5dtjRU9mKnHEZOkwT4RvTc=",
+            "test",
+            "-c",
+            "-vet=off",
+            "-tags=functional",
+            ".",
+        ),
+        GoProgram(
+            "github.com/Shopify/toxiproxy/v2@v2.11.0",
+            "h1:iXm78nBN50T2BTs1Z8w1fdC0Y1kltkJZQEyMcYyCgGQ=",
+            "build",
+            "./cmd/server",
+        ),
+    ]
     folder = programs[0].source
     TOXIPROXY_PORT, COMPOSE_PORT = 8474, 8475
 
     def __init__(self, kind):
         self.cluster, self.stopped = kind(5), set()
-        self.environment = {**os.environ, "TOXIPROXY_ADDR": f"http://127.0.0.1:{self.TOXIPROXY_PORT}", "KAFKA_VERSION": "4.4.0",
-                            "KLAMM_COMPOSE": f"http://127.0.0.1:{self.COMPOSE_PORT}", "PATH": f"{HERE / 'bin'}:{os.environ['PATH']}"}
+        self.environment = {
+            **os.environ,
+            "TOXIPROXY_ADDR": f"http://127.0.0.1:{self.TOXIPROXY_PORT}",
+            "KAFKA_VERSION": "4.4.0",
+            "KLAMM_COMPOSE": f"http://127.0.0.1:{self.COMPOSE_PORT}",
+            "PATH": f"{HERE / 'bin'}:{os.environ['PATH']}",
+        }
         for node in self.cluster.nodes:
             self.cluster.configure(node, self.settings(node))
 
@@ -102,9 +138,17 @@ group.initial.rebalance.delay.ms=0
     def start(self):
         self.cluster.start()
         proxies = self.cluster.home / "proxies.json"
-        proxies.write_text(json.dumps([{"name": f"kafka{node}", "listen": f":{29090 + node}", "upstream": f"127.0.0.1:{19090 + node}"}
-                                       for node in self.cluster.nodes]))
-        subprocess.Popen([self.programs[1].path, "-host", "127.0.0.1", "-config", proxies], env={"LOG_LEVEL": "fatal"})  # ends with the sandbox
+        proxies.write_text(
+            json.dumps(
+                [
+                    {"name": f"kafka{node}", "listen": f":{29090 + node}", "upstream": f"127.0.0.1:{19090 + node}"}
+                    for node in self.cluster.nodes
+                ]
+            )
+        )
+        subprocess.Popen(
+            [self.programs[1].path, "-host", "127.0.0.1", "-config", proxies], env={"LOG_LEVEL": "fatal"}
+        )  # ends with the sandbox
         wait_until(lambda: port_in_use(self.TOXIPROXY_PORT), "toxiproxy listens")
         server = xmlrpc.server.SimpleXMLRPCServer(("127.0.0.1", self.COMPOSE_PORT), logRequests=False)
         server.register_function(self.compose)

@@ -26,12 +26,12 @@ import tempfile
 import threading
 
 HERE = pathlib.Path(__file__).resolve().parent
-LARGEST = 16384     # maximum input size in bytes
-MEMORY_MB = 1536    # limit for the whole process, sanitizer included
-ALLOCATION_MB = 256 # per allocation; far more than a 16 KiB input should need
+LARGEST = 16384  # maximum input size in bytes
+MEMORY_MB = 1536  # limit for the whole process, sanitizer included
+ALLOCATION_MB = 256  # per allocation; far more than a 16 KiB input should need
 INPUT_SECONDS = 20  # a slower input counts as a finding
 REPLAY_SECONDS = 300  # time limit for replaying the seeds
-MAX_KEPT = 40      # inputs per committed corpus; the merge prefers the smallest
+MAX_KEPT = 40  # inputs per committed corpus; the merge prefers the smallest
 WEIGHT = {"segment": 2, "request": 2, "response": 2}  # more time for the targets that cover the most code
 FROM_KAFKA = {"request", "response", "stored", "batch"}
 
@@ -49,7 +49,10 @@ def golden_folder(target, folder):
         return None
     if folder and pathlib.Path(folder, target).is_dir():
         return folder
-    missing = (f"fuzz {target}: there are no seeds of Kafka's classes in {folder or '$KLAMM_GOLDEN_SEEDS'}: " "./dev test golden makes them")
+    missing = (
+        f"fuzz {target}: there are no seeds of Kafka's classes in {folder or '$KLAMM_GOLDEN_SEEDS'}: "
+        "./dev test golden makes them"
+    )
     if os.environ.get("CI"):
         sys.exit(missing)
     print(missing, flush=True)
@@ -69,8 +72,9 @@ def replay(target, program, seeds, golden):
 
 def drive(command, log, seconds):
     """Runs libFuzzer for `seconds` after it has replayed its seeds. Returns its exit code."""
-    with open(log, "w", encoding="utf-8", errors="replace") as out, \
-            subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as run:
+    with open(log, "w", encoding="utf-8", errors="replace") as out, subprocess.Popen(
+        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace"
+    ) as run:
         stop = threading.Timer(REPLAY_SECONDS, run.kill)
         stop.start()
         for line in run.stdout:
@@ -90,8 +94,15 @@ def fuzz(build, target, seconds, golden):
     corpus.mkdir(parents=True, exist_ok=True)
     findings.mkdir(parents=True, exist_ok=True)
     seeds = folders(target, build / "tests" / "fuzz" / "seeds", golden)
-    options = [f"-max_len={LARGEST}", f"-rss_limit_mb={MEMORY_MB}", f"-malloc_limit_mb={ALLOCATION_MB}", f"-timeout={INPUT_SECONDS}",
-               f"-artifact_prefix={findings}/", "-print_final_stats=1", "-reload=0"]
+    options = [
+        f"-max_len={LARGEST}",
+        f"-rss_limit_mb={MEMORY_MB}",
+        f"-malloc_limit_mb={ALLOCATION_MB}",
+        f"-timeout={INPUT_SECONDS}",
+        f"-artifact_prefix={findings}/",
+        "-print_final_stats=1",
+        "-reload=0",
+    ]
     log = findings / "log.txt"
     seconds *= WEIGHT.get(target, 1)
     code = drive([str(program), *options, str(corpus), *seeds], log, seconds)
@@ -100,7 +111,10 @@ def fuzz(build, target, seconds, golden):
     tried = int((re.findall(r"stat::number_of_executed_units:\s*(\d+)", text) or [0])[0]) - replayed
     kept = (re.findall(r"stat::new_units_added:\s*(\d+)", text) or ["?"])[0]
     cover = (re.findall(r"cov: (\d+)", text) or ["?"])[-1]
-    line = (f"fuzz {target}: {replayed} seeds replayed, {max(tried, 0)} new inputs tried in {seconds} s, {kept} kept, " f"{cover} edges")
+    line = (
+        f"fuzz {target}: {replayed} seeds replayed, {max(tried, 0)} new inputs tried in {seconds} s, {kept} kept, "
+        f"{cover} edges"
+    )
     if code == 0 and tried > 0:
         return True, line
     tail = "\n".join(text.splitlines()[-40:])
@@ -118,10 +132,14 @@ def minimise(build, target):
         program = str(build / "bin" / f"fuzz_{target}")
         base = pathlib.Path(scratch) / "base"
         base.mkdir()
-        subprocess.run([program, "-merge=1", f"-max_len={1 << 20}", str(base), *seeds], check=True, stderr=subprocess.DEVNULL)
+        subprocess.run(
+            [program, "-merge=1", f"-max_len={1 << 20}", str(base), *seeds], check=True, stderr=subprocess.DEVNULL
+        )
         before = {path.name for path in base.iterdir()}
         subprocess.run([program, "-merge=1", "-max_len=512", str(base), *inputs], check=True, stderr=subprocess.DEVNULL)
-        new = sorted((path for path in base.iterdir() if path.name not in before), key=lambda path: path.stat().st_size)[:MAX_KEPT]
+        new = sorted(
+            (path for path in base.iterdir() if path.name not in before), key=lambda path: path.stat().st_size
+        )[:MAX_KEPT]
         kept.mkdir(parents=True, exist_ok=True)
         for path in kept.iterdir():
             if not path.name.startswith("finding-"):
@@ -162,7 +180,9 @@ def main():
     failed = 0
     targets.sort(key=lambda target: -WEIGHT.get(target, 1))
     with concurrent.futures.ThreadPoolExecutor(given.jobs) as pool:
-        for future in concurrent.futures.as_completed([pool.submit(fuzz, build, target, given.seconds, golden[target]) for target in targets]):
+        for future in concurrent.futures.as_completed(
+            [pool.submit(fuzz, build, target, given.seconds, golden[target]) for target in targets]
+        ):
             well, line = future.result()
             failed += not well
             print(line, flush=True)

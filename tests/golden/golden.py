@@ -49,7 +49,20 @@ def compiled(libs):
     if not folder.exists():
         folder.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=folder.parent) as fresh:
-            subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-Xlint:all", "-Werror", "-cp", f"{libs}/*", "-d", fresh + "/classes", *sources], check=True)
+            subprocess.run(
+                [
+                    "javac",
+                    "-J-XX:TieredStopAtLevel=1",
+                    "-Xlint:all",
+                    "-Werror",
+                    "-cp",
+                    f"{libs}/*",
+                    "-d",
+                    fresh + "/classes",
+                    *sources,
+                ],
+                check=True,
+            )
             try:
                 os.rename(fresh + "/classes", folder)
             except OSError:  # another test got there first
@@ -67,7 +80,16 @@ class KafkaAgrees(unittest.TestCase):
         cls.classes = compiled(cls.libs)
 
     def java(self, *words):
-        return ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{self.classes}:{self.libs}/*", "Golden", *map(str, words)]
+        return [
+            "java",
+            "-Xmx512m",
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-cp",
+            f"{self.classes}:{self.libs}/*",
+            "Golden",
+            *map(str, words),
+        ]
 
     def ours(self, program, *words):
         self.assertTrue((BIN / program).exists(), f"{BIN / program} is not built")
@@ -84,8 +106,15 @@ class KafkaAgrees(unittest.TestCase):
         running = []
         for number, command in enumerate(commands):
             last = number == len(commands) - 1
-            running.append(subprocess.Popen(command, stdin=running[-1].stdout if running else stdin, stdout=subprocess.PIPE,
-                                            text=last, errors="backslashreplace" if last else None))
+            running.append(
+                subprocess.Popen(
+                    command,
+                    stdin=running[-1].stdout if running else stdin,
+                    stdout=subprocess.PIPE,
+                    text=last,
+                    errors="backslashreplace" if last else None,
+                )
+            )
             if number:
                 running[number - 1].stdout.close()
         printed, _ = running[-1].communicate()

@@ -39,12 +39,19 @@ class Configs(golden.KafkaAgrees):
     def test_an_undocumented_difference_and_a_missing_key_are_detected(self):
         lines = self.pipe(self.java("write-configs")).splitlines()
         acks = next(i for i, line in enumerate(lines) if line.startswith("key\tproducer\tacks\t"))
-        for old, new, message in (("=all", "=1", "producer acks: default: Kafka =1, Klamm =all"),
-                               ("STRING", "INT", "producer acks: type: Kafka INT, Klamm STRING"),
-                               ("LOW", "HIGH", "producer acks: importance: Kafka HIGH, Klamm LOW"),
-                               ("\tacks\t", "\tasks\t", "producer acks: Kafka has no such key")):
-            mutant = lines[:acks] + [lines[acks].replace(old, new)] + lines[acks + 1:]
-            self.assertIn(message, subprocess.run(self.ours("golden_configs"), input="\n".join(mutant), capture_output=True, text=True, check=True).stdout)
+        for old, new, message in (
+            ("=all", "=1", "producer acks: default: Kafka =1, Klamm =all"),
+            ("STRING", "INT", "producer acks: type: Kafka INT, Klamm STRING"),
+            ("LOW", "HIGH", "producer acks: importance: Kafka HIGH, Klamm LOW"),
+            ("\tacks\t", "\tasks\t", "producer acks: Kafka has no such key"),
+        ):
+            mutant = lines[:acks] + [lines[acks].replace(old, new)] + lines[acks + 1 :]
+            self.assertIn(
+                message,
+                subprocess.run(
+                    self.ours("golden_configs"), input="\n".join(mutant), capture_output=True, text=True, check=True
+                ).stdout,
+            )
 
 
 if __name__ == "__main__":

@@ -112,7 +112,10 @@ class Player:
         for node, process in self.cluster.processes.items():
             if process.poll() is None:
                 continue
-            if process.returncode != 1 or b"No space left" not in self.cluster.log_file(node).read_bytes().splitlines()[-1]:
+            if (
+                process.returncode != 1
+                or b"No space left" not in self.cluster.log_file(node).read_bytes().splitlines()[-1]
+            ):
                 raise AssertionError(f"node {node} exited with {process.returncode}\n{self.cluster.log_tails()}")
             self.restart_after_full_disk(node)
 
@@ -131,7 +134,13 @@ class Player:
         begin = time.monotonic()
         for event in events:
             sleep_until(begin + event.at)
-            print(time.strftime("%T", time.gmtime()), event.kind, event.node, "begins" if event.begins else "ends", file=sys.stderr)
+            print(
+                time.strftime("%T", time.gmtime()),
+                event.kind,
+                event.node,
+                "begins" if event.begins else "ends",
+                file=sys.stderr,
+            )
             getattr(self, event.kind)(event.node, event.begins)
             self.counts[event.kind] += event.begins
         load.await_progress(self.cluster.recovery_timeout, self.supervise)
@@ -178,11 +187,30 @@ def describe(counts):
 def run_seed(prefix, seed, options):
     """Returns whether the run passed, and its counts."""
     folder, begin = pathlib.Path(tempfile.mkdtemp(prefix=f"klamm-chaos-{seed}-")), time.monotonic()
-    done = subprocess.run(["timeout", "--foreground", "--verbose", "--signal=KILL", str(RUN_LIMIT + options.seconds), *prefix, sys.executable, "-B", *sys.argv,
-                           "--seed", str(seed), "--inside", folder], capture_output=True, text=True)
+    done = subprocess.run(
+        [
+            "timeout",
+            "--foreground",
+            "--verbose",
+            "--signal=KILL",
+            str(RUN_LIMIT + options.seconds),
+            *prefix,
+            sys.executable,
+            "-B",
+            *sys.argv,
+            "--seed",
+            str(seed),
+            "--inside",
+            folder,
+        ],
+        capture_output=True,
+        text=True,
+    )
     counts, passed = json.loads(done.stdout or "{}"), done.returncode == 0
     settings = [f"--broker={setting}" for setting in options.broker]
-    hint = stress.repeat_hint(NAME, seed, options.kafka, "--seconds", options.seconds, *settings, *["--mutants"] * options.mutants)
+    hint = stress.repeat_hint(
+        NAME, seed, options.kafka, "--seconds", options.seconds, *settings, *["--mutants"] * options.mutants
+    )
     result = "good" if passed else f"BAD\n{done.stderr}data and logs: {folder}\n{hint}"
     print(f"seed {seed}: {describe(counts)}; {time.monotonic() - begin:.0f} s: {result}", flush=True)
     if passed:
@@ -192,8 +220,14 @@ def run_seed(prefix, seed, options):
 
 def main():
     parser = stress.argument_parser(NAME, __doc__, runs=4, jobs="4; 1 with --kafka")
-    parser.add_argument("--seconds", type=int, default=60, help="length of a schedule (%(default)s); slow recoveries add to it")
-    parser.add_argument("--mutants", action="store_true", help="test this test: produce with acks=1, and succeed only if records are lost")
+    parser.add_argument(
+        "--seconds", type=int, default=60, help="length of a schedule (%(default)s); slow recoveries add to it"
+    )
+    parser.add_argument(
+        "--mutants",
+        action="store_true",
+        help="test this test: produce with acks=1, and succeed only if records are lost",
+    )
     parser.add_argument("--broker", action="append", default=[], metavar="KEY=VALUE", help="a setting for all brokers")
     parser.add_argument("--inside", help=argparse.SUPPRESS)
     options = parser.parse_args()

@@ -29,7 +29,11 @@ from klammtest.run import BIN, ROOT, klamm, run, wait_until
 from transactional import KafkaNodes, formatted_cluster, read_topic
 
 INPUT, OUTPUT, NAME, END = "input", "output", "application", "end"
-LED_TOPICS = {"transaction coordinator": "__transaction_state", "leader": OUTPUT, "group coordinator": "__consumer_offsets"}
+LED_TOPICS = {
+    "transaction coordinator": "__transaction_state",
+    "leader": OUTPUT,
+    "group coordinator": "__consumer_offsets",
+}
 NODE_ROLES = [*LED_TOPICS, "controller"]
 MAX_LAG = 300  # records
 TIMEOUT = 120  # seconds
@@ -47,7 +51,9 @@ class Application:
     def spawn(self, name, command, **options):
         """Starts a process that ends with the run. It writes to NAME.out and NAME.log."""
         with open(self.cluster.home / f"{name}.out", "ab") as out, open(self.cluster.home / f"{name}.log", "ab") as log:
-            process = self.stack.enter_context(subprocess.Popen(list(map(str, command)), stdout=out, stderr=log, **options))
+            process = self.stack.enter_context(
+                subprocess.Popen(list(map(str, command)), stdout=out, stderr=log, **options)
+            )
         self.stack.callback(process.kill)
         return process
 
@@ -69,9 +75,25 @@ class Application:
         return [line for file in self.cluster.home.glob("watcher*.out") for line in file.read_text().splitlines()]
 
     def begin_input(self):
-        self.feeder = self.spawn("feeder", [BIN / "klamm", "console-producer", "--bootstrap-server", self.bootstrap, "--topic", INPUT,
-                                            "--reader-property", "parse.key=true", "--timeout", 0, "--message-send-max-retries", 10_000],
-                                 stdin=subprocess.PIPE, bufsize=0)
+        self.feeder = self.spawn(
+            "feeder",
+            [
+                BIN / "klamm",
+                "console-producer",
+                "--bootstrap-server",
+                self.bootstrap,
+                "--topic",
+                INPUT,
+                "--reader-property",
+                "parse.key=true",
+                "--timeout",
+                0,
+                "--message-send-max-retries",
+                10_000,
+            ],
+            stdin=subprocess.PIPE,
+            bufsize=0,
+        )
         self.feeding = threading.Thread(target=self.feed, daemon=True)
         self.stack.callback(self.stopping.set)
         self.feeding.start()
@@ -101,15 +123,42 @@ class Copier(Application):
     runs, kills, partitions = 50, 1, 1
 
     def command(self):
-        return kafka.java("org.apache.kafka.tools.TransactionalMessageCopier", "--broker-list", self.bootstrap, "--input-topic", INPUT,
-                          "--input-partition", 0, "--output-topic", OUTPUT, "--consumer-group", NAME, "--transactional-id", NAME,
-                          "--transaction-size", 50, "--enable-random-aborts", "--use-group-metadata")
+        return kafka.java(
+            "org.apache.kafka.tools.TransactionalMessageCopier",
+            "--broker-list",
+            self.bootstrap,
+            "--input-topic",
+            INPUT,
+            "--input-partition",
+            0,
+            "--output-topic",
+            OUTPUT,
+            "--consumer-group",
+            NAME,
+            "--transactional-id",
+            NAME,
+            "--transaction-size",
+            50,
+            "--enable-random-aborts",
+            "--use-group-metadata",
+        )
 
     def begin_input(self):
         lines = [f"record {len(self.fed) + number}" for number in range(100_000)]
         self.fed += lines
-        run("kcat", "-b", self.bootstrap, "-P", "-t", INPUT, "-X", "enable.idempotence=true", "-X", "batch.num.messages=500",
-            data="\n".join(lines).encode())
+        run(
+            "kcat",
+            "-b",
+            self.bootstrap,
+            "-P",
+            "-t",
+            INPUT,
+            "-X",
+            "enable.idempotence=true",
+            "-X",
+            "batch.num.messages=500",
+            data="\n".join(lines).encode(),
+        )
 
     def supervise(self):
         if self.process.poll() == 0:
@@ -127,14 +176,16 @@ class Copier(Application):
         """The output must be the input up to the committed offset."""
         self.kill()
         with self.cluster.connect(node_with_role(self.cluster, "group coordinator")) as coordinator:
-            return self.fed[:coordinator.committed(NAME, INPUT)]
+            return self.fed[: coordinator.committed(NAME, INPUT)]
 
 
 class Streams(Application):
     runs, kills, outputs_per_input = 1, 5, 2
 
     def command(self):
-        return kafka.java("WordCount", self.bootstrap, INPUT, OUTPUT, NAME, self.cluster.home / "state", class_path=peers.java_peers())
+        return kafka.java(
+            "WordCount", self.bootstrap, INPUT, OUTPUT, NAME, self.cluster.home / "state", class_path=peers.java_peers()
+        )
 
     def line(self, number):
         return f"word{number % 7} word{number % 31}"
@@ -148,8 +199,17 @@ class Loop(Application):
     runs, kills = 1, 50
 
     def command(self):
-        return [BIN / "exactly-once", self.bootstrap, INPUT, OUTPUT, NAME, NAME, "consumer.max.poll.records=50",
-                "consumer.group.instance.id=only", "producer.transaction.timeout.ms=60000"]
+        return [
+            BIN / "exactly-once",
+            self.bootstrap,
+            INPUT,
+            OUTPUT,
+            NAME,
+            NAME,
+            "consumer.max.poll.records=50",
+            "consumer.group.instance.id=only",
+            "producer.transaction.timeout.ms=60000",
+        ]
 
     def line(self, number):
         return f"key{number % 7} {number}"
@@ -176,8 +236,22 @@ class Trial:
         for topic in (INPUT, OUTPUT):
             klamm("topics", *server, "--create", "--topic", topic, "--partitions", application.partitions)
         for partition in range(application.partitions):
-            application.spawn(f"watcher{partition}", [BIN / "klamm", "console-consumer", *server, "--topic", OUTPUT, "--partition", partition,
-                                                      "--offset", 0, "--isolation-level", "read_committed"])
+            application.spawn(
+                f"watcher{partition}",
+                [
+                    BIN / "klamm",
+                    "console-consumer",
+                    *server,
+                    "--topic",
+                    OUTPUT,
+                    "--partition",
+                    partition,
+                    "--offset",
+                    0,
+                    "--isolation-level",
+                    "read_committed",
+                ],
+            )
         self.files = sorted(self.cluster.home.glob("watcher*.out"))
         application.begin_input()
         application.start()
@@ -194,6 +268,7 @@ class Trial:
             self.application.supervise()
             sizes.add(self.files[0].stat().st_size)
             return len(sizes) > 3
+
         self.wait(has_grown, f"the application commits after {event}")
 
     def kill(self, victim):
@@ -211,6 +286,7 @@ class Trial:
     def verify(self):
         def by_sequence(values):
             return "\n".join(sorted(values, key=lambda value: value.split()[0]))
+
         expected, bootstrap = self.application.finish(), self.cluster.bootstrap
         self.wait(lambda: len(self.watched()) >= len(expected), f"the output has {len(expected)} records")
         for partition in range(len(self.files)):
@@ -244,7 +320,9 @@ def run_seed(name, seed, kills, node_kills, cluster_kind=KlammCluster):
             summary = run_on(cluster.start(), APPLICATIONS[name], victims, rng)
         except Exception as error:
             kept = ROOT / "build" / "transactions" / f"{name}-{seed}"
-            hint = stress.repeat_hint("transactions", seed, cluster_kind is KafkaNodes, name, "--kills", kills, "--node-kills", node_kills)
+            hint = stress.repeat_hint(
+                "transactions", seed, cluster_kind is KafkaNodes, name, "--kills", kills, "--node-kills", node_kills
+            )
             print(f"{title}: FAILED: {type(error).__name__}: {error}\nsee {kept}\n{hint}", flush=True)
             cluster.kill()
             shutil.rmtree(kept, ignore_errors=True)
@@ -258,13 +336,19 @@ def main():
     parser = stress.argument_parser("transactions", __doc__, runs="of each application; see above", jobs=2)
     parser.add_argument("application", nargs="?", choices=APPLICATIONS, help="default: all")
     parser.add_argument("--kills", type=int, help="kills of the application in each run")
-    parser.add_argument("--node-kills", type=int, default=len(NODE_ROLES), help="kills of nodes in each run (%(default)s)")
+    parser.add_argument(
+        "--node-kills", type=int, default=len(NODE_ROLES), help="kills of nodes in each run (%(default)s)"
+    )
     options = parser.parse_args()
     if options.application != "loop" or options.kafka:
         peers.java_peers()  # before several runs would fetch them at once
     cluster_kind = KafkaNodes if options.kafka else KlammCluster
-    runs = [(name, options.seed + number, kind.kills if options.kills is None else options.kills)
-            for name, kind in APPLICATIONS.items() if options.application in (None, name) for number in range(options.runs or kind.runs)]
+    runs = [
+        (name, options.seed + number, kind.kills if options.kills is None else options.kills)
+        for name, kind in APPLICATIONS.items()
+        if options.application in (None, name)
+        for number in range(options.runs or kind.runs)
+    ]
     passed = sum(stress.run_all(lambda one: run_seed(*one, options.node_kills, cluster_kind), runs, options.jobs))
     print(f"transactions: {passed} of {len(runs)} runs were exact")
     return int(passed < len(runs))

@@ -39,7 +39,12 @@ def epoch_and_sequence(request):
 def produce(broker, request, note=""):
     broker.sendall(request)
     response = read_frame(broker)
-    print("epoch {}, sequence {}: error {}".format(*epoch_and_sequence(request), *struct.unpack_from(">h", response, ERROR_AT)), note)
+    print(
+        "epoch {}, sequence {}: error {}".format(
+            *epoch_and_sequence(request), *struct.unpack_from(">h", response, ERROR_AT)
+        ),
+        note,
+    )
     return response
 
 
@@ -76,10 +81,18 @@ class HoldingProxy(Relay):
 
 
 def run_producer(proxy):
-    settings = {"enable.idempotence": "true", "acks": "all", "linger.ms": 0, "retries": 2**31 - 1,
-                "request.timeout.ms": TIMEOUT * 1000, "delivery.timeout.ms": TIMEOUT * 1000}
+    settings = {
+        "enable.idempotence": "true",
+        "acks": "all",
+        "linger.ms": 0,
+        "retries": 2**31 - 1,
+        "request.timeout.ms": TIMEOUT * 1000,
+        "delivery.timeout.ms": TIMEOUT * 1000,
+    }
     options = [word for key, value in settings.items() for word in ("--command-property", f"{key}={value}")]
-    command = kafka.tool("kafka-console-producer", "--bootstrap-server", f"127.0.0.1:{proxy.port}", "--topic", TOPIC, *options)
+    command = kafka.tool(
+        "kafka-console-producer", "--bootstrap-server", f"127.0.0.1:{proxy.port}", "--topic", TOPIC, *options
+    )
     with subprocess.Popen(command, stdin=subprocess.PIPE, bufsize=0) as producer:
         producer.stdin.write(b"first\n")
         proxy.responded.wait(120)
@@ -94,8 +107,24 @@ def main():
     with SmallKafkaCluster().start() as broker:
         create_served_topic(broker.bootstrap, TOPIC)
         run_producer(HoldingProxy(broker.ports[1]))
-        log = klamm("console-consumer", "--bootstrap-server", broker.bootstrap, "--topic", TOPIC, "--partition", 0, "--offset", 0,
-                    "--timeout-ms", 5000, check=False).stdout.decode().split()
+        log = (
+            klamm(
+                "console-consumer",
+                "--bootstrap-server",
+                broker.bootstrap,
+                "--topic",
+                TOPIC,
+                "--partition",
+                0,
+                "--offset",
+                0,
+                "--timeout-ms",
+                5000,
+                check=False,
+            )
+            .stdout.decode()
+            .split()
+        )
     print("the log:", *log)
     return 0 if log == ["first", "expires", "twice", "twice"] else 1
 

@@ -14,9 +14,24 @@ class Load:
     def __init__(self, cluster, seed=1, replicas=3, mutant=False):
         self.cluster = cluster
         self.counts = {}  # records sent, acknowledged, lost, duplicated, reordered and invented; finish() sets them
-        self.process = subprocess.Popen([BIN / "klamm-chaos", "load", "--bootstrap-server", cluster.bootstrap, "--seed", str(seed),
-                                         "--replication-factor", str(replicas), "--folder", cluster.home, *(["--mutants"] if mutant else [])],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        self.process = subprocess.Popen(
+            [
+                BIN / "klamm-chaos",
+                "load",
+                "--bootstrap-server",
+                cluster.bootstrap,
+                "--seed",
+                str(seed),
+                "--replication-factor",
+                str(replicas),
+                "--folder",
+                cluster.home,
+                *(["--mutants"] if mutant else []),
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            bufsize=0,
+        )
 
     def positions(self):
         self.process.stdin.write(b"\n")
@@ -27,13 +42,19 @@ class Load:
 
     def await_progress(self, seconds=60, meanwhile=lambda: None):
         """Waits until the reader gets new records from every partition, and calls `meanwhile` on each poll."""
+
         def has_advanced():
             meanwhile()
             return all(now > then for now, then in zip(self.positions(), before))
+
         for _ in range(2):  # the first ones may have been in flight already
             before = self.positions()
-            wait_until(has_advanced, "every partition gets new records", seconds,
-                       lambda: f"positions went from {before} to {self.positions()}\n{self.cluster.log_tails()}")
+            wait_until(
+                has_advanced,
+                "every partition gets new records",
+                seconds,
+                lambda: f"positions went from {before} to {self.positions()}\n{self.cluster.log_tails()}",
+            )
 
     def finish(self):
         """Stops the clients and checks their history. Raises AssertionError if it has an anomaly."""

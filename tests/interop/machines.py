@@ -43,16 +43,38 @@ class Machines:
         router = f"10.0.{node}.1"
         self.network(node).touch()
         run("unshare", f"--net={self.network(node)}", "ip", "link", "set", "lo", "up")
-        run("ip", "-batch", "-", data=f"""link add name node{node} up type veth peer name eth0 netns {self.network(node)}
-                                          address add {router}/24 dev node{node}\n""".encode())
-        run(*self.inside(node), "ip", "-batch", "-", data=f"""link set eth0 up
+        run(
+            "ip",
+            "-batch",
+            "-",
+            data=f"""link add name node{node} up type veth peer name eth0 netns {self.network(node)}
+                                          address add {router}/24 dev node{node}\n""".encode(),
+        )
+        run(
+            *self.inside(node),
+            "ip",
+            "-batch",
+            "-",
+            data=f"""link set eth0 up
                                                               address add {self.host(node)}/24 dev eth0
-                                                              route add default via {router}\n""".encode())
+                                                              route add default via {router}\n""".encode(),
+        )
 
     def drop_packets(self, node, other, dropping):
         """Starts or stops dropping all packets between two nodes. (a, b) and (b, a) are separate faults."""
         for source, target in ((node, other), (other, node)):
-            run("ip", "rule", "add" if dropping else "delete", "priority", node, "from", self.host(source), "to", self.host(target), "blackhole")
+            run(
+                "ip",
+                "rule",
+                "add" if dropping else "delete",
+                "priority",
+                node,
+                "from",
+                self.host(source),
+                "to",
+                self.host(target),
+                "blackhole",
+            )
 
     def fill_disk(self, node):
         with open(self.disk(node) / "filler", "wb", buffering=0) as filler:

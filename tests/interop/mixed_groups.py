@@ -24,12 +24,12 @@ from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import ROOT, klamm
 from klammtest.verifiable import MAKES, VerifiableClient, clients, committed_offsets, now_ms
 
-PARTITIONS = 6              # initial count
+PARTITIONS = 6  # initial count
 MOST_PARTITIONS = 9
-MAX_MEMBERS = 5            # fewer than the partitions, so the range assignor gives each member one
+MAX_MEMBERS = 5  # fewer than the partitions, so the range assignor gives each member one
 STATIC_NAMES = ["static-a", "static-b"]
-SESSION_MS = 8_000          # heartbeats are sent every second, so only a stalled machine loses a live member
-SETTLE_SECONDS = 180        # session expiry and a rebalance take 10 s; the rest allows for slow JVM starts
+SESSION_MS = 8_000  # heartbeats are sent every second, so only a stalled machine loses a live member
+SETTLE_SECONDS = 180  # session expiry and a rebalance take 10 s; the rest allows for slow JVM starts
 RANGE = "org.apache.kafka.clients.consumer.RangeAssignor"
 KAFKAS_DEFAULT = RANGE + ",org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 
@@ -50,14 +50,43 @@ class MixedGroup:
         self.members, self.consumers, self.producers = [], [], []
         self.done = collections.Counter()
         self.slowest = 0.0
-        self.deck = [self.join, self.join_static, self.leave, self.crash, self.crash_and_return, self.replace, self.freeze, self.grow,
-                     self.restart_broker]
+        self.deck = [
+            self.join,
+            self.join_static,
+            self.leave,
+            self.crash,
+            self.crash_and_return,
+            self.replace,
+            self.freeze,
+            self.grow,
+            self.restart_broker,
+        ]
         self.rng.shuffle(self.deck)
-        klamm("topics", "--bootstrap-server", self.bootstrap, "--create", "--topic", self.topic, "--partitions", PARTITIONS)
+        klamm(
+            "topics",
+            "--bootstrap-server",
+            self.bootstrap,
+            "--create",
+            "--topic",
+            self.topic,
+            "--partitions",
+            PARTITIONS,
+        )
         for make in MAKES:
             prefix = 1 + len(self.producers)
-            self.producers.append(self.start(make, "producer", f"{make}-producer", "--throughput", 40, "--repeating-keys", 29,
-                                             "--value-prefix", prefix))
+            self.producers.append(
+                self.start(
+                    make,
+                    "producer",
+                    f"{make}-producer",
+                    "--throughput",
+                    40,
+                    "--repeating-keys",
+                    29,
+                    "--value-prefix",
+                    prefix,
+                )
+            )
         for make in MAKES:
             self.join(make)
         self.settle()
@@ -72,8 +101,15 @@ class MixedGroup:
     def join(self, make=None, static=None):
         make = make or self.rng.choice(MAKES)
         name = f"m{len(self.consumers)}-{make}" + (f"-{static}" if static else "")
-        args = ["--group-id", self.group, "--session-timeout", SESSION_MS, "--verbose",
-                "--assignment-strategy", self.rng.choice([RANGE, KAFKAS_DEFAULT])]
+        args = [
+            "--group-id",
+            self.group,
+            "--session-timeout",
+            SESSION_MS,
+            "--verbose",
+            "--assignment-strategy",
+            self.rng.choice([RANGE, KAFKAS_DEFAULT]),
+        ]
         member = self.start(make, "consumer", name, *args, *(["--group-instance-id", static] if static else []))
         member.static = static
         self.members.append(member)
@@ -113,7 +149,9 @@ class MixedGroup:
         if not static:
             return self.crash_and_return(static=STATIC_NAMES[0])
         member = self.rng.choice(static)
-        self.wait_for(lambda: member.counts["partitions_assigned"], f"{member.name} is a member")  # otherwise it might join second
+        self.wait_for(
+            lambda: member.counts["partitions_assigned"], f"{member.name} is a member"
+        )  # otherwise it might join second
         self.members.remove(member)
         words = f"replace {member.name}, {self.join(static=member.static)}"
         member.run.replaced_by = self.members[-1].name
@@ -133,7 +171,16 @@ class MixedGroup:
         """Adds a partition. The group leader sees it in the metadata and reassigns."""
         if self.partitions < MOST_PARTITIONS:
             self.partitions += 1
-            klamm("topics", "--bootstrap-server", self.bootstrap, "--alter", "--topic", self.topic, "--partitions", self.partitions)
+            klamm(
+                "topics",
+                "--bootstrap-server",
+                self.bootstrap,
+                "--alter",
+                "--topic",
+                self.topic,
+                "--partitions",
+                self.partitions,
+            )
         return f"grow to {self.partitions} partitions"
 
     def restart_broker(self):
@@ -145,7 +192,9 @@ class MixedGroup:
         if self.deck:
             return [self.deck.pop()]
         few, many = len(self.members) <= 2, len(self.members) >= MAX_MEMBERS
-        choice = [self.join, self.join, self.join_static] * (not many) + [self.leave, self.leave, self.crash] * (not few)
+        choice = [self.join, self.join, self.join_static] * (not many) + [self.leave, self.leave, self.crash] * (
+            not few
+        )
         choice += [self.crash_and_return, self.replace, self.freeze] * 2 + [self.restart_broker]
         choice += [self.grow] * (self.partitions < MOST_PARTITIONS)
         return self.rng.choices(choice, k=self.rng.choice([1, 1, 1, 2, 3]))
@@ -174,16 +223,20 @@ class MixedGroup:
                 if not client.alive:
                     raise GroupError(f"{client.name} ended by itself\n{client.log_text()[-3000:]}")
             held = [member.held for member in self.members]  # all alive, see above
-            owned = all(held) and sorted(number for numbers in held for number in numbers) == list(range(self.partitions))
+            owned = all(held) and sorted(number for numbers in held for number in numbers) == list(
+                range(self.partitions)
+            )
             if owned:
                 wanted = wanted or self.reached(self.producers)
                 read = self.reached(self.consumers)
                 if all(read.get(partition, -1) >= offset for partition, offset in wanted.items()):
                     break
             if time.monotonic() - begin > seconds:
-                raise GroupError(f"not settled within {seconds} s: "
-                                 f"{ {member.name: sorted(numbers) for member, numbers in zip(self.members, held)} }, "
-                                 f"acknowledged {wanted}, read {self.reached(self.consumers)}")
+                raise GroupError(
+                    f"not settled within {seconds} s: "
+                    f"{ {member.name: sorted(numbers) for member, numbers in zip(self.members, held)} }, "
+                    f"acknowledged {wanted}, read {self.reached(self.consumers)}"
+                )
             time.sleep(0.02)
         took = time.monotonic() - begin
         self.slowest = max(self.slowest, took)
@@ -212,18 +265,27 @@ class MixedGroup:
             producer.stop()
         producers, self.producers = self.producers, []
         ends = committed_offsets(self.bootstrap, self.group)[1]
-        self.wait_for(lambda: all(self.reached(self.consumers).get(partition, -1) == end - 1 for partition, end in ends.items()),
-                      f"the end {ends} is read")
+        self.wait_for(
+            lambda: all(self.reached(self.consumers).get(partition, -1) == end - 1 for partition, end in ends.items()),
+            f"the end {ends} is read",
+        )
         for member in self.members:
             member.stop()
         committed = committed_offsets(self.bootstrap, self.group)[0]
-        found = [f"{client.name} wrote no JSON: {client.bad_lines[:2]}" for client in self.consumers + producers if client.bad_lines]
+        found = [
+            f"{client.name} wrote no JSON: {client.bad_lines[:2]}"
+            for client in self.consumers + producers
+            if client.bad_lines
+        ]
         found += [sentence for producer in producers for sentence in invariants.check_producer(producer.run)]
 
         def named(offsets):
             return {Partition(self.topic, number): offset for number, offset in offsets.items()}
+
         found += invariants.check_group([consumer.run for consumer in self.consumers], committed=named(committed))
-        found += invariants.check_topic([producer.run for producer in producers], [consumer.run for consumer in self.consumers], named(ends))
+        found += invariants.check_topic(
+            [producer.run for producer in producers], [consumer.run for consumer in self.consumers], named(ends)
+        )
         if committed != ends:
             found.append(f"everything was read, but the committed offsets are {committed}, not {ends}")
         self.records = sum(ends.values())
@@ -234,7 +296,9 @@ def keep_evidence(folder, broker, started):
     """Saves the output and logs of all processes for debugging."""
     folder.mkdir(parents=True, exist_ok=True)
     for client in started:
-        (folder / f"{client.name}.jsonl").write_text("".join(json.dumps(event) + "\n" for event in list(client.run.events)))
+        (folder / f"{client.name}.jsonl").write_text(
+            "".join(json.dumps(event) + "\n" for event in list(client.run.events))
+        )
         (folder / f"{client.name}.log").write_text(client.log_text())
     (folder / "broker.log").write_text(broker.log_text())
 
@@ -243,7 +307,9 @@ def run_rounds(broker, rounds, seed, report):
     """Runs the rounds and returns a summary line. Raises AssertionError on failure."""
     begin = time.monotonic()
     with tempfile.NamedTemporaryFile("w", suffix=".properties") as options, clients() as started:
-        options.write("metadata.max.age.ms=2000\nheartbeat.interval.ms=1000\n")  # new partitions and rebalances are seen soon
+        options.write(
+            "metadata.max.age.ms=2000\nheartbeat.interval.ms=1000\n"
+        )  # new partitions and rebalances are seen soon
         options.flush()
         try:
             group = MixedGroup(broker, seed, started, options.name)
@@ -260,15 +326,20 @@ def run_rounds(broker, rounds, seed, report):
             raise GroupError(f"{error}\nall lines and logs are in {folder}") from None
         makes = collections.Counter(consumer.make for consumer in group.consumers)
     actions = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(group.done.items()))
-    return (f"{rounds} rounds ({actions}), {makes['java']} Java and {makes['klamm']} Klamm members, " f"{group.records} records, "
-            f"each read, one owner each; slowest settling {group.slowest:.1f} s; {time.monotonic() - begin:.0f} s in all")
+    return (
+        f"{rounds} rounds ({actions}), {makes['java']} Java and {makes['klamm']} Klamm members, "
+        f"{group.records} records, "
+        f"each read, one owner each; slowest settling {group.slowest:.1f} s; {time.monotonic() - begin:.0f} s in all"
+    )
 
 
 def run_seed(seed, rounds, on_kafka):
     """One run on a new broker. Returns whether it passed."""
     with (SmallKafkaCluster() if on_kafka else KlammBroker()).start() as broker:
+
         def report(line):
             print(f"groups on {broker.name}, seed {seed}: {line}", flush=True)
+
         try:
             report(f"passed: {run_rounds(broker, rounds, seed, report)}")
         except AssertionError as error:
@@ -279,7 +350,9 @@ def run_seed(seed, rounds, on_kafka):
 
 def main():
     parser = stress.argument_parser("groups", __doc__, runs=1, jobs=1)
-    parser.add_argument("--rounds", type=stress.positive, default=50, metavar="N", help="rounds in each run (%(default)s)")
+    parser.add_argument(
+        "--rounds", type=stress.positive, default=50, metavar="N", help="rounds in each run (%(default)s)"
+    )
     options = parser.parse_args()
     kafka.jars()  # before several runs would fetch them at once
     seeds = range(options.seed, options.seed + options.runs)

@@ -27,8 +27,16 @@ class BrokerBadInputTest(InteropTest):
 
     def tearDown(self):
         """After any input, the broker must still work and its data must be intact."""
-        got = klamm("console-consumer", "--bootstrap-server", self.broker.bootstrap, "--topic", "stored", "--from-beginning",
-                    "--max-messages", "2").stdout
+        got = klamm(
+            "console-consumer",
+            "--bootstrap-server",
+            self.broker.bootstrap,
+            "--topic",
+            "stored",
+            "--from-beginning",
+            "--max-messages",
+            "2",
+        ).stdout
         self.assertEqual(got, b"one\ntwo\n")
 
     def client(self):
@@ -42,7 +50,17 @@ class BrokerBadInputTest(InteropTest):
                 self.assertIsNone(client.receive())
 
     def test_unknown_apis_and_versions_close_the_connection(self):
-        for key, version in ((4, 0), (93, 0), (32767, 0), (-1, 0), (METADATA, 99), (METADATA, -1), (PRODUCE, 0), (PRODUCE, 2), (22, 6)):
+        for key, version in (
+            (4, 0),
+            (93, 0),
+            (32767, 0),
+            (-1, 0),
+            (METADATA, 99),
+            (METADATA, -1),
+            (PRODUCE, 0),
+            (PRODUCE, 2),
+            (22, 6),
+        ):
             with self.subTest(key=key, version=version):
                 client = self.client()
                 client.send(key, version, b"\0" * 8)
@@ -73,13 +91,25 @@ class BrokerBadInputTest(InteropTest):
 
     def test_broken_batches_get_kafkas_error_codes_and_store_nothing(self):
         good = one_record_batch()
-        cases = {"crc": (one_record_batch(crc=1), 2), "garbage": (b"\x55" * 80, 2), "magic 1": (one_record_batch(magic=1), 87), "cut": (good[:-3], 87),
-                 "none": (b"", 87), "two batches": (good + good, 87), "wrong last offset delta": (one_record_batch(last_delta=4), 87)}
+        cases = {
+            "crc": (one_record_batch(crc=1), 2),
+            "garbage": (b"\x55" * 80, 2),
+            "magic 1": (one_record_batch(magic=1), 87),
+            "cut": (good[:-3], 87),
+            "none": (b"", 87),
+            "two batches": (good + good, 87),
+            "wrong last offset delta": (one_record_batch(last_delta=4), 87),
+        }
         for name, (records, error) in cases.items():
             with self.subTest(name):
                 self.assertEqual(self.client().produce("stored", records), error)
-        for name, records in {"count": one_record_batch(count=3, last_delta=2), "length": one_record_batch(length=10), "negative length": one_record_batch(length=-5),
-                              "negative count": one_record_batch(count=-1), "magic 3": one_record_batch(magic=3)}.items():
+        for name, records in {
+            "count": one_record_batch(count=3, last_delta=2),
+            "length": one_record_batch(length=10),
+            "negative length": one_record_batch(length=-5),
+            "negative count": one_record_batch(count=-1),
+            "magic 3": one_record_batch(magic=3),
+        }.items():
             with self.subTest(name):
                 self.assertIn(self.client().produce("stored", records), (2, 87))
         self.assertEqual(self.client().produce("stored", good, acks=5), 21)
@@ -87,10 +117,23 @@ class BrokerBadInputTest(InteropTest):
 
     def test_a_good_batch_between_bad_ones_is_stored(self):
         klamm("topics", "--bootstrap-server", self.broker.bootstrap, "--create", "--topic", "between")
-        for records, error in ((one_record_batch(crc=1), 2), (one_record_batch(value=b"A"), 0), (one_record_batch(magic=0), 87), (one_record_batch(value=b"B"), 0)):
+        for records, error in (
+            (one_record_batch(crc=1), 2),
+            (one_record_batch(value=b"A"), 0),
+            (one_record_batch(magic=0), 87),
+            (one_record_batch(value=b"B"), 0),
+        ):
             self.assertEqual(self.client().produce("between", records), error)
-        got = klamm("console-consumer", "--bootstrap-server", self.broker.bootstrap, "--topic", "between", "--from-beginning",
-                    "--max-messages", "2").stdout
+        got = klamm(
+            "console-consumer",
+            "--bootstrap-server",
+            self.broker.bootstrap,
+            "--topic",
+            "between",
+            "--from-beginning",
+            "--max-messages",
+            "2",
+        ).stdout
         self.assertEqual(got, b"A\nB\n")
 
 
@@ -123,16 +166,57 @@ class CommandLineTest(InteropTest):
             nobody = f"127.0.0.1:{unused.getsockname()[1]}"
             short = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "client.properties"
             short.write_text("request.timeout.ms=1000\ndefault.api.timeout.ms=1500\nmax.block.ms=1500\n")
-            self.rejected(BIN / "klamm-topics", "--bootstrap-server", nobody, "--list", "--command-config", short, message="(?i)time")
-            self.rejected(BIN / "klamm-console-consumer", "--bootstrap-server", nobody, "--topic", "t", "--command-config", short,
-                         message="(?i)" + re.escape(nobody) + "|time")
-            self.rejected(BIN / "klamm-console-producer", "--bootstrap-server", nobody, "--topic", "t", "--command-config", short,
-                         data=b"x\n", message="(?i)time|" + re.escape(nobody))
+            self.rejected(
+                BIN / "klamm-topics",
+                "--bootstrap-server",
+                nobody,
+                "--list",
+                "--command-config",
+                short,
+                message="(?i)time",
+            )
+            self.rejected(
+                BIN / "klamm-console-consumer",
+                "--bootstrap-server",
+                nobody,
+                "--topic",
+                "t",
+                "--command-config",
+                short,
+                message="(?i)" + re.escape(nobody) + "|time",
+            )
+            self.rejected(
+                BIN / "klamm-console-producer",
+                "--bootstrap-server",
+                nobody,
+                "--topic",
+                "t",
+                "--command-config",
+                short,
+                data=b"x\n",
+                message="(?i)time|" + re.escape(nobody),
+            )
 
     def test_a_topic_that_does_not_exist(self):
         with KlammBroker().start() as broker:
-            self.rejected(BIN / "klamm-topics", "--bootstrap-server", broker.bootstrap, "--describe", "--topic", "nowhere", message="nowhere")
-            self.rejected(BIN / "klamm-topics", "--bootstrap-server", broker.bootstrap, "--delete", "--topic", "nowhere", message="nowhere")
+            self.rejected(
+                BIN / "klamm-topics",
+                "--bootstrap-server",
+                broker.bootstrap,
+                "--describe",
+                "--topic",
+                "nowhere",
+                message="nowhere",
+            )
+            self.rejected(
+                BIN / "klamm-topics",
+                "--bootstrap-server",
+                broker.bootstrap,
+                "--delete",
+                "--topic",
+                "nowhere",
+                message="nowhere",
+            )
 
     def test_a_port_in_use(self):
         with KlammBroker().start() as broker:
@@ -162,7 +246,9 @@ class CommandLineTest(InteropTest):
 
     def test_the_properties_of_a_combined_kafka_node_work_unchanged(self):
         node = self.enterContext(SmallKafkaCluster())  # never started, so this needs no Java
-        broker = subprocess.Popen([BIN / "klamm-broker", node.config_file()], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        broker = subprocess.Popen(
+            [BIN / "klamm-broker", node.config_file()], stdout=subprocess.PIPE, stderr=subprocess.PIPE
+        )
         self.assertEqual(broker.stdout.readline().decode(), f"ready {node.bootstrap}\n")
         klamm("topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", "t")
         broker.terminate()
@@ -173,8 +259,12 @@ class CommandLineTest(InteropTest):
     def test_malformed_properties(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         file = folder / "server.properties"
-        for text, message in (("num.partitions=many\n", "num.partitions"), ("num.partitions=-5\n", "num.partitions"), ("a=\\u12\n", "server.properties"),
-                           ("listeners=NONSENSE\n", "listeners")):
+        for text, message in (
+            ("num.partitions=many\n", "num.partitions"),
+            ("num.partitions=-5\n", "num.partitions"),
+            ("a=\\u12\n", "server.properties"),
+            ("listeners=NONSENSE\n", "listeners"),
+        ):
             with self.subTest(text=text):
                 file.write_text(text)
                 self.broker(file, "--port", 0, message=message)
@@ -194,8 +284,21 @@ class CommandLineTest(InteropTest):
 
     def test_an_unknown_client_key_warns_with_the_nearest_known_name(self):
         with KlammBroker().start() as broker:
-            done = subprocess.run([BIN / "klamm-console-producer", "--bootstrap-server", broker.bootstrap, "--topic", "t",
-                                   "--command-property", "linger.mss=3"], input=b"x\n", capture_output=True, timeout=60, check=True)
+            done = subprocess.run(
+                [
+                    BIN / "klamm-console-producer",
+                    "--bootstrap-server",
+                    broker.bootstrap,
+                    "--topic",
+                    "t",
+                    "--command-property",
+                    "linger.mss=3",
+                ],
+                input=b"x\n",
+                capture_output=True,
+                timeout=60,
+                check=True,
+            )
             self.assertRegex(done.stderr.decode(), "linger.mss.*linger.ms")
 
 

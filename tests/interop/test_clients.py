@@ -27,16 +27,32 @@ class ClientsTest(InteropTest):
                 # kcat skips empty lines, so remove them.
                 text = b"\n".join(line for line in self.text.split(b"\n") if line) + b"\n"
                 run("kcat", "-b", self.broker.bootstrap, "-P", "-t", topic, "-z", codec, data=text)
-                got = klamm("console-consumer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic,
-                            "--from-beginning", "--max-messages", text.count(b"\n")).stdout
+                got = klamm(
+                    "console-consumer",
+                    "--bootstrap-server",
+                    self.broker.bootstrap,
+                    "--topic",
+                    topic,
+                    "--from-beginning",
+                    "--max-messages",
+                    text.count(b"\n"),
+                ).stdout
                 self.assert_same_lines(text, got)
 
     def test_klamm_produces_and_kcat_consumes(self):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = f"kcat-in-{codec}"
-                klamm("console-producer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic,
-                      "--compression-codec", codec, data=self.text)
+                klamm(
+                    "console-producer",
+                    "--bootstrap-server",
+                    self.broker.bootstrap,
+                    "--topic",
+                    topic,
+                    "--compression-codec",
+                    codec,
+                    data=self.text,
+                )
                 got = run("kcat", "-b", self.broker.bootstrap, "-C", "-t", topic, "-o", "beginning", "-e", "-q").stdout
                 self.assert_same_lines(self.text, got)
 
@@ -57,7 +73,9 @@ class ClientsTest(InteropTest):
 
     def assert_committed(self, group, records):
         """Checks that the group has no lag, and that its committed offsets add up to the number of records."""
-        lines = klamm("consumer-groups", "--bootstrap-server", self.broker.bootstrap, "--describe", "--group", group).stdout.decode()
+        lines = klamm(
+            "consumer-groups", "--bootstrap-server", self.broker.bootstrap, "--describe", "--group", group
+        ).stdout.decode()
         rows = [line.split() for line in lines.splitlines() if line.startswith(group + " ")]
         self.assertEqual(sum(int(row[3]) for row in rows), records, lines)
         self.assertEqual([row[5] for row in rows], ["0"] * len(rows), lines)
@@ -65,7 +83,19 @@ class ClientsTest(InteropTest):
     def test_100_000_lines_are_read_by_a_kcat_group(self):
         topic = "kcat-group"
         klamm("console-producer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic, data=self.text)
-        got = run("kcat", "-b", self.broker.bootstrap, "-q", "-c", LINES, "-X", "auto.offset.reset=earliest", "-G", "kcat-g", topic).stdout
+        got = run(
+            "kcat",
+            "-b",
+            self.broker.bootstrap,
+            "-q",
+            "-c",
+            LINES,
+            "-X",
+            "auto.offset.reset=earliest",
+            "-G",
+            "kcat-g",
+            topic,
+        ).stdout
         self.assert_same_lines(self.text, got)
 
 

@@ -21,20 +21,52 @@ class ConsoleTest(InteropTest):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = f"java-{codec}"
-                java_tool("kafka-console-producer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic,
-                          "--compression-codec", codec, data=self.text)
-                got = klamm("console-consumer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic,
-                            "--from-beginning", "--max-messages", LINES).stdout
+                java_tool(
+                    "kafka-console-producer",
+                    "--bootstrap-server",
+                    self.broker.bootstrap,
+                    "--topic",
+                    topic,
+                    "--compression-codec",
+                    codec,
+                    data=self.text,
+                )
+                got = klamm(
+                    "console-consumer",
+                    "--bootstrap-server",
+                    self.broker.bootstrap,
+                    "--topic",
+                    topic,
+                    "--from-beginning",
+                    "--max-messages",
+                    LINES,
+                ).stdout
                 self.assert_same_lines(self.text, got)
 
     def test_klamm_producer_to_java_consumer(self):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = f"klamm-{codec}"
-                klamm("console-producer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic,
-                      "--compression-codec", codec, data=self.text)
-                got = java_tool("kafka-console-consumer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic,
-                                "--from-beginning", "--max-messages", LINES).stdout
+                klamm(
+                    "console-producer",
+                    "--bootstrap-server",
+                    self.broker.bootstrap,
+                    "--topic",
+                    topic,
+                    "--compression-codec",
+                    codec,
+                    data=self.text,
+                )
+                got = java_tool(
+                    "kafka-console-consumer",
+                    "--bootstrap-server",
+                    self.broker.bootstrap,
+                    "--topic",
+                    topic,
+                    "--from-beginning",
+                    "--max-messages",
+                    LINES,
+                ).stdout
                 self.assert_same_lines(self.text, got)
 
 
@@ -46,9 +78,20 @@ class KillTest(InteropTest):
         half = text.index(b"\n", len(text) // 2) + 1
         with KlammBroker().start() as broker:
             self.create_topic(broker, "killed")
-            command = kafka.tool("kafka-console-producer", "--bootstrap-server", broker.bootstrap, "--topic", "killed",
-                                 "--command-property", "linger.ms=5", "--command-property", "request.timeout.ms=5000")
-            producer = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+            command = kafka.tool(
+                "kafka-console-producer",
+                "--bootstrap-server",
+                broker.bootstrap,
+                "--topic",
+                "killed",
+                "--command-property",
+                "linger.ms=5",
+                "--command-property",
+                "request.timeout.ms=5000",
+            )
+            producer = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE
+            )
             errors = []
             reader = threading.Thread(target=lambda: errors.append(producer.stderr.read()))
             reader.start()
@@ -61,8 +104,17 @@ class KillTest(InteropTest):
             self.assertEqual(producer.wait(120), 0, errors)
             reader.join()
             producer.stderr.close()
-            got = klamm("console-consumer", "--bootstrap-server", broker.bootstrap, "--topic", "killed",
-                        "--from-beginning", "--timeout-ms", "5000", check=False).stdout
+            got = klamm(
+                "console-consumer",
+                "--bootstrap-server",
+                broker.bootstrap,
+                "--topic",
+                "killed",
+                "--from-beginning",
+                "--timeout-ms",
+                "5000",
+                check=False,
+            ).stdout
             self.assert_same_lines(text, got)
 
     def end_offset(self, broker):

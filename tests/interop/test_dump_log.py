@@ -51,8 +51,25 @@ class DumpLogTest(InteropTest):
     def fill(self, bootstrap, text):
         """Writes one batch per codec and topic with one program, so that both brokers get the same bytes."""
         for codec in CODECS:
-            run("kcat", "-b", bootstrap, "-P", "-t", f"dump-{codec}", "-z", codec, "-X", "linger.ms=1000", "-X",
-                "batch.num.messages=500", "-K", " ", "-H", "name=value", data=text)
+            run(
+                "kcat",
+                "-b",
+                bootstrap,
+                "-P",
+                "-t",
+                f"dump-{codec}",
+                "-z",
+                codec,
+                "-X",
+                "linger.ms=1000",
+                "-X",
+                "batch.num.messages=500",
+                "-K",
+                " ",
+                "-H",
+                "name=value",
+                data=text,
+            )
 
     def test_kafka_dumps_our_log_and_its_own_identically(self):
         """Sends the batches that klamm-broker stored to Apache Kafka unchanged. The dumps of both logs must match."""
@@ -69,7 +86,9 @@ class DumpLogTest(InteropTest):
             for codec in CODECS:
                 with self.subTest(codec=codec):
                     folder = f"dump-{codec}-0"
-                    self.assertNotRegex(self.dump(ours.data() / folder, "--print-data-log", "--deep-iteration"), COMPLAINTS)
+                    self.assertNotRegex(
+                        self.dump(ours.data() / folder, "--print-data-log", "--deep-iteration"), COMPLAINTS
+                    )
                     our_dump = self.dump(ours.data() / folder, "--print-data-log").replace(str(ours.data()), "")
                     their_dump = self.dump(theirs.data() / folder, "--print-data-log").replace(str(theirs.data()), "")
                     self.assert_same_lines(their_dump, our_dump)
@@ -77,7 +96,14 @@ class DumpLogTest(InteropTest):
     def test_several_files_from_a_shell_glob_are_accepted(self):
         with KlammBroker().start() as broker:
             for topic in ("pattern-a", "pattern-b", "pattern-c"):
-                klamm("console-producer", "--bootstrap-server", broker.bootstrap, "--topic", topic, data=topic.encode() + b"\n")
+                klamm(
+                    "console-producer",
+                    "--bootstrap-server",
+                    broker.bootstrap,
+                    "--topic",
+                    topic,
+                    data=topic.encode() + b"\n",
+                )
             broker.stop()
             files = sorted(broker.data().glob("pattern-*/*.log"))
             printed = klamm("dump-log", "--files", *files, "--print-data-log").stdout.decode()
@@ -88,16 +114,33 @@ class DumpLogTest(InteropTest):
         with KlammBroker().start() as broker:
             self.create_topic(broker, "seen", partitions=2)
             klamm("console-producer", "--bootstrap-server", broker.bootstrap, "--topic", "seen", data=b"one\ntwo\n")
-            klamm("console-consumer", "--bootstrap-server", broker.bootstrap, "--topic", "seen", "--group", "readers",
-                  "--from-beginning", "--max-messages", "2")
+            klamm(
+                "console-consumer",
+                "--bootstrap-server",
+                broker.bootstrap,
+                "--topic",
+                "seen",
+                "--group",
+                "readers",
+                "--from-beginning",
+                "--max-messages",
+                "2",
+            )
             broker.stop()
-            metadata = java_tool("kafka-dump-log", "--cluster-metadata-decoder", "--files",
-                                 next((broker.data() / "__cluster_metadata-0").glob("*.log"))).stdout.decode()
+            metadata = java_tool(
+                "kafka-dump-log",
+                "--cluster-metadata-decoder",
+                "--files",
+                next((broker.data() / "__cluster_metadata-0").glob("*.log")),
+            ).stdout.decode()
             for record in ("FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", "TOPIC_RECORD", "PARTITION_RECORD"):
                 self.assertIn(record, metadata)
             self.assertNotRegex(metadata, r"Mismatches|Non-consecutive|Found|Could not|Exception")
-            groups = "".join(java_tool("kafka-dump-log", "--offsets-decoder", "--print-data-log", "--files", path).stdout.decode()
-                             for path in broker.data().glob("__consumer_offsets-*/*.log") if path.stat().st_size)
+            groups = "".join(
+                java_tool("kafka-dump-log", "--offsets-decoder", "--print-data-log", "--files", path).stdout.decode()
+                for path in broker.data().glob("__consumer_offsets-*/*.log")
+                if path.stat().st_size
+            )
             self.assertIn("readers", groups)
             self.assertNotRegex(groups, r"Mismatches|Non-consecutive|Found|Exception")
 

@@ -13,7 +13,21 @@ VALUES = ["one", "two", "three"]
 
 class FollowerReadsTest(InteropTest):
     def brokers_that_serve(self, rack):
-        output = run("kcat", "-b", self.quorum.bootstrap, "-C", "-t", "near", "-o", "0", "-c", len(VALUES), "-J", "-X", f"client.rack={rack}").stdout
+        output = run(
+            "kcat",
+            "-b",
+            self.quorum.bootstrap,
+            "-C",
+            "-t",
+            "near",
+            "-o",
+            "0",
+            "-c",
+            len(VALUES),
+            "-J",
+            "-X",
+            f"client.rack={rack}",
+        ).stdout
         records = [json.loads(line) for line in output.splitlines()]
         self.assertEqual([record["payload"] for record in records], VALUES)
         return {record["broker"] for record in records}
@@ -30,7 +44,17 @@ class FollowerReadsTest(InteropTest):
             klamm("console-producer", *topic, data="\n".join(VALUES).encode())
             for rack, node in (("rack-1", 1), ("rack-2", 2), ("rack-3", 3), ("elsewhere", 1)):
                 self.assertEqual(self.brokers_that_serve(rack), {node})
-            read = (*topic, "--partition", 0, "--offset", 0, "--max-messages", len(VALUES), "--command-property", "client.rack=rack-3")
+            read = (
+                *topic,
+                "--partition",
+                0,
+                "--offset",
+                0,
+                "--max-messages",
+                len(VALUES),
+                "--command-property",
+                "client.rack=rack-3",
+            )
             for done in (klamm("console-consumer", *read), java_tool("kafka-console-consumer", *read)):
                 self.assertEqual(done.stdout.decode().split(), VALUES)
             self.quorum.stop(3)

@@ -23,7 +23,9 @@ class GrowingCluster(KlammCluster):
     is_plain = True
 
     def command(self, node):
-        words = ["--port", str(self.ports[node]), "--data", self.data(node)] if self.is_plain else [self.config_file(node)]
+        words = (
+            ["--port", str(self.ports[node]), "--data", self.data(node)] if self.is_plain else [self.config_file(node)]
+        )
         return [self.program, *words]
 
 
@@ -32,7 +34,9 @@ class ProcedureTest(InteropTest):
         return klamm(name, "--bootstrap-server", self.quorum.bootstrap, *words, **options).stdout
 
     def consume(self, group, count):
-        return self.tool("console-consumer", "--topic", "old", "--group", group, "--from-beginning", "--max-messages", count)
+        return self.tool(
+            "console-consumer", "--topic", "old", "--group", group, "--from-beginning", "--max-messages", count
+        )
 
     def store_old_data(self):
         """Writes records, a topic setting and a committed offset that no client touches during the procedure."""
@@ -78,24 +82,41 @@ class GrowingTest(ProcedureTest):
         self.quorum.stop(1)
         self.quorum.is_plain = False
         for node in self.quorum.nodes:
-            self.quorum.configure(node, f"controller.quorum.bootstrap.servers={self.quorum.controllers.split(',')[0]}\n")
+            self.quorum.configure(
+                node, f"controller.quorum.bootstrap.servers={self.quorum.controllers.split(',')[0]}\n"
+            )
         self.quorum.start(1)
         self.tool("features", "upgrade", "--feature", "kraft.version=1")
 
     def add_node(self, node):
         cluster_id = re.search(r"cluster.id=(\S+)", (self.quorum.data(1) / "meta.properties").read_text())[1]
-        klamm("storage", "format", f"--cluster-id={cluster_id}", "--config", self.quorum.config_file(node), "--no-initial-controllers")
+        klamm(
+            "storage",
+            "format",
+            f"--cluster-id={cluster_id}",
+            "--config",
+            self.quorum.config_file(node),
+            "--no-initial-controllers",
+        )
         self.quorum.start(node)
         self.tool("metadata-quorum", "--command-config", self.quorum.config_file(node), "add-controller")
 
     def replicate_all(self):
-        moves = [{"topic": topic, "partition": number, "replicas": [(number + n) % 3 + 1 for n in range(3)]}
-                     for topic, partitions in self.quorum.topics().items() for number, *_ in partitions]
+        moves = [
+            {"topic": topic, "partition": number, "replicas": [(number + n) % 3 + 1 for n in range(3)]}
+            for topic, partitions in self.quorum.topics().items()
+            for number, *_ in partitions
+        ]
         plan = self.quorum.home / "plan.json"
         plan.write_text(json.dumps({"version": 1, "partitions": moves}))
         reassign = ("reassign-partitions", "--reassignment-json-file", plan)
         self.tool(*reassign, "--execute", "--throttle", 50_000_000)
-        self.wait_until(lambda: self.tool(*reassign, "--verify").count(b"is completed") == len(moves), "all is copied", 60, self.quorum.log_tails)
+        self.wait_until(
+            lambda: self.tool(*reassign, "--verify").count(b"is completed") == len(moves),
+            "all is copied",
+            60,
+            self.quorum.log_tails,
+        )
 
     def require_two_replicas(self, load):
         for node in self.quorum.nodes:

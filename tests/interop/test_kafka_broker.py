@@ -27,11 +27,32 @@ class KafkaBrokerTest(InteropTest):
                 topic = f"tools-{codec}"
                 made = klamm("topics", "--bootstrap-server", bootstrap, "--create", "--topic", topic).stdout.decode()
                 self.assertEqual(made, f"Created topic {topic}.\n")
-                klamm("console-producer", "--bootstrap-server", bootstrap, "--topic", topic, "--compression-codec", codec, data=self.text)
-                got = klamm("console-consumer", "--bootstrap-server", bootstrap, "--topic", topic, "--group", f"g-{codec}",
-                            "--from-beginning", "--max-messages", LINES).stdout
+                klamm(
+                    "console-producer",
+                    "--bootstrap-server",
+                    bootstrap,
+                    "--topic",
+                    topic,
+                    "--compression-codec",
+                    codec,
+                    data=self.text,
+                )
+                got = klamm(
+                    "console-consumer",
+                    "--bootstrap-server",
+                    bootstrap,
+                    "--topic",
+                    topic,
+                    "--group",
+                    f"g-{codec}",
+                    "--from-beginning",
+                    "--max-messages",
+                    LINES,
+                ).stdout
                 self.assert_same_lines(self.text, got)
-                described = klamm("consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", f"g-{codec}").stdout.decode()
+                described = klamm(
+                    "consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", f"g-{codec}"
+                ).stdout.decode()
                 row = next(line.split() for line in described.splitlines() if line.startswith(f"g-{codec} "))
                 self.assertEqual(row[1:6], [topic, "0", str(LINES), str(LINES), "0"])
         ours = klamm("topics", "--bootstrap-server", bootstrap, "--describe").stdout
@@ -50,14 +71,34 @@ class KafkaBrokerTest(InteropTest):
     def share_a_group(self, bootstrap, name):
         """Both consumers join and get two partitions each. Together they must read every line once."""
         klamm("topics", "--bootstrap-server", bootstrap, "--create", "--topic", name, "--partitions", PARTITIONS)
-        options = ["--bootstrap-server", bootstrap, "--topic", name, "--group", name, "--from-beginning", "--timeout-ms", "15000",
-                   "--command-property", "auto.commit.interval.ms=200"]
+        options = [
+            "--bootstrap-server",
+            bootstrap,
+            "--topic",
+            name,
+            "--group",
+            name,
+            "--from-beginning",
+            "--timeout-ms",
+            "15000",
+            "--command-property",
+            "auto.commit.interval.ms=200",
+        ]
         commands = [kafka.tool("kafka-console-consumer", *options), [str(BIN / "klamm-console-consumer"), *options]]
         readers = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) for command in commands]
         self.wait_until(lambda: self.owners(bootstrap, name) == 2, "both members own partitions", seconds=60)
         # A key per line spreads them over the partitions.
         keyed = b"".join(b"%d\t%s\n" % (number, line) for number, line in enumerate(self.text.splitlines()))
-        klamm("console-producer", "--bootstrap-server", bootstrap, "--topic", name, "--reader-property", "parse.key=true", data=keyed)
+        klamm(
+            "console-producer",
+            "--bootstrap-server",
+            bootstrap,
+            "--topic",
+            name,
+            "--reader-property",
+            "parse.key=true",
+            data=keyed,
+        )
         # Read both concurrently, so that neither blocks on a full pipe.
         with concurrent.futures.ThreadPoolExecutor() as pool:
             outputs = list(pool.map(lambda reader: reader.communicate(timeout=120)[0], readers))
@@ -66,7 +107,9 @@ class KafkaBrokerTest(InteropTest):
         self.assert_same_lines(self.text, b"".join(outputs), ordered=False)
 
     def owners(self, bootstrap, group):
-        described = klamm("consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group, check=False).stdout.decode()
+        described = klamm(
+            "consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group, check=False
+        ).stdout.decode()
         rows = [line.split() for line in described.splitlines() if line.startswith(group + " ")]
         return len({row[6] for row in rows if len(row) > 6 and row[6] != "-"}) if len(rows) == PARTITIONS else 0
 

@@ -10,16 +10,25 @@ from klammtest.run import klamm
 RECORDS = 60_000
 SIZE = 100
 NUMBER = r"\d+(?:\.\d+)?"
-WINDOW = re.compile(rf"(\d+) records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), ({NUMBER}) ms avg latency, " rf"({NUMBER}) ms max latency\.")
-TOTAL = re.compile(rf"(\d+) (?:(steady state) )?records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), " rf"({NUMBER}) ms avg latency, ({NUMBER}) ms max latency, "
-                   r"(\d+) ms 50th, (\d+) ms 95th, (\d+) ms 99th, (\d+) ms 99\.9th\.")
+WINDOW = re.compile(
+    rf"(\d+) records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), ({NUMBER}) ms avg latency, "
+    rf"({NUMBER}) ms max latency\."
+)
+TOTAL = re.compile(
+    rf"(\d+) (?:(steady state) )?records sent, ({NUMBER}) records/sec \(({NUMBER}) MB/sec\), "
+    rf"({NUMBER}) ms avg latency, ({NUMBER}) ms max latency, "
+    r"(\d+) ms 50th, (\d+) ms 95th, (\d+) ms 99th, (\d+) ms 99\.9th\."
+)
 DATE = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}"
 FIGURE = r"-?(?:\d+\.\d{4}|Infinity|NaN)"
 COLUMNS = rf"(\d+\.\d{{4}}), ({FIGURE}), (\d+), ({FIGURE}), (-?\d+), (-?\d+), ({FIGURE}), ({FIGURE})"
 SUMMARY = re.compile(rf"({DATE}), ({DATE}), {COLUMNS}")
 INTERVAL = re.compile(rf"({DATE}), 0, {COLUMNS}")
 METRIC = re.compile(r"(\S+?):(\S+?):\{(.*)\} +: (-?\d+(?:\.\d{3})?|NaN|-?Infinity|\S.*)")
-HEADER = ("start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, " "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec")
+HEADER = (
+    "start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, "
+    "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec"
+)
 
 
 def kafkas(name, *args):
@@ -38,7 +47,7 @@ def metrics(text):
     """Parses the --print-metrics table. Returns {(group, name): value} and the header line."""
     head = next(n for n, line in enumerate(text) if line.startswith("Metric Name"))
     found = {}
-    for line in text[head + 1:]:
+    for line in text[head + 1 :]:
         match = METRIC.fullmatch(line)
         if match:
             found.setdefault((match[1], match[2]), match[4])
@@ -52,21 +61,65 @@ class PerfTest(InteropTest):
         cls.broker = cls.enterClassContext(KlammBroker()).start()
 
     def produce(self, tool, topic, *args, records=RECORDS):
-        return lines(tool("producer-perf-test", "--bootstrap-server", self.broker.bootstrap, "--topic", topic, "--num-records", records,
-                          "--record-size", SIZE, "--throughput", "-1", *args))
+        return lines(
+            tool(
+                "producer-perf-test",
+                "--bootstrap-server",
+                self.broker.bootstrap,
+                "--topic",
+                topic,
+                "--num-records",
+                records,
+                "--record-size",
+                SIZE,
+                "--throughput",
+                "-1",
+                *args,
+            )
+        )
 
     def consume(self, tool, topic, *args):
-        return lines(tool("consumer-perf-test", "--bootstrap-server", self.broker.bootstrap, "--topic", topic, "--num-records", RECORDS, *args))
+        return lines(
+            tool(
+                "consumer-perf-test",
+                "--bootstrap-server",
+                self.broker.bootstrap,
+                "--topic",
+                topic,
+                "--num-records",
+                RECORDS,
+                *args,
+            )
+        )
 
     def test_the_producer_output_matches_kafkas_format(self):
         for who, tool in TOOLS.items():
             with self.subTest(who):
                 topic = f"produced-{len(who)}"
                 self.create_topic(self.broker, topic)
-                output = self.produce(tool, topic, "--warmup-records", 1000, "--reporting-interval", 100, "--print-metrics", "--command-property", "acks=1")
+                output = self.produce(
+                    tool,
+                    topic,
+                    "--warmup-records",
+                    1000,
+                    "--reporting-interval",
+                    100,
+                    "--print-metrics",
+                    "--command-property",
+                    "acks=1",
+                )
                 totals = [match for match in map(TOTAL.fullmatch, output) if match]
-                self.assertEqual([(match[2], match[1]) for match in totals], [(None, str(RECORDS)), ("steady state", str(RECORDS - 1000))], output)
-                sent, rate, megabytes, percentiles = int(totals[0][1]), float(totals[0][3]), float(totals[0][4]), [int(totals[0][n]) for n in range(7, 11)]
+                self.assertEqual(
+                    [(match[2], match[1]) for match in totals],
+                    [(None, str(RECORDS)), ("steady state", str(RECORDS - 1000))],
+                    output,
+                )
+                sent, rate, megabytes, percentiles = (
+                    int(totals[0][1]),
+                    float(totals[0][3]),
+                    float(totals[0][4]),
+                    [int(totals[0][n]) for n in range(7, 11)],
+                )
                 self.assertAlmostEqual(megabytes, rate * SIZE / 2**20, delta=0.02 * megabytes + 0.02)
                 self.assertEqual(percentiles, sorted(percentiles))
                 self.assertLessEqual(percentiles[-1], float(totals[0][6]) + 1)
@@ -110,8 +163,23 @@ class PerfTest(InteropTest):
             with self.subTest(who):
                 # Ask for more records than exist, so the tools wait. Kafka's tool reports only intervals with records;
                 # ours reports all.
-                output = lines(tool("consumer-perf-test", "--bootstrap-server", self.broker.bootstrap, "--topic", "watched", "--num-records", RECORDS + 1,
-                                  "--show-detailed-stats", "--reporting-interval", 200, "--timeout", 2000, "--hide-header"))
+                output = lines(
+                    tool(
+                        "consumer-perf-test",
+                        "--bootstrap-server",
+                        self.broker.bootstrap,
+                        "--topic",
+                        "watched",
+                        "--num-records",
+                        RECORDS + 1,
+                        "--show-detailed-stats",
+                        "--reporting-interval",
+                        200,
+                        "--timeout",
+                        2000,
+                        "--hide-header",
+                    )
+                )
                 intervals = [match for match in map(INTERVAL.fullmatch, output) if match]
                 self.assertGreaterEqual(len(intervals), 1 if tool is kafkas else 3, output)
                 self.assertNotIn("threadId", "".join(output))
@@ -124,7 +192,11 @@ class PerfTest(InteropTest):
     def test_every_metric_uses_kafkas_name(self):
         self.create_topic(self.broker, "named")
         for produced in (True, False):
-            run_tool = (lambda tool: self.produce(tool, "named", "--print-metrics")) if produced else (lambda tool: self.consume(tool, "named", "--print-metrics"))
+            run_tool = (
+                (lambda tool: self.produce(tool, "named", "--print-metrics"))
+                if produced
+                else (lambda tool: self.consume(tool, "named", "--print-metrics"))
+            )
             theirs, ours = metrics(run_tool(kafkas))[0], metrics(run_tool(klamm))[0]
             self.assertGreater(len(ours), 5)
             self.assertEqual([name for name in ours if name not in theirs], [])

@@ -14,7 +14,15 @@ from klammtest.broker import KlammCluster
 from klammtest.cluster import CLUSTER_ID
 from klammtest.harness import InteropTest
 from klammtest.kafka import java_tool
-from klammtest.wire import INVALID_PARTITIONS, NOT_SERVED_YET, NO_ERROR, TOPIC_EXISTS, UNKNOWN_TOPIC, ProtocolError, one_record_batch
+from klammtest.wire import (
+    INVALID_PARTITIONS,
+    NOT_SERVED_YET,
+    NO_ERROR,
+    TOPIC_EXISTS,
+    UNKNOWN_TOPIC,
+    ProtocolError,
+    one_record_batch,
+)
 
 ROUNDS = int(os.environ.get("KLAMM_QUORUM_ROUNDS", "6"))
 SEED = int(os.environ.get("KLAMM_QUORUM_SEED", str(random.randrange(1_000_000))))
@@ -72,7 +80,9 @@ class Topics(threading.Thread):
         """Sends one record without retrying. Its broker may be down."""
         try:
             with self.quorum.connect(self.rng.choice(self.quorum.nodes), 3) as wire:
-                leader = dict((number, leader) for number, leader, _, _ in wire.metadata()[1].get(topic, [])).get(partition, -1)
+                leader = dict((number, leader) for number, leader, _, _ in wire.metadata()[1].get(topic, [])).get(
+                    partition, -1
+                )
             if leader < 0:
                 return
             with self.quorum.connect(leader, 3) as wire:
@@ -136,13 +146,24 @@ class QuorumTest(InteropTest):
             self.assertEqual([], [error for writer in writers for error in writer.errors], quorum.log_tails())
             for fault, seconds in took.items():
                 ordered = sorted(seconds)
-                print(f"{fault}: {len(ordered)} times, the next controller leads after " f"{ordered[len(ordered) // 2] * 1000:.0f} ms "
-                      f"(median), {ordered[-1] * 1000:.0f} ms (most)", flush=True)
-            print(f"{sum(writer.requests for writer in writers)} requests, " f"{sum(writer.number for writer in writers)} topics created, "
-                  f"{sum(len(writer.deleted) for writer in writers)} deleted", flush=True)
+                print(
+                    f"{fault}: {len(ordered)} times, the next controller leads after "
+                    f"{ordered[len(ordered) // 2] * 1000:.0f} ms "
+                    f"(median), {ordered[-1] * 1000:.0f} ms (most)",
+                    flush=True,
+                )
+            print(
+                f"{sum(writer.requests for writer in writers)} requests, "
+                f"{sum(writer.number for writer in writers)} topics created, "
+                f"{sum(len(writer.deleted) for writer in writers)} deleted",
+                flush=True,
+            )
             self.assertLess(max(took.get("kill", [0])), LEADS_WITHIN)
-            self.check_all(quorum, {name: what for writer in writers for name, what in writer.present.items()},
-                           {place: count for writer in writers for place, count in writer.written.items()})
+            self.check_all(
+                quorum,
+                {name: what for writer in writers for name, what in writer.present.items()},
+                {place: count for writer in writers for place, count in writer.written.items()},
+            )
             self.check_logs(quorum)
 
     def disturb(self, quorum, fault, rng):
@@ -180,26 +201,43 @@ class QuorumTest(InteropTest):
 
     def check_all(self, quorum, expected, written):
         """Checks that every node reports the acknowledged topics, and that the partitions have their records."""
+
         def settled():
             views = self.views(quorum)
-            return all(view == views[0] for view in views) and len(views[0][0]) == 3 and \
-                all(leader >= 0 for partitions in views[0][1].values() for _, leader, _, _ in partitions)
-        self.wait_until(settled, "all nodes describe the same, and each partition has a leader", state=lambda: str(self.views(quorum))[:3000])
+            return (
+                all(view == views[0] for view in views)
+                and len(views[0][0]) == 3
+                and all(leader >= 0 for partitions in views[0][1].values() for _, leader, _, _ in partitions)
+            )
+
+        self.wait_until(
+            settled,
+            "all nodes describe the same, and each partition has a leader",
+            state=lambda: str(self.views(quorum))[:3000],
+        )
         topics = self.views(quorum)[0][1]
-        self.assertEqual({name: partitions for name, (partitions, _) in expected.items()},
-                         {name: len(partitions) for name, partitions in topics.items()})
+        self.assertEqual(
+            {name: partitions for name, (partitions, _) in expected.items()},
+            {name: len(partitions) for name, partitions in topics.items()},
+        )
         wires = {node: quorum.connect(node) for node in quorum.nodes}
         for name, (_, retention) in expected.items():
             if retention is not None:
                 self.assertEqual([retention] * 3, [wire.config(name, "retention.ms") for wire in wires.values()], name)
             for partition, leader, _, _ in topics[name]:
-                self.assertEqual(wires[leader].produce(name, one_record_batch(name.encode()), partition), 0, f"{name}-{partition}")
+                self.assertEqual(
+                    wires[leader].produce(name, one_record_batch(name.encode()), partition), 0, f"{name}-{partition}"
+                )
         for name, partitions in topics.items():
             for partition, leader, _, _ in partitions:
                 error, batches = wires[leader].fetch(name, partition)
                 self.assertEqual(error, 0, f"{name}-{partition}")
                 # An acknowledgement that got lost is not counted.
-                self.assertGreaterEqual(batches.count(name.encode()), 1 + written.get((name, partition), 0), f"{name}-{partition}: {batches}")
+                self.assertGreaterEqual(
+                    batches.count(name.encode()),
+                    1 + written.get((name, partition), 0),
+                    f"{name}-{partition}: {batches}",
+                )
         for wire in wires.values():
             wire.socket.close()
 
@@ -210,7 +248,9 @@ class QuorumTest(InteropTest):
         shortest = min(map(len, logs))
         print(f"metadata logs of {[len(log) for log in logs]} bytes", flush=True)
         self.assertGreater(shortest, 0)
-        self.assertTrue(all(log[:shortest] == logs[0][:shortest] for log in logs), "the replicas of the metadata log differ")
+        self.assertTrue(
+            all(log[:shortest] == logs[0][:shortest] for log in logs), "the replicas of the metadata log differ"
+        )
 
 
 class KafkaToolsTest(InteropTest):
@@ -222,39 +262,82 @@ class KafkaToolsTest(InteropTest):
             with quorum.connect(1) as wire:
                 self.assertEqual([wire.create("seen", 3), wire.set_config("seen", "retention.ms", "1234567")], [0, 0])
             leader, epoch = quorum.leader()
-            server, controller = ("--bootstrap-server", quorum.bootstrap), ("--bootstrap-controller", quorum.controllers)
-            voters = ", ".join(f'{{"id": {node}, "endpoints": ["CONTROLLER://127.0.0.1:{port}"]}}'
-                               for node, port in quorum.controller_ports.items())
-            status = [rf"ClusterId: +{CLUSTER_ID}\n", rf"LeaderId: +{leader}\n", rf"LeaderEpoch: +{epoch}\n", r"MaxFollowerLag: +0\n",
-                      rf"CurrentVoters: +{re.escape(f'[{voters}]')}\n", r"CurrentObservers: +\[\]"]
-            replication = [rf"(?m)^{node}\s+A{{22}}\s+\d+\s+0\s+\d+\s+\d+\s+{'Leader' if node == leader else 'Follower'}"
-                           for node in quorum.nodes]
-            features = [r"metadata.version\s+SupportedMinVersion: 4.3-IV0\s+SupportedMaxVersion: 4.4-IV2\s+" r"FinalizedVersionLevel: 4.4-IV2"]
-            expected = {("kafka-metadata-quorum", *where, "describe", "--status"): status for where in (server, controller)}
-            expected |= {("kafka-metadata-quorum", *where, "describe", "--replication"): replication for where in (server, controller)}
+            server, controller = ("--bootstrap-server", quorum.bootstrap), (
+                "--bootstrap-controller",
+                quorum.controllers,
+            )
+            voters = ", ".join(
+                f'{{"id": {node}, "endpoints": ["CONTROLLER://127.0.0.1:{port}"]}}'
+                for node, port in quorum.controller_ports.items()
+            )
+            status = [
+                rf"ClusterId: +{CLUSTER_ID}\n",
+                rf"LeaderId: +{leader}\n",
+                rf"LeaderEpoch: +{epoch}\n",
+                r"MaxFollowerLag: +0\n",
+                rf"CurrentVoters: +{re.escape(f'[{voters}]')}\n",
+                r"CurrentObservers: +\[\]",
+            ]
+            replication = [
+                rf"(?m)^{node}\s+A{{22}}\s+\d+\s+0\s+\d+\s+\d+\s+{'Leader' if node == leader else 'Follower'}"
+                for node in quorum.nodes
+            ]
+            features = [
+                r"metadata.version\s+SupportedMinVersion: 4.3-IV0\s+SupportedMaxVersion: 4.4-IV2\s+"
+                r"FinalizedVersionLevel: 4.4-IV2"
+            ]
+            expected = {
+                ("kafka-metadata-quorum", *where, "describe", "--status"): status for where in (server, controller)
+            }
+            expected |= {
+                ("kafka-metadata-quorum", *where, "describe", "--replication"): replication
+                for where in (server, controller)
+            }
             expected |= {("kafka-features", *where, "describe"): features for where in (server, controller)}
-            expected |= {("kafka-cluster", "cluster-id", *where): [f"Cluster ID: {CLUSTER_ID}"] for where in (server, controller)}
+            expected |= {
+                ("kafka-cluster", "cluster-id", *where): [f"Cluster ID: {CLUSTER_ID}"] for where in (server, controller)
+            }
             expected[("kafka-cluster", "list-endpoints", *server)] = [
-                rf"(?m)^{node}\s+127.0.0.1\s+{port}\s+null\s+unfenced\s+broker" for node, port in quorum.ports.items()]
+                rf"(?m)^{node}\s+127.0.0.1\s+{port}\s+null\s+unfenced\s+broker" for node, port in quorum.ports.items()
+            ]
             expected[("kafka-cluster", "list-endpoints", *controller)] = [
-                rf"(?m)^{node}\s+127.0.0.1\s+{port}\s+null\s+controller" for node, port in quorum.controller_ports.items()]
-            expected[("kafka-broker-api-versions", *server)] = [rf"127.0.0.1:{port} \(id: {node} " for node, port in quorum.ports.items()]
+                rf"(?m)^{node}\s+127.0.0.1\s+{port}\s+null\s+controller"
+                for node, port in quorum.controller_ports.items()
+            ]
+            expected[("kafka-broker-api-versions", *server)] = [
+                rf"127.0.0.1:{port} \(id: {node} " for node, port in quorum.ports.items()
+            ]
             expected[("kafka-topics", *server, "--describe", "--topic", "seen")] = [
                 r"PartitionCount: 3\s+ReplicationFactor: 1\s+Configs: min.insync.replicas=1,retention.ms=1234567",
-                *(rf"Leader: {node}\s+Replicas: {node}\s+Isr: {node}" for node in quorum.nodes)]
+                *(rf"Leader: {node}\s+Replicas: {node}\s+Isr: {node}" for node in quorum.nodes),
+            ]
             self.check(expected)
             quorum.stop()
             self.check_files(quorum, leader)
 
     def check_files(self, quorum, leader):
         logs = [quorum.data(node) / "__cluster_metadata-0" / f"{0:020}.log" for node in quorum.nodes]
-        self.check({("kafka-dump-log", "--cluster-metadata-decoder", "--files", ",".join(map(str, logs))): [
-                        r"LeaderChange: .*" + rf'"leaderId":{leader}',
-                        "FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", '"TOPIC_RECORD".*"name":"seen"'],
-                    ("kafka-dump-log", "--cluster-metadata-decoder", "--files", quorum.snapshots(1)[-1]): [
-                        "SnapshotHeader", "REGISTER_CONTROLLER_RECORD", '"CONFIG_RECORD".*1234567', "SnapshotFooter"],
-                    ("kafka-metadata-shell", "--snapshot", quorum.snapshots(1)[-1], "tree", "/image"): [
-                        "seen", "PartitionRegistration", *(rf"BrokerRegistration\(id={node}," for node in quorum.nodes)]})
+        self.check(
+            {
+                ("kafka-dump-log", "--cluster-metadata-decoder", "--files", ",".join(map(str, logs))): [
+                    r"LeaderChange: .*" + rf'"leaderId":{leader}',
+                    "FEATURE_LEVEL_RECORD",
+                    "REGISTER_BROKER_RECORD",
+                    '"TOPIC_RECORD".*"name":"seen"',
+                ],
+                ("kafka-dump-log", "--cluster-metadata-decoder", "--files", quorum.snapshots(1)[-1]): [
+                    "SnapshotHeader",
+                    "REGISTER_CONTROLLER_RECORD",
+                    '"CONFIG_RECORD".*1234567',
+                    "SnapshotFooter",
+                ],
+                ("kafka-metadata-shell", "--snapshot", quorum.snapshots(1)[-1], "tree", "/image"): [
+                    "seen",
+                    "PartitionRegistration",
+                    *(rf"BrokerRegistration\(id={node}," for node in quorum.nodes),
+                ],
+            }
+        )
 
     def check(self, expected):
         """Runs the tools in one shared JVM, except those that would terminate it."""

@@ -47,13 +47,29 @@ class MixedQuorumTest(InteropTest):
         for node in quorum.nodes:
             topic = f"{name}-{node}"
             with quorum.connect(node) as wire:
-                self.assertEqual([wire.create(topic, 2), wire.add_partitions(topic, 3), wire.set_config(topic, "retention.ms", "1234567"),
-                                  wire.create(f"{topic}-gone", 1), wire.delete(f"{topic}-gone")], [0] * 5, quorum.log_tails())
+                self.assertEqual(
+                    [
+                        wire.create(topic, 2),
+                        wire.add_partitions(topic, 3),
+                        wire.set_config(topic, "retention.ms", "1234567"),
+                        wire.create(f"{topic}-gone", 1),
+                        wire.delete(f"{topic}-gone"),
+                    ],
+                    [0] * 5,
+                    quorum.log_tails(),
+                )
             self.expected[topic] = 3
 
         def views():
-            return [{topic: len(partitions) for topic, partitions in quorum.topics(node).items()} for node in quorum.nodes]
-        self.wait_until(lambda: views() == [self.expected] * 2, f"both brokers describe the {len(self.expected)} topics", state=lambda: str(views()))
+            return [
+                {topic: len(partitions) for topic, partitions in quorum.topics(node).items()} for node in quorum.nodes
+            ]
+
+        self.wait_until(
+            lambda: views() == [self.expected] * 2,
+            f"both brokers describe the {len(self.expected)} topics",
+            state=lambda: str(views()),
+        )
 
     def lead_in_turn(self, quorum):
         """Keeps killing the leader until each implementation has followed the other."""
@@ -76,7 +92,10 @@ class MixedQuorumTest(InteropTest):
             quorum.kill(node)
             quorum.leader([other for other in quorum.controller_ports if other != node], after=epoch)
             quorum.start(node)
-        self.wait_until(lambda: len(list((quorum.data(THEIRS) / "__cluster_metadata-0").glob("*.checkpoint"))) > 1, "Apache Kafka writes a snapshot")
+        self.wait_until(
+            lambda: len(list((quorum.data(THEIRS) / "__cluster_metadata-0").glob("*.checkpoint"))) > 1,
+            "Apache Kafka writes a snapshot",
+        )
         quorum.kill(1)
         time.sleep(0.1)
         shutil.rmtree(quorum.data(1))

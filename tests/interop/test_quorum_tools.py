@@ -49,52 +49,98 @@ class QuorumToolsTest(InteropTest):
 
     def test_the_quorum_description_matches_kafka(self):
         tool = ["kafka-metadata-quorum", *self.servers]
-        self.compare([[*tool, "describe", "--status"],
-                      [*tool, "describe", "--replication"],
-                      [tool[0], *self.controllers, "describe", "--status"],
-                      [tool[0], *self.controllers, "describe", "--replication"],
-                      [*tool, "describe"],
-                      [*tool, "describe", "--status", "--replication"],
-                      [*tool, "describe", "--status", "--human-readable"],
-                      [*tool, "add-controller"],
-                      [*tool, "remove-controller", "--controller-id", "-4", "--controller-directory-id", DIRECTORY],
-                      [*tool, "remove-controller", "-i", "4", "-d", DIRECTORY, "--dry-run", "--unregister"],
-                      [*tool, "remove-controller", "-i", "4", "-d", DIRECTORY, "--unregister"],
-                      [*tool, "remove-controller", "-i", "4", "-d", DIRECTORY]])
+        self.compare(
+            [
+                [*tool, "describe", "--status"],
+                [*tool, "describe", "--replication"],
+                [tool[0], *self.controllers, "describe", "--status"],
+                [tool[0], *self.controllers, "describe", "--replication"],
+                [*tool, "describe"],
+                [*tool, "describe", "--status", "--replication"],
+                [*tool, "describe", "--status", "--human-readable"],
+                [*tool, "add-controller"],
+                [*tool, "remove-controller", "--controller-id", "-4", "--controller-directory-id", DIRECTORY],
+                [*tool, "remove-controller", "-i", "4", "-d", DIRECTORY, "--dry-run", "--unregister"],
+                [*tool, "remove-controller", "-i", "4", "-d", DIRECTORY, "--unregister"],
+                [*tool, "remove-controller", "-i", "4", "-d", DIRECTORY],
+            ]
+        )
 
     def test_features_are_described_and_changed_as_in_kafka(self):
         tool = ["kafka-features", *self.servers]
-        self.compare([[*tool, "describe"],
-                      [*tool, "describe", "--node-id", "1"],
-                      [tool[0], *self.controllers, "describe"],
-                      [*tool, "upgrade", "--feature", "group.version=1", "--feature", "share.version=2"],
-                      [*tool, "upgrade", "--release-version", "4.4"],
-                      [*tool, "upgrade", "--metadata", "4.4"],
-                      [*tool, "upgrade", "--metadata", "9.9"],
-                      [*tool, "upgrade", "--feature", "foo=1"],
-                      [*tool, "upgrade", "--feature", "group.version=0"],
-                      [*tool, "upgrade"],
-                      [*tool, "downgrade", "--feature", "group.version=0", "--dry-run"],
-                      [*tool, "downgrade", "--release-version", "4.0", "--dry-run"],
-                      [*tool, "downgrade", "--metadata", "4.0", "--unsafe"],
-                      [*tool, "disable", "--feature", "share.version", "--dry-run"],
-                      [*tool, "disable", "--feature", "metadata.version"],
-                      [*tool, "feature-dependencies", "--feature", "eligible.leader.replicas.version=1", "--feature", "metadata.version=33"],
-                      [*tool, "feature-dependencies", "--feature", "group.version=7"]])
+        self.compare(
+            [
+                [*tool, "describe"],
+                [*tool, "describe", "--node-id", "1"],
+                [tool[0], *self.controllers, "describe"],
+                [*tool, "upgrade", "--feature", "group.version=1", "--feature", "share.version=2"],
+                [*tool, "upgrade", "--release-version", "4.4"],
+                [*tool, "upgrade", "--metadata", "4.4"],
+                [*tool, "upgrade", "--metadata", "9.9"],
+                [*tool, "upgrade", "--feature", "foo=1"],
+                [*tool, "upgrade", "--feature", "group.version=0"],
+                [*tool, "upgrade"],
+                [*tool, "downgrade", "--feature", "group.version=0", "--dry-run"],
+                [*tool, "downgrade", "--release-version", "4.0", "--dry-run"],
+                [*tool, "downgrade", "--metadata", "4.0", "--unsafe"],
+                [*tool, "disable", "--feature", "share.version", "--dry-run"],
+                [*tool, "disable", "--feature", "metadata.version"],
+                [
+                    *tool,
+                    "feature-dependencies",
+                    "--feature",
+                    "eligible.leader.replicas.version=1",
+                    "--feature",
+                    "metadata.version=33",
+                ],
+                [*tool, "feature-dependencies", "--feature", "group.version=7"],
+            ]
+        )
 
     def test_every_release_has_the_same_feature_levels_as_in_kafka(self):
-        releases = ["3.3", "3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3", "4.4", "4.5", "4.0-IV0", "4.0-IV1", "4.0-IV2",
-                    "4.1-IV0", "4.2-IV0", "4.4-IV0", "4.4-IV1", "4.5-IV0", "4.4.0", "3.2", "x"]
+        releases = [
+            "3.3",
+            "3.4",
+            "3.5",
+            "3.6",
+            "3.7",
+            "3.8",
+            "3.9",
+            "4.0",
+            "4.1",
+            "4.2",
+            "4.3",
+            "4.4",
+            "4.5",
+            "4.0-IV0",
+            "4.0-IV1",
+            "4.0-IV2",
+            "4.1-IV0",
+            "4.2-IV0",
+            "4.4-IV0",
+            "4.4-IV1",
+            "4.5-IV0",
+            "4.4.0",
+            "3.2",
+            "x",
+        ]
         self.compare([["kafka-storage", "version-mapping", "--release-version", release] for release in releases])
 
     def test_the_cluster_description_matches_kafka(self):
-        self.compare([["kafka-cluster", verb, *where] for verb in ("cluster-id", "list-endpoints", "api-versions")
-                      for where in (self.servers, self.controllers)] +
-                     [["kafka-cluster", "list-endpoints", "--include-fenced-brokers", *self.servers],
-                      ["kafka-cluster", "list-endpoints", "--include-fenced-brokers", *self.controllers],
-                      ["kafka-cluster", "unregister", "--id", "77", *self.servers],
-                      ["kafka-cluster", "unregister-controller", "--id", "77", *self.controllers],
-                      ["kafka-broker-api-versions", *self.servers]])
+        self.compare(
+            [
+                ["kafka-cluster", verb, *where]
+                for verb in ("cluster-id", "list-endpoints", "api-versions")
+                for where in (self.servers, self.controllers)
+            ]
+            + [
+                ["kafka-cluster", "list-endpoints", "--include-fenced-brokers", *self.servers],
+                ["kafka-cluster", "list-endpoints", "--include-fenced-brokers", *self.controllers],
+                ["kafka-cluster", "unregister", "--id", "77", *self.servers],
+                ["kafka-cluster", "unregister-controller", "--id", "77", *self.controllers],
+                ["kafka-broker-api-versions", *self.servers],
+            ]
+        )
 
     def test_voters_join_and_leave(self):
         """Formats a second node and makes it a voter, using Klamm's tools. Runs last, because the leader keeps
@@ -102,29 +148,45 @@ class QuorumToolsTest(InteropTest):
         with tempfile.TemporaryDirectory() as folder:
             port = reserve_ports(1)[0]
             config, log = pathlib.Path(folder) / "node2.properties", pathlib.Path(folder) / "node2.log"
-            config.write_text(f"""process.roles=controller
+            config.write_text(
+                f"""process.roles=controller
 node.id=2
 controller.quorum.bootstrap.servers={self.broker.controllers}
 controller.listener.names=CONTROLLER
 listeners=CONTROLLER://127.0.0.1:{port}
 compression.type=producer
 log.dirs={folder}/data
-""")
+"""
+            )
             klamm("storage", "format", "-t", CLUSTER_ID, "-c", config, "--no-initial-controllers")
             with open(log, "wb") as output:
                 node = subprocess.Popen(kafka.java("kafka.Kafka", config, log="broker"), stdout=output, stderr=output)
             try:
-                self.wait_until(lambda: b"Kafka Server started" in log.read_bytes(), "the controller runs", 120, lambda: log.read_text()[-2000:])
+                self.wait_until(
+                    lambda: b"Kafka Server started" in log.read_bytes(),
+                    "the controller runs",
+                    120,
+                    lambda: log.read_text()[-2000:],
+                )
                 tool = ["metadata-quorum", *self.servers]
-                self.wait_until(lambda: '"id": 2' in klamm(*tool, "describe", "--status").stdout.decode().split("CurrentObservers")[1],
-                                "the controller observes")
+                self.wait_until(
+                    lambda: '"id": 2'
+                    in klamm(*tool, "describe", "--status").stdout.decode().split("CurrentObservers")[1],
+                    "the controller observes",
+                )
                 added = klamm(*tool, "--command-config", config, "add-controller").stdout.decode()
-                directory = re.fullmatch(rf"Added controller 2 with directory id (\S+) and endpoints: CONTROLLER://127.0.0.1:{port}\n", added)[1]
+                directory = re.fullmatch(
+                    rf"Added controller 2 with directory id (\S+) and endpoints: CONTROLLER://127.0.0.1:{port}\n", added
+                )[1]
                 voters = klamm(*tool, "describe", "--status").stdout.decode().split("CurrentObservers")[0]
-                self.assertIn(f'{{"id": 2, "directoryId": "{directory}", "endpoints": ["CONTROLLER://127.0.0.1:{port}"]}}', voters)
+                self.assertIn(
+                    f'{{"id": 2, "directoryId": "{directory}", "endpoints": ["CONTROLLER://127.0.0.1:{port}"]}}', voters
+                )
                 # A controller registers on its own schedule, and the last step needs the registration.
-                self.wait_until(lambda: str(port) in klamm("cluster", "list-endpoints", *self.controllers).stdout.decode(),
-                                "the controller is registered")
+                self.wait_until(
+                    lambda: str(port) in klamm("cluster", "list-endpoints", *self.controllers).stdout.decode(),
+                    "the controller is registered",
+                )
                 removed = klamm(*tool, "remove-controller", "-i", "2", "-d", directory).stdout.decode()
                 self.assertEqual(removed, f"Removed KRaft controller 2 with directory id {directory}\n")
             finally:
@@ -149,9 +211,12 @@ class StorageToolTest(InteropTest):
         for who in ("kafka", "klamm"):
             files.append(self.folder / f"{name}-{who}.properties")
             listeners = ["PLAINTEXT://:9092"] * ("broker" in roles) + ["CONTROLLER://:9093"] * ("controller" in roles)
-            files[-1].write_text(f"process.roles={roles}\nnode.id=5\n{quorum}\ncontroller.listener.names=CONTROLLER\n"
-                                 f"listeners={','.join(listeners)}\n" "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
-                                 f"log.dirs={self.folder}/{name}-{who}/a,{self.folder}/{name}-{who}/b\n")
+            files[-1].write_text(
+                f"process.roles={roles}\nnode.id=5\n{quorum}\ncontroller.listener.names=CONTROLLER\n"
+                f"listeners={','.join(listeners)}\n"
+                "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
+                f"log.dirs={self.folder}/{name}-{who}/a,{self.folder}/{name}-{who}/b\n"
+            )
         return files
 
     def steady(self, text):
@@ -163,16 +228,31 @@ class StorageToolTest(InteropTest):
     def test_folders_are_formatted_as_in_kafka(self):
         static = "controller.quorum.voters=5@127.0.0.1:9093"
         voters = ["--initial-controllers", f"5@127.0.0.1:9093:{DIRECTORY},6@example.com:9094:07R5amHmR32VDA6jHkGbTA"]
-        cases = [("standalone", {}, ["--standalone"]), ("voters", {}, voters), ("joins", {}, ["-N"]), ("static", {"quorum": static}, []),
-                 ("broker", {"roles": "broker"}, []), ("missing", {}, []), ("both", {"quorum": static}, ["-s"]),
-                 ("old", {}, ["-s", "-r", "4.0", "-f", "group.version=0"]), ("unknown", {}, ["-s", "-r", "9.9"]),
-                 ("feature", {}, ["-s", "-f", "foo=1"]), ("level", {}, ["-s", "-f", "group.version=9"]), ("kraft", {}, ["-s", "-f", "kraft.version=0"]),
-                 ("standalone", {}, ["-s"]), ("standalone", {}, ["-s", "-g"]), ("standalone", {}, ["-s", "-g", "-t", "other"])]
+        cases = [
+            ("standalone", {}, ["--standalone"]),
+            ("voters", {}, voters),
+            ("joins", {}, ["-N"]),
+            ("static", {"quorum": static}, []),
+            ("broker", {"roles": "broker"}, []),
+            ("missing", {}, []),
+            ("both", {"quorum": static}, ["-s"]),
+            ("old", {}, ["-s", "-r", "4.0", "-f", "group.version=0"]),
+            ("unknown", {}, ["-s", "-r", "9.9"]),
+            ("feature", {}, ["-s", "-f", "foo=1"]),
+            ("level", {}, ["-s", "-f", "group.version=9"]),
+            ("kraft", {}, ["-s", "-f", "kraft.version=0"]),
+            ("standalone", {}, ["-s"]),
+            ("standalone", {}, ["-s", "-g"]),
+            ("standalone", {}, ["-s", "-g", "-t", "other"]),
+        ]
         commands, ours = [], []
         for name, how, options in cases:
             theirs, mine = self.config(name, **how)
             cluster = [] if "-t" in options else ["-t", CLUSTER_ID]
-            commands += [["kafka-storage", "format", *cluster, "-c", theirs, *options], ["kafka-storage", "info", "-c", theirs]]
+            commands += [
+                ["kafka-storage", "format", *cluster, "-c", theirs, *options],
+                ["kafka-storage", "info", "-c", theirs],
+            ]
             ours += [["format", *cluster, "-c", mine, *options], ["info", "-c", mine]]
         for mine, (code, output, errors) in zip(ours, java_tools(commands)):
             with self.subTest(" ".join(map(str, mine))):
@@ -206,7 +286,10 @@ class StorageToolTest(InteropTest):
         config.write_text(config.read_text().replace("node.id=5", "node.id=1"))
         klamm("storage", "format", "-t", CLUSTER_ID, "-c", config, "-f", "group.version=0")
         with KlammBroker(data=self.folder / "own-klamm" / "a").start() as broker:
-            self.assertEqual(klamm("cluster", "cluster-id", "--bootstrap-server", broker.bootstrap).stdout, f"Cluster ID: {CLUSTER_ID}\n".encode())
+            self.assertEqual(
+                klamm("cluster", "cluster-id", "--bootstrap-server", broker.bootstrap).stdout,
+                f"Cluster ID: {CLUSTER_ID}\n".encode(),
+            )
 
 
 if __name__ == "__main__":

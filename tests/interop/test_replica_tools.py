@@ -29,8 +29,9 @@ class JavaTools:
     """Runs Kafka's tools one after another in a single JVM."""
 
     def __init__(self):
-        self.process = subprocess.Popen(kafka.java(harness.MANY_TOOLS), bufsize=0,
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.process = subprocess.Popen(
+            kafka.java(harness.MANY_TOOLS), bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        )
 
     def __call__(self, tool, *words):
         self.process.stdin.write(("\t".join([kafka.TOOLS[f"kafka-{tool}"], *map(str, words)]) + "\n").encode())
@@ -99,18 +100,38 @@ class ReplicaToolsTest(InteropTest):
 
     def await_replicas(self, topic, *replicas):
         self.await_everywhere(lambda wire: [list(row[2]) for row in wire.metadata()[1].get(topic, [])], list(replicas))
-        self.await_value(lambda: our_tools("log-dirs", *self.server, "--describe", "--topic-list", topic)[1].count('"size"'), sum(map(len, replicas)))
+        self.await_value(
+            lambda: our_tools("log-dirs", *self.server, "--describe", "--topic-list", topic)[1].count('"size"'),
+            sum(map(len, replicas)),
+        )
 
     def await_throttled(self, topic, leaders, followers):
         keys = [f"{side}.replication.throttled.replicas" for side in ("leader", "follower")]
         self.await_everywhere(lambda wire: [wire.config(topic, key) for key in keys], [leaders, followers])
 
     def create(self, topic, *replicas, records=0):
-        klamm("topics", *self.server, "--create", "--topic", topic, "--replica-assignment", ",".join(":".join(map(str, ids)) for ids in replicas))
+        klamm(
+            "topics",
+            *self.server,
+            "--create",
+            "--topic",
+            topic,
+            "--replica-assignment",
+            ",".join(":".join(map(str, ids)) for ids in replicas),
+        )
         self.await_replicas(topic, *replicas)
         if records:
-            klamm("console-producer", *self.server, "--topic", topic, "--command-property", "batch.size=16384", "--command-property", "acks=all",
-                  data=(b"x" * 1000 + b"\n") * records)
+            klamm(
+                "console-producer",
+                *self.server,
+                "--topic",
+                topic,
+                "--command-property",
+                "batch.size=16384",
+                "--command-property",
+                "acks=all",
+                data=(b"x" * 1000 + b"\n") * records,
+            )
 
     def same(self, tool, *words, code=0, server=None):
         """Runs a command that changes nothing with both tools, and returns the output."""
@@ -138,6 +159,7 @@ class ReplicaToolsTest(InteropTest):
                 self.assertIn(expected, output)
                 transcript.append(ordered(output).replace(topic, "TOPIC"))
                 return output
+
             scenario(topic, step)
             transcripts.append("\n".join(transcript))
         self.assertEqual(*transcripts)
@@ -145,12 +167,23 @@ class ReplicaToolsTest(InteropTest):
     def throttled(self, topic, step):
         self.create(topic, [1, 2], records=3000)
         plan = self.plan(topic, [1, 3])
-        step("limit was set to 1024 B/s", REASSIGN, "--execute", *plan, "--throttle", 1024, "--replica-alter-log-dirs-throttle", 2048)
+        step(
+            "limit was set to 1024 B/s",
+            REASSIGN,
+            "--execute",
+            *plan,
+            "--throttle",
+            1024,
+            "--replica-alter-log-dirs-throttle",
+            2048,
+        )
         self.await_replicas(topic, [1, 3, 2])
         self.await_throttled(topic, "0:1,0:2", "0:3")
         step("replicas: 1,3,2. adding: 3. removing: 2.", REASSIGN, "--list")
         if self.controllers:
-            self.assertIn("adding: 3.", self.same(REASSIGN, "--list", server=("--bootstrap-controller", self.controllers)))
+            self.assertIn(
+                "adding: 3.", self.same(REASSIGN, "--list", server=("--bootstrap-controller", self.controllers))
+            )
         self.assertNotIn("Clearing", step("is still in progress", REASSIGN, "--verify", *plan))
         self.rejected("there is an existing partition assignment", REASSIGN, "--execute", *plan)
         step("Successfully cancelled", REASSIGN, "--cancel", *plan)
@@ -161,7 +194,7 @@ class ReplicaToolsTest(InteropTest):
 
         rollback = step("Successfully started", REASSIGN, "--execute", *plan, "--throttle", 1024).splitlines()[2]
         self.await_replicas(topic, [1, 3, 2])
-        step("limit was set to 1000000000 B/s", REASSIGN, "--execute", *plan, "--additional", "--throttle", 10 ** 9)
+        step("limit was set to 1000000000 B/s", REASSIGN, "--execute", *plan, "--additional", "--throttle", 10**9)
         self.await_replicas(topic, [1, 3])
         step("is completed.\n\nClearing broker-level throttles on brokers 1,2,3", REASSIGN, "--verify", *plan)
         self.await_throttled(topic, "", "")
@@ -193,34 +226,66 @@ class ReplicaToolsTest(InteropTest):
 
     def test_bad_elections_are_rejected(self):
         tool = ELECT, "--election-type", "preferred"
-        self.assertIn("UnknownTopicOrPartitionException", self.same(*tool, "--topic", "missing", "--partition", 0, code=1))
+        self.assertIn(
+            "UnknownTopicOrPartitionException", self.same(*tool, "--topic", "missing", "--partition", 0, code=1)
+        )
         self.rejected("Missing required option(s): election-type", ELECT, "--all-topic-partitions")
-        self.rejected("Cannot parse argument 'best' of option election-type", ELECT, "--election-type", "best", "--all-topic-partitions")
+        self.rejected(
+            "Cannot parse argument 'best' of option election-type",
+            ELECT,
+            "--election-type",
+            "best",
+            "--all-topic-partitions",
+        )
         self.rejected("One and only one of the following options is required", *tool)
         self.rejected("Missing required option(s): partition", *tool, "--topic", "t")
-        self.rejected("Option partition is only allowed if topic is used", *tool, "--all-topic-partitions", "--partition", 0)
+        self.rejected(
+            "Option partition is only allowed if topic is used", *tool, "--all-topic-partitions", "--partition", 0
+        )
         self.rejected('is missing "partitions" field', *tool, "--path-to-json-file", self.file({}))
-        self.rejected("duplicate partitions: [t-0]", *tool, "--path-to-json-file", self.file({"partitions": [{"topic": "t", "partition": 0}] * 2}))
+        self.rejected(
+            "duplicate partitions: [t-0]",
+            *tool,
+            "--path-to-json-file",
+            self.file({"partitions": [{"topic": "t", "partition": 0}] * 2}),
+        )
 
     def test_bad_plans_are_rejected(self):
         self.create("kept", [1, 2])
         for reason, *words in (
-                ("Partition reassignment list cannot be empty", *self.plan("kept")),
-                ("Partition replica list cannot be empty", *self.plan("kept", [])),
-                ("kept-0 contains multiple entries for 1", *self.plan("kept", [1, 1])),
-                ("Unknown broker id 9", *self.plan("kept", [1, 9])),
-                ("Topic missing not found.", *self.plan("missing", [1])),
-                ("Unable to find partition: kept-1", *self.plan("kept", [1], [1])),
-                ("Size of replicas list [1, 2] is different from size of log dirs list [any]", *self.plan("kept", [1, 2], log_dirs=["any"])),
-                ("Failed to alter dir for kept-0-2", *self.plan("kept", [1, 2], log_dirs=["any", "/missing"])),
-                ("kept-0: The replication factor is changed from 2 to 1", *self.plan("kept", [1]), "--disallow-replication-factor-change"),
-                ("Not supported version field value 2", "--reassignment-json-file", self.file({"version": 2})),
-                ('Option "[preserve-throttles]" can\'t be used with action "[execute]"', *self.plan("kept", [1]), "--preserve-throttles"),
-                ('Missing required argument "[reassignment-json-file]"',),
-                ("Command must include exactly one action", "--list")):
+            ("Partition reassignment list cannot be empty", *self.plan("kept")),
+            ("Partition replica list cannot be empty", *self.plan("kept", [])),
+            ("kept-0 contains multiple entries for 1", *self.plan("kept", [1, 1])),
+            ("Unknown broker id 9", *self.plan("kept", [1, 9])),
+            ("Topic missing not found.", *self.plan("missing", [1])),
+            ("Unable to find partition: kept-1", *self.plan("kept", [1], [1])),
+            (
+                "Size of replicas list [1, 2] is different from size of log dirs list [any]",
+                *self.plan("kept", [1, 2], log_dirs=["any"]),
+            ),
+            ("Failed to alter dir for kept-0-2", *self.plan("kept", [1, 2], log_dirs=["any", "/missing"])),
+            (
+                "kept-0: The replication factor is changed from 2 to 1",
+                *self.plan("kept", [1]),
+                "--disallow-replication-factor-change",
+            ),
+            ("Not supported version field value 2", "--reassignment-json-file", self.file({"version": 2})),
+            (
+                'Option "[preserve-throttles]" can\'t be used with action "[execute]"',
+                *self.plan("kept", [1]),
+                "--preserve-throttles",
+            ),
+            ('Missing required argument "[reassignment-json-file]"',),
+            ("Command must include exactly one action", "--list"),
+        ):
             self.rejected(reason, REASSIGN, "--execute", *words)
-        self.assertIn("is not being moved", self.same(REASSIGN, "--verify", *self.plan("kept", [1, 3], log_dirs=["/a", "/b"])))
-        self.assertIn("replica set is  rather than 1", self.same(REASSIGN, "--verify", *self.plan("missing", [1]), "--preserve-throttles"))
+        self.assertIn(
+            "is not being moved", self.same(REASSIGN, "--verify", *self.plan("kept", [1, 3], log_dirs=["/a", "/b"]))
+        )
+        self.assertIn(
+            "replica set is  rather than 1",
+            self.same(REASSIGN, "--verify", *self.plan("missing", [1]), "--preserve-throttles"),
+        )
 
     def test_plans_are_generated(self):
         self.create("spread", [1, 2], [1, 3])
@@ -236,7 +301,9 @@ class ReplicaToolsTest(InteropTest):
         tool = "log-dirs", "--describe"
         self.assertRegex(self.same(*tool), r'"sized-\d","size":\d{4}')
         self.assertEqual(self.same(*tool, "--broker-list", "3,2", "--topic-list", "sized,missing").count('"size"'), 3)
-        self.rejected("do not exist from --broker-list: 9. Current existent brokers: 1,2,3", *tool, "--broker-list", "1,9")
+        self.rejected(
+            "do not exist from --broker-list: 9. Current existent brokers: 1,2,3", *tool, "--broker-list", "1,9"
+        )
         self.rejected('Missing required argument "[describe]"', "log-dirs")
 
     def test_our_broker_lists_only_log_dirs_and_refuses_moves_between_them(self):
@@ -244,11 +311,19 @@ class ReplicaToolsTest(InteropTest):
         with KlammCluster(1, f"log.dirs={home}/a/,{home}/b\nmetadata.log.dir={home}/metadata\n").start() as node:
             server = "--bootstrap-server", node.bootstrap
             harness.create_served_topic(node.bootstrap, "t")
-            described = json.loads(our_tools("log-dirs", *server, "--describe")[1].splitlines()[2])["brokers"][0]["logDirs"]
+            described = json.loads(our_tools("log-dirs", *server, "--describe")[1].splitlines()[2])["brokers"][0][
+                "logDirs"
+            ]
             self.assertEqual([entry["logDir"] for entry in described], [f"{home}/a", f"{home}/b"])
             for entry in described:
-                code, _, errors = our_tools(REASSIGN, *server, "--execute", *self.plan("t", [1], log_dirs=[entry["logDir"]]))
-                self.assertEqual((code, "INVALID_REPLICA_ASSIGNMENT" in errors), (0, False) if entry["partitions"] else (1, True), errors)
+                code, _, errors = our_tools(
+                    REASSIGN, *server, "--execute", *self.plan("t", [1], log_dirs=[entry["logDir"]])
+                )
+                self.assertEqual(
+                    (code, "INVALID_REPLICA_ASSIGNMENT" in errors),
+                    (0, False) if entry["partitions"] else (1, True),
+                    errors,
+                )
 
     def test_our_broker_reports_a_timeout_for_each_partition(self):
         """Java's client checks only the per-partition results in the response."""
@@ -256,7 +331,12 @@ class ReplicaToolsTest(InteropTest):
             self.assertEqual(wire.create("t", 1), 0)
             pair.kill(2)
             partition = b"\x02\x02t\x02" + struct.pack(">i", 0)
-            response = wire.request(45, 0, struct.pack(">i", 100) + partition + b"\x03" + struct.pack(">ii", 1, 2) + b"\0\0\0", flexible=True)
+            response = wire.request(
+                45,
+                0,
+                struct.pack(">i", 100) + partition + b"\x03" + struct.pack(">ii", 1, 2) + b"\0\0\0",
+                flexible=True,
+            )
             self.assertIn(partition + struct.pack(">h", REQUEST_TIMED_OUT), response.data)
 
     def test_offsets_are_listed(self):
@@ -264,18 +344,37 @@ class ReplicaToolsTest(InteropTest):
         self.create("wide", *[[1], [2], [3]] * 4)
         tool = "get-offsets"
         self.assertIn("wide:1:0\nwide:10:0\n", self.same(tool, "--exclude-internal-topics"))
-        for when, expected in (("latest", "one:0:5\n"), (-2, "one:0:0\n"), ("earliest", "one:0:0\n"), ("earliest-local", "one:0:0\n"),
-                               (1, "one:0:0\n"), (2 ** 50, ""), ("latest-tiered", ""), ("earliest-pending-upload", "")):
+        for when, expected in (
+            ("latest", "one:0:5\n"),
+            (-2, "one:0:0\n"),
+            ("earliest", "one:0:0\n"),
+            ("earliest-local", "one:0:0\n"),
+            (1, "one:0:0\n"),
+            (2**50, ""),
+            ("latest-tiered", ""),
+            ("earliest-pending-upload", ""),
+        ):
             self.assertEqual(self.same(tool, "--topic", "one", "--time", when), expected)
         self.assertIn("one:0:", self.same(tool, "--topic", "one", "--time", "max-timestamp"))
         self.assertEqual(self.same(tool, "--topic", "one,w.*", "--partitions", "0,2"), "one:0:5\nwide:0:0\nwide:2:0\n")
-        self.assertEqual(self.same(tool, "--topic-partitions", "one,wide:-1,w.*:3-5,:7,wide:11-").split(),
-                         ["one:0:5", "wide:0:0", "wide:11:0", "wide:3:0", "wide:4:0", "wide:7:0"])
+        self.assertEqual(
+            self.same(tool, "--topic-partitions", "one,wide:-1,w.*:3-5,:7,wide:11-").split(),
+            ["one:0:5", "wide:0:0", "wide:11:0", "wide:3:0", "wide:4:0", "wide:7:0"],
+        )
         self.rejected("Could not match any topic-partitions", tool, "--topic", "on")
         self.rejected("Invalid rule specification: one:1-2-3", tool, "--topic-partitions", "one:1-2-3")
-        self.rejected("--topic-partitions cannot be used with --topic or --partitions", tool, "--topic-partitions", "one", "--topic", "one")
+        self.rejected(
+            "--topic-partitions cannot be used with --topic or --partitions",
+            tool,
+            "--topic-partitions",
+            "one",
+            "--topic",
+            "one",
+        )
         self.rejected("list of numeric partition ids, but received: 1,x", tool, "--partitions", "1,x")
-        self.rejected("Malformed time argument noon. Please use -1 or latest / -2 or earliest / -3", tool, "--time", "noon")
+        self.rejected(
+            "Malformed time argument noon. Please use -1 or latest / -2 or earliest / -3", tool, "--time", "noon"
+        )
 
 
 if __name__ == "__main__":

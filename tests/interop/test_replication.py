@@ -22,7 +22,10 @@ from klammtest.verifiable import MAKES, VerifiableClient, clients
 
 ROUNDS = int(os.environ.get("KLAMM_REPLICATION_ROUNDS", "6"))
 FAULTS = ["kill", "kill", "freeze", "kill", "stop", "kill"]
-SETTINGS = ("min.insync.replicas=2\nbroker.heartbeat.interval.ms=500\nbroker.session.timeout.ms=3000\n" "offsets.topic.num.partitions=1\n")
+SETTINGS = (
+    "min.insync.replicas=2\nbroker.heartbeat.interval.ms=500\nbroker.session.timeout.ms=3000\n"
+    "offsets.topic.num.partitions=1\n"
+)
 TOPIC, OFFSETS = "ledger", "__consumer_offsets"
 
 
@@ -36,7 +39,10 @@ class ReplicationTest(InteropTest):
             pauses = [self.disturb(FAULTS[number % len(FAULTS)]) for number in range(ROUNDS)]
             for fault in sorted(set(FAULTS[:ROUNDS])):
                 took = [seconds * 1000 for kind, seconds in pauses if kind == fault]
-                print(f"{fault}: {len(took)} times, all clients go on after {statistics.median(took):.0f} ms (median), " f"{max(took):.0f} ms (most)")
+                print(
+                    f"{fault}: {len(took)} times, all clients go on after {statistics.median(took):.0f} ms (median), "
+                    f"{max(took):.0f} ms (most)"
+                )
             self.move_coordinator()
             self.check_records()
             java_tool("kafka-leader-election", *server, "--election-type", "preferred", "--all-topic-partitions")
@@ -47,9 +53,26 @@ class ReplicationTest(InteropTest):
     def start_clients(self):
         retrying = self.quorum.home / "producer.properties"
         retrying.write_text("retries=2147483647\nenable.idempotence=true\n")
-        self.producers = [VerifiableClient(make, "producer", make, self.quorum.bootstrap, TOPIC, "--throughput", 300, "--value-prefix", number,
-                                           "--command-config", retrying) for number, make in enumerate(MAKES)]
-        self.consumers = [VerifiableClient(make, "consumer", make, self.quorum.bootstrap, TOPIC, "--group-id", make, "--verbose") for make in MAKES]
+        self.producers = [
+            VerifiableClient(
+                make,
+                "producer",
+                make,
+                self.quorum.bootstrap,
+                TOPIC,
+                "--throughput",
+                300,
+                "--value-prefix",
+                number,
+                "--command-config",
+                retrying,
+            )
+            for number, make in enumerate(MAKES)
+        ]
+        self.consumers = [
+            VerifiableClient(make, "consumer", make, self.quorum.bootstrap, TOPIC, "--group-id", make, "--verbose")
+            for make in MAKES
+        ]
         self.started += self.producers + self.consumers
         self.await_progress()
 
@@ -59,7 +82,12 @@ class ReplicationTest(InteropTest):
     def await_progress(self):
         """Waits until every client is past all records that are currently known or in flight."""
         known = max(client.reached.get(0, 0) for client in self.started) + 30
-        self.wait_until(lambda: all(client.reached.get(0, 0) > known for client in self.started), "all clients go on", 120, self.state)
+        self.wait_until(
+            lambda: all(client.reached.get(0, 0) > known for client in self.started),
+            "all clients go on",
+            120,
+            self.state,
+        )
 
     def partition(self, node=1, topic=TOPIC):
         return self.quorum.topics(node)[topic][0]
@@ -70,7 +98,9 @@ class ReplicationTest(InteropTest):
         begin = time.monotonic()
         if fault == "freeze":
             quorum.signal(leader, signal.SIGSTOP)
-            self.wait_until(lambda: self.partition(leader % 3 + 1)[1] != leader, "another replica leads", 60, self.state)
+            self.wait_until(
+                lambda: self.partition(leader % 3 + 1)[1] != leader, "another replica leads", 60, self.state
+            )
             quorum.signal(leader, signal.SIGCONT)
         else:
             (quorum.kill if fault == "kill" else quorum.stop)(leader)
@@ -86,20 +116,25 @@ class ReplicationTest(InteropTest):
 
         The next one must accept the members' commits; check_records() rules out a rebalance.
         """
+
         def commits(consumer):
             return sum(event["name"] == "offsets_committed" and event["success"] for event in consumer.run.events)
+
         coordinator = self.partition(topic=OFFSETS)[1]
         self.quorum.kill(coordinator)
         self.await_progress()
         for consumer in self.consumers:
             before = commits(consumer)
-            self.wait_until(lambda: commits(consumer) > before + 1, "the next coordinator accepts commits", 60, self.state)
+            self.wait_until(
+                lambda: commits(consumer) > before + 1, "the next coordinator accepts commits", 60, self.state
+            )
         self.quorum.start(coordinator)
         self.quorum.await_in_sync()
 
     def check_records(self):
         def records(client, name):
             return [(event["offset"], event["value"]) for event in client.run.events if event["name"] == name]
+
         acknowledged = []
         for number, producer in enumerate(self.producers):
             producer.stop()
@@ -112,26 +147,48 @@ class ReplicationTest(InteropTest):
             self.wait_until(lambda: consumer.reached[0] >= acknowledged[-1][0], "all is read", 60, self.state)
             consumer.stop()
             self.assertTrue(records(consumer, "record_data") == acknowledged, consumer.state())
-            self.assertEqual(consumer.counts["partitions_assigned"], 1, "a member keeps its place when its coordinator moves")
+            self.assertEqual(
+                consumer.counts["partitions_assigned"], 1, "a member keeps its place when its coordinator moves"
+            )
 
     def check_replicas(self):
         report = self.quorum.home / "verification.txt"
-        command = kafka.tool("kafka-replica-verification", "--broker-list", self.quorum.bootstrap, "--topics-include", TOPIC, "--time", "-2",
-                             "--report-interval-ms", "200")
+        command = kafka.tool(
+            "kafka-replica-verification",
+            "--broker-list",
+            self.quorum.bootstrap,
+            "--topics-include",
+            TOPIC,
+            "--time",
+            "-2",
+            "--report-interval-ms",
+            "200",
+        )
         with open(report, "wb") as output, subprocess.Popen(command, stdout=output, stderr=output) as tool:
             try:
-                self.wait_until(lambda: "max lag is 0" in report.read_text(), "the replicas are verified", 60, report.read_text)
+                self.wait_until(
+                    lambda: "max lag is 0" in report.read_text(), "the replicas are verified", 60, report.read_text
+                )
             finally:
                 tool.kill()
         self.assertNotIn("doesn't match", report.read_text())
         self.quorum.await_equal_replicas()
 
     def check_dumps(self):
-        dumps = harness.java_tools(["kafka-dump-log", "--print-data-log", "--files", ",".join(map(str, self.quorum.segments(node, f"{TOPIC}-0")))]
-                                   for node in self.quorum.nodes)
+        dumps = harness.java_tools(
+            [
+                "kafka-dump-log",
+                "--print-data-log",
+                "--files",
+                ",".join(map(str, self.quorum.segments(node, f"{TOPIC}-0"))),
+            ]
+            for node in self.quorum.nodes
+        )
         self.assertEqual([(code, errors) for code, _, errors in dumps], [(0, "")] * 3)
         first, *others = (re.sub(r"(?m)^Dumping .*\n", "", output) for _, output, _ in dumps)
-        self.assertEqual(first.count("| offset: "), sum(producer.counts["producer_send_success"] for producer in self.producers))
+        self.assertEqual(
+            first.count("| offset: "), sum(producer.counts["producer_send_success"] for producer in self.producers)
+        )
         self.assertNotIn("isvalid: false", first)
         for other in others:
             self.assert_same_lines(first, other)

@@ -50,13 +50,21 @@ class Secure:
     def broker(self, ports, plain):
         """PLAINTEXT comes first, because it is the inter-broker listener."""
         names = list(LISTENERS)
-        lines = {"ssl.keystore.type": "PEM", "ssl.keystore.location": self.path("server.pem"),
-                 "ssl.truststore.type": "PEM", "ssl.truststore.location": self.path("ca.pem"),
-                 "inter.broker.listener.name": "PLAINTEXT",
-                 "listener.security.protocol.map": ",".join(["PLAINTEXT:PLAINTEXT", "CONTROLLER:PLAINTEXT", *(f"{name}:SSL" for name in names)]),
-                 "listeners": ",".join([plain, *(f"{name}://127.0.0.1:{ports[name]}" for name in names)]),
-                 # Use a host name, so that host name verification is tested too.
-                 "advertised.listeners": ",".join([plain.split(",")[0], *(f"{name}://localhost:{ports[name]}" for name in names)])}
+        lines = {
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": self.path("server.pem"),
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": self.path("ca.pem"),
+            "inter.broker.listener.name": "PLAINTEXT",
+            "listener.security.protocol.map": ",".join(
+                ["PLAINTEXT:PLAINTEXT", "CONTROLLER:PLAINTEXT", *(f"{name}:SSL" for name in names)]
+            ),
+            "listeners": ",".join([plain, *(f"{name}://127.0.0.1:{ports[name]}" for name in names)]),
+            # Use a host name, so that host name verification is tested too.
+            "advertised.listeners": ",".join(
+                [plain.split(",")[0], *(f"{name}://localhost:{ports[name]}" for name in names)]
+            ),
+        }
         for name, keys in LISTENERS.items():
             for key, value in keys.items():
                 lines[f"listener.name.{name.lower()}.{key}"] = self.path(value) if value.endswith(".pem") else value
@@ -64,7 +72,11 @@ class Secure:
 
     def client(self, **more):
         """Writes a properties file. '_' in a key becomes '.', and None values are omitted."""
-        lines = {"security.protocol": "SSL", "ssl.truststore.type": "PEM", "ssl.truststore.location": self.path("ca.pem")}
+        lines = {
+            "security.protocol": "SSL",
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": self.path("ca.pem"),
+        }
         for key, value in more.items():
             lines[key.replace("_", ".")] = value
         text = "".join(f"{key}={value}\n" for key, value in lines.items() if value is not None)
@@ -99,32 +111,76 @@ class TlsTest(InteropTest):
     def round_trip(self, produce, consume, topics, broker, listener, config, topic):
         topics("--bootstrap-server", broker.at(listener), "--command-config", config, "--create", "--topic", topic)
         produce("--bootstrap-server", broker.at(listener), "--command-config", config, "--topic", topic, data=self.text)
-        got = consume("--bootstrap-server", broker.at(listener), "--command-config", config, "--topic", topic, "--from-beginning",
-                      "--max-messages", LINES).stdout
+        got = consume(
+            "--bootstrap-server",
+            broker.at(listener),
+            "--command-config",
+            config,
+            "--topic",
+            topic,
+            "--from-beginning",
+            "--max-messages",
+            LINES,
+        ).stdout
         self.assert_same_lines(self.text, got)
 
     def ours(self, broker, listener, config, topic):
-        self.round_trip(*(lambda *args, name=name, **how: klamm(name, *args, **how) for name in ("console-producer", "console-consumer", "topics")),
-                        broker, listener, config, topic)
+        self.round_trip(
+            *(
+                lambda *args, name=name, **how: klamm(name, *args, **how)
+                for name in ("console-producer", "console-consumer", "topics")
+            ),
+            broker,
+            listener,
+            config,
+            topic,
+        )
 
     def javas(self, broker, listener, config, topic):
-        self.round_trip(*(lambda *args, name=name, **how: java_tool(name, *args, **how)
-                          for name in ("kafka-console-producer", "kafka-console-consumer", "kafka-topics")), broker, listener, config, topic)
+        self.round_trip(
+            *(
+                lambda *args, name=name, **how: java_tool(name, *args, **how)
+                for name in ("kafka-console-producer", "kafka-console-consumer", "kafka-topics")
+            ),
+            broker,
+            listener,
+            config,
+            topic,
+        )
 
     def rejections(self, broker):
         """Covers the errors that our client reports, with either broker."""
         client, known = self.secure.client, self.secure.known
         return [
             ("EXPIRED", client(), r"the certificate of the broker \(CN=localhost,O=Klamm\) expired on "),
-            ("SELFSIGNED", client(), r"the certificate of the broker \(CN=localhost,O=Klamm\) is self-signed and not in the trust store"),
+            (
+                "SELFSIGNED",
+                client(),
+                r"the certificate of the broker \(CN=localhost,O=Klamm\) is self-signed and not in the trust store",
+            ),
             ("WRONGNAME", client(), r"is for elsewhere.example, 192.0.2.7 and not for this host"),
-            ("OPEN", client(ssl_truststore_location=self.secure.path("stranger.pem")),
-             r"issued by CN=Klamm test CA,O=Klamm, which is not in the trust store"),
-            ("OPEN", client(ssl_truststore_type=None, ssl_truststore_location=None), r"which is not in the trust store"),
+            (
+                "OPEN",
+                client(ssl_truststore_location=self.secure.path("stranger.pem")),
+                r"issued by CN=Klamm test CA,O=Klamm, which is not in the trust store",
+            ),
+            (
+                "OPEN",
+                client(ssl_truststore_type=None, ssl_truststore_location=None),
+                r"which is not in the trust store",
+            ),
             ("MUTUAL", client(), r"the broker requires a client certificate .*ssl.keystore.location"),
             ("OLDMUTUAL", client(), r"the broker requires a client certificate .*ssl.keystore.location"),
-            ("MUTUAL", known("strange-client.pem"), r"the broker (rejected the certificate in our key store|requires a client certificate)"),
-            ("OLDMUTUAL", known("strange-client.pem"), r"the broker (rejected the certificate in our key store|requires a client certificate|found no)"),
+            (
+                "MUTUAL",
+                known("strange-client.pem"),
+                r"the broker (rejected the certificate in our key store|requires a client certificate)",
+            ),
+            (
+                "OLDMUTUAL",
+                known("strange-client.pem"),
+                r"the broker (rejected the certificate in our key store|requires a client certificate|found no)",
+            ),
             ("OLD", client(ssl_enabled_protocols="TLSv1.3"), r"ssl.enabled.protocols"),
             ("NEW", client(ssl_enabled_protocols="TLSv1.2"), r"ssl.enabled.protocols"),
             ("OPEN", client(security_protocol="PLAINTEXT"), r"responded with TLS: set security.protocol=SSL"),
@@ -136,7 +192,16 @@ class TlsTest(InteropTest):
                 with self.subTest(listener=listener, config=pathlib.Path(config).read_text(), tool=tool):
                     begin = time.monotonic()
                     what = ["--list"] if tool == "topics" else ["--topic", "refused"]
-                    done = klamm(tool, "--bootstrap-server", broker.at(listener), "--command-config", config, *what, data=b"line\n", check=False)
+                    done = klamm(
+                        tool,
+                        "--bootstrap-server",
+                        broker.at(listener),
+                        "--command-config",
+                        config,
+                        *what,
+                        data=b"line\n",
+                        check=False,
+                    )
                     text = done.stderr.decode()
                     self.assertNotEqual(done.returncode, 0)
                     self.assertLess(time.monotonic() - begin, SOON)
@@ -158,28 +223,63 @@ class KlammBrokerOverTls(TlsTest):
         return [line for line in self.broker.log_text().splitlines() if f"on listener {listener}: " in line]
 
     def test_our_tools(self):
-        for listener, config in {"OPEN": self.secure.client(), "MUTUAL": self.secure.known(), "ASKING": self.secure.client(),
-                                 "OLD": self.secure.client(), "NEW": self.secure.client(), "OLDMUTUAL": self.secure.known()}.items():
+        for listener, config in {
+            "OPEN": self.secure.client(),
+            "MUTUAL": self.secure.known(),
+            "ASKING": self.secure.client(),
+            "OLD": self.secure.client(),
+            "NEW": self.secure.client(),
+            "OLDMUTUAL": self.secure.known(),
+        }.items():
             with self.subTest(listener=listener):
                 self.ours(self.broker, listener, config, f"ours-{listener}")
         known = self.secure.known()
-        klamm("console-consumer", "--bootstrap-server", self.broker.at("MUTUAL"), "--command-config", known, "--topic", "ours-MUTUAL",
-              "--group", "g", "--from-beginning", "--max-messages", LINES)
-        described = klamm("consumer-groups", "--bootstrap-server", self.broker.at("MUTUAL"), "--command-config", known, "--describe",
-                          "--group", "g").stdout.decode()
+        klamm(
+            "console-consumer",
+            "--bootstrap-server",
+            self.broker.at("MUTUAL"),
+            "--command-config",
+            known,
+            "--topic",
+            "ours-MUTUAL",
+            "--group",
+            "g",
+            "--from-beginning",
+            "--max-messages",
+            LINES,
+        )
+        described = klamm(
+            "consumer-groups",
+            "--bootstrap-server",
+            self.broker.at("MUTUAL"),
+            "--command-config",
+            known,
+            "--describe",
+            "--group",
+            "g",
+        ).stdout.decode()
         self.assertRegex(described, rf"g +ours-MUTUAL +0 +{LINES} +{LINES} +0")
 
     def test_java_tools(self):
         harness.need("java")
-        for listener, config in {"OPEN": self.secure.client(), "MUTUAL": self.secure.known(), "OLD": self.secure.client(ssl_enabled_protocols="TLSv1.2"),
-                                 "NEW": self.secure.client(ssl_enabled_protocols="TLSv1.3")}.items():
+        for listener, config in {
+            "OPEN": self.secure.client(),
+            "MUTUAL": self.secure.known(),
+            "OLD": self.secure.client(ssl_enabled_protocols="TLSv1.2"),
+            "NEW": self.secure.client(ssl_enabled_protocols="TLSv1.3"),
+        }.items():
             with self.subTest(listener=listener):
                 self.javas(self.broker, listener, config, f"java-{listener}")
 
     def test_kcat(self):
         harness.need("kcat")
         options = ["-X", "security.protocol=ssl", "-X", f"ssl.ca.location={self.secure.path('ca.pem')}"]
-        own = ["-X", f"ssl.certificate.location={self.secure.path('client.pem')}", "-X", f"ssl.key.location={self.secure.path('client.pem')}"]
+        own = [
+            "-X",
+            f"ssl.certificate.location={self.secure.path('client.pem')}",
+            "-X",
+            f"ssl.key.location={self.secure.path('client.pem')}",
+        ]
         text = re.sub(rb"\n+", b"\n", self.text)  # kcat sends no empty lines
         for listener, more in {"OPEN": [], "MUTUAL": own, "OLD": []}.items():
             with self.subTest(listener=listener):
@@ -189,29 +289,52 @@ class KlammBrokerOverTls(TlsTest):
                 self.assert_same_lines(text, run(*to, "-C", "-e", "-q", "-o", "beginning").stdout)
 
     def test_the_principal_is_the_name_in_the_certificate(self):
-        klamm("topics", "--bootstrap-server", self.broker.at("ASKING"), "--command-config", self.secure.known(), "--list")
+        klamm(
+            "topics", "--bootstrap-server", self.broker.at("ASKING"), "--command-config", self.secure.known(), "--list"
+        )
         self.assertIn(" principal=User:CN=client,O=Klamm ", self.broker.log_text())
 
     def test_a_key_with_a_password(self):
         list_topics = ["topics", "--bootstrap-server", self.broker.at("MUTUAL"), "--list", "--command-config"]
         klamm(*list_topics, self.secure.known("client-encrypted.pem", ssl_key_password="secret"))
         for password, advice in (("wrong", "is ssl.key.password correct?"), (None, "set ssl.key.password")):
-            done = klamm(*list_topics, self.secure.known("client-encrypted.pem", ssl_key_password=password), check=False)
+            done = klamm(
+                *list_topics, self.secure.known("client-encrypted.pem", ssl_key_password=password), check=False
+            )
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(advice, done.stderr.decode())
 
     def test_java_stores_get_advice_on_converting_to_pem(self):
         for store in ("truststore", "keystore"):
-            done = klamm("topics", "--bootstrap-server", self.broker.at("OPEN"), "--list", "--command-config",
-                         self.secure.client(**{f"ssl_{store}_location": "/somewhere/client.jks", f"ssl_{store}_password": "changeit", f"ssl_{store}_type": "JKS"}),
-                         check=False)
+            done = klamm(
+                "topics",
+                "--bootstrap-server",
+                self.broker.at("OPEN"),
+                "--list",
+                "--command-config",
+                self.secure.client(
+                    **{
+                        f"ssl_{store}_location": "/somewhere/client.jks",
+                        f"ssl_{store}_password": "changeit",
+                        f"ssl_{store}_type": "JKS",
+                    }
+                ),
+                check=False,
+            )
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(f"ssl.{store}.type is JKS: only PEM is supported", done.stderr.decode())
             self.assertIn("openssl pkcs12", done.stderr.decode())
             self.assertEqual(len(done.stderr.splitlines()), 1)
 
     def test_the_tools_detect_a_pem_store_without_a_configured_type(self):
-        klamm("topics", "--bootstrap-server", self.broker.at("OPEN"), "--list", "--command-config", self.secure.client(ssl_truststore_type=None))
+        klamm(
+            "topics",
+            "--bootstrap-server",
+            self.broker.at("OPEN"),
+            "--list",
+            "--command-config",
+            self.secure.client(ssl_truststore_type=None),
+        )
 
     def test_one_clear_error_per_tls_problem(self):
         self.check_rejections(self.broker)
@@ -221,7 +344,11 @@ class KlammBrokerOverTls(TlsTest):
         for listener, config, pattern in [
             ("EXPIRED", client(), "the client rejected this broker's certificate"),
             ("MUTUAL", client(), "the client sent no certificate, but ssl.client.auth is required"),
-            ("MUTUAL", self.secure.known("strange-client.pem"), r"the certificate of the client \(CN=client,O=Klamm\) was issued by CN=Another CA"),
+            (
+                "MUTUAL",
+                self.secure.known("strange-client.pem"),
+                r"the certificate of the client \(CN=client,O=Klamm\) was issued by CN=Another CA",
+            ),
             ("OLD", client(ssl_enabled_protocols="TLSv1.3"), "ssl.enabled.protocols"),
             ("NEW", client(ssl_enabled_protocols="TLSv1.2"), "ssl.enabled.protocols"),
             ("OPEN", client(security_protocol="PLAINTEXT"), "the client sent plaintext to a TLS listener"),
@@ -229,7 +356,15 @@ class KlammBrokerOverTls(TlsTest):
             with self.subTest(listener=listener, pattern=pattern):
                 time.sleep(1.1)  # log lines caused by peers are limited to 20 per second
                 before = len(self.lines_of(listener))
-                klamm("topics", "--bootstrap-server", self.broker.at(listener), "--command-config", config, "--list", check=False)
+                klamm(
+                    "topics",
+                    "--bootstrap-server",
+                    self.broker.at(listener),
+                    "--command-config",
+                    config,
+                    "--list",
+                    check=False,
+                )
                 self.wait_until(lambda: len(self.lines_of(listener)) > before, "a line in the broker's log")
                 lines = self.lines_of(listener)[before:]
                 self.assertRegex(lines[0], pattern)
@@ -237,8 +372,15 @@ class KlammBrokerOverTls(TlsTest):
 
     def test_tls_client_on_a_plaintext_port_gets_a_hint(self):
         begin = time.monotonic()
-        done = klamm("topics", "--bootstrap-server", self.broker.bootstrap, "--command-config",
-                     self.secure.client(default_api_timeout_ms=3000, request_timeout_ms=2000), "--list", check=False)
+        done = klamm(
+            "topics",
+            "--bootstrap-server",
+            self.broker.bootstrap,
+            "--command-config",
+            self.secure.client(default_api_timeout_ms=3000, request_timeout_ms=2000),
+            "--list",
+            check=False,
+        )
         self.assertNotEqual(done.returncode, 0)
         self.assertLess(time.monotonic() - begin, SOON)
         self.assertIn("check that this port uses TLS", done.stderr.decode())
@@ -249,7 +391,15 @@ class KlammBrokerOverTls(TlsTest):
     def test_javas_client_gets_an_ssl_authentication_exception(self):
         harness.need("java")
         for listener in ("EXPIRED", "MUTUAL"):
-            done = java_tool("kafka-topics", "--bootstrap-server", self.broker.at(listener), "--command-config", self.secure.client(), "--list", check=False)
+            done = java_tool(
+                "kafka-topics",
+                "--bootstrap-server",
+                self.broker.at(listener),
+                "--command-config",
+                self.secure.client(),
+                "--list",
+                check=False,
+            )
             self.assertNotEqual(done.returncode, 0)
             self.assertIn("SslAuthenticationException", (done.stdout + done.stderr).decode())
 
@@ -257,7 +407,15 @@ class KlammBrokerOverTls(TlsTest):
         port = self.broker.tls_ports["OPEN"]
         silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(20)]
         silent[0].sendall(b"\x16\x03\x01")
-        klamm("topics", "--bootstrap-server", self.broker.at("OPEN"), "--command-config", self.secure.client(), "--list", timeout=SOON)
+        klamm(
+            "topics",
+            "--bootstrap-server",
+            self.broker.at("OPEN"),
+            "--command-config",
+            self.secure.client(),
+            "--list",
+            timeout=SOON,
+        )
         for one in silent:
             one.close()
 
@@ -266,7 +424,11 @@ class KlammBrokerStart(TlsTest):
     """The broker reports its own configuration errors at startup, in one line."""
 
     def rejected(self, **changes):
-        lines = {"listeners": "SSL://127.0.0.1:0", "ssl.keystore.type": "PEM", "ssl.keystore.location": self.secure.path("server.pem")}
+        lines = {
+            "listeners": "SSL://127.0.0.1:0",
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": self.secure.path("server.pem"),
+        }
         lines.update({key.replace("_", "."): value for key, value in changes.items()})
         words = overrides({key: value for key, value in lines.items() if value is not None})
         done = run(BIN / "klamm-broker", *words, check=False, timeout=SOON)

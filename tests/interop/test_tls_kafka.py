@@ -27,8 +27,14 @@ class ApacheKafkaOverTls(TlsTest):
         cls.broker.start()
 
     def test_our_tools(self):
-        for listener, config in {"OPEN": self.secure.client(), "MUTUAL": self.secure.known(), "ASKING": self.secure.client(),
-                                 "OLD": self.secure.client(), "NEW": self.secure.client(), "OLDMUTUAL": self.secure.known()}.items():
+        for listener, config in {
+            "OPEN": self.secure.client(),
+            "MUTUAL": self.secure.known(),
+            "ASKING": self.secure.client(),
+            "OLD": self.secure.client(),
+            "NEW": self.secure.client(),
+            "OLDMUTUAL": self.secure.known(),
+        }.items():
             with self.subTest(listener=listener):
                 self.ours(self.broker, listener, config, f"ours-{listener}")
 

@@ -42,23 +42,75 @@ class ToolsTest(InteropTest):
         return rows[0][3:6] if rows else None
 
     def test_keys_headers_and_nulls_round_trip(self):
-        self.produce("fields", b"h1:a,h2:NULL\tk1\tv1\nNULL\tNULL\tNULL\nh:\t\t\n", "--reader-property", "parse.key=true",
-                     "--reader-property", "parse.headers=true", "--reader-property", "null.marker=NULL", "--sync")
-        got = self.consume("fields", "--max-messages", "3", "--formatter-property", "print.key=true", "--formatter-property", "print.headers=true",
-                           "--formatter-property", "print.offset=true", "--formatter-property", "print.partition=true",
-                           "--formatter-property", "key.separator=|", "--formatter-property", "null.literal=~")
-        self.assertEqual(got, b"Partition:0|Offset:0|h1:a,h2:~|k1|v1\nPartition:0|Offset:1|NO_HEADERS|~|~\nPartition:0|Offset:2|h:||\n")
+        self.produce(
+            "fields",
+            b"h1:a,h2:NULL\tk1\tv1\nNULL\tNULL\tNULL\nh:\t\t\n",
+            "--reader-property",
+            "parse.key=true",
+            "--reader-property",
+            "parse.headers=true",
+            "--reader-property",
+            "null.marker=NULL",
+            "--sync",
+        )
+        got = self.consume(
+            "fields",
+            "--max-messages",
+            "3",
+            "--formatter-property",
+            "print.key=true",
+            "--formatter-property",
+            "print.headers=true",
+            "--formatter-property",
+            "print.offset=true",
+            "--formatter-property",
+            "print.partition=true",
+            "--formatter-property",
+            "key.separator=|",
+            "--formatter-property",
+            "null.literal=~",
+        )
+        self.assertEqual(
+            got,
+            b"Partition:0|Offset:0|h1:a,h2:~|k1|v1\nPartition:0|Offset:1|NO_HEADERS|~|~\nPartition:0|Offset:2|h:||\n",
+        )
 
     def test_deprecated_option_names_work_and_warn(self):
-        done = self.tool("console-producer", "--topic", "old", "--property", "parse.key=true", "--producer-property", "linger.ms=1", data=b"k\tv\n")
+        done = self.tool(
+            "console-producer",
+            "--topic",
+            "old",
+            "--property",
+            "parse.key=true",
+            "--producer-property",
+            "linger.ms=1",
+            data=b"k\tv\n",
+        )
         self.assertIn(b"--property is deprecated", done.stderr)
         self.assertIn(b"--producer-property is deprecated", done.stderr)
-        done = self.tool("console-consumer", "--topic", "old", "--from-beginning", "--max-messages", "1", "--property", "print.key=true")
+        done = self.tool(
+            "console-consumer",
+            "--topic",
+            "old",
+            "--from-beginning",
+            "--max-messages",
+            "1",
+            "--property",
+            "print.key=true",
+        )
         self.assertEqual(done.stdout, b"k\tv\n")
         self.assertIn(b"Use --formatter-property instead", done.stderr)
 
     def test_a_line_without_its_key_stops_the_producer_with_the_line_number(self):
-        done = self.tool("console-producer", "--topic", "keyless", "--reader-property", "parse.key=true", data=b"a\tb\nnokey\nc\td\n", check=False)
+        done = self.tool(
+            "console-producer",
+            "--topic",
+            "keyless",
+            "--reader-property",
+            "parse.key=true",
+            data=b"a\tb\nnokey\nc\td\n",
+            check=False,
+        )
         self.assertEqual(done.returncode, 1)
         self.assertIn(b"No key separator found on line number 2: 'nokey'", done.stderr)
         self.assertEqual(self.consume("keyless", "--max-messages", "1"), b"b\n")
@@ -68,7 +120,9 @@ class ToolsTest(InteropTest):
         args = ["console-consumer", "--topic", "ranged", "--partition", "0", "--max-messages", "2"]
         self.assertEqual(self.tool(*args, "--offset", "7").stdout, b"line 7\nline 8\n")
         self.assertEqual(self.tool(*args, "--offset", "earliest").stdout, b"line 0\nline 1\n")
-        self.assertEqual(self.tool("console-consumer", "--topic", "ranged", "--partition", "0", "--timeout-ms", "500").stdout, b"")
+        self.assertEqual(
+            self.tool("console-consumer", "--topic", "ranged", "--partition", "0", "--timeout-ms", "500").stdout, b""
+        )
 
     def test_a_missing_partition_is_reported(self):
         self.produce("narrow", b"x\n")
@@ -81,21 +135,44 @@ class ToolsTest(InteropTest):
             client = pathlib.Path(folder) / "client.properties"
             client.write_text("default.api.timeout.ms=700\nrequest.timeout.ms=500\n")
             begin = time.monotonic()
-            done = klamm("consumer-groups", "--bootstrap-server", "127.0.0.1:1", "--command-config", client, "--list", check=False)
+            done = klamm(
+                "consumer-groups",
+                "--bootstrap-server",
+                "127.0.0.1:1",
+                "--command-config",
+                client,
+                "--list",
+                check=False,
+            )
             self.assertEqual(done.returncode, 1)
             self.assertIn(b"REQUEST_TIMED_OUT", done.stderr)
             self.assertLess(time.monotonic() - begin, 20)
 
     def test_max_messages_commits_only_what_was_printed(self):
         self.produce("counted", b"".join(b"%d\n" % n for n in range(100)))
-        self.assertEqual(self.consume("counted", "--group", "counting", "--max-messages", "30").split(), [b"%d" % n for n in range(30)])
+        self.assertEqual(
+            self.consume("counted", "--group", "counting", "--max-messages", "30").split(),
+            [b"%d" % n for n in range(30)],
+        )
         self.assertEqual(self.group_row("counting", "counted"), ["30", "100", "70"])
-        self.assertEqual(self.consume("counted", "--group", "counting", "--max-messages", "70").split(), [b"%d" % n for n in range(30, 100)])
+        self.assertEqual(
+            self.consume("counted", "--group", "counting", "--max-messages", "70").split(),
+            [b"%d" % n for n in range(30, 100)],
+        )
 
     def test_include_reads_all_matching_topics(self):
         for topic in ("inc-a", "inc-b", "other-inc-a"):
             self.produce(topic, topic.encode() + b"\n")
-        got = self.tool("console-consumer", "--include", "inc-.*", "--from-beginning", "--max-messages", "2", "--timeout-ms", "20000").stdout
+        got = self.tool(
+            "console-consumer",
+            "--include",
+            "inc-.*",
+            "--from-beginning",
+            "--max-messages",
+            "2",
+            "--timeout-ms",
+            "20000",
+        ).stdout
         self.assertEqual(sorted(got.split()), [b"inc-a", b"inc-b"])
 
     def test_ctrl_c_leaves_the_group(self):
@@ -139,18 +216,30 @@ class ToolsTest(InteropTest):
         self.assertNotIn(b"\x1b", run(BIN / "klamm", "nonsense", check=False).stderr)
 
     def test_topics_are_created_changed_and_deleted(self):
-        self.assertEqual(self.tool("topics", "--create", "--topic", "life", "--partitions", "2", "--config", "segment.bytes=2000000").stdout, b"Created topic life.\n")
+        self.assertEqual(
+            self.tool(
+                "topics", "--create", "--topic", "life", "--partitions", "2", "--config", "segment.bytes=2000000"
+            ).stdout,
+            b"Created topic life.\n",
+        )
         again = self.tool("topics", "--create", "--topic", "life", check=False)
         self.assertEqual(again.returncode, 1)
         self.assertIn(b"Topic 'life' already exists.", again.stderr)
         self.tool("topics", "--create", "--topic", "life", "--if-not-exists")
         described = self.tool("topics", "--describe", "--topic", "life").stdout.decode()
-        self.assertRegex(described, r"\ATopic: life\tTopicId: \S{22}\tPartitionCount: 2\tReplicationFactor: [13]\tConfigs: " r".*segment.bytes=2000000.*\n"
-                                    r"\tTopic: life\tPartition: 0\tLeader: [123]\tReplicas: [123,]+\tIsr: [123,]+\tElr: .*\tLastKnownElr: .*\n"
-                                    r"\tTopic: life\tPartition: 1\t.*\n\Z")
+        self.assertRegex(
+            described,
+            r"\ATopic: life\tTopicId: \S{22}\tPartitionCount: 2\tReplicationFactor: [13]\tConfigs: "
+            r".*segment.bytes=2000000.*\n"
+            r"\tTopic: life\tPartition: 0\tLeader: [123]\tReplicas: [123,]+\tIsr: [123,]+\tElr: .*\tLastKnownElr: .*\n"
+            r"\tTopic: life\tPartition: 1\t.*\n\Z",
+        )
         self.assertIn(b"life\n", self.tool("topics", "--list").stdout)
         self.tool("topics", "--alter", "--topic", "life", "--partitions", "3")
-        self.wait_until(lambda: b"PartitionCount: 3" in self.tool("topics", "--describe", "--topic", "life").stdout, "three partitions")
+        self.wait_until(
+            lambda: b"PartitionCount: 3" in self.tool("topics", "--describe", "--topic", "life").stdout,
+            "three partitions",
+        )
         self.tool("topics", "--delete", "--topic", "life")
         self.wait_until(lambda: b"life\n" not in self.tool("topics", "--list").stdout, "the topic is gone")
         self.tool("topics", "--delete", "--topic", "life", "--if-exists")
@@ -160,7 +249,10 @@ class ToolsTest(InteropTest):
         self.consume("moved", "--group", "moving", "--max-messages", "3")
         reset = ["consumer-groups", "--reset-offsets", "--group", "moving", "--topic", "moved"]
         planned = self.tool(*reset, "--to-earliest", "--dry-run").stdout.decode()
-        self.assertEqual(planned, "\nGROUP           TOPIC           PARTITION  NEW-OFFSET\nmoving          moved           0          0\n")
+        self.assertEqual(
+            planned,
+            "\nGROUP           TOPIC           PARTITION  NEW-OFFSET\nmoving          moved           0          0\n",
+        )
         self.assertEqual(self.group_row("moving", "moved")[0], "3")
         self.tool(*reset, "--shift-by", "-2", "--execute")
         self.assertEqual(self.group_row("moving", "moved"), ["1", "3", "2"])
@@ -179,7 +271,17 @@ class ToolsTest(InteropTest):
 
     def test_a_partition_that_does_not_exist_is_reported_immediately(self):
         self.produce("single", b"a\n")
-        done = self.quick("consumer-groups", "--reset-offsets", "--group", "far", "--topic", "single:9", "--to-earliest", "--dry-run", check=False)
+        done = self.quick(
+            "consumer-groups",
+            "--reset-offsets",
+            "--group",
+            "far",
+            "--topic",
+            "single:9",
+            "--to-earliest",
+            "--dry-run",
+            check=False,
+        )
         self.assertEqual(done.returncode, 1)
         self.assertIn(b'The partitions "single-9" do not exist', done.stderr)
 
@@ -197,7 +299,16 @@ class ToolsTest(InteropTest):
         self.consume("exported", "--group", 'x,"y', "--max-messages", "1")
         self.consume("exported", "--group", "plain", "--max-messages", "2")
         groups = ["--group", 'x,"y', "--group", "plain"]
-        plan = self.tool("consumer-groups", "--reset-offsets", *groups, "--topic", "exported", "--to-current", "--dry-run", "--export").stdout
+        plan = self.tool(
+            "consumer-groups",
+            "--reset-offsets",
+            *groups,
+            "--topic",
+            "exported",
+            "--to-current",
+            "--dry-run",
+            "--export",
+        ).stdout
         self.assertEqual(plan, b'plain,exported,0,2\n"x,""y",exported,0,1\n\n')
         with tempfile.TemporaryDirectory() as folder:
             file = pathlib.Path(folder) / "plan.csv"
@@ -212,12 +323,18 @@ class ToolsTest(InteropTest):
         self.assertEqual(shown.count(b"PartitionCount"), 2)
 
     def test_a_topic_that_does_not_exist_is_reported(self):
-        done = self.quick("console-consumer", "--topic", "nosuch", "--command-property", "allow.auto.create.topics=false", check=False)
+        done = self.quick(
+            "console-consumer", "--topic", "nosuch", "--command-property", "allow.auto.create.topics=false", check=False
+        )
         self.assertEqual(done.returncode, 1)
         self.assertIn(b"topic 'nosuch' does not exist", done.stderr)
 
     def test_a_host_that_does_not_exist_fails_immediately(self):
-        for name, *args in (("topics", "--list"), ("console-producer", "--topic", "t"), ("console-consumer", "--topic", "t")):
+        for name, *args in (
+            ("topics", "--list"),
+            ("console-producer", "--topic", "t"),
+            ("console-consumer", "--topic", "t"),
+        ):
             done = klamm(name, "--bootstrap-server", "nosuchhost.invalid:9092", *args, check=False, timeout=30)
             self.assertEqual(done.returncode, 1)
             self.assertIn(b"cannot resolve nosuchhost.invalid: ", done.stderr)
@@ -226,7 +343,10 @@ class ToolsTest(InteropTest):
         for name in ("kafka-topics", "kafka-topics.sh"):
             done = run(BIN / "kafka" / name, "--boot", self.broker.bootstrap, *self.broker.options, "--lis")
             self.assertEqual(done.returncode, 0)
-        self.assertEqual(run(BIN / "klamm", "topics", "--help").stdout.split(b"\n")[0], b"Creates, lists, describes, alters and deletes topics.")
+        self.assertEqual(
+            run(BIN / "klamm", "topics", "--help").stdout.split(b"\n")[0],
+            b"Creates, lists, describes, alters and deletes topics.",
+        )
         self.assertIn(b"console-producer", run(BIN / "klamm").stdout)
 
     def test_properties_can_be_read_from_files(self):
@@ -235,9 +355,21 @@ class ToolsTest(InteropTest):
             reader.write_text("parse.key = true\nkey.separator : \\:\n")
             client = pathlib.Path(folder) / "client.properties"
             client.write_text(self.broker.properties + "linger.ms=0\n")
-            klamm("console-producer", "--bootstrap-server", self.broker.bootstrap, "--topic", "filed", "--reader-config", reader,
-                  "--command-config", client, data=b"k:v\n")
-            self.assertEqual(self.consume("filed", "--max-messages", "1", "--formatter-property", "print.key=true"), b"k\tv\n")
+            klamm(
+                "console-producer",
+                "--bootstrap-server",
+                self.broker.bootstrap,
+                "--topic",
+                "filed",
+                "--reader-config",
+                reader,
+                "--command-config",
+                client,
+                data=b"k:v\n",
+            )
+            self.assertEqual(
+                self.consume("filed", "--max-messages", "1", "--formatter-property", "print.key=true"), b"k\tv\n"
+            )
             reader.write_text("a=\\u00zz\n")
             done = self.tool("console-producer", "--topic", "filed", "--reader-config", reader, check=False)
             self.assertEqual(done.returncode, 1)

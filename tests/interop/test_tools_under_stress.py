@@ -26,7 +26,12 @@ SECONDS = 30  # a tool that takes this long has hung
 def shell(redirection, *command, **options):
     """Runs a command with a shell redirection, e.g. 2>&- for a closed standard error."""
     options.setdefault("stdin", subprocess.DEVNULL)
-    return subprocess.run(["bash", "-c", f'exec "$@" {redirection}', "bash", *map(str, command)], capture_output=True, timeout=SECONDS, **options)
+    return subprocess.run(
+        ["bash", "-c", f'exec "$@" {redirection}', "bash", *map(str, command)],
+        capture_output=True,
+        timeout=SECONDS,
+        **options,
+    )
 
 
 def unreachable_address():
@@ -66,7 +71,9 @@ class StressTest(InteropTest):
 
     def stored(self, topic):
         """Returns all lines of partition 0."""
-        return self.tool("console-consumer", "--topic", topic, "--partition", 0, "--offset", "earliest", "--timeout-ms", 300).stdout
+        return self.tool(
+            "console-consumer", "--topic", topic, "--partition", 0, "--offset", "earliest", "--timeout-ms", 300
+        ).stdout
 
     def committed(self, group, topic):
         """Returns the committed offset of partition 0, or 0 if there is none."""
@@ -100,9 +107,15 @@ class SituationsTest(InteropTest):
         if how == ">/dev/full" and name != "console-producer":
             different["exit"] = 1
         if ">&-" in how.split() or how == ">/dev/full":
-            different |= {"console-consumer": {"committed": 0}, "verifiable-consumer": {"committed": -1}, "verifiable-producer": {"stored": 0}}.get(name, {})
+            different |= {
+                "console-consumer": {"committed": 0},
+                "verifiable-consumer": {"committed": -1},
+                "verifiable-producer": {"stored": 0},
+            }.get(name, {})
         if "<&-" in how.split() and name == "console-producer":
-            different["stored"] = 0  # with stdin closed, Java reads the first file it opens as its input, and sends that
+            different[
+                "stored"
+            ] = 0  # with stdin closed, Java reads the first file it opens as its input, and sends that
         return different
 
 
@@ -110,8 +123,13 @@ class StreamsTest(StressTest):
     def test_output_to_a_full_disk_gives_exit_code_1(self):
         self.produce("streams", b"a\nb\nc\n")
         segment = self.broker.data() / "streams-0" / "00000000000000000000.log"
-        for command in (self.command("topics", "--list"), [BIN / "klamm-dump-log", "--files", segment], [BIN / "klamm", "help"],
-                        [BIN / "klamm-topics", "--help"], [BIN / "klamm", "completion", "bash"]):
+        for command in (
+            self.command("topics", "--list"),
+            [BIN / "klamm-dump-log", "--files", segment],
+            [BIN / "klamm", "help"],
+            [BIN / "klamm-topics", "--help"],
+            [BIN / "klamm", "completion", "bash"],
+        ):
             with self.subTest(command):
                 done = shell(">/dev/full", *command)
                 self.assertEqual(done.returncode, 1)
@@ -134,8 +152,11 @@ class StreamsTest(StressTest):
         self.produce("filling", b"\n".join(lines) + b"\n")
         out = self.folder / "filled"
         args = ["--topic", "filling", "--group", "filling", "--from-beginning"]
-        done = subprocess.run(["bash", "-c", f'ulimit -f 8; exec "$@" >{out}', "bash", *self.command("console-consumer", *args)],
-                              capture_output=True, timeout=SECONDS)
+        done = subprocess.run(
+            ["bash", "-c", f'ulimit -f 8; exec "$@" >{out}', "bash", *self.command("console-consumer", *args)],
+            capture_output=True,
+            timeout=SECONDS,
+        )
         self.assertEqual(done.returncode, 1)
         self.assertIn(b"cannot write to standard output: File too large", done.stderr)
         written = out.read_bytes().count(b"\n")
@@ -148,7 +169,12 @@ class StreamsTest(StressTest):
         self.produce("unprinted", b"a\nb\n")
         for how in ([], ["--enable-autocommit"]):
             with self.subTest(how):
-                done = shell(">/dev/full", *self.command("verifiable-consumer", "--topic", "unprinted", "--group-id", f"unprinted{len(how)}", *how))
+                done = shell(
+                    ">/dev/full",
+                    *self.command(
+                        "verifiable-consumer", "--topic", "unprinted", "--group-id", f"unprinted{len(how)}", *how
+                    ),
+                )
                 self.assertEqual(done.returncode, 1)
                 self.assertEqual(self.committed(f"unprinted{len(how)}", "unprinted"), 0)
 
@@ -173,19 +199,33 @@ class RecordsTest(StressTest):
             before = self.stored("sieve")
             done = self.tool("console-producer", "--topic", "sieve", data=b"\n".join(lines) + b"\n", check=False)
             self.assertIn(b"error: 20 records could not be sent", done.stderr)
-            self.assert_same_lines(before + b"".join(line + b"\n" for line in lines if len(line) < size), self.stored("sieve"))
+            self.assert_same_lines(
+                before + b"".join(line + b"\n" for line in lines if len(line) < size), self.stored("sieve")
+            )
 
     def test_a_record_that_cannot_be_printed_is_committed_and_stops_the_consumer(self):
         """Matches Apache Kafka's console consumer, which runs alongside ours."""
         numbers = [struct.pack(">q", 0x4141414141414100 + number) for number in range(0x30, 0x44)]
         self.produce("numbers", b"\n".join(numbers[:10]) + b"\nshort\n" + b"\n".join(numbers[10:]) + b"\n")
-        args = ["--bootstrap-server", self.broker.bootstrap, "--topic", "numbers", "--from-beginning", "--formatter-property",
-                "value.deserializer=org.apache.kafka.common.serialization.LongDeserializer", "--group"]
+        args = [
+            "--bootstrap-server",
+            self.broker.bootstrap,
+            "--topic",
+            "numbers",
+            "--from-beginning",
+            "--formatter-property",
+            "value.deserializer=org.apache.kafka.common.serialization.LongDeserializer",
+            "--group",
+        ]
         harness.need("java")
-        ours, javas = klamm("console-consumer", *args, "ours", check=False), java_tool("kafka-console-consumer", *args, "javas", check=False)
+        ours, javas = klamm("console-consumer", *args, "ours", check=False), java_tool(
+            "kafka-console-consumer", *args, "javas", check=False
+        )
         self.assertEqual(ours.stdout, javas.stdout)
         self.assertEqual(len(ours.stdout.splitlines()), 10)
-        self.assertEqual((ours.returncode, self.committed("ours", "numbers")), (javas.returncode, self.committed("javas", "numbers")))
+        self.assertEqual(
+            (ours.returncode, self.committed("ours", "numbers")), (javas.returncode, self.committed("javas", "numbers"))
+        )
         self.assertEqual(self.committed("ours", "numbers"), 11)
 
 
@@ -193,9 +233,21 @@ class IdleTest(StressTest):
     def test_a_connection_closed_while_idle_is_not_logged(self):
         """Either side may close it first."""
         with KlammBroker("--override", "connections.max.idle.ms=500").start() as closes_idle:
-            for broker, options in ((closes_idle, []), (self.broker, ["--command-property", "connections.max.idle.ms=500"])):
+            for broker, options in (
+                (closes_idle, []),
+                (self.broker, ["--command-property", "connections.max.idle.ms=500"]),
+            ):
                 klamm("topics", "--bootstrap-server", broker.bootstrap, "--create", "--topic", "idle")
-                producer = self.start("console-producer", "--topic", "idle", "--timeout", 0, *options, bootstrap=broker.bootstrap, stdin=subprocess.PIPE)
+                producer = self.start(
+                    "console-producer",
+                    "--topic",
+                    "idle",
+                    "--timeout",
+                    0,
+                    *options,
+                    bootstrap=broker.bootstrap,
+                    stdin=subprocess.PIPE,
+                )
                 producer.stdin.write(b"a\n")
                 producer.stdin.flush()
                 time.sleep(2)
@@ -230,7 +282,9 @@ class SignalTest(StressTest):
                 producer = self.start("console-producer", "--topic", topic, stdin=source)
                 time.sleep(self.rng.uniform(0.02, 0.3))
                 # A signal that comes before the tool is ready, or after it is done, has its usual effect.
-                self.assertIn(self.interrupt(producer, self.rng.choice([signal.SIGINT, signal.SIGTERM])), (130, 143, -2, -15, 0))
+                self.assertIn(
+                    self.interrupt(producer, self.rng.choice([signal.SIGINT, signal.SIGTERM])), (130, 143, -2, -15, 0)
+                )
                 stored = self.stored(topic)
                 self.assertTrue(lines.startswith(stored), stored[-100:])
                 self.assertTrue(not stored or stored.endswith(b"\n"))
@@ -267,13 +321,27 @@ class SignalTest(StressTest):
 
     def clients(self, bootstrap):
         """Starts the tools that run until they are stopped."""
-        return [self.start(*words, bootstrap=bootstrap, stdin=subprocess.PIPE) for words in (
-            ("console-producer", "--topic", "t", "--timeout", 0),
-            ("producer-perf-test", "--topic", "t", "--num-records", 10**9, "--throughput", 100, "--record-size", 10),
-            ("verifiable-producer", "--topic", "t", "--throughput", 100),
-            ("console-consumer", "--topic", "t", "--group", "g1"),
-            ("consumer-perf-test", "--topic", "t", "--num-records", 10**9, "--timeout", 10**6),
-            ("verifiable-consumer", "--topic", "t", "--group-id", "g2"))]
+        return [
+            self.start(*words, bootstrap=bootstrap, stdin=subprocess.PIPE)
+            for words in (
+                ("console-producer", "--topic", "t", "--timeout", 0),
+                (
+                    "producer-perf-test",
+                    "--topic",
+                    "t",
+                    "--num-records",
+                    10**9,
+                    "--throughput",
+                    100,
+                    "--record-size",
+                    10,
+                ),
+                ("verifiable-producer", "--topic", "t", "--throughput", 100),
+                ("console-consumer", "--topic", "t", "--group", "g1"),
+                ("consumer-perf-test", "--topic", "t", "--num-records", 10**9, "--timeout", 10**6),
+                ("verifiable-consumer", "--topic", "t", "--group-id", "g2"),
+            )
+        ]
 
     def test_every_tool_stops_promptly_on_a_signal_when_no_broker_is_listening(self):
         taken, nobody = unreachable_address()

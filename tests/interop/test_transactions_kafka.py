@@ -30,21 +30,39 @@ class TransactionsOnKafkaTest(TransactionTest):
             klamm("features", *server, "upgrade", "--feature", f"transaction.version={version}")
         self.check_transactions(topic, self.ours, self.java)
         dump = klamm("dump-log", "--files", *self.cluster.segments(1, f"{topic}-other-0")).stdout.decode()
-        self.assertEqual(re.findall(r"producerEpoch: (\d+)", dump), list("0112" if version == 2 else "0000"),
-                         "only version 2 raises the epoch with each marker")
+        self.assertEqual(
+            re.findall(r"producerEpoch: (\d+)", dump),
+            list("0112" if version == 2 else "0000"),
+            "only version 2 raises the epoch with each marker",
+        )
 
     def write_on_kafka(self):
         """Leaves a committed, an aborted and two open transactions."""
         self.create_topics("moved")
-        self.java.run("init survivor", "begin", "send moved a", "offset moved moved 1", "commit", "begin", "send moved aborted", "abort",
-                      "begin", "send moved b", "offset moved moved 2")
+        self.java.run(
+            "init survivor",
+            "begin",
+            "send moved a",
+            "offset moved moved 1",
+            "commit",
+            "begin",
+            "send moved aborted",
+            "abort",
+            "begin",
+            "send moved b",
+            "offset moved moved 2",
+        )
         self.ours.run("init abandoned", "begin", "send moved abandoned")
         self.await_committed("moved", ["a"])
 
     def replace_kafka(self):
         def contents():
-            return [read_topic(self.bootstrap, topic, isolation) for topic in ("moved", "version-0", "version-1", "version-2")
-                    for isolation in ("read_committed", "read_uncommitted")]
+            return [
+                read_topic(self.bootstrap, topic, isolation)
+                for topic in ("moved", "version-0", "version-1", "version-2")
+                for isolation in ("read_committed", "read_uncommitted")
+            ]
+
         before = contents()
         self.cluster.stop()
         self.cluster.kafkas.clear()
@@ -64,21 +82,54 @@ class TransactionsOnKafkaTest(TransactionTest):
 
     def check_dumps(self):
         self.create_topics("new")
-        self.java.run("init on-klamm", "begin", "send new one two", "abort", "begin", "send new end", "commit", "begin", "send new open")
+        self.java.run(
+            "init on-klamm",
+            "begin",
+            "send new one two",
+            "abort",
+            "begin",
+            "send new end",
+            "commit",
+            "begin",
+            "send new open",
+        )
         self.cluster.stop(1)
 
         def dump(pattern, *options):
-            return ["kafka-dump-log", *options, "--files", ",".join(map(str, sorted(self.cluster.data(1).glob(pattern))))]
-        results = harness.java_tools([dump("moved-0/*.txnindex"), dump("new-0/*.txnindex"), dump("new-0/*.log", "--print-data-log"),
-                                      dump("__transaction_state-0/*.log", "--transaction-log-decoder")])
+            return [
+                "kafka-dump-log",
+                *options,
+                "--files",
+                ",".join(map(str, sorted(self.cluster.data(1).glob(pattern)))),
+            ]
+
+        results = harness.java_tools(
+            [
+                dump("moved-0/*.txnindex"),
+                dump("new-0/*.txnindex"),
+                dump("new-0/*.log", "--print-data-log"),
+                dump("__transaction_state-0/*.log", "--transaction-log-decoder"),
+            ]
+        )
         self.assertEqual([(code, errors) for code, _, errors in results], [(0, "")] * 4)
         moved_index, new_index, log, states = (output for _, output, _ in results)
         entry = re.compile(r"firstOffset: (\d+) lastOffset: (\d+) lastStableOffset: (\d+)")
         self.assertEqual(entry.findall(moved_index), [("2", "3", "4"), ("5", "7", "8")])
         self.assertEqual(entry.findall(new_index), [("0", "2", "3")])
         self.assertEqual(re.findall(r"endTxnMarker: (\w+)", log), ["ABORT", "COMMIT"])
-        self.assertEqual(re.findall(r'"on-klamm".*"transactionStatus":"(\w+)', states),
-                         ["Empty", "Ongoing", "PrepareAbort", "CompleteAbort", "Ongoing", "PrepareCommit", "CompleteCommit", "Ongoing"])
+        self.assertEqual(
+            re.findall(r'"on-klamm".*"transactionStatus":"(\w+)', states),
+            [
+                "Empty",
+                "Ongoing",
+                "PrepareAbort",
+                "CompleteAbort",
+                "Ongoing",
+                "PrepareCommit",
+                "CompleteCommit",
+                "Ongoing",
+            ],
+        )
 
 
 if __name__ == "__main__":

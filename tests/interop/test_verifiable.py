@@ -48,21 +48,46 @@ class Pairings:
                 first = type(self).shapes.setdefault(event["name"], (self.fields(event), client.make))
                 # Each event has a single shape, except for failed commits and limited counts.
                 if "error" not in event:
-                    self.assertEqual(self.fields(event), first[0], f"{event['name']} by {client.make}, first by {first[1]}")
+                    self.assertEqual(
+                        self.fields(event), first[0], f"{event['name']} by {client.make}, first by {first[1]}"
+                    )
 
     def wait_for_records(self, consumer, count):
-        self.wait_until(lambda: consumer.counts["record_data"] >= count, f"{consumer.name} reads {count} records", seconds=60,
-                        state=consumer.state)
+        self.wait_until(
+            lambda: consumer.counts["record_data"] >= count,
+            f"{consumer.name} reads {count} records",
+            seconds=60,
+            state=consumer.state,
+        )
 
     def pair(self, producer_make, consumer_make, topic, producer_args=(), consumer_args=()):
         """Runs a producer to completion and stops a consumer with a signal. Checks every invariant and returns both."""
         create_served_topic(self.bootstrap, topic, PARTITIONS)
         with clients() as started:
-            consumer = VerifiableClient(consumer_make, "consumer", f"{consumer_make}-consumer", self.bootstrap, topic,
-                                        "--group-id", topic, "--verbose", *consumer_args)
+            consumer = VerifiableClient(
+                consumer_make,
+                "consumer",
+                f"{consumer_make}-consumer",
+                self.bootstrap,
+                topic,
+                "--group-id",
+                topic,
+                "--verbose",
+                *consumer_args,
+            )
             started.append(consumer)
-            producer = VerifiableClient(producer_make, "producer", f"{producer_make}-producer", self.bootstrap, topic,
-                                        "--max-messages", RECORDS, "--repeating-keys", 17, *producer_args)
+            producer = VerifiableClient(
+                producer_make,
+                "producer",
+                f"{producer_make}-producer",
+                self.bootstrap,
+                topic,
+                "--max-messages",
+                RECORDS,
+                "--repeating-keys",
+                17,
+                *producer_args,
+            )
             started.append(producer)
             self.assertEqual(producer.finish(), 0, producer.log_text())
             self.assertEqual(producer.counts["producer_send_success"], RECORDS, producer.state())
@@ -71,14 +96,18 @@ class Pairings:
             self.assertEqual(consumer.stop(), 128 + signal.SIGTERM, consumer.log_text())
         self.assert_same_shapes(producer, consumer)
         self.assertEqual(sum(ends.values()), RECORDS)
-        self.assert_no_violations(invariants.check_producer(producer.run) +
-                                  invariants.check_group([consumer.run], committed=self.named(topic, committed)) +
-                                  invariants.check_topic([producer.run], [consumer.run], self.named(topic, ends)))
+        self.assert_no_violations(
+            invariants.check_producer(producer.run)
+            + invariants.check_group([consumer.run], committed=self.named(topic, committed))
+            + invariants.check_topic([producer.run], [consumer.run], self.named(topic, ends))
+        )
         return producer, consumer
 
     def committed_at_end(self, group):
         """The last commit follows the last record, so it may still be in flight."""
-        self.wait_until(lambda: len(set(map(str, committed_offsets(self.bootstrap, group)))) == 1, "everything read is committed")
+        self.wait_until(
+            lambda: len(set(map(str, committed_offsets(self.bootstrap, group)))) == 1, "everything read is committed"
+        )
         return committed_offsets(self.bootstrap, group)
 
     @staticmethod
@@ -98,21 +127,37 @@ class Pairings:
             with self.subTest(producer=producer_make, consumer=consumer_make, codec=codec):
                 topic = f"file-{producer_make}-{consumer_make}"
                 config = self.options_file(compression_type=codec, linger_ms=20)
-                producer, consumer = self.pair(producer_make, consumer_make, topic,
-                                               ["--value-prefix", 7, "--acks", 1, "--command-config", config])
-                self.assertTrue(all(event["value"].startswith("7.") for event in producer.run.events if "value" in event))
+                producer, consumer = self.pair(
+                    producer_make, consumer_make, topic, ["--value-prefix", 7, "--acks", 1, "--command-config", config]
+                )
+                self.assertTrue(
+                    all(event["value"].startswith("7.") for event in producer.run.events if "value" in event)
+                )
                 self.read_part(consumer_make, topic)
 
     def read_part(self, make, topic):
         """The consumer exits at --max-messages, and its commit covers the reported records."""
         group = topic + "-part"
-        consumer = VerifiableClient(make, "consumer", f"{make}-part", self.bootstrap, topic, "--group-id", group, "--verbose",
-                                    "--max-messages", 100, limited=True)
+        consumer = VerifiableClient(
+            make,
+            "consumer",
+            f"{make}-part",
+            self.bootstrap,
+            topic,
+            "--group-id",
+            group,
+            "--verbose",
+            "--max-messages",
+            100,
+            limited=True,
+        )
         self.assertEqual(consumer.finish(), 0, consumer.log_text())
         consumer.log.close()
         self.assertEqual(consumer.counts["record_data"], 100)
-        self.assertEqual([event["name"] for event in consumer.run.events[-3:]],
-                         ["partitions_revoked", "shutdown_complete", "shutdown_requested"])
+        self.assertEqual(
+            [event["name"] for event in consumer.run.events[-3:]],
+            ["partitions_revoked", "shutdown_complete", "shutdown_requested"],
+        )
         committed, _ = committed_offsets(self.bootstrap, group)
         self.assertEqual(sum(committed.values()), 100)
         self.assert_no_violations(invariants.check_group([consumer.run], committed=self.named(topic, committed)))
@@ -122,9 +167,13 @@ class Pairings:
         for make in MAKES:
             for number in (signal.SIGTERM, signal.SIGINT):
                 with self.subTest(make=make, signal=number), clients() as started:
-                    producer = VerifiableClient(make, "producer", f"{make}-slow", self.bootstrap, "slow", "--throughput", 50)
+                    producer = VerifiableClient(
+                        make, "producer", f"{make}-slow", self.bootstrap, "slow", "--throughput", 50
+                    )
                     started.append(producer)
-                    self.wait_until(lambda: producer.counts["producer_send_success"] >= 30, "30 records are acknowledged")
+                    self.wait_until(
+                        lambda: producer.counts["producer_send_success"] >= 30, "30 records are acknowledged"
+                    )
                     self.assertEqual(producer.stop(number=number), 128 + number)
                     self.assert_no_violations(invariants.check_producer(producer.run))
                     self.assert_same_shapes(producer)
@@ -136,8 +185,17 @@ class Pairings:
         shapes = []
         for make in MAKES:
             with self.subTest(make=make), clients() as started:
-                producer = VerifiableClient(make, "producer", f"{make}-large", self.bootstrap, "large", "--max-messages", 3,
-                                            "--command-config", config)
+                producer = VerifiableClient(
+                    make,
+                    "producer",
+                    f"{make}-large",
+                    self.bootstrap,
+                    "large",
+                    "--max-messages",
+                    3,
+                    "--command-config",
+                    config,
+                )
                 started.append(producer)
                 self.assertEqual(producer.finish(), 0)
                 errors = [event for event in producer.run.events if event["name"] == "producer_send_error"]
@@ -153,8 +211,17 @@ class Pairings:
         klamm("verifiable-producer", "--bootstrap-server", self.bootstrap, "--topic", topic, "--max-messages", 100)
         for make in MAKES:
             with self.subTest(make=make), clients() as started:
-                consumer = VerifiableClient(make, "consumer", f"{make}-automatic", self.bootstrap, topic, "--group-id", make, "--verbose",
-                                            "--enable-autocommit")
+                consumer = VerifiableClient(
+                    make,
+                    "consumer",
+                    f"{make}-automatic",
+                    self.bootstrap,
+                    topic,
+                    "--group-id",
+                    make,
+                    "--verbose",
+                    "--enable-autocommit",
+                )
                 started.append(consumer)
                 self.wait_for_records(consumer, 100)
                 self.assertEqual(consumer.stop(), 128 + signal.SIGTERM)
@@ -165,9 +232,30 @@ class Pairings:
     def test_our_consumer_auto_commits_only_printed_records(self):
         topic = "printed"
         create_served_topic(self.bootstrap, topic, PARTITIONS)
-        klamm("verifiable-producer", "--broker-list", self.bootstrap, "--topic", topic, "--max-messages", 100, "--repeating-keys", 17)
-        output = klamm("verifiable-consumer", "--broker-list", self.bootstrap, "--topic", topic, "--group-id", topic, "--max-messages", 10,
-                     "--enable-autocommit", "--verbose").stdout
+        klamm(
+            "verifiable-producer",
+            "--broker-list",
+            self.bootstrap,
+            "--topic",
+            topic,
+            "--max-messages",
+            100,
+            "--repeating-keys",
+            17,
+        )
+        output = klamm(
+            "verifiable-consumer",
+            "--broker-list",
+            self.bootstrap,
+            "--topic",
+            topic,
+            "--group-id",
+            topic,
+            "--max-messages",
+            10,
+            "--enable-autocommit",
+            "--verbose",
+        ).stdout
         self.assertEqual(output.count(b"record_data"), 10)
         self.assertEqual(sum(committed_offsets(self.bootstrap, topic)[0].values()), 10)
 
@@ -180,12 +268,29 @@ class Pairings:
         create_served_topic(self.bootstrap, topic)
         for make in MAKES:
             with self.subTest(make=make), clients() as started:
-                consumer = VerifiableClient(make, "consumer", f"{make}-nowhere", self.bootstrap, topic, "--group-id", f"none-{make}",
-                                            "--reset-policy", "none")
+                consumer = VerifiableClient(
+                    make,
+                    "consumer",
+                    f"{make}-nowhere",
+                    self.bootstrap,
+                    topic,
+                    "--group-id",
+                    f"none-{make}",
+                    "--reset-policy",
+                    "none",
+                )
                 started.append(consumer)
                 self.assertEqual(consumer.finish(), 0)
-                self.assertEqual([event["name"] for event in consumer.run.events],
-                                 ["startup_complete", "partitions_assigned", "partitions_revoked", "shutdown_complete", "shutdown_requested"])
+                self.assertEqual(
+                    [event["name"] for event in consumer.run.events],
+                    [
+                        "startup_complete",
+                        "partitions_assigned",
+                        "partitions_revoked",
+                        "shutdown_complete",
+                        "shutdown_requested",
+                    ],
+                )
                 self.assertNotEqual(consumer.log_text(), "")
                 self.assert_no_violations(invariants.check_consumer(consumer.run))
 
@@ -193,13 +298,27 @@ class Pairings:
 class WrongCallsTest(InteropTest):
     """Both implementations exit with the same code on a usage error, before printing any event."""
 
-    PRODUCER, CONSUMER = ["--bootstrap-server", "127.0.0.1:1", "--topic", "t"], ["--bootstrap-server", "127.0.0.1:1", "--topic", "t",
-                                                                                "--group-id", "g"]
-    CALLS = [("producer", [], 0), ("consumer", [], 0), ("producer", PRODUCER[:2], 1), ("consumer", CONSUMER[:4], 1),
-             ("producer", [*PRODUCER, "--acks", "all"], 1), ("producer", [*PRODUCER, "--value-prefix", "p"], 1),
-             ("producer", [*PRODUCER, "--command-config", "/nonexistent"], 1), ("consumer", [*CONSUMER, "--surprise"], 1),
-             ("consumer", [*CONSUMER, "--reset-policy", "yesterday"], 1), ("consumer", [*CONSUMER, "--group-protocol", "modern"], 1),
-             ("consumer", [*CONSUMER, "--assignment-strategy", "no.such.Assignor"], 1)]
+    PRODUCER, CONSUMER = ["--bootstrap-server", "127.0.0.1:1", "--topic", "t"], [
+        "--bootstrap-server",
+        "127.0.0.1:1",
+        "--topic",
+        "t",
+        "--group-id",
+        "g",
+    ]
+    CALLS = [
+        ("producer", [], 0),
+        ("consumer", [], 0),
+        ("producer", PRODUCER[:2], 1),
+        ("consumer", CONSUMER[:4], 1),
+        ("producer", [*PRODUCER, "--acks", "all"], 1),
+        ("producer", [*PRODUCER, "--value-prefix", "p"], 1),
+        ("producer", [*PRODUCER, "--command-config", "/nonexistent"], 1),
+        ("consumer", [*CONSUMER, "--surprise"], 1),
+        ("consumer", [*CONSUMER, "--reset-policy", "yesterday"], 1),
+        ("consumer", [*CONSUMER, "--group-protocol", "modern"], 1),
+        ("consumer", [*CONSUMER, "--assignment-strategy", "no.such.Assignor"], 1),
+    ]
 
     def test_exit_codes(self):
         harness.need("java")

@@ -27,21 +27,37 @@ class VotersTest(InteropTest):
     def repeat(self, *words):
         """Retries a command. Voter changes are rejected while a node lags or another change is in progress."""
         tries = []
-        self.wait_until(lambda: tries.append(self.tool(*words)) or tries[-1].returncode == 0, f"{words} succeeds", 120,
-                        lambda: f"{tries[-1]}\n{self.quorum.log_tails()}")
+        self.wait_until(
+            lambda: tries.append(self.tool(*words)) or tries[-1].returncode == 0,
+            f"{words} succeeds",
+            120,
+            lambda: f"{tries[-1]}\n{self.quorum.log_tails()}",
+        )
 
     def expect_voters(self, *nodes):
         def voters():
             status = self.tool("metadata-quorum", "describe", "--status").stdout.decode().split("CurrentObservers")[0]
             return sorted(re.findall(r'"id": (\d+), "directoryId": "(\S+)",', status))
+
         expected = [(str(node), self.quorum.directory_id(node)) for node in nodes]
-        self.wait_until(lambda: voters() == expected, f"the voters are {expected}", 60, lambda: f"{voters()}\n{self.quorum.log_tails()}")
+        self.wait_until(
+            lambda: voters() == expected,
+            f"the voters are {expected}",
+            60,
+            lambda: f"{voters()}\n{self.quorum.log_tails()}",
+        )
 
     def add(self, node):
         self.repeat("metadata-quorum", "--command-config", self.quorum.config_file(node), "add-controller")
 
     def remove(self, node):
-        self.repeat("metadata-quorum", "remove-controller", "-i", str(node), f"--controller-directory-id={self.quorum.directory_id(node)}")
+        self.repeat(
+            "metadata-quorum",
+            "remove-controller",
+            "-i",
+            str(node),
+            f"--controller-directory-id={self.quorum.directory_id(node)}",
+        )
 
     def create_topics(self, node, count=1):
         """Afterwards the node must know every topic that was ever created."""
@@ -80,7 +96,9 @@ class VotersTest(InteropTest):
         self.create_topics(3)
         quorum.kill(1)
         shutil.rmtree(quorum.data(1))
-        file = quorum.config_file(1)  # lists only itself, as a first node's file often does; it must wait for the leader
+        file = quorum.config_file(
+            1
+        )  # lists only itself, as a first node's file often does; it must wait for the leader
         file.write_text(file.read_text().replace(quorum.controllers, quorum.controllers.split(",")[0]))
         self.start(1, "--no-initial-controllers")
         self.expect_voters(1, 2, 3)
@@ -102,8 +120,10 @@ class VotersTest(InteropTest):
         quorum.start()
         self.assertIn(b"FinalizedVersionLevel: 4.3-IV0", self.tool("features", "describe").stdout)
         self.repeat("features", "upgrade", "--metadata", "4.4")
-        for words, why in ((["downgrade", "--metadata", "4.3"], b"might delete metadata information"),
-                           (["upgrade", "--feature", "share.version=1"], b"does not support this feature")):
+        for words, why in (
+            (["downgrade", "--metadata", "4.3"], b"might delete metadata information"),
+            (["upgrade", "--feature", "share.version=1"], b"does not support this feature"),
+        ):
             rejected = self.tool("features", *words)
             self.assertIn(why, rejected.stdout + rejected.stderr)
         self.repeat("features", "upgrade", "--feature", "kraft.version=1")
@@ -116,8 +136,12 @@ class VotersTest(InteropTest):
 
     def test_cluster_start_accepts_config_files_without_voters(self):
         quorum = self.use(KlammCluster(3, dynamic=True))
-        with subprocess.Popen(["timeout", "120", BIN / "klamm", "cluster", "start", "--config", *map(quorum.config_file, quorum.nodes)],
-                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as cluster:
+        with subprocess.Popen(
+            ["timeout", "120", BIN / "klamm", "cluster", "start", "--config", *map(quorum.config_file, quorum.nodes)],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+        ) as cluster:
             try:
                 self.assertEqual([cluster.stdout.readline() for _ in range(4)][-1], f"bootstrap {quorum.bootstrap}\n")
                 self.expect_voters(1, 2, 3)

@@ -39,18 +39,26 @@ TOOLS = {
     "topics --describe": Tool("topics --describe --topic TOPIC"),
     "consumer-groups --list --state": Tool("consumer-groups --list --state"),
     "console-producer": Tool("console-producer --topic TOPIC", "stored"),
-    "console-consumer": Tool("console-consumer --topic TOPIC --group GROUP --from-beginning --max-messages 3", "committed"),
-    "producer-perf-test": Tool("producer-perf-test --topic TOPIC --num-records 100 --throughput -1 --record-size 10", "stored"),
+    "console-consumer": Tool(
+        "console-consumer --topic TOPIC --group GROUP --from-beginning --max-messages 3", "committed"
+    ),
+    "producer-perf-test": Tool(
+        "producer-perf-test --topic TOPIC --num-records 100 --throughput -1 --record-size 10", "stored"
+    ),
     "consumer-perf-test": Tool("consumer-perf-test --topic TOPIC --num-records 3"),
     "verifiable-producer": Tool("verifiable-producer --topic TOPIC --max-messages 5", "stored"),
     "verifiable-consumer": Tool("verifiable-consumer --topic TOPIC --group-id GROUP --max-messages 3", "committed"),
 }
 ENDLESS = {
     "console-producer": Tool("console-producer --topic TOPIC", "stored"),
-    "producer-perf-test": Tool("producer-perf-test --topic TOPIC --num-records 1000000000 --throughput 100 --record-size 10"),
+    "producer-perf-test": Tool(
+        "producer-perf-test --topic TOPIC --num-records 1000000000 --throughput 100 --record-size 10"
+    ),
     "verifiable-producer": Tool("verifiable-producer --topic TOPIC --throughput 100"),
     "console-consumer": Tool("console-consumer --topic TOPIC --group GROUP --from-beginning", "committed", b"c\n"),
-    "consumer-perf-test": Tool("consumer-perf-test --topic TOPIC --num-records 1000000000 --timeout 1000000", "", b"\n"),
+    "consumer-perf-test": Tool(
+        "consumer-perf-test --topic TOPIC --num-records 1000000000 --timeout 1000000", "", b"\n"
+    ),
     "verifiable-consumer": Tool("verifiable-consumer --topic TOPIC --group-id GROUP", "committed", b"records_consumed"),
 }
 
@@ -86,7 +94,11 @@ class Situations:
         if not tool.count:
             return {"exit": code}
         with Wire(self.bootstrap) as wire:
-            count = wire.committed(group, topic) if tool.count == "committed" else wire.end_offsets(topic, 1) - len(LINES.split())
+            count = (
+                wire.committed(group, topic)
+                if tool.count == "committed"
+                else wire.end_offsets(topic, 1) - len(LINES.split())
+            )
         return {"exit": code, tool.count: count}
 
     def with_streams(self, name, redirection):
@@ -95,7 +107,9 @@ class Situations:
         command, topic, group = self.prepare(tool)
         # By default a pipeline returns the exit code of its last program.
         shell = ["bash", "-c", f'"$@" {redirection}; exit ${{PIPESTATUS[0]}}', "bash", *command]
-        process = subprocess.Popen(shell, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
+        process = subprocess.Popen(
+            shell, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True
+        )
         try:
             process.communicate(LINES, timeout=self.seconds)
         except subprocess.TimeoutExpired:
@@ -179,8 +193,12 @@ class Situations:
 def main():
     with SmallKafkaCluster().start() as broker:
         results = Situations(kafka_tool, broker.bootstrap, seconds=180).all(broker.kill, threads=2)
-    lines = [f'  {json.dumps(name)}: {{\n' + ",\n".join(f"    {json.dumps(how)}: {json.dumps(outcome)}" for how, outcome in hows.items()) + "\n  }"
-             for name, hows in results.items()]
+    lines = [
+        f"  {json.dumps(name)}: {{\n"
+        + ",\n".join(f"    {json.dumps(how)}: {json.dumps(outcome)}" for how, outcome in hows.items())
+        + "\n  }"
+        for name, hows in results.items()
+    ]
     RESULTS.write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
 

@@ -55,8 +55,24 @@ broker.session.timeout.ms=6000
 
 def read_topic(bootstrap, topic, isolation="read_committed"):
     """Returns the values that kcat reads from all partitions."""
-    return run("kcat", "-b", bootstrap, "-C", "-t", topic, "-e", "-q", "-X", f"isolation.level={isolation}",
-               "-X", "fetch.wait.max.ms=10").stdout.decode().splitlines()
+    return (
+        run(
+            "kcat",
+            "-b",
+            bootstrap,
+            "-C",
+            "-t",
+            topic,
+            "-e",
+            "-q",
+            "-X",
+            f"isolation.level={isolation}",
+            "-X",
+            "fetch.wait.max.ms=10",
+        )
+        .stdout.decode()
+        .splitlines()
+    )
 
 
 class Peer:
@@ -64,12 +80,21 @@ class Peer:
 
     def __init__(self, name, bootstrap):
         self.name, self.log = name, tempfile.TemporaryFile("w+")
-        self.process = subprocess.Popen([*PEER_COMMANDS[name](), bootstrap], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        stderr=self.log, text=True)
+        self.process = subprocess.Popen(
+            [*PEER_COMMANDS[name](), bootstrap],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=self.log,
+            text=True,
+        )
 
     def request(self, command):
         print(command, file=self.process.stdin, flush=True)
-        return self.process.stdout.readline() if select.select([self.process.stdout], [], [], 90)[0] else "no response within 90 s"
+        return (
+            self.process.stdout.readline()
+            if select.select([self.process.stdout], [], [], 90)[0]
+            else "no response within 90 s"
+        )
 
     def run(self, *commands):
         """Runs commands that must succeed, and returns the values in the last response."""
@@ -99,13 +124,19 @@ class TransactionTest(InteropTest):
 
     def await_committed(self, topic, values):
         """Waits because a commit returns before its markers are written."""
-        self.wait_until(lambda: read_topic(self.bootstrap, topic) == values, f"{topic} holds {values}",
-                        state=lambda: read_topic(self.bootstrap, topic))
+        self.wait_until(
+            lambda: read_topic(self.bootstrap, topic) == values,
+            f"{topic} holds {values}",
+            state=lambda: read_topic(self.bootstrap, topic),
+        )
 
     def await_offset(self, group, topic, offset):
         with Wire(self.bootstrap) as wire:
-            self.wait_until(lambda: wire.committed(group, topic) == offset, f"{group} has committed {offset}",
-                            state=lambda: wire.committed(group, topic))
+            self.wait_until(
+                lambda: wire.committed(group, topic) == offset,
+                f"{group} has committed {offset}",
+                state=lambda: wire.committed(group, topic),
+            )
 
     def check_transactions(self, name, writer, reader):
         """Commits, aborts and fences transactions that span two topics and a group.
@@ -114,15 +145,30 @@ class TransactionTest(InteropTest):
         """
         other = f"{name}-other"
         self.create_topics(name, other)
-        writer.run(f"init {name}", "begin", f"send {name} a b", f"send {other} x", f"offset {name} {name} 1", "commit",
-                   "begin", f"send {name} aborted", f"send {other} aborted", f"offset {name} {name} 2", "abort",
-                   "begin", f"send {name} c", f"offset {name} {name} 3")
+        writer.run(
+            f"init {name}",
+            "begin",
+            f"send {name} a b",
+            f"send {other} x",
+            f"offset {name} {name} 1",
+            "commit",
+            "begin",
+            f"send {name} aborted",
+            f"send {other} aborted",
+            f"offset {name} {name} 2",
+            "abort",
+            "begin",
+            f"send {name} c",
+            f"offset {name} {name} 3",
+        )
         self.await_committed(name, ["a", "b"])
         self.await_offset(name, name, 1)
         writer.run("commit", "begin", f"send {name} fenced", f"offset {name} {name} 4")
         run("kcat", "-b", self.bootstrap, "-P", "-t", name, "-m", 60, "-X", f"transactional.id={name}", data=b"end\n")
         self.assertRegex(writer.request("commit"), "(?i)^error .*(fenced|epoch)")
         self.assertEqual(reader.run(f"read {name} end"), ["a", "b", "c", "end"])
-        self.assertEqual(read_topic(self.bootstrap, name, "read_uncommitted"), ["a", "b", "aborted", "c", "fenced", "end"])
+        self.assertEqual(
+            read_topic(self.bootstrap, name, "read_uncommitted"), ["a", "b", "aborted", "c", "fenced", "end"]
+        )
         self.await_committed(other, ["x"])
         self.await_offset(name, name, 3)

@@ -20,10 +20,16 @@ MAX_FILE, MAX_FUNCTION = 600, 60
 
 # Seams: only these files may make these calls. All other code receives time, randomness and the disk as arguments.
 SEAMS = [
-    (r"\b(steady_clock|system_clock)::now\(|\bclock_gettime\(|\bgettimeofday\(", ["libclient/src/base/clock.cc", "tools/", "examples/", "libclient/src/net/"]),
+    (
+        r"\b(steady_clock|system_clock)::now\(|\bclock_gettime\(|\bgettimeofday\(",
+        ["libclient/src/base/clock.cc", "tools/", "examples/", "libclient/src/net/"],
+    ),
     (r"\brandom_device\b|\bmt19937|\brand\(\)", ["libclient/src/base/random.cc", "examples/"]),
     (r"(?<!\w)::(socket|connect|sendmsg|recvmsg|accept4?|epoll_\w+)\(", ["libclient/src/net/"]),
-    (r"\bstd::(abort|exit|terminate)\(|\bassert\(", ["tools/", "examples/", "broker-ref/src/main.cc", "libclient/src/base/state_table.cc"]),
+    (
+        r"\bstd::(abort|exit|terminate)\(|\bassert\(",
+        ["tools/", "examples/", "broker-ref/src/main.cc", "libclient/src/base/state_table.cc"],
+    ),
     (r"\bstd::(cout|cerr|clog)\b|\b(printf|puts|perror)\(", ["tools/", "examples/", "broker-ref/src/main.cc"]),
 ]
 
@@ -93,7 +99,11 @@ def check_includes(path, text, layers, only):
         if layer and target and target not in layers[layer][1]:
             yield f"{path}:{number}: layer {layer} must not include {header} of layer {target}"
         for pattern, folders in only:
-            if target is None and header.startswith(pattern) and not any(path.startswith(folder + "/") for folder in folders):
+            if (
+                target is None
+                and header.startswith(pattern)
+                and not any(path.startswith(folder + "/") for folder in folders)
+            ):
                 yield f"{path}:{number}: {header} is for {', '.join(folders)} only"
         if layer == "public" and target is None and ("/" in header or header.endswith(".h")):
             yield f"{path}:{number}: a public header includes the standard library only, not {header}"
@@ -109,7 +119,10 @@ def check_seams(path, text):
                 yield f"{path}:{number}: bypasses a seam (time, randomness, sockets, process): {code.strip()}"
 
 
-FUNCTION = re.compile(r"^(\s*)(?!namespace\b)(?!(?:class|struct)\b)(?!.*\b(?:if|for|while|switch|namespace|class|struct|enum|catch|do|" r"else)\b\s*[({:])(\S.*\)[^;{}=]*)\{$")
+FUNCTION = re.compile(
+    r"^(\s*)(?!namespace\b)(?!(?:class|struct)\b)(?!.*\b(?:if|for|while|switch|namespace|class|struct|enum|catch|do|"
+    r"else)\b\s*[({:])(\S.*\)[^;{}=]*)\{$"
+)
 
 
 def opening(lines, number):
@@ -132,7 +145,9 @@ def check_lengths(path, text, allowed):
         match = FUNCTION.match(signature)
         if not match:
             continue
-        closing = re.compile(r" {0,%d}\}" % len(match[1]))  # a constructor's initializers are indented more than its closing brace
+        closing = re.compile(
+            r" {0,%d}\}" % len(match[1])
+        )  # a constructor's initializers are indented more than its closing brace
         end = next((n for n in range(number + 1, len(lines)) if closing.match(lines[n])), number)
         if end - first + 1 > MAX_FUNCTION:
             name = re.search(r"([\w:~]+)\s*\(", match[2])
@@ -145,10 +160,15 @@ def check_unit_tests(layers):
     """A test file is SOURCE_test.cc or SOURCE_ASPECT_test.cc, where SOURCE is a file or subfolder of its layer."""
     for tests in sorted((ROOT / "tests" / "unit").iterdir()):
         folders = [layers[tests.name][0]] if tests.name in layers else TESTED_FOLDERS.get(tests.name, [])
-        prefixes = tuple(re.sub(r"^\d+_", "", path.stem) + "_" for folder in folders for path in (ROOT / folder).rglob("*"))
+        prefixes = tuple(
+            re.sub(r"^\d+_", "", path.stem) + "_" for folder in folders for path in (ROOT / folder).rglob("*")
+        )
         for test in sorted(tests.rglob("*_test.cc")):
             if not test.name.startswith(prefixes):
-                yield (f"{test.relative_to(ROOT)}: matches no source in {folders}; " "name it SOURCE_test.cc or SOURCE_ASPECT_test.cc")
+                yield (
+                    f"{test.relative_to(ROOT)}: matches no source in {folders}; "
+                    "name it SOURCE_test.cc or SOURCE_ASPECT_test.cc"
+                )
             if (lines := len(test.read_text().splitlines())) > MAX_FILE:
                 yield f"{test.relative_to(ROOT)}: {lines} lines; a file has at most {MAX_FILE}"
 
@@ -156,7 +176,9 @@ def check_unit_tests(layers):
 def check_conformance_tests():
     """Each handler NN_name.cc has tests in tests/conformance/NN_name_test.cc, and each of those files has a handler."""
     folder = ROOT / "tests" / "conformance"
-    wanted = {folder / f"{handler.stem}_test.cc" for handler in (ROOT / "broker-ref" / "src" / "handlers").glob("[0-9]*.cc")}
+    wanted = {
+        folder / f"{handler.stem}_test.cc" for handler in (ROOT / "broker-ref" / "src" / "handlers").glob("[0-9]*.cc")
+    }
     for test in sorted(wanted | set(folder.glob("*_test.cc"))):
         if test not in wanted:
             yield f"{test.relative_to(ROOT)}: matches no handler"
@@ -167,7 +189,11 @@ def check_conformance_tests():
 def main():
     layers, only = read_table()
     allowed = exceptions()
-    problems = [f"layering.txt: layer {name} has no folder {folder}" for name, (folder, _) in layers.items() if not (ROOT / folder).is_dir()]
+    problems = [
+        f"layering.txt: layer {name} has no folder {folder}"
+        for name, (folder, _) in layers.items()
+        if not (ROOT / folder).is_dir()
+    ]
     problems += check_unit_tests(layers)
     problems += check_conformance_tests()
     files = 0
@@ -177,7 +203,11 @@ def main():
         problems += check_seams(path, text)
         problems += check_lengths(path, text, allowed)
         problems += [f"{path}: uses {use} without <{header}>" for header, use in standard_headers.missing(ROOT / path)]
-        guard = re.search(r"^#ifndef (KLAMM\w*_H)\n#define \1$", text, re.M) if path.startswith("bindings/c/include/") else "#pragma once" in text
+        guard = (
+            re.search(r"^#ifndef (KLAMM\w*_H)\n#define \1$", text, re.M)
+            if path.startswith("bindings/c/include/")
+            else "#pragma once" in text
+        )
         if path.endswith(".h") and not guard:
             problems.append(f"{path}: has no guard")
     print("\n".join(problems))

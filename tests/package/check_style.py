@@ -71,7 +71,11 @@ def main():
         *complaints("flake8", *python),
         *complaints("shellcheck", "--format=gcc", *shell),
     ]
-    print(*problems, f"style: {len(cpp)} C++, {len(python)} Python and {len(shell)} shell files, {len(problems)} problems", sep="\n")
+    print(
+        *problems,
+        f"style: {len(cpp)} C++, {len(python)} Python and {len(shell)} shell files, {len(problems)} problems",
+        sep="\n",
+    )
     sys.exit(1 if problems else 0)
 
 

@@ -30,7 +30,14 @@ class Failure(Exception):
 def run(*words, input=None, slow_after=120, **more):
     """Runs a command that must succeed, and returns its output."""
     words = [str(word) for word in words]
-    process = subprocess.Popen(words, stdin=subprocess.PIPE if input else None, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **more)
+    process = subprocess.Popen(
+        words,
+        stdin=subprocess.PIPE if input else None,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        **more,
+    )
     try:
         said, _ = process.communicate(input, timeout=slow_after)
     except subprocess.TimeoutExpired:  # the machine may just be slow; otherwise this report shows the cause
@@ -65,7 +72,9 @@ class Installed:
     @contextlib.contextmanager
     def broker(self):
         """Starts the installed broker and yields its address."""
-        process = subprocess.Popen([self.program("klamm-broker"), "--port", "0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        process = subprocess.Popen(
+            [self.program("klamm-broker"), "--port", "0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
+        )
         try:
             line = process.stdout.readline()
             expect(line.startswith("ready "), f"klamm-broker printed {line!r}")
@@ -75,8 +84,21 @@ class Installed:
             process.wait(30)
 
     def configure(self, source, build, *words):
-        run("cmake", "-G", "Ninja", "-S", source, "-B", build, f"-DCMAKE_PREFIX_PATH={self.prefix}", "-DCMAKE_BUILD_TYPE=Debug",
-            "-DCMAKE_CXX_FLAGS_DEBUG=-O0", f"-DCMAKE_CXX_COMPILER={self.cxx}", *[f"-D{define}" for define in self.defines], *words)
+        run(
+            "cmake",
+            "-G",
+            "Ninja",
+            "-S",
+            source,
+            "-B",
+            build,
+            f"-DCMAKE_PREFIX_PATH={self.prefix}",
+            "-DCMAKE_BUILD_TYPE=Debug",
+            "-DCMAKE_CXX_FLAGS_DEBUG=-O0",
+            f"-DCMAKE_CXX_COMPILER={self.cxx}",
+            *[f"-D{define}" for define in self.defines],
+            *words,
+        )
 
 
 def stranger(installed, work, standard, *words):
@@ -100,10 +122,12 @@ def check_find_package(installed, work):
     expect("libklamm.so.1" in needed(build / "client"), "the client does not use the shared library")
     missing = work / "missing"
     missing.mkdir()
-    (missing / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES CXX)\n"
-                                            "find_package(klamm QUIET COMPONENTS streams)\nif(klamm_FOUND)\nmessage(FATAL_ERROR found)\nendif()\n"
-                                            "if(NOT klamm_NOT_FOUND_MESSAGE MATCHES \"'streams'.*: client\")\nmessage(FATAL_ERROR \"${klamm_NOT_FOUND_MESSAGE}\")\nendif()\n"
-                                            "find_package(klamm 0.1 REQUIRED)\n")
+    (missing / "CMakeLists.txt").write_text(
+        "cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES CXX)\n"
+        "find_package(klamm QUIET COMPONENTS streams)\nif(klamm_FOUND)\nmessage(FATAL_ERROR found)\nendif()\n"
+        'if(NOT klamm_NOT_FOUND_MESSAGE MATCHES "\'streams\'.*: client")\nmessage(FATAL_ERROR "${klamm_NOT_FOUND_MESSAGE}")\nendif()\n'
+        "find_package(klamm 0.1 REQUIRED)\n"
+    )
     installed.configure(missing, missing / "build")
 
 
@@ -115,7 +139,12 @@ def check_find_package_static(installed, work):
 
 def check_pkg_config(installed, work):
     environment = {**installed.libraries_path(), "PKG_CONFIG_PATH": str(installed.libraries / "pkgconfig")}
-    linker = [word for define in installed.defines if define.startswith("CMAKE_EXE_LINKER_FLAGS=") for word in define.split("=", 1)[1].split()]
+    linker = [
+        word
+        for define in installed.defines
+        if define.startswith("CMAKE_EXE_LINKER_FLAGS=")
+        for word in define.split("=", 1)[1].split()
+    ]
 
     def built(source, standard, kind, *modules):
         flags = run("pkg-config", "--cflags", *kind, *modules, env=environment).split()
@@ -123,8 +152,21 @@ def check_pkg_config(installed, work):
         if kind:  # the linker would prefer the shared library in the same directory
             libraries = [f"-l:lib{word[2:]}.a" if word.startswith("-lklamm") else word for word in libraries]
         program = work / f"program-{standard}"
-        run(installed.cxx, f"-std={standard}", "-fvisibility=hidden", *flags, HERE / "stranger" / source, *linker, *libraries, "-o", program)
-        expect(any("klamm" in name for name in needed(program)) == (not kind), f"pkg-config {kind} leads to {needed(program)}")
+        run(
+            installed.cxx,
+            f"-std={standard}",
+            "-fvisibility=hidden",
+            *flags,
+            HERE / "stranger" / source,
+            *linker,
+            *libraries,
+            "-o",
+            program,
+        )
+        expect(
+            any("klamm" in name for name in needed(program)) == (not kind),
+            f"pkg-config {kind} leads to {needed(program)}",
+        )
         return program
 
     for standard, kind in (("c++20", []), ("c++23", ["--static"])):
@@ -140,16 +182,37 @@ def check_c(installed, work):
     environment = {**installed.libraries_path(), "PKG_CONFIG_PATH": str(installed.libraries / "pkgconfig")}
     flags = run("pkg-config", "--cflags", "--libs", "klamm-c", env=environment).split()
     with installed.broker() as address:
-        example = run(sys.executable, "-B", HERE.parent / "bindings" / "header_example.py", installed.prefix / "include" / "klamm.h")
+        example = run(
+            sys.executable,
+            "-B",
+            HERE.parent / "bindings" / "header_example.py",
+            installed.prefix / "include" / "klamm.h",
+        )
         (work / "main.c").write_text(example.replace("localhost:9092", address))
-        run("cc", "-std=c99", "-Wall", "-Wextra", "-pedantic", "-Werror", work / "main.c", *flags, "-o", work / "program")
+        run(
+            "cc",
+            "-std=c99",
+            "-Wall",
+            "-Wextra",
+            "-pedantic",
+            "-Werror",
+            work / "main.c",
+            *flags,
+            "-o",
+            work / "program",
+        )
         run(work / "program", env=environment)
-        (work / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES C)\n"
-                                             "find_package(klamm REQUIRED COMPONENTS c)\nadd_executable(main main.c)\ntarget_link_libraries(main klamm::c)\n")
+        (work / "CMakeLists.txt").write_text(
+            "cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES C)\n"
+            "find_package(klamm REQUIRED COMPONENTS c)\nadd_executable(main main.c)\ntarget_link_libraries(main klamm::c)\n"
+        )
         installed.configure(work, work / "build")
         run("cmake", "--build", work / "build")
         run(work / "build" / "main")
-    expect(not any("klamm.so" in name for name in needed(work / "build" / "main")), "a C program depends on the C++ library")
+    expect(
+        not any("klamm.so" in name for name in needed(work / "build" / "main")),
+        "a C program depends on the C++ library",
+    )
 
 
 # Folders of /usr/include that belong to the compiler, the C library and the kernel.
@@ -158,9 +221,16 @@ SYSTEM = re.compile(r"/usr/(lib|include/(c\+\+|linux|asm-generic|[a-z0-9_]+-linu
 
 def expect_one_error_before_cxx20(installed, source):
     """Checks that an older standard gives one clear error, plus only the failed include that stops the compiler."""
-    output = subprocess.run([installed.cxx, "-std=c++17", f"-I{installed.prefix}/include", "-fsyntax-only", source], stderr=subprocess.PIPE, text=True).stderr
+    output = subprocess.run(
+        [installed.cxx, "-std=c++17", f"-I{installed.prefix}/include", "-fsyntax-only", source],
+        stderr=subprocess.PIPE,
+        text=True,
+    ).stderr
     errors = re.findall(r"error: (.*)", output)
-    expect(len(errors) == 2 and "Klamm needs C++20" in errors[0] and "stopped-by-the-error-above" in errors[1], f"{source.name} with C++17:\n{output[:2000]}")
+    expect(
+        len(errors) == 2 and "Klamm needs C++20" in errors[0] and "stopped-by-the-error-above" in errors[1],
+        f"{source.name} with C++17:\n{output[:2000]}",
+    )
 
 
 def check_headers(installed, work):
@@ -179,8 +249,21 @@ def check_headers(installed, work):
     together.write_text("".join(source.read_text() for source in sources))
 
     def compiled(source):
-        run(installed.cxx, "-std=c++23", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-Wno-missing-field-initializers", "-MD", "-MF", f"{source}.d",
-            f"-I{installed.prefix}/include", "-fsyntax-only", source)
+        run(
+            installed.cxx,
+            "-std=c++23",
+            "-Wall",
+            "-Wextra",
+            "-Wpedantic",
+            "-Werror",
+            "-Wno-missing-field-initializers",
+            "-MD",
+            "-MF",
+            f"{source}.d",
+            f"-I{installed.prefix}/include",
+            "-fsyntax-only",
+            source,
+        )
         for path in pathlib.Path(f"{source}.d").read_text().replace("\\\n", " ").split()[1:]:
             path = os.path.normpath(path)
             own = path.startswith(str(installed.prefix)) or path.startswith(str(work))
@@ -200,11 +283,19 @@ def symbols(library, *flags):
 
 def check_symbols(installed, work):
     """The shared libraries export only symbols declared in public headers. Template instantiations stay hidden."""
-    headers = "\n".join(path.read_text() for path in (installed.prefix / "include" / "klamm").rglob("*") if path.is_file())
-    for library, at_least in ((installed.libraries / "libklamm.so", 60), (installed.libraries / "libklamm_broker.so", 8)):
+    headers = "\n".join(
+        path.read_text() for path in (installed.prefix / "include" / "klamm").rglob("*") if path.is_file()
+    )
+    for library, at_least in (
+        (installed.libraries / "libklamm.so", 60),
+        (installed.libraries / "libklamm_broker.so", 8),
+    ):
         if not library.exists():
             continue
-        expect("NODELETE" in run("readelf", "-d", library), f"{library.name} may be unloaded during one of its name lookups")
+        expect(
+            "NODELETE" in run("readelf", "-d", library),
+            f"{library.name} may be unloaded during one of its name lookups",
+        )
         names = [name for kind, name in symbols(library, "-D", "--defined-only") if kind != "A"]
         expect(len(names) >= at_least, f"{library.name} exports only {len(names)} symbols")
         for name in names:
@@ -212,15 +303,20 @@ def check_symbols(installed, work):
             path = re.match(r"klamm::((?:\w+::)*~?\w+)", bare)
             expect(path, f"{library.name} exports {name}")
             for word in path.group(1).split("::"):
-                expect(re.search(rf"\b{re.escape(word.lstrip('~'))}\b", headers), f"{library.name} exports {name}, but no public header has {word}")
+                expect(
+                    re.search(rf"\b{re.escape(word.lstrip('~'))}\b", headers),
+                    f"{library.name} exports {name}, but no public header has {word}",
+                )
         print(f"{library.name}: {len(names)} symbols, each of a public header")
 
 
 # Demangled symbols that a library must not use if it never prints or exits. std::terminate is not listed, because inline
 # standard library functions such as ~thread refer to it. check_structure.py checks that our sources do not call it.
-LOUD = re.compile(r"^(std::(cout|cerr|clog|wcout|wcerr|wclog)|stdout|stderr|printf|vprintf|puts|putchar|putchar_unlocked|perror|"
-                  r"__printf_chk|__vprintf_chk|abort|exit|_exit|_Exit|quick_exit|raise|kill|__assert_fail|"
-                  r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv|fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$")
+LOUD = re.compile(
+    r"^(std::(cout|cerr|clog|wcout|wcerr|wclog)|stdout|stderr|printf|vprintf|puts|putchar|putchar_unlocked|perror|"
+    r"__printf_chk|__vprintf_chk|abort|exit|_exit|_Exit|quick_exit|raise|kill|__assert_fail|"
+    r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv|fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
+)
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
 # httplib.h includes <iostream>, and the fault endpoint restores the SIGPIPE handler that httplib replaces.
@@ -253,11 +349,16 @@ def check_tools(installed, work):
         run(installed.program("klamm"), "topics", *server, "--create", "--topic", "t")
         run(installed.program("klamm-console-producer"), *server, "--topic", "t", input="one\ntwo\n")
         kafka = installed.prefix / "libexec" / "klamm" / "kafka"
-        lines = run(kafka / "kafka-console-consumer.sh", *server, "--topic", "t", "--from-beginning", "--max-messages", "2")
+        lines = run(
+            kafka / "kafka-console-consumer.sh", *server, "--topic", "t", "--from-beginning", "--max-messages", "2"
+        )
         expect("one\ntwo\n" in lines, f"the consumer printed {lines!r}")
         expect("t" in run(kafka / "kafka-topics", *server, "--list").split(), "kafka-topics does not list the topic")
     expect(len(run(kafka / "kafka-storage.sh", "random-uuid").strip()) == 22, "kafka-storage makes no id")
-    expect(run(kafka / "kafka-server-start.sh", "--version").startswith("klamm-broker "), "kafka-server-start is not the broker")
+    expect(
+        run(kafka / "kafka-server-start.sh", "--version").startswith("klamm-broker "),
+        "kafka-server-start is not the broker",
+    )
     for link in [*installed.program("").iterdir(), *kafka.iterdir()]:
         expect(link.exists(), f"{link} points nowhere")
 
@@ -295,26 +396,40 @@ def check_habits(installed, work):
         expect(process.wait(30) == 0, "the broker failed")
         shown += read_until(reader, None)
         address = re.search(r"^ready (\S+)", shown, re.M).group(1)
-        expect((f"klamm topics --bootstrap-server {address} --create" in shown) == on_terminal, f"terminal {on_terminal}: {shown!r}")
+        expect(
+            (f"klamm topics --bootstrap-server {address} --create" in shown) == on_terminal,
+            f"terminal {on_terminal}: {shown!r}",
+        )
     klamm = installed.program("klamm")
     overview = run(klamm)
-    expect("klamm topics --bootstrap-server" in overview and "completion" in overview, f"klamm alone shows {overview!r}")
+    expect(
+        "klamm topics --bootstrap-server" in overview and "completion" in overview, f"klamm alone shows {overview!r}"
+    )
     for tool in re.findall(r"^  ([a-z-]+)  +[a-z]", overview, re.M):
         expect("Examples:\n  " in run(klamm, tool, "--help"), f"klamm {tool} --help has no example")
-    for words, guess in ((["topcis"], "topics"), (["topics", "--creat3"], "--create"), (["broker", "--prot", "1"], "--port"), (["completion", "bsh"], "bash")):
+    for words, guess in (
+        (["topcis"], "topics"),
+        (["topics", "--creat3"], "--create"),
+        (["broker", "--prot", "1"], "--port"),
+        (["completion", "bsh"], "bash"),
+    ):
         done = subprocess.run([klamm, *words], stderr=subprocess.PIPE, text=True)
         expect(done.returncode == 1 and f"Did you mean {guess}?" in done.stderr, f"{words}: {done.stderr!r}")
         expect("\x1b" not in done.stderr, "colours in a pipe")
     alone = shutil.copy(klamm, work / "klamm")
     done = subprocess.run([alone, "broker"], stderr=subprocess.PIPE, text=True)
-    expect(done.returncode == 1 and "package klamm-broker" in done.stderr, f"without the broker's program: {done.stderr!r}")
+    expect(
+        done.returncode == 1 and "package klamm-broker" in done.stderr, f"without the broker's program: {done.stderr!r}"
+    )
 
 
 def completed(script, line):
     """Returns bash's tab completions for `line`."""
     words = line.split(" ")
-    bash = (f"source {script}; COMP_WORDS=({' '.join(repr(word) for word in words)}); COMP_CWORD={len(words) - 1}; _klamm; "
-            "printf '%s\\n' \"${COMPREPLY[@]}\"")
+    bash = (
+        f"source {script}; COMP_WORDS=({' '.join(repr(word) for word in words)}); COMP_CWORD={len(words) - 1}; _klamm; "
+        "printf '%s\\n' \"${COMPREPLY[@]}\""
+    )
     return run("bash", "-c", bash).split()
 
 
@@ -322,19 +437,48 @@ def check_completion(installed, work):
     """bash offers commands, options and files; zsh and fish, where they are installed, read their scripts."""
     share = installed.prefix / "share"
     script = share / "bash-completion" / "completions" / "klamm"
-    for line, offered in (("klamm top", ["topics"]), ("klamm topics --cre", ["--create"]), ("klamm-topics --cre", ["--create"]), ("klamm help con", None),
-                          ("klamm completion f", ["fish"]), ("klamm topics --topic ", []), (f"klamm topics --command-config {HERE}/ins", None)):
-        expected = {"klamm help con": ["console-producer", "console-consumer", "consumer-groups", "consumer-perf-test"]}.get(line, offered)
+    for line, offered in (
+        ("klamm top", ["topics"]),
+        ("klamm topics --cre", ["--create"]),
+        ("klamm-topics --cre", ["--create"]),
+        ("klamm help con", None),
+        ("klamm completion f", ["fish"]),
+        ("klamm topics --topic ", []),
+        (f"klamm topics --command-config {HERE}/ins", None),
+    ):
+        expected = {
+            "klamm help con": ["console-producer", "console-consumer", "consumer-groups", "consumer-perf-test"]
+        }.get(line, offered)
         expected = [str(HERE / "inside"), str(HERE / "installed.py")] if expected is None else expected
         found = completed(script, line)
         expect(sorted(found) == sorted(expected), f"{line!r} is completed by {found}, not {expected}")
-    for tool in ("topics", "console-producer", "dump-log", "producer-perf-test", "broker",
-                 "leader-election", "reassign-partitions", "log-dirs", "get-offsets", "transactions"):
-        options = set(re.findall(r"^  (--[A-Za-z0-9-]+)", run(installed.program("klamm"), "help", tool), re.M)) - {"--config"}
+    for tool in (
+        "topics",
+        "console-producer",
+        "dump-log",
+        "producer-perf-test",
+        "broker",
+        "leader-election",
+        "reassign-partitions",
+        "log-dirs",
+        "get-offsets",
+        "transactions",
+    ):
+        options = set(re.findall(r"^  (--[A-Za-z0-9-]+)", run(installed.program("klamm"), "help", tool), re.M)) - {
+            "--config"
+        }
         offered = set(completed(script, f"klamm {tool} --"))
-        expect(options and options <= offered | {"--help", "--version"}, f"{tool}: {options - offered} are never offered")
-    expect(run(installed.program("klamm"), "completion", "bash") == script.read_text(), "klamm completion bash prints another script")
-    for shell, path in (("zsh", share / "zsh" / "site-functions" / "_klamm"), ("fish", share / "fish" / "vendor_completions.d" / "klamm.fish")):
+        expect(
+            options and options <= offered | {"--help", "--version"}, f"{tool}: {options - offered} are never offered"
+        )
+    expect(
+        run(installed.program("klamm"), "completion", "bash") == script.read_text(),
+        "klamm completion bash prints another script",
+    )
+    for shell, path in (
+        ("zsh", share / "zsh" / "site-functions" / "_klamm"),
+        ("fish", share / "fish" / "vendor_completions.d" / "klamm.fish"),
+    ):
         expect("--create" in path.read_text() or "-l create" in path.read_text(), f"{path} does not know --create")
         if shutil.which(shell):
             run(shell, "-n", path)
@@ -350,19 +494,30 @@ def check_manual(installed, work):
         for option in re.findall(r"^  (--[A-Za-z0-9-]+)", run(program, "--help"), re.M):
             expect(option.replace("-", "\\-") in text, f"{page.name} does not mention {option}")
         if shutil.which("man") and shutil.which("groff"):
-            shown = subprocess.run(["man", "--warnings=w", "-l", str(page)], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                                   env={**os.environ, "LC_ALL": "C.UTF-8", "MANPAGER": "cat", "MANWIDTH": "100"})
+            shown = subprocess.run(
+                ["man", "--warnings=w", "-l", str(page)],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+                env={**os.environ, "LC_ALL": "C.UTF-8", "MANPAGER": "cat", "MANWIDTH": "100"},
+            )
             expect(shown.returncode == 0 and not shown.stderr, f"{page.name}: {shown.stderr}")
             expect("SYNOPSIS" in shown.stdout, f"{page.name} shows {shown.stdout[:200]!r}")
 
 
 def check_examples(installed, work):
     """Builds each example separately against the installed package."""
+
     def built(folder):
         shutil.copytree(folder, work / folder.name)
         installed.configure(work / folder.name, work / folder.name / "build")
         run("cmake", "--build", work / folder.name / "build")
-    examples = [path.parent for path in sorted((ROOT / "examples").glob("*/CMakeLists.txt")) if "find_package(klamm" in path.read_text()]
+
+    examples = [
+        path.parent
+        for path in sorted((ROOT / "examples").glob("*/CMakeLists.txt"))
+        if "find_package(klamm" in path.read_text()
+    ]
     expect(len(examples) >= 7, f"only {len(examples)} examples use the installed package")
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         list(pool.map(built, examples))
@@ -372,7 +527,14 @@ def check_examples(installed, work):
 
 def inside(installed, work, *words):
     """Checks that a parent project builds only the library and installs none of it. Returns the project's program directory."""
-    installed.configure(HERE / "inside", work / "build", f"-DKLAMM_SOURCE={ROOT}", f"-DSTRANGER={HERE / 'stranger'}", "-DCMAKE_CXX_STANDARD=20", *words)
+    installed.configure(
+        HERE / "inside",
+        work / "build",
+        f"-DKLAMM_SOURCE={ROOT}",
+        f"-DSTRANGER={HERE / 'stranger'}",
+        "-DCMAKE_CXX_STANDARD=20",
+        *words,
+    )
     targets = run("ninja", "-C", work / "build", "-t", "targets", "all")
     unasked = () if "-DKLAMM_BUILD_BROKER=ON" in words else ("klamm-broker", "klamm_handlers")
     for word in ("klamm_tools", "unit_", "libklamm_shared", "libklamm-c", "simple-producer", *unasked):
@@ -389,7 +551,13 @@ def check_add_subdirectory(installed, work):
     """Links the client and the broker into a parent project. To save minutes, it reuses the objects of the main build."""
     launcher = f"{sys.executable};-ISB;{HERE / 'reuse_objects.py'};{installed.tree}"
     build_type = re.search(r"^CMAKE_BUILD_TYPE:\w+=(.*)$", (installed.tree / "CMakeCache.txt").read_text(), re.M)[1]
-    build = inside(installed, work, "-DKLAMM_BUILD_BROKER=ON", f"-DCMAKE_BUILD_TYPE={build_type}", f"-DCMAKE_CXX_COMPILER_LAUNCHER={launcher}")
+    build = inside(
+        installed,
+        work,
+        "-DKLAMM_BUILD_BROKER=ON",
+        f"-DCMAKE_BUILD_TYPE={build_type}",
+        f"-DCMAKE_CXX_COMPILER_LAUNCHER={launcher}",
+    )
     run("ninja", "-C", build, "embedded")
     run(build / "embedded")
 
@@ -402,16 +570,35 @@ def check_fetch_content(installed, work):
 
 def check_absolute_folders(installed, work):
     """Absolute install directories outside the prefix are used unchanged."""
-    installed.configure(ROOT, work / "build", "-DCMAKE_INSTALL_PREFIX=/opt/klamm", "-DCMAKE_INSTALL_LIBDIR=/lib64/klamm", "-DCMAKE_INSTALL_INCLUDEDIR=headers",
-                        "-DKLAMM_BUILD_TESTS=OFF", "-DKLAMM_BUILD_EXAMPLES=OFF", "-DKLAMM_BUILD_TOOLS=OFF")
+    installed.configure(
+        ROOT,
+        work / "build",
+        "-DCMAKE_INSTALL_PREFIX=/opt/klamm",
+        "-DCMAKE_INSTALL_LIBDIR=/lib64/klamm",
+        "-DCMAKE_INSTALL_INCLUDEDIR=headers",
+        "-DKLAMM_BUILD_TESTS=OFF",
+        "-DKLAMM_BUILD_EXAMPLES=OFF",
+        "-DKLAMM_BUILD_TOOLS=OFF",
+    )
     for name in ("packaging/klamm.pc", "packaging/klamm_broker.pc", "bindings/c/klamm-c.pc"):
-        for variable, folder in (("prefix", "/opt/klamm"), ("libdir", "/lib64/klamm"), ("includedir", "/opt/klamm/headers")):
-            said = run("pkg-config", f"--variable={variable}", work / "build" / name, env={**os.environ, "PKG_CONFIG_PATH": str(work / "build" / "packaging")}).strip()
+        for variable, folder in (
+            ("prefix", "/opt/klamm"),
+            ("libdir", "/lib64/klamm"),
+            ("includedir", "/opt/klamm/headers"),
+        ):
+            said = run(
+                "pkg-config",
+                f"--variable={variable}",
+                work / "build" / name,
+                env={**os.environ, "PKG_CONFIG_PATH": str(work / "build" / "packaging")},
+            ).strip()
             expect(said == folder, f"{name} has {variable}={said}, not {folder}")
 
 
 def main():
-    checks = {name.removeprefix("check_"): function for name, function in globals().items() if name.startswith("check_")}
+    checks = {
+        name.removeprefix("check_"): function for name, function in globals().items() if name.startswith("check_")
+    }
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("check", choices=checks)
     parser.add_argument("--prefix", type=pathlib.Path, required=True)

@@ -19,10 +19,22 @@ RECIPE = (PACKAGING / "conan" / "conanfile.py").read_text()
 VERSION = re.search(r"project\(klamm VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
 
 # Maps each CMake dependency to its names in vcpkg and Conan.
-LIBRARIES = {"fmt": ("fmt", "fmt"), "tl-expected": ("tl-expected", "tl-expected"), "ZLIB": ("zlib", "zlib"), "OpenSSL": ("openssl", "openssl"),
-             "ZSTD": ("zstd", "zstd"), "LZ4": ("lz4", "lz4"), "DEFLATE": ("libdeflate", "libdeflate"), "RE2": ("re2", "re2"), "Snappy": ("snappy", "snappy"),
-             "CLI11": ("cli11", "cli11"), "nlohmann_json": ("nlohmann-json", "nlohmann_json"),
-             "httplib": ("cpp-httplib", "cpp-httplib"), "KLAMM_HTTPLIB": ("cpp-httplib", "cpp-httplib"), "asio": ("asio", "asio")}
+LIBRARIES = {
+    "fmt": ("fmt", "fmt"),
+    "tl-expected": ("tl-expected", "tl-expected"),
+    "ZLIB": ("zlib", "zlib"),
+    "OpenSSL": ("openssl", "openssl"),
+    "ZSTD": ("zstd", "zstd"),
+    "LZ4": ("lz4", "lz4"),
+    "DEFLATE": ("libdeflate", "libdeflate"),
+    "RE2": ("re2", "re2"),
+    "Snappy": ("snappy", "snappy"),
+    "CLI11": ("cli11", "cli11"),
+    "nlohmann_json": ("nlohmann-json", "nlohmann_json"),
+    "httplib": ("cpp-httplib", "cpp-httplib"),
+    "KLAMM_HTTPLIB": ("cpp-httplib", "cpp-httplib"),
+    "asio": ("asio", "asio"),
+}
 OF_THE_SYSTEM = {"Threads", "PkgConfig", "Python3"}
 NOT_PACKAGED = {"GTest", "SQLite3"}  # the recipes build neither tests nor examples
 
@@ -31,7 +43,9 @@ class Recipes(unittest.TestCase):
     def test_all_recipes_have_the_project_version(self):
         self.assertEqual(PORT["version"], VERSION)
         self.assertEqual(re.search(r'^    version = "(.*)"', RECIPE, re.M).group(1), VERSION)
-        self.assertEqual(re.match(r"klamm \((.*)-\d+\)", (PACKAGING / "debian" / "changelog").read_text()).group(1), VERSION)
+        self.assertEqual(
+            re.match(r"klamm \((.*)-\d+\)", (PACKAGING / "debian" / "changelog").read_text()).group(1), VERSION
+        )
 
     def test_options_exist_in_the_build(self):
         known = "".join(path.read_text() for path in (ROOT / "CMakeLists.txt", PACKAGING / "CMakeLists.txt"))
@@ -41,13 +55,22 @@ class Recipes(unittest.TestCase):
             self.assertRegex(known, rf"(option|set)\({option} ")
 
     def test_recipes_require_every_build_dependency(self):
-        files = [ROOT / "libclient" / "cmake" / "klamm_dependencies.cmake", *(ROOT / part / "CMakeLists.txt" for part in (".", "libclient", "broker-ref", "tools"))]
+        files = [
+            ROOT / "libclient" / "cmake" / "klamm_dependencies.cmake",
+            *(ROOT / part / "CMakeLists.txt" for part in (".", "libclient", "broker-ref", "tools")),
+        ]
         text = "".join(path.read_text() for path in files)
-        wanted = set(re.findall(r"^ *(?:find_package\(|pkg_check_modules\(|klamm_require_module\(\S+ \S+ )([\w-]+)", text, re.M))
+        wanted = set(
+            re.findall(r"^ *(?:find_package\(|pkg_check_modules\(|klamm_require_module\(\S+ \S+ )([\w-]+)", text, re.M)
+        )
         wanted -= OF_THE_SYSTEM | NOT_PACKAGED
         self.assertEqual(wanted, set(LIBRARIES))
         features = [feature["dependencies"] for feature in PORT["features"].values()]
-        port = {entry if isinstance(entry, str) else entry["name"] for group in (PORT["dependencies"], *features) for entry in group}
+        port = {
+            entry if isinstance(entry, str) else entry["name"]
+            for group in (PORT["dependencies"], *features)
+            for entry in group
+        }
         recipe = set(re.findall(r'"([\w-]+)/[^"/]+"', RECIPE))
         for name, (in_vcpkg, in_conan) in LIBRARIES.items():
             self.assertIn(in_vcpkg, port, name)
@@ -55,8 +78,14 @@ class Recipes(unittest.TestCase):
 
     def test_one_message_names_every_missing_package(self):
         with tempfile.TemporaryDirectory() as empty:
-            hidden = ["-DCMAKE_DISABLE_FIND_PACKAGE_asio=ON", f"-DKLAMM_ASIO_INCLUDE_DIR={empty}", "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON"]
-            done = subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", empty, *hidden], capture_output=True, text=True)
+            hidden = [
+                "-DCMAKE_DISABLE_FIND_PACKAGE_asio=ON",
+                f"-DKLAMM_ASIO_INCLUDE_DIR={empty}",
+                "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON",
+            ]
+            done = subprocess.run(
+                ["cmake", "-G", "Ninja", "-S", ROOT, "-B", empty, *hidden], capture_output=True, text=True
+            )
         self.assertNotEqual(done.returncode, 0)
         self.assertEqual(done.stderr.count("CMake Error"), 1, done.stderr)
         self.assertIn("Asio (libasio-dev)", done.stderr)
@@ -73,7 +102,9 @@ class Recipes(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("conan"), "conan is not installed")
     def test_conan_can_inspect_the_recipe(self):
-        shown = subprocess.run(["conan", "inspect", PACKAGING / "conan"], stdout=subprocess.PIPE, text=True, check=True).stdout
+        shown = subprocess.run(
+            ["conan", "inspect", PACKAGING / "conan"], stdout=subprocess.PIPE, text=True, check=True
+        ).stdout
         self.assertIn(f"version: {VERSION}", shown)
 
 
@@ -89,8 +120,12 @@ class Service(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd-analyze is not installed")
     def test_unit_passes_systemd_security_analysis(self):
-        done = subprocess.run(["systemd-analyze", "security", "--offline=true", "--threshold=20", self.UNIT], stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True)
+        done = subprocess.run(
+            ["systemd-analyze", "security", "--offline=true", "--threshold=20", self.UNIT],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         if "nrecognized option" in done.stdout:
             self.skipTest("this systemd-analyze judges running services only")
         self.assertEqual(done.returncode, 0, done.stdout[-400:])

@@ -10,8 +10,8 @@ import re
 # these.
 USES = {
     "algorithm": r"std::(sort|stable_sort|find|find_if|any_of|all_of|none_of|min|max|clamp|copy|copy_n|fill|"
-                 r"fill_n|lower_bound|upper_bound|equal_range|count_if|transform|reverse|remove_if|rotate|"
-                 r"(min|max|minmax)_element|unique|binary_search|mismatch|search|partition)\(",
+    r"fill_n|lower_bound|upper_bound|equal_range|count_if|transform|reverse|remove_if|rotate|"
+    r"(min|max|minmax)_element|unique|binary_search|mismatch|search|partition)\(",
     "array": r"std::array\b",
     "atomic": r"std::atomic\b",
     "bit": r"std::(countl_zero|countr_zero|popcount|bit_width|bit_ceil|bit_cast|endian)\b",
@@ -57,7 +57,11 @@ def included(path):
     names, files = [], []
     for header in INCLUDE.findall(path.read_text()):
         names.append(header)
-        places = [path.parent / header, *(root / folder / header for folder in FOLDERS), *([root / GENERATOR] if header.startswith("protocol/") else [])]
+        places = [
+            path.parent / header,
+            *(root / folder / header for folder in FOLDERS),
+            *([root / GENERATOR] if header.startswith("protocol/") else []),
+        ]
         files += [place for place in places if place.is_file()][:1]
     return names, files
 

@@ -10,7 +10,9 @@ FOLDER = pathlib.Path(__file__).resolve().parents[2] / "build" / "stuck"
 
 def descendants(pid):
     """Lists a process and its descendants as (pid, state, CPU seconds, command line)."""
-    lines = subprocess.run(["ps", "-eo", "pid=,ppid=,stat=,cputimes=,args="], stdout=subprocess.PIPE, text=True).stdout.splitlines()
+    lines = subprocess.run(
+        ["ps", "-eo", "pid=,ppid=,stat=,cputimes=,args="], stdout=subprocess.PIPE, text=True
+    ).stdout.splitlines()
     rows = [line.split(None, 4) for line in lines]
     wanted = {str(pid)}
     for row in rows:  # parents usually have smaller pids
@@ -22,8 +24,14 @@ def descendants(pid):
 def stacks(pid):
     if not shutil.which("gdb"):
         return "(no gdb)"
-    return subprocess.run(["gdb", "-p", str(pid), "-batch", "-ex", "thread apply all backtrace 25"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.DEVNULL, text=True, timeout=120).stdout
+    return subprocess.run(
+        ["gdb", "-p", str(pid), "-batch", "-ex", "thread apply all backtrace 25"],
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+        timeout=120,
+    ).stdout
 
 
 def report(words, pid):

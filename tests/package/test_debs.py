@@ -18,8 +18,16 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-PROXIES = {name: value for name, value in os.environ.items() if name.lower() in ("http_proxy", "https_proxy", "no_proxy")}
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive", **PROXIES}
+PROXIES = {
+    name: value for name, value in os.environ.items() if name.lower() in ("http_proxy", "https_proxy", "no_proxy")
+}
+ENVIRONMENT = {
+    "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
+    "HOME": "/root",
+    "LANG": "C.UTF-8",
+    "DEBIAN_FRONTEND": "noninteractive",
+    **PROXIES,
+}
 
 USE = r"""
 set -eu
@@ -83,7 +91,9 @@ def run(*words, **more):
 
 def prepare(*words, **more):
     """Runs a setup step. A failure means that this machine cannot test the packages."""
-    done = subprocess.run([str(word) for word in words], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **more)
+    done = subprocess.run(
+        [str(word) for word in words], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **more
+    )
     if done.returncode != 0:
         skip(f"{' '.join(map(str, words))} failed: {(done.stdout.strip().splitlines() or ['without a word'])[-1]}")
 
@@ -95,10 +105,21 @@ def base_of(suite):
         print(f"making a bare Debian ({suite})", flush=True)
         base.parent.mkdir(parents=True, exist_ok=True)
         lists = [*pathlib.Path("/etc/apt/sources.list.d").glob("*"), *pathlib.Path("/etc/apt").glob("sources.list")]
-        mirrors = re.findall(r"^(?:URIs: *|deb (?:\[.*\] )?)(http\S+/debian)/?(?: .*)?$", "".join(path.read_text() for path in lists), re.M)
+        mirrors = re.findall(
+            r"^(?:URIs: *|deb (?:\[.*\] )?)(http\S+/debian)/?(?: .*)?$",
+            "".join(path.read_text() for path in lists),
+            re.M,
+        )
         with tempfile.TemporaryDirectory(dir=base.parent) as work:
             made = pathlib.Path(work) / "root"
-            prepare("debootstrap", "--variant=minbase", "--include=ca-certificates", suite, made, mirrors[0] if mirrors else "http://deb.debian.org/debian")
+            prepare(
+                "debootstrap",
+                "--variant=minbase",
+                "--include=ca-certificates",
+                suite,
+                made,
+                mirrors[0] if mirrors else "http://deb.debian.org/debian",
+            )
             made.rename(base)
     return base
 
@@ -119,7 +140,12 @@ def machine(suite, debs):
         certificates = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
         if certificates.exists():
             shutil.copy(certificates, root / "etc" / "ssl" / "certs")
-        for kind, source, target in (("proc", "proc", "proc"), ("sysfs", "sys", "sys"), (None, "/dev", "dev"), ("devpts", "devpts", "dev/pts")):
+        for kind, source, target in (
+            ("proc", "proc", "proc"),
+            ("sysfs", "sys", "sys"),
+            (None, "/dev", "dev"),
+            ("devpts", "devpts", "dev/pts"),
+        ):
             prepare("mount", *(["-t", kind] if kind else ["--bind"]), source, root / target)
             mounts.append(root / target)
         (root / "debs").mkdir()
@@ -135,7 +161,13 @@ def machine(suite, debs):
 
 
 def inside(root, script):
-    done = subprocess.run(["chroot", root, "bash", "-c", script], env=ENVIRONMENT, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = subprocess.run(
+        ["chroot", root, "bash", "-c", script],
+        env=ENVIRONMENT,
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
     print(done.stdout, end="", flush=True)
     if done.returncode != 0:
         sys.exit(f"failed with exit code {done.returncode}:\n{script}")

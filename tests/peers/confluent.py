@@ -24,14 +24,21 @@ def on_delivery(error, _message):
 
 
 def produce(bootstrap, topic, codec):
-    producer = Producer({"bootstrap.servers": bootstrap, "compression.type": codec, "enable.idempotence": True, "linger.ms": 5})
+    producer = Producer(
+        {"bootstrap.servers": bootstrap, "compression.type": codec, "enable.idempotence": True, "linger.ms": 5}
+    )
     for line in sys.stdin:
         key, value, headers = line.rstrip("\n").split("\t")
         pairs = [header.split("=", 1) for header in headers.split(",") if header]
         while True:
             try:
-                producer.produce(topic, field(value), field(key), headers=[(name, field(text)) for name, text in pairs],
-                                 on_delivery=on_delivery)
+                producer.produce(
+                    topic,
+                    field(value),
+                    field(key),
+                    headers=[(name, field(text)) for name, text in pairs],
+                    on_delivery=on_delivery,
+                )
                 break
             except BufferError:
                 producer.poll(0.1)
@@ -41,8 +48,14 @@ def produce(bootstrap, topic, codec):
 
 
 def consume(bootstrap, topic, group, count):
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": bootstrap,
+            "group.id": group,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+        }
+    )
     consumer.subscribe([topic])
     seen, deadline = 0, time.monotonic() + 120
     while seen < count:

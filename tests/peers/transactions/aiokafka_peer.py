@@ -30,7 +30,9 @@ class Peer:
 
     async def read(self, topic, last):
         values = []
-        async with AIOKafkaConsumer(topic, bootstrap_servers=BOOTSTRAP, isolation_level="read_committed", auto_offset_reset="earliest") as consumer:
+        async with AIOKafkaConsumer(
+            topic, bootstrap_servers=BOOTSTRAP, isolation_level="read_committed", auto_offset_reset="earliest"
+        ) as consumer:
             while last not in values:
                 values.append((await consumer.getone()).value.decode())
         return values

@@ -8,7 +8,9 @@ SERVERS = {"bootstrap.servers": sys.argv[1]}
 
 
 def open_consumer(group):
-    return contextlib.closing(Consumer({**SERVERS, "group.id": group, "isolation.level": "read_committed", "enable.auto.commit": False}))
+    return contextlib.closing(
+        Consumer({**SERVERS, "group.id": group, "isolation.level": "read_committed", "enable.auto.commit": False})
+    )
 
 
 class Peer:
@@ -29,7 +31,9 @@ class Peer:
 
     def offset(self, group, topic, offset):
         with open_consumer(group) as consumer:
-            self.producer.send_offsets_to_transaction([TopicPartition(topic, 0, int(offset))], consumer.consumer_group_metadata())
+            self.producer.send_offsets_to_transaction(
+                [TopicPartition(topic, 0, int(offset))], consumer.consumer_group_metadata()
+            )
 
     def commit(self):
         self.producer.commit_transaction()

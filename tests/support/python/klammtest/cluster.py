@@ -33,7 +33,18 @@ class Cluster:
     process_options  further arguments for subprocess.Popen
     """
 
-    def __init__(self, nodes=1, settings="", *, controllers=0, dynamic=False, relayed=False, home=None, ports=None, **process_options):
+    def __init__(
+        self,
+        nodes=1,
+        settings="",
+        *,
+        controllers=0,
+        dynamic=False,
+        relayed=False,
+        home=None,
+        ports=None,
+        **process_options,
+    ):
         self.home = pathlib.Path(home or tempfile.mkdtemp(prefix="klamm-cluster-"))
         self.home.mkdir(parents=True, exist_ok=True)
         self.reserved = [] if ports else reserve_ports(2 * nodes + controllers)
@@ -50,7 +61,9 @@ class Cluster:
             self.config_file(node).write_text(f"{self.node_settings(node, dynamic)}{settings}\n")
 
     def node_settings(self, node, dynamic):
-        ports = self.controller_ports | {other: relay.port for (one, other), relay in self.relays.items() if one == node}
+        ports = self.controller_ports | {
+            other: relay.port for (one, other), relay in self.relays.items() if one == node
+        }
         voters = ",".join(f"{other}@{self.host(other)}:{port}" for other, port in ports.items())
         quorum = f"bootstrap.servers={self.controllers}" if dynamic else f"voters={voters}"
         client = f"PLAINTEXT://{self.address(node)}," if node in self.nodes else ""
@@ -79,7 +92,10 @@ log.dirs={self.data(node)}
         """Formats the data directories. start() does this too, if the program needs it."""
         command = [*self.storage_tool(), "format", "-t", CLUSTER_ID, *flags, "-c"]
         output = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
-        tools = {node: subprocess.Popen([*command, self.config_file(node)], **output) for node in nodes or self.controller_ports}
+        tools = {
+            node: subprocess.Popen([*command, self.config_file(node)], **output)
+            for node in nodes or self.controller_ports
+        }
         messages = {node: tool.communicate(timeout=300)[0] for node, tool in tools.items()}
         for node, tool in tools.items():
             if tool.returncode != 0:
@@ -107,7 +123,9 @@ log.dirs={self.data(node)}
         with open(self.log_file(node), "ab") as log:
             self.log_starts[node] = log.tell()
             stdout = log if self.kind(node).logs_to_stdout else subprocess.PIPE
-            self.processes[node] = subprocess.Popen(self.command(node), stdout=stdout, stderr=log, **self.process_options)
+            self.processes[node] = subprocess.Popen(
+                self.command(node), stdout=stdout, stderr=log, **self.process_options
+            )
 
     def stop(self, *nodes, seconds=None):
         """Stops the nodes with SIGTERM, one after another. Each must exit cleanly."""
@@ -218,9 +236,11 @@ log.dirs={self.data(node)}
 
     def await_in_sync(self, seconds=60):
         """Waits until every node reports a leader and a full ISR for every partition."""
+
         def in_sync(node):
             partitions = (partition for topic in self.topics(node).values() for partition in topic)
             return all(leader > 0 and len(isr) == len(replicas) for _, leader, replicas, isr in partitions)
+
         wait_until(lambda: all(map(in_sync, self.nodes)), "all replicas are in sync", seconds, self.log_tails)
 
     def await_equal_replicas(self, seconds=30):
@@ -229,6 +249,7 @@ log.dirs={self.data(node)}
 
         def differing():
             return [name for name in names if len({self.replica(node, name) for node in self.nodes}) > 1]
+
         wait_until(lambda: not differing(), "the replicas are equal", seconds, differing)
 
     def leader(self, among=None, seconds=30, after=-1):

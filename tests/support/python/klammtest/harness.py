@@ -48,9 +48,11 @@ def java_tools(commands):
 
 def real_text(lines=LINES):
     """Returns `lines` lines of real text from this machine's package files, repeated as needed."""
-    text = b"".join(pathlib.Path(path).read_bytes() for path in
-                    ["/var/lib/dpkg/status", *sorted(map(str, pathlib.Path("/usr/share/common-licenses").glob("*")))]
-                    if os.path.isfile(path))
+    text = b"".join(
+        pathlib.Path(path).read_bytes()
+        for path in ["/var/lib/dpkg/status", *sorted(map(str, pathlib.Path("/usr/share/common-licenses").glob("*")))]
+        if os.path.isfile(path)
+    )
     source = text.split(b"\n")
     return b"\n".join(source[n % len(source)] for n in range(lines)) + b"\n"
 
@@ -95,11 +97,17 @@ class KlammTlsBroker(KlammBroker):
         self.options = ["--command-config", str(self.home / "client.properties")]
 
     def stores(self, key_store):
-        return {"ssl.keystore.type": "PEM", "ssl.keystore.location": self.home / key_store,
-                "ssl.truststore.type": "PEM", "ssl.truststore.location": self.home / "ca.pem"}
+        return {
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": self.home / key_store,
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": self.home / "ca.pem",
+        }
 
     def listener_options(self):
-        return overrides({"listeners": f"SSL://{self.bootstrap}", "ssl.client.auth": "required", **self.stores("server.pem")})
+        return overrides(
+            {"listeners": f"SSL://{self.bootstrap}", "ssl.client.auth": "required", **self.stores("server.pem")}
+        )
 
 
 class RunningKafka:
@@ -140,12 +148,18 @@ class InteropTest(unittest.TestCase):
             if sent_lines == got_lines:
                 return
         self.assertNotEqual(sent_lines, got_lines, "the lines are the same, their ends are not")
-        where = next((n for n, pair in enumerate(zip(sent_lines, got_lines)) if pair[0] != pair[1]),
-                     min(len(sent_lines), len(got_lines)))
-        self.fail(f"{len(sent_lines)} lines sent, {len(got_lines)} came; first difference at {where}:\n"
-                  f"sent {sent_lines[where:where + 1]}\ngot  {got_lines[where:where + 1]}")
+        where = next(
+            (n for n, pair in enumerate(zip(sent_lines, got_lines)) if pair[0] != pair[1]),
+            min(len(sent_lines), len(got_lines)),
+        )
+        self.fail(
+            f"{len(sent_lines)} lines sent, {len(got_lines)} came; first difference at {where}:\n"
+            f"sent {sent_lines[where:where + 1]}\ngot  {got_lines[where:where + 1]}"
+        )
 
     def create_topic(self, broker, topic, partitions=1):
-        klamm("topics", "--bootstrap-server", broker.bootstrap, "--create", "--topic", topic, "--partitions", partitions)
+        klamm(
+            "topics", "--bootstrap-server", broker.bootstrap, "--create", "--topic", topic, "--partitions", partitions
+        )
 
     wait_until = staticmethod(wait_until)

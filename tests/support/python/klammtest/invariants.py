@@ -28,14 +28,15 @@ class Run:
     A frozen or replaced member may still believe that it owns partitions that have moved. Its ownership therefore ends
     when it is frozen, or when its replacement gets an assignment. Its commits must fail from then on.
     """
+
     name: str
     events: list
     end: str = "stopped"
-    ended: int = None       # when it was killed
+    ended: int = None  # when it was killed
     replaced_by: str = None  # name of the Run that took its group.instance.id
     frozen: list = dataclasses.field(default_factory=list)  # when it was frozen for longer than its session timeout
-    limited: bool = False   # consumer with --max-messages: "count" may exceed the ranges
-    eager: bool = True      # consumer: revokes all partitions before each new assignment
+    limited: bool = False  # consumer with --max-messages: "count" may exceed the ranges
+    eager: bool = True  # consumer: revokes all partitions before each new assignment
 
 
 def partitions_of(event):
@@ -46,7 +47,9 @@ def check_life(run):
     """Checks the invariants that apply to every client."""
     found = []
     # Java reads the clock before it takes the output lock, and these two events come from other threads.
-    times = [event["timestamp"] for event in run.events if event["name"] not in ("shutdown_requested", "producer_send_error")]
+    times = [
+        event["timestamp"] for event in run.events if event["name"] not in ("shutdown_requested", "producer_send_error")
+    ]
     if times != sorted(times):
         found.append(f"{run.name}: its times go back")
     names = [event["name"] for event in run.events]
@@ -67,8 +70,11 @@ def check_producer(run):
     twice = sorted(value for value, count in counts.items() if count > 1)
     if twice:
         found.append(f"{run.name}: reported more than once: {twice[:5]}")
-    places = collections.Counter((event["topic"], event["partition"], event["offset"]) for event in sent
-                                 if event["name"] == "producer_send_success" and event["offset"] >= 0)
+    places = collections.Counter(
+        (event["topic"], event["partition"], event["offset"])
+        for event in sent
+        if event["name"] == "producer_send_success" and event["offset"] >= 0
+    )
     shared = sorted(place for place, count in places.items() if count > 1)
     if shared:
         found.append(f"{run.name}: two records acknowledged at {shared[:5]}")
@@ -79,8 +85,10 @@ def check_producer(run):
     if len(data) != 1:
         found.append(f"{run.name}: tool_data came {len(data)} times")
     elif (data[0]["sent"], data[0]["acked"]) != (len(sent), acked):
-        found.append(f"{run.name}: tool_data says sent {data[0]['sent']}, acked {data[0]['acked']}; "
-                     f"the lines say {len(sent)} and {acked}")
+        found.append(
+            f"{run.name}: tool_data says sent {data[0]['sent']}, acked {data[0]['acked']}; "
+            f"the lines say {len(sent)} and {acked}"
+        )
     return found
 
 
@@ -89,8 +97,8 @@ class Holdings:
 
     def __init__(self, run):
         self.run, self.found = run, []
-        self.positions = {}      # partition held -> next offset, None before the first record
-        self.verbose = {}        # partition -> offsets of record_data since the last summary
+        self.positions = {}  # partition held -> next offset, None before the first record
+        self.verbose = {}  # partition -> offsets of record_data since the last summary
         self.ever_verbose = any(event["name"] == "record_data" for event in run.events)
 
     def report_violation(self, violation):
@@ -146,7 +154,9 @@ class Holdings:
             if partition not in self.positions:
                 self.report_violation(f"committed {entry['offset']} of {partition}, which it did not hold")
             elif self.positions[partition] is None or entry["offset"] > self.positions[partition]:
-                self.report_violation(f"committed {entry['offset']} of {partition} but its position is {self.positions[partition]}")
+                self.report_violation(
+                    f"committed {entry['offset']} of {partition} but its position is {self.positions[partition]}"
+                )
 
 
 def check_consumer(run):
@@ -167,8 +177,11 @@ def in_time(runs):
     """
     heads = {run.name: (run, collections.deque(run.events)) for run in runs}
     while True:
-        open_heads = [(lines[0]["timestamp"], lines[0]["name"] == "partitions_assigned", name)
-                      for name, (run, lines) in heads.items() if lines]
+        open_heads = [
+            (lines[0]["timestamp"], lines[0]["name"] == "partitions_assigned", name)
+            for name, (run, lines) in heads.items()
+            if lines
+        ]
         if not open_heads:
             return
         run, lines = heads[min(open_heads)[2]]
@@ -182,14 +195,24 @@ def first_assignment(run):
 def ownership(run, replacement=None):
     """Lists (partition, from, until) for each partition a consumer owned. `until` is infinite if it still owns it."""
     held, spans = {}, []
-    ends = [*run.frozen, *([run.ended] if run.ended is not None else []), *(first_assignment(replacement) if replacement else [])]
+    ends = [
+        *run.frozen,
+        *([run.ended] if run.ended is not None else []),
+        *(first_assignment(replacement) if replacement else []),
+    ]
     for event in run.events:
         if event["name"] == "partitions_assigned":
             held.update((partition, event["timestamp"]) for partition in partitions_of(event))
         elif event["name"] == "partitions_revoked":
-            spans += [(partition, held.pop(partition), event["timestamp"]) for partition in partitions_of(event) if partition in held]
+            spans += [
+                (partition, held.pop(partition), event["timestamp"])
+                for partition in partitions_of(event)
+                if partition in held
+            ]
     spans += [(partition, since, float("inf")) for partition, since in held.items()]
-    return [(partition, since, min([until, *[end for end in ends if end >= since]])) for partition, since, until in spans]
+    return [
+        (partition, since, min([until, *[end for end in ends if end >= since]])) for partition, since, until in spans
+    ]
 
 
 def check_owners(runs):
@@ -203,7 +226,9 @@ def check_owners(runs):
         list_of.sort()
         for (since, until, name), (next_since, _, next_name) in zip(list_of, list_of[1:]):
             if next_since < until:
-                found.append(f"{partition} belonged to {name} from {since} to {until}, and to {next_name} from {next_since}")
+                found.append(
+                    f"{partition} belonged to {name} from {since} to {until}, and to {next_name} from {next_since}"
+                )
     return found
 
 
@@ -213,10 +238,10 @@ class GroupProgress:
     def __init__(self, start):
         self.start, self.found = start, []
         self.committed = {}
-        self.unsure = collections.defaultdict(set)   # offsets whose commit has an unknown outcome
-        self.owner = {}                              # partition -> the member that was assigned it last
-        self.fresh = set()                           # (member, partition): nothing read since it was assigned
-        self.late = collections.Counter()            # member -> commits reported after the partition moved
+        self.unsure = collections.defaultdict(set)  # offsets whose commit has an unknown outcome
+        self.owner = {}  # partition -> the member that was assigned it last
+        self.fresh = set()  # (member, partition): nothing read since it was assigned
+        self.late = collections.Counter()  # member -> commits reported after the partition moved
 
     def read(self, run, event):
         if event["name"] == "partitions_assigned":
@@ -246,7 +271,9 @@ class GroupProgress:
             return  # replaced but does not know it yet: its commits must fail, and others resume from the last commit
         allowed = {self.committed.get(partition, self.start)} | self.unsure[partition]
         if (run.name, partition) in self.fresh and entry["minOffset"] not in allowed:
-            self.found.append(f"{run.name} begins {partition} at {entry['minOffset']}, the group had committed {sorted(allowed)}")
+            self.found.append(
+                f"{run.name} begins {partition} at {entry['minOffset']}, the group had committed {sorted(allowed)}"
+            )
         self.fresh.discard((run.name, partition))
         self.unsure[partition].add(entry["maxOffset"] + 1)
 
@@ -304,5 +331,7 @@ def check_topic(producers, consumers, ends=None, start=0):
     for partition, end in sorted((ends or {}).items()):
         missing = sorted(set(range(start, end)) - {offset for number, offset in read if number == partition.partition})
         if missing:
-            found.append(f"{partition} ends at {end}, but nobody read {missing[:5]}{' ...' if len(missing) > 5 else ''}")
+            found.append(
+                f"{partition} ends at {end}, but nobody read {missing[:5]}{' ...' if len(missing) > 5 else ''}"
+            )
     return found

@@ -80,9 +80,21 @@ def jars():
     shutil.rmtree(LIBS, ignore_errors=True)  # the previous release's jars would stay on the class path
     LIBS.mkdir(parents=True)
     print("kafka: fetching the jars of Apache Kafka from Maven Central", file=sys.stderr)
-    subprocess.run(["mvn", "-B", "-q", "-f", str(POM), "dependency:copy-dependencies",
-                    *([f"-Dkafka.version={OTHER_VERSION}"] if OTHER_VERSION else []), "-DincludeScope=runtime",
-                    f"-DoutputDirectory={LIBS}"], check=True, stdout=sys.stderr)
+    subprocess.run(
+        [
+            "mvn",
+            "-B",
+            "-q",
+            "-f",
+            str(POM),
+            "dependency:copy-dependencies",
+            *([f"-Dkafka.version={OTHER_VERSION}"] if OTHER_VERSION else []),
+            "-DincludeScope=runtime",
+            f"-DoutputDirectory={LIBS}",
+        ],
+        check=True,
+        stdout=sys.stderr,
+    )
     marker.write_text(pom)
     (HOME / "log4j2-tool.properties").write_text(LOG_CONFIG.format(target="SYSTEM_ERR"))
     (HOME / "log4j2-broker.properties").write_text(LOG_CONFIG.format(target="SYSTEM_OUT"))
@@ -105,9 +117,17 @@ def java(main_class, *args, heap="256m", log="tool", class_path=()):
     """Returns the command line for one of Kafka's main classes."""
     jars()
     options = ["-XX:+UseSerialGC", *quick_start_options()] if log == "tool" else server_options()
-    return ["java", f"-Xmx{heap}", *options, "-Djava.awt.headless=true",
-            f"-Dlog4j2.configurationFile={HOME}/log4j2-{log}.properties", "-cp", ":".join([f"{LIBS}/*", *map(str, class_path)]),
-            main_class, *map(str, args)]
+    return [
+        "java",
+        f"-Xmx{heap}",
+        *options,
+        "-Djava.awt.headless=true",
+        f"-Dlog4j2.configurationFile={HOME}/log4j2-{log}.properties",
+        "-cp",
+        ":".join([f"{LIBS}/*", *map(str, class_path)]),
+        main_class,
+        *map(str, args),
+    ]
 
 
 def tool(name, *args):
@@ -140,7 +160,8 @@ class KafkaCluster(Cluster):
         def is_ready():
             if (code := self.processes[node].poll()) is not None:
                 raise ClusterError(f"node {node} exited with {code} while it started\n{self.log_tails()}")
-            return b"Kafka Server started" in self.log_file(node).read_bytes()[self.log_starts[node]:]
+            return b"Kafka Server started" in self.log_file(node).read_bytes()[self.log_starts[node] :]
+
         wait_until(is_ready, f"node {node} is ready", 300, self.log_tails)
 
 
@@ -240,7 +261,7 @@ def main(args):
     home, has_own_home = HOME / "run", "--home" in args[:-1]
     if has_own_home:
         at = args.index("--home")
-        home, args = pathlib.Path(args[at + 1]), args[:at] + args[at + 2:]
+        home, args = pathlib.Path(args[at + 1]), args[:at] + args[at + 2 :]
     verb, *rest = args or [None]
     if verb == "jars":
         print(jars())

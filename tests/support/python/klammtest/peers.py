@@ -41,9 +41,11 @@ def fetch_once(name, package, fetch):
 
 def install(folder, requirement):
     """Installs a package from PyPI into its own virtual environment, and returns the folder of its programs."""
+
     def fetch(venv):
         run(sys.executable, "-m", "venv", venv)
         run(venv / "bin" / "pip", "install", "-q", "--disable-pip-version-check", requirement)
+
     return fetch_once(folder, requirement, fetch) / "bin"
 
 
@@ -59,8 +61,20 @@ def aiokafka():
 
 def kafkajs():
     """Returns the folder for NODE_PATH."""
+
     def fetch(folder):
-        run("npm", "install", "--loglevel=error", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", folder, KAFKAJS)
+        run(
+            "npm",
+            "install",
+            "--loglevel=error",
+            "--ignore-scripts",
+            "--no-audit",
+            "--no-fund",
+            "--prefix",
+            folder,
+            KAFKAJS,
+        )
+
     return fetch_once("kafkajs", KAFKAJS, fetch) / "node_modules"
 
 
@@ -70,7 +84,17 @@ def streams_jar():
     artifact = f"org.apache.kafka:kafka-streams:{version}"
 
     def fetch(folder):
-        run("mvn", "-B", "-q", "-f", kafka.POM, "dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={folder}")
+        run(
+            "mvn",
+            "-B",
+            "-q",
+            "-f",
+            kafka.POM,
+            "dependency:copy",
+            f"-Dartifact={artifact}",
+            f"-DoutputDirectory={folder}",
+        )
+
     return fetch_once("streams", artifact, fetch) / f"kafka-streams-{version}.jar"
 
 
@@ -80,7 +104,17 @@ def java_peers():
     digest = zlib.crc32(b"".join(source.read_bytes() for source in sources))
 
     def build(folder):
-        run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{kafka.LIBS}/*:{streams}", "-d", folder, *sources)
+        run(
+            "javac",
+            "-J-XX:TieredStopAtLevel=1",
+            "-proc:none",
+            "-cp",
+            f"{kafka.LIBS}/*:{streams}",
+            "-d",
+            folder,
+            *sources,
+        )
+
     return [streams, fetch_once("java", f"the Java peers ({digest:08x})", build)]
 
 
@@ -104,8 +138,19 @@ def merged(lists):
 def build_class_archive(folder):
     list_loaded_classes(folder)
     (folder / "classes").write_text(merged(sorted(folder.glob("*.list"))))
-    subprocess.run(["java", "-Xshare:dump", "-Xmx512m", f"-XX:SharedClassListFile={folder}/classes",
-                    f"-XX:SharedArchiveFile={folder}/partial", "-cp", f"{kafka.LIBS}/*"], check=True, capture_output=True)
+    subprocess.run(
+        [
+            "java",
+            "-Xshare:dump",
+            "-Xmx512m",
+            f"-XX:SharedClassListFile={folder}/classes",
+            f"-XX:SharedArchiveFile={folder}/partial",
+            "-cp",
+            f"{kafka.LIBS}/*",
+        ],
+        check=True,
+        capture_output=True,
+    )
     (folder / "partial").rename(kafka.CLASS_ARCHIVE)
 
 
@@ -116,7 +161,9 @@ def apache_kafka():
     jvm = subprocess.run(["java", "--full-version"], check=True, capture_output=True, text=True).stdout
     digest = zlib.crc32(f"{jvm} {kafka.LIBS} {marker.stat().st_mtime}".encode())
     try:
-        fetch_once(kafka.CLASS_ARCHIVE.parent.name, f"an archive of Kafka's classes ({digest:08x})", build_class_archive)
+        fetch_once(
+            kafka.CLASS_ARCHIVE.parent.name, f"an archive of Kafka's classes ({digest:08x})", build_class_archive
+        )
     except (subprocess.SubprocessError, AssertionError) as error:
         print(f"peers: Java programs will start slowly without a class archive: {error}", file=sys.stderr)
 
@@ -144,8 +191,14 @@ def go_command():
     home.mkdir(parents=True, exist_ok=True)
     if not (home / ".complete").exists():
         print("peers: fetching a newer Go toolchain", file=sys.stderr)
-        download = subprocess.run(["go", "mod", "download", "-json", GO_TOOLCHAIN], check=True, capture_output=True, text=True,
-                                env={**environment, "GONOSUMDB": "golang.org/toolchain", "GOFLAGS": ""}, cwd=PEERS).stdout
+        download = subprocess.run(
+            ["go", "mod", "download", "-json", GO_TOOLCHAIN],
+            check=True,
+            capture_output=True,
+            text=True,
+            env={**environment, "GONOSUMDB": "golang.org/toolchain", "GOFLAGS": ""},
+            cwd=PEERS,
+        ).stdout
         source = re.search(r'"Dir": "([^"]+)"', download).group(1)
         shutil.rmtree(home, ignore_errors=True)
         shutil.copytree(source, home)
@@ -166,7 +219,15 @@ def franz():
     run(go, "build", "-o", program, ".", cwd=SOURCES / "franz", env=environment)
 
 
-FETCHERS = {"kafka": apache_kafka, "confluent": confluent, "aiokafka": aiokafka, "franz": franz, "streams": java_peers, "kafkajs": kafkajs, "linters": formatters}
+FETCHERS = {
+    "kafka": apache_kafka,
+    "confluent": confluent,
+    "aiokafka": aiokafka,
+    "franz": franz,
+    "streams": java_peers,
+    "kafkajs": kafkajs,
+    "linters": formatters,
+}
 
 
 def main():

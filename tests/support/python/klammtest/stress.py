@@ -14,7 +14,9 @@ def argument_parser(name, description, runs, jobs, kafka=True):
 
     `runs` and `jobs` are the defaults. If one is a string, it describes the default, and the option's value is None.
     """
-    parser = argparse.ArgumentParser(f"./dev stress {name}", description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        f"./dev stress {name}", description=description, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     for flag, default, text in (("--runs", runs, "number of runs"), ("--jobs", jobs, "runs at a time")):
         value = None if isinstance(default, str) else default
         parser.add_argument(flag, type=positive, default=value, metavar="N", help=f"{text} ({default})")

@@ -29,18 +29,25 @@ class VerifiableClient:
 
     def __init__(self, make, role, name, bootstrap, topic, *args, limited=False):
         words = ["--bootstrap-server", bootstrap, "--topic", topic, *map(str, args)]
-        command = ([str(BIN / f"klamm-verifiable-{role}"), *words] if make == "klamm" else
-                   kafka.tool(f"kafka-verifiable-{role}", *words))
+        command = (
+            [str(BIN / f"klamm-verifiable-{role}"), *words]
+            if make == "klamm"
+            else kafka.tool(f"kafka-verifiable-{role}", *words)
+        )
         self.make, self.role, self.name = make, role, name
         self.run = Run(name, [], end="running", limited=limited)
         self.bad_lines = []
         self.counts = collections.Counter()
-        self.reached = {}         # partition -> highest offset reported
-        self.held = frozenset()   # the partitions it reports as assigned
+        self.reached = {}  # partition -> highest offset reported
+        self.held = frozenset()  # the partitions it reports as assigned
         self.log = tempfile.TemporaryFile()
         # A shell's background jobs ignore SIGINT, and a JVM would inherit that.
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=self.log,
-                                        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+        self.process = subprocess.Popen(
+            command,
+            stdout=subprocess.PIPE,
+            stderr=self.log,
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+        )
         self.reader = threading.Thread(target=self._read, daemon=True)
         self.reader.start()
 
@@ -80,7 +87,9 @@ class VerifiableClient:
             code = self.process.wait(seconds)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise AssertionError(f"{self.name} ({self.make}) did not end within {seconds} s\n{self.log_text()[-2000:]}") from None
+            raise AssertionError(
+                f"{self.name} ({self.make}) did not end within {seconds} s\n{self.log_text()[-2000:]}"
+            ) from None
         self._close("stopped")
         return code
 
@@ -102,8 +111,10 @@ class VerifiableClient:
 
     def state(self):
         """Returns diagnostics for a failed test: event counts, offsets, non-event lines and the end of the log."""
-        return (f"{self.name}: {dict(self.counts)}, reached {self.reached}, {'alive' if self.alive else 'ended'}, "
-                f"bad lines {self.bad_lines[:3]}, log:\n{self.log_text()[-3000:]}")
+        return (
+            f"{self.name}: {dict(self.counts)}, reached {self.reached}, {'alive' if self.alive else 'ended'}, "
+            f"bad lines {self.bad_lines[:3]}, log:\n{self.log_text()[-3000:]}"
+        )
 
 
 @contextlib.contextmanager
@@ -121,6 +132,11 @@ def clients():
 
 def committed_offsets(bootstrap, group):
     """Returns the broker's committed offsets and end offsets, as two dicts keyed by partition number."""
-    described = klamm("consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group).stdout.decode()
+    described = klamm(
+        "consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group
+    ).stdout.decode()
     rows = [line.split() for line in described.splitlines() if line.startswith(group + " ")]
-    return ({int(row[2]): int(row[3]) for row in rows if row[3] != "-"}, {int(row[2]): int(row[4]) for row in rows if row[4] != "-"})
+    return (
+        {int(row[2]): int(row[3]) for row in rows if row[3] != "-"},
+        {int(row[2]): int(row[4]) for row in rows if row[4] != "-"},
+    )
