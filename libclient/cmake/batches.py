@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Forms batches: files that include several sources, which then compile as one.
 
-usage: batches.py form TREE [--edits]  read TREE/batches/sources.txt, write the batches, and print the CMake calls that use them
+usage: batches.py form TREE [--edits]  write the batches of TREE/batches/sources.txt, and print CMake calls for them
        batches.py update TREE          move the sources that Git reports as edited out of their batches (needs --edits)
        batches.py commands TREE        print a compilation database with one command for each source
 
@@ -11,8 +11,8 @@ clang-format, which starts declarations at namespace scope in the first column.
 A line of sources.txt has five fields, separated by tabs: the target, the group, the source as the target names it, its
 path, and the file to read in its place. Only sources of the same target and group share a batch.
 
-With --edits, each batch has a second file for its edited sources. It is normally empty. An edit then needs no new run of
-CMake, and repeated edits compile only the edited source.
+With --edits, each batch has a second file for its edited sources. It is normally empty. An edit then needs no new
+run of CMake, and repeated edits compile only the edited source.
 """
 import collections
 import functools

@@ -2,8 +2,9 @@
 # batch of sources pays that once. CMake's own unity builds are not used, because their absolute paths defeat ccache in a second clone.
 
 set(klamm_unbatched_targets
-    klamm_broker      # klamm-broker must link only the objects that need no HTTP library
-    package_headers)  # each header must compile alone
+    klamm_broker         # klamm-broker must link only the objects that need no HTTP library
+    package_headers      # each header must compile alone
+    package_downstream)  # separate programs
 set(klamm_unbatched_sources
     # These run per record, and batching changes inlining.
     "/consumer/fetch/fetched_partition.cc" "/log/validator.cc" "/producer/(core|accumulator).cc" "/crc32c.cc"

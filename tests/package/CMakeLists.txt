@@ -23,7 +23,8 @@ klamm_compile_settings(package_headers)
 target_include_directories(package_headers PRIVATE ${PROJECT_SOURCE_DIR}/libclient/include ${PROJECT_SOURCE_DIR}/broker-ref/include)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
-add_library(package_downstream OBJECT EXCLUDE_FROM_ALL stranger/client.cc stranger/embedded_test.cc)
+add_library(package_downstream OBJECT EXCLUDE_FROM_ALL stranger/client.cc stranger/embedded_test.cc
+            ${PROJECT_SOURCE_DIR}/packaging/conan/test_package/first.cc)
 target_link_libraries(package_downstream PRIVATE klamm::klamm klamm::broker)
 
 # Tests the package as a new user gets it: installed once, then used from outside the tree.

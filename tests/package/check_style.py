@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the formatters and linters. Also fails on a C++ line over the limit, and on a source that editors have no command for.
+"""Runs the formatters and linters. Also fails on a C++ line over the limit, and on a source that nothing builds.
 
 usage: check_style.py BUILD_TREE | --fix
 """

@@ -6,51 +6,19 @@ usage: installed.py CHECK --prefix PREFIX --tree TREE [--define VAR=VALUE ...] [
 import argparse
 import concurrent.futures
 import contextlib
-import gzip
 import os
 import pathlib
-import pty
 import re
-import select
 import shutil
 import subprocess
 import sys
 import tempfile
 
-import stuck
+import installed_tools
+from commands import Failure, expect, run
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-
-
-class Failure(Exception):
-    pass
-
-
-def run(*words, input=None, slow_after=120, **more):
-    """Runs a command that must succeed, and returns its output."""
-    words = [str(word) for word in words]
-    process = subprocess.Popen(
-        words,
-        stdin=subprocess.PIPE if input else None,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        **more,
-    )
-    try:
-        said, _ = process.communicate(input, timeout=slow_after)
-    except subprocess.TimeoutExpired:  # the machine may just be slow; otherwise this report shows the cause
-        stuck.report(words, process.pid)
-        said, _ = process.communicate(timeout=900)
-    if process.returncode != 0:
-        raise Failure(f"{' '.join(words)}\n{said}\nexit code {process.returncode}")
-    return said
-
-
-def expect(true, sentence):
-    if not true:
-        raise Failure(sentence)
 
 
 class Installed:
@@ -125,7 +93,8 @@ def check_find_package(installed, work):
     (missing / "CMakeLists.txt").write_text(
         "cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES CXX)\n"
         "find_package(klamm QUIET COMPONENTS streams)\nif(klamm_FOUND)\nmessage(FATAL_ERROR found)\nendif()\n"
-        'if(NOT klamm_NOT_FOUND_MESSAGE MATCHES "\'streams\'.*: client")\nmessage(FATAL_ERROR "${klamm_NOT_FOUND_MESSAGE}")\nendif()\n'
+        "if(NOT klamm_NOT_FOUND_MESSAGE MATCHES \"'streams'.*: client\")\n"
+        'message(FATAL_ERROR "${klamm_NOT_FOUND_MESSAGE}")\nendif()\n'
         "find_package(klamm 0.1 REQUIRED)\n"
     )
     installed.configure(missing, missing / "build")
@@ -204,7 +173,8 @@ def check_c(installed, work):
         run(work / "program", env=environment)
         (work / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES C)\n"
-            "find_package(klamm REQUIRED COMPONENTS c)\nadd_executable(main main.c)\ntarget_link_libraries(main klamm::c)\n"
+            "find_package(klamm REQUIRED COMPONENTS c)\n"
+            "add_executable(main main.c)\ntarget_link_libraries(main klamm::c)\n"
         )
         installed.configure(work, work / "build")
         run("cmake", "--build", work / "build")
@@ -234,7 +204,7 @@ def expect_one_error_before_cxx20(installed, source):
 
 
 def check_headers(installed, work):
-    """The headers compile under the newer standard, and include only the standard library. CI compiles each on its own."""
+    """The headers compile as C++23, and include only the standard library. CI compiles each on its own."""
     headers = sorted((installed.prefix / "include" / "klamm").rglob("*.h"))
     expect(len(headers) > 20, f"only {len(headers)} headers are installed")
 
@@ -310,17 +280,18 @@ def check_symbols(installed, work):
         print(f"{library.name}: {len(names)} symbols, each of a public header")
 
 
-# Demangled symbols that a library must not use if it never prints or exits. std::terminate is not listed, because inline
+# Demangled symbols that a library must not use if it never prints or exits. std::terminate is not listed: inline
 # standard library functions such as ~thread refer to it. check_structure.py checks that our sources do not call it.
 LOUD = re.compile(
     r"^(std::(cout|cerr|clog|wcout|wcerr|wclog)|stdout|stderr|printf|vprintf|puts|putchar|putchar_unlocked|perror|"
     r"__printf_chk|__vprintf_chk|abort|exit|_exit|_Exit|quick_exit|raise|kill|__assert_fail|"
-    r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv|fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
+    r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv|"
+    r"fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
 )
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
 # httplib.h includes <iostream>, and the fault endpoint restores the SIGPIPE handler that httplib replaces.
-# An illegal state transition is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set, as in our tests.
+# An illegal state transition is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
 ALLOWED = {"http.cc.o": ("std::ios_base::Init::Init()", "sigaction"), "state_table.cc.o": ("abort", "stderr")}
 
 
@@ -340,169 +311,6 @@ def check_quiet(installed, work):
                 raise Failure(f"{library.name}: {member} refers to {match.group(1)}")
     expect(count > 30, f"nm listed only {count} objects")  # an object may hold a batch of sources
     print(f"{count} objects, none refers to standard output, abort, exit and the like")
-
-
-def check_tools(installed, work):
-    """Runs the tools under each of their names against the installed broker."""
-    with installed.broker() as address:
-        server = ("--bootstrap-server", address)
-        run(installed.program("klamm"), "topics", *server, "--create", "--topic", "t")
-        run(installed.program("klamm-console-producer"), *server, "--topic", "t", input="one\ntwo\n")
-        kafka = installed.prefix / "libexec" / "klamm" / "kafka"
-        lines = run(
-            kafka / "kafka-console-consumer.sh", *server, "--topic", "t", "--from-beginning", "--max-messages", "2"
-        )
-        expect("one\ntwo\n" in lines, f"the consumer printed {lines!r}")
-        expect("t" in run(kafka / "kafka-topics", *server, "--list").split(), "kafka-topics does not list the topic")
-    expect(len(run(kafka / "kafka-storage.sh", "random-uuid").strip()) == 22, "kafka-storage makes no id")
-    expect(
-        run(kafka / "kafka-server-start.sh", "--version").startswith("klamm-broker "),
-        "kafka-server-start is not the broker",
-    )
-    for link in [*installed.program("").iterdir(), *kafka.iterdir()]:
-        expect(link.exists(), f"{link} points nowhere")
-
-
-def read_until(reader, words):
-    """Reads from the descriptor until `words` appear or the input ends."""
-    shown = ""
-    while words is None or words not in shown:
-        ready, _, _ = select.select([reader], [], [], 30)
-        expect(ready, f"{words!r} does not come after {shown!r}")
-        try:
-            part = os.read(reader, 4096)
-        except OSError:  # how a terminal signals EOF
-            part = b""
-        if not part:
-            expect(words is None, f"{words!r} is not in {shown!r}")
-            break
-        shown += part.decode()
-    return shown
-
-
-def check_habits(installed, work):
-    """Hints and colours appear only on a terminal, and a mistyped word gets a suggestion."""
-    for on_terminal in (True, False):
-        try:
-            reader, writer = pty.openpty() if on_terminal else os.pipe()
-        except OSError as error:  # a bare chroot has no /dev/pts
-            print(f"SKIPPED: no terminal is available: {error}", file=sys.stderr)
-            continue
-        process = subprocess.Popen([installed.program("klamm"), "broker", "--port", "0"], stdout=writer, stderr=writer)
-        os.close(writer)
-        last = "Ctrl-C stops the broker." if on_terminal else "ready "
-        shown = read_until(reader, last)
-        process.terminate()
-        expect(process.wait(30) == 0, "the broker failed")
-        shown += read_until(reader, None)
-        address = re.search(r"^ready (\S+)", shown, re.M).group(1)
-        expect(
-            (f"klamm topics --bootstrap-server {address} --create" in shown) == on_terminal,
-            f"terminal {on_terminal}: {shown!r}",
-        )
-    klamm = installed.program("klamm")
-    overview = run(klamm)
-    expect(
-        "klamm topics --bootstrap-server" in overview and "completion" in overview, f"klamm alone shows {overview!r}"
-    )
-    for tool in re.findall(r"^  ([a-z-]+)  +[a-z]", overview, re.M):
-        expect("Examples:\n  " in run(klamm, tool, "--help"), f"klamm {tool} --help has no example")
-    for words, guess in (
-        (["topcis"], "topics"),
-        (["topics", "--creat3"], "--create"),
-        (["broker", "--prot", "1"], "--port"),
-        (["completion", "bsh"], "bash"),
-    ):
-        done = subprocess.run([klamm, *words], stderr=subprocess.PIPE, text=True)
-        expect(done.returncode == 1 and f"Did you mean {guess}?" in done.stderr, f"{words}: {done.stderr!r}")
-        expect("\x1b" not in done.stderr, "colours in a pipe")
-    alone = shutil.copy(klamm, work / "klamm")
-    done = subprocess.run([alone, "broker"], stderr=subprocess.PIPE, text=True)
-    expect(
-        done.returncode == 1 and "package klamm-broker" in done.stderr, f"without the broker's program: {done.stderr!r}"
-    )
-
-
-def completed(script, line):
-    """Returns bash's tab completions for `line`."""
-    words = line.split(" ")
-    bash = (
-        f"source {script}; COMP_WORDS=({' '.join(repr(word) for word in words)}); COMP_CWORD={len(words) - 1}; _klamm; "
-        "printf '%s\\n' \"${COMPREPLY[@]}\""
-    )
-    return run("bash", "-c", bash).split()
-
-
-def check_completion(installed, work):
-    """bash offers commands, options and files; zsh and fish, where they are installed, read their scripts."""
-    share = installed.prefix / "share"
-    script = share / "bash-completion" / "completions" / "klamm"
-    for line, offered in (
-        ("klamm top", ["topics"]),
-        ("klamm topics --cre", ["--create"]),
-        ("klamm-topics --cre", ["--create"]),
-        ("klamm help con", None),
-        ("klamm completion f", ["fish"]),
-        ("klamm topics --topic ", []),
-        (f"klamm topics --command-config {HERE}/ins", None),
-    ):
-        expected = {
-            "klamm help con": ["console-producer", "console-consumer", "consumer-groups", "consumer-perf-test"]
-        }.get(line, offered)
-        expected = [str(HERE / "inside"), str(HERE / "installed.py")] if expected is None else expected
-        found = completed(script, line)
-        expect(sorted(found) == sorted(expected), f"{line!r} is completed by {found}, not {expected}")
-    for tool in (
-        "topics",
-        "console-producer",
-        "dump-log",
-        "producer-perf-test",
-        "broker",
-        "leader-election",
-        "reassign-partitions",
-        "log-dirs",
-        "get-offsets",
-        "transactions",
-    ):
-        options = set(re.findall(r"^  (--[A-Za-z0-9-]+)", run(installed.program("klamm"), "help", tool), re.M)) - {
-            "--config"
-        }
-        offered = set(completed(script, f"klamm {tool} --"))
-        expect(
-            options and options <= offered | {"--help", "--version"}, f"{tool}: {options - offered} are never offered"
-        )
-    expect(
-        run(installed.program("klamm"), "completion", "bash") == script.read_text(),
-        "klamm completion bash prints another script",
-    )
-    for shell, path in (
-        ("zsh", share / "zsh" / "site-functions" / "_klamm"),
-        ("fish", share / "fish" / "vendor_completions.d" / "klamm.fish"),
-    ):
-        expect("--create" in path.read_text() or "-l create" in path.read_text(), f"{path} does not know --create")
-        if shutil.which(shell):
-            run(shell, "-n", path)
-
-
-def check_manual(installed, work):
-    """Each program has a man page that renders without warnings and lists every option from --help."""
-    pages = installed.prefix / "share" / "man" / "man1"
-    for program in installed.program("").iterdir():
-        page = pages / f"{program.name}.1.gz"
-        expect(page.exists(), f"{program.name} has no manual page")
-        text = gzip.decompress(page.read_bytes()).decode()
-        for option in re.findall(r"^  (--[A-Za-z0-9-]+)", run(program, "--help"), re.M):
-            expect(option.replace("-", "\\-") in text, f"{page.name} does not mention {option}")
-        if shutil.which("man") and shutil.which("groff"):
-            shown = subprocess.run(
-                ["man", "--warnings=w", "-l", str(page)],
-                stdout=subprocess.PIPE,
-                stderr=subprocess.PIPE,
-                text=True,
-                env={**os.environ, "LC_ALL": "C.UTF-8", "MANPAGER": "cat", "MANWIDTH": "100"},
-            )
-            expect(shown.returncode == 0 and not shown.stderr, f"{page.name}: {shown.stderr}")
-            expect("SYNOPSIS" in shown.stdout, f"{page.name} shows {shown.stdout[:200]!r}")
 
 
 def check_examples(installed, work):
@@ -526,7 +334,7 @@ def check_examples(installed, work):
 
 
 def inside(installed, work, *words):
-    """Checks that a parent project builds only the library and installs none of it. Returns the project's program directory."""
+    """Checks that a parent project builds only the library and installs none of it. Returns its build directory."""
     installed.configure(
         HERE / "inside",
         work / "build",
@@ -548,7 +356,7 @@ def inside(installed, work, *words):
 
 
 def check_add_subdirectory(installed, work):
-    """Links the client and the broker into a parent project. To save minutes, it reuses the objects of the main build."""
+    """Links the client and the broker into a parent project. To save minutes, it reuses the main build's objects."""
     launcher = f"{sys.executable};-ISB;{HERE / 'reuse_objects.py'};{installed.tree}"
     build_type = re.search(r"^CMAKE_BUILD_TYPE:\w+=(.*)$", (installed.tree / "CMakeCache.txt").read_text(), re.M)[1]
     build = inside(
@@ -596,8 +404,9 @@ def check_absolute_folders(installed, work):
 
 
 def main():
+    functions = {**globals(), **vars(installed_tools)}
     checks = {
-        name.removeprefix("check_"): function for name, function in globals().items() if name.startswith("check_")
+        name.removeprefix("check_"): function for name, function in functions.items() if name.startswith("check_")
     }
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("check", choices=checks)

@@ -1,0 +1,34 @@
+"""Runs the commands of the package tests."""
+import subprocess
+
+import stuck
+
+
+class Failure(Exception):
+    pass
+
+
+def run(*words, input=None, slow_after=120, **more):
+    """Runs a command that must succeed, and returns its output."""
+    words = [str(word) for word in words]
+    process = subprocess.Popen(
+        words,
+        stdin=subprocess.PIPE if input else None,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        **more,
+    )
+    try:
+        said, _ = process.communicate(input, timeout=slow_after)
+    except subprocess.TimeoutExpired:  # the machine may just be slow; otherwise this report shows the cause
+        stuck.report(words, process.pid)
+        said, _ = process.communicate(timeout=900)
+    if process.returncode != 0:
+        raise Failure(f"{' '.join(words)}\n{said}\nexit code {process.returncode}")
+    return said
+
+
+def expect(true, sentence):
+    if not true:
+        raise Failure(sentence)
