@@ -8,10 +8,10 @@ execute_process(COMMAND ${python} ${pages}/extract.py --list OUTPUT_VARIABLE lis
 string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
-set(options_broker NEEDS openssl)
-set(options_c klamm-c)
-set(options_examples example_programs NEEDS sqlite)
-set(options_transactions exactly-once)
+set(options_guide_broker NEEDS openssl)
+set(options_guide_c klamm-c)
+set(options_guide_examples example_programs NEEDS sqlite)
+set(options_guide_transactions exactly-once)
 
 set(programs "")
 foreach(line ${listed})  # the pages come last

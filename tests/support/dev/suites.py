@@ -6,7 +6,7 @@ usage: suites.py plan TREE SELECTOR [PRESET]  print what the selected suites nee
        suites.py check TREE                   fail if a CTest entry belongs to no tier
 
 TREE is a configured build tree. SELECTOR is a tier, "all", or a regular expression for the names of tests. With PRESET,
-every suite runs in that preset's tree instead of its tier's.
+every suite but the mutants runs in that preset's tree instead of its tier's.
 """
 import collections
 import json
@@ -47,7 +47,8 @@ class Suite:
     def matches(self, selector):
         if is_tier(selector):
             return selector in ("all", self.tier)
-        return any(re.search(selector, name) for name in self.test_names())
+        # The name of a parameterized test ends with its parameter, which the sources do not show.
+        return any(re.search(selector, name) or selector.startswith(f"{name}/") for name in self.test_names())
 
 
 def is_tier(selector):
@@ -64,7 +65,7 @@ def select(suites, selector, preset):
     for tier, default in PRESET_OF_TIER.items():
         for suite in suites:
             if suite.tier == tier and suite.matches(selector):
-                groups[preset or default].append(suite)
+                groups[default if tier == "mutants" else preset or default].append(suite)
     if not groups:
         sys.exit(f"dev: no test matches '{selector}'. The suites are: {' '.join(sorted(s.name for s in suites))}")
     return groups
