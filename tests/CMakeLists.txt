@@ -8,7 +8,8 @@ include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 
 # For test code whose speed does not matter. Unlike with -O0, the libraries' precompiled headers stay valid.
 set(gcc_release $<AND:$<CXX_COMPILER_ID:GNU>,$<CONFIG:RelWithDebInfo>>)
-set(compile_quickly $<${gcc_release}:-Og>)
+# With -Og, GCC warns about reading an empty std::optional even though the read is guarded.
+set(compile_quickly $<${gcc_release}:-Og> $<${gcc_release}:-Wno-maybe-uninitialized>)
 add_compile_options($<${gcc_release}:-g0>)
 # gold links the test programs in a fraction of the default linker's time.
 include(CheckLinkerFlag)

@@ -38,8 +38,6 @@ foreach(line ${listed})  # the pages come last
   klamm_compile_settings(docs_${name})
   target_compile_options(docs_${name} PRIVATE ${compile_quickly})
   target_compile_options(docs_${name} PRIVATE -Wno-unused)  # snippets often leave their results unused
-  # With -Og, GCC warns about reading an empty std::optional even though the read is guarded.
-  target_compile_options(docs_${name} PRIVATE $<$<BOOL:${compile_quickly}>:-Wno-maybe-uninitialized>)
   target_link_libraries(docs_${name} PRIVATE klamm::klamm klamm::broker)
   if(kind STREQUAL "test")
     target_link_libraries(docs_${name} PRIVATE GTest::gtest GTest::gtest_main)

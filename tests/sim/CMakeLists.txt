@@ -2,7 +2,7 @@
 add_library(klamm_sim_runner STATIC search/command_line.cc search/runner.cc search/workers.cc)
 klamm_harness_settings(klamm_sim_runner)
 target_link_libraries(klamm_sim_runner PRIVATE klamm_protocol CLI11::CLI11)
-set_source_files_properties(search/command_line.cc PROPERTIES COMPILE_OPTIONS ${compile_quickly})  # mostly CLI11
+set_source_files_properties(search/command_line.cc PROPERTIES COMPILE_OPTIONS "${compile_quickly}")  # mostly CLI11
 
 # The clients in a simulated world. The long form is ./dev stress sim-clients.
 file(GLOB sources CONFIGURE_DEPENDS world/*.cc cluster/*.cc run/*.cc)

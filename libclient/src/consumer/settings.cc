@@ -40,7 +40,8 @@ Result<std::vector<std::shared_ptr<PartitionAssignor>>> assignorsOf(const Config
   return assignors;
 }
 
-Status checkGroup(const Config& config, const ConsumerSettings& settings) {
+// When it inlines this function, GCC 12 wrongly warns that a message exceeds its string.
+[[gnu::noinline]] Status checkGroup(const Config& config, const ConsumerSettings& settings) {
   if (::strcasecmp(config.get(key::groupProtocol, kConsumer).c_str(), "classic") != 0) {
     return klamm::fail(ErrorCode::InvalidClientConfig, "group.protocol = consumer is not available yet: use classic");
   }
