@@ -11,12 +11,13 @@ clang-format, which starts declarations at namespace scope in the first column.
 A line of sources.txt has five fields, separated by tabs: the target, the group, the source as the target names it, its
 path, and the file to read in its place. Only sources of the same target and group share a batch.
 
-With --edits, each batch has a second file for its edited sources. It is normally empty. An edit then needs no new
-run of CMake, and repeated edits compile only the edited source.
+With --edits, batches are smaller, and each has a second file for its edited sources, which is normally empty. An edit
+then needs no new run of CMake, and repeated edits compile only the edited source.
 """
 import collections
 import functools
 import json
+import math
 import os
 import pathlib
 import re
@@ -30,6 +31,8 @@ INCLUDE_FOLDERS = [
 ]
 MAX_LINES = 4000  # bounds the compiler's memory, and the time to rebuild after an edit
 GENERATED_PER_BATCH = 24
+SOURCE_WEIGHT = 100  # in lines; even a short source instantiates templates of its own
+MAX_PART_WEIGHT = 2500
 PRECOMPILED_HEADER = re.compile(
     r" -Winvalid-pch|(?: -Xclang)? -include(?:-pch)?(?: -Xclang)? (?:\"[^\"]*|\S*)cmake_pch\S*"
 )
@@ -117,6 +120,18 @@ def batch_numbers(sources):
         yield number
 
 
+def split_for_edits(numbers, sources):
+    """Splits each batch into even parts, because the first edit of a source recompiles the rest of its batch."""
+    weights = [read(source).lines + SOURCE_WEIGHT for source in sources]
+    totals, done = collections.Counter(), collections.Counter()
+    for number, weight in zip(numbers, weights):
+        totals[number] += weight
+    for number, weight in zip(numbers, weights):
+        parts = math.ceil(totals[number] / MAX_PART_WEIGHT)
+        yield f"{number}_{done[number] * parts // totals[number]}"
+        done[number] += weight
+
+
 def write_if_changed(path, text):
     if not path.exists() or path.read_text() != text:
         path.write_text(text)
@@ -178,7 +193,10 @@ def form(batches):
         if generated:  # the generator avoids clashes
             numbers = [n // GENERATED_PER_BATCH for n in range(len(entries))]
         else:
-            numbers = batch_numbers(original for _, _, original in entries)
+            originals = [original for _, _, original in entries]
+            numbers = list(batch_numbers(originals))
+            if batches.edits:
+                numbers = split_for_edits(numbers, originals)
         for (name, source, _), number in zip(entries, numbers):
             members[target, f"{target}{group and '_'}{group}_{'generated' * generated}{number}"].append((name, source))
     for (target, batch), entries in members.items():
