@@ -111,9 +111,8 @@ class KillTest(InteropTest):
                 "--topic",
                 "killed",
                 "--from-beginning",
-                "--timeout-ms",
-                "5000",
-                check=False,
+                "--max-messages",
+                self.end_offset(broker),
             ).stdout
             self.assert_same_lines(text, got)
 

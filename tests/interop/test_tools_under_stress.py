@@ -70,9 +70,12 @@ class StressTest(InteropTest):
         self.tool("console-producer", "--topic", topic, *args, data=text)
 
     def stored(self, topic):
-        """Returns all lines of partition 0."""
+        """Returns all lines of partition 0. It counts them first: a timeout could pass before the first fetch."""
+        end = int(self.tool("get-offsets", "--topic-partitions", f"{topic}:0").stdout.split(b":")[-1])
+        if end == 0:
+            return b""
         return self.tool(
-            "console-consumer", "--topic", topic, "--partition", 0, "--offset", "earliest", "--timeout-ms", 300
+            "console-consumer", "--topic", topic, "--partition", 0, "--offset", "earliest", "--max-messages", end
         ).stdout
 
     def committed(self, group, topic):
