@@ -1,5 +1,5 @@
 # klamm_layer(NAME DIRECTORY [DEPENDS other layers or libraries...] [SOURCES extra generated sources...])
-# One static library per layer, made of every .cc below DIRECTORY; an #include goes only downwards (tests/package/layering.txt).
+# One static library per layer, made of every .cc below DIRECTORY; an #include goes only downwards (tests/lint/layering.txt).
 function(klamm_layer name directory)
   cmake_parse_arguments(arg "" "" "DEPENDS;PRIVATE;SOURCES;INCLUDES" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${directory}/*.cc)
@@ -17,7 +17,7 @@ function(klamm_layer name directory)
 endfunction()
 
 # klamm_precompile(TARGET): if KLAMM_PRECOMPILE is on, precompiles the common headers once for all targets. This can hide a
-# missing #include, so tests/package/standard_headers.py checks for those.
+# missing #include, so tests/lint/standard_headers.py checks for those.
 function(klamm_precompile target)
   if(KLAMM_PRECOMPILE)
     if(NOT TARGET klamm_precompiled)

@@ -231,7 +231,7 @@ class Franz(OwnProgram):
         self.absent = None if self.program.exists() else "the franz-go program is absent"
 
     def version(self):
-        return re.search(r"franz-go v([\d.]+)", (ROOT / "tests/peers/franz/go.mod").read_text()).group(1)
+        return re.search(r"franz-go v([\d.]+)", (ROOT / "tests/support/peers/franz/go.mod").read_text()).group(1)
 
     def command(self, mode):
         return [self.program, "bench", mode]

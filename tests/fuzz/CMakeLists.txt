@@ -1,10 +1,15 @@
+add_subdirectory(hostile)
+if(KLAMM_THREADS_ONLY)
+  return()
+endif()
+
 # Each fuzz target replays its seeds and committed corpus as a test. With KLAMM_LIBFUZZER (the asan and fuzz presets), ./dev fuzz
 # runs them under libFuzzer.
 set(seeds ${CMAKE_CURRENT_BINARY_DIR}/seeds)
 
 add_custom_target(fuzz_targets)
 add_custom_target(fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
-add_executable(fuzz_make_seeds make_seeds.cc)
+add_executable(fuzz_make_seeds targets/make_seeds.cc)
 klamm_harness_settings(fuzz_make_seeds)
 target_link_libraries(fuzz_make_seeds PRIVATE klamm_protocol klamm_record)
 add_dependencies(fuzz_targets fuzz_seeds)
@@ -38,9 +43,9 @@ if(KLAMM_LIBFUZZER)
   endforeach()
 endif()
 
-# klamm_fuzz_target(NAME libraries...): builds fuzz_NAME from NAME_fuzz.cc and adds the test fuzz.NAME.
+# klamm_fuzz_target(NAME libraries...): builds fuzz_NAME from targets/NAME_fuzz.cc and adds the test fuzz.NAME.
 function(klamm_fuzz_target name)
-  add_executable(fuzz_${name} ${name}_fuzz.cc entry.cc)
+  add_executable(fuzz_${name} targets/${name}_fuzz.cc targets/entry.cc)
   klamm_harness_settings(fuzz_${name})
   target_link_libraries(fuzz_${name} PRIVATE ${ARGN})
   if(KLAMM_LIBFUZZER)

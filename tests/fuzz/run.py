@@ -165,7 +165,7 @@ def main():
     if given.replay:
         return replay(given.replay, given.program, given.seeds, os.environ.get("KLAMM_GOLDEN_SEEDS") or given.golden)
     build = given.build.resolve()
-    targets = sorted(path.name.removesuffix("_fuzz.cc") for path in HERE.glob("*_fuzz.cc"))
+    targets = sorted(path.name.removesuffix("_fuzz.cc") for path in HERE.glob("targets/*_fuzz.cc"))
     if given.target:
         if given.target not in targets:
             sys.exit(f"fuzz: there is no target '{given.target}'; there are {', '.join(targets)}")

@@ -1,12 +1,10 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-klamm_test(package.structure TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_structure.py ${PROJECT_SOURCE_DIR} PROPERTIES COST 100)
-klamm_test(package.tiers TIER quick COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/support/dev/suites.py check ${CMAKE_BINARY_DIR})
 klamm_test(package.recipes TIER full COMMAND ${python} ${here}/recipes.py)
+if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
+  add_subdirectory(docs)
+endif()
 if(NOT (KLAMM_INSTALL AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS))
   return()
-endif()
-if(CMAKE_EXPORT_COMPILE_COMMANDS)
-  klamm_test(package.style TIER full NEEDS linters sqlite benchmark TIMEOUT 300 COMMAND ${python} ${here}/check_style.py ${CMAKE_BINARY_DIR})
 endif()
 
 # Each public header must compile on its own.
@@ -23,7 +21,7 @@ klamm_compile_settings(package_headers)
 target_include_directories(package_headers PRIVATE ${PROJECT_SOURCE_DIR}/libclient/include ${PROJECT_SOURCE_DIR}/broker-ref/include)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
-add_library(package_downstream OBJECT EXCLUDE_FROM_ALL stranger/client.cc stranger/embedded_test.cc
+add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc
             ${PROJECT_SOURCE_DIR}/packaging/conan/test_package/first.cc)
 target_link_libraries(package_downstream PRIVATE klamm::klamm klamm::broker)
 

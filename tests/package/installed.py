@@ -69,10 +69,10 @@ class Installed:
         )
 
 
-def stranger(installed, work, standard, *words):
+def downstream(installed, work, standard, *words):
     """Tests the external project: a client of the installed broker, and a GoogleTest with an embedded broker."""
     source = work / "source"
-    shutil.copytree(HERE / "stranger", source)
+    shutil.copytree(HERE / "downstream", source)
     installed.configure(source, work / "build", f"-DCMAKE_CXX_STANDARD={standard}", *words)
     run("cmake", "--build", work / "build")
     run("ctest", "--test-dir", work / "build", "--output-on-failure", "--no-tests=error")
@@ -86,7 +86,7 @@ def needed(program):
 
 
 def check_find_package(installed, work):
-    build = stranger(installed, work, 20)
+    build = downstream(installed, work, 20)
     expect("libklamm.so.1" in needed(build / "client"), "the client does not use the shared library")
     missing = work / "missing"
     missing.mkdir()
@@ -101,7 +101,7 @@ def check_find_package(installed, work):
 
 
 def check_find_package_static(installed, work):
-    build = stranger(installed, work, 23, "-Dklamm_USE_STATIC_LIBS=ON", "-DCMAKE_CXX_EXTENSIONS=OFF")
+    build = downstream(installed, work, 23, "-Dklamm_USE_STATIC_LIBS=ON", "-DCMAKE_CXX_EXTENSIONS=OFF")
     libraries = needed(build / "client") | needed(build / "embedded")
     expect(not any("klamm" in name for name in libraries), "a static program needs a shared library of ours")
 
@@ -126,7 +126,7 @@ def check_pkg_config(installed, work):
             f"-std={standard}",
             "-fvisibility=hidden",
             *flags,
-            HERE / "stranger" / source,
+            HERE / "downstream" / source,
             *linker,
             *libraries,
             "-o",
@@ -154,7 +154,7 @@ def check_c(installed, work):
         example = run(
             sys.executable,
             "-B",
-            HERE.parent / "bindings" / "header_example.py",
+            HERE.parent / "integration" / "bindings" / "header_example.py",
             installed.prefix / "include" / "klamm.h",
         )
         (work / "main.c").write_text(example.replace("localhost:9092", address))
@@ -339,7 +339,7 @@ def inside(installed, work, *words):
         HERE / "inside",
         work / "build",
         f"-DKLAMM_SOURCE={ROOT}",
-        f"-DSTRANGER={HERE / 'stranger'}",
+        f"-DDOWNSTREAM={HERE / 'downstream'}",
         "-DCMAKE_CXX_STANDARD=20",
         *words,
     )

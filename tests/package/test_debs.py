@@ -53,21 +53,21 @@ BUILD = r"""
 set -eu
 trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 apt-get install -y -qq --no-install-recommends g++ cmake ninja-build pkg-config libgtest-dev >/dev/null
-cp -r /debs/stranger /tmp/stranger
+cp -r /debs/downstream /tmp/downstream
 test -z "$(pkg-config --cflags klamm klamm_broker klamm-c | sed 's/-pthread//; s/ //g')"  # re2 adds -pthread
 test -e /usr/share/doc/libklamm-dev/guide/producer.md
 test -e /usr/share/doc/libklamm-dev/examples/simple-producer/main.cc
 klamm-broker --port 0 > /tmp/ready 2>/dev/null & broker=$!
-g++ -std=c++20 /tmp/stranger/client.cc $(pkg-config --cflags --libs klamm) -o /tmp/client
+g++ -std=c++20 /tmp/downstream/client.cc $(pkg-config --cflags --libs klamm) -o /tmp/client
 /tmp/client "$(cut -d' ' -f2 /tmp/ready)"
 kill $broker; wait $broker
 for static in OFF ON; do
-  cmake -G Ninja -S /tmp/stranger -B /tmp/stranger/$static -DCMAKE_CXX_STANDARD=20 \
+  cmake -G Ninja -S /tmp/downstream -B /tmp/downstream/$static -DCMAKE_CXX_STANDARD=20 \
     -Dklamm_USE_STATIC_LIBS=$static >/dev/null
-  cmake --build /tmp/stranger/$static >/dev/null
-  ctest --test-dir /tmp/stranger/$static --output-on-failure --no-tests=error | grep 'tests passed'
+  cmake --build /tmp/downstream/$static >/dev/null
+  ctest --test-dir /tmp/downstream/$static --output-on-failure --no-tests=error | grep 'tests passed'
 done
-rm -rf /tmp/stranger /tmp/client
+rm -rf /tmp/downstream /tmp/client
 """
 
 REMOVE = r"""
@@ -151,7 +151,7 @@ def machine(suite, debs):
         (root / "debs").mkdir()
         for path in debs.glob("*.deb"):
             shutil.copy(path, root / "debs")
-        shutil.copytree(ROOT / "tests" / "package" / "stranger", root / "debs" / "stranger")
+        shutil.copytree(ROOT / "tests" / "package" / "downstream", root / "debs" / "downstream")
         prepare("chroot", root, "apt-get", "-o", "APT::Update::Error-Mode=any", "update", "-qq", env=ENVIRONMENT)
         yield root
     finally:

@@ -1,20 +1,21 @@
-# The seed runner of all simulations, including ../histories.
-add_library(klamm_sim_runner STATIC search/command_line.cc search/runner.cc search/workers.cc)
+# The seed runner of all simulations.
+add_library(klamm_sim_runner STATIC core/command_line.cc core/runner.cc core/workers.cc)
 klamm_harness_settings(klamm_sim_runner)
 target_link_libraries(klamm_sim_runner PRIVATE klamm_protocol CLI11::CLI11)
-set_source_files_properties(search/command_line.cc PROPERTIES COMPILE_OPTIONS "${compile_quickly}")  # mostly CLI11
+set_source_files_properties(core/command_line.cc PROPERTIES COMPILE_OPTIONS "${compile_quickly}")  # mostly CLI11
 
 # The clients in a simulated world. The long form is ./dev stress sim-clients.
-file(GLOB sources CONFIGURE_DEPENDS world/*.cc cluster/*.cc run/*.cc)
-add_library(klamm_sim STATIC ${sources} search/subprocess.cc search/twice.cc)
+file(GLOB sources CONFIGURE_DEPENDS clients/fake_broker/*.cc clients/workload/*.cc)
+add_library(klamm_sim STATIC core/connection.cc core/fiber.cc core/memory.cc core/network.cc core/world.cc ${sources}
+  clients/subprocess.cc clients/twice.cc)
 klamm_harness_settings(klamm_sim)
 target_link_libraries(klamm_sim PUBLIC klamm_producer klamm_consumer klamm_admin klamm_record klamm_sim_runner)
 
-add_executable(klamm-sim main.cc)
+add_executable(klamm-sim clients/main.cc)
 klamm_harness_settings(klamm-sim)
 target_link_libraries(klamm-sim PRIVATE klamm_sim)
 
-add_library(klamm_sim_search OBJECT mutants/command.cc mutants/search.cc)
+add_library(klamm_sim_search OBJECT core/mutation/command.cc core/mutation/search.cc)
 klamm_harness_settings(klamm_sim_search)
 target_link_libraries(klamm_sim_search PRIVATE klamm_protocol klamm_sim_runner)
 
@@ -46,18 +47,18 @@ function(klamm_mutants target folder sources)
   list(REMOVE_DUPLICATES changed)
   list(TRANSFORM changed PREPEND ${patched}/)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutants})
-  add_custom_command(OUTPUT ${changed} DEPENDS ${mutants} ${originals} mutants/mutate.py
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/mutants/mutate.py ${folder} ${sources} ${patched})
+  add_custom_command(OUTPUT ${changed} DEPENDS ${mutants} ${originals} core/mutation/mutate.py
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/core/mutation/mutate.py ${folder} ${sources} ${patched})
   add_executable(${target} ${folder}/main.cc ${changed})
   klamm_harness_settings(${target})
   klamm_optimize_less(${target})
   target_link_libraries(${target} PRIVATE klamm_sim_search ${ARGN})
 endfunction()
 
-klamm_mutants(klamm-sim-mutants ${CMAKE_CURRENT_SOURCE_DIR}/mutants ${PROJECT_SOURCE_DIR}/libclient/src klamm_sim)
+klamm_mutants(klamm-sim-mutants ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants ${PROJECT_SOURCE_DIR}/libclient/src klamm_sim)
 
 # Known bugs of the clients on clusters of several brokers, each with its schedule.
-klamm_test_program(client_cases ../cases klamm_sim)
+klamm_test_program(client_cases clients klamm_sim)
 
 set(sanitized TIER full SANITIZED SINGLE_THREADED TIMEOUT 300)  # everything runs on one OS thread
 set(long TIMEOUT 1200 PROPERTIES PROCESSORS 2)
@@ -67,17 +68,20 @@ klamm_test(sim.few ${sanitized} TARGETS klamm-sim COMMAND klamm-sim --runs 6)  #
 klamm_test(sim.seeds TIER full TARGETS klamm-sim ${long} COMMAND klamm-sim --runs 1000 --failures 3)
 klamm_test(sim.deterministic TIER full TARGETS klamm-sim TIMEOUT 300 COMMAND klamm-sim --twice --runs 100 --seed 1000000)
 klamm_test(sim.mutants TIER mutants TARGETS klamm-sim-mutants ${long}
-           COMMAND ${bin}/klamm-sim-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/mutants/recorded.txt)
+           COMMAND ${bin}/klamm-sim-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)
 set(client_sources ${PROJECT_SOURCE_DIR}/libclient/src)
 set(broker_sources ${PROJECT_SOURCE_DIR}/broker-ref/src)
 klamm_test(sim.mutants_apply TIER full PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
-           COMMAND ${python} mutants/mutate.py --check mutants ${client_sources} quorum/mutants ${broker_sources} nodes/mutants ${broker_sources})
-klamm_test(sim.mutate_script TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/mutants/test_mutate.py)
+           COMMAND ${python} core/mutation/mutate.py --check clients/mutants ${client_sources}
+                   quorum/mutants ${broker_sources} cluster/mutants ${broker_sources})
+klamm_test(sim.mutate_script TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/core/mutation/test_mutate.py)
 
-# The metadata quorum in a simulated world: the real driver, core and log of several nodes. The long form is ./dev stress sim-quorum.
 if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
+add_subdirectory(disk)
+
+# The metadata quorum in a simulated world: the real driver, core and log of several nodes. The long form is ./dev stress sim-quorum.
 add_library(klamm_sim_quorum STATIC quorum/describe.cc quorum/invariants.cc quorum/replica.cc quorum/run.cc)
 klamm_harness_settings(klamm_sim_quorum)
 target_link_libraries(klamm_sim_quorum PUBLIC klamm_raft klamm_faulty_disk)
@@ -89,19 +93,19 @@ klamm_harness_settings(klamm_sim_command)
 target_link_libraries(klamm_sim_command PRIVATE klamm_protocol klamm_sim_runner)
 
 # Whole nodes that replicate partitions, and known schedules for them.
-add_library(klamm_sim_cluster STATIC nodes/cluster.cc nodes/network.cc nodes/partition_history.cc nodes/invariants.cc)
-klamm_harness_settings(klamm_sim_cluster)
-target_link_libraries(klamm_sim_cluster PUBLIC klamm_node klamm_sim_quorum)
-klamm_test_program(cluster_schedules nodes klamm_sim_cluster)
+add_library(klamm_sim_nodes STATIC cluster/cluster.cc cluster/network.cc cluster/partition_history.cc cluster/invariants.cc)
+klamm_harness_settings(klamm_sim_nodes)
+target_link_libraries(klamm_sim_nodes PUBLIC klamm_node klamm_sim_quorum)
+klamm_test_program(cluster_schedules cluster klamm_sim_nodes)
 klamm_cases(sim.schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
-add_library(klamm_sim_nodes STATIC nodes/applications.cc nodes/client_machine.cc nodes/requests.cc nodes/run.cc nodes/faults.cc
-  nodes/transaction_ledger.cc nodes/transactions.cc nodes/workload.cc world/fiber.cc world/memory.cc)
-klamm_harness_settings(klamm_sim_nodes)
-target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_cluster klamm_producer klamm_consumer)
+add_library(klamm_sim_cluster STATIC cluster/applications.cc cluster/client_machine.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
+  cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/fiber.cc core/memory.cc)
+klamm_harness_settings(klamm_sim_cluster)
+target_link_libraries(klamm_sim_cluster PUBLIC klamm_sim_nodes klamm_producer klamm_consumer)
 
-# klamm_broker_simulation(NAME SEEDS FEW): adds the programs and tests of the quorum or nodes simulation.
+# klamm_broker_simulation(NAME SEEDS FEW): adds the programs and tests of the quorum or cluster simulation.
 # FEW seeds run under the sanitizers.
 function(klamm_broker_simulation name seeds few)
   set(program klamm-sim-${name})
@@ -118,4 +122,4 @@ function(klamm_broker_simulation name seeds few)
              COMMAND ${bin}/${program}-mutants --replay --file ${mutants}/recorded.txt)
 endfunction()
 klamm_broker_simulation(quorum 2000 30)
-klamm_broker_simulation(nodes 300 4)
+klamm_broker_simulation(cluster 300 4)

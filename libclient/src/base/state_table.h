@@ -17,7 +17,8 @@ void reportIllegalTransition(std::string_view machine, std::string_view from, st
 /// Lists the legal transitions of a state machine. `State` is an enum with the values 0 to Count - 1. Staying in a
 /// state is always legal.
 ///
-/// Put a chart in the comment above the table, and compare the two with `chartMatches` (tests/support/state_chart.h):
+/// Put a chart in the comment above the table, and compare the two with `chartMatches`
+/// (tests/support/fixtures/state_chart.h):
 ///
 ///     ///     Open           -> Closed    someone pushes the door
 ///     ///     Open, Closed   -> Broken    someone kicks it

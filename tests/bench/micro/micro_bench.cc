@@ -13,7 +13,7 @@
 #include "protocol/codec.h"
 #include "record/batch.h"
 #include "record/batch_builder.h"
-#include "support/allocations.h"
+#include "support/process/allocations.h"
 
 namespace klamm {
 namespace {

@@ -17,8 +17,8 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/uuid.h"
-#include "support/await_metadata.h"
-#include "support/test_cluster.h"
+#include "support/fixtures/await_metadata.h"
+#include "support/fixtures/test_cluster.h"
 
 namespace klamm::test {
 

@@ -1,207 +1,265 @@
 #include "sim/cluster/cluster.h"
 
-#include <algorithm>
-#include <utility>
+#include "controller/quorum_controller.h"
+#include "handlers/handler.h"
+#include "record/batch_builder.h"
+#include "server/server.h"
+#include "support/fakes/faulty_disk.h"
+#include "support/fakes/seeded_disk_worker.h"
 
-namespace klamm::sim {
+namespace klamm::nodes {
 
-Cluster::Cluster(World& world, Network& network, Settings settings)
-    : world_(world), settings_(settings), groups_(world) {
-  auto first = std::make_shared<Image>();
-  for (int id = 1; id <= settings_.brokers; ++id) first->alive.insert(id);
-  first->controller = 1;
-  first->coordinator =
-      1 + static_cast<int>(world.scenarioRandom().below(static_cast<std::uint64_t>(settings_.brokers)));
-  image_ = first;
-  for (int id = 1; id <= settings_.brokers; ++id) {
-    brokers_.push_back(std::make_unique<Broker>(*this, id));
-    brokers_.back()->attach(network.add({hostOf(id), kPort}, *brokers_.back()));
-    brokers_.back()->learn(image_);
+using broker::config::BrokerConfig;
+using broker::server::Server;
+
+struct Cluster::Running {
+  Running(Cluster& cluster, std::int32_t id)
+      : loop(cluster.events, process),
+        worker(loop, *cluster.random),
+        transport(cluster.network.makeTransport(id, loop, process)) {}
+
+  /// Binds one listener, and returns it as the node advertises it.
+  broker::image::BrokerEndpoint listen(std::unique_ptr<Server>& server, const std::string& name, int port,
+                                       const broker::server::HandlerTable& table, broker::BrokerContext*& served) {
+    Server::Options options;
+    options.listeners.push_back({.name = name, .hosts = {"host"}, .port = static_cast<std::uint16_t>(port)});
+    server = std::make_unique<Server>(*transport, table, served, options, Log());
+    (void)server->bind();
+    return {name, "host", static_cast<std::uint16_t>(port)};
   }
-}
 
-std::string Cluster::bootstrap() const {
-  std::string list;
-  for (int id = 1; id <= settings_.brokers; ++id)
-    list += fmt::format("{}{}:{}", list.empty() ? "" : ",", hostOf(id), kPort);
-  return list;
-}
+  std::shared_ptr<quorum::Process> process = std::make_shared<quorum::Process>();
+  quorum::ProcessLoop loop;
+  histories::SeededDiskWorker worker;
+  std::unique_ptr<net::Transport> transport;
+  std::unique_ptr<broker::Node> node;
+  broker::BrokerContext* context = nullptr;
+  broker::BrokerContext* controllerContext = nullptr;
+  std::unique_ptr<Server> brokerServer;
+  std::unique_ptr<Server> controllerServer;
+  bool isStopping = false;
+  bool hasFailingDirectory = false;
+  bool isDirectoryReplaced = false;
+};
 
-// ---- decisions ------------------------------------------------------------------------------------------------------
-
-void Cluster::publish(std::shared_ptr<Image> image) {
-  ++image->version;
-  const bool coordinatorMoves = image->coordinator != image_->coordinator;
-  image_ = std::move(image);
-  if (coordinatorMoves) groups_.moved();
-  for (const auto& broker : brokers_) {
-    const auto within = static_cast<std::uint64_t>(settings_.learnsWithin.count()) + 1;
-    world_.in(Duration(static_cast<std::int64_t>(world_.scenarioRandom().below(within))),
-              [this, learner = broker.get(), news = image_] {
-                learner->learn(news);
-                notifyBrokers();
-              });
+struct Cluster::Machine {
+  Machine(BrokerConfig settings, std::uint64_t seed) : config(std::move(settings)), disk(seed) {
+    mount("/data");
+    mount("/more");
   }
-}
-
-void Cluster::notifyBrokers() {
-  for (const auto& broker : brokers_) broker->onMetadataChanged();
-}
-
-/// The old leader's unreplicated records are either lost or already on the new leader.
-void Cluster::lead(Partition& partition, int leader) {
-  partition.leader = leader;
-  ++partition.epoch;
-  if (world_.scenarioRandom().below(2) == 0)
-    partition.log->truncate();
-  else
-    partition.log->replicate(partition.log->end());
-}
-
-int Cluster::anyAlive(const Image& image, int except) {
-  std::vector<int> able;
-  for (const int one : image.alive) {
-    if (one != except) able.push_back(one);
+  /// Puts an empty disk at this path.
+  void mount(const std::string& folder) {
+    const std::string root = "/";
+    (void)disk.removeAll(folder);
+    (void)disk.createFolder(folder);
+    (void)disk.sync({&root, 1});
   }
-  return able.empty() ? kNoBroker : able[world_.scenarioRandom().below(able.size())];
+  BrokerConfig config;
+  test::FaultyDisk disk;
+  int boots = 0;
+  int starts = 0;
+  std::unique_ptr<Running> running;
+};
+
+Cluster::Cluster(Options options)
+    : random(seededRandom(options.seed)),
+      trace(events, options.keptEvents),
+      network(events, *random),
+      options_(std::move(options)) {
+  for (std::int32_t id = 1; id <= size(); ++id)
+    machines_.push_back(std::make_unique<Machine>(configOf(id), random->next()));
+  for (std::int32_t id = 1; id <= size(); ++id) start(id);
 }
 
-int Cluster::anyReplica(const Image& image, const Partition& partition, int except) {
-  std::vector<int> able;
-  for (const int one : partition.replicas) {
-    if (one != except && image.alive.contains(one)) able.push_back(one);
+Cluster::~Cluster() {
+  for (std::int32_t id = 1; id <= size(); ++id) end(id);
+}
+
+Cluster::Machine& Cluster::machine(std::int32_t id) { return *machines_.at(static_cast<std::size_t>(id - 1)); }
+
+BrokerConfig Cluster::configOf(std::int32_t id) const {
+  const std::int32_t first = options_.hasSeparateControllers ? options_.brokers + 1 : 1;
+  const bool isVoter = id >= first && id < first + 3;
+  BrokerConfig::Entries entries = options_.config;
+  entries.emplace_back("node.id", std::to_string(id));
+  entries.emplace_back("log.dirs", options_.hasSecondDirectory ? "/data,/more" : "/data");
+  entries.emplace_back("broker.rack", fmt::format("rack{}", id));
+  entries.emplace_back("process.roles", id > options_.brokers ? "controller"
+                                        : isVoter             ? "broker,controller"
+                                                              : "broker");
+  entries.emplace_back("controller.quorum.voters",
+                       fmt::format("{0}@host:{0}3,{1}@host:{1}3,{2}@host:{2}3", first, first + 1, first + 2));
+  return BrokerConfig::make(entries).value();
+}
+
+void Cluster::start(std::int32_t id) {
+  Machine& host = machine(id);
+  if (host.running) return;
+  trace.logEvent(fmt::format("node {} starts", id));
+  host.running = std::make_unique<Running>(*this, id);
+  ++host.starts;
+  Running& run = *host.running;
+  run.process->afterEvent = [this, id] { noteEvent(id); };
+  broker::Node::Options options{host.config, host.disk, run.worker, run.loop, *random};
+  if (trace.isKept())
+    options.log =
+        Log([this, id](LogLevel, std::string_view line) { trace.logEvent(fmt::format("node {}: {}", id, line)); });
+  if (id <= options_.brokers)
+    options.endpoints = {run.listen(run.brokerServer, "PLAINTEXT", Network::brokerPort(id),
+                                    broker::handlers::handlerTable(), run.context)};
+  if (host.config.text("process.roles") != "broker")
+    options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", Network::controllerPort(id),
+                                              broker::handlers::controllerTable(), run.controllerContext)};
+  options.bootId = std::to_string(host.boots);
+  options.failed = [this](const Error&) { trace.reportViolation("a node failed without a disk fault"); };
+  options.transport = run.transport.get();
+  options.clusterId = "klammTestKafkaCluster0";
+  options.live = [&run] { run.brokerServer->start(); };
+  auto started = broker::Node::start(std::move(options));
+  if (!started) {
+    trace.logEvent(started.error().context());
+    trace.reportViolation("a node does not start");
+    return end(id);
   }
-  return able.empty() ? kNoBroker : able[world_.scenarioRandom().below(able.size())];
+  run.node = *std::move(started);
+  run.context = &run.node->context();
+  run.controllerContext = &run.node->controllerContext();
+  if (run.controllerServer) run.controllerServer->start();
 }
 
-void Cluster::grow(const Image& image, Topic& topic, int partitions) {
-  for (int i = 0; i < partitions; ++i) {
-    Partition& partition = topic.partitions.emplace_back();
-    partition.log = std::make_shared<PartitionLog>();
-    for (const auto& broker : brokers_) partition.replicas.push_back(broker->id());
-    partition.leader = anyAlive(image, kNoBroker);
-  }
+void Cluster::end(std::int32_t id) {
+  Machine& host = machine(id);
+  if (!host.running) return;
+  Running& run = *host.running;
+  run.process->isAlive = false;
+  host.disk.endProcessAfter(0);
+  run.brokerServer.reset();
+  run.controllerServer.reset();
+  run.node.reset();
+  network.endProcess(*run.process);
+  events.dropDead();
+  const bool isDirectoryReplaced = run.isDirectoryReplaced;
+  host.running.reset();
+  host.disk.restartProcess();
+  host.disk.heal();
+  if (isDirectoryReplaced) host.mount("/more");
 }
 
-void Cluster::createTopic(const std::string& name, int partitions) {
-  auto next = edit();
-  Topic& topic = next->topics[name] = {.name = name, .id = Uuid::random(world_.scenarioRandom())};
-  grow(*next, topic, partitions);
-  world_.trace().logEvent("topic {} is created with {} partitions, id {}", name, partitions, topic.id.toString());
-  publish(std::move(next));
+void Cluster::noteEvent(std::int32_t id) {
+  const auto& seen = machine(id).running->controllerContext->image;
+  if (seen->offset() > image_->offset()) image_ = seen;
+  if (afterEvent) afterEvent(id);
 }
 
-void Cluster::addPartitions(const std::string& name, int more) {
-  auto next = edit();
-  const auto topic = next->topics.find(name);
-  if (topic == next->topics.end()) return;
-  grow(*next, topic->second, more);
-  world_.trace().logEvent("topic {} gets {} more partitions", name, more);
-  publish(std::move(next));
+void Cluster::kill(std::int32_t id, bool losesPower) {
+  trace.logEvent(fmt::format("node {} {}", id, losesPower ? "loses power" : "is killed"));
+  end(id);
+  if (!losesPower) return;
+  machine(id).disk.losePower();
+  ++machine(id).boots;
 }
 
-void Cluster::deleteTopic(const std::string& name) {
-  auto next = edit();
-  if (next->topics.erase(name) == 0) return;
-  world_.trace().logEvent("topic {} is deleted", name);
-  publish(std::move(next));
+void Cluster::stop(std::int32_t id) {
+  Running* run = machine(id).running.get();
+  if (run == nullptr || std::exchange(run->isStopping, true)) return;
+  trace.logEvent(fmt::format("node {} stops", id));
+  const auto close = [this, id, run] {
+    run->node->close();
+    run->worker.finish();
+    if (!run->node->closeLogs() && !run->hasFailingDirectory) trace.reportViolation("a node cannot close its logs");
+    end(id);
+  };
+  run->loop.post([run, close] { run->node->leave([run, close] { run->loop.post(close); }); });
 }
 
-void Cluster::moveLeader(const std::string& name, std::int32_t index) {
-  auto next = edit();
-  const auto topic = next->topics.find(name);
-  if (topic == next->topics.end() || static_cast<std::size_t>(index) >= topic->second.partitions.size()) return;
-  Partition& partition = topic->second.partitions[static_cast<std::size_t>(index)];
-  const int to = anyReplica(*next, partition, partition.leader);
-  if (to == kNoBroker) return;
-  lead(partition, to);
-  world_.trace().logEvent("broker {} becomes the leader of {}-{}, epoch {}", to, name, index, partition.epoch);
-  publish(std::move(next));
+void Cluster::freeze(std::int32_t id, Duration time) {
+  if (!machine(id).running) return;
+  trace.logEvent(fmt::format("node {} is frozen for {} ms", id, std::chrono::duration_cast<Millis>(time).count()));
+  TimePoint& until = machine(id).running->process->frozenUntil;
+  until = std::max(until, events.now() + time);
 }
 
-void Cluster::moveCoordinator() {
-  auto next = edit();
-  const int to = anyAlive(*next, next->coordinator);
-  if (to == kNoBroker) return;
-  next->coordinator = to;
-  world_.trace().logEvent("broker {} becomes the coordinator", to);
-  publish(std::move(next));
-}
-
-// ---- nodes ----------------------------------------------------------------------------------------------------------
-
-void Cluster::notice(int id) {
-  world_.in(settings_.noticesWithin, [this, id] {
-    const bool lives = broker(id).isHealthy();
-    if (image_->alive.contains(id) == lives) return;
-    auto next = edit();
-    if (lives)
-      next->alive.insert(id);
-    else
-      next->alive.erase(id);
-    world_.trace().logEvent("the controller notices that broker {} {}", id, lives ? "is back" : "is gone");
-    if (next->controller == id || next->controller == kNoBroker) next->controller = anyAlive(*next, kNoBroker);
-    if (next->coordinator == id || next->coordinator == kNoBroker) next->coordinator = anyAlive(*next, kNoBroker);
-    for (auto& [name, topic] : next->topics) {
-      for (Partition& partition : topic.partitions) {
-        if (partition.leader == id || partition.leader == kNoBroker)
-          lead(partition, anyReplica(*next, partition, kNoBroker));
-      }
-    }
-    publish(std::move(next));
+void Cluster::fence(std::int32_t id) {
+  if (controller() == 0) return;
+  broker::BrokerContext& context = node(controller())->controllerContext();
+  context.loop.post([&context, id, epoch = image_->broker(id)->epoch] {
+    if (context.quorum->isActive()) context.quorum->fence(id, epoch, "the simulation says so");
   });
 }
 
-void Cluster::crash(int id) {
-  if (!broker(id).isHealthy()) return;
-  world_.trace().logEvent("broker {} crashes", id);
-  broker(id).end();
-  broker(id).link().refuse();
-  notice(id);
+void Cluster::slowDisk(std::int32_t id, Duration time) {
+  if (!machine(id).running) return;
+  logEvent("the disk of node {} is slow", id);
+  machine(id).running->worker.slowUntil(events.now() + time);
 }
 
-void Cluster::losePower(int id) {
-  if (!broker(id).isHealthy()) return;
-  world_.trace().logEvent("broker {} loses power: its connections go silent", id);
-  broker(id).end();
-  broker(id).link().forgetAll();
-  broker(id).link().cut();
-  notice(id);
+void Cluster::failDirectory(std::int32_t id, bool isReplaced) {
+  Running* run = machine(id).running.get();
+  if (!options_.hasSecondDirectory || run == nullptr || std::exchange(run->hasFailingDirectory, true)) return;
+  logEvent("a log directory of node {} begins to fail{}", id, isReplaced ? " and will be replaced" : "");
+  run->isDirectoryReplaced = isReplaced;
+  machine(id).disk.failCall(test::DiskCall::Write, "/more", 0);
 }
 
-void Cluster::restart(int id) {
-  if (broker(id).isRunning()) return;
-  world_.trace().logEvent("broker {} starts again", id);
-  broker(id).begin();
-  broker(id).link().listen();
-  broker(id).link().heal();
-  notice(id);
+bool Cluster::hasFailingDirectory(std::int32_t id) {
+  return machine(id).running && machine(id).running->hasFailingDirectory;
 }
 
-void Cluster::freeze(int id) {
-  if (!broker(id).isHealthy()) return;
-  world_.trace().logEvent("broker {} freezes", id);
-  broker(id).freeze();
-  notice(id);
+int Cluster::starts(std::int32_t id) { return machine(id).starts; }
+
+broker::Node* Cluster::node(std::int32_t id) { return machine(id).running ? machine(id).running->node.get() : nullptr; }
+
+broker::log::Disk& Cluster::disk(std::int32_t id) { return machine(id).disk; }
+
+bool Cluster::serves(std::int32_t id) {
+  return node(id) != nullptr && node(id)->isLive() && machine(id).running->process->frozenUntil < events.now();
 }
 
-void Cluster::thaw(int id) {
-  if (!broker(id).isRunning() || broker(id).isHealthy()) return;
-  world_.trace().logEvent("broker {} resumes", id);
-  broker(id).thaw();
-  notice(id);
+broker::Partition* Cluster::replica(std::int32_t id, const TopicPartition& partition) {
+  return node(id) == nullptr ? nullptr : node(id)->context().replicas.find(partition);
 }
 
-void Cluster::replicate(const Uuid& topic, std::int32_t index) {
-  const Partition* partition = image_->partition(topic, index);
-  const auto within = static_cast<std::uint64_t>(settings_.replicatesWithin.count()) + 1;
-  world_.in(Duration(static_cast<std::int64_t>(world_.scenarioRandom().below(within))),
-            [this, topic, index, epoch = partition->epoch, upTo = partition->log->end()] {
-              const Partition* now = image_->partition(topic, index);
-              if (now == nullptr || now->epoch != epoch) return;
-              now->log->replicate(upTo);
-              for (const auto& broker : brokers_) broker->onReplicated(index);
-            });
+std::int32_t Cluster::controller() {
+  broker::raft::Leadership latest{0, 0};
+  for (std::int32_t id = 1; id <= size(); ++id) {
+    const auto known = node(id) == nullptr ? latest : node(id)->leadership();
+    if (known.leaderId == id && known.epoch > latest.epoch) latest = known;
+  }
+  return latest.leaderId;
 }
 
-}  // namespace klamm::sim
+void Cluster::pass(Duration time) {
+  if (!events.runUntil(events.now() + time)) trace.reportViolation("the nodes never rest");
+}
+
+bool Cluster::await(const std::function<bool()>& holds, Duration limit) {
+  for (const TimePoint until = events.now() + limit; !holds(); pass(Millis(10)))
+    if (events.now() >= until || !trace.isGood()) return false;
+  return true;
+}
+
+void Cluster::produce(std::int32_t id, const TopicPartition& partition, const std::string& value,
+                      broker::AppendCallback done) {
+  record::BatchBuilder batch;
+  (void)batch.append(events.clock().wallMillis(), std::nullopt, asBytes(value));
+  node(id)->context().replicas.append(partition, batch.close({}).value(), {}, std::move(done));
+}
+
+std::vector<Record> Cluster::read(broker::Partition& replica, std::int64_t from) {
+  std::vector<Record> found;
+  (void)replica.log().forEachBatch(from, [&](const record::RecordBatchView& batch) -> Status {
+    KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(0));
+    const std::int32_t epoch = batch.header().partitionLeaderEpoch;
+    auto kind = batch.header().isTransactional() ? Record::Kind::Transactional : Record::Kind::Plain;
+    if (const auto marker = broker::log::TransactionMarker::of(batch))
+      kind = marker->isCommit ? Record::Kind::Commit : Record::Kind::Abort;
+    for (record::RecordView one; records.next(one);)
+      if (one.offset >= from)
+        found.push_back(
+            {one.offset, epoch, std::string(one.value ? asText(*one.value) : ""), kind, batch.header().producerId});
+    return {};
+  });
+  return found;
+}
+
+}  // namespace klamm::nodes

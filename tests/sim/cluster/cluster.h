@@ -1,97 +1,125 @@
 #pragma once
-// A scripted Kafka cluster: the controller's decisions and the brokers.
+// Complete nodes, with their servers and handlers, on a simulated clock, network and disk.
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "sim/cluster/broker.h"
-#include "sim/cluster/groups.h"
-#include "sim/cluster/image.h"
-#include "sim/world/network.h"
-#include "sim/world/world.h"
+#include "node/node.h"
+#include "replica/replica_manager.h"
+#include "sim/cluster/network.h"
+#include "sim/quorum/trace.h"
 
-namespace klamm::sim {
+namespace klamm::nodes {
 
-/// An offset that a member has committed. Threading: value type.
-struct CommitSeen {
-  std::shared_ptr<ServerEnd> connection = {};
-  std::string member = {};
-  std::int32_t generation = -1;
-  Uuid topic = {};
-  std::int32_t partition = -1;
-  std::int64_t offset = -1;
-  std::string metadata = {};
+inline const TopicPartition kOffsets{"__consumer_offsets", 0};
+inline const TopicPartition kTransactionLog{"__transaction_state", 0};
+
+/// Threading: value type.
+struct Record {
+  enum class Kind : std::uint8_t { Plain, Transactional, Commit, Abort };
+  std::int64_t offset = 0;
+  std::int32_t leaderEpoch = 0;
+  std::string value = {};
+  Kind kind = Kind::Plain;
+  std::int64_t producerId = -1;
+  friend bool operator==(const Record&, const Record&) = default;
 };
 
-/// Threading: only the simulation's thread.
+/// Nodes 1 to `brokers` are brokers. The voters are either the next three nodes or the first three brokers.
+/// Threading: one thread.
 class Cluster {
  public:
-  struct Settings {
-    int brokers = 3;
-    Duration learnsWithin = milliseconds(20);     ///< maximum delay until a broker learns of a controller decision
-    Duration replicatesWithin = milliseconds(2);  ///< maximum replication delay
-    Duration noticesWithin = milliseconds(300);   ///< maximum delay until a silent broker loses its leaderships
-    bool hasSessions = true;                      ///< whether brokers support fetch sessions
-    bool hasRacks = false;                        ///< broker N is in rack N
+  struct Options {
+    std::uint64_t seed = 1;
+    std::int32_t brokers = 3;
+    bool hasSeparateControllers = false;
+    bool hasSecondDirectory = false;
+    broker::config::BrokerConfig::Entries config = {};
+    std::size_t keptEvents = 0;
   };
-  Cluster(World& world, Network& network, Settings settings);
+  /// Starts all nodes; they become live as time passes.
+  explicit Cluster(Options options);
+  ~Cluster();
 
-  // Administrator actions.
-  void createTopic(const std::string& name, int partitions);
-  void deleteTopic(const std::string& name);
-  void addPartitions(const std::string& name, int more);
-  void moveLeader(const std::string& topic, std::int32_t partition);
-  void moveCoordinator();
+  [[nodiscard]] std::int32_t size() const noexcept {
+    return options_.brokers + (options_.hasSeparateControllers ? 3 : 0);
+  }
+  [[nodiscard]] std::int32_t brokers() const noexcept { return options_.brokers; }
+  /// Returns null while the node is down.
+  [[nodiscard]] broker::Node* node(std::int32_t id);
+  /// Returns true if the broker serves clients: it is live and not frozen.
+  [[nodiscard]] bool serves(std::int32_t id);
+  [[nodiscard]] broker::Partition* replica(std::int32_t id, const TopicPartition& partition);
+  [[nodiscard]] broker::log::Disk& disk(std::int32_t id);
+  /// Returns the node that leads the latest epoch of the quorum, or 0.
+  [[nodiscard]] std::int32_t controller();
+  /// Returns the latest committed metadata that any node has seen.
+  [[nodiscard]] const std::shared_ptr<const broker::image::ClusterImage>& image() const noexcept { return image_; }
+  /// Returns how many times the node has started.
+  [[nodiscard]] int starts(std::int32_t id);
 
-  // Node faults. The controller notices them after a delay.
-  void crash(int broker);
-  void losePower(int broker);
-  void restart(int broker);
-  void freeze(int broker);
-  void thaw(int broker);
+  void start(std::int32_t id);
+  void kill(std::int32_t id, bool losesPower = false);
+  /// Begins a clean stop, which takes up to a second.
+  void stop(std::int32_t id);
+  void freeze(std::int32_t id, Duration time);
+  /// Makes the active controller fence the broker, as if its session had expired.
+  void fence(std::int32_t id);
+  void slowDisk(std::int32_t id, Duration time);
+  /// Fails the next write to the second log directory. It works again after a restart, or is replaced by an empty one.
+  void failDirectory(std::int32_t id, bool isReplaced);
+  [[nodiscard]] bool hasFailingDirectory(std::int32_t id);
 
-  [[nodiscard]] const Image& image() const noexcept { return *image_; }
-  [[nodiscard]] Broker& broker(int id) { return *brokers_[static_cast<std::size_t>(id - 1)]; }
-  [[nodiscard]] const std::vector<std::unique_ptr<Broker>>& brokers() const noexcept { return brokers_; }
-  [[nodiscard]] Groups& groups() noexcept { return groups_; }
-  [[nodiscard]] const Settings& settings() const noexcept { return settings_; }
-  [[nodiscard]] World& world() noexcept { return world_; }
-  [[nodiscard]] std::string bootstrap() const;
-  /// "broker-1:9092"
-  [[nodiscard]] static std::string hostOf(int broker) { return "broker-" + std::to_string(broker); }
-  static constexpr std::uint16_t kPort = 9092;
+  /// Returns a random number from 0 to `limit` - 1.
+  [[nodiscard]] std::int32_t below(std::int64_t limit) {
+    return static_cast<std::int32_t>(random->below(static_cast<std::uint64_t>(limit)));
+  }
+  [[nodiscard]] bool onceIn(std::int64_t times) { return below(times) == 0; }
+  template <class T>
+  [[nodiscard]] T anyOf(const std::vector<T>& all) {
+    return all.at(random->below(all.size()));
+  }
+  template <class... Args>
+  void logEvent(fmt::format_string<Args...> format, Args&&... args) {
+    if (trace.isKept()) trace.logEvent(fmt::format(format, std::forward<Args>(args)...));
+  }
+  /// Reports a violation and its details.
+  template <class... Args>
+  void reportViolation(const char* invariant, fmt::format_string<Args...> format, Args&&... args) {
+    logEvent(format, std::forward<Args>(args)...);
+    trace.reportViolation(invariant);
+  }
 
-  /// Replicates the current log contents, unless the leader changes first.
-  void replicate(const Uuid& topic, std::int32_t partition);
-  /// Called for each stored offset.
-  std::function<void(const CommitSeen&)> onCommit = [](const CommitSeen&) {};
-  /// Called for each frame that a client writes to a connection.
-  std::function<void(const Buffer&)> onWritten = [](const Buffer&) {};
-  /// Called for each Fetch request, with all the partitions that it reads.
-  std::function<void(const Request&, const FetchSession&)> onFetch = [](const Request&, const FetchSession&) {};
-  /// Called for each coordinator lookup, and for each member request that gets NOT_COORDINATOR.
-  std::function<void(const Request&)> onSeeksCoordinator = [](const Request&) {};
-  [[nodiscard]] std::int64_t nextProducerId() noexcept { return ++lastProducerId_; }
+  void pass(Duration time);
+  /// Lets time pass until the condition holds. Returns false if it does not within the limit.
+  [[nodiscard]] bool await(const std::function<bool()>& holds, Duration limit = std::chrono::seconds(60));
+
+  /// Appends one record with acks=all.
+  void produce(std::int32_t id, const TopicPartition& partition, const std::string& value, broker::AppendCallback done);
+  /// Returns the records from this offset on.
+  [[nodiscard]] static std::vector<Record> read(broker::Partition& replica, std::int64_t from);
+
+  std::unique_ptr<Random> random;
+  quorum::Events events;
+  quorum::Trace trace;
+  Network network;
+  std::function<void(std::int32_t id)> afterEvent;  ///< called after each event of a node
 
  private:
-  /// Returns a copy of the image for the caller to modify and publish.
-  [[nodiscard]] std::shared_ptr<Image> edit() const { return std::make_shared<Image>(*image_); }
-  void publish(std::shared_ptr<Image> image);
-  void notifyBrokers();
-  void notice(int broker);
-  void lead(Partition& partition, int leader);
-  void grow(const Image& image, Topic& topic, int partitions);
-  [[nodiscard]] int anyReplica(const Image& image, const Partition& partition, int except);
-  [[nodiscard]] int anyAlive(const Image& image, int except);
+  struct Machine;
+  struct Running;
+  [[nodiscard]] Machine& machine(std::int32_t id);
+  [[nodiscard]] broker::config::BrokerConfig configOf(std::int32_t id) const;
+  void end(std::int32_t id);
+  void noteEvent(std::int32_t id);
 
-  World& world_;
-  const Settings settings_;
-  std::shared_ptr<const Image> image_;
-  std::vector<std::unique_ptr<Broker>> brokers_;
-  Groups groups_;
-  std::int64_t lastProducerId_ = 1000;
+  Options options_;
+  std::shared_ptr<const broker::image::ClusterImage> image_ = std::make_shared<broker::image::ClusterImage>();
+  std::vector<std::unique_ptr<Machine>> machines_;
 };
 
-}  // namespace klamm::sim
+}  // namespace klamm::nodes

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "sim/search/runner.h"
+#include "sim/core/runner.h"
 
 namespace klamm::quorum {
 namespace {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/core/workers.h"
 #include "sim/quorum/run.h"
-#include "sim/search/workers.h"
 
 namespace klamm::quorum {
 

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/random.h"
-#include "histories/seeded_disk_worker.h"
 #include "raft/raft_driver.h"
-#include "sim/quorum/processes.h"
-#include "support/faulty_disk.h"
+#include "sim/core/processes.h"
+#include "support/fakes/faulty_disk.h"
+#include "support/fakes/seeded_disk_worker.h"
 
 namespace klamm::quorum {
 

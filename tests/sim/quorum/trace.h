@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "sim/quorum/processes.h"
+#include "sim/core/processes.h"
 #include "sim/quorum/run.h"
 
 namespace klamm::quorum {

@@ -8,8 +8,8 @@
 #include "client/metadata_driver.h"
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
-#include "support/mock_network_client.h"
-#include "support/virtual_loop.h"
+#include "support/fakes/mock_network_client.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::admin {
 

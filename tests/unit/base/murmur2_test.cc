@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "unit/record/kafka_batches.h"
+#include "support/fixtures/kafka_batches.h"
 
 namespace klamm {
 namespace {

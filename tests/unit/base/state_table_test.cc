@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 
 namespace klamm {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/allocations.h"
+#include "support/process/allocations.h"
 #include "tiny_broker.h"
 
 namespace klamm::client {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 
 namespace klamm::client {
 namespace {

@@ -3,8 +3,8 @@
 #include "client/coordinator_driver.h"
 #include "client/metadata_core.h"
 #include "client/metadata_driver.h"
-#include "support/mock_network_client.h"
-#include "support/virtual_loop.h"
+#include "support/fakes/mock_network_client.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::client {
 namespace {

@@ -8,7 +8,7 @@
 #include "protocol/00_produce.h"
 #include "protocol/03_metadata.h"
 #include "protocol/18_api_versions.h"
-#include "support/fake_transport.h"
+#include "support/fakes/fake_transport.h"
 
 namespace klamm::client {
 

@@ -4,7 +4,7 @@
 
 #include "consumer/assignors/range.h"
 #include "consumer/group/consumer_protocol.h"
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 
 namespace klamm::consumer {
 namespace {

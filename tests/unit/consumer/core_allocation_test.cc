@@ -6,7 +6,7 @@
 #include <new>
 
 #include "core_fixture.h"
-#include "support/allocations.h"
+#include "support/process/allocations.h"
 
 namespace klamm::consumer {
 namespace {

@@ -15,8 +15,8 @@
 #include "consumer/assignors/range.h"
 #include "consumer/group/consumer_protocol.h"
 #include "protocol/03_metadata.h"
-#include "support/manual_clock.h"
-#include "support/mock_network_client.h"
+#include "support/fakes/manual_clock.h"
+#include "support/fakes/mock_network_client.h"
 
 namespace klamm::consumer {
 

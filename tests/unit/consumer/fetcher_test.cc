@@ -4,7 +4,7 @@
 
 #include "batches.h"
 #include "fetch_frame.h"
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 
 namespace klamm::consumer {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "controller/effective_config.h"
 #include "controller/topics_control.h"
-#include "support/slowdown.h"
+#include "support/fixtures/slowdown.h"
 #include "unit/controller/cluster_fixture.h"
 
 namespace klamm::broker::controller {

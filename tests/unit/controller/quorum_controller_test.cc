@@ -9,7 +9,7 @@
 #include "image/image_writer.h"
 #include "protocol/records/begin_transaction_record.h"
 #include "protocol/records/topic_record.h"
-#include "support/virtual_loop.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker::controller {
 namespace {

@@ -7,8 +7,8 @@
 #include <set>
 
 #include "base/random.h"
-#include "support/memory_partition_writer.h"
-#include "support/virtual_loop.h"
+#include "support/fakes/memory_partition_writer.h"
+#include "support/fakes/virtual_loop.h"
 #include "unit/coordinator/test_topics.h"
 
 namespace klamm::broker::coordinator {

@@ -11,8 +11,8 @@
 #include "base/random.h"
 #include "coordinator/group/group_shard.h"
 #include "coordinator/shard_runtime.h"
-#include "support/manual_clock.h"
-#include "support/memory_partition_writer.h"
+#include "support/fakes/manual_clock.h"
+#include "support/fakes/memory_partition_writer.h"
 
 namespace klamm::broker::coordinator {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <ctime>
 
-#include "support/slowdown.h"
+#include "support/fixtures/slowdown.h"
 #include "unit/coordinator/group_fixture.h"
 
 namespace klamm::broker::coordinator {

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "record/batch_builder.h"
-#include "support/slowdown.h"
+#include "support/fixtures/slowdown.h"
 #include "unit/coordinator/durable_state.h"
 #include "unit/coordinator/group_fixture.h"
 #include "unit/coordinator/test_topics.h"

@@ -1,6 +1,6 @@
 // Tests JoinGroup: which members are admitted, which ids they get, and when the join phase ends.
 
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 #include "unit/coordinator/group_fixture.h"
 
 namespace klamm::broker::coordinator {

@@ -1,7 +1,7 @@
 // Tests the shard runtime: responses that wait for a commit, rejected and lost writes, loading and leadership changes.
 
 #include "record/batch_builder.h"
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 #include "unit/coordinator/group_fixture.h"
 
 namespace klamm::broker::coordinator {

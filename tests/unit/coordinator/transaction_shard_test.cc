@@ -1,6 +1,6 @@
 #include "coordinator/transaction/transaction_shard.h"
 
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 #include "unit/coordinator/group_fixture.h"
 
 namespace klamm::broker::coordinator {

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "support/memory_disk.h"
+#include "support/fakes/memory_disk.h"
 
 namespace klamm::broker::log {
 namespace {

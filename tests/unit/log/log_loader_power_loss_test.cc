@@ -2,8 +2,8 @@
 
 #include <gmock/gmock.h>
 
-#include "support/faulty_disk.h"
-#include "unit/log/log_fixture.h"
+#include "support/fakes/faulty_disk.h"
+#include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker::log {
 namespace {

@@ -10,11 +10,11 @@
 #include <filesystem>
 #include <set>
 
-#include "support/faulty_disk.h"
-#include "support/inline_disk_worker.h"
-#include "support/manual_clock.h"
-#include "support/virtual_loop.h"
-#include "unit/log/log_fixture.h"
+#include "support/fakes/faulty_disk.h"
+#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/manual_clock.h"
+#include "support/fakes/virtual_loop.h"
+#include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker::log {
 namespace {

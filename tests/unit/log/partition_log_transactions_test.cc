@@ -5,7 +5,7 @@
 #include <map>
 
 #include "base/random.h"
-#include "unit/log/log_fixture.h"
+#include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker::log::test {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <limits>
 
-#include "support/memory_disk.h"
-#include "unit/log/log_fixture.h"
+#include "support/fakes/memory_disk.h"
+#include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker::log {
 namespace {

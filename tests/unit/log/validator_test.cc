@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "unit/log/log_fixture.h"
+#include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker::log {
 namespace {

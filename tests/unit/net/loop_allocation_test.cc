@@ -12,7 +12,7 @@
 #include "loopback.h"
 #include "net/asio_loop.h"
 #include "net/watcher.h"
-#include "support/allocations.h"
+#include "support/process/allocations.h"
 
 namespace klamm::net {
 namespace {

@@ -15,8 +15,8 @@
 #include <thread>
 
 #include "loopback.h"
+#include "support/fixtures/state_chart.h"
 #include "support/net/socket.h"
-#include "support/state_chart.h"
 
 #ifndef __SANITIZE_THREAD__  // ThreadSanitizer has its own epoll_ctl
 namespace {

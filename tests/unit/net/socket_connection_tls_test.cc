@@ -5,8 +5,8 @@
 #include <cstdlib>
 
 #include "loopback.h"
+#include "support/fixtures/slowdown.h"
 #include "support/net/socket.h"
-#include "support/slowdown.h"
 #include "tls_pair.h"
 
 namespace klamm::net {

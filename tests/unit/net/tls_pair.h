@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "net/tls/engine.h"
-#include "support/certificates.h"
+#include "support/net/certificates.h"
 
 namespace klamm::net {
 

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "support/fake_transport.h"
-#include "support/inline_disk_worker.h"
-#include "support/memory_disk.h"
+#include "support/fakes/fake_transport.h"
+#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/memory_disk.h"
 
 namespace klamm::broker {
 namespace {

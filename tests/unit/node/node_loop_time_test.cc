@@ -12,9 +12,9 @@
 #include "node/node.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/decode_limits.h"
+#include "support/fakes/memory_disk.h"
+#include "support/fakes/virtual_loop.h"
 #include "support/fixtures/random_message.h"
-#include "support/memory_disk.h"
-#include "support/virtual_loop.h"
 
 namespace klamm::broker {
 namespace {

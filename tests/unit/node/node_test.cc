@@ -1,7 +1,7 @@
 // Tests how complete nodes on an in-memory disk start after a crash, a full disk or a configuration mistake.
 
 #include "node/replica_fetcher.h"
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 #include "unit/node/running_node.h"
 
 namespace klamm::broker {

@@ -8,7 +8,7 @@
 #include "protocol/records/partition_change_record.h"
 #include "protocol/records/register_broker_record.h"
 #include "replica/replica_manager.h"
-#include "unit/log/log_fixture.h"
+#include "support/fixtures/log_fixture.h"
 #include "unit/node/request_fixture.h"
 
 namespace klamm::broker {

@@ -6,9 +6,9 @@
 #include "handlers/handler.h"
 #include "node/node.h"
 #include "protocol/19_create_topics.h"
-#include "support/inline_disk_worker.h"
-#include "support/memory_disk.h"
-#include "support/virtual_loop.h"
+#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/memory_disk.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker {
 

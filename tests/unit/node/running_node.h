@@ -7,12 +7,12 @@
 #include "log/log_manager.h"
 #include "node/node.h"
 #include "replica/replica_manager.h"
-#include "support/faulty_disk.h"
-#include "support/inline_disk_worker.h"
-#include "support/memory_disk.h"
-#include "support/slowdown.h"
-#include "support/virtual_loop.h"
-#include "unit/log/log_fixture.h"
+#include "support/fakes/faulty_disk.h"
+#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/memory_disk.h"
+#include "support/fakes/virtual_loop.h"
+#include "support/fixtures/log_fixture.h"
+#include "support/fixtures/slowdown.h"
 
 namespace klamm::broker {
 

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "support/virtual_loop.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::producer {
 namespace {

@@ -12,7 +12,7 @@
 #include "producer/core.h"
 #include "protocol/00_produce.h"
 #include "protocol/22_init_producer_id.h"
-#include "support/fake_metadata.h"
+#include "support/fakes/fake_metadata.h"
 
 namespace klamm::producer {
 

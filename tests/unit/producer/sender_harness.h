@@ -10,9 +10,9 @@
 
 #include "producer/sender_driver.h"
 #include "record/batch.h"
-#include "support/fake_metadata.h"
-#include "support/manual_clock.h"
-#include "support/mock_network_client.h"
+#include "support/fakes/fake_metadata.h"
+#include "support/fakes/manual_clock.h"
+#include "support/fakes/mock_network_client.h"
 
 namespace klamm::producer {
 

@@ -7,7 +7,7 @@
 #include "base/murmur2.h"
 #include "producer/accumulator.h"
 #include "producer/topic.h"
-#include "support/manual_clock.h"
+#include "support/fakes/manual_clock.h"
 
 namespace klamm::producer {
 namespace {

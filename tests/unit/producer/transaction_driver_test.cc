@@ -8,7 +8,7 @@
 #include "protocol/25_add_offsets_to_txn.h"
 #include "protocol/26_end_txn.h"
 #include "protocol/28_txn_offset_commit.h"
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 #include "unit/producer/sender_harness.h"
 
 namespace klamm::producer {

@@ -9,7 +9,7 @@
 #include "raft/snapshot.h"
 #include "record/batch.h"
 #include "record/control_record.h"
-#include "support/memory_disk.h"
+#include "support/fakes/memory_disk.h"
 
 namespace klamm::broker::raft {
 namespace {

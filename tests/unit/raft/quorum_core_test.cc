@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/state_chart.h"
+#include "support/fixtures/state_chart.h"
 
 namespace klamm::broker::raft {
 namespace {

@@ -5,9 +5,9 @@
 #include "raft/raft_driver.h"
 #include "record/batch_builder.h"
 #include "record/control_record.h"
-#include "support/inline_disk_worker.h"
-#include "support/memory_disk.h"
-#include "support/virtual_loop.h"
+#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/memory_disk.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker::raft {
 namespace {

@@ -7,9 +7,9 @@
 #include "raft/metadata_log.h"
 #include "record/batch_builder.h"
 #include "record/control_record.h"
-#include "support/inline_disk_worker.h"
-#include "support/manual_clock.h"
-#include "support/memory_disk.h"
+#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/manual_clock.h"
+#include "support/fakes/memory_disk.h"
 
 namespace klamm::broker::raft {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <limits>
 
+#include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
-#include "unit/record/kafka_batches.h"
 
 namespace klamm::record {
 namespace {

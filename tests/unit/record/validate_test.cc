@@ -6,8 +6,8 @@
 #include <random>
 
 #include "record/batch_builder.h"
+#include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
-#include "unit/record/kafka_batches.h"
 
 namespace klamm::record {
 namespace {

@@ -1,6 +1,6 @@
 #include "replica/follower.h"
 
-#include "unit/log/log_fixture.h"
+#include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker {
 namespace {

@@ -5,9 +5,9 @@
 
 #include "replica/follower.h"
 #include "replica/replica_manager.h"
-#include "support/inline_disk_worker.h"
-#include "support/virtual_loop.h"
-#include "unit/log/log_fixture.h"
+#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/virtual_loop.h"
+#include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker {
 

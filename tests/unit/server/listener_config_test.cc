@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "support/certificates.h"
+#include "support/net/certificates.h"
 
 namespace klamm::broker::server {
 namespace {

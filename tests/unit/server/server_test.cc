@@ -7,7 +7,7 @@
 #include "protocol/18_api_versions.h"
 #include "protocol/frame.h"
 #include "server/api_versions.h"
-#include "support/fake_listener.h"
+#include "support/fakes/fake_listener.h"
 
 namespace klamm::broker::server {
 namespace {

@@ -6,8 +6,8 @@
 #include <limits>
 
 #include "dump_log/dumpers.h"
+#include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
-#include "unit/record/kafka_batches.h"
 
 namespace klamm::tools::dump {
 namespace {

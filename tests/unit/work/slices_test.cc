@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "support/virtual_loop.h"
+#include "support/fakes/virtual_loop.h"
 #include "work/shortened.h"
 
 namespace klamm::broker {

@@ -1,6 +1,6 @@
 // klamm-sim-quorum-mutants: checks that the simulation finds the mutants of the quorum.
 
-#include "sim/mutants/command.h"
+#include "sim/core/mutation/command.h"
 #include "sim/quorum/command.h"
 
 int main(int argc, char** argv) {

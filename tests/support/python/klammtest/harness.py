@@ -13,7 +13,7 @@ from .wire import Wire
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 LINES = 100_000
-MANY_TOOLS = ROOT / "tests" / "interop" / "java" / "ManyTools.java"
+MANY_TOOLS = ROOT / "tests" / "support" / "peers" / "ManyTools.java"
 
 
 def need(*programs):
@@ -58,7 +58,7 @@ def real_text(lines=LINES):
 
 
 def binary_records(count, seed):
-    """Generates records in the format of tests/peers/README.md, with binary, null and empty fields, and headers."""
+    """Generates records in the format of tests/support/peers/README.md, with binary, null and empty fields, and headers."""
     rng = random.Random(seed)
 
     def field(null_chance):
@@ -127,7 +127,7 @@ class RunningKafka:
 
 
 def cluster():
-    """Returns a running cluster of the kind KLAMM_TEST_CLUSTER (see tests/support/test_cluster.h).
+    """Returns a running cluster of the kind KLAMM_TEST_CLUSTER (see tests/support/fixtures/test_cluster.h).
 
     Tools connect with its `bootstrap` and `options`; `properties` holds the same client settings. close() stops
     anything that was started for it.

@@ -10,7 +10,7 @@ usage: python3 -m klammtest.kafka COMMAND
   tool NAME ARGS...        run one of Kafka's tools by the name of its script, e.g. kafka-topics --list
 
 With --home, the cluster uses the folder DIR and free ports, and writes its address to DIR/bootstrap.
-KLAMM_KAFKA_VERSION=4.3.1 overrides the release in tests/peers/pom.xml. That release's jars go in a separate folder.
+KLAMM_KAFKA_VERSION=4.3.1 overrides the release in tests/support/peers/pom.xml. That release's jars go in a separate folder.
 """
 import contextlib
 import os
@@ -25,7 +25,7 @@ import sys
 from .cluster import Cluster, ClusterError
 from .run import PEERS, ROOT, port_in_use, run, skip, wait_until
 
-POM = ROOT / "tests" / "peers" / "pom.xml"
+POM = ROOT / "tests" / "support" / "peers" / "pom.xml"
 OTHER_VERSION = os.environ.get("KLAMM_KAFKA_VERSION")
 HOME = PEERS / (f"kafka-{OTHER_VERSION}" if OTHER_VERSION else "kafka")
 LIBS = HOME / "libs"

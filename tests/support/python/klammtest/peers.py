@@ -12,7 +12,7 @@ from unittest import mock
 from . import kafka
 from .run import PEERS, ROOT
 
-SOURCES = ROOT / "tests" / "peers"
+SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKAJS = "kafkajs@2.2.4"

@@ -1,0 +1,96 @@
+// InitProducerId, key 22.
+
+#include "conformance/api/transactions.h"
+
+namespace klamm::conformance {
+namespace {
+
+class InitProducerId : public Transactions {};
+
+TEST_F(InitProducerId, KeepsTheIdAndBumpsTheEpochInEveryVersion) {
+  EXPECT_EQ(producer_.epoch, 0);
+  for (std::int16_t version = 0; version <= 5; ++version) {
+    SCOPED_TRACE(version);
+    const auto response = init({producer_.name}, version, 1000 + version);
+    EXPECT_EQ(response.producerId, producer_.id);
+    EXPECT_EQ(response.producerEpoch, version + 1);
+    EXPECT_EQ(describeTransaction(producer_.name).transactionTimeoutMs, 1000 + version);
+  }
+}
+
+TEST_F(InitProducerId, GivesAnIdempotentProducerANewId) {
+  protocol::InitProducerIdRequest request;
+  request.transactionalId.reset();
+  request.producerId = producer_.id;
+  request.producerEpoch = 3;
+  const auto response = client_.call(request, 5);
+  EXPECT_GT(response.producerId, producer_.id);
+  EXPECT_EQ(response.producerEpoch, 0);
+}
+
+TEST_F(InitProducerId, RejectsInvalidRequests) {
+  const auto unnamed = init({""});
+  EXPECT_EQ(unnamed.errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(unnamed.producerId, -1);
+  EXPECT_EQ(unnamed.producerEpoch, -1);
+  EXPECT_EQ(init(producer_.withEpoch(-1)).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(init({producer_.name, -1, 0}).errorCode, ErrorCode::InvalidRequest);
+  for (const int timeout : {-1, 0, 900'001})
+    EXPECT_EQ(init({producer_.name}, 5, timeout).errorCode, ErrorCode::InvalidTransactionTimeout) << timeout;
+  EXPECT_EQ(init({producer_.name}, 5, 900'000).errorCode, ErrorCode::None);
+}
+
+TEST_F(InitProducerId, RecognizesARetriedEpochBump) {
+  EXPECT_EQ(init(producer_).producerEpoch, 1);
+  EXPECT_EQ(init(producer_).producerEpoch, 1);
+  EXPECT_EQ(init(producer_.withEpoch(1)).producerEpoch, 2);
+  EXPECT_EQ(init(producer_).errorCode, ErrorCode::ProducerFenced);
+}
+
+TEST_F(InitProducerId, IgnoresTheIdentityIfTheTransactionalIdIsUnknown) {
+  const auto response = init({uniqueName("expired"), producer_.id, 7});
+  EXPECT_GT(response.producerId, producer_.id);
+  EXPECT_EQ(response.producerEpoch, 0);
+}
+
+TEST_F(InitProducerId, ReportsFencingFromVersion4) {
+  EXPECT_EQ(init({producer_.name}).producerEpoch, 1);
+  for (std::int16_t version = 3; version <= 5; ++version) {
+    SCOPED_TRACE(version);
+    for (const auto& wrong : {producer_, producer_.withEpoch(2), producer_.withEpoch(1).withWrongId()})
+      EXPECT_EQ(init(wrong, version).errorCode,
+                version < 4 ? ErrorCode::InvalidProducerEpoch : ErrorCode::ProducerFenced);
+  }
+}
+
+TEST_F(InitProducerId, AbortsTheTransactionOfAnOlderInstance) {
+  for (std::int16_t version = 11; version <= 12; ++version) {
+    SCOPED_TRACE(version);
+    const Identity old = newProducer();
+    if (version == kProduceV1) {
+      EXPECT_EQ(addPartition(old), ErrorCode::None);
+    }
+    EXPECT_EQ(write(old, 0, version), ErrorCode::None);
+    EXPECT_EQ(init({old.name}).errorCode, ErrorCode::ConcurrentTransactions);
+    awaitState(old, "CompleteAbort");
+    EXPECT_EQ(describeTransaction(old.name).producerEpoch, 1);
+    EXPECT_EQ(init({old.name}).producerEpoch, 2);
+    EXPECT_EQ(describeTransaction(old.name).transactionState, "Empty");
+    EXPECT_EQ(write(old, 1, version), ErrorCode::InvalidProducerEpoch);
+    EXPECT_EQ(endTxn(old, kAbort).errorCode, ErrorCode::ProducerFenced);
+    EXPECT_EQ(init(old).errorCode, ErrorCode::ProducerFenced);
+  }
+  EXPECT_EQ(log(), "data@0 ABORT@1 data@0 ABORT@1");
+}
+
+TEST_F(InitProducerId, AbortsTheCallersOwnTransaction) {
+  EXPECT_EQ(addPartition(producer_), ErrorCode::None);
+  EXPECT_EQ(init(producer_).errorCode, ErrorCode::ConcurrentTransactions);
+  awaitState(producer_, "CompleteAbort");
+  const auto retried = init(producer_);
+  EXPECT_EQ(retried.errorCode, ErrorCode::None);
+  EXPECT_EQ(retried.producerEpoch, 1);
+}
+
+}  // namespace
+}  // namespace klamm::conformance

@@ -1,0 +1,119 @@
+// TxnOffsetCommit, key 28.
+
+#include "conformance/api/transactions.h"
+
+namespace klamm::conformance {
+namespace {
+
+class TxnOffsetCommit : public Transactions {
+ protected:
+  ErrorCode sendAs(const std::string& member, std::int32_t generation, std::int16_t version,
+                   std::optional<std::string> instance = {}) {
+    auto request = offsetRequest(producer_, 9);
+    request.memberId = member;
+    request.generationIdOrMemberEpoch = generation;
+    request.groupInstanceId = std::move(instance);
+    return sendOffset(request, version);
+  }
+};
+
+TEST_F(TxnOffsetCommit, CommitsWithTheTransactionInEveryVersion) {
+  for (std::int16_t version = 0; version <= 6; ++version) {
+    SCOPED_TRACE(version);
+    auto request = offsetRequest(producer_, version);
+    request.topics[0].partitions[0].committedLeaderEpoch = 3;
+    request.topics[0].partitions[0].committedMetadata = "note";
+    if (version < 5) {
+      EXPECT_EQ(sendOffset(request, version),
+                version < 4 ? ErrorCode::InvalidTxnState : ErrorCode::TransactionAbortable);
+      EXPECT_EQ(addOffsets(producer_), ErrorCode::None);
+    }
+    EXPECT_EQ(sendOffset(request, version), ErrorCode::None);
+    EXPECT_EQ(fetchOffset(false).committedOffset, version - 1);
+    finish(producer_, kCommit, version < 5 ? kEndTxnV1 : kEndTxnV2);
+    const auto fetched = fetchOffset(true);
+    EXPECT_EQ(fetched.committedOffset, version);
+    EXPECT_EQ(fetched.committedLeaderEpoch, version < 2 ? -1 : 3);
+    EXPECT_EQ(fetched.metadata, "note");
+  }
+}
+
+TEST_F(TxnOffsetCommit, AnAbortDiscardsTheOffset) {
+  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  EXPECT_EQ(sendOffset(offsetRequest(producer_, 9)), ErrorCode::None);
+  finish(producer_, kAbort);
+  EXPECT_EQ(fetchOffset(true).committedOffset, 5);
+}
+
+TEST_F(TxnOffsetCommit, RejectsAWrongIdentity) {
+  EXPECT_EQ(addOffsets(producer_), ErrorCode::None);
+  finish(producer_, kAbort);
+  for (std::int16_t version = 0; version <= 6; ++version) {
+    SCOPED_TRACE(version);
+    EXPECT_EQ(sendOffset(offsetRequest(producer_.withWrongId(), 9), version), ErrorCode::InvalidProducerIdMapping);
+    EXPECT_EQ(sendOffset(offsetRequest(producer_.withEpoch(0), 9), version), ErrorCode::InvalidProducerEpoch);
+    EXPECT_EQ(sendOffset(offsetRequest(producer_.withEpoch(2), 9), version), ErrorCode::InvalidProducerEpoch);
+  }
+}
+
+TEST_F(TxnOffsetCommit, RejectsInvalidRequests) {
+  auto request = offsetRequest(producer_, 9);
+  request.groupId = "";
+  EXPECT_EQ(sendOffset(request), ErrorCode::InvalidGroupId);
+  request.groupId = group_;
+  request.topics[0].partitions[0].committedMetadata = std::string(4097, 'x');
+  EXPECT_EQ(sendOffset(request), ErrorCode::OffsetMetadataTooLarge);
+  request.topics[0].partitions[0].partitionIndex = 2;
+  EXPECT_EQ(sendOffset(request), ErrorCode::UnknownTopicOrPartition);
+  request.topics[0].topicId = kUnknownId;
+  EXPECT_EQ(sendOffset(request, 6), ErrorCode::UnknownTopicId);
+}
+
+TEST_F(TxnOffsetCommit, AMemberCannotCommitToAnUnknownGroup) {
+  EXPECT_EQ(sendAs("member", 1, 5), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(sendAs("member", 1, 6), ErrorCode::GroupIdNotFound);
+}
+
+TEST_F(TxnOffsetCommit, ValidatesTheMemberButAcceptsACommitWhileTheRebalanceCompletes) {
+  const std::string member = joinFully({.instance = "static"}).memberId;
+  EXPECT_EQ(commit(member, 1), ErrorCode::RebalanceInProgress);
+  EXPECT_EQ(addOffsets(producer_), ErrorCode::None);
+  for (std::int16_t version = 3; version <= 6; ++version) {
+    SCOPED_TRACE(version);
+    EXPECT_EQ(sendAs(member, 1, version), ErrorCode::None);
+    EXPECT_EQ(sendAs("", -1, version), ErrorCode::None);
+    EXPECT_EQ(sendAs(member, 0, version), ErrorCode::IllegalGeneration);
+    EXPECT_EQ(sendAs(member, -1, version), ErrorCode::IllegalGeneration);
+    EXPECT_EQ(sendAs("other", 1, version), ErrorCode::UnknownMemberId);
+    EXPECT_EQ(sendAs("other", 1, version, "static"), ErrorCode::FencedInstanceId);
+  }
+}
+
+TEST_F(TxnOffsetCommit, TheLaterRecordWinsWhicheverCommitsFirst) {
+  EXPECT_EQ(sendOffset(offsetRequest(producer_, 9)), ErrorCode::None);
+  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  finish(producer_, kCommit);
+  EXPECT_EQ(fetchOffset(true).committedOffset, 5);
+
+  Identity second = newProducer();
+  EXPECT_EQ(sendOffset(offsetRequest(producer_, 30)), ErrorCode::None);
+  EXPECT_EQ(sendOffset(offsetRequest(second, 20)), ErrorCode::None);
+  finish(second, kCommit);
+  EXPECT_EQ(fetchOffset(true).errorCode, ErrorCode::UnstableOffsetCommit);
+  finish(producer_, kCommit);
+  EXPECT_EQ(fetchOffset(true).committedOffset, 20);
+}
+
+TEST_F(TxnOffsetCommit, DeletingTheGroupDiscardsPendingOffsets) {
+  EXPECT_EQ(sendOffset(offsetRequest(producer_, 9)), ErrorCode::None);
+  EXPECT_EQ(describe(6).groupState, "Empty");
+  protocol::DeleteGroupsRequest request;
+  request.groupsNames = {group_};
+  EXPECT_EQ(client_.call(request, 2).results.at(0).errorCode, ErrorCode::None);
+  finish(producer_, kCommit);
+  EXPECT_EQ(fetchOffset(true).errorCode, ErrorCode::None);
+  EXPECT_EQ(fetchOffset(true).committedOffset, -1);
+}
+
+}  // namespace
+}  // namespace klamm::conformance

@@ -1,0 +1,37 @@
+// DescribeConfigs, key 32.
+
+#include "conformance/api/topics.h"
+
+namespace klamm::conformance {
+namespace {
+
+class DescribeConfigs : public Topics {
+ protected:
+  auto describe(std::int8_t type, const std::string& name, std::int16_t version = 4) {
+    protocol::DescribeConfigsRequest request{.includeSynonyms = true};
+    request.resources.push_back({type, name, std::vector<std::string>{"cleanup.policy", "unknown"}});
+    return client_.call(request, version).results.at(0);
+  }
+};
+
+TEST_F(DescribeConfigs, ReturnsTheKnownKeysInEveryVersion) {
+  for (std::int16_t version = 1; version <= 4; ++version) {
+    SCOPED_TRACE(version);
+    const auto configs = describe(kTopicResource, topic_, version).configs;
+    ASSERT_EQ(configs.size(), 1U);
+    EXPECT_EQ(configs[0].value, "delete");
+    EXPECT_EQ(configs[0].configSource, 5) << "the source should be DEFAULT_CONFIG";
+    EXPECT_EQ(configs[0].configType, version < 3 ? 0 : 7) << "the type should be LIST from version 3";
+    EXPECT_EQ(configs[0].synonyms.at(0).name, "log.cleanup.policy");
+  }
+}
+
+TEST_F(DescribeConfigs, RejectsUnknownResources) {
+  EXPECT_EQ(describe(kTopicResource, uniqueName("unknown")).errorCode, ErrorCode::UnknownTopicOrPartition);
+  EXPECT_EQ(describe(kTopicResource, "not a topic").errorCode, ErrorCode::InvalidTopicException);
+  EXPECT_EQ(describe(4, "9").errorCode, ErrorCode::InvalidRequest)
+      << "should reject a request for another broker's settings";
+}
+
+}  // namespace
+}  // namespace klamm::conformance

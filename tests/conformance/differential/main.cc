@@ -1,0 +1,184 @@
+// klamm-compare: sends random request sequences to klamm-broker and Apache Kafka, and checks that the responses match.
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <stdexcept>
+
+#include "base/clock.h"
+#include "conformance/differential/runner.h"
+#include "support/process/broker_process.h"
+
+namespace {
+
+using namespace klamm::compare;
+using klamm::systemClock;
+
+constexpr auto kProgressEvery = std::chrono::seconds(5);
+
+struct Arguments {
+  std::string what = {};  ///< empty: all
+  std::uint64_t runs = 300;
+  std::uint64_t seed = 1;
+  std::size_t most = 10;
+  std::string broker = {};
+  std::string kafkaHome = {};
+  std::vector<std::string> settings = {};  ///< KEY=VALUE settings for klamm-broker
+  bool verbose = false;
+};
+
+void say(const std::string& line) { std::cout << line << std::endl; }
+
+/// Finds the Apache Kafka node that compare.py started.
+Broker findKafka(const std::string& home) {
+  std::ifstream file(home + "/bootstrap");
+  std::string address;
+  std::getline(file, address);
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string::npos) throw std::runtime_error("no Apache Kafka runs in " + home);
+  const auto control = [home](const std::string& verb) {
+    const std::string command =
+        fmt::format("PYTHONPATH='{}/tests/support/python' python3 -B -m klammtest.kafka {} 1 --home '{}'",
+                    KLAMM_SOURCE_DIR, verb, home);
+    if (std::system(command.c_str()) != 0) throw std::runtime_error("failed: " + command);
+  };
+  return {.name = "Apache Kafka",
+          .port = static_cast<std::uint16_t>(std::stoi(address.substr(colon + 1))),
+          .folder = home + "/data1",
+          .kill = [control] { control("kill"); },
+          .start = [control] { control("start"); }};
+}
+
+/// klamm-broker's data and log, removed at exit.
+struct Folder {
+  const std::string path =
+      (std::filesystem::temp_directory_path() / fmt::format("klamm-compare-{}", ::getpid())).string();
+  Folder() = default;
+  Folder(const Folder&) = delete;
+  Folder& operator=(const Folder&) = delete;
+  ~Folder() {
+    std::error_code ignored;
+    std::filesystem::remove_all(path, ignored);
+    std::filesystem::remove(path + ".log", ignored);
+  }
+};
+
+/// klamm-broker's configuration.
+std::vector<std::pair<std::string, std::string>> configOf(const Arguments& arguments) {
+  std::vector<std::pair<std::string, std::string>> config{{"max.incremental.fetch.session.cache.slots", "1000000"}};
+  for (const std::string& setting : arguments.settings) {
+    const std::size_t end = setting.find('=');
+    if (end == std::string::npos) throw std::runtime_error("--set takes KEY=VALUE, not '" + setting + "'");
+    config.emplace_back(setting.substr(0, end), setting.substr(end + 1));
+  }
+  return config;
+}
+
+void reportDifference(const Suite& suite, const std::vector<Step>& steps, const Difference& difference,
+                      std::uint64_t seed) {
+  say(fmt::format("\nDIFFERENCE in {}, seed {}:", suite.name, seed));
+  for (std::size_t i = 0; i < steps.size(); ++i) say(fmt::format("  {:2}. {}", i + 1, steps[i].text));
+  say(fmt::format("responses to step {}{}:", difference.step + 1,
+                  difference.step == difference.during ? "" : fmt::format(", after step {}", difference.during + 1)));
+  say("  klamm-broker: " + difference.ours);
+  say("  Apache Kafka: " + difference.kafkas);
+  say(fmt::format("again: ./dev stress differential {} --runs 1 --seed {}\n", suite.name, seed));
+}
+
+/// Returns how many runs found a difference.
+std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broker& ours, const Broker& kafka) {
+  {
+    Peer our(ours, "");
+    Peer their(kafka, "");
+    suite.prepare(our, their);
+  }
+  const auto start = systemClock().now();
+  auto lastReport = start;
+  std::size_t steps = 0;
+  std::size_t responses = 0;
+  std::size_t differences = 0;
+  std::uint64_t run = 0;
+  const auto figures = [&] {
+    return fmt::format("compare {}: {} of {} sequences from seed {}, {} steps, {} responses compared, {} differences",
+                       suite.name, run, arguments.runs, arguments.seed, steps, responses, differences);
+  };
+  while (run < arguments.runs && differences < arguments.most) {
+    const std::uint64_t seed = arguments.seed + run++;
+    const auto random = klamm::seededRandom(seed);
+    const std::vector<Step> sequence = suite.makeSteps(*random);
+    if (arguments.verbose)
+      for (const Step& step : sequence) say("  " + step.text);
+    Runner runner(ours, kafka, fmt::format("{}-{}-{}", suite.name, ::getpid(), seed));
+    const Outcome outcome = runner.run(suite, sequence);
+    steps += outcome.steps;
+    responses += outcome.responses;
+    if (outcome.difference) {
+      ++differences;
+      const auto [shortest, difference] = runner.shrink(suite, sequence, *outcome.difference);
+      reportDifference(suite, shortest, difference, seed);
+    }
+    if (const auto now = systemClock().now(); now - lastReport >= kProgressEvery) {
+      lastReport = now;
+      say(figures());
+    }
+  }
+  const std::chrono::duration<double> took = systemClock().now() - start;
+  say(fmt::format("{}, {:.0f} s", figures(), took.count()));
+  return differences;
+}
+
+int compare(const Arguments& arguments) {
+  const Folder folder;
+  klamm::test::BrokerProcess process(
+      {.program = arguments.broker, .folder = folder.path, .config = configOf(arguments)});
+  process.start();
+  const Broker ours{.name = "klamm-broker",
+                    .port = process.port(),
+                    .folder = folder.path,
+                    .kill = [&] { process.kill(); },
+                    .start = [&] { process.start(); }};
+  const Broker kafka = findKafka(arguments.kafkaHome);
+  std::size_t differences = 0;
+  for (const Suite& suite : {sessionsSuite(), timesSuite(), groupsSuite()})
+    if (arguments.what.empty() || arguments.what == suite.name) differences += runSuite(suite, arguments, ours, kafka);
+  return differences == 0 ? 0 : 1;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  Arguments arguments;
+  arguments.broker = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "klamm-broker").string();
+  CLI::App app("Sends random sequences of requests to klamm-broker and to Apache Kafka and compares the responses.",
+               "klamm-compare");
+  app.add_option("what", arguments.what,
+                 "groups: members and tools of consumer groups\n"
+                 "sessions: incremental fetches\n"
+                 "times: offsets by time\n"
+                 "default: all")
+      ->check(CLI::IsMember({"groups", "sessions", "times"}));
+  app.add_option("--runs", arguments.runs, "sequences of each kind (300)");
+  app.add_option("--seed", arguments.seed, "seed of the first sequence (1)");
+  app.add_option("--jobs", "must be 1")->check([](const std::string& jobs) {
+    return std::string(jobs == "1" ? "" : "must be 1, because all sequences share the two brokers");
+  });
+  app.add_option("--most", arguments.most, "stop after this many differences of one kind (10)");
+  app.add_option("--set", arguments.settings, "KEY=VALUE in klamm-broker's configuration, to see what it changes");
+  app.add_option("--broker", arguments.broker, "path of klamm-broker");
+  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that compare.py has started")->required();
+  app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
+  CLI11_PARSE(app, argc, argv);
+  try {
+    return compare(arguments);
+  } catch (const std::exception& error) {
+    std::cerr << "klamm-compare: " << error.what() << std::endl;
+    return 2;
+  }
+}

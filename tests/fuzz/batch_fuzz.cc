@@ -1,8 +1,0 @@
-// Reads the input as record batches, first unchanged and then with corrected CRCs.
-
-#include "fuzz/batches.h"
-
-void klamm::fuzz::run(BytesView input) {
-  checkBatches(Buffer::copyOf(input));
-  checkBatches(repaired(input));
-}

@@ -1,0 +1,159 @@
+#include "fuzz/hostile/proxy.h"
+
+#include "fuzz/hostile/claims.h"
+#include "protocol/18_api_versions.h"
+#include "protocol/frame.h"
+#include "support/fixtures/filled.h"
+#include "support/fixtures/random_message.h"
+
+namespace klamm::hostile {
+namespace {
+
+using namespace protocol;
+using protocol::test::AnyMessage;
+
+constexpr Duration kForEver = std::chrono::hours(1);  ///< until the other side or the proxy closes
+
+}  // namespace
+
+struct Proxy::Link {
+  struct PendingRequest {
+    const ApiInfo* api;
+    std::int16_t version;
+    std::int32_t correlationId;
+    bool hidesFeatures;
+  };
+  Link(Socket toClient, Socket toBroker) : client(std::move(toClient)), broker(std::move(toBroker)) {}
+
+  Socket client;
+  Socket broker;
+  std::mutex mutex;
+  std::deque<PendingRequest> pending;  ///< oldest first
+  std::thread requests;
+  std::thread responses;
+};
+
+Buffer ProxiedResponse::frameWith(BytesView changed) const {
+  std::vector<std::byte> bytes(header.view().begin(), header.view().end());
+  bytes.insert(bytes.end(), changed.begin(), changed.end());
+  return withLength(bytes);
+}
+
+Proxy::Proxy(std::uint16_t brokerPort, std::set<ApiKey> forged, Tamper tamper)
+    : brokerPort_(brokerPort),
+      forged_(std::move(forged)),
+      tamper_(std::move(tamper)),
+      acceptor_([this] { accept(); }) {}
+
+Proxy::~Proxy() {
+  {
+    const std::lock_guard lock(mutex_);
+    closing_ = true;
+    for (const auto& link : links_) {
+      link->client.shutDown();
+      link->broker.shutDown();
+    }
+  }
+  listener_.shutDown();
+  acceptor_.join();
+  for (const auto& link : links_) {
+    link->requests.join();
+    link->responses.join();
+  }
+}
+
+std::set<ApiKey> Proxy::passed() const {
+  const std::lock_guard lock(mutex_);
+  return passed_;
+}
+
+void Proxy::accept() {
+  while (auto client = listener_.accept(kForEver)) {
+    ++connections_;
+    auto link = std::make_unique<Link>(*std::move(client), Socket::connect(brokerPort_));
+    const std::lock_guard lock(mutex_);
+    if (closing_) return;
+    Link& running = *links_.emplace_back(std::move(link));
+    running.requests = std::thread([this, &running] { pumpRequests(running); });
+    running.responses = std::thread([this, &running] { pumpResponses(running); });
+  }
+}
+
+void Proxy::pumpRequests(Link& link) {
+  for (;;) {
+    const Socket::Received received = link.client.receive(kForEver);
+    if (received.end != Socket::End::Frame) break;
+    const auto request = parseRequest(received.frame);
+    if (!request || request->api == nullptr) break;
+    const Link::PendingRequest pending{request->api, request->version(), request->header.correlationId,
+                                       request->header.clientId == kClientWithoutFeatures};
+    if (forged_.contains(pending.api->key)) {
+      // This could overtake pending responses, but clients send forged APIs one request at a time.
+      AnyMessage made(*pending.api->response);
+      Filled(pending.version, *pending.api->response).fill({made.get().object, pending.api->response->ops});
+      const ResponseHeader header{.correlationId = pending.correlationId};
+      const ProxiedResponse response{
+          pending.api, pending.version,
+          encodeToBuffer(header, pending.api->responseHeaderVersion(pending.version)).value(),
+          Buffer::adopt(encodeWith(std::as_const(made).get(), pending.version)), &link.client};
+      {
+        const std::lock_guard lock(mutex_);
+        passed_.insert(pending.api->key);
+      }
+      if (!tamper_(response)) break;
+      continue;
+    }
+    {
+      const std::lock_guard lock(link.mutex);
+      link.pending.push_back(pending);
+    }
+    if (!link.broker.send(withLength(received.frame))) break;
+  }
+  link.client.shutDown();
+  link.broker.shutDown();
+}
+
+void Proxy::pumpResponses(Link& link) {
+  for (;;) {
+    const Socket::Received received = link.broker.receive(kForEver);
+    if (received.end != Socket::End::Frame) break;
+    Link::PendingRequest pending{};
+    {
+      const std::lock_guard lock(link.mutex);
+      if (link.pending.empty()) break;
+      pending = link.pending.front();
+      link.pending.pop_front();
+    }
+    const auto parsed = parseResponse(received.frame, pending.api->key, pending.version);
+    if (!parsed) break;
+    const ProxiedResponse response{
+        pending.api, pending.version, received.frame.slice(0, received.frame.size() - parsed->body.size()),
+        rewritten(*pending.api, pending.version, parsed->body, pending.hidesFeatures), &link.client};
+    {
+      const std::lock_guard lock(mutex_);
+      passed_.insert(pending.api->key);
+    }
+    if (!tamper_(response)) break;
+  }
+  link.client.shutDown();
+  link.broker.shutDown();
+}
+
+/// Replaces the broker's port with the proxy's, and adds the forged APIs to the advertised ones.
+Buffer Proxy::rewritten(const ApiInfo& api, std::int16_t version, const Buffer& body, bool hidesFeatures) const {
+  AnyMessage message(*api.response);
+  if (!decodeInto(message.get(), body, version)) return body;
+  if (api.key == ApiKey::ApiVersions) {
+    auto& versions = *static_cast<ApiVersionsResponse*>(message.get().object);
+    if (hidesFeatures) versions.finalizedFeatures.clear();
+    for (const ApiKey key : forged_) {
+      const Versions range = apiInfo(key).stableVersions;
+      versions.apiKeys.push_back(
+          {.apiKey = static_cast<std::int16_t>(key), .minVersion = range.first, .maxVersion = range.last});
+    }
+  }
+  return Buffer::adopt(encodeWith(std::as_const(message).get(), version,
+                                  {.port = std::pair<std::int64_t, std::int64_t>(brokerPort_, listener_.port())}));
+}
+
+}  // namespace klamm::hostile

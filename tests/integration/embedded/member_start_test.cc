@@ -1,0 +1,103 @@
+// Restarts a cluster's broker with different folders or ports.
+
+#include <gtest/gtest.h>
+#include <klamm/admin.h>
+#include <klamm/producer.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "broker.h"
+#include "support/fixtures/await_metadata.h"
+
+namespace klamm::broker {
+namespace {
+
+using namespace std::chrono_literals;
+using Entries = config::BrokerConfig::Entries;
+
+/// A controller, and broker 1, which the tests restart.
+class MemberStart : public testing::Test {
+ protected:
+  MemberStart() {
+    controller_ = bind({{"process.roles", "controller"},
+                        {"node.id", "100"},
+                        {"listeners", "CONTROLLER://localhost:0"},
+                        {"log.dirs", folder_ + "/controller"}});
+    voters_ = "100@127.0.0.1:" + std::to_string(controller_->controllerAddress().port);
+    EXPECT_TRUE(controller_->run(voters_));
+  }
+  ~MemberStart() override {
+    controller_.reset();
+    std::filesystem::remove_all(folder_);
+  }
+
+  [[nodiscard]] static std::unique_ptr<Broker> bind(Entries entries) {
+    entries.emplace_back("controller.listener.names", "CONTROLLER");
+    return Broker::bind({.config = config::BrokerConfig::make(entries).value(),
+                         .durable = false,
+                         .clusterId = "AAAAAAAAAAAAAAAAAAAAAQ"})
+        .value();
+  }
+  [[nodiscard]] std::unique_ptr<Broker> startBroker(const std::string& folders, int id = 1) {
+    auto broker = bind({{"process.roles", "broker"},
+                        {"node.id", std::to_string(id)},
+                        {"listeners", "PLAINTEXT://localhost:0"},
+                        {"metadata.log.dir", folders.substr(0, folders.find(','))},
+                        {"log.dirs", folders}});
+    const Status running = broker->run(voters_);
+    EXPECT_TRUE(running) << running.error().context();
+    EXPECT_TRUE(running && broker->waitUntilLive(20s));
+    return broker;
+  }
+  [[nodiscard]] static std::string bootstrap(const Broker& broker) {
+    return "127.0.0.1:" + std::to_string(broker.address().port);
+  }
+
+  std::string folder_ = std::filesystem::temp_directory_path() / ("klamm-member-" + std::to_string(::getpid()));
+  std::unique_ptr<Broker> controller_;
+  std::string voters_;
+};
+
+TEST_F(MemberStart, ADirectoryThatWasMissingForOneStartKeepsItsRecords) {
+  const std::string a = folder_ + "/a", both = a + "," + folder_ + "/b";
+  constexpr int kPartitions = 4;
+  auto broker = startBroker(both);
+  {
+    Admin(Config{{"bootstrap.servers", bootstrap(*broker)}})
+        .createTopics({{.name = "orders", .partitions = kPartitions, .replicationFactor = 1}})
+        .all.get();
+    Producer<std::string, std::string> producer({{"bootstrap.servers", bootstrap(*broker)}});
+    for (int p = 0; p < kPartitions; ++p) (void)producer.send({.topic = "orders", .partition = p, .value = "v"});
+    producer.flush();
+  }
+  ASSERT_TRUE(broker->stop());
+  broker = startBroker(a);
+  ASSERT_TRUE(broker->stop());
+  broker = startBroker(both);
+  Admin admin(Config{{"bootstrap.servers", bootstrap(*broker)}});
+  for (int p = 0; p < kPartitions; ++p) {
+    const auto end = admin.listOffsets({{{"orders", p}, OffsetSpec::latest()}}).values.at({"orders", p}).get();
+    EXPECT_EQ(end.offset, 1) << p;
+  }
+}
+
+TEST_F(MemberStart, RemovesTheFolderOfATopicRecreatedOnAnotherBroker) {
+  auto one = startBroker(folder_ + "/a");
+  const auto two = startBroker(folder_ + "/two", 2);
+  Admin admin(Config{{"bootstrap.servers", bootstrap(*two)}});
+  Admin(Config{{"bootstrap.servers", bootstrap(*one)}})
+      .createTopics({{.name = "orders", .assignments = {{0, {1}}}}})
+      .all.get();
+  test::awaitMetadata(Config{{"bootstrap.servers", bootstrap(*two)}}, 2);
+  ASSERT_TRUE(one->stop());
+  ASSERT_TRUE(std::filesystem::exists(folder_ + "/a/orders-0"));
+  admin.deleteTopics({"orders"}).all.get();
+  admin.createTopics({{.name = "orders", .assignments = {{0, {2}}}}}).all.get();
+  one = startBroker(folder_ + "/a");
+  EXPECT_FALSE(std::filesystem::exists(folder_ + "/a/orders-0"));
+  EXPECT_TRUE(std::filesystem::exists(folder_ + "/two/orders-0"));
+}
+
+}  // namespace
+}  // namespace klamm::broker

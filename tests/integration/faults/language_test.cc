@@ -1,0 +1,101 @@
+// Checks the parser and the error responses, without a cluster.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include "faults/command.h"
+#include "faults/error_response.h"
+#include "protocol/00_produce.h"
+#include "protocol/api_table.h"
+#include "support/fixtures/filled.h"
+#include "support/fixtures/random_message.h"
+
+namespace klamm::broker::faults {
+namespace {
+
+using testing::HasSubstr;
+
+const Board kBoard({0, 7});
+
+TEST(Parser, MapsNodeIdsToSlotsAndSkipsComments) {
+  const auto commands =
+      parseScenario("# one\r\n\tdelay  7 clients 2s # two\r\n\nhold-requests Fetch client=a#=b node=0", kBoard).value();
+  ASSERT_EQ(commands.size(), 2U);
+  EXPECT_EQ(commands[0].from, 2U);
+  EXPECT_EQ(commands[0].to, kClientSlot);
+  EXPECT_EQ(commands[0].time, Millis(2000));
+  EXPECT_EQ(commands[1].node, 1U);
+  EXPECT_EQ(commands[1].clientId, "a#=b");
+}
+
+TEST(Parser, ErrorsStateWhatWasExpected) {
+  const std::pair<std::string, const char*> cases[] = {
+      {"# nothing\n", "no command"},
+      {"heal\n\nexplode", "line 3: expected a command (kill, "},
+      {"kill", "expected 'kill NODE'"},
+      {"kill 7 7", "expected 'kill NODE'"},
+      {"kill 1", "expected a node (0, 7), got '1'"},
+      {"kill 7x", "a node"},
+      {"kill 4294967303", "a node"},
+      {"cut clients clients", "the other end"},
+      {"sleep 5", "a duration"},
+      {"sleep ms", "a duration"},
+      {"sleep 1.5s", "a duration"},
+      {"sleep 3601s", "a duration"},
+      {"release Envelope", "an API that the broker serves"},
+      {"fail-requests Fetch NONE", "an error"},
+      {"hold-requests Fetch count", "expected 'hold-requests"},
+      {"hold-requests Fetch count=1 count=2", "expected 'hold-requests"},
+      {"hold-requests Fetch timeout=1s", "expected 'hold-requests"},
+      {"hold-requests Fetch client=", "a name"},
+      {"await-held Fetch count=all", "an integer"},
+      {readScenario("/dev/zero").value(), "1 MiB"}};
+  for (const auto& [text, message] : cases) {
+    const auto parsed = parseScenario(text, kBoard);
+    ASSERT_FALSE(parsed) << message;
+    EXPECT_THAT(parsed.error().context(), HasSubstr(message));
+  }
+  EXPECT_FALSE(readScenario("/"));
+  EXPECT_FALSE(readScenario("/no/such/file"));
+}
+
+/// Returns the error response to a request with one entry in every list, as a client would decode it.
+std::string errorResponseAsJson(const protocol::ApiInfo& api, std::int16_t version) {
+  protocol::test::AnyMessage request(*api.request), response(*api.response), decoded(*api.response);
+  hostile::Filled(version, *api.request).fill({request.get().object, api.request->ops});
+  EXPECT_TRUE(fillErrorResponse(std::as_const(request).get(), response.get(), version, ErrorCode::PolicyViolation));
+  const auto bytes = protocol::test::encodeAny(std::as_const(response).get(), version);
+  if (!bytes) return bytes.error().message();
+  EXPECT_TRUE(protocol::decodeInto(decoded.get(), *bytes, version));
+  return protocol::toJson(std::as_const(decoded).get(), version);
+}
+
+TEST(ErrorResponse, WorksForEveryVersionOfEveryServedApi) {
+  int served = 0;
+  for (const protocol::ApiInfo& api : protocol::allApis()) {
+    if (!parseScenario(fmt::format("release {}", api.name), kBoard)) continue;
+    ++served;
+    for (std::int16_t version = api.stableVersions.first; version <= api.stableVersions.last; ++version) {
+      SCOPED_TRACE(fmt::format("{} v{}", api.name, version));
+      const std::string json = errorResponseAsJson(api, version);
+      EXPECT_THAT(json, testing::ContainsRegex("\"(errorCode|partitionErrorCode)\":44"));
+      // Each entry must keep its name or index, or the client cannot match it to the request.
+      EXPECT_THAT(json, testing::Not(testing::ContainsRegex(
+                            R"re("(name|topic|topicName|groupId|key|resourceName|resourceType|index|)re"
+                            R"re(partition[A-Za-z]*)":(""|0|null))re")));
+    }
+  }
+  EXPECT_GE(served, 60);
+}
+
+TEST(ErrorResponse, RepeatsEveryPartitionOfTheRequest) {
+  const protocol::ProduceRequest request{.topicData = {{"", {1, 2}, {{4}, {5}}}, {"", {3, 4}, {{6}}}}};
+  protocol::ProduceResponse response;
+  constexpr ErrorCode kError = ErrorCode::NotEnoughReplicas;
+  ASSERT_TRUE(fillErrorResponse(protocol::asMessage(request), {&response, &response.kInfo}, 13, kError));
+  const protocol::ProduceResponse expected{
+      .responses = {{"", {1, 2}, {{4, kError, -1}, {5, kError, -1}}}, {"", {3, 4}, {{6, kError, -1}}}}};
+  EXPECT_EQ(protocol::toString(response), protocol::toString(expected));
+}
+
+}  // namespace
+}  // namespace klamm::broker::faults

@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""Tests `klamm cluster start --scenario` and `--fault-port` as users of other languages would use them."""
+import http.client
+import os
+import pathlib
+import re
+import socket
+import subprocess
+import tempfile
+import unittest
+
+BIN = pathlib.Path(os.environ["KLAMM_BIN"])
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+SYNTAX = re.findall(r'^KLAMM_COMMAND\(\w+, "(.*?)"', (ROOT / "broker-ref/src/faults/commands.def").read_text(), re.M)
+
+
+class ClusterTool(unittest.TestCase):
+    def start(self, *options, scenario=None):
+        if scenario is not None:
+            file = self.enterContext(tempfile.NamedTemporaryFile("w"))
+            print(scenario, file=file, flush=True)
+            options += ("--scenario", file.name)
+        command = ["timeout", "--foreground", "-k", "10", "60", BIN / "klamm", "cluster", "start", "-n", "1", *options]
+        self.tool = self.enterContext(
+            subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        )
+        self.addCleanup(self.tool.terminate)
+
+    def printed(self, word):
+        """Returns the last word of the next line that starts with `word`."""
+        return next(line for line in self.tool.stdout if line.startswith(word)).split()[-1]
+
+    def request(self, method, body=None, path="/", **headers):
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
+        self.addCleanup(connection.close)
+        connection.request(method, path, body, headers)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+
+    def test_a_scenario_waits_for_a_client_request(self):
+        self.start(
+            scenario="leader t 0\nhold-responses ListGroups\nrestart 1\nawait-held ListGroups\nkill 1\nrestart 1"
+        )
+        server = ("--bootstrap-server", self.printed("bootstrap"))
+        # This client may lose its response in the restart.
+        subprocess.run([BIN / "klamm", "topics", *server, "--create", "--topic", "t"], capture_output=True, timeout=60)
+        before = self.printed("ready")
+        subprocess.run([BIN / "klamm", "consumer-groups", *server, "--list"], check=True, timeout=60)
+        self.assertNotEqual(self.printed("ready"), before)
+        self.assertEqual([self.tool.stdout.readline() for _ in range(3)], ["1\n", "1\n", "scenario done\n"])
+
+    def test_a_signal_stops_a_running_scenario_and_a_paused_node(self):
+        self.start(scenario="pause 1\nsleep 600s")
+        node = int(self.printed("ready"))
+        self.printed("bootstrap")
+        self.tool.terminate()
+        self.assertEqual(self.tool.wait(20), 0)
+        self.assertRaises(ProcessLookupError, os.kill, node, 0)
+
+    def test_a_failing_scenario_stops_the_cluster(self):
+        self.start(scenario="heal\nawait-held Produce timeout=1ms")
+        self.assertIn("line 2: 0 of 1 Produce requests are being held", self.tool.communicate()[1])
+        self.assertEqual(self.tool.returncode, 1)
+
+    def test_bad_input_starts_no_node(self):
+        for options, scenario, message in (
+            ((), "heal\nkill 2", "line 2: expected a node (1)"),
+            (("--scenario", "absent"), None, "cannot read absent"),
+            (("--fault-port", "65536"), None, "0 to 65535"),
+        ):
+            self.start(*options, scenario=scenario)
+            output, errors = self.tool.communicate()
+            self.assertIn(message, errors)
+            self.assertEqual(output, "")
+            self.assertNotEqual(self.tool.returncode, 0)
+
+    def test_the_endpoint_survives_bad_requests(self):
+        self.start("--fault-port", "0")
+        self.port = int(self.printed("faults").rsplit(":", 1)[1])
+        self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.2", self.port))
+        for garbage in (b"\xff\x00" * 100, b"POST / HTTP/1.1\r\nContent-Length: 7\r\n\r\nkill 1"):
+            with socket.create_connection(("127.0.0.1", self.port)) as connection:
+                connection.sendall(garbage)
+        self.assertEqual(self.request("POST", "kill 9"), (400, "expected a node (1), got '9'\n"))
+        self.assertEqual(self.request("POST", "")[0], 400)
+        self.assertEqual(self.request("POST", "kill 1" + " " * 2**20)[0], 400)
+        self.assertEqual(self.request("POST", "kill 1", Origin="http://example.com")[0], 403)
+        self.assertEqual(self.request("POST", "kill 1", path="/other")[0], 404)
+        self.assertEqual(self.request("POST", "move-leader t 0 1 timeout=0s")[0], 504)
+        self.assertEqual(self.request("POST", iter([b"ki", b"ll 1"])), (200, ""))
+        self.assertEqual(self.request("POST", "move-leader t 0 1"), (409, "node 1 does not serve clients\n"))
+        self.assertEqual(self.request("GET")[1].splitlines()[::2], SYNTAX)
+
+    def test_the_guide_lists_every_command(self):
+        guide = (ROOT / "docs/guide/testing.md").read_text()
+        for syntax in SYNTAX:
+            self.assertIn("`" + syntax.split(" [")[0], guide)
+
+    def test_the_broker_does_not_load_the_http_library(self):
+        self.assertNotIn("httplib", subprocess.check_output(["ldd", BIN / "klamm-broker"], text=True))
+
+
+if __name__ == "__main__":
+    unittest.main()

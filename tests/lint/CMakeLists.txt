@@ -1,0 +1,6 @@
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+klamm_test(package.structure TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_structure.py ${PROJECT_SOURCE_DIR} PROPERTIES COST 100)
+klamm_test(package.tiers TIER quick COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/support/dev/suites.py check ${CMAKE_BINARY_DIR})
+if(CMAKE_EXPORT_COMPILE_COMMANDS AND KLAMM_INSTALL AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
+  klamm_test(package.style TIER full NEEDS linters sqlite benchmark TIMEOUT 300 COMMAND ${python} ${here}/check_style.py ${CMAKE_BINARY_DIR})
+endif()

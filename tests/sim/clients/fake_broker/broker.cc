@@ -1,0 +1,196 @@
+#include "sim/clients/fake_broker/broker.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "sim/clients/fake_broker/cluster.h"
+
+namespace klamm::sim {
+
+using protocol::ApiKey;
+
+void Broker::onMetadataChanged() {
+  if (!isHealthy()) return;
+  settleProduced();
+  retryFetches();
+}
+
+void Broker::onReplicated(std::int32_t index) {
+  if (!isHealthy()) return;
+  settleProduced();
+  retryFetches(index);
+}
+
+// ---- life -----------------------------------------------------------------------------------------------------------
+
+void Broker::end() {
+  running_ = false;
+  frozen_ = false;
+  channels_.clear();
+  fetches_.clear();
+  unreplicated_.clear();
+  sessions_.clear();
+}
+
+void Broker::thaw() {
+  frozen_ = false;
+  const auto channels = channels_;
+  for (const ChannelPtr& channel : channels) {
+    for (auto& response : std::exchange(channel->responses, {})) send(channel, std::move(response));
+    readNext(channel);
+  }
+  onMetadataChanged();
+}
+
+// ---- requests -------------------------------------------------------------------------------------------------------
+
+void Broker::onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) {
+  if (!running_) return;
+  // The remaining requests of a closed connection are also handled in order.
+  std::erase_if(channels_, [](const ChannelPtr& one) { return one->waiting.empty() && !one->end->isOpen(); });
+  auto at = std::find_if(channels_.begin(), channels_.end(), [&](const ChannelPtr& one) { return one->end == from; });
+  if (at == channels_.end()) at = channels_.insert(at, std::make_shared<Channel>(Channel{.end = from}));
+  const ChannelPtr channel = *at;
+  channel->waiting.push_back(std::move(frame));
+  readNext(channel);
+}
+
+void Broker::onWritten(const Buffer& frame) { cluster_.onWritten(frame); }
+
+void Broker::readNext(const ChannelPtr& channel) {
+  if (frozen_ || channel->isBusy || channel->waiting.empty()) return;
+  if (const TimePoint now = cluster_.world().now(); channel->mutedUntil > now) {
+    channel->isBusy = true;
+    return cluster_.world().at(channel->mutedUntil, [this, channel] {
+      channel->isBusy = false;
+      readNext(channel);
+    });
+  }
+  const Buffer frame = std::move(channel->waiting.front());
+  channel->waiting.pop_front();
+  auto parsed = protocol::parseRequest(frame);
+  if (!parsed || parsed->api == nullptr) return channel->end->reset("a request that cannot be read");
+  channel->isBusy = true;
+  ++requests_;
+  dispatch(std::make_shared<const Request>(channel->end, *std::move(parsed), [this, channel](Result<Parts> response) {
+    send(channel, std::move(response));
+  }));
+}
+
+void Broker::dispatch(const RequestPtr& request) {
+  if (Trace& trace = cluster_.world().trace(); trace.hasListener())
+    trace.logEvent("{} to broker {}: {} v{}", request->client(), id_, protocol::apiInfo(request->api()).name,
+                   request->version());
+  switch (request->api()) {
+    case ApiKey::ApiVersions:
+      return onApiVersions(request);
+    case ApiKey::Metadata:
+      return onMetadata(request);
+    case ApiKey::FindCoordinator:
+      return onFindCoordinator(request);
+    case ApiKey::InitProducerId:
+      return onInitProducerId(request);
+    case ApiKey::Produce:
+      return onProduce(request);
+    case ApiKey::Fetch:
+      return onFetch(request);
+    case ApiKey::ListOffsets:
+      return onListOffsets(request);
+    case ApiKey::OffsetForLeaderEpoch:
+      return onLeaderEpoch(request);
+    case ApiKey::CreateTopics:
+      return onCreateTopics(request);
+    case ApiKey::DeleteTopics:
+      return onDeleteTopics(request);
+    case ApiKey::CreatePartitions:
+      return onCreatePartitions(request);
+    default:
+      return onGroupRequest(request);
+  }
+}
+
+// ---- responses ------------------------------------------------------------------------------------------------------
+
+bool Broker::once(std::uint32_t in) { return in != 0 && cluster_.world().scenarioRandom().below(in) == 0; }
+
+void Broker::send(const ChannelPtr& channel, Result<Parts> frame) {
+  if (frozen_) return channel->responses.push_back(std::move(frame));
+  if (!frame) return channel->end->reset("cannot encode the response: " + frame.error().message());
+  // A client does not wait for a response with acks=0, so it would never notice the stalled connection.
+  if (!frame->empty() && once(condition.silentOnceIn)) return;
+  if (once(condition.resetOnceIn)) return channel->end->reset("Connection reset by peer");
+  const Duration delay = once(condition.lateOnceIn) ? condition.lateBy : Duration::zero();
+  if (delay == Duration::zero()) return sendNow(channel, *frame);
+  cluster_.world().in(delay, [this, channel, parts = *std::move(frame)] { sendNow(channel, parts); });
+}
+
+void Broker::sendNow(const ChannelPtr& channel, const Parts& frame) {
+  if (!frame.empty()) channel->end->respond(frame);
+  if (!frame.empty() && once(condition.duplicateOnceIn)) channel->end->respond(frame);
+  channel->isBusy = false;
+  readNext(channel);
+}
+
+/// Asks the client to pause, and delays reading its next request.
+std::int32_t Broker::throttle(const Request& request) {
+  if (!once(condition.throttleOnceIn)) return 0;
+  for (const ChannelPtr& channel : channels_) {
+    if (channel->end == request.from()) channel->mutedUntil = cluster_.world().now() + condition.throttleFor;
+  }
+  return static_cast<std::int32_t>(condition.throttleFor.count());
+}
+
+ErrorCode Broker::injectedError(ApiKey api) {
+  if (!once(condition.errorOnceIn)) return ErrorCode::None;
+  using enum ErrorCode;
+  static constexpr ErrorCode kProduceErrors[] = {NotEnoughReplicas, KafkaStorageError, NotLeaderOrFollower,
+                                                 RequestTimedOut, TopicAuthorizationFailed};
+  static constexpr ErrorCode kFetchErrors[] = {KafkaStorageError, NotLeaderOrFollower, UnknownServerError,
+                                               OffsetNotAvailable};
+  static constexpr ErrorCode kOffsetErrors[] = {KafkaStorageError, NotLeaderOrFollower, OffsetNotAvailable,
+                                                LeaderNotAvailable};
+  static constexpr ErrorCode kCoordinatorErrors[] = {CoordinatorLoadInProgress, CoordinatorNotAvailable,
+                                                     NotCoordinator};
+  const auto pick = [&](std::span<const ErrorCode> from) {
+    return from[cluster_.world().scenarioRandom().below(from.size())];
+  };
+  switch (api) {
+    case ApiKey::Produce:
+      return pick(kProduceErrors);
+    case ApiKey::Fetch:
+      return pick(kFetchErrors);
+    case ApiKey::ListOffsets:
+    case ApiKey::OffsetForLeaderEpoch:
+      return pick(kOffsetErrors);
+    case ApiKey::InitProducerId:
+    case ApiKey::FindCoordinator:
+      return CoordinatorNotAvailable;
+    case ApiKey::CreateTopics:
+    case ApiKey::DeleteTopics:
+    case ApiKey::CreatePartitions:
+      return NotController;
+    default:
+      return pick(kCoordinatorErrors);
+  }
+}
+
+// ---- leadership -----------------------------------------------------------------------------------------------------
+
+Broker::Led Broker::led(const Topic* topic, std::int32_t index, std::int32_t epoch, bool byId) const {
+  if (topic == nullptr) return {byId ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition};
+  if (index < 0 || static_cast<std::size_t>(index) >= topic->partitions.size())
+    return {ErrorCode::UnknownTopicOrPartition};
+  const Partition& partition = topic->partitions[static_cast<std::size_t>(index)];
+  if (epoch >= 0 && epoch < partition.epoch) return {ErrorCode::FencedLeaderEpoch, &partition};
+  if (epoch > partition.epoch) return {ErrorCode::UnknownLeaderEpoch, &partition};
+  if (partition.leader != id_) return {ErrorCode::NotLeaderOrFollower, &partition};
+  return {ErrorCode::None, &partition};
+}
+
+bool Broker::isDeposed(const Uuid& topic, std::int32_t index) const {
+  const Partition* now = cluster_.image().partition(topic, index);
+  return now == nullptr || now->leader != id_ || now->epoch != image_->partition(topic, index)->epoch;
+}
+
+}  // namespace klamm::sim

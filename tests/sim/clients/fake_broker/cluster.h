@@ -1,0 +1,97 @@
+#pragma once
+// A scripted Kafka cluster: the controller's decisions and the brokers.
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "sim/clients/fake_broker/broker.h"
+#include "sim/clients/fake_broker/groups.h"
+#include "sim/clients/fake_broker/image.h"
+#include "sim/core/network.h"
+#include "sim/core/world.h"
+
+namespace klamm::sim {
+
+/// An offset that a member has committed. Threading: value type.
+struct CommitSeen {
+  std::shared_ptr<ServerEnd> connection = {};
+  std::string member = {};
+  std::int32_t generation = -1;
+  Uuid topic = {};
+  std::int32_t partition = -1;
+  std::int64_t offset = -1;
+  std::string metadata = {};
+};
+
+/// Threading: only the simulation's thread.
+class Cluster {
+ public:
+  struct Settings {
+    int brokers = 3;
+    Duration learnsWithin = milliseconds(20);     ///< maximum delay until a broker learns of a controller decision
+    Duration replicatesWithin = milliseconds(2);  ///< maximum replication delay
+    Duration noticesWithin = milliseconds(300);   ///< maximum delay until a silent broker loses its leaderships
+    bool hasSessions = true;                      ///< whether brokers support fetch sessions
+    bool hasRacks = false;                        ///< broker N is in rack N
+  };
+  Cluster(World& world, Network& network, Settings settings);
+
+  // Administrator actions.
+  void createTopic(const std::string& name, int partitions);
+  void deleteTopic(const std::string& name);
+  void addPartitions(const std::string& name, int more);
+  void moveLeader(const std::string& topic, std::int32_t partition);
+  void moveCoordinator();
+
+  // Node faults. The controller notices them after a delay.
+  void crash(int broker);
+  void losePower(int broker);
+  void restart(int broker);
+  void freeze(int broker);
+  void thaw(int broker);
+
+  [[nodiscard]] const Image& image() const noexcept { return *image_; }
+  [[nodiscard]] Broker& broker(int id) { return *brokers_[static_cast<std::size_t>(id - 1)]; }
+  [[nodiscard]] const std::vector<std::unique_ptr<Broker>>& brokers() const noexcept { return brokers_; }
+  [[nodiscard]] Groups& groups() noexcept { return groups_; }
+  [[nodiscard]] const Settings& settings() const noexcept { return settings_; }
+  [[nodiscard]] World& world() noexcept { return world_; }
+  [[nodiscard]] std::string bootstrap() const;
+  /// "broker-1:9092"
+  [[nodiscard]] static std::string hostOf(int broker) { return "broker-" + std::to_string(broker); }
+  static constexpr std::uint16_t kPort = 9092;
+
+  /// Replicates the current log contents, unless the leader changes first.
+  void replicate(const Uuid& topic, std::int32_t partition);
+  /// Called for each stored offset.
+  std::function<void(const CommitSeen&)> onCommit = [](const CommitSeen&) {};
+  /// Called for each frame that a client writes to a connection.
+  std::function<void(const Buffer&)> onWritten = [](const Buffer&) {};
+  /// Called for each Fetch request, with all the partitions that it reads.
+  std::function<void(const Request&, const FetchSession&)> onFetch = [](const Request&, const FetchSession&) {};
+  /// Called for each coordinator lookup, and for each member request that gets NOT_COORDINATOR.
+  std::function<void(const Request&)> onSeeksCoordinator = [](const Request&) {};
+  [[nodiscard]] std::int64_t nextProducerId() noexcept { return ++lastProducerId_; }
+
+ private:
+  /// Returns a copy of the image for the caller to modify and publish.
+  [[nodiscard]] std::shared_ptr<Image> edit() const { return std::make_shared<Image>(*image_); }
+  void publish(std::shared_ptr<Image> image);
+  void notifyBrokers();
+  void notice(int broker);
+  void lead(Partition& partition, int leader);
+  void grow(const Image& image, Topic& topic, int partitions);
+  [[nodiscard]] int anyReplica(const Image& image, const Partition& partition, int except);
+  [[nodiscard]] int anyAlive(const Image& image, int except);
+
+  World& world_;
+  const Settings settings_;
+  std::shared_ptr<const Image> image_;
+  std::vector<std::unique_ptr<Broker>> brokers_;
+  Groups groups_;
+  std::int64_t lastProducerId_ = 1000;
+};
+
+}  // namespace klamm::sim

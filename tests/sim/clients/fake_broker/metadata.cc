@@ -1,0 +1,96 @@
+// Requests that describe the broker and the cluster.
+
+#include "protocol/03_metadata.h"
+#include "protocol/10_find_coordinator.h"
+#include "protocol/18_api_versions.h"
+#include "protocol/22_init_producer_id.h"
+#include "sim/clients/fake_broker/cluster.h"
+
+namespace klamm::sim {
+
+void Broker::onApiVersions(const RequestPtr& request) {
+  protocol::ApiVersionsResponse response;
+  for (const protocol::ApiInfo& api : protocol::allApis()) {
+    const protocol::Versions versions = api.announcedVersions();
+    if (api.key == protocol::ApiKey::DescribeTopicPartitions) continue;  // clients use Metadata instead
+    if ((api.listeners & protocol::kBrokerListener) != 0 && !versions.empty())
+      response.apiKeys.push_back({static_cast<std::int16_t>(api.key), static_cast<std::int16_t>(versions.first),
+                                  static_cast<std::int16_t>(versions.last)});
+  }
+  respond(request, std::move(response));
+}
+
+namespace {
+
+using Response = protocol::MetadataResponse;
+
+Response::MetadataResponseTopic describe(const Image& image, const Topic& topic) {
+  Response::MetadataResponseTopic described;
+  described.name = topic.name;
+  described.topicId = topic.id;
+  std::int32_t index = 0;
+  for (const Partition& partition : topic.partitions) {
+    auto& one = described.partitions.emplace_back();
+    one.partitionIndex = index++;
+    one.leaderId = partition.leader;
+    one.leaderEpoch = partition.epoch;
+    if (partition.leader == kNoBroker) one.errorCode = ErrorCode::LeaderNotAvailable;
+    one.replicaNodes.assign(partition.replicas.begin(), partition.replicas.end());
+    for (const int replica : partition.replicas)
+      (image.alive.contains(replica) ? one.isrNodes : one.offlineReplicas).push_back(replica);
+  }
+  return described;
+}
+
+}  // namespace
+
+void Broker::onMetadata(const RequestPtr& request) {
+  const auto body = request->body<protocol::MetadataRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  Response response;
+  response.clusterId = "simulated";
+  response.controllerId = image_->controller;
+  for (const int id : image_->alive)
+    response.brokers.push_back(
+        {.nodeId = id,
+         .host = Cluster::hostOf(id),
+         .port = Cluster::kPort,
+         .rack = cluster_.settings().hasRacks ? std::optional(std::to_string(id)) : std::nullopt});
+  if (!body->topics) {
+    for (const auto& [name, topic] : image_->topics) response.topics.push_back(describe(*image_, topic));
+  } else {
+    for (const auto& one : *body->topics) {
+      if (const Topic* topic = image_->topic(one.name.value_or("")))
+        response.topics.push_back(describe(*image_, *topic));
+      else
+        response.topics.push_back({.errorCode = ErrorCode::UnknownTopicOrPartition, .name = one.name});
+    }
+  }
+  respond(request, std::move(response));
+}
+
+void Broker::onFindCoordinator(const RequestPtr& request) {
+  const auto body = request->body<protocol::FindCoordinatorRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  cluster_.onSeeksCoordinator(*request);
+  protocol::FindCoordinatorResponse response;
+  const ErrorCode injectedError = this->injectedError(request->api());
+  for (const std::string& key : body->coordinatorKeys) {
+    auto& one = response.coordinators.emplace_back();
+    one.key = key;
+    one.errorCode = image_->coordinator == kNoBroker ? ErrorCode::CoordinatorNotAvailable : injectedError;
+    one.nodeId = one.errorCode == ErrorCode::None ? image_->coordinator : kNoBroker;
+    if (one.errorCode == ErrorCode::None) one.host = Cluster::hostOf(image_->coordinator), one.port = Cluster::kPort;
+  }
+  respond(request, std::move(response));
+}
+
+void Broker::onInitProducerId(const RequestPtr& request) {
+  protocol::InitProducerIdResponse response;
+  response.errorCode = injectedError(request->api());
+  if (response.errorCode == ErrorCode::None)
+    response.producerId = cluster_.nextProducerId(), response.producerEpoch = 0;
+  respond(request, std::move(response));
+}
+
+}  // namespace klamm::sim

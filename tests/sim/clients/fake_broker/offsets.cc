@@ -1,0 +1,58 @@
+// ListOffsets and OffsetForLeaderEpoch.
+
+#include "sim/clients/fake_broker/cluster.h"
+
+namespace klamm::sim {
+namespace {
+
+constexpr std::int64_t kLatest = -1;
+constexpr std::int64_t kEarliest = -2;
+
+}  // namespace
+
+void Broker::onListOffsets(const RequestPtr& request) {
+  const auto body = request->body<protocol::ListOffsetsRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  protocol::ListOffsetsResponse response;
+  for (const auto& topic : body->topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    for (const auto& one : topic.partitions) {
+      auto& result = out.partitions.emplace_back();
+      result.partitionIndex = one.partitionIndex;
+      const Led led = this->led(image_->topic(topic.name), one.partitionIndex, one.currentLeaderEpoch, false);
+      result.errorCode = led.error == ErrorCode::None ? injectedError(request->api()) : led.error;
+      if (result.errorCode != ErrorCode::None) continue;
+      const PartitionLog& log = *led.partition->log;
+      if (one.timestamp == kLatest)
+        result.offset = log.highWatermark();
+      else if (one.timestamp == kEarliest)
+        result.offset = log.start();
+      result.leaderEpoch = log.epochAt(result.offset, led.partition->epoch);
+    }
+  }
+  respond(request, std::move(response));
+}
+
+void Broker::onLeaderEpoch(const RequestPtr& request) {
+  const auto body = request->body<protocol::OffsetForLeaderEpochRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  protocol::OffsetForLeaderEpochResponse response;
+  for (const auto& topic : body->topics) {
+    auto& out = response.topics.emplace_back();
+    out.topic = topic.topic;
+    for (const auto& one : topic.partitions) {
+      auto& result = out.partitions.emplace_back();
+      result.partition = one.partition;
+      const Led led = this->led(image_->topic(topic.topic), one.partition, one.currentLeaderEpoch, false);
+      result.errorCode = led.error == ErrorCode::None ? injectedError(request->api()) : led.error;
+      if (result.errorCode != ErrorCode::None) continue;
+      const PartitionLog::EpochEnd end = led.partition->log->endOf(one.leaderEpoch, led.partition->epoch);
+      result.leaderEpoch = end.epoch;
+      result.endOffset = end.offset;
+    }
+  }
+  respond(request, std::move(response));
+}
+
+}  // namespace klamm::sim

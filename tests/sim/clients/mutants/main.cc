@@ -1,0 +1,9 @@
+// klamm-sim-mutants: checks that the simulation finds the mutants of the client.
+
+#include "sim/clients/subprocess.h"
+#include "sim/core/mutation/command.h"
+
+int main(int argc, char** argv) {
+  return klamm::sim::runMutantsCommand(argc, argv, "mutants-clients", "tests/sim/clients/mutants/recorded.txt",
+                                       klamm::sim::runClients);
+}

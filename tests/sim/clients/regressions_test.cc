@@ -1,0 +1,504 @@
+// Regression tests for client bugs on multi-broker clusters. Each replays the triggering events in virtual time.
+
+#include <gtest/gtest.h>
+#include <klamm/consumer.h>
+#include <klamm/producer.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <new>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/clients/fake_broker/cluster.h"
+#include "sim/core/network.h"
+#include "sim/core/world.h"
+
+namespace klamm::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using Strings = std::vector<std::string>;
+using TextConsumer = Consumer<std::string, std::string>;
+using TextProducer = Producer<std::string, std::string>;
+using Settings = std::map<std::string, std::string>;
+
+/// One simulated cluster. Threading: use only on the simulation's thread.
+class ClientCases : public ::testing::Test {
+ protected:
+  void start(Cluster::Settings settings = {}) { cluster_.emplace(world_, network_, settings); }
+  /// Runs an application to completion.
+  void play(std::function<void()> app) {
+    world_.start("application", std::move(app));
+    EXPECT_EQ(world_.run(1h), World::End::AllDone) << world_.whoWaits();
+  }
+  Config config(const Settings& more = {}) {
+    Config config{{"bootstrap.servers", cluster_->bootstrap()}};
+    config.setLogger({}, LogLevel::Error);
+    for (const auto& [key, value] : more) config.set(key, value);
+    return config;
+  }
+  Config readerConfig(const Settings& more = {}) { return config(more).set("auto.offset.reset", "earliest"); }
+  /// Writes one record to each partition.
+  void fill(const std::string& topic) {
+    TextProducer producer(config());
+    const auto partitions = static_cast<std::int32_t>(cluster_->image().topic(topic)->partitions.size());
+    for (std::int32_t i = 0; i < partitions; ++i)
+      producer.send({.topic = topic, .partition = i, .value = std::to_string(i)}, nullptr);
+    producer.flush();
+  }
+  [[nodiscard]] int leaderOf(const std::string& topic) {
+    return cluster_->image().topic(topic)->partitions.front().leader;
+  }
+  /// Sends a record and returns the seconds until its result arrives. Stores any error in `error`.
+  double deliver(TextProducer& producer, const std::string& topic, Error& error) {
+    const TimePoint sent = world_.now();
+    producer.send({.topic = topic, .value = "x"}, [&](const RecordMetadata&, const Error& result) { error = result; });
+    producer.flush();
+    return std::chrono::duration<double>(world_.now() - sent).count();
+  }
+  [[nodiscard]] std::uint64_t requests() {
+    std::uint64_t sum = 0;
+    for (const auto& broker : cluster_->brokers()) sum += broker->requests();
+    return sum;
+  }
+
+  StackPool stacks_;
+  World world_{1, stacks_};
+  Network network_{world_};
+  std::optional<Cluster> cluster_;
+};
+
+TEST_F(ClientCases, ReadsEveryPartitionRegardlessOfFetchLimits) {
+  start();
+  const std::vector<std::pair<int, Settings>> cases = {
+      {90, {}}, {9, {{"fetch.max.bytes", "1048576"}}}, {12, {{"max.partition.fetch.bytes", "26214400"}}}};
+  play([&] {
+    for (const auto& [partitions, settings] : cases) {
+      const std::string topic = "t" + std::to_string(partitions);
+      cluster_->createTopic(topic, partitions);
+      world_.sleep(1s);
+      fill(topic);
+      TextConsumer consumer(readerConfig(settings));
+      TopicPartitions all;
+      for (std::int32_t i = 0; i < partitions; ++i) all.push_back({topic, i});
+      consumer.assign(all);
+      std::set<std::int32_t> read;
+      for (int polls = 0; polls < 100 && read.size() < all.size(); ++polls) {
+        for (const auto& record : consumer.poll(100ms)) read.insert(record.partition);
+      }
+      EXPECT_EQ(read.size(), all.size()) << topic;
+    }
+  });
+}
+
+TEST_F(ClientCases, KeepsReadingAfterTopicIsRecreated) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig());
+    consumer.assign({{"t", 0}});
+    Strings read;
+    const auto readUntil = [&](const std::string& last) {
+      for (int polls = 0; polls < 100 && (read.empty() || read.back() != last); ++polls) {
+        for (const auto& record : consumer.poll(100ms)) read.push_back(*record.value);
+      }
+      EXPECT_FALSE(read.empty());
+      if (!read.empty()) {
+        EXPECT_EQ(read.back(), last);
+      }
+    };
+    const auto write = [&](const std::string& name, int count) {
+      TextProducer producer(config());
+      for (int i = 0; i < count; ++i) producer.send({.topic = "t", .value = name + std::to_string(i)}, nullptr);
+      producer.flush();
+    };
+    for (int i = 0; i < 3; ++i) {  // a restart raises the leader's epoch
+      cluster_->crash(1);
+      world_.sleep(1s);
+      cluster_->restart(1);
+      world_.sleep(1s);
+    }
+    write("old", 3);
+    readUntil("old2");
+    cluster_->deleteTopic("t");
+    world_.sleep(1s);
+    cluster_->createTopic("t", 1);
+    EXPECT_EQ(cluster_->image().topic("t")->partitions.front().epoch, 0);
+    world_.sleep(1s);
+    write("new", 30);
+    readUntil("new29");
+  });
+}
+
+TEST_F(ClientCases, LateLeaderHintForDeletedTopicDoesNotAffectRecreatedTopic) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig({{"metadata.max.age.ms", "1000"}}));
+    consumer.assign({{"t", 0}});
+    EXPECT_TRUE(consumer.poll(1250ms).empty());
+    BrokerCondition& condition = cluster_->broker(leaderOf("t")).condition;
+    condition.lateOnceIn = 1;
+    condition.lateBy = 5s;
+    cluster_->moveLeader("t", 0);  // the pending Fetch fails with a hint: new leader, epoch 1
+    world_.sleep(100ms);
+    condition = {};
+    cluster_->deleteTopic("t");
+    cluster_->createTopic("t", 1);
+    EXPECT_TRUE(consumer.poll(10s).empty());
+    fill("t");
+    EXPECT_EQ(consumer.poll(10s).count(), 1U);
+  });
+}
+
+TEST_F(ClientCases, ARecordIsDeliveredWhenItsLeaderFreezes) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(
+        config({{"delivery.timeout.ms", "8000"}, {"request.timeout.ms", "2000"}, {"linger.ms", "0"}}));
+    Error error;
+    (void)deliver(producer, "t", error);
+    EXPECT_FALSE(error) << error.message();
+    cluster_->freeze(leaderOf("t"));
+    EXPECT_LT(deliver(producer, "t", error), 4) << "should switch to the new leader after request.timeout.ms";
+    EXPECT_FALSE(error) << error.message();
+  });
+}
+
+/// With acks=0, a broker can report an error only by closing the connection.
+TEST_F(ClientCases, AcksZeroProducerFindsRecreatedTopic) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"acks", "0"}, {"linger.ms", "0"}}));
+    const auto send = [&](int count) {
+      for (int i = 0; i < count; ++i) {
+        producer.send({.topic = "t", .value = "x"}, nullptr);
+        world_.sleep(100ms);
+      }
+    };
+    send(3);
+    cluster_->deleteTopic("t");
+    world_.sleep(1s);
+    cluster_->createTopic("t", 1);
+    world_.sleep(1s);
+    send(10);
+    EXPECT_GT(cluster_->image().topic("t")->partitions.front().log->end(), 5);
+  });
+}
+
+/// metadata.max.idle.ms expires for the topic before the new leader is elected.
+TEST_F(ClientCases, IdleProducerFindsLeaderAfterSlowElection) {
+  start({.noticesWithin = 20s});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(
+        config({{"metadata.max.idle.ms", "5000"}, {"delivery.timeout.ms", "600000"}, {"linger.ms", "0"}}));
+    Error error;
+    (void)deliver(producer, "t", error);
+    cluster_->crash(leaderOf("t"));
+    EXPECT_LT(deliver(producer, "t", error), 25);
+    EXPECT_FALSE(error) << error.message();
+  });
+}
+
+TEST_F(ClientCases, ProducerFindsTopicCreatedWithinMaxBlock) {
+  start();
+  play([&] {
+    TextProducer producer(config({{"metadata.max.idle.ms", "5000"}, {"max.block.ms", "60000"}}));
+    world_.in(15s, [&] { cluster_->createTopic("late", 1); });
+    Error error;
+    EXPECT_LT(deliver(producer, "late", error), 20);
+    EXPECT_FALSE(error) << error.message();
+  });
+}
+
+TEST_F(ClientCases, FollowerFetchingContinuesAfterPreferredReplicaExpires) {
+  start({.hasRacks = true});
+  cluster_->createTopic("t", 1);
+  std::int64_t written = 0;
+  world_.start("writer", [&] {
+    TextProducer producer(config());
+    for (; world_.sinceStart() < 330s; ++written) {
+      producer.send({.topic = "t", .value = "x"}, nullptr);
+      world_.sleep(100ms);
+    }
+    producer.flush();
+  });
+  play([&] {
+    const int follower = leaderOf("t") % 3 + 1;
+    TextConsumer consumer(readerConfig({{"client.rack", std::to_string(follower)}}));
+    consumer.assign({{"t", 0}});
+    std::int64_t read = 0;
+    while (world_.sinceStart() < 332s) read += static_cast<std::int64_t>(consumer.poll(100ms).count());
+    EXPECT_EQ(read, written);
+  });
+  EXPECT_LT(requests(), 15'000U) << "should not send requests in a busy loop";
+}
+
+TEST_F(ClientCases, AConsumerKeepsReadingAfterEachRestartOfItsBroker) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig());
+    consumer.assign({{"t", 0}});
+    TextProducer producer(config({{"linger.ms", "0"}}));
+    for (int restart = 0; restart < 12; ++restart) {
+      cluster_->crash(1);
+      world_.sleep(30ms);
+      cluster_->restart(1);
+      Error error;
+      (void)deliver(producer, "t", error);
+      EXPECT_FALSE(error) << error.message();
+      std::size_t read = 0;
+      for (int polls = 0; polls < 30 && read == 0; ++polls) read = consumer.poll(100ms).count();
+      EXPECT_EQ(read, 1U) << "restart " << restart;
+    }
+  });
+}
+
+TEST_F(ClientCases, ProducerReconnectsAfterAnyAllocationFailure) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"linger.ms", "0"}, {"connections.max.idle.ms", "1000"}}));
+    Error error;
+    deliver(producer, "t", error);
+    for (std::uint32_t allocation = 0; allocation < 40 && !error; ++allocation) {
+      world_.sleep(2s);
+      Memory::failAfter(allocation);
+      try {
+        producer.send({.topic = "t", .value = "x"}, nullptr);
+      } catch (const std::bad_alloc&) {
+      }
+      Memory::calm();
+      EXPECT_LT(deliver(producer, "t", error), 1.0) << "allocation " << allocation;
+    }
+    EXPECT_FALSE(error);
+  });
+}
+
+TEST_F(ClientCases, MemberPastMaxPollIntervalReturnsNothingWhileIoThreadIsStalled) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 2);
+  play([&] {
+    fill("t");
+    Duration stall{};
+    Config settings = readerConfig({{"group.id", "g"},
+                                    {"max.poll.records", "1"},
+                                    {"max.poll.interval.ms", "3000"},
+                                    {"request.timeout.ms", "1000"}});
+    settings.setLogger([&](LogLevel, std::string_view) { world_.sleep(std::exchange(stall, {})); });
+    TextConsumer consumer(settings);
+    consumer.subscribe({"t"});
+    ASSERT_FALSE(consumer.poll(5s).empty());
+    world_.sleep(1s);  // the second record is buffered
+    stall = 10s;
+    cluster_->broker(1).link().resetAll("Connection reset by peer");  // the I/O thread logs it
+    world_.sleep(4s);
+    EXPECT_TRUE(consumer.poll(0s).empty());
+    EXPECT_TRUE(consumer.poll(0s).empty());
+    world_.sleep(10s);
+    EXPECT_FALSE(consumer.poll(60s).empty());  // the consumer has rejoined
+  });
+}
+
+TEST_F(ClientCases, PrefersUntriedBrokerOverFrozenOne) {
+  start({.brokers = 2});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    cluster_->freeze(2);
+    world_.sleep(1s);
+    for (int attempt = 0; attempt < 30; ++attempt) {
+      TextProducer producer(config({{"request.timeout.ms", "1000"}}));
+      Error error;
+      EXPECT_LT(deliver(producer, "t", error), 2.0) << "attempt " << attempt;
+    }
+  });
+}
+
+TEST_F(ClientCases, MaximumDurationMeansNoLimit) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  for (const char* key : {"max.block.ms", "metadata.max.age.ms", "metadata.max.idle.ms", "linger.ms"}) {
+    const std::uint64_t before = requests();
+    play([&] {
+      TextProducer producer(config({{key, "9223372036854775807"}, {"delivery.timeout.ms", "2147483647"}}));
+      for (int i = 0; i < 3; ++i) {
+        Error error;
+        EXPECT_LT(deliver(producer, "t", error), 1) << key;
+        EXPECT_FALSE(error) << key << ": " << error.message();
+        world_.sleep(500ms);
+      }
+    });
+    EXPECT_LT(requests() - before, 20U) << key;
+  }
+}
+
+TEST_F(ClientCases, LogsUnknownTopicAssignmentAndUnreachableBrokerPromptly) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 2);
+  std::string lines;
+  const auto logged = [&] {
+    return readerConfig({{"group.id", "g"}}).setLogger([&](LogLevel, std::string_view line) {
+      lines.append(line).append("\n");
+    });
+  };
+  play([&] {
+    {
+      TextConsumer consumer(logged());
+      consumer.assign({{"nosuch", 0}});
+      EXPECT_TRUE(consumer.poll(1s).empty());
+      EXPECT_NE(lines.find("topic 'nosuch'"), std::string::npos) << lines;
+    }
+    {
+      TextConsumer consumer(logged());
+      consumer.subscribe({"t"});
+      for (int polls = 0; polls < 100 && consumer.assignment().empty(); ++polls) (void)consumer.poll(100ms);
+      EXPECT_NE(lines.find("assigned in generation 1: t-0 t-1"), std::string::npos) << lines;
+    }
+    cluster_->broker(1).link().cut();
+    TextConsumer consumer(logged());
+    consumer.assign({{"t", 0}});
+    EXPECT_TRUE(consumer.poll(1s).empty());
+    EXPECT_NE(lines.find("cannot reach broker-1:9092"), std::string::npos) << lines;
+    cluster_->broker(1).link().heal();
+  });
+}
+
+struct Hooks final : RebalanceListener {
+  void onPartitionsAssigned(const TopicPartitions&) override {}
+  void onPartitionsRevoked(const TopicPartitions&) override {
+    if (++revocations < 5) revoked();  // limits the recursion
+  }
+  std::function<void()> revoked = [] {};
+  int revocations = 0;
+};
+
+/// Listeners and callbacks that call their own consumer. Threading: use only on the simulation's thread.
+class ListenerCases : public ClientCases {
+ protected:
+  void SetUp() override {
+    start({.brokers = 1});
+    cluster_->createTopic("t", 1);
+  }
+  /// Returns the only member of a new group, after it has read the topic.
+  TextConsumer member() {
+    fill("t");
+    TextConsumer consumer(readerConfig({{"group.id", std::to_string(++groups_)}, {"enable.auto.commit", "false"}}));
+    hooks_ = std::make_shared<Hooks>();
+    consumer.subscribe({"t"}, hooks_);
+    EXPECT_FALSE(consumer.poll(30s).empty());
+    return consumer;
+  }
+  std::shared_ptr<Hooks> hooks_;
+  int groups_ = 0;
+};
+
+TEST_F(ListenerCases, ACommitInsideUnsubscribeIsStored) {
+  play([&] {
+    TextConsumer consumer = member();
+    hooks_->revoked = [&] { consumer.commitSync(); };
+    consumer.unsubscribe();
+    OffsetMap committed = consumer.committed({{"t", 0}});
+    EXPECT_EQ((committed[{"t", 0}].offset), 1);
+  });
+}
+
+TEST_F(ListenerCases, UnsubscribeTakesEffectEvenIfListenerThrows) {
+  play([&] {
+    TextConsumer consumer = member();
+    hooks_->revoked = [] { throw std::logic_error("of the listener"); };
+    EXPECT_THROW(consumer.unsubscribe(), std::logic_error);
+    EXPECT_TRUE(consumer.subscription().empty());
+  });
+}
+
+TEST_F(ListenerCases, AListenerThatUnsubscribesOrClosesIsCalledOnce) {
+  using Step = void (*)(TextConsumer&);
+  const Step unsubscribe = [](TextConsumer& consumer) { consumer.unsubscribe(); };
+  const Step close = [](TextConsumer& consumer) { consumer.close(); };
+  const Step rebalance = [](TextConsumer& consumer) {
+    consumer.enforceRebalance();
+    EXPECT_TRUE(consumer.poll(1s).empty());
+  };
+  play([&] {
+    for (const Step outer : {rebalance, unsubscribe, close}) {
+      for (const Step inner : {unsubscribe, close}) {
+        TextConsumer consumer = member();
+        hooks_->revoked = [&] { inner(consumer); };
+        const TimePoint began = world_.now();
+        outer(consumer);
+        consumer.close();
+        EXPECT_EQ(hooks_->revocations, 1) << "case " << groups_;
+        EXPECT_LT(world_.now() - began, 5s) << "case " << groups_;
+      }
+    }
+  });
+}
+
+TEST_F(ListenerCases, ACallEndsWhenItsCallbackClosesTheConsumer) {
+  using Step = void (*)(TextConsumer&);
+  const Step poll = [](TextConsumer& consumer) { EXPECT_TRUE(consumer.poll(1min).empty()); };
+  const Step commit = [](TextConsumer& consumer) { EXPECT_THROW(consumer.commitSync(), IllegalStateException); };
+  const Step close = [](TextConsumer& consumer) { consumer.close(); };
+  play([&] {
+    for (const Step call : {poll, commit, close}) {
+      TextConsumer consumer = member();
+      consumer.commitAsync([&](const OffsetMap&, const Error&) { consumer.close(); });
+      world_.sleep(1s);
+      const TimePoint began = world_.now();
+      call(consumer);
+      EXPECT_LT(world_.now() - began, 5s) << "case " << groups_;
+    }
+  });
+}
+
+TEST_F(ClientCases, PartitionsForUsesCurrentMetadata) {
+  start({.brokers = 1});
+  play([&] {
+    TextConsumer consumer(readerConfig());
+    const TimePoint began = world_.now();
+    for (int i = 0; i < 20; ++i) EXPECT_TRUE(consumer.partitionsFor("t").empty());
+    EXPECT_LT(world_.now() - began, 3s);
+    cluster_->createTopic("t", 3);
+    world_.sleep(30ms);
+    EXPECT_EQ(consumer.partitionsFor("t").size(), 3U);
+
+    TextProducer producer(config());
+    EXPECT_EQ(producer.partitionsFor("t").size(), 3U);
+    world_.sleep(11min);  // past metadata.max.idle.ms and the refresh after it
+    EXPECT_EQ(producer.partitionsFor("t").size(), 3U);
+  });
+}
+
+TEST_F(ClientCases, ConsumerTimeoutsNameTheUnreachableBroker) {
+  start({.brokers = 1});
+  cluster_->broker(1).link().cut();
+  play([&] {
+    const TopicPartition partition{"t", 0};
+    TextConsumer consumer(readerConfig({{"group.id", "g"}, {"default.api.timeout.ms", "15000"}}));
+    consumer.assign({partition});
+    const std::function<void()> calls[] = {
+        [&] { (void)consumer.partitionsFor("t"); },     [&] { (void)consumer.listTopics(); },
+        [&] { (void)consumer.position(partition); },    [&] { (void)consumer.endOffsets({partition}); },
+        [&] { (void)consumer.committed({partition}); }, [&] { consumer.commitSync({{partition, {.offset = 1}}}); }};
+    for (const auto& call : calls) {
+      try {
+        call();
+        ADD_FAILURE() << "the call should have timed out";
+      } catch (const TimeoutException& timeout) {
+        EXPECT_NE(std::string(timeout.what()).find("broker-1:9092"), std::string::npos) << timeout.what();
+      }
+    }
+  });
+}
+
+}  // namespace
+}  // namespace klamm::sim

@@ -1,0 +1,12 @@
+#pragma once
+// The applications of a plan and their configurations.
+
+#include "sim/clients/workload/draw.h"
+#include "sim/clients/workload/plan.h"
+
+namespace klamm::sim {
+
+/// Adds one or two writers, up to two readers, up to three group members and, rarely, a manager.
+void addApps(Draw& draw, Plan& plan);
+
+}  // namespace klamm::sim

@@ -1,0 +1,60 @@
+#include "sim/clients/workload/budgets.h"
+
+#include <algorithm>
+
+namespace klamm::sim {
+namespace {
+
+/// Returns the total size of the batches between two offsets. Excludes the first, because one batch may exceed any
+/// limit.
+std::size_t bytesBetween(const PartitionLog& log, std::int64_t from, std::int64_t to) {
+  const auto& batches = log.batches();
+  const auto hasBegun = [from](const PartitionLog::Batch& one) { return one.header.baseOffset <= from; };
+  std::size_t bytes = 0;
+  auto at = std::partition_point(batches.begin(), batches.end(), hasBegun);
+  for (; at != batches.end() && at->header.lastOffset() < to; ++at) bytes += at->bytes.size();
+  return bytes;
+}
+
+}  // namespace
+
+// The size of compressed records cannot be seen from outside.
+SendBudget::SendBudget(Context& context, const App& app)
+    : context_(context),
+      app_(app),
+      limit_(app.has("compression.type", "none") ? app.bytes("buffer.memory") : SIZE_MAX) {}
+
+void SendBudget::hold(Sent& sent) {
+  sent.isHeld = true;
+  *held_ += sent.value.size();
+  if (*held_ <= limit_) return;
+  // The producer frees a batch just before it calls the callbacks.
+  context_.world.in(Millis(10), [&context = context_, &app = app_, held = held_, limit = limit_] {
+    if (*held > limit && context.world.isAtRest())
+      context.reportViolation("a producer holds more than buffer.memory", fmt::format("{}: {} bytes", app.name, *held));
+  });
+}
+
+void SendBudget::release(const Sent& sent) noexcept {
+  if (sent.isHeld) *held_ -= sent.value.size();
+}
+
+/// The consumer may fetch while less than fetch.max.bytes is buffered and one more response is arriving.
+void checkFetchBudget(Context& context, const App& reader, const FetchSession& session) {
+  if (!context.world.isAtRest()) return;  // a poll() may be about to return records
+  const Topic& topic = *context.cluster.image().topic(Context::kTopic);
+  auto& furthest = context.history.furthest[reader.name];
+  std::size_t all = 0;
+  std::size_t maximum = 0;
+  for (const FetchSession::Partition& one : session.partitions) {
+    const PartitionLog& log = *topic.partitions[static_cast<std::size_t>(one.requested.partition)].log;
+    const std::size_t bytes = bytesBetween(log, furthest[one.requested.partition], one.requested.fetchOffset);
+    all += bytes;
+    maximum = std::max(maximum, bytes);
+  }
+  if (all != 0 && (maximum > reader.bytes("max.partition.fetch.bytes") || all > 2 * reader.bytes("fetch.max.bytes")))
+    context.reportViolation("a consumer fetches though its buffer is full",
+                            fmt::format("{}: {} bytes, {} of one partition", reader.name, all, maximum));
+}
+
+}  // namespace klamm::sim

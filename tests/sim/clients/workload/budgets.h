@@ -1,0 +1,26 @@
+#pragma once
+// Checks the clients' memory limits through their public API.
+
+#include "sim/clients/workload/context.h"
+
+namespace klamm::sim {
+
+/// Checks that the records that a producer holds fit into buffer.memory. Threading: only the simulation's thread.
+class SendBudget {
+ public:
+  SendBudget(Context& context, const App& app);
+  /// Called when send() returns before the record has a result.
+  void hold(Sent& sent);
+  void release(const Sent& sent) noexcept;
+
+ private:
+  Context& context_;
+  const App& app_;
+  const std::size_t limit_;
+  std::shared_ptr<std::size_t> held_ = std::make_shared<std::size_t>(0);  ///< bytes
+};
+
+/// Checks how far a reader fetches ahead of what its application has consumed.
+void checkFetchBudget(Context& context, const App& reader, const FetchSession& session);
+
+}  // namespace klamm::sim

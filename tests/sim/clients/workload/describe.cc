@@ -1,0 +1,22 @@
+#include "sim/clients/workload/describe.h"
+
+#include <fmt/format.h>
+
+namespace klamm::sim {
+
+std::vector<std::string> describe(const Plan& plan) {
+  std::vector<std::string> lines = {fmt::format(
+      "{} brokers, {} partitions{}{}, threads give way once in {} locks; faults end after {} ms, recovery takes {} "
+      "ms",
+      plan.brokers, plan.partitions, plan.hasRacks ? ", racks" : "", plan.hasSessions ? "" : ", no fetch sessions",
+      plan.yieldOnceIn, plan.calmAt().count(), plan.recovery().count())};
+  for (const App& app : plan.apps) {
+    std::string& line = lines.emplace_back(app.name);
+    for (const auto& [key, option] : app.config) {
+      if (option.value != option.usual) line += fmt::format(" {}={}", key, option.value);
+    }
+  }
+  return lines;
+}
+
+}  // namespace klamm::sim

@@ -1,0 +1,98 @@
+#include "sim/clients/workload/faults.h"
+
+#include <functional>
+#include <utility>
+
+namespace klamm::sim {
+namespace {
+
+/// The actions that start and end a fault.
+struct FaultActions {
+  std::function<void()> begin;
+  std::function<void()> end = [] {};
+};
+
+FaultActions withCondition(Broker& broker, const std::string& how, std::function<void(BrokerCondition&)> change) {
+  return {[&broker, how, change = std::move(change)] {
+            broker.link().logEvent(how);
+            change(broker.condition);
+          },
+          [&broker] {
+            broker.link().logEvent("is back to normal");
+            broker.condition = {};
+          }};
+}
+
+void moveSome(Cluster& cluster, std::uint64_t bits) {
+  const Topic* topic = cluster.image().topic(Context::kTopic);
+  const auto partitions = topic == nullptr ? 0 : static_cast<std::int32_t>(topic->partitions.size());
+  for (std::int32_t i = 0; i < partitions; ++i) {
+    if (((bits >> (i % 32)) & 1) != 0) cluster.moveLeader(Context::kTopic, i);
+  }
+}
+
+FaultActions actionsOf(Context& context, const Fault& fault) {
+  Cluster& cluster = context.cluster;
+  const int id = 1 + static_cast<int>(fault.seed % static_cast<std::uint64_t>(context.plan.brokers));
+  const std::uint64_t bits = fault.seed >> 8;
+  Broker& broker = cluster.broker(id);
+  const auto onceIn = static_cast<std::uint32_t>(1 + bits % 10);
+  switch (fault.kind) {
+    case FaultKind::Crash:
+      return {[&cluster, id] { cluster.crash(id); }, [&cluster, id] { cluster.restart(id); }};
+    case FaultKind::LosePower:
+      return {[&cluster, id] { cluster.losePower(id); }, [&cluster, id] { cluster.restart(id); }};
+    case FaultKind::Freeze:
+      return {[&cluster, id] { cluster.freeze(id); }, [&cluster, id] { cluster.thaw(id); }};
+    case FaultKind::CutLink:
+      return {[&broker] { broker.link().cut(); }, [&broker] { broker.link().heal(); }};
+    case FaultKind::SlowLink:
+      return {[&broker, maximum = Millis(1 + bits % 400)] { broker.link().setDelay(Millis(1), maximum); },
+              [&broker] { broker.link().setDelay(Link::kMin, Link::kMax); }};
+    case FaultKind::Reset:
+      return {[&broker] { broker.link().resetAll("Connection reset by peer"); }};
+    case FaultKind::MoveLeaders:
+      return {[&cluster, bits] { moveSome(cluster, bits); }};
+    case FaultKind::MoveCoordinator:
+      return {[&cluster] { cluster.moveCoordinator(); }};
+    case FaultKind::LateResponses:
+      return withCondition(broker, "responds late", [=](BrokerCondition& condition) {
+        condition.lateOnceIn = onceIn;
+        condition.lateBy = Millis(1 + bits % 3000);
+      });
+    case FaultKind::NoResponses:
+      return withCondition(broker, "does not respond",
+                           [=](BrokerCondition& condition) { condition.silentOnceIn = onceIn; });
+    case FaultKind::DuplicateResponses:
+      return withCondition(broker, "responds twice",
+                           [=](BrokerCondition& condition) { condition.duplicateOnceIn = onceIn; });
+    case FaultKind::Errors:
+      return withCondition(broker, "responds with errors",
+                           [=](BrokerCondition& condition) { condition.errorOnceIn = onceIn; });
+    case FaultKind::Throttle:
+      return withCondition(broker, "throttles", [=](BrokerCondition& condition) {
+        condition.throttleOnceIn = onceIn;
+        condition.throttleFor = Millis(1 + bits % 500);
+      });
+    case FaultKind::Recreate:
+      return {[&cluster] { cluster.deleteTopic(Context::kTopic); },
+              [&context] { context.cluster.createTopic(Context::kTopic, context.plan.partitions); }};
+    case FaultKind::AddPartitions:
+      return {[&cluster, more = 1 + static_cast<int>(bits % 3)] { cluster.addPartitions(Context::kTopic, more); }};
+    case FaultKind::NoMemory:
+      return {[&context] { context.isShortOfMemory = true; }, [&context] { context.isShortOfMemory = false; }};
+  }
+  return {};
+}
+
+}  // namespace
+
+void scheduleFaults(Context& context) {
+  for (const Fault& fault : context.plan.faults) {
+    const FaultActions actions = actionsOf(context, fault);
+    context.world.in(fault.at, actions.begin);
+    if (!fault.isForever) context.world.in(fault.at + fault.lasts, actions.end);
+  }
+}
+
+}  // namespace klamm::sim

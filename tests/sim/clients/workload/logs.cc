@@ -1,0 +1,146 @@
+#include "sim/clients/workload/logs.h"
+
+#include <algorithm>
+
+#include "record/batch.h"
+
+namespace klamm::sim {
+namespace {
+
+constexpr std::size_t kByteLimit = std::size_t{64} << 20;
+
+/// The records of a partition by offset; null for one that nobody has sent.
+using Records = std::vector<Sent*>;
+
+void addRecords(ClientHistory& history, const Buffer& batch, Records& to) {
+  auto reader = record::RecordBatchView::parse(batch)->records(kByteLimit);
+  for (record::RecordView record; reader->next(record);) to.push_back(history.find(asText(*record.value)));
+}
+
+void mark(const Records& records, bool Sent::* flag) {
+  for (Sent* sent : records) {
+    if (sent != nullptr) sent->*flag = true;
+  }
+}
+
+const Sent* recordAt(const std::vector<Records>& logs, std::int32_t partition, std::int64_t offset) {
+  const Records& log = logs.at(static_cast<std::size_t>(partition));
+  return offset < std::ssize(log) ? log[static_cast<std::size_t>(offset)] : nullptr;
+}
+
+bool isIdempotent(const App& app) { return app.has("enable.idempotence", "true"); }
+/// Without idempotence, only acknowledged records keep their order. A broker may handle a broken connection's remaining
+/// requests after those of the next connection.
+bool keepsOrder(const Sent& sent) {
+  const App& app = *sent.app;
+  const bool isAcknowledged = !sent.error && !app.has("acks", "0");
+  return isIdempotent(app) || (isAcknowledged && app.has("max.in.flight.requests.per.connection", "1"));
+}
+
+/// Returns the invariant that a log's next record violates, or null. `last` has the highest number of each writer.
+const char* violationOfNext(Sent* sent, std::map<std::string, int>& last) {
+  if (sent == nullptr) return "a record was invented";
+  if (sent->isRejected) return "a record that send() rejected was written";
+  if (std::exchange(sent->isInLog, true))
+    return isIdempotent(*sent->app) ? "an idempotent producer wrote a record twice" : nullptr;
+  int& before = last[sent->writer];
+  before = std::max(before, sent->number);
+  return sent->number < before && keepsOrder(*sent) ? "records changed their order" : nullptr;
+}
+
+/// The producer believed that such a batch was not written, and may have resent it under a new epoch, as Java does.
+bool isLateCopy(const PartitionLog& log, std::int64_t offset) {
+  const auto isBefore = [offset](const PartitionLog::Batch& one) { return one.header.lastOffset() < offset; };
+  return std::partition_point(log.batches().begin(), log.batches().end(), isBefore)->isLateCopy;
+}
+
+void checkLog(Context& context, std::size_t partition, const Records& log) {
+  const PartitionLog& stored = *context.cluster.image().topic(Context::kTopic)->partitions[partition].log;
+  std::map<std::string, int> last;
+  for (std::size_t offset = 0; offset < log.size(); ++offset) {
+    if (log[offset] != nullptr && isLateCopy(stored, static_cast<std::int64_t>(offset))) continue;
+    const char* invariant = violationOfNext(log[offset], last);
+    if (invariant == nullptr) continue;
+    const std::string name = log[offset] == nullptr ? "a record" : log[offset]->name();
+    return context.reportViolation(invariant, fmt::format("{} at offset {} of partition {}", name, offset, partition));
+  }
+}
+
+/// Marks the records of all Produce requests. Later calls do nothing, because it consumes the frames.
+void readFrames(ClientHistory& history) {
+  Records records;
+  for (const Buffer& frame : std::exchange(history.frames, {})) {
+    const auto request = protocol::parseRequest(frame);
+    if (request->api->key != protocol::ApiKey::Produce) continue;
+    const auto produce = protocol::decode<protocol::ProduceRequest>(request->body, request->version());
+    for (const auto& topic : produce->topicData) {
+      for (const auto& partition : topic.partitionData) addRecords(history, partition.records->buffer(), records);
+    }
+  }
+  mark(records, &Sent::hasLeftClient);
+}
+
+/// Without acks=all, a leader change may lose unreplicated records. With acks=0, a record succeeds once it is written
+/// to a connection, even if the connection then breaks or the broker rejects the record.
+bool mayBeLost(Context& context, const Sent& sent) {
+  if (sent.app->has("acks", "all")) return false;
+  if (sent.isLostWithLeader) return true;
+  if (sent.app->has("acks", "1")) return false;
+  const auto concernsLeaders = [](const Fault& one) {
+    return one.kind != FaultKind::MoveCoordinator && one.kind != FaultKind::NoMemory;
+  };
+  const auto& faults = context.plan.faults;
+  const bool isEarly = sent.at - World::start() < context.plan.brokersLearnWithin;
+  readFrames(context.history);
+  return sent.hasLeftClient && (isEarly || std::any_of(faults.begin(), faults.end(), concernsLeaders));
+}
+
+void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
+  for (const Sent& sent : context.history.sent) {
+    if (sent.results == 0) return context.reportViolation("a record has no result", sent.name());
+    if (sent.error) continue;
+    const bool isThere = sent.offset >= 0 ? recordAt(logs, sent.partition, sent.offset) == &sent : sent.isInLog;
+    if (!isThere && !mayBeLost(context, sent))
+      return context.reportViolation(
+          "an acknowledged record is not in the log",
+          fmt::format("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
+  }
+}
+
+/// The new topic must contain everything that was sent after recovery.
+void checkNewTopic(Context& context, const std::vector<Records>& logs) {
+  for (const Records& log : logs) mark(log, &Sent::isInLog);
+  for (const Sent& sent : context.history.sent) {
+    if (!sent.error && sent.at - World::start() > context.healthyAt && !sent.isInLog &&
+        !context.plan.hidesDeadLeaderFrom(*sent.app))
+      return context.reportViolation("a record is not in the topic that was created again", sent.name());
+  }
+}
+
+void checkReturned(Context& context, const std::vector<Records>& logs) {
+  for (const Returned& one : context.history.returned) {
+    if (one.sent == nullptr || recordAt(logs, one.partition, one.offset) != one.sent)
+      return context.reportViolation(
+          "a consumer returned what is not in the log",
+          fmt::format("{}: offset {} of partition {}", one.app->name, one.offset, one.partition));
+  }
+}
+
+}  // namespace
+
+void checkLogs(Context& context) {
+  std::vector<Records> logs;
+  Records lost;
+  for (const Partition& partition : context.cluster.image().topic(Context::kTopic)->partitions) {
+    Records& log = logs.emplace_back();
+    for (const PartitionLog::Batch& batch : partition.log->batches()) addRecords(context.history, batch.bytes, log);
+    for (const Buffer& batch : partition.log->lost()) addRecords(context.history, batch, lost);
+  }
+  if (context.plan.has(FaultKind::Recreate)) return checkNewTopic(context, logs);  // the first logs are gone
+  mark(lost, &Sent::isLostWithLeader);
+  for (std::size_t i = 0; i < logs.size(); ++i) checkLog(context, i, logs[i]);
+  if (!context.isOver()) checkAcknowledged(context, logs);
+  if (!context.isOver()) checkReturned(context, logs);
+}
+
+}  // namespace klamm::sim

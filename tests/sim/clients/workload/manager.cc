@@ -1,0 +1,65 @@
+#include "sim/clients/workload/manager.h"
+
+#include "sim/clients/workload/clients.h"
+
+namespace klamm::sim {
+namespace {
+
+constexpr Millis kTimeout{3000};
+
+}  // namespace
+
+void Manager::run() {
+  context_.world.sleep(app_.begins);
+  Admin admin(configOf(context_, app_));
+  for (int i = 0; context_.activeWriters > 0 && !context_.isOver(); ++i) {
+    manageOne(admin, "extra-" + std::to_string(i));
+    context_.world.sleep(Millis(random_->below(500)));
+  }
+  context_.within(app_.time("request.timeout.ms"), app_.name, "close()", [&] { admin.close(); });
+}
+
+template <class T>
+bool Manager::succeeds(const std::string& call, T future) {
+  const Millis begun = context_.world.sinceStart();
+  const Duration began = context_.awake();
+  // Waiting on a future would block the OS thread, and with it the whole simulation.
+  while (future.wait_for(Millis(0)) != std::future_status::ready) {
+    context_.world.sleep(context_.awake() - began < Millis(5) ? Millis(1) : Millis(10));
+    if (context_.awake() > began + kTimeout + Context::kSlack) {
+      context_.reportViolation("an admin call takes longer than its time limit", call);
+      return false;
+    }
+  }
+  try {
+    (void)future.get();
+    return true;
+  } catch (const KafkaException& error) {
+    context_.world.trace().logEvent("{}: {} fails: {}", app_.name, call, error.what());
+    if (begun > context_.healthyAt)
+      context_.reportViolation("an admin call fails after the cluster has recovered", call);
+    return false;
+  }
+}
+
+void Manager::manageOne(Admin& admin, const std::string& topic) {
+  const AdminOptions options{.timeout = kTimeout};
+  const NewTopic wanted{.name = topic, .partitions = 2, .replicationFactor = 1};
+  if (!succeeds("createTopics()", admin.createTopics({wanted}, options).all)) return;
+  if (context_.cluster.image().topic(topic) == nullptr)
+    return context_.reportViolation("a created topic does not exist", topic);
+  context_.world.sleep(context_.plan.brokersLearnWithin);
+  if (succeeds("createPartitions()", admin.createPartitions({{topic, {.totalCount = 5}}}, options).all) &&
+      context_.cluster.image().topic(topic)->partitions.size() != 5)
+    return context_.reportViolation("created partitions do not exist", topic);
+  context_.world.sleep(context_.plan.brokersLearnWithin);
+  (void)succeeds("describeTopics()", admin.describeTopics({topic}, options).all);
+  (void)succeeds("listOffsets()", admin.listOffsets({{{topic, 0}, OffsetSpec::latest()}}, options).all);
+  // Use the id, because a broker may still handle a timed-out CreateTopics and create another topic with this name.
+  const Uuid id = context_.cluster.image().topic(topic)->id;
+  if (succeeds("deleteTopics()", admin.deleteTopics({topic}, options).all) &&
+      context_.cluster.image().topic(id) != nullptr)
+    context_.reportViolation("a deleted topic exists", topic);
+}
+
+}  // namespace klamm::sim

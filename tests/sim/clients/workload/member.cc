@@ -1,0 +1,219 @@
+#include "sim/clients/workload/member.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/clients/workload/clients.h"
+
+namespace klamm::sim {
+namespace {
+
+std::string listOf(const TopicPartitions& partitions) {
+  std::string list;
+  for (const TopicPartition& one : partitions) list += fmt::format("{}{}", list.empty() ? "" : ", ", one.partition);
+  return list.empty() ? "none" : list;
+}
+
+}  // namespace
+
+void Member::run() {
+  context_.world.sleep(app_.begins);
+  while (!context_.isOver() && !isDone()) {
+    Config config = configOf(context_, app_);
+    config.set("group.id", kGroup).set("auto.offset.reset", "earliest");
+    Consumer consumer(config);
+    consumer.subscribe({Context::kTopic}, std::shared_ptr<RebalanceListener>(std::shared_ptr<void>(), this));
+    lastPolled_ = context_.world.now();
+    Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
+    live(consumer, wakeups);
+    if (context_.isOver()) return;
+    notePause();
+    context_.within(app_.time("request.timeout.ms"), app_.name, "close()",
+                    [&] { consumer.close(app_.time("request.timeout.ms")); });
+    if (!owned_.empty()) return context_.reportViolation("close() does not take the partitions away", app_.name);
+  }
+}
+
+bool Member::isDone() const { return context_.activeWriters == 0 && behind() < 0; }
+
+std::int32_t Member::behind() const {
+  for (const std::int32_t partition : owned_) {
+    if (group_.hasUnread(partition)) return partition;
+  }
+  return group_.behind();
+}
+
+bool Member::isCalm() const { return context_.world.sinceStart() > context_.calmAt; }
+
+void Member::live(Consumer& consumer, Wakeups& wakeups) {
+  while (!context_.isOver() && !isDone()) {
+    if (context_.activeWriters > 0 && random_->below(50) == 0) wakeups.in(Millis(random_->below(200)));
+    try {
+      if (std::exchange(wasWoken_, false)) commit(consumer);  // like an application that is shutting down
+      pollOnce(consumer);
+      if (random_->below(4) == 0) {
+        if (!isCalm() && random_->below(4) == 0)
+          wakeups.in(Millis(random_->below(20)));  // in the middle of a commitSync()
+        commit(consumer);
+      }
+    } catch (const WakeupException&) {
+      context_.world.trace().logEvent("{} is woken", app_.name);
+      notePause();
+      lastPolled_ = context_.world.now();
+      wasWoken_ = true;
+    }
+    const bool isLast = context_.activeWriters == 0;
+    if (isLast && context_.world.sinceStart() > context_.writtenAt + context_.plan.groupRecovery() && behind() >= 0)
+      return context_.reportViolation("a group does not read a partition on a healthy cluster",
+                                      fmt::format("partition {}", behind()));
+    if (isLast) continue;
+    if (random_->below(20) == 0) context_.world.sleep(Millis(random_->below(300)));
+    if (random_->below(100) == 0)
+      context_.world.sleep(app_.time("max.poll.interval.ms") + Millis(random_->below(1000)));
+    if (random_->below(100) == 0) suspend();
+    if (random_->below(200) == 0) return;
+  }
+}
+
+void Member::suspend() {
+  const Millis time = app_.time("max.poll.interval.ms") + Context::kSlack + Millis(random_->below(1000));
+  if (context_.world.sinceStart() + time > context_.calmAt) return;
+  context_.world.trace().logEvent("the clients' computer sleeps for {} ms", time.count());
+  context_.world.suspend(time);
+}
+
+// ---- records --------------------------------------------------------------------------------------------------------
+
+bool Member::wasSilent() const {
+  return context_.world.now() - lastPolled_ > app_.time("max.poll.interval.ms") + Context::kSlack;
+}
+
+void Member::notePause() { longestPause_ = std::max(longestPause_, context_.world.now() - lastPolled_); }
+
+void Member::pollOnce(Consumer& consumer) {
+  mustLose_ = !owned_.empty() && wasSilent();
+  notePause();
+  const Millis timeout(random_->below(10) == 0 ? 0 : random_->below(500));
+  context_.within(timeout, app_.name, "poll()", [&] {
+    for (const auto& record : consumer.poll(timeout)) take(record);
+  });
+  lastPolled_ = context_.world.now();
+}
+
+void Member::take(const ConsumerRecord<std::string, std::string>& record) {
+  const auto where = [&] {
+    return fmt::format("{}: offset {} of partition {}", app_.name, record.offset, record.partition);
+  };
+  if (mustLose_) return context_.reportViolation("a member returns records though it was silent for too long", where());
+  if (!owned_.contains(record.partition))
+    return context_.reportViolation("a member returns records that are not its own", where());
+  const auto next = next_.find(record.partition);
+  const bool isFirst = next == next_.end();
+  if (context_.plan.has(FaultKind::Recreate)) next_[record.partition] = record.offset;  // offsets restart at 0
+  if (!isFirst && next->second != record.offset)
+    return context_.reportViolation("a member skips or repeats records", where());
+  next_[record.partition] = record.offset + 1;
+  group_.read(app_.name, record.partition, record.offset, isFirst);
+  context_.history.returned.push_back({&app_, record.partition, record.offset, context_.history.find(*record.value)});
+}
+
+// ---- commits --------------------------------------------------------------------------------------------------------
+
+Member::Commit Member::beginCommit(Consumer& consumer) {
+  OffsetMap offsets;
+  std::map<std::int32_t, std::uint64_t> calls;
+  const std::int32_t generation = consumer.groupMetadata().generationId;
+  for (const auto& [partition, next] : next_) {
+    calls[partition] = group_.beginCommit(partition, next, generation);
+    offsets[{Context::kTopic, partition}] = {.offset = next, .metadata = std::to_string(calls[partition])};
+  }
+  return {std::move(offsets), [this, calls = std::move(calls)] {
+            for (const auto& [partition, number] : calls) group_.commitSucceeded(partition, number);
+          }};
+}
+
+void Member::commit(Consumer& consumer) {
+  if (next_.empty()) return;
+  if (app_.seed % 2 == 0 && !isCalm()) return commitWithShortTimeout(consumer);
+  if (random_->below(2) == 0) return commitAsync(consumer);
+  (void)commitSync(consumer, Millis(1 + random_->below(2000)));
+}
+
+/// Gives up within one back-off, so that the next commit is still in the queue when the rebalance begins.
+void Member::commitWithShortTimeout(Consumer& consumer) {
+  if (commitSync(consumer, Millis(5 + random_->below(20)))) return;
+  commitAsync(consumer);
+  context_.world.trace().logEvent("{} enforces a rebalance", app_.name);
+  consumer.enforceRebalance();
+}
+
+void Member::commitAsync(Consumer& consumer) {
+  Commit commit = beginCommit(consumer);
+  consumer.commitAsync(std::move(commit.offsets),
+                       [succeed = std::move(commit.succeed)](const OffsetMap&, const Error& error) {
+                         if (!error) succeed();
+                       });
+}
+
+bool Member::commitSync(Consumer& consumer, Millis timeout) {
+  Commit commit = beginCommit(consumer);
+  const bool hasTime = context_.world.sinceStart() > context_.healthyAt && timeout > Context::kSlack;
+  Error error;
+  context_.within(timeout, app_.name, "commitSync()", [&] {
+    try {
+      consumer.commitSync(std::move(commit.offsets), timeout);
+      commit.succeed();
+    } catch (const WakeupException&) {
+      throw;
+    } catch (const KafkaException& failure) {
+      context_.world.trace().logEvent("{}: commitSync() fails: {}", app_.name, failure.what());
+      error = failure.error();
+    }
+  });
+  if (hasTime && error.code() == ErrorCode::RequestTimedOut)
+    context_.reportViolation("a commit times out after the cluster has recovered", app_.name);
+  return !error;
+}
+
+// ---- rebalances -----------------------------------------------------------------------------------------------------
+
+void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
+  context_.world.trace().logEvent("{} gets partitions {}", app_.name, listOf(partitions));
+  if (!owned_.empty()) context_.reportViolation("partitions are assigned before the old ones were revoked", app_.name);
+  for (const TopicPartition& one : partitions) owned_.insert(one.partition);
+  longestPause_ = {};
+}
+
+void Member::onPartitionsRevoked(const TopicPartitions& partitions) {
+  if (mustLose_) context_.reportViolation("a member that was silent for too long gets onPartitionsRevoked", app_.name);
+  giveUp(partitions, "gives back");
+}
+
+void Member::onPartitionsLost(const TopicPartitions& partitions) {
+  if (!std::exchange(mustLose_, false) && isKept())
+    context_.reportViolation("a member loses its partitions without cause", app_.name);
+  giveUp(partitions, "loses");
+}
+
+/// A group survives a coordinator change.
+bool Member::isKept() const {
+  const auto& faults = context_.plan.faults;
+  if (context_.world.suspendedFor() != Duration::zero()) return false;  // all clients were silent
+  return app_.time("session.timeout.ms") > Millis(2000) && longestPause_ < app_.time("max.poll.interval.ms") / 2 &&
+         std::all_of(
+             faults.begin(), faults.end(),
+             [](const Fault& one) {
+               return one.kind == FaultKind::MoveCoordinator || one.kind == FaultKind::MoveLeaders;
+             });
+}
+
+void Member::giveUp(const TopicPartitions& partitions, const char* call) {
+  context_.world.trace().logEvent("{} {} partitions {}", app_.name, call, listOf(partitions));
+  std::set<std::int32_t> given;
+  for (const TopicPartition& one : partitions) given.insert(one.partition);
+  if (given != owned_) context_.reportViolation("the revoked partitions differ from the assigned ones", app_.name);
+  owned_.clear();
+  next_.clear();
+}
+
+}  // namespace klamm::sim

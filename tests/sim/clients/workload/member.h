@@ -1,0 +1,70 @@
+#pragma once
+// An application that reads as a member of a group.
+
+#include <klamm/consumer.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "sim/clients/workload/context.h"
+#include "sim/clients/workload/group_history.h"
+#include "sim/clients/workload/wakeups.h"
+
+namespace klamm::sim {
+
+/// Polls, commits, pauses for too long, leaves and comes back, until the group has read all records.
+/// Threading: one simulated thread.
+class Member final : public RebalanceListener {
+ public:
+  static constexpr const char* kGroup = "billing";
+  Member(Context& context, const App& app, GroupHistory& group)
+      : context_(context), app_(app), group_(group), random_(seededRandom(app.seed)) {}
+  void run();
+
+  void onPartitionsAssigned(const TopicPartitions& partitions) override;
+  void onPartitionsRevoked(const TopicPartitions& partitions) override;
+  void onPartitionsLost(const TopicPartitions& partitions) override;
+
+ private:
+  using Consumer = klamm::Consumer<std::string, std::string>;
+  struct Commit {
+    OffsetMap offsets;
+    std::function<void()> succeed;  ///< records the successful commit in the GroupHistory
+  };
+  /// Polls until the work is done, or until the application restarts.
+  void live(Consumer& consumer, Wakeups& wakeups);
+  void pollOnce(Consumer& consumer);
+  void suspend();
+  void notePause();
+  void take(const ConsumerRecord<std::string, std::string>& record);
+  void commit(Consumer& consumer);
+  [[nodiscard]] Commit beginCommit(Consumer& consumer);
+  void commitWithShortTimeout(Consumer& consumer);
+  void commitAsync(Consumer& consumer);
+  [[nodiscard]] bool commitSync(Consumer& consumer, Millis timeout);
+  void giveUp(const TopicPartitions& partitions, const char* call);
+  /// Returns a partition with unread records, or -1. A partition that was added later counts only if this member owns
+  /// it.
+  [[nodiscard]] std::int32_t behind() const;
+  [[nodiscard]] bool isDone() const;
+  [[nodiscard]] bool isCalm() const;
+  /// Returns whether the member has gone long enough without polling to lose its partitions.
+  [[nodiscard]] bool wasSilent() const;
+  [[nodiscard]] bool isKept() const;
+
+  Context& context_;
+  const App& app_;
+  GroupHistory& group_;
+  std::unique_ptr<Random> random_;
+  std::set<std::int32_t> owned_;
+  std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition
+  TimePoint lastPolled_ = {};
+  Duration longestPause_ = {};  ///< longest gap between polls since the last assignment
+  bool wasWoken_ = false;
+  bool mustLose_ = false;  ///< it stopped polling for too long and must be notified of lost partitions
+};
+
+}  // namespace klamm::sim

@@ -1,0 +1,103 @@
+#include "sim/clients/workload/reader.h"
+
+#include "sim/clients/workload/clients.h"
+
+namespace klamm::sim {
+
+void Reader::run() {
+  context_.world.sleep(app_.begins);
+  Config config = configOf(context_, app_);
+  config.set("auto.offset.reset", "earliest").set("enable.auto.commit", "false");
+  Consumer consumer(config);
+  TopicPartitions partitions;
+  for (std::int32_t i = 0; i < context_.plan.partitions; ++i) partitions.push_back({Context::kTopic, i});
+  consumer.assign(partitions);
+  Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
+  while (!context_.isOver() && (context_.activeWriters > 0 || behind() >= 0)) {
+    pollOnce(consumer, wakeups);
+    if (context_.activeWriters > 0) {
+      distract(consumer);
+    } else if (!paused_.empty()) {
+      pauseOrResume(consumer, *paused_.begin());
+    } else if (context_.world.sinceStart() > std::max(context_.writtenAt, healthyAt_) + kDrain && behind() >= 0) {
+      return reportLag();
+    }
+  }
+  context_.within(app_.time("request.timeout.ms"), app_.name, "close()", [&] { consumer.close(); });
+}
+
+void Reader::pollOnce(Consumer& consumer, Wakeups& wakeups) {
+  const Millis timeout(random_->below(10) == 0 ? 0 : random_->below(500));
+  if (context_.activeWriters > 0 && random_->below(50) == 0) wakeups.in(Millis(random_->below(200)));
+  context_.within(timeout, app_.name, "poll()", [&] {
+    try {
+      for (const auto& record : consumer.poll(timeout)) take(record);
+    } catch (const WakeupException&) {
+      context_.world.trace().logEvent("{} is woken", app_.name);
+    }
+  });
+}
+
+void Reader::take(const ConsumerRecord<std::string, std::string>& record) {
+  std::int64_t& next = next_[record.partition];
+  if (record.offset != next && !context_.plan.has(FaultKind::Recreate))
+    context_.reportViolation(
+        "a consumer skips or repeats records",
+        fmt::format("{}: offset {} of partition {} instead of {}", app_.name, record.offset, record.partition, next));
+  if (paused_.contains(record.partition))
+    context_.reportViolation("a consumer returns records of a paused partition",
+                             fmt::format("{}: partition {}", app_.name, record.partition));
+  next = record.offset + 1;
+  std::int64_t& furthest = context_.history.furthest[app_.name][record.partition];
+  furthest = std::max(furthest, next);
+  context_.history.returned.push_back({&app_, record.partition, record.offset, context_.history.find(*record.value)});
+}
+
+// ---- what else applications do --------------------------------------------------------------------------------------
+
+void Reader::distract(Consumer& consumer) {
+  const auto partition =
+      static_cast<std::int32_t>(random_->below(static_cast<std::uint64_t>(context_.plan.partitions)));
+  if (random_->below(30) == 0) context_.world.sleep(Millis(random_->below(300)));
+  if (random_->below(40) == 0) seekBack(consumer, partition);
+  if (random_->below(40) == 0) pauseOrResume(consumer, partition);
+}
+
+void Reader::seekBack(Consumer& consumer, std::int32_t partition) {
+  std::int64_t& next = next_[partition];
+  next = static_cast<std::int64_t>(random_->below(static_cast<std::uint64_t>(next) + 1));
+  context_.world.trace().logEvent("{} seeks to offset {} of partition {}", app_.name, next, partition);
+  consumer.seek({Context::kTopic, partition}, next);
+}
+
+void Reader::pauseOrResume(Consumer& consumer, std::int32_t partition) {
+  const TopicPartitions one = {{Context::kTopic, partition}};
+  if (paused_.insert(partition).second) return consumer.pause(one);
+  paused_.erase(partition);
+  consumer.resume(one);
+  // Its leader may have died during the pause.
+  if (context_.plan.hasSilentDeath())
+    healthyAt_ = std::max(healthyAt_, context_.world.sinceStart() + context_.plan.recovery());
+}
+
+void Reader::reportLag() {
+  const std::int32_t partition = behind();
+  const auto& log =
+      *context_.cluster.image().topic(Context::kTopic)->partitions[static_cast<std::size_t>(partition)].log;
+  context_.reportViolation("a partition is not read on a healthy cluster",
+                           fmt::format("{}: partition {} from offset {}, its high watermark is {}", app_.name,
+                                       partition, next_[partition], log.highWatermark()));
+}
+
+std::int32_t Reader::behind() const {
+  const Topic* topic = context_.cluster.image().topic(Context::kTopic);
+  for (std::int32_t i = 0; i < context_.plan.partitions; ++i) {
+    const auto at = next_.find(i);
+    const std::int64_t end = topic->partitions[static_cast<std::size_t>(i)].log->highWatermark();
+    // An empty log gives no sign that the topic was recreated.
+    if (end != 0 && end != (at == next_.end() ? 0 : at->second)) return i;
+  }
+  return -1;
+}
+
+}  // namespace klamm::sim

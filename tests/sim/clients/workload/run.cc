@@ -1,0 +1,133 @@
+#include "sim/clients/workload/run.h"
+
+#include <vector>
+
+#include "record/batch_builder.h"
+#include "sim/clients/workload/budgets.h"
+#include "sim/clients/workload/context.h"
+#include "sim/clients/workload/faults.h"
+#include "sim/clients/workload/logs.h"
+#include "sim/clients/workload/manager.h"
+#include "sim/clients/workload/member.h"
+#include "sim/clients/workload/reader.h"
+#include "sim/clients/workload/writer.h"
+
+namespace klamm::sim {
+namespace {
+
+/// More than any run needs.
+constexpr std::chrono::minutes kLongest{30};
+
+void runApp(Context& context, GroupHistory& group, const App& app) {
+  switch (app.kind) {
+    case AppKind::Writer:
+      Writer(context, app).run();
+      if (--context.activeWriters == 0) context.writtenAt = context.world.sinceStart();
+      return;
+    case AppKind::Reader:
+      return Reader(context, app).run();
+    case AppKind::Member:
+      return Member(context, app, group).run();
+    case AppKind::Manager:
+      return Manager(context, app).run();
+  }
+}
+
+void startApps(Context& context, GroupHistory& group) {
+  for (const App& app : context.plan.apps) {
+    if (app.kind == AppKind::Writer) ++context.activeWriters;
+    context.world.start(app.name, [&context, &group, &app] {
+      try {
+        runApp(context, group, app);
+      } catch (const std::exception& error) {
+        context.reportViolation("an unexpected exception", fmt::format("{}: {}", app.name, error.what()));
+      }
+    });
+  }
+}
+
+/// Installs the checks of requests.
+void watchRequests(Context& context) {
+  const auto& apps = context.plan.apps;
+  if (context.plan.has(FaultKind::Recreate)) return;  // these checks would need the deleted logs
+  if (std::any_of(apps.begin(), apps.end(), [](const App& app) { return app.has("acks", "0"); }))
+    context.cluster.onWritten = [&context](const Buffer& frame) { context.history.frames.push_back(frame); };
+  context.cluster.onFetch = [&context](const Request& request, const FetchSession& session) {
+    for (const App& app : context.plan.apps) {
+      if (app.kind == AppKind::Reader && app.name == request.client()) checkFetchBudget(context, app, session);
+    }
+  };
+}
+
+/// The library caches batch memory per OS thread. Fill that cache first, so that earlier runs cannot change which
+/// allocation fails.
+void keepMemory() {
+  constexpr std::size_t kMoreThanAnyBatch = 100'000;
+  const std::vector<std::byte> value(kMoreThanAnyBatch);
+  record::BatchBuilder builder;
+  (void)builder.append(0, std::nullopt, value);
+  (void)builder.compress({.type = compress::CompressionType::Snappy});
+}
+
+/// The complete state of a run.
+struct Running {
+  Running(const Plan& plan, StackPool& stacks, Trace::Listener listener)
+      : world(plan.seed, stacks, std::move(listener)),
+        network(world),
+        cluster(world, network, settingsOf(plan)),
+        context{plan, world, cluster},
+        group(context) {}
+
+  static Cluster::Settings settingsOf(const Plan& plan) {
+    return {.brokers = plan.brokers,
+            .learnsWithin = plan.brokersLearnWithin,
+            .noticesWithin = plan.controllerNoticesWithin,
+            .hasSessions = plan.hasSessions,
+            .hasRacks = plan.hasRacks};
+  }
+
+  World world;
+  Network network;
+  Cluster cluster;
+  Context context;
+  GroupHistory group;
+};
+
+void checkEnd(Context& context, GroupHistory& group, World::End end) {
+  if (context.isOver()) return;
+  if (end == World::End::Stuck) return context.reportViolation("threads wait for ever", context.world.whoWaits());
+  if (end == World::End::TooLate) return context.reportViolation("the run does not end", context.world.whoWaits());
+  if (end == World::End::TooBusy) return context.reportViolation("threads are in a livelock", context.world.whoWaits());
+  checkLogs(context);
+  if (!context.isOver() && !context.plan.has(FaultKind::Recreate)) group.checkCommitted(Member::kGroup);
+}
+
+}  // namespace
+
+Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
+  keepMemory();
+  auto running = std::make_unique<Running>(plan, stacks, std::move(listener));
+  auto& [world, network, cluster, context, group] = *running;
+  world.yieldOnceIn(plan.yieldOnceIn);
+  cluster.createTopic(Context::kTopic, plan.partitions);
+  scheduleFaults(context);
+  watchRequests(context);
+  startApps(context, group);
+  World::End end = world.run(kLongest);
+  if (end == World::End::AllDone && !context.isOver()) {  // the last records are still in flight
+    world.start("network", [&world = world] { world.sleep(seconds(1)); });
+    end = world.run(kLongest);
+  }
+  checkEnd(context, group, end);
+  Report report{.violation = context.violation, .fingerprint = world.trace().fingerprint(), .took = world.sinceStart()};
+  for (const auto& broker : cluster.brokers()) report.requests += broker->requests();
+  report.records = context.history.sent.size();
+  if (report.isGood()) return report;
+  // A failed run leaves threads stopped in the middle of calls, holding locks, so it cannot be destroyed.
+  static_cast<void>(running.release());
+  Simulation::install(nullptr);
+  net::SimulatedNetwork::install(nullptr);
+  return report;
+}
+
+}  // namespace klamm::sim

@@ -1,0 +1,117 @@
+#include "sim/clients/workload/sending_thread.h"
+
+#include <new>
+
+namespace klamm::sim {
+namespace {
+
+/// Approximate number of allocations in a send() that writes a request. One of them fails, most often an early one.
+constexpr std::uint64_t kAllocations = 40;
+/// Bugs rarely appear long after a fault, so send less during quiet periods.
+constexpr Millis kBusyFor{1000};
+constexpr int kCalmer = 5;
+
+}  // namespace
+
+void SendingThread::workWhile(const std::function<bool()>& shouldContinue) {
+  while (shouldContinue() && !context_.isOver()) {
+    sendBurst();
+    if (random_->below(20) == 0) flush(deliveryTimeout_);
+    const Millis pause(random_->below(10) == 0 ? random_->below(1000) : random_->below(100));
+    context_.world.sleep(context_.plan.isQuiet(context_.world.sinceStart(), kBusyFor) ? pause * kCalmer : pause);
+  }
+}
+
+void SendingThread::sendBurst() {
+  const auto count = 1 + (random_->below(10) == 0 ? random_->below(50) : random_->below(3));
+  const auto partitions = static_cast<std::uint64_t>(context_.plan.partitions);
+  for (std::uint64_t i = 0; i < count && !context_.isOver(); ++i)
+    sendOne(random_->below(2) == 0 ? -1 : static_cast<std::int32_t>(random_->below(partitions)));
+}
+
+Sent& SendingThread::nextRecord(std::int32_t partition) {
+  std::string value = std::to_string(context_.history.sent.size());
+  value.append(random_->below(8) == 0 ? random_->below(3000) : random_->below(50), '.');
+  open_.insert(++count_);
+  return context_.history.sent.emplace_back(Sent{.app = &app_,
+                                                 .writer = name_,
+                                                 .number = count_,
+                                                 .partition = partition,
+                                                 .at = context_.world.now(),
+                                                 .value = std::move(value)});
+}
+
+void SendingThread::sendOne(std::int32_t partition) {
+  Sent& sent = nextRecord(partition);
+  SimProducer::Record record{.topic = Context::kTopic, .value = sent.value};
+  if (partition >= 0) record.partition = partition;
+  if (partition < 0 && random_->below(2) == 0) record.key = std::to_string(random_->below(10));
+  SendCallback callback = [this, &sent](const RecordMetadata& where, const Error& error) {
+    onResult(sent, where, error);
+  };
+  context_.within(maxBlock_, name_, "send()", [&] {
+    if (context_.isShortOfMemory && random_->below(4) == 0)
+      Memory::failAfter(random_->below(1 + random_->below(kAllocations)));
+    try {
+      producer_.send(record, std::move(callback));
+      Memory::calm();
+    } catch (const std::bad_alloc&) {
+      Memory::calm();
+      onRejected(sent, Error(ErrorCode::BufferExhausted, "an allocation failed"));
+    }
+  });
+  if (sent.results == 0) budget_.hold(sent);
+}
+
+void SendingThread::flush(Millis limit) {
+  const int last = count_;
+  context_.within(limit, name_, "flush()", [&] { producer_.flush(); });
+  if (!open_.empty() && *open_.begin() <= last)
+    context_.reportViolation("flush() returns before a record has its result",
+                             fmt::format("{}:{}", name_, *open_.begin()));
+}
+
+// ---- results --------------------------------------------------------------------------------------------------------
+
+void SendingThread::onRejected(Sent& sent, const Error& error) {
+  sent.isRejected = true;
+  onResult(sent, {}, error);
+}
+
+void SendingThread::onResult(Sent& sent, const RecordMetadata& where, const Error& error) {
+  const Memory::Safe safe;  // it may run inside send()
+  if (++sent.results > 1) return context_.reportViolation("a record has two results", sent.name());
+  budget_.release(sent);
+  open_.erase(sent.number);
+  sent.error = error;
+  sent.partition = where.partition;
+  sent.offset = where.offset;
+  if (error) {
+    ++failures_;
+    context_.world.trace().logEvent("{} has failed: {}", sent.name(), error.message());
+  }
+  checkResult(sent);
+}
+
+/// The first request for metadata may find that its connection died long ago, and the next one comes after a back-off.
+/// Until then nobody can send to a partition that was added meanwhile.
+bool SendingThread::lacksMetadata(const Sent& sent) const {
+  const bool isNewPartition = sent.partition >= context_.plan.partitions;
+  return isNewPartition && maxBlock_ <= app_.time("retry.backoff.ms") * 6 / 5 &&
+         sent.error.code() == ErrorCode::RequestTimedOut;
+}
+
+void SendingThread::checkResult(const Sent& sent) {
+  const auto waited = context_.world.now() - sent.at - context_.world.suspendedFor();
+  if (waited > maxBlock_ + deliveryTimeout_ + Context::kSlack)
+    context_.reportViolation("a result comes later than delivery.timeout.ms", sent.name());
+  const TimePoint due = std::max(sent.at, World::start() + context_.healthyAt) + linger_ + kDelivery;
+  if (context_.world.now() > due && !context_.plan.mayStrandRecordsOf(app_))
+    context_.reportViolation("a record waits after the cluster has recovered", sent.name());
+  const bool isCalm = sent.at - context_.world.start() > context_.healthyAt;
+  if (sent.error && isCalm && !lacksMetadata(sent) && !context_.plan.hidesDeadLeaderFrom(app_))
+    context_.reportViolation("a record fails after the cluster has recovered",
+                             sent.name() + ": " + sent.error.message());
+}
+
+}  // namespace klamm::sim

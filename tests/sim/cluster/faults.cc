@@ -1,0 +1,261 @@
+#include "sim/cluster/faults.h"
+
+#include <algorithm>
+
+namespace klamm::nodes {
+namespace {
+
+using namespace std::chrono_literals;
+using protocol::ApiKey;
+using Message = Network::Message;
+
+[[nodiscard]] bool isReplicaFetch(const Message& message) {
+  const bool involvesClient = message.from == Network::kClients || message.to == Network::kClients;
+  return message.api == ApiKey::Fetch && !message.isOnControllerPort && !involvesClient;
+}
+
+[[nodiscard]] bool isProposal(const Message& message) {
+  return message.api == ApiKey::AlterPartition && !message.isResponse;
+}
+
+[[nodiscard]] bool bringsRecordsTo(std::int32_t follower, const Message& message) {
+  return isReplicaFetch(message) && message.isResponse && message.to == follower;
+}
+
+}  // namespace
+
+Faults::Faults(Cluster& cluster, bool mayLoseData) : cluster_(cluster), mayLoseData_(mayLoseData) {
+  while (kinds_.empty()) {
+    for (const auto kind :
+         {&Faults::crashAny, &Faults::stopAny, &Faults::freezeAny, &Faults::slowDisk, &Faults::failDirectory,
+          &Faults::cutLink, &Faults::cutOff, &Faults::resetConnections, &Faults::slowNetwork, &Faults::holdMessages,
+          &Faults::outdateProposal, &Faults::churnLeaders})
+      if (cluster_.onceIn(2)) kinds_.push_back(kind);
+  }
+}
+
+void Faults::includeTransactions() {
+  if (cluster_.onceIn(3)) kinds_.clear();  // more transactions get through
+  kinds_.push_back(&Faults::holdTransactionMessages);
+  kinds_.push_back(&Faults::moveCoordinator);
+}
+
+void Faults::step() {
+  pause(cluster_.onceIn(3) ? 20 : 500);
+  if (cluster_.onceIn(2)) (this->*cluster_.anyOf(kinds_))();
+  if (cluster_.onceIn(8)) heal();
+  cluster_.start(anyNode());
+}
+
+void Faults::heal() {
+  cluster_.logEvent("the network heals");
+  cluster_.network.setLongestDelay(1ms);
+  cluster_.network.heal();
+}
+
+void Faults::end() {
+  heal();
+  for (std::int32_t id = 1; id <= cluster_.size(); ++id) {
+    if (cluster_.hasFailingDirectory(id)) cluster_.kill(id);
+    cluster_.start(id);
+  }
+  cluster_.pass(std::max<Duration>(thawsAt_ - cluster_.events.now(), 0s) + 1100ms);  // clean stops end meanwhile
+  for (std::int32_t id = 1; id <= cluster_.size(); ++id) cluster_.start(id);
+}
+
+// --- how much may fail -----------------------------------------------------------------------------------------------
+
+/// With min.insync.replicas=2, records survive any number of killed brokers, or one broker that loses data. They do not
+/// survive both at once: the controller cannot tell which of two crashed brokers has kept its data.
+bool Faults::mayFail(std::int32_t id, bool losesData) {
+  if (id > cluster_.brokers()) return true;
+  if (losesData && !mayLoseData_) return false;
+  if (hasRecovered()) {
+    failed_.clear();
+    isDataLost_ = false;
+  }
+  if ((losesData || isDataLost_) && failed_.size() > failed_.count(id)) return false;
+  failed_.insert(id);
+  isDataLost_ |= losesData;
+  return true;
+}
+
+bool Faults::hasRecovered() {
+  for (const auto& topic : cluster_.image()->topics())
+    for (const auto& partition : topic->partitions)
+      if (partition.isr.size() < 2) return false;
+  return std::all_of(failed_.begin(), failed_.end(),
+                     [this](std::int32_t id) { return cluster_.serves(id) && !cluster_.hasFailingDirectory(id); });
+}
+
+// --- single faults ---------------------------------------------------------------------------------------------------
+
+void Faults::crash(std::int32_t id, bool losesPower) {
+  if (losesPower && mayFail(id, true)) return cluster_.kill(id, true);
+  if (mayFail(id, false)) cluster_.kill(id);
+}
+
+void Faults::crashAny() {
+  const std::int32_t id = anyNode();
+  crash(id, cluster_.onceIn(2));
+  if (cluster_.onceIn(2)) cluster_.start(id);
+}
+
+void Faults::stopAny() {
+  const std::int32_t id = anyNode();
+  if (cluster_.serves(id) || mayFail(id, false)) cluster_.stop(id);  // stopping during startup may not count as clean
+}
+
+void Faults::freezeAny() {
+  const Millis time(cluster_.below(3000));
+  thawsAt_ = std::max(thawsAt_, cluster_.events.now() + time);
+  cluster_.freeze(anyNode(), time);
+}
+
+void Faults::slowDisk() { cluster_.slowDisk(anyNode(), 2s); }
+
+void Faults::failDirectory() {
+  const std::int32_t id = anyNode();
+  if (cluster_.serves(id) && mayFail(id, true)) cluster_.failDirectory(id, cluster_.onceIn(2));
+}
+
+void Faults::cutLink() {
+  const std::int32_t from = anyMachine();
+  const std::int32_t to = anyMachine();
+  cluster_.logEvent("the link from {} to {} is cut", from, to);
+  cluster_.network.cut(from, to);
+}
+
+void Faults::cutOff() {
+  const std::int32_t id = anyNode();
+  const bool keepsClients = cluster_.onceIn(2);
+  cluster_.logEvent("node {} is cut off{}", id, keepsClients ? ", but not from the clients" : "");
+  if (!keepsClients) return cluster_.network.isolate(id);
+  for (std::int32_t other = 1; other <= cluster_.size(); ++other) {
+    cluster_.network.cut(id, other);
+    cluster_.network.cut(other, id);
+  }
+}
+
+void Faults::resetConnections() {
+  const std::int32_t id = anyMachine();
+  cluster_.logEvent("the connections of {} are reset", id);
+  cluster_.network.reset(id);
+}
+
+void Faults::slowNetwork() {
+  cluster_.logEvent("the network is slow");
+  cluster_.network.setLongestDelay(Millis(1 + cluster_.below(200)));
+}
+
+void Faults::holdMessages() {
+  const std::int32_t id = anyNode();
+  const bool isResponse = cluster_.onceIn(2);
+  const auto kind = cluster_.anyOf<std::pair<const char*, Network::Filter>>({
+      {"AlterPartition", [](const Message& one) { return one.api == ApiKey::AlterPartition; }},
+      {"BrokerHeartbeat", [](const Message& one) { return one.api == ApiKey::BrokerHeartbeat; }},
+      {"Produce", [](const Message& one) { return one.api == ApiKey::Produce; }},
+      {"metadata Fetch", [](const Message& one) { return one.api == ApiKey::Fetch && one.isOnControllerPort; }},
+      {"replica Fetch", isReplicaFetch},
+  });
+  cluster_.logEvent("{} {} from and to node {} are held", kind.first, isResponse ? "responses" : "requests", id);
+  cluster_.network.hold([id, isResponse, matches = kind.second](const Message& one) {
+    return one.isResponse == isResponse && (one.from == id || one.to == id) && matches(one);
+  });
+}
+
+// --- sequences -------------------------------------------------------------------------------------------------------
+
+TopicPartition Faults::anyPartition() {
+  const auto topic = cluster_.anyOf(cluster_.image()->topics());
+  return {topic->name, cluster_.below(std::ssize(topic->partitions))};
+}
+
+broker::image::PartitionImage Faults::stateOf(const TopicPartition& partition) const {
+  const auto* state = cluster_.image()->partition(partition.topic, partition.partition);
+  return state == nullptr ? broker::image::PartitionImage() : *state;
+}
+
+void Faults::outdateProposal() {
+  const TopicPartition partition = anyPartition();
+  const std::int32_t leader = stateOf(partition).leader;
+  std::vector<std::int32_t> followers = stateOf(partition).replicas;
+  if (std::erase(followers, leader) == 0 || followers.empty()) return;
+  heal();
+  cluster_.logEvent("AlterPartition requests are held");
+  cluster_.network.hold(isProposal);
+  const std::int32_t joining = cluster_.anyOf(followers);
+  crash(joining, false);
+  cluster_.start(joining);
+  const auto proposes = [&] {
+    broker::Partition* replica = cluster_.replica(leader, partition);
+    return replica != nullptr && replica->inSync().proposal();
+  };
+  if (!cluster_.await(proposes, 1s)) return;
+  pause(300);
+  const std::int32_t victim = cluster_.anyOf(followers);
+  cluster_.logEvent("node {} gets no records", victim);
+  cluster_.network.hold([victim](const Message& one) { return isProposal(one) || bringsRecordsTo(victim, one); });
+  crash(victim, true);
+  cluster_.start(victim);
+  (void)cluster_.await([&] { return cluster_.serves(victim); }, 1s);
+  cluster_.logEvent("AlterPartition requests pass");
+  cluster_.network.hold([victim](const Message& one) { return bringsRecordsTo(victim, one); });
+}
+
+void Faults::churnLeaders() {
+  const TopicPartition partition = anyPartition();
+  heal();
+  for (int round = 2 + cluster_.below(3); round > 0; --round) {
+    const broker::image::PartitionImage state = stateOf(partition);
+    if (state.leader < 0) return;
+    const std::int32_t informed = cluster_.anyOf(state.replicas);
+    cluster_.logEvent("only node {} may fetch, and only from node {}", informed, state.leader);
+    cluster_.network.hold([informed, leader = state.leader](const Message& one) {
+      return isReplicaFetch(one) && one.isResponse && (one.from != leader || one.to != informed);
+    });
+    pause(cluster_.onceIn(2) ? 20 : 600);
+    depose(state.leader);
+    (void)cluster_.await([&] { return stateOf(partition).leader != state.leader; }, 1s);
+    cluster_.start(state.leader);
+    (void)cluster_.await([&] { return stateOf(partition).leader >= 0; }, 1s);
+  }
+  if (cluster_.onceIn(2)) heal();
+}
+
+void Faults::holdTransactionMessages() {
+  const auto api = cluster_.anyOf<ApiKey>({ApiKey::InitProducerId, ApiKey::AddPartitionsToTxn, ApiKey::Produce,
+                                           ApiKey::TxnOffsetCommit, ApiKey::EndTxn, ApiKey::WriteTxnMarkers});
+  const bool isResponse = cluster_.onceIn(2);
+  // Let retries on new connections through, so that the held messages arrive after them.
+  const TimePoint until = cluster_.events.now() + Millis(cluster_.below(1000));
+  cluster_.logEvent("{} {} are held", protocol::apiInfo(api).name, isResponse ? "responses" : "requests");
+  cluster_.network.hold(
+      [=](const Message& one) { return one.api == api && one.isResponse == isResponse && one.sent < until; });
+  pause(2000);
+}
+
+void Faults::moveCoordinator() {
+  const std::int32_t old = stateOf(kTransactionLog).leader;
+  if (old < 0) return;
+  const bool holdsMarkers = cluster_.onceIn(2);
+  heal();
+  cluster_.logEvent("the {} of coordinator {} are held", holdsMarkers ? "markers" : "records", old);
+  cluster_.network.hold([=](const Message& one) {
+    if (one.from != old) return false;
+    return holdsMarkers ? one.api == ApiKey::WriteTxnMarkers && !one.isResponse : isReplicaFetch(one) && one.isResponse;
+  });
+  pause(1200);
+  depose(old);
+  pause(1200);
+  cluster_.start(old);
+  heal();
+}
+
+/// Crashes or fences the leader. A fenced broker keeps its in-memory state and rejoins with its next heartbeat.
+void Faults::depose(std::int32_t leader) {
+  if (cluster_.onceIn(3)) return crash(leader, cluster_.onceIn(2));
+  cluster_.fence(leader);
+}
+
+}  // namespace klamm::nodes

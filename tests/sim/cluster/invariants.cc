@@ -1,0 +1,88 @@
+#include "sim/cluster/invariants.h"
+
+#include "controller/quorum_controller.h"
+#include "image/image_writer.h"
+
+namespace klamm::nodes {
+namespace {
+
+using broker::image::ClusterImage;
+
+[[nodiscard]] std::string bytesOf(const ClusterImage& image) {
+  const auto records = broker::image::recordsOf(image);
+  std::string bytes;
+  for (const Buffer& record : records.value()) bytes += record.text();
+  return bytes;
+}
+
+}  // namespace
+
+Invariants::Invariants(Cluster& cluster) : cluster_(cluster) {
+  cluster_.afterEvent = [this](std::int32_t id) { checkReplicas(id); };
+}
+
+Invariants::~Invariants() { cluster_.afterEvent = nullptr; }
+
+PartitionHistory& Invariants::history(const Uuid& topic, std::int32_t partition) {
+  return histories_.try_emplace({topic, partition}, cluster_, topic, partition).first->second;
+}
+
+PartitionHistory& Invariants::history(const TopicPartition& partition) {
+  return history(cluster_.image()->topic(partition.topic)->id, partition.partition);
+}
+
+void Invariants::producerIdsGiven(std::int64_t first) {
+  if (!producerIds_.insert(first).second) cluster_.trace.reportViolation("a block of producer ids was given twice");
+}
+
+void Invariants::checkImages() {
+  for (std::int32_t id = 1; id <= cluster_.size(); ++id)
+    if (cluster_.node(id) != nullptr) checkImage(id);
+}
+
+void Invariants::checkImage(std::int32_t id) {
+  const broker::BrokerContext& context = cluster_.node(id)->controllerContext();
+  const auto image = context.quorum->image();
+  const std::int64_t end = context.quorum->imageEnd();
+  auto& log = context.raft.metadataLog();
+  if (end < log.snapshot().offset || std::exchange(checkedImages_[id], image) == image) return;
+  broker::image::ImageBuilder builder(std::make_shared<ClusterImage>());
+  const Status replayed = log.replayUpTo(
+      end, [&](const Buffer& value, std::int64_t offset, std::int32_t) { return builder.replay(value, offset); });
+  const std::string bytes = bytesOf(*image);
+  if (!replayed || bytesOf(*builder.finish(0).first) != bytes)
+    cluster_.trace.reportViolation("an image differs from a replay of the log");
+  if (images_.try_emplace(end, bytes).first->second != bytes)
+    cluster_.trace.reportViolation("the images of two nodes differ");
+}
+
+void Invariants::checkReplicas(std::int32_t id) {
+  auto& replicas = cluster_.node(id)->context().replicas;
+  for (auto* one = replicas.after({}); one != nullptr; one = replicas.after(one->topicPartition()))
+    history(one->topicId(), one->topicPartition().partition).observe(id, *one);
+  if (std::exchange(imageOffset_, cluster_.image()->offset()) == cluster_.image()->offset()) return;
+  for (auto& [name, history] : histories_) history.checkEligibleLeaders();
+}
+
+bool Invariants::isSettled() {
+  for (std::int32_t id = 1; id <= cluster_.brokers(); ++id)
+    if (!cluster_.serves(id)) return false;
+  const auto image = cluster_.node(1)->context().image;
+  for (std::int32_t id = 1; id <= cluster_.brokers(); ++id)
+    if (cluster_.node(id)->context().image->offset() != image->offset() || image->broker(id)->fenced) return false;
+  for (const auto& topic : image->topics()) {
+    for (std::int32_t index = 0; const auto& partition : topic->partitions) {
+      const TopicPartition name{topic->name, index++};
+      if (partition.leader < 0 || partition.isr.size() != partition.replicas.size()) return false;
+      if (!partition.addingReplicas.empty() || !partition.removingReplicas.empty()) return false;
+      for (const std::int32_t id : partition.replicas) {
+        const broker::Partition* replica = cluster_.replica(id, name);
+        const broker::Partition* leader = cluster_.replica(partition.leader, name);
+        if (replica == nullptr || leader == nullptr || replica->highWatermark() != leader->logEndOffset()) return false;
+      }
+    }
+  }
+  return true;
+}
+
+}  // namespace klamm::nodes

@@ -1,0 +1,10 @@
+// klamm-sim-nodes-mutants: checks that the simulation finds the mutants of replication.
+
+#include "sim/cluster/run.h"
+#include "sim/core/mutation/command.h"
+#include "sim/quorum/command.h"
+
+int main(int argc, char** argv) {
+  return klamm::sim::runMutantsCommand(argc, argv, "mutants-cluster", "tests/sim/cluster/mutants/recorded.txt",
+                                       klamm::quorum::forSearch(klamm::nodes::run));
+}

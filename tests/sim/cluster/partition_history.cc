@@ -1,0 +1,153 @@
+#include "sim/cluster/partition_history.h"
+
+#include <fmt/ranges.h>
+
+#include <array>
+
+namespace klamm::nodes {
+namespace {
+
+[[nodiscard]] const Record& at(const std::vector<Record>& records, std::int64_t offset) {
+  return records.at(static_cast<std::size_t>(offset - records.at(0).offset));
+}
+
+using Ranges = std::vector<std::array<std::int64_t, 3>>;  ///< producer id, first offset, marker offset
+
+/// The transaction state derived from a log's records.
+struct LoggedTransactions {
+  explicit LoggedTransactions(const std::vector<Record>& records) {
+    for (const Record& record : records) {
+      if (record.kind == Record::Kind::Plain) continue;
+      if (record.kind == Record::Kind::Transactional)
+        open.try_emplace(record.producerId, record.offset);
+      else if (const auto ended = open.extract(record.producerId); ended && record.kind == Record::Kind::Abort)
+        aborted.push_back({record.producerId, ended.mapped(), record.offset});
+    }
+  }
+  std::map<std::int64_t, std::int64_t> open;  ///< first offsets, by producer id
+  Ranges aborted;
+};
+
+}  // namespace
+
+void PartitionHistory::observe(std::int32_t id, broker::Partition& replica) {
+  const broker::log::PartitionLog& log = replica.log();
+  const State state{cluster_.starts(id), cluster_.node(id)->isLive(), replica.leaderEpoch(), log.logStartOffset(),
+                    log.highWatermark(), log.logEndOffset(),          log.bytesAppended()};
+  Copy& copy = copies_[id];
+  if (state == copy.state || log.failure()) return;
+  name_ = log.name();
+  cluster_.logEvent("{} on node {}: epoch {}, start {}, high watermark {}, end {}", name_, id, state.leaderEpoch,
+                    state.start, state.highWatermark, state.end);
+  copy.highestStart = std::max(copy.highestStart, state.start);
+  read(copy, state, replica);
+  if (!cluster_.trace.isGood()) return;
+  commit(id, copy);
+  checkTransactions(id, copy, replica.log());
+  checkEligibleLeaders();
+  if (replica.isLeader()) checkListedEnd(id, replica);
+}
+
+void PartitionHistory::read(Copy& copy, const State& state, broker::Partition& replica) {
+  const State before = std::exchange(copy.state, state);
+  const std::uint64_t bytesBefore = std::exchange(copy.bytes, replica.log().sizeInBytes());
+  const bool hasOnlyGrown = state.starts == before.starts && state.start == before.start && state.end >= before.end &&
+                            copy.bytes - bytesBefore == state.bytesAppended - before.bytesAppended;
+  if (hasOnlyGrown && state.end == before.end) return;
+  if (!hasOnlyGrown) {
+    copy.records.clear();
+    copy.matched = state.start;
+  }
+  for (Record& record : Cluster::read(replica, hasOnlyGrown ? before.end : state.start)) {
+    const std::int32_t noted = replica.log().leaderEpochs().epochOf(record.offset);
+    if (noted != record.leaderEpoch)
+      cluster_.reportViolation("the leader epoch cache contradicts the log", "{}: offset {} has epoch {}, not {}",
+                               name_, record.offset, record.leaderEpoch, noted);
+    copy.records.push_back(std::move(record));
+  }
+  if (std::ssize(copy.records) != state.end - state.start) cluster_.trace.reportViolation("a log has a gap");
+}
+
+std::int64_t PartitionHistory::match(Copy& copy) const {
+  const std::int64_t limit = std::min(copy.state.end, end());
+  while (copy.matched < limit && at(copy.records, copy.matched) == at(committed_, copy.matched)) ++copy.matched;
+  return copy.matched;
+}
+
+void PartitionHistory::commit(std::int32_t id, Copy& copy) {
+  if (copy.records.empty()) return;
+  while (match(copy) < copy.state.highWatermark) {
+    if (copy.matched != end())
+      return cluster_.reportViolation("logs differ below the high watermark", "{} on node {}: offset {}", name_, id,
+                                      copy.matched);
+    committed_.push_back(at(copy.records, end()));
+    leaderEpoch_ = std::max(leaderEpoch_, copy.state.leaderEpoch);
+    ++cluster_.trace.report.committed;
+  }
+}
+
+void PartitionHistory::checkEligibleLeaders() {
+  const broker::image::TopicImage* topic = cluster_.image()->topic(topic_);
+  if (topic == nullptr || !cluster_.trace.isGood()) return;
+  const broker::image::PartitionImage& now = topic->partitions.at(static_cast<std::size_t>(partition_));
+  if (std::exchange(partitionEpoch_, now.partitionEpoch) != now.partitionEpoch)
+    cluster_.logEvent("{}: leader {} in epoch {}, replicas {}, ISR {}, ELR {}", name_, now.leader, now.leaderEpoch,
+                      now.replicas, now.isr, now.eligibleLeaderReplicas);
+  for (const auto* eligible : {&now.isr, &now.eligibleLeaderReplicas}) {
+    for (const std::int32_t id : *eligible) {
+      // A starting broker that finds a damaged replica gives up its eligibility before it becomes live.
+      Copy& copy = copies_[id];
+      if (copy.state.isLive && (match(copy) < end() || copy.state.start > deletedBelow_))
+        cluster_.reportViolation("an eligible leader lacks a committed record", "{} on node {}: offset {}", name_, id,
+                                 copy.matched);
+    }
+  }
+}
+
+/// The logs are equal below the high watermark, so replicas that pass this check agree with each other.
+void PartitionHistory::checkTransactions(std::int32_t id, const Copy& copy, broker::log::PartitionLog& log) {
+  if (copy.state.start > 0) return;  // it has lost its first segment, or is a topic without transactions
+  const LoggedTransactions expected(copy.records);
+  Ranges indexed;
+  for (const auto& one : log.abortedTransactions(0, copy.state.end))
+    indexed.push_back({one.producerId, one.firstOffset, one.lastOffset});
+  if (indexed != expected.aborted)
+    cluster_.reportViolation("the aborted ranges contradict the log", "{} on node {}: {} instead of {}", name_, id,
+                             indexed, expected.aborted);
+  std::int64_t stable = copy.state.highWatermark;
+  for (const auto& [producer, first] : expected.open) stable = std::min(stable, first);
+  const bool mayAwaitMarker = copy.state.highWatermark < copy.state.end;
+  if (log.lastStableOffset() > stable || (log.lastStableOffset() < stable && !mayAwaitMarker))
+    cluster_.reportViolation("the last stable offset contradicts the log", "{} on node {}: {} instead of {}", name_, id,
+                             log.lastStableOffset(), stable);
+}
+
+bool PartitionHistory::hasOpenTransaction() const { return !LoggedTransactions(committed_).open.empty(); }
+
+void PartitionHistory::checkListedEnd(std::int32_t id, const broker::Partition& leader) {
+  if (leader.leaderEpoch() <= leaderEpoch_) return;
+  const auto listed = cluster_.node(id)->context().replicas.listOffset(leader.topicPartition(), -1,
+                                                                       broker::IsolationLevel::ReadUncommitted, {});
+  if (listed && listed->offset < end())
+    cluster_.reportViolation("the end offset goes back after an election", "{}: from {} to {}", name_, end(),
+                             listed->offset);
+}
+
+void PartitionHistory::expectCommitted(std::int64_t offset, const std::string& value, const char* invariant) {
+  if (offset < 0 || offset >= end() || at(committed_, offset).value != value)
+    cluster_.reportViolation(invariant, "{}: '{}' at offset {}; {} records are committed", name_, value, offset, end());
+}
+
+void PartitionHistory::expectDeleted(std::int32_t id, std::int64_t offset) {
+  if (copies_[id].highestStart < offset)
+    cluster_.reportViolation("an in-sync replica keeps deleted records", "{} on node {}: below {}", name_, id, offset);
+}
+
+std::vector<std::int64_t> PartitionHistory::find(const std::string& text) const {
+  std::vector<std::int64_t> offsets;
+  for (const Record& record : committed_)
+    if (record.value.find(text) != std::string::npos) offsets.push_back(record.offset);
+  return offsets;
+}
+
+}  // namespace klamm::nodes

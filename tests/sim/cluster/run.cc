@@ -1,0 +1,123 @@
+#include "sim/cluster/run.h"
+
+#include "sim/cluster/applications.h"
+#include "sim/cluster/faults.h"
+#include "sim/cluster/requests.h"
+#include "sim/cluster/transactions.h"
+
+namespace klamm::nodes {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr auto kFaultDuration = 10s;
+constexpr auto kSettlesWithin = 20s;
+/// Throttled replicas need up to a minute to copy the longer logs of a run with transactions.
+constexpr auto kLongerCopy = 60s;
+/// Below this seed, every tenth run has transactions. Such a run costs about three times as much.
+constexpr std::uint64_t kOnlyTransactionsFrom = 1'000'000'000;
+
+[[nodiscard]] Cluster::Options optionsFor(std::uint64_t seed, std::size_t events) {
+  const auto random = seededRandom(~seed);
+  const auto oneOf = [&](const char* one, const char* other) { return random->below(2) == 0 ? one : other; };
+  return {.seed = seed,
+          .brokers = 3 + static_cast<std::int32_t>(random->below(2)),
+          .hasSeparateControllers = random->below(3) == 0,
+          .hasSecondDirectory = random->below(2) == 0,
+          .config = {{"min.insync.replicas", "2"},
+                     {"offsets.topic.num.partitions", "1"},
+                     {"transaction.state.log.num.partitions", "1"},
+                     {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"},
+                     {"broker.heartbeat.interval.ms", "500"},
+                     {"broker.session.timeout.ms", oneOf("1500", "9000")},
+                     {"replica.lag.time.max.ms", oneOf("700", "3000")},
+                     {"replica.fetch.max.bytes", oneOf("1", "1048576")},
+                     {"replica.selector.class", oneOf("", "org.apache.kafka.common.replica.RackAwareReplicaSelector")},
+                     {"max.incremental.fetch.session.cache.slots", oneOf("2", "1000")},
+                     {"leader.imbalance.check.interval.seconds", oneOf("1", "300")},
+                     {"log.roll.ms", oneOf("2000", "3600000")},
+                     {"metadata.log.max.record.bytes.between.snapshots", oneOf("800", "5000")},
+                     {"metadata.max.retention.bytes", "1"}},
+          .keptEvents = events};
+}
+
+/// Threading: one thread.
+class Run {
+ public:
+  Run(std::uint64_t seed, std::size_t events) : cluster_(optionsFor(seed, events)) {
+    if (seed % 10 == 4 || seed >= kOnlyTransactionsFrom) {
+      copyTime_ = kLongerCopy;
+      workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
+      faults_.includeTransactions();
+    } else {
+      workload_ = std::make_unique<Applications>(cluster_, invariants_, machine_);
+    }
+  }
+
+  quorum::Report run() {
+    if (start()) injectFaults();
+    if (trace_.isGood()) recover();
+    return std::move(trace_.report);
+  }
+  /// A failed run may leave clients in the middle of a call, still referring to this object.
+  [[nodiscard]] bool canBeDestroyed() const { return !machine_.hasThreads(); }
+
+ private:
+  bool expect(const char* otherwise, const std::function<bool()>& holds) {
+    if (!cluster_.await(holds, kSettlesWithin)) trace_.reportViolation(otherwise);
+    return trace_.isGood();
+  }
+
+  bool start() {
+    if (!expect("the cluster does not start", [this] { return invariants_.isSettled(); })) return false;
+    Requests::createTopic(cluster_.node(1)->context(), Workload::kTopic, Workload::kPartitions);
+    Requests::createTopic(cluster_.node(1)->context(), Requests::kTopic, 1);
+    return expect("the topics are not created",
+                  [this] { return cluster_.image()->topics().size() == 2 && invariants_.isSettled(); });
+  }
+
+  void injectFaults() {
+    workload_->start();
+    requests_.start();
+    const TimePoint until = cluster_.events.now() + kFaultDuration;
+    while (cluster_.events.now() < until && trace_.isGood()) {
+      faults_.step();
+      if (cluster_.onceIn(8)) invariants_.checkImages();
+    }
+  }
+
+  void recover() {
+    requests_.stop();
+    faults_.end();
+    workload_->finish();
+    expect("the clients do not finish after the faults", [this] { return !machine_.hasThreads(); });
+    (void)cluster_.await([this] { return invariants_.isSettled(); }, copyTime_);
+    if (!expect("the cluster does not settle after the faults", [this] { return invariants_.isSettled(); })) return;
+    invariants_.checkImages();
+    for (const auto& topic : cluster_.image()->topics())
+      for (const auto& partition : topic->partitions)
+        trace_.report.elections += static_cast<std::uint64_t>(partition.leaderEpoch);
+  }
+
+  Cluster cluster_;
+  quorum::Trace& trace_ = cluster_.trace;
+  Invariants invariants_{cluster_};
+  ClientMachine machine_{cluster_.events, cluster_.network, *cluster_.random};
+  std::unique_ptr<Workload> workload_;
+  Duration copyTime_ = {};
+  /// As in Apache Kafka, cancelling a reassignment may leave one complete copy. So such runs lose no disk contents.
+  bool cancelsReassignments_ = cluster_.onceIn(4);
+  Requests requests_{cluster_, invariants_, cancelsReassignments_};
+  Faults faults_{cluster_, !cancelsReassignments_};
+};
+
+}  // namespace
+
+quorum::Report run(std::uint64_t seed, std::size_t events) {
+  auto run = std::make_unique<Run>(seed, events);
+  quorum::Report report = run->run();
+  if (!run->canBeDestroyed()) static_cast<void>(run.release());
+  return report;
+}
+
+}  // namespace klamm::nodes

@@ -1,0 +1,102 @@
+#pragma once
+// Fixture for tests that run a fixed sequence of events on complete nodes, in virtual time.
+
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+
+#include "controller/quorum_controller.h"
+#include "sim/cluster/invariants.h"
+
+namespace klamm::nodes {
+
+using namespace std::chrono_literals;
+using protocol::ApiKey;
+using testing::ElementsAre;
+using Ids = std::vector<std::int32_t>;
+namespace raft = broker::raft;
+
+inline const TopicPartition kOrders{"orders", 0};
+
+/// Brokers 1 to 3 and controllers 4 to 6.
+class Schedule : public testing::Test {
+ protected:
+  explicit Schedule(bool hasSecondDirectory = false)
+      : cluster({.hasSeparateControllers = true,
+                 .hasSecondDirectory = hasSecondDirectory,
+                 .config = {{"replica.lag.time.max.ms", "3000"},
+                            {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"}},
+                 .keptEvents = 60}) {
+    settle();
+  }
+  ~Schedule() override {
+    EXPECT_EQ(cluster.trace.report.violation, "");
+    if (HasFailure()) fmt::print("{}\n", fmt::join(cluster.trace.report.events, "\n"));
+  }
+
+  void await(const std::string& what, const std::function<bool()>& holds) {
+    if (!cluster.await(holds)) throw std::runtime_error("timed out waiting until " + what);
+  }
+  void settle() {
+    await("the cluster settles", [this] { return invariants.isSettled(); });
+  }
+  broker::BrokerContext& controller() {
+    await("a controller leads", [this] { return cluster.controller() != 0; });
+    return cluster.node(cluster.controller())->controllerContext();
+  }
+  /// Returns the partition's committed state on the active controller.
+  broker::image::PartitionImage state() { return *controller().image->partition("orders", 0); }
+  void awaitIsr(const Ids& isr) {
+    await(fmt::format("the ISR is {}", isr), [&] { return state().isr == isr; });
+  }
+  void awaitLeader(std::int32_t id) {
+    await(fmt::format("{} leads", id), [&] {
+      return cluster.serves(id) && replica(id).isLeader() && replica(id).leaderEpoch() == state().leaderEpoch;
+    });
+  }
+  void stop(std::int32_t id) {
+    cluster.stop(id);
+    await("the node ends", [&] { return cluster.node(id) == nullptr; });
+  }
+  void createTopic(const Ids& replicas, const char* key = "min.insync.replicas", const char* value = "1") {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({"orders", -1, -1, {{0, replicas}}, {{key, value}}});
+    controller().controller.createTopics(request, [](const auto&) {});
+    cluster.pass(1s);
+    settle();
+  }
+  broker::Partition& replica(std::int32_t id) { return *cluster.replica(id, kOrders); }
+  void produce(std::int32_t id, const std::string& value) {
+    cluster.produce(id, kOrders, value, [this, value = std::string(value)](const broker::log::AppendResult& result) {
+      if (!result.error) acknowledged.push_back(value);
+    });
+    cluster.pass(20ms);
+  }
+  std::vector<std::string> logOf(std::int32_t id) {
+    std::vector<std::string> values;
+    for (const Record& record : Cluster::read(replica(id), 0)) values.push_back(record.value);
+    return values;
+  }
+  void holdProposals(bool isResponse) {
+    cluster.network.hold(
+        [isResponse](const auto& one) { return one.api == ApiKey::AlterPartition && one.isResponse == isResponse; });
+  }
+  static void setMinInSync(broker::BrokerContext& node, const char* value, std::optional<ErrorCode>& result) {
+    node.controller.incrementalAlterConfigs(
+        {{{2, "orders", {{"min.insync.replicas", 0, value}}}}},
+        [&result](const auto& response) { result = response.responses.at(0).errorCode; });
+  }
+  ErrorCode elect(bool isUnclean) {
+    std::optional<ErrorCode> error;
+    controller().controller.electLeaders({isUnclean, {{{"orders", {0}}}}}, [&](const auto& response) {
+      error = response.replicaElectionResults.at(0).partitionResult.at(0).errorCode;
+    });
+    await("the election has a response", [&] { return error.has_value(); });
+    return *error;
+  }
+
+  std::vector<std::string> acknowledged;
+  Cluster cluster;
+  Invariants invariants{cluster};
+};
+
+}  // namespace klamm::nodes

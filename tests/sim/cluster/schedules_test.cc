@@ -1,0 +1,326 @@
+// Event sequences that are known to break replicated logs, each replayed on complete nodes in virtual time.
+
+#include "sim/cluster/schedule.h"
+
+namespace klamm::nodes {
+namespace {
+
+TEST_F(Schedule, DoubleVoteAfterTheLeaderRestarts) {
+  const raft::Leadership led = controller().raft.leadership();
+  cluster.network.isolate(led.leaderId);
+  cluster.kill(led.leaderId, true);
+  cluster.start(led.leaderId);
+  std::optional<raft::VoteResponse> vote;
+  const raft::VoteRequest again{
+      .epoch = led.epoch, .candidate = {.id = led.leaderId == 4 ? 5 : 4}, .end = {1000, led.epoch}};
+  cluster.node(led.leaderId)->context().raft.serve(again, [&](const auto& response) { vote = response; });
+  await("the node responds", [&] { return vote.has_value(); });
+  EXPECT_EQ(vote->error, ErrorCode::None);
+  EXPECT_FALSE(vote->isGranted);
+}
+
+TEST_F(Schedule, TruncationWhenEachReplicaHasItsOwnEpoch) {
+  invariants.allowDataLoss();
+  createTopic({1, 2}, "unclean.leader.election.enable", "true");
+  produce(1, "both");
+  stop(2);
+  for (const std::int32_t id : {1, 2}) {
+    stop(1);
+    cluster.start(id);
+    awaitLeader(id);
+    produce(id, fmt::format("only {}", id));
+  }
+  stop(2);
+  cluster.start(1);
+  awaitLeader(1);
+  produce(1, "last");
+  cluster.start(2);
+  settle();
+  EXPECT_THAT(logOf(2), ElementsAre("both", "only 1", "last"));
+}
+
+TEST_F(Schedule, LateFetchResponseFromADeposedLeader) {
+  createTopic({1, 2, 3});
+  cluster.network.isolate(1);
+  produce(1, "late");
+  awaitLeader(2);
+  cluster.pass(1s);
+  cluster.network.heal();
+  cluster.pass(20ms);
+  EXPECT_THAT(logOf(2), ElementsAre());
+  EXPECT_THAT(logOf(3), ElementsAre());
+  settle();
+  EXPECT_THAT(acknowledged, ElementsAre());
+}
+
+TEST_F(Schedule, HighWatermarkAfterAnElection) {
+  createTopic({1, 2, 3});
+  produce(1, "first");
+  cluster.network.cut(1, 2);
+  cluster.network.cut(1, 3);
+  cluster.network.cut(3, 2);
+  for (const char* value : {"lost 1", "lost 2"}) produce(1, value);
+  cluster.kill(1);
+  awaitLeader(2);
+  const auto end = [&] {
+    return cluster.node(2)->context().replicas.listOffset(kOrders, -1, broker::IsolationLevel::ReadUncommitted, {});
+  };
+  ASSERT_FALSE(end()) << "the new leader should not yet know that the first record was committed";
+  EXPECT_EQ(end().error().code(), ErrorCode::OffsetNotAvailable);
+  cluster.network.heal();
+  produce(2, "second");
+  cluster.start(1);
+  settle();
+  EXPECT_EQ(end().value().offset, 2);
+  EXPECT_THAT(logOf(1), ElementsAre("first", "second"));
+}
+
+TEST_F(Schedule, UnconfirmedIsrOfALeaderThatIsCutOff) {
+  createTopic({1, 2});
+  cluster.network.isolate(1);
+  produce(1, "alone");
+  awaitLeader(2);
+  EXPECT_EQ(replica(1).inSync().proposal().value().size(), 1U);
+  cluster.network.heal();
+  settle();
+  EXPECT_THAT(acknowledged, ElementsAre());
+}
+
+TEST_F(Schedule, LostAlterPartitionResponseAndControllerFailover) {
+  createTopic({1, 2});
+  stop(2);
+  holdProposals(false);
+  cluster.start(2);
+  await("the leader proposes", [&] { return replica(1).inSync().proposal().has_value(); });
+  cluster.pass(100ms);
+  cluster.network.hold([](const auto& message) { return message.to == 1; });
+  awaitIsr({1, 2});
+  const std::int32_t epoch = state().partitionEpoch;
+  cluster.kill(cluster.controller());
+  produce(1, "waits");
+  cluster.pass(1s);
+  EXPECT_THAT(acknowledged, ElementsAre())
+      << "nothing should be acknowledged while the controller could elect broker 2";
+  cluster.network.heal();
+  settle();
+  cluster.pass(1s);
+  EXPECT_THAT(acknowledged, ElementsAre("waits"));
+  EXPECT_EQ(state().partitionEpoch, epoch) << "the repeated proposal should change nothing";
+}
+
+TEST_F(Schedule, StaleBrokerEpochInAProposal) {
+  createTopic({1, 2});
+  stop(2);
+  produce(1, "unsynced");
+  holdProposals(false);
+  cluster.start(2);
+  await("the leader proposes", [&] { return replica(1).inSync().proposal().has_value(); });
+  cluster.kill(2, true);
+  cluster.network.cut(2, 1);
+  cluster.start(2);
+  await("the follower is live again", [&] { return cluster.serves(2); });
+  cluster.network.hold({});
+  cluster.pass(1s);
+  EXPECT_EQ(state().isr, Ids{1});
+  produce(1, "goes on");
+  EXPECT_THAT(acknowledged, ElementsAre("unsynced", "goes on"));
+}
+
+TEST_F(Schedule, EligibleLeaderIsAwaitedWhenTheLastLeaderLosesPower) {
+  createTopic({1, 2, 3}, "min.insync.replicas", "2");
+  stop(3);
+  produce(1, "kept");
+  stop(2);
+  cluster.kill(1, true);
+  cluster.start(1);
+  cluster.start(3);
+  cluster.pass(5s);
+  EXPECT_EQ(state().leader, -1);
+  EXPECT_EQ(state().eligibleLeaderReplicas, Ids{2});
+  cluster.start(2);
+  settle();
+  EXPECT_EQ(state().leader, 2);
+  EXPECT_THAT(logOf(1), ElementsAre("kept"));
+}
+
+TEST_F(Schedule, PreVoteOfAVoterThatWasCutOffForAMinute) {
+  const raft::Leadership led = controller().raft.leadership();
+  const std::int32_t away = led.leaderId == 4 ? 5 : 4;
+  cluster.network.isolate(away);
+  cluster.pass(1min);
+  cluster.network.heal();
+  cluster.pass(5s);
+  EXPECT_EQ(controller().raft.leadership(), led);
+  EXPECT_EQ(cluster.node(away)->leadership(), led);
+}
+
+TEST_F(Schedule, ControllerFailoverWithAnUncommittedProducerIdBlock) {
+  std::map<std::int32_t, ErrorCode> results;
+  const auto allocate = [&] {
+    controller().controller.allocateProducerIds(
+        {1, controller().image->broker(1)->epoch},
+        [&, id = controller().nodeId](const auto& block) { results[id] = block.errorCode; });
+  };
+  const std::int32_t old = cluster.controller();
+  cluster.network.isolate(old);
+  allocate();
+  await("another controller leads", [&] { return controller().nodeId != old; });
+  allocate();
+  await("both respond", [&] { return results.size() == 2; });
+  EXPECT_EQ(results[old], ErrorCode::NotController);
+  EXPECT_EQ(results[cluster.controller()], ErrorCode::None);
+  EXPECT_FALSE(cluster.await([&] { return controller().image->liveBrokers().size() < 3; }, 15s))
+      << "broker sessions should stay alive";
+}
+
+TEST_F(Schedule, AKilledLeaderIsReplacedImmediatelyAndWinsAPreferredElectionAfterRestart) {
+  createTopic({1, 2, 3});
+  cluster.kill(1);
+  EXPECT_TRUE(cluster.await([&] { return replica(2).isLeader(); }, 500ms));
+  EXPECT_EQ(elect(false), ErrorCode::PreferredLeaderNotAvailable);
+  cluster.start(1);
+  settle();
+  EXPECT_EQ(elect(false), ErrorCode::None);
+  EXPECT_EQ(state().leader, 1);
+  EXPECT_EQ(elect(false), ErrorCode::ElectionNotNeeded);
+}
+
+TEST_F(Schedule, AnOutOfSyncReplicaLeadsOnlyAfterAnUncleanElection) {
+  invariants.allowDataLoss();
+  createTopic({1, 2});
+  cluster.network.cut(2, 1);
+  produce(1, "given up");
+  awaitIsr({1});
+  stop(1);
+  EXPECT_EQ(state().leader, -1);
+  EXPECT_EQ(elect(true), ErrorCode::None);
+  EXPECT_EQ(state().leader, 2);
+}
+
+TEST_F(Schedule, ADeposedControllerDoesNotAcknowledgeANoOp) {
+  createTopic({1, 2});
+  cluster.network.isolate(cluster.controller());
+  std::optional<ErrorCode> result;
+  setMinInSync(controller(), "1", result);
+  await("it responds", [&] { return result.has_value(); });
+  EXPECT_EQ(result, ErrorCode::NotController);
+}
+
+TEST_F(Schedule, IsrShrinkArrivesTogetherWithAMinIsrIncrease) {
+  createTopic({1, 2});
+  cluster.network.cut(2, 1);
+  produce(1, "only on 1");
+  cluster.freeze(1, 2s);
+  cluster.pass(600ms);
+  std::optional<ErrorCode> result;
+  setMinInSync(controller(), "2", result);
+  cluster.kill(2);
+  cluster.pass(3s);
+  EXPECT_EQ(state().eligibleLeaderReplicas, Ids{2});
+  EXPECT_EQ(replica(1).highWatermark(), 0);
+}
+
+/// Broker 2 stops cleanly and is eligible to lead, but loses the path given by the parameter.
+class ScheduleWithLostFiles : public Schedule, public testing::WithParamInterface<std::string> {};
+
+TEST_P(ScheduleWithLostFiles, TheReplicaIsCopiedAgainBeforeItLeads) {
+  createTopic({1, 2}, "min.insync.replicas", "2");
+  produce(1, "kept");
+  stop(2);
+  stop(1);
+  ASSERT_TRUE(GetParam().ends_with(".log") ? cluster.disk(2).remove(GetParam())
+                                           : cluster.disk(2).removeAll(GetParam()));
+  cluster.start(2);
+  cluster.pass(2s);
+  EXPECT_EQ(state().leader, -1);
+  cluster.start(1);
+  settle();
+  EXPECT_THAT(logOf(2), ElementsAre("kept"));
+}
+
+TEST_P(ScheduleWithLostFiles, TheReplicaIsCopiedAgainIfItReturnsWhileAnotherBrokerLeads) {
+  createTopic({1, 2}, "min.insync.replicas", "2");
+  produce(1, "kept");
+  stop(2);
+  ASSERT_EQ(state().eligibleLeaderReplicas, Ids{2});
+  ASSERT_TRUE(GetParam().ends_with(".log") ? cluster.disk(2).remove(GetParam())
+                                           : cluster.disk(2).removeAll(GetParam()));
+  cluster.start(2);
+  settle();
+  EXPECT_THAT(logOf(2), ElementsAre("kept"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Paths, ScheduleWithLostFiles,
+                         testing::Values("/data", "/data/orders-0", "/data/orders-0/00000000000000000000.log"));
+
+/// Broker 2 loses one of a compacted topic's three segments in a power failure. The parameter selects the segment.
+class ScheduleWithLostSegment : public Schedule, public testing::WithParamInterface<int> {};
+
+TEST_P(ScheduleWithLostSegment, TheReplicaRefetchesTheSegmentBeforeJoiningTheIsr) {
+  createTopic({1, 2}, "segment.ms", "1");
+  for (const char* value : {"one", "two", "three"}) produce(1, value);
+  controller().controller.incrementalAlterConfigs({{{2, "orders", {{"cleanup.policy", 0, "compact"}}}}},
+                                                  [](const auto&) {});
+  cluster.pass(200ms);
+  cluster.kill(2);
+  const auto segment = [](int offset) { return fmt::format("/data/orders-0/{:020}.log", offset); };
+  ASSERT_TRUE(cluster.disk(2).exists(segment(2)).value());
+  ASSERT_TRUE(cluster.disk(2).remove(segment(GetParam())));
+  const std::string kept[] = {segment(0),       segment(1), segment(2), "/data/orders-0/partition.metadata",
+                              "/data/orders-0", "/data"};
+  ASSERT_TRUE(cluster.disk(2).sync(kept));
+  for (const bool losesPower : {true, false}) {
+    cluster.kill(2, losesPower);
+    cluster.start(2);
+    settle();
+  }
+  EXPECT_THAT(logOf(2), ElementsAre("one", "two", "three"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Offsets, ScheduleWithLostSegment, testing::Values(0, 1));
+
+TEST_F(Schedule, ALostFirstSegmentIsRememberedWhileThePartitionHasNoLeader) {
+  createTopic({1, 2}, "segment.ms", "1");
+  for (const char* value : {"one", "two"}) produce(1, value);
+  cluster.kill(2);
+  ASSERT_TRUE(cluster.disk(2).remove("/data/orders-0/00000000000000000000.log"));
+  awaitIsr({1});
+  stop(1);
+  cluster.start(2);
+  cluster.pass(15s);  // flushes and checkpoints
+  stop(2);
+  cluster.start(2);
+  cluster.start(1);
+  settle();
+  EXPECT_THAT(logOf(2), ElementsAre("one", "two"));
+}
+
+TEST_F(Schedule, SegmentsRemovedByDeleteRecordsDoNotCountAsLost) {
+  createTopic({1, 2}, "segment.ms", "1");
+  for (const char* value : {"one", "two", "three"}) produce(1, value);
+  invariants.history(kOrders).allowDeletionBelow(2);
+  ASSERT_EQ(cluster.node(1)->context().replicas.deleteRecords(kOrders, 2).value(), 2);
+  await("broker 2 removes the segments", [&] { return replica(2).log().firstSegmentOffset() == 2; });
+  cluster.kill(2);
+  awaitIsr({1});
+  cluster.network.cut(1, 2);
+  cluster.start(2);
+  await("broker 2 is back", [&] { return cluster.serves(2); });
+  EXPECT_EQ(replica(2).logEndOffset(), 3);
+}
+
+TEST_F(Schedule, AnElectionThatNamesAPartitionTwiceSucceedsTwice) {
+  createTopic({1, 2});
+  stop(1);
+  cluster.start(1);
+  settle();
+  std::vector<ErrorCode> errors;
+  controller().controller.electLeaders({0, {{{"orders", {0, 0}}}}}, [&](const auto& response) {
+    for (const auto& result : response.replicaElectionResults.at(0).partitionResult) errors.push_back(result.errorCode);
+  });
+  cluster.pass(1s);
+  EXPECT_THAT(errors, ElementsAre(ErrorCode::None, ErrorCode::None));
+}
+
+}  // namespace
+}  // namespace klamm::nodes

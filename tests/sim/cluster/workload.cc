@@ -1,0 +1,33 @@
+#include "sim/cluster/workload.h"
+
+namespace klamm::nodes {
+
+void Workload::startThread(std::function<void()> run) {
+  (void)machine_.start([this, run = std::move(run)] {
+    try {
+      run();
+    } catch (const std::exception& failure) {
+      cluster_.reportViolation("a client throws an unexpected exception", "{}", failure.what());
+    }
+  });
+}
+
+Config Workload::configOf(const std::string& name) {
+  LogSink sink;
+  if (cluster_.trace.isKept())
+    sink = [this, name](LogLevel, std::string_view line) { cluster_.logEvent("{}: {}", name, line); };
+  Config config;
+  config.setLogger(std::move(sink));
+  config.set("bootstrap.servers", "host:12,host:22,host:32").set("client.id", name);
+  return config.set("request.timeout.ms", cluster_.onceIn(2) ? "1000" : "4000");
+}
+
+bool Workload::mayReachReplacedCoordinator() {
+  for (std::int32_t id = 1; id <= cluster_.brokers(); ++id) {
+    const broker::Partition* replica = cluster_.replica(id, kOffsets);
+    if (replica != nullptr && replica->leaderEpoch() < invariants_.history(kOffsets).leaderEpoch()) return true;
+  }
+  return false;
+}
+
+}  // namespace klamm::nodes

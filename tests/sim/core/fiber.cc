@@ -1,0 +1,108 @@
+// The hardened longjmp() assumes a single stack.
+#undef _FORTIFY_SOURCE
+#include "sim/core/fiber.h"
+
+#include <cxxabi.h>
+#include <sys/mman.h>
+
+#include "sim/core/sanitizer.h"
+
+#ifdef KLAMM_ADDRESS_SANITIZER
+#include <sanitizer/common_interface_defs.h>
+#endif
+
+#include <csignal>
+#include <cstdint>
+#include <new>
+#include <utility>
+
+namespace klamm::sim {
+namespace {
+
+constexpr std::size_t kGuard = 4096;
+
+/// Notifies AddressSanitizer of stack switches. Threading: one thread.
+struct Switch {
+#ifdef KLAMM_ADDRESS_SANITIZER
+  static void leave(void** own, const void* to, std::size_t size) { __sanitizer_start_switch_fiber(own, to, size); }
+  static void arrive(void* own, const void** from, std::size_t* size) {
+    __sanitizer_finish_switch_fiber(own, from, size);
+  }
+#else
+  static void leave(void** /*own*/, const void* /*to*/, std::size_t /*size*/) {}
+  static void arrive(void* /*own*/, const void** /*from*/, std::size_t* /*size*/) {}
+#endif
+};
+
+}  // namespace
+
+StackPool::~StackPool() {
+  for (void* stack : free_) ::munmap(stack, kSize);
+}
+
+void* StackPool::take() {
+  if (!free_.empty()) {
+    void* stack = free_.back();
+    free_.pop_back();
+    return stack;
+  }
+  void* stack = ::mmap(nullptr, kSize, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
+  if (stack == MAP_FAILED) throw std::bad_alloc();
+  ::mprotect(stack, kGuard, PROT_NONE);
+  return stack;
+}
+
+Fiber::Fiber(StackPool& stacks, std::function<void()> run)
+    : stacks_(stacks), stack_(stacks.take()), run_(std::move(run)) {
+  ::getcontext(&start_);
+  // The library blocks all signals for the threads that it starts. Here that would block them for the whole process.
+  ::sigemptyset(&start_.uc_sigmask);
+  start_.uc_stack.ss_sp = stack_;
+  start_.uc_stack.ss_size = StackPool::kSize;
+  start_.uc_link = nullptr;
+  const auto self = reinterpret_cast<std::uintptr_t>(this);  // makecontext passes ints
+  ::makecontext(&start_, reinterpret_cast<void (*)()>(&Fiber::enter), 2, static_cast<unsigned int>(self >> 32),
+                static_cast<unsigned int>(self));
+}
+
+Fiber::~Fiber() { stacks_.giveBack(stack_); }
+
+void Fiber::enter(unsigned int high, unsigned int low) {
+  auto* self = reinterpret_cast<Fiber*>((static_cast<std::uintptr_t>(high) << 32) | low);
+  Switch::arrive(nullptr, &self->callerStack_, &self->callerSize_);
+  self->run_();
+  self->run_ = nullptr;
+  self->ended_ = true;
+  self->suspend();
+}
+
+void Fiber::swapExceptions() {
+  auto& current = *reinterpret_cast<Exceptions*>(abi::__cxa_get_globals());
+  std::swap(current, exceptions_);
+}
+
+void Fiber::begin() {
+  begun_ = true;
+  ::swapcontext(&starter_, &start_);
+}
+
+void Fiber::resume() {
+  swapExceptions();
+  if (_setjmp(caller_) == 0) {
+    Switch::leave(&callerFrames_, stack_, StackPool::kSize);
+    if (begun_) _longjmp(here_, 1);
+    begin();
+  }
+  Switch::arrive(callerFrames_, nullptr, nullptr);
+  swapExceptions();
+}
+
+void Fiber::suspend() {
+  if (_setjmp(here_) == 0) {
+    Switch::leave(ended_ ? nullptr : &frames_, callerStack_, callerSize_);
+    _longjmp(caller_, 1);
+  }
+  Switch::arrive(frames_, &callerStack_, &callerSize_);
+}
+
+}  // namespace klamm::sim

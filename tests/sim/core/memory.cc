@@ -1,0 +1,71 @@
+#include "sim/core/memory.h"
+
+#include <cstddef>
+#include <cstdlib>
+#include <new>
+#include <utility>
+
+#include "sim/core/sanitizer.h"
+
+namespace {
+
+#ifdef KLAMM_ADDRESS_SANITIZER
+constexpr bool kIsSanitized = true;
+#else
+constexpr bool kIsSanitized = false;
+#endif
+
+/// Allocates small blocks much faster than malloc(), using a region and a free list for each size.
+/// Threading: only the simulation's thread.
+class SmallBlocks {
+ public:
+  /// Returns null for a large block, and when the region is full.
+  void* take(std::size_t bytes) noexcept {
+    const std::size_t size = (bytes - 1) / kStep;
+    if (size >= kSizes) return nullptr;
+    if (Free* first = free_[size]) return std::exchange(free_[size], first->next);
+    const std::size_t end = used_[size] + (size + 1) * kStep;
+    return end > kRegion ? nullptr : &regions_[size][std::exchange(used_[size], end)];
+  }
+  /// Returns false for a block that take() did not hand out.
+  bool giveBack(void* block) noexcept {
+    const auto size = (reinterpret_cast<std::uintptr_t>(block) - reinterpret_cast<std::uintptr_t>(regions_)) / kRegion;
+    if (size >= kSizes) return false;
+    free_[size] = ::new (block) Free{free_[size]};
+    return true;
+  }
+
+ private:
+  static constexpr std::size_t kStep = alignof(std::max_align_t);
+  static constexpr std::size_t kSizes = 64;
+  static constexpr std::size_t kRegion = std::size_t{2} << 20;
+  struct Free {
+    Free* next;
+  };
+  Free* free_[kSizes];
+  std::size_t used_[kSizes];
+  alignas(kStep) std::byte regions_[kSizes][kRegion];
+};
+
+SmallBlocks smallBlocks;  // zeroed before any constructor runs
+
+void* allocate(std::size_t bytes) {
+  if (klamm::sim::Memory::fails()) throw std::bad_alloc();
+  void* memory = kIsSanitized ? nullptr : smallBlocks.take(bytes);
+  if (memory == nullptr) memory = std::malloc(bytes == 0 ? 1 : bytes);
+  if (memory == nullptr) throw std::bad_alloc();
+  return memory;
+}
+
+void release(void* memory) noexcept {
+  if (!smallBlocks.giveBack(memory)) std::free(memory);
+}
+
+}  // namespace
+
+void* operator new(std::size_t bytes) { return allocate(bytes); }
+void* operator new[](std::size_t bytes) { return allocate(bytes); }
+void operator delete(void* memory) noexcept { release(memory); }
+void operator delete[](void* memory) noexcept { release(memory); }
+void operator delete(void* memory, std::size_t) noexcept { release(memory); }
+void operator delete[](void* memory, std::size_t) noexcept { release(memory); }

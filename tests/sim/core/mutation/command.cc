@@ -1,0 +1,109 @@
+#include "sim/core/mutation/command.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <fstream>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/core/command_line.h"
+#include "sim/core/mutation/mutant.h"
+#include "sim/core/mutation/search.h"
+
+namespace {
+
+using namespace klamm::sim;
+
+struct Arguments {
+  SeedRange seeds = {.runs = 10'000};
+  std::vector<std::string> only;
+  std::string recorded;
+  bool replays = false;
+  bool records = false;
+  bool isMissing = false;
+};
+
+struct Found {
+  std::uint64_t seed = 0;  ///< 0: none
+  std::string violation = {};
+};
+
+std::string nameOf(int mutant) { return kMutants[static_cast<std::size_t>(mutant) - 1].name; }
+
+/// The seed that last found each mutant, by mutant name. Any change to the client may alter a seed's timing.
+using Recorded = std::map<std::string, Found>;
+
+Recorded readRecorded(const std::string& file) {
+  Recorded recorded;
+  std::ifstream in(file);
+  for (std::string name; in >> name;) {
+    Found& found = recorded[name];
+    in >> found.seed >> std::ws;
+    std::getline(in, found.violation);
+  }
+  return recorded;
+}
+
+void write(const Recorded& recorded, const std::string& file) {
+  std::ofstream out(file);
+  for (const auto& [name, found] : recorded) out << fmt::format("{} {} {}\n", name, found.seed, found.violation);
+}
+
+/// Removes the mutants that their recorded seeds still find. Returns false if a mutant has no recorded seed.
+bool replay(const Recorded& recorded, const RunSeed& run, std::set<int>& mutants) {
+  bool isComplete = true;
+  std::erase_if(mutants, [&](int mutant) {
+    const auto before = recorded.find(nameOf(mutant));
+    if (before == recorded.end()) {
+      printLine(fmt::format("{:<26}   NO SEED  find one with --missing --record", nameOf(mutant)));
+      isComplete = false;
+      return true;
+    }
+    const std::string violation = runWithMutant(mutant, before->second.seed, run);
+    if (!violation.empty()) printLine(fmt::format("{:<26} {:>9}  {}", nameOf(mutant), before->second.seed, violation));
+    return !violation.empty();
+  });
+  return isComplete;
+}
+
+}  // namespace
+
+int klamm::sim::runMutantsCommand(int argc, char** argv, const std::string& name, const std::string& recordedFile,
+                                  const RunSeed& run) {
+  Arguments arguments;
+  arguments.recorded = recordedFile;
+  parseCommandLine(argc, argv, name, "Searches for a seed that finds each mutant.", arguments.seeds,
+                   {{.name = "--only",
+                     .value = &arguments.only,
+                     .help = "search only for these mutants",
+                     .isList = true,
+                     .excludes = {"--missing"}},
+                    {"--missing", &arguments.isMissing, "only mutants without a recorded seed"},
+                    {"--replay", &arguments.replays, "try the recorded seed first"},
+                    {"--record", &arguments.records, "save the seeds"},
+                    {"--file", &arguments.recorded, "where the recorded seeds are"}});
+
+  Recorded recorded = readRecorded(arguments.recorded);
+  MutantSearch search{
+      .run = run, .first = arguments.seeds.first, .seeds = arguments.seeds.runs, .processes = arguments.seeds.jobs};
+  for (int mutant = 1; mutant <= static_cast<int>(kMutants.size()); ++mutant) {
+    const bool isWanted = arguments.only.empty() ? !arguments.isMissing || !recorded.contains(nameOf(mutant))
+                                                 : std::ranges::count(arguments.only, nameOf(mutant)) != 0;
+    if (isWanted) search.mutants.insert(mutant);
+  }
+  const bool isComplete = !arguments.replays || replay(recorded, run, search.mutants);
+  search.onFound = [&](int mutant, std::uint64_t seed, const std::string& violation) {
+    printLine(fmt::format("{:<26} {:>9}  {}", nameOf(mutant), seed, violation));
+    recorded[nameOf(mutant)] = {seed, violation};
+    if (arguments.records) write(recorded, arguments.recorded);
+  };
+  const auto missed = search.mutants.empty() ? std::map<int, std::uint64_t>() : searchMutants(search);
+  for (const auto& [mutant, seeds] : missed)
+    printLine(fmt::format("{:<26} NOT FOUND  {} seeds reached it: {}\n    to search again: ./dev stress {} --only {}",
+                          nameOf(mutant), seeds, kMutants[static_cast<std::size_t>(mutant) - 1].description, name,
+                          nameOf(mutant)));
+  return missed.empty() && isComplete ? 0 : 1;
+}

@@ -1,0 +1,93 @@
+#pragma once
+// Connections with delay, cuts and resets, between the real client and scripted servers.
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/buffer.h"
+#include "net/transport.h"
+#include "sim/core/world.h"
+
+namespace klamm::sim {
+
+/// The server's end of a connection. Threading: only the simulation's thread.
+class ServerEnd {
+ public:
+  virtual ~ServerEnd() = default;
+  /// Sends a frame, which must include its length prefix.
+  virtual void respond(const Parts& frame) = 0;
+  virtual void reset(const std::string& why) = 0;
+  [[nodiscard]] virtual bool isOpen() const = 0;
+};
+
+class Server {
+ public:
+  virtual ~Server() = default;
+  /// Receives a frame without its length prefix.
+  virtual void onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) = 0;
+  /// Called when a client writes a frame. It may never arrive.
+  virtual void onWritten(const Buffer& frame) = 0;
+};
+
+/// The network path to one server, and its faults. Threading: only the simulation's thread.
+class Link {
+ public:
+  Link(World& world, std::string name, Server& server) : world_(world), name_(std::move(name)), server_(server) {}
+
+  static constexpr std::chrono::microseconds kMin{50};
+  static constexpr std::chrono::microseconds kMax{500};
+  /// Sets the range of the per-frame delay.
+  void setDelay(Duration minimum, Duration maximum);
+  /// Blocks both directions. As with TCP, the data is delivered after heal().
+  void cut();
+  void heal();
+  /// Simulates a process exit: resets all connections and refuses new ones until listen().
+  void refuse();
+  void listen() noexcept { refuses_ = false; }
+  void resetAll(const std::string& why);
+  /// Silently drops all current connections, as after a power loss.
+  void forgetAll();
+
+  void logEvent(const std::string& what) { world_.trace().logEvent("{} {}", name_, what); }
+
+ private:
+  friend class SimConnection;
+  friend class SimTransport;
+  [[nodiscard]] Duration delay();
+  /// Runs `arrive` once the link can deliver it.
+  void pass(TimePoint when, std::function<void()> arrive);
+
+  World& world_;
+  const std::string name_;
+  Server& server_;
+  Duration minimum_ = kMin;
+  Duration maximum_ = kMax;
+  bool isCut_ = false;
+  bool refuses_ = false;
+  std::vector<std::function<void()>> held_;
+  std::vector<std::weak_ptr<class SimConnection>> connections_;
+};
+
+/// Threading: only the simulation's thread.
+class Network final : public net::SimulatedNetwork {
+ public:
+  explicit Network(World& world) : world_(world) { install(this); }
+  ~Network() override { install(nullptr); }
+  Network(const Network&) = delete;
+  Network& operator=(const Network&) = delete;
+
+  Link& add(const net::Endpoint& at, Server& server);
+  [[nodiscard]] Link* find(const net::Endpoint& at);
+
+  [[nodiscard]] std::unique_ptr<net::Loop> makeLoop() override;
+  [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(net::Loop& loop) override;
+
+ private:
+  World& world_;
+  std::map<std::string, std::unique_ptr<Link>> links_;
+};
+
+}  // namespace klamm::sim

@@ -1,0 +1,156 @@
+#include "sim/core/workers.h"
+
+#include <fmt/format.h>
+#include <poll.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstring>
+#include <memory>
+#include <new>
+#include <system_error>
+#include <vector>
+
+namespace klamm::sim {
+namespace {
+
+constexpr std::size_t kMaxProcesses = 64;
+constexpr std::chrono::seconds kProgressInterval{5};
+constexpr int kLookEveryMillis = 50;
+
+/// State shared by all processes.
+struct Board {
+  Totals totals;
+  std::atomic<std::uint64_t> current[kMaxProcesses] = {};  ///< seed of each process; 0: none
+};
+
+/// A message that a process writes to the pipe atomically.
+struct Failure {
+  std::uint64_t seed;
+  char violation[200];
+};
+
+void work(Board& board, const RunSeed& run, std::size_t self, std::uint64_t end, int pipe) {
+  for (;;) {
+    const std::uint64_t seed = board.totals.next++;
+    if (seed >= end) return;
+    board.current[self] = seed;
+    limitTime();
+    const std::string violation = run(seed, board.totals);
+    board.current[self] = 0;
+    ++board.totals.runs;
+    if (violation.empty()) continue;
+    Failure failure{.seed = seed, .violation = {}};
+    violation.copy(failure.violation, sizeof(failure.violation) - 1);
+    if (::write(pipe, &failure, sizeof(failure)) != sizeof(failure)) return;
+  }
+}
+
+/// The processes of a search. Threading: one thread.
+class Workers {
+ public:
+  explicit Workers(const Search& search) : search_(search), end_(search.first + search.seeds) {
+    void* memory = ::mmap(nullptr, sizeof(Board), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (memory == MAP_FAILED || ::pipe(pipe_) != 0) throw std::system_error(errno, std::generic_category(), "search");
+    board_ = ::new (memory) Board;
+    board_->totals.next = search.first;
+    processes_.resize(std::min<std::size_t>(search.processes, kMaxProcesses));
+    for (std::size_t i = 0; i < processes_.size(); ++i) start(i);
+  }
+  ~Workers() {
+    for (const pid_t process : processes_) {
+      if (process != 0) ::kill(process, SIGKILL), ::waitpid(process, nullptr, 0);
+    }
+    ::close(pipe_[0]), ::close(pipe_[1]);
+    ::munmap(board_, sizeof(Board));
+  }
+  Workers(const Workers&) = delete;
+  Workers& operator=(const Workers&) = delete;
+
+  std::uint64_t run() {
+    const auto begun = std::chrono::steady_clock::now();
+    auto lastReport = begun;
+    while (alive_ > 0 && goesOn_) {
+      readFailures(kLookEveryMillis);
+      reap();
+      const auto now = std::chrono::steady_clock::now();
+      if (now - begun > search_.atMost) board_->totals.next = end_;
+      if (now - lastReport < kProgressInterval) continue;
+      lastReport = now;
+      if (search_.onProgress) search_.onProgress(board_->totals);
+    }
+    readFailures(0);
+    if (search_.onProgress) search_.onProgress(board_->totals);
+    return search_.first + board_->totals.runs;
+  }
+
+ private:
+  void start(std::size_t at) {
+    processes_[at] = ::fork();
+    if (processes_[at] == 0) {
+      ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+      work(*board_, search_.run, at, end_, pipe_[1]);
+      ::_exit(0);
+    }
+    ++alive_;
+  }
+  void readFailures(int millis) {
+    pollfd waiting{pipe_[0], POLLIN, 0};
+    while (goesOn_ && ::poll(&waiting, 1, millis) > 0) {
+      Failure failure{};
+      if (::read(pipe_[0], &failure, sizeof(failure)) != sizeof(failure)) return;
+      goesOn_ = search_.onFailure(failure.seed, failure.violation);
+      millis = 0;
+    }
+  }
+  void reap() {
+    for (std::size_t i = 0; i < processes_.size(); ++i) {
+      int status = 0;
+      if (processes_[i] == 0 || ::waitpid(processes_[i], &status, WNOHANG) == 0) continue;
+      processes_[i] = 0;
+      --alive_;
+      const std::uint64_t seed = board_->current[i].exchange(0);
+      if (seed == 0) continue;
+      ++board_->totals.runs;
+      goesOn_ = goesOn_ && search_.onFailure(seed, violationOfSignal(WTERMSIG(status)));
+      if (goesOn_) start(i);
+    }
+  }
+
+  const Search& search_;
+  const std::uint64_t end_;
+  Board* board_ = nullptr;
+  int pipe_[2] = {};
+  std::vector<pid_t> processes_;
+  std::size_t alive_ = 0;
+  bool goesOn_ = true;
+};
+
+}  // namespace
+
+void limitTime(int seconds) {
+  const itimerval limit{.it_interval = {}, .it_value = {.tv_sec = seconds, .tv_usec = 0}};
+  ::setitimer(ITIMER_PROF, &limit, nullptr);
+}
+
+std::string violationOfSignal(int signal) {
+  if (signal == SIGPROF) return "a thread does not give way";
+  return fmt::format("the process ends: {}", ::strsignal(signal));
+}
+
+std::uint64_t search(const Search& search) { return Workers(search).run(); }
+
+std::string runSeedInSubprocess(std::uint64_t seed, const RunSeed& run) {
+  std::string broken;
+  search({.run = run, .first = seed, .seeds = 1, .onFailure = [&](std::uint64_t, const std::string& violation) {
+            broken = violation;
+            return false;
+          }});
+  return broken;
+}
+
+}  // namespace klamm::sim

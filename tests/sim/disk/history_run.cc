@@ -1,0 +1,385 @@
+#include "sim/disk/history_run.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <memory>
+
+#include "log/checkpoint.h"
+#include "log/log_manager.h"
+#include "log/segment.h"
+#include "sim/disk/clients.h"
+#include "sim/disk/context.h"
+
+namespace klamm::histories {
+namespace {
+
+constexpr Millis kRecovers{3'000};  ///< time to recover from a full disk; partitions retry every second
+
+SimulatedBroker::Options brokerOptions(const History& history, const RunOptions& options) {
+  SimulatedBroker::Options how{.seed = history.seed, .log = options.log};
+  for (int i = 0; i < history.directories; ++i) how.directories.push_back(fmt::format("/data/d{}", i));
+  if (history.namesMetadataFolder) how.metadataDirectory = how.directories.front();
+  return how;
+}
+
+/// Threading: one thread.
+class Run {
+ public:
+  Run(const History& history, const RunOptions& options)
+      : history_(history), context_(history, options, brokerOptions(history, options)), clients_(context_) {}
+
+  RunReport run();
+
+ private:
+  enum class End : std::uint8_t { Stop, Kill, LosePower };
+
+  void perform(const Event& event);
+  void injectFault(const Event& event, Random& random);
+  void wait(Random& random);
+  void heal();
+  void endDuringCall(End end, Random& random);
+
+  void restart(End end, Random& random);
+  /// Returns true if all data reached the disk.
+  [[nodiscard]] bool endBroker(End end);
+  void restartMachine();
+  void start(Random& random);
+  void startFailed(const Error& error, const std::vector<std::string>& before);
+  void finish();
+  void compareLeftovers();
+  void compareRecoveryPoints();
+  [[nodiscard]] std::map<std::string, std::int64_t> recoveryPoints() const;
+  /// Records each partition's directory from the metadata before the broker ends.
+  void noteDirectories();
+  [[nodiscard]] bool holds(const std::string& directory, const std::string& partition) const;
+
+  const History& history_;
+  Context context_;
+  Clients clients_;
+  int boot_ = 1;
+  int transientAtStart_ = 0;
+  End endDuringCall_ = End::Kill;
+  std::map<std::string, Uuid> directoryOf_;  ///< ids of log directories by partition
+};
+
+void Run::perform(const Event& event) {
+  const std::unique_ptr<Random> random = seededRandom(event.seed);
+  switch (event.act) {
+    case Act::CreateTopic:
+      return clients_.createTopic(*random);
+    case Act::DeleteTopic:
+      return clients_.deleteTopic(*random);
+    case Act::Produce:
+      return clients_.produce(*random);
+    case Act::Retry:
+      return clients_.retry(*random);
+    case Act::DeleteRecords:
+      return clients_.deleteRecords(*random);
+    case Act::CommitOffset:
+      return clients_.commitOffset(*random);
+    case Act::ReadAll:
+      return clients_.compareAll(*random);
+    case Act::Wait:
+      return wait(*random);
+    case Act::Stop:
+      return restart(End::Stop, *random);
+    case Act::Kill:
+      return restart(End::Kill, *random);
+    case Act::LosePower:
+      return restart(End::LosePower, *random);
+    case Act::KillDuringCall:
+      return endDuringCall(End::Kill, *random);
+    case Act::LosePowerDuringCall:
+      return endDuringCall(End::LosePower, *random);
+    default:
+      return injectFault(event, *random);
+  }
+}
+
+void Run::wait(Random& random) {
+  const Millis time(random.below(3) == 0 ? 1'000 + random.below(20'000) : random.below(300));
+  context_.logEvent(fmt::format("{} ms pass", time.count()));
+  context_.broker.pass(time);
+}
+
+// --- the disk --------------------------------------------------------------------------------------------------------
+
+void Run::injectFault(const Event& event, Random& random) {
+  const auto& directories = context_.broker.directories();
+  const std::string folder = directories[random.below(directories.size())];
+  const int after = static_cast<int>(random.below(random.below(2) == 0 ? 3 : 40));
+  const auto fail = [&](test::DiskCall call, const char* name) {
+    context_.logEvent(fmt::format("after {} others a call that {} will fail in {}", after, name, folder));
+    context_.disk.failCall(call, folder, after);
+  };
+  switch (event.act) {
+    case Act::FailRead:
+      return fail(test::DiskCall::Read, "reads");
+    case Act::FailWrite:
+      return fail(test::DiskCall::Write, "writes");
+    case Act::FailSync:
+      return fail(test::DiskCall::Sync, "syncs");
+    case Act::FailName:
+      return fail(test::DiskCall::Name, "makes, renames or removes a file");
+    case Act::SpoilSector:
+      if (context_.disk.spoilSector(folder)) context_.logEvent("a sector in " + folder + " cannot be read any more");
+      return;
+    case Act::FillUp: {
+      const std::uint64_t left = random.below(2) == 0 ? random.below(3'000) : 0;
+      context_.logEvent(fmt::format("the disk has {} bytes left", left));
+      context_.diskIsShort = true;
+      return context_.disk.fillUp(left);
+    }
+    case Act::OpenTooMany:
+      context_.logEvent("too many files are open");
+      context_.diskIsShort = true;
+      return context_.disk.refuseToOpen(true);
+    case Act::WriteBack:
+      context_.logEvent("the system writes some changes to the disk");
+      return context_.disk.writeBack();
+    default:
+      return heal();
+  }
+}
+
+void Run::heal() {
+  context_.logEvent("the disk is well again");
+  context_.disk.heal();
+  if (std::exchange(context_.diskIsShort, false)) context_.shortUntil = context_.broker.now() + kRecovers;
+}
+
+void Run::endDuringCall(End end, Random& random) {
+  if (context_.isSilent()) return;
+  const int calls = 1 + static_cast<int>(random.below(random.below(2) == 0 ? 8 : 60));
+  context_.logEvent(fmt::format("{} at the {}. change of the disk from now on",
+                                end == End::Kill ? "the broker will be killed" : "the power will fail", calls));
+  endDuringCall_ = end;
+  context_.disk.endProcessAfter(calls);
+}
+
+// --- restarts --------------------------------------------------------------------------------------------------------
+
+void Run::noteDirectories() {
+  directoryOf_.clear();
+  for (const auto& topic : context_.broker.context().image->topics())
+    for (std::size_t i = 0; i < topic->partitions.size(); ++i)
+      directoryOf_[fmt::format("{}-{}", topic->name, i)] = topic->partitions[i].directories.at(0);
+}
+
+/// A directory that was offline during a topic's deletion keeps its checkpoint entry. That entry does not apply to a
+/// recreated topic in another directory.
+bool Run::holds(const std::string& directory, const std::string& partition) const {
+  const auto assigned = directoryOf_.find(partition);
+  const auto properties = context_.disk.peek(directory + "/meta.properties");
+  return assigned != directoryOf_.end() && properties &&
+         properties->find("directory.id=" + assigned->second.toString()) != std::string::npos;
+}
+
+std::map<std::string, std::int64_t> Run::recoveryPoints() const {
+  std::map<std::string, std::int64_t> points;
+  for (const std::string& directory : context_.broker.directories()) {
+    const auto text = context_.disk.peek(directory + "/recovery-point-offset-checkpoint");
+    const auto rows = text ? broker::log::parseCheckpoint(*text, 3) : std::nullopt;
+    if (!rows) continue;
+    for (const auto& row : *rows) {
+      const std::string name = fmt::format("{}-{}", row[0], row[1]);
+      if (!holds(directory, name)) continue;
+      std::int64_t& point = points[name];
+      point = std::max(point, broker::log::parseNumber(row[2]).value_or(0));
+    }
+  }
+  return points;
+}
+
+void Run::restartMachine() {
+  context_.disk.losePower();
+  if (!context_.options.mutation.hidesLossOfPower) ++boot_;
+}
+
+bool Run::endBroker(End end) {
+  if (context_.isSilent()) end = endDuringCall_;
+  if (context_.broker.isRunning()) noteDirectories();
+  if (end == End::Stop) {
+    context_.logEvent("the broker is stopped");
+    const Status stopped = context_.broker.stop();
+    if (!context_.isSilent()) {
+      if (!stopped) context_.logEvent("  " + stopped.error().message());
+      if (!stopped && !context_.mayReject())
+        context_.reportViolation("a broker stops without an error", stopped.error().message());
+      if (!context_.disk.hasLostPages()) return stopped && !context_.hasPermanentFailure();
+      end = End::LosePower;
+    } else {
+      end = endDuringCall_;
+    }
+  }
+  context_.broker.kill();
+  if (end == End::LosePower || context_.disk.hasLostPages()) {
+    restartMachine();
+    context_.logEvent("the power fails");
+    context_.expected.powerLost(recoveryPoints());
+  } else {
+    context_.disk.restartProcess();
+    context_.logEvent("the broker is killed");
+    context_.expected.processEnded();
+  }
+  return false;
+}
+
+void Run::restart(End end, Random& random) {
+  const bool isStored = endBroker(end);
+  if (isStored && random.below(3) == 0) {
+    context_.logEvent("the machine is switched off and on");
+    restartMachine();
+  } else if (end == End::Stop && !isStored) {
+    context_.expected.processEnded();
+  }
+  start(random);
+}
+
+void Run::start(Random& random) {
+  while (!context_.isOver()) {
+    const std::vector<std::string> before = context_.broker.directories();
+    if (before.size() > 1 && random.below(5) == 0 && context_.report.starts > 0) {
+      std::vector<std::string> order = before;
+      std::rotate(order.begin(), order.begin() + 1, order.end());
+      context_.logEvent(fmt::format("log.dirs is {} now", fmt::join(order, ",")));
+      context_.broker.setDirectories(order);
+    }
+    context_.permanentAtStart = context_.disk.permanentFailures();
+    transientAtStart_ = context_.disk.transientFailures();
+    context_.shortUntil = {};
+    const Status started = context_.broker.start(boot_);
+    ++context_.report.starts;
+    if (context_.isSilent()) {
+      context_.broker.setDirectories(before);
+      (void)endBroker(endDuringCall_);
+      continue;
+    }
+    if (!started) {
+      startFailed(started.error(), before);
+      continue;
+    }
+    context_.logEvent("the broker is started");
+    break;
+  }
+  if (context_.isOver()) return;
+  if (const auto mismatch = context_.expected.compareTopics(*context_.broker.context().image))
+    return context_.reportViolation("topics are kept, and deleted ones stay deleted", *mismatch);
+  for (const auto& topic : context_.broker.context().image->topics()) context_.broker.makeSegmentsTiny(topic->name);
+  clients_.compareAll(random);
+}
+
+void Run::startFailed(const Error& error, const std::vector<std::string>& before) {
+  ++context_.report.failedStarts;
+  context_.logEvent("the start fails: " + error.message());
+  const bool hasFailed = context_.hasPermanentFailure() || context_.disk.transientFailures() > transientAtStart_;
+  const bool hasMoved = before.front() != context_.broker.directories().front();
+  context_.broker.setDirectories(before);
+  if (error.context().empty()) return context_.reportViolation("a start that fails says why", error.message());
+  if (!hasFailed && !hasMoved)
+    return context_.reportViolation("a start fails only while the disk does", error.message());
+  if (!hasFailed) return;  // the metadata log is now in another directory
+  heal();
+  if (!context_.disk.hasLostPages()) return;
+  restartMachine();
+  context_.logEvent("the power fails");
+  context_.expected.powerLost(recoveryPoints());
+}
+
+// --- the whole -------------------------------------------------------------------------------------------------------
+
+void Run::compareLeftovers() {
+  for (const std::string& directory : context_.broker.directories()) {
+    for (const std::string& name : context_.disk.names(directory)) {
+      // A power loss or failed call may destroy the record of a folder's owner. The broker then keeps the folder.
+      const bool mayBeStray =
+          boot_ > 1 || context_.disk.permanentFailures() > 0 || context_.disk.transientFailures() > 0;
+      if (name.ends_with("-delete") || (name.ends_with("-stray") && !mayBeStray))
+        context_.reportViolation("deleted partitions leave nothing", directory + "/" + name);
+    }
+  }
+}
+
+/// Without this check, a broker that writes no checkpoints would pass, because it would be allowed to lose everything.
+void Run::compareRecoveryPoints() {
+  noteDirectories();
+  const auto points = recoveryPoints();
+  for (const std::string& directory : context_.broker.directories()) {
+    for (const std::string& name : context_.disk.names(directory)) {
+      const auto partition = broker::log::partitionOfFolder(name);
+      if (!partition || partition->topic == "__cluster_metadata") continue;
+      std::int64_t active = 0;
+      for (const std::string& file : context_.disk.names(directory + "/" + name))
+        active = std::max(active, broker::log::offsetOfFileName(file, ".log").value_or(0));
+      const auto point = points.find(name);
+      if (point == points.end() || point->second < active)
+        context_.reportViolation("full segments are soon safe from a loss of power",
+                                 fmt::format("{} has a new segment from offset {} on, but the recovery point {}", name,
+                                             active, point == points.end() ? -1 : point->second));
+    }
+  }
+}
+
+void Run::finish() {
+  const std::unique_ptr<Random> random = seededRandom(history_.seed);
+  heal();
+  restart(random->below(2) == 0 ? End::Kill : End::LosePower, *random);
+  if (context_.isOver()) return;
+  context_.broker.pass(Millis(12'000));
+  compareLeftovers();
+  if (!context_.isOver()) compareRecoveryPoints();
+  if (!context_.isOver()) clients_.compareAll(*random);
+  if (!context_.isOver()) restart(End::Stop, *random);
+}
+
+RunReport Run::run() {
+  const std::unique_ptr<Random> random = seededRandom(history_.seed);
+  start(*random);
+  for (const Event& event : history_.events) {
+    if (context_.isOver()) break;
+    perform(event);
+    if (context_.isOver()) break;
+    if (context_.isSilent()) {
+      restart(endDuringCall_, *random);
+    } else if (const auto& failure = context_.broker.failure()) {
+      context_.logEvent("the broker asks to be stopped: " + failure->message());
+      if (!context_.hasPermanentFailure())
+        context_.reportViolation("a broker goes on while its disk does", failure->message());
+      restart(End::Stop, *random);
+    }
+  }
+  if (!context_.isOver()) finish();
+  context_.report.failures = context_.disk.permanentFailures() + context_.disk.transientFailures();
+  return std::move(context_.report);
+}
+
+}  // namespace
+
+RunReport run(const History& history, const RunOptions& options) { return Run(history, options).run(); }
+
+History shrink(History history, const RunOptions& options) {
+  const std::string violation = run(history, options).violation;
+  const auto stillFails = [&](const History& shorter) { return run(shorter, options).violation == violation; };
+  bool hasChanged = !violation.empty();
+  while (std::exchange(hasChanged, false)) {
+    for (std::size_t length = std::max<std::size_t>(1, history.events.size() / 2);; length /= 2) {
+      for (std::size_t from = 0; from + length <= history.events.size();) {
+        History shorter = history;
+        const auto first = shorter.events.begin() + static_cast<std::ptrdiff_t>(from);
+        shorter.events.erase(first, first + static_cast<std::ptrdiff_t>(length));
+        if (stillFails(shorter)) {
+          history = std::move(shorter);
+          hasChanged = true;
+        } else {
+          from += length;
+        }
+      }
+      if (length <= 1) break;
+    }
+  }
+  return history;
+}
+
+}  // namespace klamm::histories

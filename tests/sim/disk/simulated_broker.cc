@@ -1,0 +1,113 @@
+#include "sim/disk/simulated_broker.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "log/log_manager.h"
+#include "replica/replica_manager.h"
+
+namespace klamm::histories {
+
+using broker::config::BrokerConfig;
+
+SimulatedBroker::SimulatedBroker(test::FaultyDisk& disk, const Options& options)
+    : disk_(disk), options_(options), random_(seededRandom(options.seed)) {}
+
+SimulatedBroker::~SimulatedBroker() { kill(); }
+
+Status SimulatedBroker::start(int boot) {
+  BrokerConfig::Entries entries{{"node.id", "1"},
+                                {"log.dirs", fmt::format("{}", fmt::join(options_.directories, ","))},
+                                {"offsets.topic.num.partitions", "1"},
+                                {"offsets.topic.replication.factor", "1"},
+                                {"metadata.log.segment.ms", "20000"}};
+  if (options_.seed % 4 == 0) {  // snapshots replace the metadata log
+    entries.emplace_back("metadata.log.max.record.bytes.between.snapshots", "500");
+    entries.emplace_back("metadata.max.retention.bytes", "1");
+  }
+  if (!options_.metadataDirectory.empty()) entries.emplace_back("metadata.log.dir", options_.metadataDirectory);
+  KLAMM_TRY_ASSIGN(config_, BrokerConfig::make(entries));
+  failure_.reset();
+  loop_ = std::make_unique<test::VirtualLoop>();
+  loop_->advance(elapsed_);
+  worker_ = std::make_unique<SeededDiskWorker>(*loop_, *random_);
+  auto node = broker::Node::start({.config = *config_,
+                                   .disk = disk_,
+                                   .worker = *worker_,
+                                   .loop = *loop_,
+                                   .random = *random_,
+                                   .log = options_.log,
+                                   .bootId = fmt::format("boot {}", boot),
+                                   .failed = [this](const Error& error) { failure_ = error; }});
+  if (!node) return fail(node.error());
+  node_ = *std::move(node);
+  return {};
+}
+
+Status SimulatedBroker::stop() {
+  node_->close();
+  worker_->finish();
+  const Status closed = node_->closeLogs();
+  node_.reset();
+  return closed;
+}
+
+void SimulatedBroker::kill() {
+  if (node_ != nullptr) disk_.endProcessAfter(0);
+  node_.reset();
+}
+
+void SimulatedBroker::pass(Millis time) {
+  elapsed_ += time;
+  if (node_ != nullptr) loop_->advance(time);  // a stopped broker's leftover tasks must not run
+}
+
+SimulatedBroker::Appended SimulatedBroker::append(const TopicPartition& partition, const Buffer& batch) {
+  Appended outcome{.error = Error(ErrorCode::RequestTimedOut)};
+  context().replicas.append(partition, batch, {.requiredAcks = -1, .timeout = Millis(0)},
+                            [&outcome](const broker::log::AppendResult& result) {
+                              outcome = {result.error, result.baseOffset, result.duplicate};
+                            });
+  return outcome;
+}
+
+Result<ReadLog> SimulatedBroker::readAll(const TopicPartition& partition) {
+  using broker::IsolationLevel;
+  constexpr std::int64_t kLatest = -1;
+  constexpr std::int64_t kEarliest = -2;
+  broker::ReplicaManager& replicas = context().replicas;
+  ReadLog log;
+  KLAMM_TRY_ASSIGN(const auto first, replicas.listOffset(partition, kEarliest, IsolationLevel::ReadUncommitted, {}));
+  KLAMM_TRY_ASSIGN(const auto last, replicas.listOffset(partition, kLatest, IsolationLevel::ReadUncommitted, {}));
+  log.start = first.offset;
+  log.end = last.offset;
+  for (std::int64_t offset = log.start; offset < log.end;) {
+    broker::FetchedPartition fetched;
+    constexpr std::int32_t kBytes = 20'000;
+    replicas.fetch({.maxWait = Millis(0)}, {{.partition = partition, .fetchOffset = offset, .maxBytes = kBytes}},
+                   [&fetched](std::vector<broker::FetchedPartition> all) { fetched = std::move(all.front()); });
+    if (fetched.error != ErrorCode::None) return fail(fetched.error, fmt::format("fetch at offset {}", offset));
+    record::BatchReader batches(fetched.records.buffer());
+    const std::int64_t before = offset;
+    for (;;) {
+      KLAMM_TRY_ASSIGN(const auto batch, batches.next());
+      if (!batch) break;
+      offset = batch->header().nextOffset();
+      log.batches.push_back(*batch);
+    }
+    if (offset == before)
+      return fail(ErrorCode::CorruptMessage, fmt::format("a fetch at offset {} of {} finds nothing", offset, log.end));
+  }
+  return log;
+}
+
+void SimulatedBroker::makeSegmentsTiny(const std::string& topic) {
+  const broker::Partition* partition = context().replicas.find(TopicPartition{topic, 0});
+  if (partition == nullptr) return;
+  broker::log::LogConfig config = partition->log().config();
+  config.segmentBytes = 6000;
+  config.indexIntervalBytes = 200;
+  context().replicas.setConfig(topic, config);
+}
+
+}  // namespace klamm::histories

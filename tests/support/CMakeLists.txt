@@ -1,0 +1,67 @@
+# TLS certificates, generated at test time. The program writes them to files for tests in other languages.
+add_library(klamm_test_certificates STATIC net/certificates.cc)
+klamm_compile_settings(klamm_test_certificates)
+target_link_libraries(klamm_test_certificates PRIVATE OpenSSL::Crypto)
+add_executable(klamm-test-certificates net/make_certificates.cc)
+klamm_compile_settings(klamm-test-certificates)
+target_link_libraries(klamm-test-certificates PRIVATE klamm_test_certificates)
+
+# Raw sockets, and the launcher of broker processes.
+add_library(klamm_test_support STATIC net/socket.cc process/broker_process.cc)
+klamm_harness_settings(klamm_test_support)
+target_link_libraries(klamm_test_support PUBLIC klamm_base)
+# Replaces operator new in the programs that link it.
+add_library(klamm_test_allocations OBJECT process/allocations.cc)
+klamm_compile_settings(klamm_test_allocations)
+
+add_library(klamm_fault_proxy STATIC net/fault_proxy/fault_profile.cc net/fault_proxy/faulty_pipe.cc net/fault_proxy/fault_proxy.cc)
+klamm_compile_settings(klamm_fault_proxy)
+klamm_precompile(klamm_fault_proxy)
+target_link_libraries(klamm_fault_proxy PUBLIC klamm_test_support)
+klamm_test_program(fault_proxy_tests net/fault_proxy klamm_fault_proxy)
+klamm_cases(support.fault_proxy PROGRAM fault_proxy_tests TIER full SANITIZED)
+
+# Klamm's client, using the line format of peers/README.md.
+add_executable(klamm-peer peers/klamm_peer.cc)
+add_executable(klamm-transaction-peer peers/transactions/klamm_peer.cc)
+foreach(peer klamm-peer klamm-transaction-peer)
+  klamm_harness_settings(${peer})
+  target_compile_options(${peer} PRIVATE ${compile_quickly})
+  target_link_libraries(${peer} PRIVATE klamm::klamm)
+endforeach()
+
+if(NOT KLAMM_BUILD_BROKER)
+  return()
+endif()
+
+add_library(klamm_faulty_disk STATIC fakes/disk_fault.cc fakes/faulty_disk.cc fakes/paged_file.cc)
+klamm_harness_settings(klamm_faulty_disk)
+target_link_libraries(klamm_faulty_disk PUBLIC klamm_log)
+klamm_test_program(fakes_tests fakes klamm_faulty_disk)
+klamm_cases(support.fakes PROGRAM fakes_tests TIER full SANITIZED SINGLE_THREADED)
+
+# The fixture and main() of tests that run on every kind of cluster.
+add_library(klamm_test_cluster STATIC fixtures/test_cluster.cc fixtures/test_cluster_main.cc)
+klamm_harness_settings(klamm_test_cluster)
+target_compile_options(klamm_test_cluster PRIVATE ${compile_quickly})
+target_compile_definitions(klamm_test_cluster PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_link_libraries(klamm_test_cluster PUBLIC klamm_test_certificates klamm_broker klamm::klamm klamm_net GTest::gtest GTest::gmock)
+
+# Apache Kafka starts once for all entries that need it, and is killed after the last one. Clusters and their entries run one at
+# a time, to suit small machines. This long chain starts first, and other tests run in parallel with it.
+set(previous_cluster "")
+foreach(nodes 1 3)
+  string(REPLACE kafka1 kafka kind kafka${nodes})
+  set(home ${CMAKE_BINARY_DIR}/peers/${kind})
+  set(script ${python} -m klammtest.kafka)
+  klamm_test(peers.${kind}.up TIER full NEEDS kafka PROVIDES ${kind} TIMEOUT 300 COMMAND ${script} up ${nodes} --home ${home}
+             PROPERTIES RESOURCE_LOCK kafka ${previous_cluster})
+  klamm_test(peers.${kind}.down TIER full COMMAND ${script} down --home ${home} PROPERTIES FIXTURES_CLEANUP ${kind} RESOURCE_LOCK kafka)
+  set(previous_cluster DEPENDS peers.${kind}.down)
+endforeach()
+
+# klamm_on_kafka(NAME KIND options...): adds the suite NAME.KIND, which runs against that kind of Apache Kafka cluster.
+function(klamm_on_kafka name kind)
+  klamm_test(${name}.${kind} TIER full REQUIRES ${kind} TIMEOUT 600 PROPERTIES RESOURCE_LOCK kafka
+             ENVIRONMENT KLAMM_TEST_CLUSTER=${kind} KLAMM_TEST_KAFKA_HOME=${CMAKE_BINARY_DIR}/peers/${kind} ${ARGN})
+endfunction()

@@ -1,0 +1,21 @@
+# Seeded produce and consume runs behind the fault proxy with broker kills, and close and wakeup during every blocking call.
+# The long forms are ./dev stress chaos-records and chaos-calls.
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+list(FILTER sources EXCLUDE REGEX "(/main|/slow_names|_test)[.]cc$")
+add_library(klamm_chaos STATIC ${sources})
+klamm_compile_settings(klamm_chaos)
+klamm_precompile(klamm_chaos)
+target_link_libraries(klamm_chaos PUBLIC klamm_fault_proxy klamm::klamm)
+klamm_test_program(chaos_harness . klamm_chaos)
+klamm_cases(chaos.harness PROGRAM chaos_harness TIER full SANITIZED)
+
+add_executable(klamm-chaos main.cc slow_names.cc)
+klamm_harness_settings(klamm-chaos)
+target_compile_options(klamm-chaos PRIVATE ${compile_quickly})
+target_link_libraries(klamm-chaos PRIVATE klamm_chaos CLI11::CLI11 ${CMAKE_DL_LIBS})
+add_dependencies(klamm-chaos klamm-broker)
+set(options TIER full TARGETS klamm-chaos TIMEOUT 600 PROPERTIES COST 100)
+set(broker --broker $<TARGET_FILE:klamm-broker>)
+klamm_test(chaos.records ${options} COMMAND klamm-chaos records ${broker} --runs 8 --seed 1)
+klamm_test(chaos.calls ${options} COMMAND klamm-chaos calls ${broker} --runs 336 --seed 1)
+klamm_test(chaos.calls_mutants ${options} COMMAND klamm-chaos calls ${broker} --runs 42 --seed 1 --mutants)

@@ -1,0 +1,111 @@
+#include "system/chaos/record_run.h"
+
+#include <fmt/format.h>
+
+#include <exception>
+#include <filesystem>
+#include <memory>
+#include <thread>
+
+#include "support/process/broker_process.h"
+#include "system/chaos/workload.h"
+
+namespace klamm::chaos {
+namespace {
+
+using test::FaultProxy;
+
+/// Threading: the thread that runs it.
+class Run {
+ public:
+  Run(const RunPlan& plan, const std::string& program, const std::string& folder)
+      : plan_(plan),
+        log_(plan, folder + "-clients.log"),
+        proxy_({.seed = plan.seed}),
+        broker_({.program = program,
+                 .folder = folder,
+                 .advertised = proxy_.address(),
+                 .config = {{"offsets.topic.num.partitions", "3"}, {"group.min.session.timeout.ms", "1000"}}}) {
+    proxy_.setUpstreamPort(broker_.port());
+  }
+
+  RunReport run() {
+    broker_.start();
+    createTopic(plan_, proxy_.address(), 1);
+    proxy_.setProfile(plan_.profile);
+    workload_ = std::make_unique<Workload>(log_, proxy_.address());
+    playEpisodes();
+    healAndCheck();
+    return std::move(report_);
+  }
+
+ private:
+  void playEpisodes() {
+    const TimePoint start = systemClock().now();
+    bool churned = !plan_.groupChurn;
+    for (const Episode& episode : plan_.episodes) {
+      std::this_thread::sleep_until(start + episode.at);
+      play(episode);
+      if (!std::exchange(churned, true)) workload_->churn();
+    }
+    std::this_thread::sleep_until(start + plan_.duration);
+    if (!churned) workload_->churn();
+  }
+
+  void play(const Episode& episode) {
+    using enum Episode::Kind;
+    switch (episode.kind) {
+      case Kill:
+      case Outage:
+        broker_.kill();
+        ++report_.kills;
+        break;
+      case Restart:
+        if (const int code = broker_.stop(); code != 0)
+          log_.failure(fmt::format("the broker exited with code {} after SIGTERM", code));
+        break;
+      case ResetAll:
+        return proxy_.resetAll();
+      case Silence:
+        proxy_.setMode(FaultProxy::Mode::Silent);
+        break;
+    }
+    if (episode.kind == Outage) proxy_.setMode(FaultProxy::Mode::Refusing);
+    std::this_thread::sleep_for(episode.length);
+    if (episode.kind != Silence) broker_.start();
+    proxy_.setMode(FaultProxy::Mode::Passing);
+  }
+
+  void healAndCheck() {
+    report_.faults = proxy_.counts();
+    proxy_.setProfile({});
+    proxy_.resetAll();  // ends the remaining black holes
+    workload_->finish(report_);
+    if (const int code = broker_.stop(); code != 0)
+      report_.failures.push_back(fmt::format("the broker exited with code {} after SIGTERM", code));
+  }
+
+  const RunPlan& plan_;
+  RunLog log_;
+  FaultProxy proxy_;
+  test::BrokerProcess broker_;
+  RunReport report_;
+  std::unique_ptr<Workload> workload_;
+};
+
+}  // namespace
+
+RunReport runRecords(const RunPlan& plan, const std::string& brokerProgram, const std::string& folder) {
+  const std::string data = folder + "/data";
+  std::filesystem::create_directories(data);
+  RunReport report;
+  try {
+    report = Run(plan, brokerProgram, data).run();
+  } catch (const std::exception& error) {
+    report.failures.push_back(error.what());
+  }
+  if (report.isGood()) std::filesystem::remove_all(folder);
+  return report;
+}
+
+}  // namespace klamm::chaos
