@@ -22,7 +22,7 @@ if(benchmark_FOUND AND NOT KLAMM_THREADS_ONLY)
   add_dependencies(bench_programs bench-micro)
 endif()
 
-klamm_test(bench.rules TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
+klamm_test(bench.harness TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 
 # A short run that checks the harness and every peer. It asserts nothing about timing.
 # Prefer Debian's Python, which can import Debian's matplotlib.

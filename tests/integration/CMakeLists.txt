@@ -7,8 +7,8 @@ endif()
 add_subdirectory(faults)
 
 # Tests that run complete brokers inside the test process.
-klamm_test_program(integration_tests embedded klamm_test_certificates klamm_broker klamm::klamm klamm_net)
-klamm_cases(integration PROGRAM integration_tests TIER quick)
+klamm_test_program(embedded_tests embedded klamm_test_certificates klamm_broker klamm::klamm klamm_net)
+klamm_cases(embedded PROGRAM embedded_tests TIER quick)
 
 # Producer, consumer and admin tests for every kind of cluster (tests/support/fixtures/test_cluster.h). clients/ runs on all kinds,
 # and cluster/ where nodes can be killed. On Klamm, each case is a separate CTest entry with its own broker.

@@ -3,7 +3,7 @@
 - Includes are complete and point only to lower layers (layering.txt).
 - Files and functions stay short, and every header has an include guard.
 - Only drivers use clocks, randomness and sockets.
-- Unit tests are named after their sources.
+- Unit tests are named after their sources, and other tests include nothing from tests/unit.
 
 usage: check_structure.py [SOURCE_ROOT]
 """
@@ -163,6 +163,13 @@ def check_unit_tests(layers):
                 yield f"{test.relative_to(ROOT)}: {lines} lines; a file has at most {MAX_FILE}"
 
 
+def check_test_includes():
+    for path in sorted((ROOT / "tests").rglob("*")):
+        if path.suffix in (".h", ".cc") and not path.is_relative_to(ROOT / "tests" / "unit"):
+            for header in re.findall(r'^#include "((?:\.\./)*unit/.+)"', path.read_text(), re.M):
+                yield f"{path.relative_to(ROOT)}: includes {header}; move shared helpers to tests/support"
+
+
 def check_conformance_tests():
     """Each handler NN_name.cc has tests in tests/conformance/api/NN_name_test.cc, and each of those files has a handler."""
     folder = ROOT / "tests" / "conformance" / "api"
@@ -185,6 +192,7 @@ def main():
         if not (ROOT / folder).is_dir()
     ]
     problems += check_unit_tests(layers)
+    problems += check_test_includes()
     problems += check_conformance_tests()
     files = 0
     for path, text in sources():

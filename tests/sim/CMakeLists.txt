@@ -6,14 +6,14 @@ set_source_files_properties(core/command_line.cc PROPERTIES COMPILE_OPTIONS "${c
 
 # The clients in a simulated world. The long form is ./dev stress sim-clients.
 file(GLOB sources CONFIGURE_DEPENDS clients/fake_broker/*.cc clients/workload/*.cc)
-add_library(klamm_sim STATIC core/connection.cc core/fiber.cc core/memory.cc core/network.cc core/world.cc ${sources}
+add_library(klamm_sim_clients STATIC core/connection.cc core/fiber.cc core/memory.cc core/network.cc core/world.cc ${sources}
   clients/subprocess.cc clients/twice.cc)
-klamm_harness_settings(klamm_sim)
-target_link_libraries(klamm_sim PUBLIC klamm_producer klamm_consumer klamm_admin klamm_record klamm_sim_runner)
+klamm_harness_settings(klamm_sim_clients)
+target_link_libraries(klamm_sim_clients PUBLIC klamm_producer klamm_consumer klamm_admin klamm_record klamm_sim_runner)
 
-add_executable(klamm-sim clients/main.cc)
-klamm_harness_settings(klamm-sim)
-target_link_libraries(klamm-sim PRIVATE klamm_sim)
+add_executable(klamm-sim-clients clients/main.cc)
+klamm_harness_settings(klamm-sim-clients)
+target_link_libraries(klamm-sim-clients PRIVATE klamm_sim_clients)
 
 add_library(klamm_sim_search OBJECT core/mutation/command.cc core/mutation/search.cc)
 klamm_harness_settings(klamm_sim_search)
@@ -55,20 +55,20 @@ function(klamm_mutants target folder sources)
   target_link_libraries(${target} PRIVATE klamm_sim_search ${ARGN})
 endfunction()
 
-klamm_mutants(klamm-sim-mutants ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants ${PROJECT_SOURCE_DIR}/libclient/src klamm_sim)
+klamm_mutants(klamm-sim-clients-mutants ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants ${PROJECT_SOURCE_DIR}/libclient/src klamm_sim_clients)
 
 # Known bugs of the clients on clusters of several brokers, each with its schedule.
-klamm_test_program(client_cases clients klamm_sim)
+klamm_test_program(clients_regressions clients klamm_sim_clients)
 
 set(sanitized TIER full SANITIZED SINGLE_THREADED TIMEOUT 300)  # everything runs on one OS thread
 set(long TIMEOUT 1200 PROPERTIES PROCESSORS 2)
 set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-klamm_test(client_cases ${sanitized} TARGETS client_cases COMMAND client_cases)
-klamm_test(sim.few ${sanitized} TARGETS klamm-sim COMMAND klamm-sim --runs 6)  # each seed takes seconds under a sanitizer
-klamm_test(sim.seeds TIER full TARGETS klamm-sim ${long} COMMAND klamm-sim --runs 1000 --failures 3)
-klamm_test(sim.deterministic TIER full TARGETS klamm-sim TIMEOUT 300 COMMAND klamm-sim --twice --runs 100 --seed 1000000)
-klamm_test(sim.mutants TIER mutants TARGETS klamm-sim-mutants ${long}
-           COMMAND ${bin}/klamm-sim-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)
+klamm_test(sim.clients_regressions ${sanitized} TARGETS clients_regressions COMMAND clients_regressions)
+klamm_test(sim.clients_few ${sanitized} TARGETS klamm-sim-clients COMMAND klamm-sim-clients --runs 6)  # each seed takes seconds under a sanitizer
+klamm_test(sim.clients TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 1000 --failures 3)
+klamm_test(sim.clients_deterministic TIER full TARGETS klamm-sim-clients TIMEOUT 300 COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
+klamm_test(sim.clients_mutants TIER mutants TARGETS klamm-sim-clients-mutants ${long}
+           COMMAND ${bin}/klamm-sim-clients-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)
 set(client_sources ${PROJECT_SOURCE_DIR}/libclient/src)
 set(broker_sources ${PROJECT_SOURCE_DIR}/broker-ref/src)
 klamm_test(sim.mutants_apply TIER full PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
@@ -97,7 +97,7 @@ add_library(klamm_sim_nodes STATIC cluster/cluster.cc cluster/network.cc cluster
 klamm_harness_settings(klamm_sim_nodes)
 target_link_libraries(klamm_sim_nodes PUBLIC klamm_node klamm_sim_quorum)
 klamm_test_program(cluster_schedules cluster klamm_sim_nodes)
-klamm_cases(sim.schedules PROGRAM cluster_schedules ${sanitized})
+klamm_cases(sim.cluster_schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
 add_library(klamm_sim_cluster STATIC cluster/applications.cc cluster/client_machine.cc cluster/requests.cc cluster/run.cc cluster/faults.cc

@@ -2,20 +2,20 @@
 # ./dev stress differential.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(/main|_test)[.]cc$")
-add_library(klamm_compare STATIC ${sources})
-klamm_harness_settings(klamm_compare)
-target_compile_options(klamm_compare PRIVATE ${compile_quickly})
-target_link_libraries(klamm_compare PUBLIC klamm_test_support klamm_record klamm_protocol nlohmann_json::nlohmann_json)
+add_library(klamm_differential STATIC ${sources})
+klamm_harness_settings(klamm_differential)
+target_compile_options(klamm_differential PRIVATE ${compile_quickly})
+target_link_libraries(klamm_differential PUBLIC klamm_test_support klamm_record klamm_protocol nlohmann_json::nlohmann_json)
 
-add_executable(klamm-compare main.cc)
-klamm_harness_settings(klamm-compare)
-target_compile_options(klamm-compare PRIVATE ${compile_quickly})
-target_compile_definitions(klamm-compare PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_link_libraries(klamm-compare PRIVATE klamm_compare CLI11::CLI11)
-add_dependencies(klamm-compare klamm-broker)
+add_executable(klamm-differential main.cc)
+klamm_harness_settings(klamm-differential)
+target_compile_options(klamm-differential PRIVATE ${compile_quickly})
+target_compile_definitions(klamm-differential PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_link_libraries(klamm-differential PRIVATE klamm_differential CLI11::CLI11)
+add_dependencies(klamm-differential klamm-broker)
 # Starts its own Apache Kafka after the shared clusters have stopped.
-klamm_test(compare.requests TIER full TARGETS klamm-compare NEEDS kafka TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_compare.py
+klamm_test(differential.requests TIER full TARGETS klamm-differential NEEDS kafka TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_differential.py
            PROPERTIES COST 200 RESOURCE_LOCK kafka DEPENDS peers.kafka3.down)
 
-klamm_test_program(differential_harness . klamm_compare klamm_broker)
+klamm_test_program(differential_harness . klamm_differential klamm_broker)
 klamm_cases(differential.harness PROGRAM differential_harness TIER full SANITIZED)

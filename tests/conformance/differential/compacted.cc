@@ -10,7 +10,7 @@
 #include "conformance/differential/topics.h"
 #include "protocol/00_produce.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 constexpr std::int64_t kBegin = 1'600'000'000'000;
@@ -90,4 +90,4 @@ void makeCompactedLogs(Peer& ours, Peer& kafka) {
   for (int i = 0; i < kCompactedLogs; ++i) awaitTopic(ours, compactedLog(i));
 }
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -5,7 +5,7 @@
 
 #include "conformance/differential/peer.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 
 constexpr int kCompactedLogs = 12;
 
@@ -15,4 +15,4 @@ constexpr int kCompactedLogs = 12;
 /// does not compact.
 void makeCompactedLogs(Peer& ours, Peer& kafka);
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

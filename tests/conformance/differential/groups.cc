@@ -22,7 +22,7 @@
 #include "protocol/records/consumer_protocol_subscription.h"
 #include "protocol/stored_record.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 /// The connection for requests that never block on other requests.
@@ -472,4 +472,4 @@ Suite groupsSuite() {
           .check = checkLeader};
 }
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -1,4 +1,5 @@
-// klamm-compare: sends random request sequences to klamm-broker and Apache Kafka, and checks that the responses match.
+// klamm-differential: sends random request sequences to klamm-broker and Apache Kafka, and checks that the responses
+// match.
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -18,7 +19,7 @@
 
 namespace {
 
-using namespace klamm::compare;
+using namespace klamm::differential;
 using klamm::systemClock;
 
 constexpr auto kProgressEvery = std::chrono::seconds(5);
@@ -36,7 +37,7 @@ struct Arguments {
 
 void say(const std::string& line) { std::cout << line << std::endl; }
 
-/// Finds the Apache Kafka node that compare.py started.
+/// Finds the Apache Kafka node that differential.py started.
 Broker findKafka(const std::string& home) {
   std::ifstream file(home + "/bootstrap");
   std::string address;
@@ -59,7 +60,7 @@ Broker findKafka(const std::string& home) {
 /// klamm-broker's data and log, removed at exit.
 struct Folder {
   const std::string path =
-      (std::filesystem::temp_directory_path() / fmt::format("klamm-compare-{}", ::getpid())).string();
+      (std::filesystem::temp_directory_path() / fmt::format("klamm-differential-{}", ::getpid())).string();
   Folder() = default;
   Folder(const Folder&) = delete;
   Folder& operator=(const Folder&) = delete;
@@ -157,7 +158,7 @@ int main(int argc, char** argv) {
   Arguments arguments;
   arguments.broker = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "klamm-broker").string();
   CLI::App app("Sends random sequences of requests to klamm-broker and to Apache Kafka and compares the responses.",
-               "klamm-compare");
+               "klamm-differential");
   app.add_option("what", arguments.what,
                  "groups: members and tools of consumer groups\n"
                  "sessions: incremental fetches\n"
@@ -172,13 +173,13 @@ int main(int argc, char** argv) {
   app.add_option("--most", arguments.most, "stop after this many differences of one kind (10)");
   app.add_option("--set", arguments.settings, "KEY=VALUE in klamm-broker's configuration, to see what it changes");
   app.add_option("--broker", arguments.broker, "path of klamm-broker");
-  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that compare.py has started")->required();
+  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that differential.py has started")->required();
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
   CLI11_PARSE(app, argc, argv);
   try {
     return compare(arguments);
   } catch (const std::exception& error) {
-    std::cerr << "klamm-compare: " << error.what() << std::endl;
+    std::cerr << "klamm-differential: " << error.what() << std::endl;
     return 2;
   }
 }

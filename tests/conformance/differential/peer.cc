@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "protocol/18_api_versions.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 using test::Socket;
@@ -163,4 +163,4 @@ void Peer::sort(Json& list) {
   sortList(list);
 }
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -17,7 +17,7 @@
 #include "protocol/frame.h"
 #include "support/net/socket.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 
 using Json = nlohmann::ordered_json;
 
@@ -135,4 +135,4 @@ class Peer {
   std::map<std::string, std::size_t> memberIds_;  ///< in the order in which they were seen
 };
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

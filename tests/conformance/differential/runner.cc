@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "conformance/differential/topics.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 constexpr auto kSettleTimeout = std::chrono::seconds(10);
@@ -102,4 +102,4 @@ std::pair<std::vector<Step>, Difference> Runner::shrink(const Suite& suite, std:
   }
 }
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -9,7 +9,7 @@
 
 #include "conformance/differential/suite.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 
 struct Difference {
   std::size_t step = 0;    ///< the step whose response differs
@@ -42,4 +42,4 @@ class Runner {
   std::size_t runs_ = 0;
 };
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

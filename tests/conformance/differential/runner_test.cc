@@ -6,7 +6,7 @@
 #include "conformance/differential/topics.h"
 #include "support/fixtures/slowdown.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 /// Two Klamm brokers. A test can make one of them behave differently.
@@ -76,4 +76,4 @@ TEST_F(RunnerTest, ShowsAResponseFromOnlyOneBroker) {
 }
 
 }  // namespace
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -12,7 +12,7 @@
 #include "protocol/21_delete_records.h"
 #include "record/batch.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 constexpr std::int32_t kUnlimited = 1 << 20;  ///< more bytes than any sequence writes
@@ -315,4 +315,4 @@ Suite sessionsSuite() {
           .check = checkLimited};
 }
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "conformance/differential/peer.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 
 /// One step of a sequence. Steps are generated in advance and look up ids, generations and offsets in the peer when
 /// they run. A sequence therefore stays valid when steps are dropped. Threading: immutable.
@@ -66,4 +66,4 @@ class Chance {
   Random& random_;
 };
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

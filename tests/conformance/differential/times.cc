@@ -13,7 +13,7 @@
 #include "protocol/02_list_offsets.h"
 #include "protocol/21_delete_records.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 constexpr std::int64_t kBegin = 1'600'000'000'000;  ///< base of the record timestamps: September 2020
@@ -203,4 +203,4 @@ Suite timesSuite() {
           .check = checkSegment};
 }
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -10,7 +10,7 @@
 #include "protocol/20_delete_topics.h"
 #include "record/batch_builder.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 namespace {
 
 constexpr int kTimeoutMillis = 10'000;
@@ -132,4 +132,4 @@ void produce(Peer& peer, const std::string& word, std::int32_t partition, const 
       });
 }
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -10,7 +10,7 @@
 #include "conformance/differential/peer.h"
 #include "protocol/00_produce.h"
 
-namespace klamm::compare {
+namespace klamm::differential {
 
 /// Creates a topic and waits until its partitions are served. Its id is stored in words["id t1"], and shown as `word`
 /// plus its incarnation ("t1/2" after one deletion).
@@ -35,4 +35,4 @@ void deleteTopics(Peer& peer);
 void produce(Peer& peer, const std::string& word, std::int32_t partition, const Buffer& batch, std::int16_t version,
              bool usesAppendTime = false);
 
-}  // namespace klamm::compare
+}  // namespace klamm::differential

@@ -5,7 +5,7 @@ from klammtest import harness
 from klammtest.run import BIN, run
 
 
-class CTest(harness.InteropTest):
+class CTest(harness.SystemTest):
     def test_every_call_from_c(self):
         cluster = harness.cluster()
         self.addCleanup(cluster.close)

@@ -12,7 +12,7 @@ import klamm_ctypes as klamm
 RECORDS = 10_000
 
 
-class CtypesTest(harness.InteropTest):
+class CtypesTest(harness.SystemTest):
     @classmethod
     def setUpClass(cls):
         cls.cluster = harness.cluster()

@@ -45,7 +45,7 @@ foreach(line ${listed})  # the pages come last
   set_target_properties(docs_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/docs)
 endforeach()
 
-klamm_test(docs.rules TIER full COMMAND ${python} ${pages}/test_pages.py)
+klamm_test(docs.harness TIER full COMMAND ${python} ${pages}/test_pages.py)
 
 # The configuration tables must match the code.
 add_executable(klamm-config-tables config_tables.cc)

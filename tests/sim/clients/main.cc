@@ -1,4 +1,4 @@
-// klamm-sim: the clients under simulation, for a range of seeds.
+// klamm-sim-clients: the clients under simulation, for a range of seeds.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

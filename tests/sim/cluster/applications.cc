@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using namespace std::chrono_literals;
@@ -138,4 +138,4 @@ bool Applications::isDone() const {
   return isFinishing_ && std::all_of(progress_.begin(), progress_.end(), isComplete);
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -7,7 +7,7 @@
 
 #include "sim/cluster/workload.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// The producer is idempotent and the only writer of its topic, so record N of a partition must get offset N.
 /// Threading: the threads of the ClientMachine.
@@ -34,4 +34,4 @@ class Applications final : public Workload {
   int commits_ = 0;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// The tasks of an I/O thread never wait, so they run as plain events while the thread sleeps in run().
-class ClientMachine::ClientLoop final : public quorum::ProcessLoop {
+class ClientMachine::ClientLoop final : public quorum_sim::ProcessLoop {
  public:
   explicit ClientLoop(ClientMachine& machine)
-      : ProcessLoop(machine.events_, std::make_shared<quorum::Process>()), machine_(machine) {}
+      : ProcessLoop(machine.events_, std::make_shared<quorum_sim::Process>()), machine_(machine) {}
 
   void run() override {
     while (process()->isAlive) (void)machine_.wait(this, TimePoint::max());
@@ -27,7 +27,7 @@ class ClientMachine::ClientLoop final : public quorum::ProcessLoop {
   ClientMachine& machine_;
 };
 
-ClientMachine::ClientMachine(quorum::Events& events, Network& network, Random& random)
+ClientMachine::ClientMachine(quorum_sim::Events& events, Network& network, Random& random)
     : events_(events), network_(network), random_(random) {
   Simulation::install(this);
   SimulatedNetwork::install(this);
@@ -87,4 +87,4 @@ std::unique_ptr<net::Transport> ClientMachine::makeTransport(net::Loop& loop) {
   return network_.makeTransport(Network::kClients, loop, static_cast<ClientLoop&>(loop).process());
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

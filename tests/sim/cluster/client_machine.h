@@ -9,13 +9,13 @@
 #include "sim/cluster/network.h"
 #include "sim/core/fiber.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Each event runs one thread until it blocks. Races between the threads of a client are left
 /// to the client simulation. Threading: one thread.
 class ClientMachine final : public Simulation, public net::SimulatedNetwork {
  public:
-  ClientMachine(quorum::Events& events, Network& network, Random& random);
+  ClientMachine(quorum_sim::Events& events, Network& network, Random& random);
   /// All threads must have ended.
   ~ClientMachine() override;
 
@@ -42,7 +42,7 @@ class ClientMachine final : public Simulation, public net::SimulatedNetwork {
   };
   void resumeAt(TimePoint when, Thread& thread);
 
-  quorum::Events& events_;
+  quorum_sim::Events& events_;
   Network& network_;
   Random& random_;
   sim::StackPool stacks_;
@@ -50,4 +50,4 @@ class ClientMachine final : public Simulation, public net::SimulatedNetwork {
   Thread* running_ = nullptr;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -7,7 +7,7 @@
 #include "support/fakes/faulty_disk.h"
 #include "support/fakes/seeded_disk_worker.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 using broker::config::BrokerConfig;
 using broker::server::Server;
@@ -28,9 +28,9 @@ struct Cluster::Running {
     return {name, "host", static_cast<std::uint16_t>(port)};
   }
 
-  std::shared_ptr<quorum::Process> process = std::make_shared<quorum::Process>();
-  quorum::ProcessLoop loop;
-  histories::SeededDiskWorker worker;
+  std::shared_ptr<quorum_sim::Process> process = std::make_shared<quorum_sim::Process>();
+  quorum_sim::ProcessLoop loop;
+  disk_sim::SeededDiskWorker worker;
   std::unique_ptr<net::Transport> transport;
   std::unique_ptr<broker::Node> node;
   broker::BrokerContext* context = nullptr;
@@ -262,4 +262,4 @@ std::vector<Record> Cluster::read(broker::Partition& replica, std::int64_t from)
   return found;
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

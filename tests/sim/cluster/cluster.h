@@ -13,7 +13,7 @@
 #include "sim/cluster/network.h"
 #include "sim/quorum/trace.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 inline const TopicPartition kOffsets{"__consumer_offsets", 0};
 inline const TopicPartition kTransactionLog{"__transaction_state", 0};
@@ -104,8 +104,8 @@ class Cluster {
   [[nodiscard]] static std::vector<Record> read(broker::Partition& replica, std::int64_t from);
 
   std::unique_ptr<Random> random;
-  quorum::Events events;
-  quorum::Trace trace;
+  quorum_sim::Events events;
+  quorum_sim::Trace trace;
   Network network;
   std::function<void(std::int32_t id)> afterEvent;  ///< called after each event of a node
 
@@ -122,4 +122,4 @@ class Cluster {
   std::vector<std::unique_ptr<Machine>> machines_;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

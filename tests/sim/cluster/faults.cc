@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using namespace std::chrono_literals;
@@ -258,4 +258,4 @@ void Faults::depose(std::int32_t leader) {
   cluster_.fence(leader);
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -7,7 +7,7 @@
 
 #include "sim/cluster/cluster.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Each run uses a random subset of the fault kinds. Threading: one thread, outside of events.
 class Faults {
@@ -60,4 +60,4 @@ class Faults {
   TimePoint thawsAt_ = {};
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -3,7 +3,7 @@
 #include "controller/quorum_controller.h"
 #include "image/image_writer.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using broker::image::ClusterImage;
@@ -85,4 +85,4 @@ bool Invariants::isSettled() {
   return true;
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -9,7 +9,7 @@
 
 #include "sim/cluster/partition_history.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Checks the replicas of a node after each of its events. Threading: one thread.
 class Invariants {
@@ -42,4 +42,4 @@ class Invariants {
   std::map<std::int32_t, std::shared_ptr<const broker::image::ClusterImage>> checkedImages_;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -5,12 +5,12 @@
 
 #include "base/bytes.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// One end of a connection. An empty frame in its inbox means that the peer has closed.
 class Network::End final : public net::Connection, public std::enable_shared_from_this<End> {
  public:
-  End(Network& network, std::int32_t at, std::int32_t peerNode, std::shared_ptr<quorum::Process> process)
+  End(Network& network, std::int32_t at, std::int32_t peerNode, std::shared_ptr<quorum_sim::Process> process)
       : node(at),
         other(peerNode),
         network_(network),
@@ -50,7 +50,7 @@ class Network::End final : public net::Connection, public std::enable_shared_fro
   [[nodiscard]] const net::Endpoint& remote() const override { return address; }
   [[nodiscard]] const net::Endpoint& local() const override { return address; }
 
-  [[nodiscard]] bool belongsTo(const quorum::Process& process) const { return process_.get() == &process; }
+  [[nodiscard]] bool belongsTo(const quorum_sim::Process& process) const { return process_.get() == &process; }
   /// Runs in this end's process.
   void at(TimePoint when, std::function<void()> task) {
     network_.events_.add(when, [self = shared_from_this(), task = std::move(task)] { task(); }, process_);
@@ -92,7 +92,7 @@ class Network::End final : public net::Connection, public std::enable_shared_fro
   }
 
   Network& network_;
-  std::shared_ptr<quorum::Process> process_;
+  std::shared_ptr<quorum_sim::Process> process_;
   TimePoint lastActive_;
   std::deque<Frame> inbox_;
   protocol::ApiKey api_ = {};
@@ -102,7 +102,7 @@ class Network::End final : public net::Connection, public std::enable_shared_fro
 
 class Network::NodeTransport final : public net::Transport {
  public:
-  NodeTransport(Network& network, std::int32_t node, net::Loop& loop, std::shared_ptr<quorum::Process> process)
+  NodeTransport(Network& network, std::int32_t node, net::Loop& loop, std::shared_ptr<quorum_sim::Process> process)
       : network_(network), node_(node), loop_(loop), process_(std::move(process)) {}
 
   [[nodiscard]] net::Loop& loop() override { return loop_; }
@@ -134,11 +134,11 @@ class Network::NodeTransport final : public net::Transport {
   Network& network_;
   std::int32_t node_;
   net::Loop& loop_;
-  std::shared_ptr<quorum::Process> process_;
+  std::shared_ptr<quorum_sim::Process> process_;
 };
 
 std::unique_ptr<net::Transport> Network::makeTransport(std::int32_t node, net::Loop& loop,
-                                                       std::shared_ptr<quorum::Process> process) {
+                                                       std::shared_ptr<quorum_sim::Process> process) {
   return std::make_unique<NodeTransport>(*this, node, loop, std::move(process));
 }
 
@@ -164,7 +164,7 @@ void Network::establish(const std::shared_ptr<End>& client, TimePoint deadline) 
   client->handler->onOpen(*client);
 }
 
-void Network::endProcess(const quorum::Process& process) {
+void Network::endProcess(const quorum_sim::Process& process) {
   for (const auto& end : std::vector(ends_)) {
     if (!end->belongsTo(process)) continue;
     end->close(Error(ErrorCode::Cancelled));
@@ -196,4 +196,4 @@ void Network::heal() {
   hold({});
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

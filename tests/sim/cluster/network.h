@@ -14,7 +14,7 @@
 #include "protocol/api_table.h"
 #include "sim/core/processes.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// A port belongs to node `port / 10`. Threading: one thread.
 class Network {
@@ -33,12 +33,12 @@ class Network {
   [[nodiscard]] static constexpr int brokerPort(std::int32_t node) { return node * 10 + 2; }
   [[nodiscard]] static constexpr int controllerPort(std::int32_t node) { return node * 10 + 3; }
 
-  Network(quorum::Events& events, Random& random) : events_(events), random_(random) {}
+  Network(quorum_sim::Events& events, Random& random) : events_(events), random_(random) {}
 
   [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(std::int32_t node, net::Loop& loop,
-                                                              std::shared_ptr<quorum::Process> process);
+                                                              std::shared_ptr<quorum_sim::Process> process);
   /// Closes the connections of a process that has ended.
-  void endProcess(const quorum::Process& process);
+  void endProcess(const quorum_sim::Process& process);
   /// Resets the connections of a machine. Messages on their way to it are lost.
   void reset(std::int32_t node);
 
@@ -54,13 +54,13 @@ class Network {
   class NodeTransport;
   struct Port {
     net::AcceptHandler accept;
-    std::shared_ptr<quorum::Process> process;
+    std::shared_ptr<quorum_sim::Process> process;
   };
   [[nodiscard]] bool isCut(std::int32_t from, std::int32_t to) const;
   [[nodiscard]] TimePoint arrival();
   void establish(const std::shared_ptr<End>& client, TimePoint deadline);
 
-  quorum::Events& events_;
+  quorum_sim::Events& events_;
   Random& random_;
   std::map<std::uint16_t, Port> ports_;
   std::vector<std::shared_ptr<End>> ends_;
@@ -69,4 +69,4 @@ class Network {
   Duration longestDelay_ = Millis(1);
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -4,7 +4,7 @@
 
 #include <array>
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 [[nodiscard]] const Record& at(const std::vector<Record>& records, std::int64_t offset) {
@@ -150,4 +150,4 @@ std::vector<std::int64_t> PartitionHistory::find(const std::string& text) const 
   return offsets;
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

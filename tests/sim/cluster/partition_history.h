@@ -8,7 +8,7 @@
 
 #include "sim/cluster/cluster.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// A record is committed once it has been below the high watermark of any replica. Threading: one thread.
 class PartitionHistory {
@@ -72,4 +72,4 @@ class PartitionHistory {
   std::map<std::int32_t, Copy> copies_;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

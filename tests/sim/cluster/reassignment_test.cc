@@ -2,7 +2,7 @@
 
 #include "sim/cluster/schedule.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 class Reassign : public Schedule {
@@ -293,4 +293,4 @@ TEST_F(Schedule, AReplicaThatCannotBeWrittenLeavesTheIsrImmediately) {
 }
 
 }  // namespace
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -2,7 +2,7 @@
 
 #include <fmt/ranges.h>
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using broker::BrokerContext;
@@ -111,4 +111,4 @@ void Requests::allocateProducerIds(BrokerContext& broker) {
                                         });
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -5,7 +5,7 @@
 
 #include "sim/cluster/invariants.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Threading: one thread.
 class Requests {
@@ -36,4 +36,4 @@ class Requests {
   int lastValue_ = 0;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -5,7 +5,7 @@
 #include "sim/cluster/requests.h"
 #include "sim/cluster/transactions.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using namespace std::chrono_literals;
@@ -54,7 +54,7 @@ class Run {
     }
   }
 
-  quorum::Report run() {
+  quorum_sim::Report run() {
     if (start()) injectFaults();
     if (trace_.isGood()) recover();
     return std::move(trace_.report);
@@ -100,7 +100,7 @@ class Run {
   }
 
   Cluster cluster_;
-  quorum::Trace& trace_ = cluster_.trace;
+  quorum_sim::Trace& trace_ = cluster_.trace;
   Invariants invariants_{cluster_};
   ClientMachine machine_{cluster_.events, cluster_.network, *cluster_.random};
   std::unique_ptr<Workload> workload_;
@@ -113,11 +113,11 @@ class Run {
 
 }  // namespace
 
-quorum::Report run(std::uint64_t seed, std::size_t events) {
+quorum_sim::Report run(std::uint64_t seed, std::size_t events) {
   auto run = std::make_unique<Run>(seed, events);
-  quorum::Report report = run->run();
+  quorum_sim::Report report = run->run();
   if (!run->canBeDestroyed()) static_cast<void>(run.release());
   return report;
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -3,9 +3,9 @@
 
 #include "sim/quorum/run.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Keeps the last `events` events as text.
-[[nodiscard]] quorum::Report run(std::uint64_t seed, std::size_t events);
+[[nodiscard]] quorum_sim::Report run(std::uint64_t seed, std::size_t events);
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -7,7 +7,7 @@
 #include "controller/quorum_controller.h"
 #include "sim/cluster/invariants.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 using namespace std::chrono_literals;
 using protocol::ApiKey;
@@ -99,4 +99,4 @@ class Schedule : public testing::Test {
   Invariants invariants{cluster};
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

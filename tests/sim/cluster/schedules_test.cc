@@ -2,7 +2,7 @@
 
 #include "sim/cluster/schedule.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 TEST_F(Schedule, DoubleVoteAfterTheLeaderRestarts) {
@@ -323,4 +323,4 @@ TEST_F(Schedule, AnElectionThatNamesAPartitionTwiceSucceedsTwice) {
 }
 
 }  // namespace
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

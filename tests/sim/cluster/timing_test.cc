@@ -5,7 +5,7 @@
 #include "controller/quorum_controller.h"
 #include "sim/cluster/cluster.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using namespace std::chrono_literals;
@@ -94,4 +94,4 @@ TEST_F(Timing, ThePreferredLeaderDoesNotReturnWhenRebalancingIsOff) {
 }
 
 }  // namespace
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -1,6 +1,6 @@
 #include "sim/cluster/transaction_ledger.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 std::int64_t TransactionLedger::begin(std::int32_t writer) {
   entries_.push_back({writer});
@@ -48,4 +48,4 @@ void TransactionLedger::checkComplete() {
   }
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

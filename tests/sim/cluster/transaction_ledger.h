@@ -8,7 +8,7 @@
 
 #include "sim/cluster/cluster.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Transactions are numbered from 0. Each writer has its own partition for group offsets, and stores the number of the
 /// transaction there. Threading: one thread.
@@ -51,4 +51,4 @@ class TransactionLedger {
   std::vector<Entry> entries_;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -6,7 +6,7 @@
 
 #include "image/features.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using namespace std::chrono_literals;
@@ -246,4 +246,4 @@ void Transactions::start() {
   startThread([this] { Reader(*this).run(); });
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -4,7 +4,7 @@
 #include "sim/cluster/transaction_ledger.h"
 #include "sim/cluster/workload.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Two transactional ids write to both partitions, so that their transactions overlap.
 /// Threading: the threads of the ClientMachine.
@@ -22,4 +22,4 @@ class Transactions final : public Workload {
   int writers_ = kPartitions;  ///< number of writers still running
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

@@ -14,7 +14,7 @@
 #include "record/batch_builder.h"
 #include "sim/cluster/schedule.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 namespace {
 
 using Kind = Record::Kind;
@@ -130,8 +130,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
 
  private:
   std::int32_t sequence_ = 0;
-  std::shared_ptr<quorum::Process> process_ = std::make_shared<quorum::Process>();
-  quorum::ProcessLoop loop_{cluster.events, process_};
+  std::shared_ptr<quorum_sim::Process> process_ = std::make_shared<quorum_sim::Process>();
+  quorum_sim::ProcessLoop loop_{cluster.events, process_};
   std::unique_ptr<net::Transport> transport_ = cluster.network.makeTransport(Network::kClients, loop_, process_);
   std::list<broker::PeerClient> clients_;
 };
@@ -234,4 +234,4 @@ TEST_P(TransactionSchedule, ALaterPlainCommitWinsOverAPendingOffset) {
 }
 
 }  // namespace
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

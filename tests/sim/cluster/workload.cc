@@ -1,6 +1,6 @@
 #include "sim/cluster/workload.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 void Workload::startThread(std::function<void()> run) {
   (void)machine_.start([this, run = std::move(run)] {
@@ -30,4 +30,4 @@ bool Workload::mayReachReplacedCoordinator() {
   return false;
 }
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

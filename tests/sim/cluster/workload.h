@@ -10,7 +10,7 @@
 #include "sim/cluster/client_machine.h"
 #include "sim/cluster/invariants.h"
 
-namespace klamm::nodes {
+namespace klamm::cluster_sim {
 
 /// Threading: the threads of the ClientMachine.
 class Workload {
@@ -38,4 +38,4 @@ class Workload {
   bool isFinishing_ = false;
 };
 
-}  // namespace klamm::nodes
+}  // namespace klamm::cluster_sim

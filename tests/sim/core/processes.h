@@ -11,7 +11,7 @@
 
 #include "net/loop.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 /// One incarnation of a process. Its pending events end with it. Threading: one thread.
 struct Process {
@@ -104,4 +104,4 @@ class ProcessLoop : public net::Loop {
   std::shared_ptr<Process> process_;
 };
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

@@ -7,7 +7,7 @@
 #include "coordinator/group_coordinator.h"
 #include "replica/replica_manager.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 constexpr Millis kTimeout{40'000};
@@ -301,4 +301,4 @@ void Clients::compareAll(Random& random) {
   for (const char* group : kGroups) compareOffsets(group);
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "sim/disk/context.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// Threading: one thread.
 class Clients {
@@ -48,4 +48,4 @@ class Clients {
   std::int64_t lastOffset_ = 0;
 };
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -9,7 +9,7 @@
 #include "sim/disk/simulated_broker.h"
 #include "support/fakes/faulty_disk.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// Threading: one thread.
 struct Context {
@@ -48,4 +48,4 @@ struct Context {
   [[nodiscard]] bool isSilent() const noexcept { return disk.hasProcessEnded(); }
 };
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -7,7 +7,7 @@
 #include <csignal>
 #include <string_view>
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 // Formatted in advance, because a signal handler cannot do that safely.
@@ -40,4 +40,4 @@ void armCrashHandler(std::uint64_t seed, std::chrono::seconds limit) {
   (void)::alarm(static_cast<unsigned>(limit.count()));
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -4,10 +4,10 @@
 #include <chrono>
 #include <cstdint>
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// If the program crashes, or `limit` passes without another call, prints the command that reproduces this history and
 /// exits. A zero limit means no limit. Threading: one thread of the process.
 void armCrashHandler(std::uint64_t seed, std::chrono::seconds limit);
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 void ExpectedBroker::processEnded() {
   for (auto& [name, topic] : topics)
@@ -48,4 +48,4 @@ std::optional<std::string> ExpectedBroker::compareTopics(const broker::image::Cl
   return std::nullopt;
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -13,7 +13,7 @@
 #include "sim/disk/expected_log.h"
 #include "sim/disk/expected_offsets.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// An idempotent producer that writes to one partition. Threading: value type.
 struct ExpectedProducer {
@@ -48,4 +48,4 @@ class ExpectedBroker {
   [[nodiscard]] std::optional<std::string> compareTopics(const broker::image::ClusterImage& image);
 };
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

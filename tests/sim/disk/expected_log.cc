@@ -6,7 +6,7 @@
 
 #include "record/batch_builder.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 std::string valueOf(const SentBatch& batch, std::int32_t record) {
@@ -131,4 +131,4 @@ std::int64_t ExpectedLog::offsetFor(std::int64_t timestamp) const {
   return -1;
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -10,7 +10,7 @@
 #include "base/buffer.h"
 #include "record/batch.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// A batch that was sent. Its records are derived from its number. Threading: value type.
 struct SentBatch {
@@ -79,4 +79,4 @@ class ExpectedLog {
   bool restarted_ = false;
 };
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 void ExpectedOffsets::acknowledged(const Key& key, std::int64_t offset, std::int64_t position) {
   commits_[key].push_back({.offset = offset, .position = position});
@@ -41,4 +41,4 @@ std::optional<std::string> ExpectedOffsets::compare(const Key& key, std::int64_t
   return std::nullopt;
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -9,7 +9,7 @@
 
 #include "base/uuid.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// Committed offsets by group, topic id and partition. A recreated topic has none. Threading: one thread.
 class ExpectedOffsets {
@@ -40,4 +40,4 @@ class ExpectedOffsets {
   std::map<Key, std::vector<Commit>> commits_;
 };
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

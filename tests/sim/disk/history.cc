@@ -3,7 +3,7 @@
 #include <array>
 #include <memory>
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 using Weights = std::array<std::uint64_t, kActs>;
@@ -57,4 +57,4 @@ History historyOf(std::uint64_t seed) {
   return history;
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 enum class Act : std::uint8_t {
   // client requests
@@ -57,4 +57,4 @@ struct History {
 /// Each history uses only a few kinds of faults. Combining two kinds finds more bugs than using all.
 [[nodiscard]] History historyOf(std::uint64_t seed);
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

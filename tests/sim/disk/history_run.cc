@@ -12,7 +12,7 @@
 #include "sim/disk/clients.h"
 #include "sim/disk/context.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 constexpr Millis kRecovers{3'000};  ///< time to recover from a full disk; partitions retry every second
@@ -382,4 +382,4 @@ History shrink(History history, const RunOptions& options) {
   return history;
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -11,7 +11,7 @@
 #include "sim/disk/history.h"
 #include "support/fakes/faulty_disk.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// A deliberate bug that a run must detect.
 struct Mutation {
@@ -48,4 +48,4 @@ struct RunReport {
 /// Returns the shortest history found that still violates the same invariant.
 [[nodiscard]] History shrink(History history, const RunOptions& options = {});
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

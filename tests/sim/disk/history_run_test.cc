@@ -4,7 +4,7 @@
 
 #include "sim/disk/mutants.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 std::string traceOf(const RunReport& report) {
@@ -45,4 +45,4 @@ INSTANTIATE_TEST_SUITE_P(Histories, DiskMutants, testing::ValuesIn(mutants().beg
                          [](const auto& instance) { return std::string(instance.param.name); });
 
 }  // namespace
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

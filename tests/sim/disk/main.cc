@@ -1,4 +1,4 @@
-// klamm-histories: runs random histories of a broker on a faulty disk. A longer version of the histories test.
+// klamm-sim-disk: runs random histories of a broker on a faulty disk.
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "sim/disk/history_run.h"
 #include "sim/disk/mutants.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 using sim::printLine;
@@ -78,6 +78,6 @@ int runCommand(int argc, char** argv) {
 }
 
 }  // namespace
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim
 
-int main(int argc, char** argv) { return klamm::histories::runCommand(argc, argv); }
+int main(int argc, char** argv) { return klamm::disk_sim::runCommand(argc, argv); }

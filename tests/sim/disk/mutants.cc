@@ -1,6 +1,6 @@
 #include "sim/disk/mutants.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 using test::DiskFault;
 
@@ -60,4 +60,4 @@ std::optional<Finding> findMutant(const Mutant& mutant, std::uint64_t seed, std:
   return std::nullopt;
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -8,7 +8,7 @@
 
 #include "sim/disk/history_run.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// Threading: value type.
 struct Mutant {
@@ -29,4 +29,4 @@ struct Finding {
 /// it, or nullopt.
 [[nodiscard]] std::optional<Finding> findMutant(const Mutant& mutant, std::uint64_t seed, std::uint64_t maximum);
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

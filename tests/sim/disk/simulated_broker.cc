@@ -6,7 +6,7 @@
 #include "log/log_manager.h"
 #include "replica/replica_manager.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 using broker::config::BrokerConfig;
 
@@ -110,4 +110,4 @@ void SimulatedBroker::makeSegmentsTiny(const std::string& topic) {
   context().replicas.setConfig(topic, config);
 }
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -15,7 +15,7 @@
 #include "support/fakes/seeded_disk_worker.h"
 #include "support/fakes/virtual_loop.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// Starts and stops one broker repeatedly on a continuous clock. Calls return after the virtual time that they need.
 /// Threading: one thread.
@@ -78,4 +78,4 @@ class SimulatedBroker {
   std::unique_ptr<broker::Node> node_;
 };
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -6,7 +6,7 @@
 #include "replica/replica_manager.h"
 #include "sim/disk/simulated_broker.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 namespace {
 
 constexpr const char* kFolder = "/data/d0";
@@ -170,4 +170,4 @@ TEST(Leftovers, OfTheLastDeletedTopicAreRemovedAfterAKill) {
 }
 
 }  // namespace
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -7,7 +7,7 @@
 
 #include "sim/core/runner.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 namespace {
 
 /// Runs the seed twice. Returns the first events that differ, or an empty string.
@@ -52,4 +52,4 @@ int runCommand(int argc, char** argv, const std::string& name, Simulate simulate
   return runner.runSeeds().exitStatus;
 }
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

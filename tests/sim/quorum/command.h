@@ -8,7 +8,7 @@
 #include "sim/core/workers.h"
 #include "sim/quorum/run.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 using Simulate = Report (*)(std::uint64_t seed, std::size_t events);
 
@@ -16,4 +16,4 @@ using Simulate = Report (*)(std::uint64_t seed, std::size_t events);
 /// The main() of `./dev stress NAME`.
 [[nodiscard]] int runCommand(int argc, char** argv, const std::string& name, Simulate simulate);
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 using namespace broker::raft;
 
@@ -42,4 +42,4 @@ std::string describe(const QuorumNetwork::Answer& response) {
   return text;
 }
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

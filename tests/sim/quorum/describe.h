@@ -5,9 +5,9 @@
 
 #include "raft/raft_driver.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 [[nodiscard]] std::string describe(const broker::raft::Request& request);
 [[nodiscard]] std::string describe(const broker::raft::QuorumNetwork::Answer& response);
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

@@ -4,7 +4,7 @@
 
 #include "base/crc32c.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 using broker::raft::ElectionState;
 
@@ -184,4 +184,4 @@ void Invariants::recovered(const std::vector<Replica*>& nodes, const std::string
     trace_.reportViolation("a change is not committed after the faults");
 }
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

@@ -11,7 +11,7 @@
 #include "sim/quorum/replica.h"
 #include "sim/quorum/trace.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 using broker::raft::Leadership;
 using broker::raft::Request;
@@ -80,4 +80,4 @@ class Invariants {
   std::map<std::int64_t, std::string> acknowledged_;
 };
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

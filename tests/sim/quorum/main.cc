@@ -2,4 +2,6 @@
 
 #include "sim/quorum/command.h"
 
-int main(int argc, char** argv) { return klamm::quorum::runCommand(argc, argv, "sim-quorum", klamm::quorum::run); }
+int main(int argc, char** argv) {
+  return klamm::quorum_sim::runCommand(argc, argv, "sim-quorum", klamm::quorum_sim::run);
+}

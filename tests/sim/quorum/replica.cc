@@ -1,6 +1,6 @@
 #include "sim/quorum/replica.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 using broker::raft::MetadataLog;
 using broker::raft::RaftDriver;
@@ -78,4 +78,4 @@ void Replica::kill(bool losesPower) {
     disk_.restartProcess();
 }
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

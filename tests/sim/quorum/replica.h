@@ -12,7 +12,7 @@
 #include "support/fakes/faulty_disk.h"
 #include "support/fakes/seeded_disk_worker.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 using broker::raft::QuorumNetwork;
 using broker::raft::Voter;
@@ -73,7 +73,7 @@ class Replica {
     Running(Events& events, const std::shared_ptr<Process>& process, Random& random)
         : loop(events, process), worker(loop, random) {}
     ProcessLoop loop;
-    histories::SeededDiskWorker worker;
+    disk_sim::SeededDiskWorker worker;
     std::unique_ptr<broker::raft::MetadataLog> log;
     std::unique_ptr<broker::raft::RaftDriver> driver;
   };
@@ -87,4 +87,4 @@ class Replica {
   int failuresBefore_ = 0;
 };
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

@@ -13,7 +13,7 @@
 #include "sim/quorum/replica.h"
 #include "sim/quorum/trace.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 namespace {
 
 using broker::raft::BeginEpochRequest;
@@ -390,4 +390,4 @@ class Quorum {
 
 Report run(std::uint64_t seed, std::size_t events) { return Quorum(seed, events).run(); }
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

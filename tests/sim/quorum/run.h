@@ -6,7 +6,7 @@
 #include <deque>
 #include <string>
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 /// Threading: value type.
 struct Report {
@@ -19,4 +19,4 @@ struct Report {
 /// Keeps the last `events` events as text.
 [[nodiscard]] Report run(std::uint64_t seed, std::size_t events = 0);
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

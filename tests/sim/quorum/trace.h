@@ -8,7 +8,7 @@
 #include "sim/core/processes.h"
 #include "sim/quorum/run.h"
 
-namespace klamm::quorum {
+namespace klamm::quorum_sim {
 
 /// Threading: one thread.
 class Trace {
@@ -39,4 +39,4 @@ class Trace {
   std::size_t kept_;
 };
 
-}  // namespace klamm::quorum
+}  // namespace klamm::quorum_sim

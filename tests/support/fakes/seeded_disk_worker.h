@@ -10,7 +10,7 @@
 #include "log/disk_worker.h"
 #include "net/loop.h"
 
-namespace klamm::histories {
+namespace klamm::disk_sim {
 
 /// Runs jobs one at a time, like the real worker thread, but in virtual time. Other events may occur before a job, or
 /// between a job and its completion. Threading: one thread.
@@ -59,4 +59,4 @@ class SeededDiskWorker final : public broker::log::DiskWorker {
   TimePoint slowUntil_ = {};
 };
 
-}  // namespace klamm::histories
+}  // namespace klamm::disk_sim

@@ -1,7 +1,7 @@
 """kcat, confluent-kafka-python and franz-go produce to klamm-broker and consume from it; groups commit."""
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import CODECS, LINES, InteropTest
+from klammtest.harness import CODECS, LINES, SystemTest
 from klammtest.run import BIN, PEERS, ROOT, klamm, run
 
 RECORDS = 20_000
@@ -11,7 +11,7 @@ FRANZ = [PEERS / "franz"]
 KLAMM = [BIN / "klamm-peer"]
 
 
-class ClientsTest(InteropTest):
+class ClientsTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("kcat", PYTHON, PEERS / "franz")

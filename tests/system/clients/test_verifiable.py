@@ -8,7 +8,7 @@ from unittest import mock
 
 from klammtest import harness, invariants, kafka
 from klammtest.broker import KlammBroker
-from klammtest.harness import InteropTest, create_served_topic
+from klammtest.harness import SystemTest, create_served_topic
 from klammtest.invariants import Partition
 from klammtest.run import BIN, PEERS, klamm, run
 from klammtest.verifiable import MAKES, VerifiableClient, clients, committed_offsets
@@ -295,7 +295,7 @@ class Pairings:
                 self.assert_no_violations(invariants.check_consumer(consumer.run))
 
 
-class WrongCallsTest(InteropTest):
+class WrongCallsTest(SystemTest):
     """Both implementations exit with the same code on a usage error, before printing any event."""
 
     PRODUCER, CONSUMER = ["--bootstrap-server", "127.0.0.1:1", "--topic", "t"], [
@@ -345,7 +345,7 @@ class WrongCallsTest(InteropTest):
                         self.assertEqual(client.counts["shutdown_complete"], 1)
 
 
-class VerifiableOnKlammBrokerTest(Pairings, InteropTest):
+class VerifiableOnKlammBrokerTest(Pairings, SystemTest):
     fields = list
 
     @classmethod

@@ -1,12 +1,12 @@
 """The pairings of test_verifiable.py on Apache Kafka."""
 from klammtest import harness
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import SmallKafkaCluster
 
 from test_verifiable import Pairings
 
 
-class VerifiableOnApacheKafkaTest(Pairings, InteropTest):
+class VerifiableOnApacheKafkaTest(Pairings, SystemTest):
     fields = set  # test_verifiable.py compares their order
 
     @classmethod

@@ -1,6 +1,6 @@
 """Three klamm-brokers elect a controller and share their metadata, whatever happens to the leader.
 
-For a longer run: KLAMM_QUORUM_ROUNDS=100 ./dev test 'interop.quorum$'
+For a longer run: KLAMM_QUORUM_ROUNDS=100 ./dev test 'system.quorum$'
 """
 import os
 import random
@@ -12,7 +12,7 @@ import time
 from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.cluster import CLUSTER_ID
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
 from klammtest.wire import (
     INVALID_PARTITIONS,
@@ -118,7 +118,7 @@ class Topics(threading.Thread):
         raise AssertionError(f"{what}: no response in 60 s")
 
 
-class QuorumTest(InteropTest):
+class QuorumTest(SystemTest):
     def test_topics_survive_controller_failures(self):
         """Each round kills, freezes or stops the active controller while topics are created and deleted."""
         self.survive(["kill", "freeze", "stop"], ROUNDS)
@@ -253,7 +253,7 @@ class QuorumTest(InteropTest):
         )
 
 
-class KafkaToolsTest(InteropTest):
+class KafkaToolsTest(SystemTest):
     """Apache Kafka's tools work on three Klamm nodes as they do on Kafka."""
 
     def test_tools(self):

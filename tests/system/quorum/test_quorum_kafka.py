@@ -9,7 +9,7 @@ import time
 
 from klammtest import harness
 from klammtest.broker import MixedCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.wire import Wire
 
 THEIRS = 3
@@ -19,7 +19,7 @@ metadata.log.max.record.bytes.between.snapshots=2000
 """
 
 
-class MixedQuorumTest(InteropTest):
+class MixedQuorumTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java")

@@ -6,13 +6,13 @@ import subprocess
 
 from klammtest import harness
 from klammtest.broker import KlammCluster, MixedCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.run import BIN, klamm
 
 SHORT_LOG = "metadata.log.max.record.bytes.between.snapshots=1000\nmetadata.max.retention.bytes=1\n"
 
 
-class VotersTest(InteropTest):
+class VotersTest(SystemTest):
     def use(self, cluster):
         self.quorum, self.topics = self.enterContext(cluster), set()
         return self.quorum

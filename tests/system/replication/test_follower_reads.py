@@ -3,7 +3,7 @@ import json
 
 from klammtest import harness
 from klammtest.broker import KlammCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
 from klammtest.run import klamm, run
 
@@ -11,7 +11,7 @@ SELECTOR = "replica.selector.class=org.apache.kafka.common.replica.RackAwareRepl
 VALUES = ["one", "two", "three"]
 
 
-class FollowerReadsTest(InteropTest):
+class FollowerReadsTest(SystemTest):
     def brokers_that_serve(self, rack):
         output = run(
             "kcat",

@@ -9,7 +9,7 @@ import shutil
 
 from klammtest import harness
 from klammtest.broker import KlammCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.load import Load
 from klammtest.run import klamm
 
@@ -29,7 +29,7 @@ class GrowingCluster(KlammCluster):
         return [self.program, *words]
 
 
-class ProcedureTest(InteropTest):
+class ProcedureTest(SystemTest):
     def tool(self, name, *words, **options):
         return klamm(name, "--bootstrap-server", self.quorum.bootstrap, *words, **options).stdout
 

@@ -3,7 +3,7 @@
 Java's clients and ours must not lose, repeat or reorder a record, and Apache Kafka's tools must find the replicas
 equal.
 
-For a longer run: KLAMM_REPLICATION_ROUNDS=60 ./dev test interop.replication
+For a longer run: KLAMM_REPLICATION_ROUNDS=60 ./dev test system.replication
 """
 import os
 import random
@@ -15,7 +15,7 @@ import time
 
 from klammtest import harness, kafka
 from klammtest.broker import KlammCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
 from klammtest.run import klamm
 from klammtest.verifiable import MAKES, VerifiableClient, clients
@@ -29,7 +29,7 @@ SETTINGS = (
 TOPIC, OFFSETS = "ledger", "__consumer_offsets"
 
 
-class ReplicationTest(InteropTest):
+class ReplicationTest(SystemTest):
     def test_every_acknowledged_record_survives(self):
         harness.need("java")
         with KlammCluster(3, SETTINGS).start() as self.quorum, clients() as self.started:

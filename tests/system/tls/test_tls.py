@@ -13,7 +13,7 @@ import time
 
 from klammtest import harness
 from klammtest.broker import KlammBroker, overrides
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
 from klammtest.run import BIN, klamm, reserve_ports, run
 
@@ -101,7 +101,7 @@ class TlsBroker(KlammBroker):
         return f"localhost:{self.tls_ports[listener]}"
 
 
-class TlsTest(InteropTest):
+class TlsTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         cls.secure = Secure()

@@ -9,7 +9,7 @@ import tempfile
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import BIN, klamm, run
 from klammtest.wire import one_record_batch
@@ -17,7 +17,7 @@ from klammtest.wire import one_record_batch
 PRODUCE, METADATA, API_VERSIONS = 0, 3, 18
 
 
-class BrokerBadInputTest(InteropTest):
+class BrokerBadInputTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         cls.broker = KlammBroker().start()
@@ -137,7 +137,7 @@ class BrokerBadInputTest(InteropTest):
         self.assertEqual(got, b"A\nB\n")
 
 
-class CommandLineTest(InteropTest):
+class CommandLineTest(SystemTest):
     def rejected(self, *command, message, data=None, timeout=60):
         """Checks that the program fails with one line that matches `message`."""
         done = run(*command, check=False, data=data, timeout=timeout)

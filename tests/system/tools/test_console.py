@@ -4,12 +4,12 @@ import threading
 
 from klammtest import harness, kafka
 from klammtest.broker import KlammBroker
-from klammtest.harness import CODECS, LINES, InteropTest
+from klammtest.harness import CODECS, LINES, SystemTest
 from klammtest.kafka import java_tool
 from klammtest.run import klamm, run
 
 
-class ConsoleTest(InteropTest):
+class ConsoleTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java")
@@ -70,7 +70,7 @@ class ConsoleTest(InteropTest):
                 self.assert_same_lines(self.text, got)
 
 
-class KillTest(InteropTest):
+class KillTest(SystemTest):
     def test_java_producer_survives_a_broker_kill(self):
         """Kills the broker halfway and restarts it. Every line must be stored once, in order."""
         harness.need("java")

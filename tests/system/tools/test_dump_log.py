@@ -7,7 +7,7 @@ import tempfile
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import CODECS, InteropTest
+from klammtest.harness import CODECS, SystemTest
 from klammtest.kafka import SmallKafkaCluster, java_tool
 from klammtest.run import klamm, run
 
@@ -32,7 +32,7 @@ def batches_of(log):
         data = data[end:]
 
 
-class DumpLogTest(InteropTest):
+class DumpLogTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java", "kcat")

@@ -1,14 +1,14 @@
 """Kafka's Java admin tools against klamm-broker."""
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
 from klammtest.run import ROOT, klamm
 
 LINES = 1000
 
 
-class JavaAdminTest(InteropTest):
+class JavaAdminTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java")

@@ -4,14 +4,14 @@ import subprocess
 
 from klammtest import harness, kafka
 from klammtest.broker import KlammBroker
-from klammtest.harness import CODECS, LINES, InteropTest
+from klammtest.harness import CODECS, LINES, SystemTest
 from klammtest.kafka import SmallKafkaCluster, java_tool
 from klammtest.run import BIN, klamm
 
 PARTITIONS = 4
 
 
-class KafkaBrokerTest(InteropTest):
+class KafkaBrokerTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java")

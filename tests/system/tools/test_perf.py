@@ -3,7 +3,7 @@ import re
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import InteropTest, need
+from klammtest.harness import SystemTest, need
 from klammtest.kafka import java_tool
 from klammtest.run import klamm
 
@@ -54,7 +54,7 @@ def metrics(text):
     return found, text[head]
 
 
-class PerfTest(InteropTest):
+class PerfTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         need("java")

@@ -7,7 +7,7 @@ import tempfile
 from klammtest import harness, kafka
 from klammtest.broker import KlammBroker
 from klammtest.cluster import CLUSTER_ID
-from klammtest.harness import InteropTest, java_tools
+from klammtest.harness import SystemTest, java_tools
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import BIN, klamm, reserve_ports
 
@@ -25,7 +25,7 @@ def steady(text):
     return re.sub(r"\t\d+ *\t0  \t\d{13} *\t\d{13} *\t", "\tN\t0\tT\tT\t", text)
 
 
-class QuorumToolsTest(InteropTest):
+class QuorumToolsTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java")
@@ -196,7 +196,7 @@ log.dirs={folder}/data
         self.assertEqual(gone, b"Controller 2 is no longer registered.\n")
 
 
-class StorageToolTest(InteropTest):
+class StorageToolTest(SystemTest):
     """Tests the folders and messages of `storage`, without a broker."""
 
     def setUp(self):

@@ -16,7 +16,7 @@ import time
 
 from klammtest import harness, kafka
 from klammtest.broker import KlammCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.run import BIN, klamm, run
 from klammtest.wire import REQUEST_TIMED_OUT, Wire
 
@@ -60,7 +60,7 @@ def ordered(text):
     return re.sub(r'(?<=\[)\{"partition":[^]]*', lambda found: ",".join(sorted(re.findall(r"\{.*?\}", found[0]))), text)
 
 
-class ReplicaToolsTest(InteropTest):
+class ReplicaToolsTest(SystemTest):
     maxDiff = None
 
     @classmethod

@@ -12,11 +12,11 @@ import tempfile
 import time
 
 from klammtest import harness
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.run import BIN, klamm, run
 
 
-class ToolsTest(InteropTest):
+class ToolsTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         cls.broker = harness.cluster()

@@ -14,7 +14,7 @@ import time
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
 from klammtest.run import BIN, klamm
 
@@ -41,7 +41,7 @@ def unreachable_address():
     return taken, f"127.0.0.1:{taken.getsockname()[1]}"
 
 
-class StressTest(InteropTest):
+class StressTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         cls.broker = KlammBroker().start()
@@ -85,7 +85,7 @@ class StressTest(InteropTest):
         return int(rows[0][3]) if rows and rows[0][3] != "-" else 0
 
 
-class SituationsTest(InteropTest):
+class SituationsTest(SystemTest):
     """tool_situations.py lists the tools and situations.
 
     kafka_tools.json records how Apache Kafka's tools behave in them.

@@ -4,14 +4,14 @@ import struct
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.run import wait_until
 from klammtest.wire import array, one_record_batch, text
 
 from test_replica_tools import JavaTools, our_tools
 
 
-class TransactionToolsTest(InteropTest):
+class TransactionToolsTest(SystemTest):
     maxDiff = None
 
     @classmethod

@@ -23,7 +23,7 @@ import time
 
 from klammtest import kafka, peers, stress
 from klammtest.broker import KlammCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.run import BIN, ROOT, klamm, run, wait_until
 
 from transactional import KafkaNodes, formatted_cluster, read_topic
@@ -294,7 +294,7 @@ class Trial:
             expected.append(END)
         self.wait(lambda: self.watched().count(END) == len(self.files), "no transaction stays open")
         for values in (self.watched(), read_topic(bootstrap, OUTPUT)):
-            InteropTest().assert_same_lines(by_sequence(expected), by_sequence(values))
+            SystemTest().assert_same_lines(by_sequence(expected), by_sequence(values))
         aborted = len(read_topic(bootstrap, OUTPUT, "read_uncommitted")) - len(expected)
         return f"{len(expected) - len(self.files)} records exactly once, {aborted} aborted"
 

@@ -4,7 +4,7 @@ from klammtest import harness
 from exactly_once import run_seed
 
 
-class ExactlyOnceTest(harness.InteropTest):
+class ExactlyOnceTest(harness.SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java", "kcat")

@@ -7,7 +7,7 @@ import tempfile
 
 from klammtest import kafka, peers
 from klammtest.broker import MixedCluster
-from klammtest.harness import InteropTest
+from klammtest.harness import SystemTest
 from klammtest.kafka import KafkaCluster
 from klammtest.run import BIN, ROOT, run
 from klammtest.wire import Wire
@@ -110,7 +110,7 @@ class Peer:
             self.process.kill()
 
 
-class TransactionTest(InteropTest):
+class TransactionTest(SystemTest):
     """Shared checks that run against the single node at `self.bootstrap`."""
 
     def peer(self, name):

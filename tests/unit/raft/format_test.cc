@@ -1,4 +1,4 @@
-// Checks that folders match those of kafka-storage format. interop.quorum_tools runs Apache Kafka on them.
+// Checks that folders match those of kafka-storage format. system.quorum_tools runs Apache Kafka on them.
 
 #include "raft/format.h"
 

@@ -11,8 +11,8 @@ using namespace std::chrono_literals;
 class RestartedReplica : public testing::TestWithParam<std::uint64_t> {
  protected:
   std::unique_ptr<Random> random = seededRandom(GetParam());
-  quorum::Events events;
-  quorum::Replica replica{
+  quorum_sim::Events events;
+  quorum_sim::Replica replica{
       {.id = 1, .voters = {{.id = 1}, {.id = 2}, {.id = 3}}, .events = &events, .random = random.get()}};
 };
 

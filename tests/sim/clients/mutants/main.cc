@@ -1,4 +1,4 @@
-// klamm-sim-mutants: checks that the simulation finds the mutants of the client.
+// klamm-sim-clients-mutants: checks that the simulation finds the mutants of the client.
 
 #include "sim/clients/subprocess.h"
 #include "sim/core/mutation/command.h"

@@ -1,4 +1,4 @@
-// klamm-sim-nodes-mutants: checks that the simulation finds the mutants of replication.
+// klamm-sim-cluster-mutants: checks that the simulation finds the mutants of replication.
 
 #include "sim/cluster/run.h"
 #include "sim/core/mutation/command.h"
@@ -6,5 +6,5 @@
 
 int main(int argc, char** argv) {
   return klamm::sim::runMutantsCommand(argc, argv, "mutants-cluster", "tests/sim/cluster/mutants/recorded.txt",
-                                       klamm::quorum::forSearch(klamm::nodes::run));
+                                       klamm::quorum_sim::forSearch(klamm::cluster_sim::run));
 }

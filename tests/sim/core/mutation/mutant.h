@@ -1,5 +1,5 @@
 #pragma once
-// Deliberate bugs that the simulation must find: each can be switched on in klamm-sim-mutants.
+// Deliberate bugs that the simulation must find: each can be switched on in klamm-sim-clients-mutants.
 
 #include <cstdint>
 #include <vector>

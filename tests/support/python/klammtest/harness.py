@@ -136,7 +136,7 @@ def cluster():
     return kinds[os.environ.get("KLAMM_TEST_CLUSTER") or "klamm"]().start()
 
 
-class InteropTest(unittest.TestCase):
+class SystemTest(unittest.TestCase):
     """Base class of the tests. Its assertions summarize a difference instead of printing megabytes of data."""
 
     def assert_same_lines(self, sent, got, ordered=True):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Random sequences of requests to klamm-broker and to a fresh Apache Kafka: starts Kafka, then runs klamm-compare."""
+"""Random sequences of requests to klamm-broker and to a fresh Apache Kafka: starts Kafka, then runs klamm-differential."""
 import contextlib
 import subprocess
 import sys
@@ -9,7 +9,7 @@ from klammtest import kafka, stress
 from klammtest.kafka import DetachedKafkaCluster
 from klammtest.run import BIN
 
-PROGRAM = BIN / "klamm-compare"
+PROGRAM = BIN / "klamm-differential"
 # Makes Kafka predictable: it handles requests in order, responds immediately, compacts logs at once, and has room for
 # the fetch sessions of earlier runs.
 CONFIG = """num.network.threads=1
@@ -23,10 +23,10 @@ max.incremental.fetch.session.cache.slots=1000000
 
 @contextlib.contextmanager
 def apache_kafka():
-    """Starts a node and yields its directory, which klamm-compare takes as --kafka-home."""
+    """Starts a node and yields its directory, which klamm-differential takes as --kafka-home."""
     kafka.need_java()
-    with DetachedKafkaCluster(tempfile.mkdtemp(prefix="klamm-compare-"), 1, CONFIG) as cluster:
-        print("compare: starting Apache Kafka", file=sys.stderr)
+    with DetachedKafkaCluster(tempfile.mkdtemp(prefix="klamm-differential-"), 1, CONFIG) as cluster:
+        print("differential: starting Apache Kafka", file=sys.stderr)
         yield cluster.start().home
 
 
@@ -34,7 +34,7 @@ def main():
     parser = stress.argument_parser("differential", __doc__, runs=300, jobs=1, kafka=False)
     parser.allow_abbrev, parser.epilog = (
         False,
-        "Other arguments go to klamm-compare; `klamm-compare --help` lists them.",
+        "Other arguments go to klamm-differential; `klamm-differential --help` lists them.",
     )
     options, others = parser.parse_known_args()
     if options.jobs != 1:

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-import compare
+import differential
 
 RUNS = 50 if os.environ.get("CI") else 15
 
@@ -15,11 +15,11 @@ RUNS = 50 if os.environ.get("CI") else 15
 class CompareTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.home = cls.enterClassContext(compare.apache_kafka())
+        cls.home = cls.enterClassContext(differential.apache_kafka())
 
     def compare(self, *arguments):
         done = subprocess.run(
-            [compare.PROGRAM, *map(str, arguments), "--kafka-home", self.home], stdout=subprocess.PIPE, text=True
+            [differential.PROGRAM, *map(str, arguments), "--kafka-home", self.home], stdout=subprocess.PIPE, text=True
         )
         print(done.stdout, file=sys.stderr)
         return done
