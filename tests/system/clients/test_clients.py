@@ -27,32 +27,14 @@ class ClientsTest(SystemTest):
                 # kcat skips empty lines, so remove them.
                 text = b"\n".join(line for line in self.text.split(b"\n") if line) + b"\n"
                 run("kcat", "-b", self.broker.bootstrap, "-P", "-t", topic, "-z", codec, data=text)
-                got = klamm(
-                    "console-consumer",
-                    "--bootstrap-server",
-                    self.broker.bootstrap,
-                    "--topic",
-                    topic,
-                    "--from-beginning",
-                    "--max-messages",
-                    text.count(b"\n"),
-                ).stdout
+                got = harness.consume_lines(self.broker.bootstrap, topic, text.count(b"\n"))
                 self.assert_same_lines(text, got)
 
     def test_klamm_produces_and_kcat_consumes(self):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = f"kcat-in-{codec}"
-                klamm(
-                    "console-producer",
-                    "--bootstrap-server",
-                    self.broker.bootstrap,
-                    "--topic",
-                    topic,
-                    "--compression-codec",
-                    codec,
-                    data=self.text,
-                )
+                harness.produce_lines(self.broker.bootstrap, topic, self.text, "--compression-codec", codec)
                 got = run("kcat", "-b", self.broker.bootstrap, "-C", "-t", topic, "-o", "beginning", "-e", "-q").stdout
                 self.assert_same_lines(self.text, got)
 

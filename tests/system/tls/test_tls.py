@@ -108,45 +108,23 @@ class TlsTest(SystemTest):
         cls.addClassCleanup(cls.secure.close)
         cls.text = harness.real_text(LINES)
 
-    def round_trip(self, produce, consume, topics, broker, listener, config, topic):
-        topics("--bootstrap-server", broker.at(listener), "--command-config", config, "--create", "--topic", topic)
-        produce("--bootstrap-server", broker.at(listener), "--command-config", config, "--topic", topic, data=self.text)
-        got = consume(
-            "--bootstrap-server",
-            broker.at(listener),
-            "--command-config",
-            config,
-            "--topic",
-            topic,
-            "--from-beginning",
-            "--max-messages",
-            LINES,
-        ).stdout
-        self.assert_same_lines(self.text, got)
+    def round_trip(self, broker, listener, config, java=False):
+        """Creates a topic, writes to it and reads it back, with Klamm's tools or with Java's."""
+        address, options = broker.at(listener), ("--command-config", config)
+        topic = f"{'java' if java else 'ours'}-{listener}"
+        create = ("--bootstrap-server", address, *options, "--create", "--topic", topic)
+        if java:
+            java_tool("kafka-topics", *create)
+        else:
+            klamm("topics", *create)
+        harness.produce_lines(address, topic, self.text, *options, java=java)
+        self.assert_same_lines(self.text, harness.consume_lines(address, topic, LINES, *options, java=java))
 
-    def ours(self, broker, listener, config, topic):
-        self.round_trip(
-            *(
-                lambda *args, name=name, **how: klamm(name, *args, **how)
-                for name in ("console-producer", "console-consumer", "topics")
-            ),
-            broker,
-            listener,
-            config,
-            topic,
-        )
-
-    def javas(self, broker, listener, config, topic):
-        self.round_trip(
-            *(
-                lambda *args, name=name, **how: java_tool(name, *args, **how)
-                for name in ("kafka-console-producer", "kafka-console-consumer", "kafka-topics")
-            ),
-            broker,
-            listener,
-            config,
-            topic,
-        )
+    def check_our_tools(self, broker):
+        client, known = self.secure.client, self.secure.known
+        for listener in ("OPEN", "MUTUAL", "ASKING", "OLD", "NEW", "OLDMUTUAL"):
+            with self.subTest(listener=listener):
+                self.round_trip(broker, listener, known() if listener.endswith("MUTUAL") else client())
 
     def rejections(self, broker):
         """Covers the errors that our client reports, with either broker."""
@@ -223,16 +201,7 @@ class KlammBrokerOverTls(TlsTest):
         return [line for line in self.broker.log_text().splitlines() if f"on listener {listener}: " in line]
 
     def test_our_tools(self):
-        for listener, config in {
-            "OPEN": self.secure.client(),
-            "MUTUAL": self.secure.known(),
-            "ASKING": self.secure.client(),
-            "OLD": self.secure.client(),
-            "NEW": self.secure.client(),
-            "OLDMUTUAL": self.secure.known(),
-        }.items():
-            with self.subTest(listener=listener):
-                self.ours(self.broker, listener, config, f"ours-{listener}")
+        self.check_our_tools(self.broker)
         known = self.secure.known()
         klamm(
             "console-consumer",
@@ -269,7 +238,7 @@ class KlammBrokerOverTls(TlsTest):
             "NEW": self.secure.client(ssl_enabled_protocols="TLSv1.3"),
         }.items():
             with self.subTest(listener=listener):
-                self.javas(self.broker, listener, config, f"java-{listener}")
+                self.round_trip(self.broker, listener, config, java=True)
 
     def test_kcat(self):
         harness.need("kcat")

@@ -27,16 +27,7 @@ class ApacheKafkaOverTls(TlsTest):
         cls.broker.start()
 
     def test_our_tools(self):
-        for listener, config in {
-            "OPEN": self.secure.client(),
-            "MUTUAL": self.secure.known(),
-            "ASKING": self.secure.client(),
-            "OLD": self.secure.client(),
-            "NEW": self.secure.client(),
-            "OLDMUTUAL": self.secure.known(),
-        }.items():
-            with self.subTest(listener=listener):
-                self.ours(self.broker, listener, config, f"ours-{listener}")
+        self.check_our_tools(self.broker)
 
     def test_one_clear_error_per_tls_problem(self):
         self.check_rejections(self.broker)

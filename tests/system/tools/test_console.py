@@ -5,8 +5,7 @@ import threading
 from klammtest import harness, kafka
 from klammtest.broker import KlammBroker
 from klammtest.harness import CODECS, LINES, SystemTest
-from klammtest.kafka import java_tool
-from klammtest.run import klamm, run
+from klammtest.run import run
 
 
 class ConsoleTest(SystemTest):
@@ -21,52 +20,16 @@ class ConsoleTest(SystemTest):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = f"java-{codec}"
-                java_tool(
-                    "kafka-console-producer",
-                    "--bootstrap-server",
-                    self.broker.bootstrap,
-                    "--topic",
-                    topic,
-                    "--compression-codec",
-                    codec,
-                    data=self.text,
-                )
-                got = klamm(
-                    "console-consumer",
-                    "--bootstrap-server",
-                    self.broker.bootstrap,
-                    "--topic",
-                    topic,
-                    "--from-beginning",
-                    "--max-messages",
-                    LINES,
-                ).stdout
+                harness.produce_lines(self.broker.bootstrap, topic, self.text, "--compression-codec", codec, java=True)
+                got = harness.consume_lines(self.broker.bootstrap, topic, LINES)
                 self.assert_same_lines(self.text, got)
 
     def test_klamm_producer_to_java_consumer(self):
         for codec in CODECS:
             with self.subTest(codec=codec):
                 topic = f"klamm-{codec}"
-                klamm(
-                    "console-producer",
-                    "--bootstrap-server",
-                    self.broker.bootstrap,
-                    "--topic",
-                    topic,
-                    "--compression-codec",
-                    codec,
-                    data=self.text,
-                )
-                got = java_tool(
-                    "kafka-console-consumer",
-                    "--bootstrap-server",
-                    self.broker.bootstrap,
-                    "--topic",
-                    topic,
-                    "--from-beginning",
-                    "--max-messages",
-                    LINES,
-                ).stdout
+                harness.produce_lines(self.broker.bootstrap, topic, self.text, "--compression-codec", codec)
+                got = harness.consume_lines(self.broker.bootstrap, topic, LINES, java=True)
                 self.assert_same_lines(self.text, got)
 
 
@@ -104,16 +67,7 @@ class KillTest(SystemTest):
             self.assertEqual(producer.wait(120), 0, errors)
             reader.join()
             producer.stderr.close()
-            got = klamm(
-                "console-consumer",
-                "--bootstrap-server",
-                broker.bootstrap,
-                "--topic",
-                "killed",
-                "--from-beginning",
-                "--max-messages",
-                self.end_offset(broker),
-            ).stdout
+            got = harness.consume_lines(broker.bootstrap, "killed", self.end_offset(broker))
             self.assert_same_lines(text, got)
 
     def end_offset(self, broker):

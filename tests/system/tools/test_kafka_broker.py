@@ -27,28 +27,8 @@ class KafkaBrokerTest(SystemTest):
                 topic = f"tools-{codec}"
                 made = klamm("topics", "--bootstrap-server", bootstrap, "--create", "--topic", topic).stdout.decode()
                 self.assertEqual(made, f"Created topic {topic}.\n")
-                klamm(
-                    "console-producer",
-                    "--bootstrap-server",
-                    bootstrap,
-                    "--topic",
-                    topic,
-                    "--compression-codec",
-                    codec,
-                    data=self.text,
-                )
-                got = klamm(
-                    "console-consumer",
-                    "--bootstrap-server",
-                    bootstrap,
-                    "--topic",
-                    topic,
-                    "--group",
-                    f"g-{codec}",
-                    "--from-beginning",
-                    "--max-messages",
-                    LINES,
-                ).stdout
+                harness.produce_lines(bootstrap, topic, self.text, "--compression-codec", codec)
+                got = harness.consume_lines(bootstrap, topic, LINES, "--group", f"g-{codec}")
                 self.assert_same_lines(self.text, got)
                 described = klamm(
                     "consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", f"g-{codec}"

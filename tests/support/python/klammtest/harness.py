@@ -85,6 +85,21 @@ def create_served_topic(bootstrap, topic, partitions=1):
         wire.await_served(topic, partitions)
 
 
+def console_tool(name, bootstrap, topic, *options, java=False, **how):
+    """Runs Klamm's console-NAME on a topic, or with `java` Apache Kafka's. Returns its standard output."""
+    tool, prefix = (kafka.java_tool, "kafka-") if java else (klamm, "")
+    return tool(f"{prefix}console-{name}", "--bootstrap-server", bootstrap, "--topic", topic, *options, **how).stdout
+
+
+def produce_lines(bootstrap, topic, text, *options, java=False):
+    console_tool("producer", bootstrap, topic, *options, java=java, data=text)
+
+
+def consume_lines(bootstrap, topic, count, *options, java=False):
+    """Returns the first `count` values of a topic, one per line."""
+    return console_tool("consumer", bootstrap, topic, "--from-beginning", "--max-messages", count, *options, java=java)
+
+
 class KlammTlsBroker(KlammBroker):
     """A TLS-only klamm-broker that requires a client certificate."""
 
