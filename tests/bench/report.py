@@ -44,9 +44,9 @@ parentheses. A *cell* is one comparison of klamm with one peer, in one case on o
 
 - *Records/s* is reported by each client's own tool. Klamm uses `klamm producer-perf-test` and `consumer-perf-test`,
   with a callback per record and the ordinary `poll`. Java uses Kafka's tools of the same names. librdkafka and franz-go
-  use programs in this repository (`tests/bench/clients`, `tests/support/peers/franz`), with a callback per record and their
-  batch calls (`rd_kafka_consume_batch_queue`, `PollFetches`). Timing starts when a consumer subscribes or is assigned
-  partitions. For klamm and Java, the time includes joining the group. The other clients use manual assignment.
+  use programs in this repository (`tests/bench/clients`, `tests/support/peers/franz`), with a callback per record and
+  their batch calls (`rd_kafka_consume_batch_queue`, `PollFetches`). Timing starts when a consumer subscribes or is
+  assigned partitions. For klamm and Java, the time includes joining the group. The other clients use manual assignment.
 - *CPU* is the process's user and system time per record. The harness subtracts a baseline: the CPU time of a
   1,000-record run of the same client. This removes the startup cost (a second or two for a JVM), but not later JIT
   compilation. The baseline is measured once for producing and once for consuming. If it exceeds half of a round's CPU

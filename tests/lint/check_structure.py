@@ -171,7 +171,7 @@ def check_test_includes():
 
 
 def check_conformance_tests():
-    """Each handler NN_name.cc has tests in tests/conformance/api/NN_name_test.cc, and each of those files has a handler."""
+    """Each handler NN_name.cc has tests in tests/conformance/api/NN_name_test.cc, and each such file has a handler."""
     folder = ROOT / "tests" / "conformance" / "api"
     wanted = {
         folder / f"{handler.stem}_test.cc" for handler in (ROOT / "broker-ref" / "src" / "handlers").glob("[0-9]*.cc")

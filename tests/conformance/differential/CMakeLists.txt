@@ -14,7 +14,8 @@ target_compile_definitions(klamm-differential PRIVATE KLAMM_SOURCE_DIR="${PROJEC
 target_link_libraries(klamm-differential PRIVATE klamm_differential CLI11::CLI11)
 add_dependencies(klamm-differential klamm-broker)
 # Starts its own Apache Kafka after the shared clusters have stopped.
-klamm_test(differential.requests TIER full TARGETS klamm-differential NEEDS kafka TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_differential.py
+klamm_test(differential.requests TIER full TARGETS klamm-differential NEEDS kafka TIMEOUT 300
+           COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_differential.py
            PROPERTIES COST 200 RESOURCE_LOCK kafka DEPENDS peers.kafka3.down)
 
 klamm_test_program(differential_harness . klamm_differential klamm_broker)

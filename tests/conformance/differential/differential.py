@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Random sequences of requests to klamm-broker and to a fresh Apache Kafka: starts Kafka, then runs klamm-differential."""
+"""Starts a fresh Apache Kafka, then runs klamm-differential, which sends it and klamm-broker random requests."""
 import contextlib
 import subprocess
 import sys

@@ -1,5 +1,5 @@
-"""Shared by the transaction tests: clusters at a given transaction.version, the peers of tests/support/peers/transactions, and
-their checks.
+"""Shared by the transaction tests: clusters at a given transaction.version, the peers of
+tests/support/peers/transactions, and their checks.
 """
 import select
 import subprocess

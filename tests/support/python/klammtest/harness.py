@@ -58,7 +58,7 @@ def real_text(lines=LINES):
 
 
 def binary_records(count, seed):
-    """Generates records in the format of tests/support/peers/README.md, with binary, null and empty fields, and headers."""
+    """Generates records in the format of tests/support/peers/README.md: binary, null and empty fields, and headers."""
     rng = random.Random(seed)
 
     def field(null_chance):

@@ -10,7 +10,7 @@ usage: python3 -m klammtest.kafka COMMAND
   tool NAME ARGS...        run one of Kafka's tools by the name of its script, e.g. kafka-topics --list
 
 With --home, the cluster uses the folder DIR and free ports, and writes its address to DIR/bootstrap.
-KLAMM_KAFKA_VERSION=4.3.1 overrides the release in tests/support/peers/pom.xml. That release's jars go in a separate folder.
+KLAMM_KAFKA_VERSION=4.3.1 overrides the release in tests/support/peers/pom.xml. Its jars go in a separate folder.
 """
 import contextlib
 import os
