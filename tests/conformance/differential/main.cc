@@ -107,8 +107,9 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
   std::size_t differences = 0;
   std::uint64_t run = 0;
   const auto figures = [&] {
-    return fmt::format("compare {}: {} of {} sequences from seed {}, {} steps, {} responses compared, {} differences",
-                       suite.name, run, arguments.runs, arguments.seed, steps, responses, differences);
+    return fmt::format(
+        "differential {}: {} of {} sequences from seed {}, {} steps, {} responses compared, {} differences", suite.name,
+        run, arguments.runs, arguments.seed, steps, responses, differences);
   };
   while (run < arguments.runs && differences < arguments.most) {
     const std::uint64_t seed = arguments.seed + run++;

@@ -1,4 +1,4 @@
-// Writes the certificates of support/certificates.h as PEM files, for tests in other languages.
+// Writes the certificates of certificates.h as PEM files, for tests in other languages.
 //
 // usage: klamm-test-certificates FOLDER
 // Writes ca.pem and stranger.pem; server.pem, client.pem and others as Kafka PEM key stores; and client-encrypted.pem,
