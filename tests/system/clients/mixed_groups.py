@@ -127,6 +127,8 @@ class MixedGroup:
 
     def leave(self):
         member = self.pick()
+        # A member that joined in this round may not handle signals yet.
+        self.wait_for(lambda: member.counts["startup_complete"], f"{member.name} has started")
         code = member.stop(number=self.rng.choice([signal.SIGTERM, signal.SIGINT]))
         if code not in (128 + signal.SIGTERM, 128 + signal.SIGINT):
             raise GroupError(f"{member.name} ended with {code}\n{member.log_text()[-2000:]}")
