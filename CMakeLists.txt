@@ -22,9 +22,12 @@ string(FIND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" "-fsanitize=" 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/libclient/cmake)
 include(klamm_dependencies)
 include(klamm_layer)
+include(klamm_namespaces)
 
 # All user-facing programs, built by `./dev build`. Add one with add_dependencies(programs <target>).
-add_custom_target(programs)
+if(PROJECT_IS_TOP_LEVEL OR KLAMM_BUILD_TESTS)  # a parent project may use the name
+  add_custom_target(programs)
+endif()
 
 add_subdirectory(libclient)
 if(KLAMM_BUILD_BINDINGS)

@@ -24,15 +24,19 @@ else()
 endif()
 klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server PRIVATE ${httplib})
 klamm_optimize_less(klamm_faults)
+get_target_property(httplib_type ${httplib} TYPE)
+if(TARGET httplib::httplib AND httplib_type STREQUAL "INTERFACE_LIBRARY")  # header-only
+  klamm_rename(klamm_faults httplib)
+endif()
 
 # The embeddable broker: everything but main().
 add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded.cc ${src}/faults_api.cc ${src}/async_log.cc)
-add_library(klamm::broker ALIAS klamm_broker)
 klamm_compile_settings(klamm_broker)
 klamm_precompile(klamm_broker)
 klamm_optimize_less(klamm_broker)
 target_include_directories(klamm_broker PUBLIC ${public})
 target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults)
+klamm_public_target(klamm_embedded klamm::broker "${public};${PROJECT_SOURCE_DIR}/libclient/include" klamm_broker)
 
 add_executable(klamm-broker ${src}/main.cc)
 klamm_compile_settings(klamm-broker)

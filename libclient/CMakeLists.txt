@@ -9,6 +9,7 @@ klamm_layer(klamm_protocol ${src}/protocol DEPENDS klamm_base SOURCES ${KLAMM_PR
 set(hot_messages ${KLAMM_PROTOCOL_INCLUDE}/protocol/00_produce.cc ${KLAMM_PROTOCOL_INCLUDE}/protocol/01_fetch.cc)
 klamm_optimize_less(klamm_protocol ${src}/protocol/decode.cc ${src}/protocol/encode.cc ${src}/protocol/frame.cc ${hot_messages})
 klamm_layer(klamm_net ${src}/net DEPENDS klamm_base PRIVATE asio::asio OpenSSL::SSL)
+klamm_rename(klamm_net ${klamm_asio_globals})
 klamm_layer(klamm_client ${src}/client DEPENDS klamm_base klamm_protocol klamm_net)
 set_property(SOURCE ${src}/client/node_versions.cc APPEND PROPERTY COMPILE_DEFINITIONS KLAMM_VERSION="${PROJECT_VERSION}")
 klamm_layer(klamm_producer ${src}/producer DEPENDS klamm_client klamm_record)
@@ -17,7 +18,4 @@ klamm_layer(klamm_admin ${src}/admin DEPENDS klamm_client)
 klamm_optimize_less(klamm_admin)
 
 # The target that users link. It combines all layers.
-add_library(klamm INTERFACE)
-add_library(klamm::klamm ALIAS klamm)
-target_include_directories(klamm INTERFACE ${public})
-target_link_libraries(klamm INTERFACE klamm_producer klamm_consumer klamm_admin)
+klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin)

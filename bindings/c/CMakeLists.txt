@@ -8,7 +8,7 @@ klamm_compile_settings(klamm-c)
 klamm_precompile(klamm-c)
 set_property(SOURCE src/error.cc APPEND PROPERTY COMPILE_DEFINITIONS KLAMM_VERSION="${PROJECT_VERSION}")
 target_include_directories(klamm-c PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_link_libraries(klamm-c PRIVATE klamm::klamm)
+target_link_libraries(klamm-c PRIVATE klamm::klamm klamm_base)
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/klamm.map)
 # Never unloaded: an abandoned name lookup keeps running library code until the resolver returns.
 target_link_options(klamm-c PRIVATE LINKER:--version-script=${map} LINKER:--exclude-libs,ALL LINKER:-z,nodelete)

@@ -16,6 +16,18 @@ function(klamm_layer name directory)
   klamm_precompile(${name})
 endfunction()
 
+# klamm_public_target(NAME ALIAS INCLUDE LAYERS...): a target for users. It passes on the public headers in INCLUDE, but none of the
+# layers' include directories and definitions.
+function(klamm_public_target name alias include)
+  add_library(${name} INTERFACE)
+  add_library(${alias} ALIAS ${name})
+  target_compile_features(${name} INTERFACE cxx_std_20)
+  target_include_directories(${name} INTERFACE ${include})
+  foreach(layer ${ARGN})
+    target_link_libraries(${name} INTERFACE $<LINK_ONLY:${layer}>)
+  endforeach()
+endfunction()
+
 # klamm_precompile(TARGET): if KLAMM_PRECOMPILE is on, precompiles the common headers once for all targets. This can hide a
 # missing #include, so tests/lint/standard_headers.py checks for those.
 function(klamm_precompile target)

@@ -6,6 +6,7 @@ usage: installed.py CHECK --prefix PREFIX --tree TREE [--define VAR=VALUE ...] [
 import argparse
 import concurrent.futures
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -251,8 +252,12 @@ def symbols(library, *flags):
             yield match.group(1), match.group(2)
 
 
+# The global names of the header-only libraries that have no namespace per version (klamm_namespaces.cmake).
+HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|tl::)")
+
+
 def check_symbols(installed, work):
-    """The shared libraries export only symbols declared in public headers. Template instantiations stay hidden."""
+    """The shared libraries export only what public headers declare, and the static ones rename what they embed."""
     headers = "\n".join(
         path.read_text() for path in (installed.prefix / "include" / "klamm").rglob("*") if path.is_file()
     )
@@ -278,6 +283,9 @@ def check_symbols(installed, work):
                     f"{library.name} exports {name}, but no public header has {word}",
                 )
         print(f"{library.name}: {len(names)} symbols, each of a public header")
+    for archive in installed.libraries.glob("libklamm*.a"):
+        for _, name in symbols(archive, "-g", "--defined-only"):
+            expect(not HEADER_ONLY.search(name), f"{archive.name} defines {name}, and so may a program that links it")
 
 
 # Demangled symbols that a library must not use if it never prints or exits. std::terminate is not listed: inline
@@ -333,6 +341,17 @@ def check_examples(installed, work):
     print(", ".join(path.name for path in examples))
 
 
+def expect_only_public_flags(build):
+    """Checks that the parent project's sources get Klamm's public headers, and no other directory or definition."""
+    public = {f"-I{ROOT}/libclient/include", f"-I{ROOT}/broker-ref/include"}
+    entries = json.loads((build / "compile_commands.json").read_text())
+    commands = [entry["command"] for entry in entries if "/downstream/" in entry["file"]]
+    expect(commands, "the parent project compiles nothing")
+    for command in commands:
+        flags = {word for word in command.split() if re.match("-(I|isystem|D(?!NDEBUG|GTEST_))", word)}
+        expect(flags <= public, f"the parent project is compiled with {flags - public}")
+
+
 def inside(installed, work, *words):
     """Checks that a parent project builds only the library and installs none of it. Returns its build directory."""
     installed.configure(
@@ -340,7 +359,7 @@ def inside(installed, work, *words):
         work / "build",
         f"-DKLAMM_SOURCE={ROOT}",
         f"-DDOWNSTREAM={HERE / 'downstream'}",
-        "-DCMAKE_CXX_STANDARD=20",
+        "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON",
         *words,
     )
     targets = run("ninja", "-C", work / "build", "-t", "targets", "all")
@@ -349,6 +368,7 @@ def inside(installed, work, *words):
         expect(word not in targets, f"a project with Klamm inside would build {word}")
     script = "\n".join(path.read_text() for path in (work / "build").rglob("cmake_install.cmake"))
     expect("klamm.pc" not in script, "a project with Klamm inside would install Klamm's files")
+    expect_only_public_flags(work / "build")
     run("ninja", "-C", work / "build", "-j", os.cpu_count(), "client", slow_after=900)
     with installed.broker() as address:
         run(work / "build" / "client", address)

@@ -10,6 +10,7 @@ if(FETCH)
 else()
   add_subdirectory(${KLAMM_SOURCE} klamm)
 endif()
+add_custom_target(programs)  # Klamm uses this name only in its own build
 add_executable(client ${DOWNSTREAM}/client.cc)
 target_link_libraries(client PRIVATE klamm::klamm)
 install(TARGETS client)

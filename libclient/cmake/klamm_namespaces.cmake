@@ -1,0 +1,27 @@
+# A header-only library is compiled into our objects as weak symbols. If a program links us statically and uses another version of
+# that library, the linker mixes the two. So our copy gets other names. fmt and nlohmann-json already have a namespace per version.
+# package.symbols checks the result.
+
+# klamm_rename(SCOPE NAMES...): compiles each NAME as klamm_NAME, in one target or, if SCOPE is DIRECTORY, in all of ours.
+function(klamm_rename scope)
+  list(TRANSFORM ARGN REPLACE ".+" "\\0=klamm_\\0" OUTPUT_VARIABLE definitions)
+  if(scope STREQUAL "DIRECTORY")
+    add_compile_definitions(${definitions})
+  else()
+    target_compile_definitions(${scope} PRIVATE ${definitions})
+  endif()
+endfunction()
+
+klamm_rename(DIRECTORY asio tl)  # our private headers name these two
+
+# What Asio defines outside its namespace.
+set(klamm_asio_globals asio_detail_posix_thread_function asio_signal_handler)
+foreach(name alloc cont invoke)
+  list(APPEND klamm_asio_globals asio_handler_${name}_helpers)
+endforeach()
+foreach(name prefer query require require_concept)
+  list(APPEND klamm_asio_globals asio_${name}_fn)
+endforeach()
+foreach(name bulk_execute connect execute schedule set_done set_error set_value start submit)
+  list(APPEND klamm_asio_globals asio_execution_${name}_fn)
+endforeach()
