@@ -4,8 +4,10 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <csignal>
 #include <ctime>
+#include <new>
 #include <utility>
 
 #include "base/thread.h"
@@ -17,10 +19,19 @@ namespace klamm {
 /// Threading: immutable.
 class HomeProcess {
  public:
-  [[nodiscard]] bool isHere() const noexcept { return ::getpid() == pid_; }
+  HomeProcess() { [[maybe_unused]] static const bool counting = countForks(); }
+  /// Costs one load, so hot paths may call it.
+  [[nodiscard]] bool isHere() const noexcept { return forks_.load(std::memory_order_relaxed) == forksAtHome_; }
 
  private:
-  pid_t pid_ = ::getpid();
+  static bool countForks() {
+    if (::pthread_atfork(nullptr, nullptr, [] { forks_.fetch_add(1, std::memory_order_relaxed); }) != 0)
+      throw std::bad_alloc();
+    return true;
+  }
+
+  static inline std::atomic<unsigned> forks_ = 0;  ///< one more in a child than in its parent
+  unsigned forksAtHome_ = forks_.load(std::memory_order_relaxed);
 };
 
 /// Blocks SIGPIPE in this thread and discards it on destruction. A library must not change process-wide signal
