@@ -22,13 +22,20 @@
 namespace klamm::client {
 
 struct CallOptions {
-  /// Maximum time from submission to response (request.timeout.ms).
+  /// Maximum time from submission to response (request.timeout.ms). After that the connection counts as stalled and is
+  /// closed, which fails its other calls too. Never shorten it to fit a caller's time limit: set `deadline` instead.
   Duration timeout = std::chrono::seconds(30);
+  /// When the caller stops waiting. Only this call fails then. If it is still queued, it is never sent. Otherwise the
+  /// connection stays open and discards the response.
+  TimePoint deadline = TimePoint::max();
   /// Narrows the versions that may be chosen.
   std::int16_t minVersion = 0;
   std::int16_t maxVersion = std::numeric_limits<std::int16_t>::max();
   /// False for Produce with acks=0. The call then completes with a default response once the connection has the bytes.
   bool expectsResponse = true;
+  /// True if the broker may hold the request for most of `timeout`. The requests that follow it on the connection have
+  /// to wait meanwhile, so their timeouts restart when its response arrives.
+  bool mayBeHeld = false;
 };
 
 using ClientId = std::optional<std::string>;

@@ -43,7 +43,7 @@ struct ConnectionStatus {
 ///
 /// A request completes exactly once, on the I/O thread: with the response, or with an error:
 ///   NetworkException   the connection was lost, or could not be made
-///   RequestTimedOut    no answer within its time-out (this also closes the connection, as in Kafka's client)
+///   RequestTimedOut    no response by its deadline, or within its timeout (the latter also closes the connection)
 ///   UnsupportedVersion the broker and the request have no version in common
 ///   Closed             the client was closed
 ///   Encoding and decoding errors are reported the same way.
