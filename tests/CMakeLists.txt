@@ -36,7 +36,7 @@ file(CONFIGURE OUTPUT test_headers.cc CONTENT "int main() {}\n")
 add_executable(klamm_test_headers ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cc)  # an executable, because libraries use different options
 klamm_test_settings(klamm_test_headers)
 target_link_libraries(klamm_test_headers PRIVATE klamm_base GTest::gtest GTest::gmock)
-klamm_precompiled_headers(klamm_test_headers <gtest/gtest.h> <gmock/gmock.h> <support/fixtures/printing.h>)
+klamm_precompiled_headers(klamm_test_headers <gtest/gtest.h> <gmock/gmock.h>)
 
 # klamm_gtest_program(TARGET SOURCES libraries...)
 function(klamm_gtest_program target sources)

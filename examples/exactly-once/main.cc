@@ -5,93 +5,56 @@
 // A setting applies to both clients, unless its key starts with "consumer." or "producer.". SIGINT and SIGTERM stop the
 // program after the current transaction. docs/guide/transactions.md explains the error handling.
 
-#include <klamm/consumer.h>
-#include <klamm/producer.h>
+#include <klamm/transform.h>
 
 #include <atomic>
 #include <cctype>
-#include <chrono>
 #include <csignal>
-#include <cstdio>
+#include <iostream>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <thread>
 
 namespace {
 
-using namespace std::chrono_literals;
 using Consumer = klamm::Consumer<std::string_view, std::string_view>;
-using Records = klamm::ConsumerRecords<std::string_view, std::string_view>;
 using Producer = klamm::Producer<std::string_view, std::string>;
 
-constexpr int kMaxAttempts = 10;
-
-std::atomic<bool> stopping = false;
-
-std::optional<std::string> transform(std::optional<std::string_view> value) {
+std::optional<std::string> upperCase(std::optional<std::string_view> value) {
   if (!value) return std::nullopt;
   std::string upper(*value);
   for (char& letter : upper) letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
   return upper;
 }
 
-/// Repeats a call that timed out. Aborting instead would be wrong, because a commit may already have succeeded.
-template <class Call>
-void repeatOnTimeout(Call call) {
-  for (int attempt = 1;; ++attempt) {
-    try {
-      return call();
-    } catch (const klamm::TimeoutException& e) {
-      if (attempt == kMaxAttempts || stopping) throw;
-      std::fprintf(stderr, "%s\n", e.what());
-    }
-  }
-}
-
-/// Commits the output and the input's offsets together. Returns an error if the transaction must be aborted.
-klamm::Error process(const Records& records, Consumer& consumer, Producer& producer, std::string_view output) {
-  try {
-    producer.beginTransaction();
+void copyTo(std::string_view output, Consumer& consumer, Producer& producer) {
+  const auto transform = [&](const auto& record) {
     // No callback is needed: the commit fails if any record does.
-    for (const auto& record : records)
-      producer.send({.topic = output, .key = record.key, .value = transform(record.value)}, nullptr);
-    repeatOnTimeout([&] { producer.sendOffsetsToTransaction(records.nextOffsets(), consumer.groupMetadata()); });
-    repeatOnTimeout([&] { producer.commitTransaction(); });
-    return {};
-  } catch (const klamm::TransactionAbortableException& e) {
-    return e.error();
-  } catch (const klamm::CommitFailedException& e) {  // the group has rebalanced without this member
-    return e.error();
-  }
+    producer.send({.topic = output, .key = record.key, .value = upperCase(record.value), .headers = record.headers},
+                  nullptr);
+  };
+  klamm::consumeTransformProduce(
+      consumer, producer, transform,
+      {.onCommit = [](std::size_t count) { std::cout << "committed " << count << " records" << std::endl; },
+       .onAbort = [](const klamm::Error& error) { std::cerr << "aborted: " << error << '\n'; }});
 }
 
-/// Makes the consumer return these records again, unless it loses their partitions in the next poll().
-void rewindTo(const Records& records, Consumer& consumer) {
-  for (const klamm::TopicPartition& partition : records.partitions())
-    consumer.seek(partition, (*records.records(partition).begin()).offset);
-}
-
-/// No transaction is open during poll(), where partitions change hands. The loop therefore needs no rebalance listener.
-void run(Consumer& consumer, Producer& producer, std::string_view output) {
-  int aborts = 0;
-  while (!stopping) {
-    const Records records = consumer.poll(100ms);
-    if (records.empty()) continue;
-    if (const klamm::Error error = process(records, consumer, producer, output)) {
-      std::fprintf(stderr, "aborting: %s\n", error.message().c_str());
-      repeatOnTimeout([&] { producer.abortTransaction(); });
-      if (++aborts == kMaxAttempts) klamm::throwError(error);  // e.g. a record that is always too large
-      rewindTo(records, consumer);
-      std::this_thread::sleep_for(aborts * 200ms);
-    } else {
-      aborts = 0;
-      std::printf("committed %zu records\n", records.count());
-      std::fflush(stdout);
-    }
+/// Makes SIGINT and SIGTERM wake a consumer while this object exists.
+class StopOnSignal {
+ public:
+  explicit StopOnSignal(Consumer& consumer) {
+    consumer_ = &consumer;
+    for (const int number : {SIGINT, SIGTERM}) std::signal(number, wake);
   }
-}
+  ~StopOnSignal() { consumer_ = nullptr; }
+
+ private:
+  static void wake(int) {
+    if (Consumer* consumer = consumer_) consumer->wakeup();
+  }
+  static inline std::atomic<Consumer*> consumer_ = nullptr;
+};
 
 void applySettings(std::span<char*> settings, klamm::Config& consumer, klamm::Config& producer) {
   for (const std::string_view setting : settings) {
@@ -111,10 +74,9 @@ void applySettings(std::span<char*> settings, klamm::Config& consumer, klamm::Co
 
 int main(int argc, char** argv) {
   if (argc < 6) {
-    std::fprintf(stderr, "usage: exactly-once SERVERS INPUT OUTPUT GROUP TRANSACTIONAL_ID [KEY=VALUE...]\n");
+    std::cerr << "usage: exactly-once SERVERS INPUT OUTPUT GROUP TRANSACTIONAL_ID [KEY=VALUE...]\n";
     return 2;
   }
-  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { stopping = true; });
   try {
     klamm::Config reading{{"bootstrap.servers", argv[1]},
                           {"group.id", argv[4]},
@@ -126,16 +88,17 @@ int main(int argc, char** argv) {
         {"bootstrap.servers", argv[1]}, {"transactional.id", argv[5]}, {"transaction.timeout.ms", "10000"}};
     applySettings({argv + 6, argv + argc}, reading, writing);
 
-    Producer producer(writing);
-    repeatOnTimeout([&] { producer.initTransactions(); });  // ends any transaction that the previous run left open
     Consumer consumer(reading);
+    const StopOnSignal stop(consumer);
+    Producer producer(writing);
+    producer.initTransactions();  // ends any transaction that the previous run left open
     consumer.subscribe({argv[2]});
-    run(consumer, producer, argv[3]);
+    copyTo(argv[3], consumer, producer);
     return 0;
   } catch (const klamm::KafkaException& e) {
     // Exiting is always safe, even after ProducerFencedException. The group resumes from the last committed
     // transaction.
-    std::fprintf(stderr, "%s\n", e.what());
+    std::cerr << e.what() << '\n';
     return 1;
   }
 }

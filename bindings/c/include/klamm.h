@@ -323,7 +323,8 @@ KLAMM_API int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_pa
                                             klamm_error_t** error);
 
 /* Gets up to max.poll.records records. Blocks until some are available or `timeout_ms` expires. On timeout it
- * succeeds with no records. Returns KLAMM_WAKEUP after klamm_consumer_wakeup().
+ * succeeds with no records. It also does so, at once, if it only passed transaction markers or aborted records; see
+ * klamm_records_next_offsets(). Returns KLAMM_WAKEUP after klamm_consumer_wakeup().
  *
  * Also runs pending rebalances and their listener, commit callbacks and auto commit. A consumer that does not poll
  * for max.poll.interval.ms leaves its group. */

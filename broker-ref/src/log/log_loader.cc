@@ -107,7 +107,8 @@ Status LogLoader::checkTopicId() {
     return fail(ErrorCode::InconsistentTopicId,
                 fmt::format("directory '{}' contains records but no topic id", log_.folder_));
   ++log_.nameChanges_;  // the next flush syncs it before the recovery point moves
-  return log_.disk_.write(path, asBytes(fmt::format("version: 0\n{}{}", kTopicIdLine, log_.topicId_.toString())));
+  return log_.disk_.write(
+      path, asBytes(std::string_view(fmt::format("version: 0\n{}{}", kTopicIdLine, log_.topicId_.toString()))));
 }
 
 Status LogLoader::finishSwaps(std::vector<FolderEntry>& entries) {

@@ -32,7 +32,7 @@ struct LogManager::Checkpoints {
   std::uint64_t number = 0;                              ///< sequence number; a later set may already be queued
 
   [[nodiscard]] Status save(Disk& disk) const {
-    for (const auto& [path, rows] : files) KLAMM_TRY(disk.replace(path, asBytes(rows.text())));
+    for (const auto& [path, rows] : files) KLAMM_TRY(disk.replace(path, asBytes(std::string_view(rows.text()))));
     return {};
   }
 };

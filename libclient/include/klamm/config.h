@@ -8,6 +8,8 @@
 #include <klamm/exceptions.h>
 #include <klamm/logging.h>
 
+#include <chrono>
+#include <concepts>
 #include <initializer_list>
 #include <map>
 #include <optional>
@@ -43,10 +45,39 @@ void parseConfig(std::string_view text, std::string& value);
 void parseConfig(std::string_view text, std::vector<std::string>& value);
 }  // namespace detail
 
+/// The value of a key: text, a bool, a number, or a duration in whole milliseconds. Threading: value type.
+class ConfigValue {
+ public:
+  // NOLINTBEGIN(google-explicit-constructor)
+  /// A null pointer, such as std::getenv() returns for a missing variable, makes Config::set() throw ConfigException.
+  template <class Text>
+  requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
+      ConfigValue(const Text& text)
+      : text_(textOf(text)) {}
+  template <class Number>
+  requires(std::is_arithmetic_v<Number> && !std::same_as<Number, char>) ConfigValue(Number number)
+      : text_(numberText(number)) {}
+  template <class Rep, class Period>
+  requires std::convertible_to<std::chrono::duration<Rep, Period>, Millis> ConfigValue(
+      std::chrono::duration<Rep, Period> duration)
+      : duration_(duration) {}
+  // NOLINTEND(google-explicit-constructor)
+
+ private:
+  friend class Config;
+  static std::optional<std::string> textOf(const char* text);
+  static std::optional<std::string> textOf(std::string_view text) { return std::string(text); }
+  template <class Number>
+  static std::string numberText(Number number);
+
+  std::optional<std::string> text_;
+  std::optional<Millis> duration_;
+};
+
 /// Holds Kafka's keys and values as text. Set them in code, load them from a Java .properties file, or both:
 ///
 ///     klamm::Config config{{"bootstrap.servers", "localhost:9092"}};
-///     config.set(klamm::config::lingerMs, 5ms);
+///     config.set("linger.ms", 5ms).set("retries", 3).set(klamm::config::acks, klamm::Acks::All);
 ///     klamm::Producer<std::string, std::string> producer{config};
 ///
 /// Values are validated when they are set. Unknown keys are kept, so several programs can share one file. A client logs
@@ -54,22 +85,35 @@ void parseConfig(std::string_view text, std::vector<std::string>& value);
 /// Threading: value type. Do not use it while another thread modifies it.
 class Config {
  public:
+  using Map = std::map<std::string, std::string, std::less<>>;
+
   Config() = default;
   /// Calls set() for each property. Throws ConfigException if a value is invalid.
-  Config(std::initializer_list<std::pair<std::string_view, std::string_view>> properties);
+  Config(std::initializer_list<std::pair<std::string_view, ConfigValue>> properties);
 
   /// Reads a Java .properties file. Throws ConfigException, naming the file and line, if it is unreadable or invalid.
   [[nodiscard]] static Config fromFile(const std::string& path);
 
   /// Sets or replaces one value. If it is invalid, throws a ConfigException with the key, value and allowed values.
-  Config& set(std::string_view name, std::string_view value);
+  /// A duration is converted to the key's unit, so the key's name must end in ".ms" or ".seconds".
+  Config& set(std::string_view name, const ConfigValue& value) &;
   template <class T>
-  Config& set(ConfigKey<T> key, std::type_identity_t<T> value);
+  Config& set(ConfigKey<T> key, std::type_identity_t<T> value) &;
+  /// Refused, because any text would convert to true.
+  Config& set(ConfigKey<bool> key, const char* value) & = delete;
   /// Copies all settings from `other`, including its logger. Values in `other` take precedence.
-  Config& merge(const Config& other);
+  Config& merge(const Config& other) &;
   /// Sends log lines at or above `threshold` to `sink`. A null sink disables logging. By default, warnings and errors
   /// go to standard error.
-  Config& setLogger(LogSink sink, LogLevel threshold = LogLevel::Info);
+  Config& setLogger(LogSink sink, LogLevel threshold = LogLevel::Info) &;
+
+  /// On a temporary, these return a value instead of a reference that would outlive it.
+  Config set(std::string_view name, const ConfigValue& value) && { return std::move(set(name, value)); }
+  template <class T>
+  Config set(ConfigKey<T> key, std::type_identity_t<T> value) &&;
+  Config set(ConfigKey<bool> key, const char* value) && = delete;
+  Config merge(const Config& other) && { return std::move(merge(other)); }
+  Config setLogger(LogSink sink, LogLevel threshold = LogLevel::Info) &&;
 
   /// Returns the text set for a key, or std::nullopt if the key is not set.
   [[nodiscard]] std::optional<std::string> find(std::string_view name) const;
@@ -77,7 +121,8 @@ class Config {
   /// Returns a key's value, or Kafka's default for `client` if it is not set. A null default gives empty or zero.
   template <class T>
   [[nodiscard]] T get(ConfigKey<T> key, ClientKind client) const;
-  [[nodiscard]] const std::map<std::string, std::string, std::less<>>& properties() const noexcept;
+  [[nodiscard]] const Map& properties() const& noexcept { return properties_; }
+  [[nodiscard]] Map properties() && noexcept { return std::move(properties_); }
   /// Returns true if setLogger() was called.
   [[nodiscard]] bool hasLogger() const noexcept { return hasLogger_; }
   [[nodiscard]] const LogSink& logSink() const noexcept { return sink_; }
@@ -91,7 +136,7 @@ class Config {
  private:
   [[nodiscard]] std::optional<std::string> textOf(std::string_view name, ClientKind client) const;
 
-  std::map<std::string, std::string, std::less<>> properties_;
+  Map properties_;
   LogSink sink_;
   LogLevel threshold_ = LogLevel::Info;
   bool hasLogger_ = false;
@@ -99,14 +144,32 @@ class Config {
 
 // Implementation details follow.
 
-inline Config& Config::set(std::string_view name, std::string_view value) {
-  throwIfError(trySet(name, value));
-  return *this;
+inline std::optional<std::string> ConfigValue::textOf(const char* text) {
+  return text == nullptr ? std::nullopt : std::optional<std::string>(text);
+}
+
+template <class Number>
+std::string ConfigValue::numberText(Number number) {
+  if constexpr (std::same_as<Number, bool>)
+    return detail::configText(number);
+  else if constexpr (std::floating_point<Number>)
+    return detail::configText(static_cast<double>(number));
+  else
+    return std::to_string(number);
 }
 
 template <class T>
-Config& Config::set(ConfigKey<T> key, std::type_identity_t<T> value) {
+Config& Config::set(ConfigKey<T> key, std::type_identity_t<T> value) & {
   return set(key.name, detail::configText(value));
+}
+
+template <class T>
+Config Config::set(ConfigKey<T> key, std::type_identity_t<T> value) && {
+  return std::move(set(key, std::move(value)));
+}
+
+inline Config Config::setLogger(LogSink sink, LogLevel threshold) && {
+  return std::move(setLogger(std::move(sink), threshold));
 }
 
 template <class T>
@@ -116,8 +179,4 @@ T Config::get(ConfigKey<T> key, ClientKind client) const {
   return value;
 }
 
-inline const std::map<std::string, std::string, std::less<>>& Config::properties() const noexcept {
-  return properties_;
-}
-
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

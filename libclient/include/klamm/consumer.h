@@ -8,6 +8,7 @@
 #include <klamm/consumer_records.h>
 #include <klamm/detail/consumer_core.h>
 #include <klamm/detail/consumer_interceptors.h>
+#include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
 #include <klamm/interceptor.h>
 #include <klamm/rebalance_listener.h>
@@ -17,13 +18,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace [[gnu::visibility("default")]] klamm {
 
-/// Objects that Java configures by class name. A null deserializer selects the built-in one (see serializer.h).
+/// Objects that Java configures by class name. A built-in type or one with a Codec needs no deserializer.
 template <class K, class V>
 struct ConsumerOptions {
   std::shared_ptr<Deserializer<K>> keyDeserializer = {};
@@ -42,15 +44,15 @@ struct ConsumerOptions {
 ///     consumer.close();
 ///
 /// `Consumer<BytesView, BytesView>` copies nothing: keys and values point into the fetched buffers, which the
-/// ConsumerRecords keep alive.
+/// records keep alive.
 ///
-/// One I/O thread handles heartbeats, fetches and commits. Listeners and commit callbacks run inside your calls to the
-/// consumer. Deserializers run as you iterate over the records. A consumer that does not poll for max.poll.interval.ms
+/// One I/O thread handles heartbeats, fetches and commits. Deserializers, listeners and commit callbacks run inside
+/// your calls to the consumer. A consumer that does not poll for max.poll.interval.ms
 /// leaves its group.
 ///
 /// Besides the exceptions listed for each method, calls throw WakeupException after wakeup() and TimeoutException on
-/// timeout. They throw IllegalStateException if the consumer is closed or in the wrong state. A call without an
-/// explicit timeout blocks for up to default.api.timeout.ms.
+/// timeout. They throw IllegalStateException if the consumer is closed, moved from or in the wrong state. A call
+/// without an explicit timeout blocks for up to default.api.timeout.ms.
 ///
 /// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Only wakeup() is safe to call
 /// from any thread or a signal handler:
@@ -62,22 +64,26 @@ class Consumer {
   using Offsets = std::map<TopicPartition, std::int64_t>;
 
   /// Creates a consumer without waiting for a broker. Throws ConfigException if the configuration is invalid.
-  explicit Consumer(const Config& config, ConsumerOptions<K, V> options = {});
+  explicit Consumer(const Config& config);
+  Consumer(const Config& config, ConsumerOptions<K, V> options);
 
   /// Uses the given core, e.g. a mock in tests.
   explicit Consumer(std::unique_ptr<detail::ConsumerCore> core, ConsumerOptions<K, V> options = {});
   Consumer(Consumer&&) noexcept = default;
-  Consumer& operator=(Consumer&&) noexcept = default;
+  /// Closes this consumer as the destructor does, then takes over `other`.
+  Consumer& operator=(Consumer&& other) noexcept;
 
   /// Calls close() with the default timeout. Never throws.
   ~Consumer() = default;
 
   /// Subscribes to topics as a group member. Replaces any previous subscription. An empty list unsubscribes.
   void subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener = {});
+  void subscribe(std::vector<std::string> topics, RebalanceCallbacks callbacks);
 
   /// Subscribes to all current and future topics whose full name matches `regex` (RE2 syntax, so no lookahead). Skips
   /// internal topics if exclude.internal.topics is true. Throws InvalidRegularExpressionException.
   void subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener = {});
+  void subscribePattern(std::string regex, RebalanceCallbacks callbacks);
 
   /// Leaves the group, or clears a manual assignment.
   void unsubscribe();
@@ -91,12 +97,17 @@ class Consumer {
   /// Returns the subscribed topics.
   [[nodiscard]] std::vector<std::string> subscription() const;
 
-  /// Returns up to max.poll.records records. Blocks until some are available or `timeout` expires. Also runs pending
-  /// rebalances and their listeners, commit callbacks and auto commit.
-  /// May throw NoOffsetForPartitionException, OffsetOutOfRangeException, CorruptRecordException,
-  /// TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException or FencedInstanceIdException.
-  /// With interceptors, poll() deserializes the records itself and may also throw RecordDeserializationException.
-  [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout);
+  /// Returns up to max.poll.records records. Blocks until a position advances, `timeout` expires or `stop` is
+  /// requested. The result is empty if positions only passed transaction markers or aborted records; see nextOffsets().
+  /// Also runs pending rebalances and their listeners, commit callbacks and auto commit.
+  ///
+  /// If a record cannot be deserialized, returns the records before it. The next call throws
+  /// RecordDeserializationException. May also throw NoOffsetForPartitionException, OffsetOutOfRangeException,
+  /// CorruptRecordException, TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException or
+  /// FencedInstanceIdException.
+  [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {});
+  /// Polls without a timeout. Once `stop` is requested, returns no records and throws no WakeupException.
+  [[nodiscard]] ConsumerRecords<K, V> poll(std::stop_token stop) { return poll(Millis::max(), std::move(stop)); }
 
   /// Commits offsets and waits for the result. By default, commits the offsets that follow all records returned by
   /// poll(). Retries transient failures. Throws CommitFailedException if the group has rebalanced without this member,
@@ -171,39 +182,70 @@ class Consumer {
   void wakeup() noexcept;
 
   /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`.
+  ///
+  /// While an exception unwinds the stack, it commits nothing, because some polled records may not have been processed.
+  /// The listener then gets onPartitionsLost(), and its commits throw CommitFailedException.
   void close(Millis timeout = std::chrono::seconds(30));
 
  private:
+  friend class detail::TransformLoop;
+
   void installInterceptors(std::vector<std::shared_ptr<ConsumerInterceptor<K, V>>> interceptors, const Config& config);
   void requireDeserializers() const;
+  [[nodiscard]] ConsumerRecords<K, V> pollAndDeserialize(Millis timeout, std::stop_token stop);
 
-  std::unique_ptr<detail::ConsumerCore> core_;
   detail::Deserializers<K, V> deserializers_;
   std::shared_ptr<detail::ConsumerInterceptors<K, V>> interceptors_;  ///< null if there are none
+  detail::Owned<detail::ConsumerCore> core_;  ///< destroyed first, because its last listener may call the consumer
 };
 
 // Implementation details follow.
+
+template <class K, class V>
+Consumer<K, V>::Consumer(const Config& config) : Consumer(config, {}) {
+  static_assert(detail::Decodable<K>, "specialize klamm::Codec for the key type, or pass a keyDeserializer");
+  static_assert(detail::Decodable<V>, "specialize klamm::Codec for the value type, or pass a valueDeserializer");
+}
 
 template <class K, class V>
 Consumer<K, V>::Consumer(const Config& config, ConsumerOptions<K, V> options)
     : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)} {
   requireDeserializers();
   Error error;
-  core_ = detail::makeConsumerCore(config, error);
+  core_ = detail::Owned(detail::makeConsumerCore(config, error));
   throwIfError(std::move(error));
   installInterceptors(std::move(options.interceptors), config);
 }
 
 template <class K, class V>
 Consumer<K, V>::Consumer(std::unique_ptr<detail::ConsumerCore> core, ConsumerOptions<K, V> options)
-    : core_(std::move(core)), deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)} {
+    : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)}, core_(std::move(core)) {
   requireDeserializers();
   installInterceptors(std::move(options.interceptors), {});
 }
 
 template <class K, class V>
+Consumer<K, V>& Consumer<K, V>::operator=(Consumer&& other) noexcept {
+  if (this == &other) return *this;
+  core_ = std::move(other.core_);
+  deserializers_ = std::move(other.deserializers_);
+  interceptors_ = std::move(other.interceptors_);
+  return *this;
+}
+
+template <class K, class V>
 void Consumer<K, V>::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
   throwIfError(core_->subscribe(std::move(topics), std::move(listener)));
+}
+
+template <class K, class V>
+void Consumer<K, V>::subscribe(std::vector<std::string> topics, RebalanceCallbacks callbacks) {
+  subscribe(std::move(topics), std::make_shared<detail::CallbackListener>(std::move(callbacks)));
+}
+
+template <class K, class V>
+void Consumer<K, V>::subscribePattern(std::string regex, RebalanceCallbacks callbacks) {
+  subscribePattern(std::move(regex), std::make_shared<detail::CallbackListener>(std::move(callbacks)));
 }
 
 template <class K, class V>
@@ -236,12 +278,27 @@ std::vector<std::string> Consumer<K, V>::subscription() const {
 }
 
 template <class K, class V>
-ConsumerRecords<K, V> Consumer<K, V>::poll(Millis timeout) {
+ConsumerRecords<K, V> Consumer<K, V>::poll(Millis timeout, std::stop_token stop) {
+  if constexpr (detail::LazilyDecodable<K> && detail::LazilyDecodable<V>) {
+    if (!deserializers_.key && !deserializers_.value && !interceptors_) [[likely]] {
+      detail::FetchedRecords fetched;
+      throwIfError(core_->poll(timeout, fetched, {.stop = std::move(stop)}));
+      return {std::move(fetched), {}};
+    }
+  }
+  return pollAndDeserialize(timeout, std::move(stop));
+}
+
+template <class K, class V>
+ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, std::stop_token stop) {
   detail::FetchedRecords fetched;
-  throwIfError(core_->poll(timeout, fetched));
-  if (interceptors_ && fetched.count > 0) [[unlikely]]
-    return interceptors_->onConsume({std::move(fetched), deserializers_}, *core_);
-  return ConsumerRecords<K, V>(std::move(fetched), deserializers_);
+  detail::TypedDecoder<K, V> decoder(deserializers_);
+  Error error = core_->poll(timeout, fetched, {.decoder = &decoder, .stop = std::move(stop)});
+  if (error.code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
+  throwIfError(std::move(error));
+  auto records = decoder.take(fetched.count);
+  if (interceptors_ && !records.empty()) interceptors_->onConsume(fetched, records);
+  return {std::move(fetched), std::move(records)};
 }
 
 template <class K, class V>
@@ -389,12 +446,12 @@ void Consumer<K, V>::enforceRebalance(std::string reason) {
 
 template <class K, class V>
 void Consumer<K, V>::wakeup() noexcept {
-  core_->wakeup();
+  if (core_) core_->wakeup();
 }
 
 template <class K, class V>
 void Consumer<K, V>::close(Millis timeout) {
-  throwIfError(core_->close(timeout));
+  if (core_) throwIfError(core_->close(timeout));
 }
 
 template <class K, class V>
@@ -407,11 +464,10 @@ void Consumer<K, V>::installInterceptors(std::vector<std::shared_ptr<ConsumerInt
 
 template <class K, class V>
 void Consumer<K, V>::requireDeserializers() const {
-  if ((!detail::BuiltInSerializable<K> && !deserializers_.key) ||
-      (!detail::BuiltInSerializable<V> && !deserializers_.value)) {
-    throwError(Error(ErrorCode::InvalidClientConfig,
-                     "custom key or value types need keyDeserializer and valueDeserializer in ConsumerOptions"));
-  }
+  if (!detail::Decodable<K> && !deserializers_.key)
+    throwError({ErrorCode::InvalidClientConfig, "the key type needs a klamm::Codec or a keyDeserializer"});
+  if (!detail::Decodable<V> && !deserializers_.value)
+    throwError({ErrorCode::InvalidClientConfig, "the value type needs a klamm::Codec or a valueDeserializer"});
 }
 
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <cstdint>
+#include <iosfwd>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,11 +48,19 @@ class [[nodiscard]] Error {
   }
   /// Returns true if the client is no longer usable and must be closed.
   [[nodiscard]] bool fatal() const noexcept;
+  /// Returns a copy for which fatal() is true.
+  [[nodiscard]] Error asFatal() const;
   [[nodiscard]] explicit operator bool() const noexcept { return code_ != ErrorCode::None; }
 
  private:
   ErrorCode code_ = ErrorCode::None;
+  bool isFatal_ = false;
   std::string context_;
 };
 
-}  // namespace klamm
+/// Prints a code's name and number: "LEADER_NOT_AVAILABLE (5)".
+std::ostream& operator<<(std::ostream& out, ErrorCode code);
+/// Prints an error's message, or "no error".
+std::ostream& operator<<(std::ostream& out, const Error& error);
+
+}  // namespace gnu::visibility("default")]]klamm

@@ -11,56 +11,104 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 namespace [[gnu::visibility("default")]] klamm {
 
-/// The headers of a record to send. A braced list accepts text, bytes or null as values; the list is copied, which
-/// allocates. An array of Header is not copied. Keys and values must stay valid until send() returns.
+/// The headers of a record to send. Values are text, bytes or null.
 ///
 ///     producer.send({.topic = "orders", .value = order,
 ///         .headers = {{"trace", id}, {"retry", std::nullopt}}}, nullptr);
 ///
+/// The list owns its keys and values, which allocates. To avoid that, initialize it from a named array of Header or
+/// from a span. It then borrows the headers, which must stay valid until send() returns. A copy always owns them.
 /// Threading: value type.
 class HeaderList {
  public:
   /// One header in braces. Threading: value type.
-  class Item {
-   public:
+  struct Item : Header {
     template <class Text>
-      requires std::convertible_to<const Text&, std::string_view>
-    Item(std::string_view key, const Text& value) noexcept : header_{key, asBytes(std::string_view(value))} {}
-    Item(std::string_view key, const std::optional<BytesView>& value) noexcept : header_{key, value} {}
-    Item(const Header& header) noexcept : header_(header) {}  // NOLINT(google-explicit-constructor)
-    [[nodiscard]] const Header& header() const noexcept { return header_; }
-
-   private:
-    Header header_;
+    requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
+        Item(std::string_view name, const Text& text)
+    noexcept : Header{name, asBytes(std::string_view(text))} {}
+    Item(std::string_view name, const std::optional<BytesView>& bytes) noexcept : Header{name, bytes} {}
+    Item(const Header& header) noexcept : Header(header) {}  // NOLINT(google-explicit-constructor)
   };
 
   HeaderList() noexcept = default;
-  HeaderList(std::initializer_list<Item> items);
+  HeaderList(std::initializer_list<Item> items) { own(items); }
+  /// Copies the headers of a consumed record.
+  HeaderList(const HeadersView& headers) { own(headers); }                  // NOLINT(google-explicit-constructor)
+  HeaderList(std::span<const Header> headers) noexcept : view_(headers) {}  // NOLINT(google-explicit-constructor)
   template <class Array>
-    requires(!std::same_as<Array, HeaderList> && std::convertible_to<const Array&, std::span<const Header>>)
-  HeaderList(const Array& headers) noexcept : view_(headers) {}  // NOLINT(google-explicit-constructor)
+  requires(!std::same_as<std::remove_cvref_t<Array>, HeaderList> &&
+           !std::same_as<std::remove_cvref_t<Array>, std::span<const Header>> &&
+           std::convertible_to<const Array&, std::span<const Header>>) HeaderList(Array&& headers)
+      : view_(headers) {  // NOLINT(google-explicit-constructor)
+    if constexpr (!std::is_lvalue_reference_v<Array>) own(view_);
+  }
+  HeaderList(const HeaderList& other) { own(other); }
+  HeaderList& operator=(const HeaderList& other);
+  ~HeaderList() = default;
+
+  /// Appends a copy of a header, like Java's Headers.add.
+  template <class Value>
+  void add(std::string_view key, const Value& value);
 
   // std::span<const Header> is constructed from these accessors, so they must not convert the list to a span.
-  [[nodiscard]] const Header* data() const noexcept { return own_.empty() ? view_.data() : own_.data(); }
-  [[nodiscard]] std::size_t size() const noexcept { return own_.empty() ? view_.size() : own_.size(); }
+  [[nodiscard]] const Header* data() const noexcept { return view_.data(); }
+  [[nodiscard]] std::size_t size() const noexcept { return view_.size(); }
   [[nodiscard]] bool empty() const noexcept { return size() == 0; }
   [[nodiscard]] const Header* begin() const noexcept { return data(); }
   [[nodiscard]] const Header* end() const noexcept { return data() + size(); }
 
  private:
+  /// Replaces the list with a copy of `headers` and `last`, which may point into it.
+  template <class Headers>
+  void own(const Headers& headers, const Header* last = nullptr);
+
   std::span<const Header> view_;
-  std::vector<Header> own_;
+  std::vector<Header> headers_;
+  Bytes text_;
 };
 
 // Implementation details follow.
 
-inline HeaderList::HeaderList(std::initializer_list<Item> items) {
-  own_.reserve(items.size());
-  for (const Item& item : items) own_.push_back(item.header());
+inline HeaderList& HeaderList::operator=(const HeaderList& other) {
+  own(other);
+  return *this;
 }
 
-}  // namespace klamm
+template <class Value>
+void HeaderList::add(std::string_view key, const Value& value) {
+  const Item item(key, value);
+  own(view_, &item);
+}
+
+template <class Headers>
+void HeaderList::own(const Headers& headers, const Header* last) {
+  std::vector<Header> copies;
+  copies.reserve(headers.size() + (last == nullptr ? 0 : 1));
+  for (const Header& header : headers) copies.push_back(header);
+  if (last != nullptr) copies.push_back(*last);
+
+  std::size_t size = copies.empty() ? 0 : 1;  // so that an empty value does not get a null pointer
+  for (const Header& header : copies) size += header.key.size() + (header.value ? header.value->size() : 0);
+  Bytes text;
+  text.reserve(size);
+  const auto keep = [&text](BytesView bytes) {
+    text.insert(text.end(), bytes.begin(), bytes.end());
+    return BytesView(text).last(bytes.size());
+  };
+  for (Header& header : copies) {
+    header.key = asText(keep(asBytes(header.key)));
+    if (header.value) header.value = keep(*header.value);
+  }
+  headers_ = std::move(copies);
+  text_ = std::move(text);
+  view_ = headers_;
+}
+
+}  // namespace gnu::visibility("default")]]klamm

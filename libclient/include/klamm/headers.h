@@ -29,7 +29,7 @@ struct Header {
 ///
 ///     [key length | key | value length (-1: null) | value] * count      lengths are zigzag varints (record batch v2)
 ///
-/// Valid as long as the ConsumerRecords that holds the record. Threading: value type; safe to read from any thread.
+/// Valid as long as the record that it came from. Threading: value type; safe to read from any thread.
 class HeadersView {
  public:
   HeadersView() noexcept = default;
@@ -119,4 +119,4 @@ inline std::optional<Header> HeadersView::last(std::string_view key) const noexc
   return found;
 }
 
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

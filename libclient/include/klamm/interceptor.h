@@ -25,24 +25,16 @@ namespace [[gnu::visibility("default")]] klamm {
 
 template <class K, class V>
 struct ConsumerRecord;
-namespace detail {
-template <class K, class V>
-class ConsumerInterceptors;
-}
 
-/// Owns the data that an interceptor adds to a record. Topics and headers are views, so they must not point to the
-/// interceptor's local variables. Threading: use it only during the call that receives it.
+/// Owns the text that an interceptor puts into a record's views, which must not point to its local variables.
+/// Threading: use it only during the call that receives it.
 class RecordStorage {
  public:
   /// Stores `data` and returns a view that is valid as long as the record.
   [[nodiscard]] std::string_view keep(std::string data) { return kept_.emplace_front(std::move(data)); }
 
-  /// Appends a header to `headers`, and stores its key and value.
-  void addHeader(HeaderList& headers, std::string key, std::string value);
-
  private:
   std::forward_list<std::string> kept_;
-  std::forward_list<std::vector<Header>> headers_;
 };
 
 /// Observes or changes the records that a producer sends. Pass it in ProducerOptions::interceptors.
@@ -70,8 +62,8 @@ class ProducerInterceptor {
   virtual void close() {}
 };
 
-/// Observes or changes the records that a consumer returns. Pass it in ConsumerOptions::interceptors. K and V must be
-/// copyable. Follows org.apache.kafka.clients.consumer.ConsumerInterceptor.
+/// Observes or changes the records that a consumer returns. Pass it in ConsumerOptions::interceptors.
+/// Follows org.apache.kafka.clients.consumer.ConsumerInterceptor.
 ///
 /// Threading: runs inside your calls to the consumer, and must not call it.
 template <class K, class V>
@@ -92,20 +84,6 @@ class ConsumerInterceptor {
 
   /// Runs once when the consumer is closed or destroyed, after the last onCommit().
   virtual void close() {}
-
- private:
-  friend class detail::ConsumerInterceptors<K, V>;
-  // Initialized here so that only programs that construct an interceptor need copyable types.
-  static Record copy(const Record& record) { return record; }
-  Record (*copy_)(const Record&) = &copy;
 };
 
-// Implementation details follow.
-
-inline void RecordStorage::addHeader(HeaderList& headers, std::string key, std::string value) {
-  std::vector<Header>& extended = headers_.emplace_front(headers.begin(), headers.end());
-  extended.push_back({keep(std::move(key)), asBytes(keep(std::move(value)))});
-  headers = extended;
-}
-
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

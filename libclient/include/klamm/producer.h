@@ -5,8 +5,11 @@
 
 #include <klamm/bytes.h>
 #include <klamm/config.h>
+#include <klamm/consumer_record.h>
+#include <klamm/detail/owned.h>
 #include <klamm/detail/producer_core.h>
 #include <klamm/detail/producer_interceptors.h>
+#include <klamm/detail/scratch_bytes.h>
 #include <klamm/exceptions.h>
 #include <klamm/interceptor.h>
 #include <klamm/metadata.h>
@@ -17,6 +20,8 @@
 #include <exception>
 #include <future>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -24,7 +29,7 @@
 
 namespace [[gnu::visibility("default")]] klamm {
 
-/// Objects that Java configures by class name. Types with built-in support (see serializer.h) need no serializer.
+/// Objects that Java configures by class name. A built-in type or one with a Codec needs no serializer.
 template <class K, class V>
 struct ProducerOptions {
   std::shared_ptr<Serializer<K>> keySerializer = {};
@@ -60,13 +65,16 @@ class Producer {
   using Record = ProducerRecord<K, V>;
 
   /// Starts the I/O thread. Connects on first use. Throws ConfigException if the configuration is invalid.
-  explicit Producer(const Config& config, ProducerOptions<K, V> options = {});
+  explicit Producer(const Config& config);
+  Producer(const Config& config, ProducerOptions<K, V> options);
   /// Uses the given core, e.g. a mock in tests.
   explicit Producer(std::unique_ptr<detail::ProducerCore> core, ProducerOptions<K, V> options = {});
   /// Closes the producer, blocking for up to delivery.timeout.ms. Inside a callback it does not block, and queued
   /// records are still delivered.
   ~Producer() = default;
+  /// Calls on a moved-from producer throw IllegalStateException, except close(), which does nothing.
   Producer(Producer&&) noexcept = default;
+  /// Closes this producer as the destructor does, then takes over `other`.
   Producer& operator=(Producer&& other) noexcept;
 
   /// Queues a record. Calls `callback` once, on the I/O thread, with the result. Pass nullptr to ignore the result.
@@ -82,6 +90,15 @@ class Producer {
   /// Queues a record and returns a future for the result, which costs one allocation per record. The future's get()
   /// returns the metadata or throws the error.
   [[nodiscard]] std::future<RecordMetadata> send(const Record& record);
+
+  /// Sends a consumed record to `topic` with its stored key, value and headers, e.g. to a dead-letter topic. No
+  /// serializer runs, and interceptors see the record without key and value. The record gets a new partition and the
+  /// current time, so that retention does not delete it early. Otherwise works like send().
+  template <class ConsumedKey, class ConsumedValue>
+  void forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic, SendCallback callback);
+  template <class ConsumedKey, class ConsumedValue>
+  [[nodiscard]] std::future<RecordMetadata> forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record,
+                                                    std::string_view topic);
 
   /// Sends all queued records immediately. Blocks until each has succeeded or failed and its callback has run, for up
   /// to delivery.timeout.ms. Throws IllegalStateException if called from a callback.
@@ -128,27 +145,41 @@ class Producer {
   void close(Millis timeout = Millis::max());
 
  private:
-  [[gnu::always_inline]] inline void enqueue(const Record& record, SendCallback&& callback);
-  [[gnu::noinline]] void intercept(const Record& record, SendCallback&& callback);
+  /// True if keys and values can be sent without a Codec.
+  static constexpr bool kIsBuiltIn = detail::BuiltInSerializable<K> && !detail::HasEncoder<K> &&
+                                     detail::BuiltInSerializable<V> && !detail::HasEncoder<V>;
+
+  [[gnu::always_inline]] inline void enqueue(const Record& record, std::optional<BytesView> key,
+                                             std::optional<BytesView> value, std::span<const Header> headers,
+                                             SendCallback&& callback);
+  [[gnu::noinline]] void serializeAndSend(const Record& record, SendCallback&& callback);
+  /// Runs the interceptors, if any, and then calls next(record, headers, callback), which may add headers.
+  template <class Next>
+  void intercept(const Record& record, SendCallback&& callback, Next next);
+  /// Returns a callback that fulfils `future`.
+  [[nodiscard]] static SendCallback fulfilling(std::future<RecordMetadata>& future);
   void installInterceptors(const Config& config);
   void checkSerializers() const;
 
-  /// A Serializer writes to a thread-local buffer: one for keys and one for values.
-  template <bool isKey, class T>
-  static BytesView serialized(Serializer<T>* serializer, const Record& record, const T& value,
-                              detail::NumberBytes& room);
-
   std::unique_ptr<detail::ProducerInterceptors<K, V>> interceptors_;  ///< null if there are none
   ProducerOptions<K, V> options_;
-  std::unique_ptr<detail::ProducerCore> core_;  ///< destroyed first, because its last callbacks may call send()
+  detail::Owned<detail::ProducerCore> core_;  ///< destroyed first, because its last callbacks may call send()
 };
 
 // Implementation details follow.
 
 template <class K, class V>
+Producer<K, V>::Producer(const Config& config) : Producer(config, {}) {
+  static_assert(detail::Encodable<K>, "specialize klamm::Codec for the key type, or pass a keySerializer");
+  static_assert(detail::Encodable<V>, "specialize klamm::Codec for the value type, or pass a valueSerializer");
+}
+
+template <class K, class V>
 Producer<K, V>::Producer(const Config& config, ProducerOptions<K, V> options) : options_(std::move(options)) {
   checkSerializers();
-  throwIfError(detail::makeProducerCore(config, options_.partitioner, core_));
+  std::unique_ptr<detail::ProducerCore> core;
+  throwIfError(detail::makeProducerCore(config, options_.partitioner, core));
+  core_ = detail::Owned(std::move(core));
   installInterceptors(config);
 }
 
@@ -162,8 +193,6 @@ Producer<K, V>::Producer(std::unique_ptr<detail::ProducerCore> core, ProducerOpt
 template <class K, class V>
 Producer<K, V>& Producer<K, V>::operator=(Producer&& other) noexcept {
   if (this == &other) return *this;
-  delete core_.get();  // reset() would change core_ while the last callbacks may still call send()
-  static_cast<void>(core_.release());
   core_ = std::move(other.core_);
   options_ = std::move(other.options_);
   interceptors_ = std::move(other.interceptors_);
@@ -172,21 +201,43 @@ Producer<K, V>& Producer<K, V>::operator=(Producer&& other) noexcept {
 
 template <class K, class V>
 inline void Producer<K, V>::send(const Record& record, SendCallback callback) {
-  if (interceptors_) [[unlikely]]
-    return intercept(record, std::move(callback));
-  enqueue(record, std::move(callback));
+  if constexpr (kIsBuiltIn) {
+    if (!interceptors_ && !options_.keySerializer && !options_.valueSerializer) [[likely]] {
+      detail::NumberBytes keyRoom;
+      detail::NumberBytes valueRoom;
+      return enqueue(record, record.key ? std::optional(detail::builtInBytes(*record.key, keyRoom)) : std::nullopt,
+                     record.value ? std::optional(detail::builtInBytes(*record.value, valueRoom)) : std::nullopt,
+                     {record.headers.data(), record.headers.size()}, std::move(callback));
+    }
+  }
+  serializeAndSend(record, std::move(callback));
 }
 
 template <class K, class V>
 std::future<RecordMetadata> Producer<K, V>::send(const Record& record) {
-  std::promise<RecordMetadata> promise;
-  std::future<RecordMetadata> future = promise.get_future();
-  send(record, [promise = std::move(promise)](const RecordMetadata& sent, const Error& error) mutable {
-    if (error)
-      promise.set_exception(exceptionOf(error));
-    else
-      promise.set_value(sent);
-  });
+  std::future<RecordMetadata> future;
+  send(record, fulfilling(future));
+  return future;
+}
+
+template <class K, class V>
+template <class ConsumedKey, class ConsumedValue>
+void Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+                             SendCallback callback) {
+  if (record.source.value == nullptr)
+    throwError({ErrorCode::IllegalArgument, "only a record that came from a topic can be forwarded"});
+  intercept({.topic = topic, .headers = record.headers}, std::move(callback),
+            [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
+              enqueue(changed, record.serializedKey(), record.serializedValue(), headers, std::move(done));
+            });
+}
+
+template <class K, class V>
+template <class ConsumedKey, class ConsumedValue>
+std::future<RecordMetadata> Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record,
+                                                    std::string_view topic) {
+  std::future<RecordMetadata> future;
+  forward(record, topic, fulfilling(future));
   return future;
 }
 
@@ -209,36 +260,58 @@ Metrics Producer<K, V>::metrics() const {
 
 template <class K, class V>
 void Producer<K, V>::close(Millis timeout) {
-  throwIfError(core_->close(timeout));
+  if (core_) throwIfError(core_->close(timeout));
   if (interceptors_) interceptors_->close();
 }
 
 template <class K, class V>
-inline void Producer<K, V>::enqueue(const Record& record, SendCallback&& callback) {
+inline void Producer<K, V>::enqueue(const Record& record, std::optional<BytesView> key, std::optional<BytesView> value,
+                                    std::span<const Header> headers, SendCallback&& callback) {
   // Inlining and copying field by field keep the record in registers. Storing it and reloading it at different
   // widths would cost more than encoding it.
-  detail::NumberBytes keyRoom;
-  detail::NumberBytes valueRoom;
-  detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()},
-                            .headers = {record.headers.data(), record.headers.size()}};
+  detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers};
   if (record.partition) bytes.partition = *record.partition;
   if (record.timestamp) bytes.timestamp = *record.timestamp;
-  if (record.key) bytes.key = serialized</*isKey=*/true>(options_.keySerializer.get(), record, *record.key, keyRoom);
-  if (record.value)
-    bytes.value = serialized</*isKey=*/false>(options_.valueSerializer.get(), record, *record.value, valueRoom);
+  if (key) bytes.key = *key;
+  if (value) bytes.value = *value;
   if (Error error = core_->send(bytes, std::move(callback))) [[unlikely]]
     throwError(std::move(error));
 }
 
 template <class K, class V>
-void Producer<K, V>::intercept(const Record& record, SendCallback&& callback) {
+void Producer<K, V>::serializeAndSend(const Record& original, SendCallback&& callback) {
+  intercept(original, std::move(callback), [this](const Record& record, HeaderList& headers, SendCallback&& done) {
+    detail::ScratchBytes scratch;
+    const auto key = detail::serialize(options_.keySerializer.get(), {record.topic, SerializationRole::Key, headers},
+                                       record.key, scratch.key);
+    const auto value = detail::serialize(
+        options_.valueSerializer.get(), {record.topic, SerializationRole::Value, headers}, record.value, scratch.value);
+    enqueue(record, key, value, headers, std::move(done));
+  });
+}
+
+template <class K, class V>
+template <class Next>
+void Producer<K, V>::intercept(const Record& record, SendCallback&& callback, Next next) {
   if constexpr (std::is_move_constructible_v<Record>) {
-    interceptors_->send(record, std::move(callback), [this](const Record& changed, SendCallback&& acknowledge) {
-      enqueue(changed, std::move(acknowledge));
-    });
+    if (interceptors_) return interceptors_->send(record, std::move(callback), next);
   } else {
-    throwError({ErrorCode::InvalidClientConfig, "interceptors need movable key and value types"});
+    if (interceptors_) throwError({ErrorCode::InvalidClientConfig, "interceptors need movable key and value types"});
   }
+  HeaderList headers(std::span<const Header>(record.headers.data(), record.headers.size()));
+  next(record, headers, std::move(callback));
+}
+
+template <class K, class V>
+SendCallback Producer<K, V>::fulfilling(std::future<RecordMetadata>& future) {
+  std::promise<RecordMetadata> promise;
+  future = promise.get_future();
+  return [promise = std::move(promise)](const RecordMetadata& sent, const Error& error) mutable {
+    if (error)
+      promise.set_exception(exceptionOf(error));
+    else
+      promise.set_value(sent);
+  };
 }
 
 template <class K, class V>
@@ -249,28 +322,10 @@ void Producer<K, V>::installInterceptors(const Config& config) {
 
 template <class K, class V>
 void Producer<K, V>::checkSerializers() const {
-  if constexpr (!detail::BuiltInSerializable<K>) {
-    if (!options_.keySerializer)
-      throwError({ErrorCode::InvalidClientConfig, "this key type needs ProducerOptions::keySerializer"});
-  }
-  if constexpr (!detail::BuiltInSerializable<V>) {
-    if (!options_.valueSerializer)
-      throwError({ErrorCode::InvalidClientConfig, "this value type needs ProducerOptions::valueSerializer"});
-  }
-}
-
-template <class K, class V>
-template <bool isKey, class T>
-BytesView Producer<K, V>::serialized(Serializer<T>* serializer, const Record& record, const T& value,
-                                     detail::NumberBytes& room) {
-  if constexpr (detail::BuiltInSerializable<T>) {
-    if (serializer == nullptr) [[likely]]
-      return detail::builtInBytes(value, room);
-  }
-  thread_local Bytes bytes;
-  bytes.clear();
-  serializer->serialize(record.topic, record.headers, value, bytes);
-  return bytes;
+  if (!detail::Encodable<K> && !options_.keySerializer)
+    throwError({ErrorCode::InvalidClientConfig, "the key type needs a klamm::Codec or a keySerializer"});
+  if (!detail::Encodable<V> && !options_.valueSerializer)
+    throwError({ErrorCode::InvalidClientConfig, "the value type needs a klamm::Codec or a valueSerializer"});
 }
 
 template <class K, class V>
@@ -298,4 +353,4 @@ void Producer<K, V>::abortTransaction() {
   throwIfError(core_->abortTransaction());
 }
 
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

@@ -5,6 +5,9 @@
 
 #include <klamm/record.h>
 
+#include <functional>
+#include <utility>
+
 namespace [[gnu::visibility("default")]] klamm {
 
 /// Pass a listener to subscribe(). Its methods may call the consumer to read positions, seek and commit.
@@ -23,4 +26,45 @@ class RebalanceListener {
   virtual void onPartitionsLost(const TopicPartitions& partitions) { onPartitionsRevoked(partitions); }
 };
 
-}  // namespace klamm
+/// A RebalanceListener made of lambdas. Set the ones that you need, in this order:
+///
+///     consumer.subscribe({"orders"}, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync(); }});
+///
+/// Without onPartitionsLost, lost partitions are passed to onPartitionsRevoked. Threading: as RebalanceListener.
+struct RebalanceCallbacks {
+  std::function<void(const TopicPartitions&)> onPartitionsRevoked = {};
+  std::function<void(const TopicPartitions&)> onPartitionsAssigned = {};
+  std::function<void(const TopicPartitions&)> onPartitionsLost = {};
+};
+
+namespace detail {
+
+/// Adapts RebalanceCallbacks. Threading: as RebalanceListener.
+class CallbackListener final : public RebalanceListener {
+ public:
+  explicit CallbackListener(RebalanceCallbacks callbacks) : callbacks_(std::move(callbacks)) {}
+  void onPartitionsRevoked(const TopicPartitions& partitions) override;
+  void onPartitionsAssigned(const TopicPartitions& partitions) override;
+  void onPartitionsLost(const TopicPartitions& partitions) override;
+
+ private:
+  RebalanceCallbacks callbacks_;
+};
+
+// Implementation details follow.
+
+inline void CallbackListener::onPartitionsRevoked(const TopicPartitions& partitions) {
+  if (callbacks_.onPartitionsRevoked) callbacks_.onPartitionsRevoked(partitions);
+}
+
+inline void CallbackListener::onPartitionsAssigned(const TopicPartitions& partitions) {
+  if (callbacks_.onPartitionsAssigned) callbacks_.onPartitionsAssigned(partitions);
+}
+
+inline void CallbackListener::onPartitionsLost(const TopicPartitions& partitions) {
+  if (callbacks_.onPartitionsLost) return callbacks_.onPartitionsLost(partitions);
+  onPartitionsRevoked(partitions);
+}
+
+}  // namespace detail
+}  // namespace gnu::visibility("default")]]klamm

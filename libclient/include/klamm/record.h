@@ -6,10 +6,12 @@
 #include <klamm/bytes.h>
 #include <klamm/header_list.h>
 #include <klamm/headers.h>
+#include <klamm/topic_name.h>
 
 #include <compare>
 #include <cstdint>
 #include <functional>
+#include <iosfwd>
 #include <map>
 #include <optional>
 #include <string>
@@ -39,6 +41,14 @@ struct OffsetAndMetadata {
 
 using OffsetMap = std::map<TopicPartition, OffsetAndMetadata>;
 
+/// The first record at or after a time. Threading: value type.
+struct OffsetAndTimestamp {
+  std::int64_t offset = 0;
+  std::int64_t timestamp = 0;
+  std::optional<std::int32_t> leaderEpoch = {};
+  friend bool operator==(const OffsetAndTimestamp&, const OffsetAndTimestamp&) = default;
+};
+
 /// A record to send. Use designated initializers to set the fields you need.
 ///
 ///     producer.send({.topic = "orders", .key = "k1", .value = "v1"}, callback);
@@ -48,7 +58,7 @@ using OffsetMap = std::map<TopicPartition, OffsetAndMetadata>;
 /// since the Unix epoch and defaults to the current time. Threading: value type.
 template <class K, class V>
 struct ProducerRecord {
-  std::string_view topic = {};
+  TopicName topic = {};
   std::optional<std::int32_t> partition = {};  ///< absent: the partitioner chooses
   std::optional<std::int64_t> timestamp = {};
   std::optional<K> key = {};
@@ -56,10 +66,10 @@ struct ProducerRecord {
   HeaderList headers = {};
 };
 
-/// Where a sent record was stored (org.apache.kafka.clients.producer.RecordMetadata). In a callback, `topic` is valid
-/// until the callback returns. In a future's result, it is valid as long as the producer.
+/// Where a sent record was stored (org.apache.kafka.clients.producer.RecordMetadata). A copy owns its data, and so does
+/// a future's result. Threading: value type.
 struct RecordMetadata {
-  std::string_view topic = {};
+  TopicName topic = {};
   std::int32_t partition = -1;
   std::int64_t offset = -1;               ///< -1 with acks=0, on error, or for a duplicate whose offset is unknown
   std::int64_t timestamp = -1;            ///< set by the broker if message.timestamp.type=LogAppendTime
@@ -68,7 +78,16 @@ struct RecordMetadata {
   [[nodiscard]] bool hasOffset() const noexcept { return offset >= 0; }
 };
 
-}  // namespace klamm
+/// These print "orders-3", "[orders-0, orders-1]", "42 (epoch 1)", "{orders-0=42}", "42 at 1700000000000 ms" and
+/// "orders-3@42".
+std::ostream& operator<<(std::ostream& out, const TopicPartition& partition);
+std::ostream& operator<<(std::ostream& out, const TopicPartitions& partitions);
+std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset);
+std::ostream& operator<<(std::ostream& out, const OffsetMap& offsets);
+std::ostream& operator<<(std::ostream& out, const OffsetAndTimestamp& found);
+std::ostream& operator<<(std::ostream& out, const RecordMetadata& sent);
+
+}  // namespace gnu::visibility("default")]]klamm
 
 template <>
 struct std::hash<klamm::TopicPartition> {

@@ -58,6 +58,12 @@ std::string Error::message() const {
   return text.append(errorSentence(code_)).append(" (").append(errorName(code_)).append(")");
 }
 
+Error Error::asFatal() const {
+  Error copy = *this;
+  copy.isFatal_ = true;
+  return copy;
+}
+
 bool Error::fatal() const noexcept {
   switch (code_) {
     case ErrorCode::ProducerFenced:
@@ -71,7 +77,7 @@ bool Error::fatal() const noexcept {
     case ErrorCode::Closed:
       return true;
     default:
-      return false;
+      return isFatal_;
   }
 }
 

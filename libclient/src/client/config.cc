@@ -14,6 +14,15 @@ void parseInto(std::string_view text, T& value) noexcept {
   value = parseDecimal<T>(text).value_or(value);
 }
 
+/// Returns a duration in the unit that the key's name ends in.
+std::string durationText(std::string_view name, Millis duration) {
+  if (name.ends_with(".ms")) return std::to_string(duration.count());
+  const bool inSeconds = name.ends_with(".seconds");
+  if (inSeconds && duration.count() % 1000 == 0) return std::to_string(duration.count() / 1000);
+  throwError({ErrorCode::InvalidClientConfig,
+              fmt::format("{} {}", name, inSeconds ? "must be whole seconds" : "does not take a duration")});
+}
+
 }  // namespace
 
 namespace detail {
@@ -49,7 +58,7 @@ void parseConfig(std::string_view text, std::vector<std::string>& value) { value
 
 }  // namespace detail
 
-Config::Config(std::initializer_list<std::pair<std::string_view, std::string_view>> properties) {
+Config::Config(std::initializer_list<std::pair<std::string_view, ConfigValue>> properties) {
   for (const auto& [name, value] : properties) set(name, value);
 }
 
@@ -59,13 +68,20 @@ Config Config::fromFile(const std::string& path) {
   return config;
 }
 
-Config& Config::merge(const Config& other) {
+Config& Config::set(std::string_view name, const ConfigValue& value) & {
+  if (!value.text_ && !value.duration_)
+    throwError({ErrorCode::InvalidClientConfig, fmt::format("the value of {} is a null pointer", name)});
+  throwIfError(trySet(name, value.duration_ ? durationText(trimmed(name), *value.duration_) : *value.text_));
+  return *this;
+}
+
+Config& Config::merge(const Config& other) & {
   for (const auto& [name, value] : other.properties_) properties_.insert_or_assign(name, value);
   if (other.hasLogger_) setLogger(other.sink_, other.threshold_);
   return *this;
 }
 
-Config& Config::setLogger(LogSink sink, LogLevel threshold) {
+Config& Config::setLogger(LogSink sink, LogLevel threshold) & {
   sink_ = std::move(sink);
   threshold_ = threshold;
   hasLogger_ = true;

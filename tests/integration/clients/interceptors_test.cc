@@ -34,11 +34,11 @@ struct Tagger final : ProducerInterceptor<std::string, std::string>, ConsumerInt
   using Sent = TextProducer::Record;
   Tagger(Trace& into, std::string tag) : trace(into), name(std::move(tag)) {}
 
-  std::optional<Sent> onSend(const Sent& record, RecordStorage& storage) override {
+  std::optional<Sent> onSend(const Sent& record, RecordStorage&) override {
     note("send " + *record.value);
     Sent changed = record;
     *changed.value += name;
-    storage.addHeader(changed.headers, "via", "<" + name + ">");
+    changed.headers.add("via", "<" + name + ">");
     return changed;
   }
   void onAcknowledgement(const RecordMetadata& sent, const Error& error, std::span<const Header> headers) override {
@@ -69,7 +69,7 @@ struct Tagger final : ProducerInterceptor<std::string, std::string>, ConsumerInt
 /// A serializer, deserializer and partitioner in one. Rejects values that start with "bad".
 struct Stages final : Serializer<std::string>, Deserializer<std::string>, Partitioner {
   explicit Stages(Trace& into) : trace(into) {}
-  void serialize(std::string_view, std::span<const Header>, const std::string& value, Bytes& out) override {
+  void serialize(const SerializationContext&, const std::string& value, Bytes& out) override {
     note("serialize ", value);
     out.assign(asBytes(value).begin(), asBytes(value).end());
   }
@@ -77,7 +77,7 @@ struct Stages final : Serializer<std::string>, Deserializer<std::string>, Partit
     note("partition ", asText(*context.value));
     return 1;
   }
-  std::string deserialize(std::string_view, const HeadersView&, BytesView bytes) override {
+  std::string deserialize(const DeserializationContext&, BytesView bytes) override {
     note("deserialize ", asText(bytes));
     return std::string(asText(bytes));
   }
@@ -216,13 +216,11 @@ TEST_F(Interceptors, ADeserializationFailureSkipsNoRecord) {
 
 TEST_F(Interceptors, ClientsWithoutInterceptorsAcceptNonCopyableTypes) {
   using Boxes = std::vector<std::unique_ptr<int>>;  // claims to be copyable, but a copy does not compile
-  struct Codec final : Serializer<Boxes>, Deserializer<Boxes> {
-    void serialize(std::string_view, std::span<const Header>, const Boxes& boxes, Bytes& out) override {
-      out.resize(boxes.size());
-    }
-    Boxes deserialize(std::string_view, const HeadersView&, BytesView bytes) override { return Boxes(bytes.size()); }
+  struct Counter final : Serializer<Boxes>, Deserializer<Boxes> {
+    void serialize(const SerializationContext&, const Boxes& boxes, Bytes& out) override { out.resize(boxes.size()); }
+    Boxes deserialize(const DeserializationContext&, BytesView bytes) override { return Boxes(bytes.size()); }
   };
-  const auto codec = std::make_shared<Codec>();
+  const auto codec = std::make_shared<Counter>();
   Producer<std::string, Boxes> producer(config(), {.valueSerializer = codec});
   producer.send({.topic = topic, .partition = 0, .value = Boxes(3)}).get();
   Consumer<std::string, Boxes> consumer(reading(""), {.valueDeserializer = codec});

@@ -139,7 +139,7 @@ Dumps transactionIndex() {
   log::TransactionIndex index(disk, "/log/0.txnindex");
   index.add({.producerId = 7, .firstOffset = 2, .lastOffset = 5, .lastStableOffset = 6});
   EXPECT_TRUE(index.save());
-  return {toHex(asBytes(disk.readText(index.path()).value()))};
+  return {toHex(asBytes(std::string_view(disk.readText(index.path()).value())))};
 }
 
 Dumps producerSnapshot() {

@@ -5,6 +5,7 @@
 #include <klamm/broker/embedded.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
+#include <klamm/transform.h>
 
 #include <atomic>
 #include <chrono>

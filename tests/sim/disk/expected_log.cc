@@ -20,7 +20,7 @@ std::string valueOf(const SentBatch& batch, std::int32_t record) {
 Buffer SentBatch::encode() const {
   record::BatchBuilder builder;
   for (std::int32_t i = 0; i < records; ++i)
-    (void)builder.append(timestamp + i, asBytes(std::string_view("key")), asBytes(valueOf(*this, i)));
+    (void)builder.append(timestamp + i, asBytes(std::string_view("key")), asBytes(std::string_view(valueOf(*this, i))));
   record::BatchFields fields;
   if (producerId >= 0) {
     fields.producerId = producerId;

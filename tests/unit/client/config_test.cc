@@ -24,6 +24,25 @@ std::string refusal(std::string_view name, std::string_view value) {
   return "accepted";
 }
 
+template <class Key, class Value>
+concept Settable = requires(Config config, Key key, Value value) {
+  config.set(key, value);
+};
+static_assert(!Settable<const char*, std::nullptr_t> && !Settable<const char*, std::chrono::microseconds>);
+static_assert(!Settable<ConfigKey<bool>, const char*>, "\"false\" would convert to true");
+
+TEST(Config, TakesNumbersBoolsAndDurations) {
+  Config config{{"retries", 0}, {"linger.ms", std::chrono::seconds(2)}, {"enable.idempotence", false}};
+  config.set("batch.size", 100U).set("sasl.login.refresh.buffer.seconds", std::chrono::minutes(1));
+  EXPECT_EQ(config.properties(), (Config::Map{{"retries", "0"},
+                                              {"linger.ms", "2000"},
+                                              {"enable.idempotence", "false"},
+                                              {"batch.size", "100"},
+                                              {"sasl.login.refresh.buffer.seconds", "60"}}));
+  EXPECT_THROW(config.set("batch.size", std::chrono::seconds(1)), ConfigException);
+  EXPECT_THROW(config.set("client.id", static_cast<const char*>(nullptr)), ConfigException);
+}
+
 TEST(Config, UsesKafkaDefaultsForEachClientType) {
   const Config config;
   EXPECT_EQ(config.get(config::lingerMs, ClientKind::Producer), 5ms);

@@ -1,5 +1,6 @@
-// Records that cannot be deserialised: none is skipped, and the position stays on the one that failed.
+// Records that cannot be deserialized: none is skipped, and the position stays on the one that failed.
 
+#include <gmock/gmock.h>
 #include <klamm/consumer.h>
 
 #include "core_fixture.h"
@@ -7,73 +8,109 @@
 namespace klamm::consumer {
 namespace {
 
-using Seen = std::vector<std::string>;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
 /// Rejects the value `bad`. Values are offsets as text. Threading: the test's thread.
 struct Picky final : Deserializer<int> {
-  int deserialize(std::string_view, const HeadersView&, BytesView bytes) override {
+  int deserialize(const DeserializationContext& context, BytesView bytes) override {
+    EXPECT_EQ(context.topic, "t");
+    EXPECT_EQ(context.role, SerializationRole::Value);
+    EXPECT_TRUE(context.headers.last("h"));
     const int number = std::stoi(std::string(asText(bytes)));
+    if (onValue) onValue(number);
     if (number == bad) throw std::invalid_argument("not a number we like");
     return number;
   }
   int bad = -1;
+  std::function<void(int)> onValue;
 };
 
 struct Deserialization : ::testing::Test {
   Deserialization() {
-    ConsumerSettings settings;
-    settings.reset.kind = ResetPolicy::Kind::Earliest;
-    fixture.emplace(settings, false);
-    fixture->broker.append({"t", 0}, 4);
-    fixture->broker.append({"t", 1}, 2);
-    consumer.emplace(std::move(fixture->core), ConsumerOptions<std::string, int>{.valueDeserializer = picky});
-    consumer->assign({{"t", 0}, {"t", 1}});
+    fixture.broker.append(kT0, 4);
+    fixture.broker.append({"t", 1}, 2);
+    consumer.assign({kT0, {"t", 1}});
   }
-  ~Deserialization() override { consumer.reset(); }
-  /// Returns the records of one poll, up to the first failure.
-  Seen look() {
-    Seen seen;
-    fixture->expireFetches();
-    const auto records = consumer->poll(Millis(0));
-    try {
-      for (const auto& record : records)
-        seen.push_back(std::to_string(record.partition) + "@" + std::to_string(record.offset));
-    } catch (const RecordDeserializationException& e) {
-      failed.emplace(e);
-    }
+  /// Returns the records of one poll.
+  std::vector<std::string> poll() {
+    std::vector<std::string> seen;
+    fixture.expireFetches();
+    for (const auto& record : consumer.poll(Millis(0)))
+      seen.push_back(std::to_string(record.partition) + "@" + std::to_string(*record.value));
     return seen;
+  }
+  /// Returns the records of several polls, sorted.
+  std::vector<std::string> pollAll() {
+    std::vector<std::string> all;
+    for (int i = 0; i < 4; ++i) {
+      for (std::string& one : poll()) all.push_back(std::move(one));
+    }
+    std::sort(all.begin(), all.end());
+    return all;
   }
 
   std::shared_ptr<Picky> picky = std::make_shared<Picky>();
-  std::optional<CoreFixture> fixture;
-  std::optional<Consumer<std::string, int>> consumer;
-  std::optional<RecordDeserializationException> failed;
+  CoreFixture fixture{earliest(), false};
+  Consumer<std::string, int> consumer{std::move(fixture.core), {.valueDeserializer = picky}};
 };
+
+TEST_F(Deserialization, PollReturnsTheGoodRecordsAndThenThrowsUntilTheApplicationSeeks) {
+  picky->bad = 2;
+  EXPECT_THAT(poll(), ElementsAre("0@0", "0@1"));
+  for (int again = 0; again < 2; ++again) {
+    EXPECT_THROW(poll(), RecordDeserializationException);
+    EXPECT_EQ(consumer.position(kT0), 2);
+  }
+  consumer.seek(kT0, 3);
+  EXPECT_THAT(pollAll(), ElementsAre("0@3", "1@0", "1@1"));
+}
 
 TEST_F(Deserialization, ExceptionCarriesLocationBytesAndCause) {
   picky->bad = 2;
-  (void)look();
-  ASSERT_TRUE(failed);
-  EXPECT_EQ(failed->topicPartition(), (TopicPartition{"t", 0}));
-  EXPECT_EQ(failed->offset(), 2);
-  EXPECT_EQ(failed->origin(), RecordDeserializationException::Origin::Value);
-  EXPECT_EQ(asText(*failed->key()), "k2");
-  EXPECT_EQ(asText(*failed->value()), valueAt(2));
-  EXPECT_NE(std::string(failed->what()).find("t-0 at offset 2: not a number we like"), std::string::npos)
-      << failed->what();
+  (void)poll();
+  try {
+    (void)poll();
+    FAIL() << "poll() did not throw";
+  } catch (const RecordDeserializationException& failure) {
+    consumer.unsubscribe();  // drops the fetched data
+    EXPECT_EQ(failure.topicPartition(), kT0);
+    EXPECT_EQ(failure.offset(), 2);
+    EXPECT_EQ(failure.origin(), SerializationRole::Value);
+    EXPECT_EQ(asText(*failure.keyBuffer()), "k2");
+    EXPECT_EQ(asText(*failure.valueBuffer()), valueAt(2));
+    EXPECT_TRUE(failure.headers().last("h"));
+    EXPECT_THAT(failure.what(), HasSubstr("t-0 at offset 2: not a number we like"));
+    EXPECT_THROW(std::rethrow_if_nested(failure), std::invalid_argument);
+  }
 }
 
-TEST_F(Deserialization, ThePositionStaysOnTheRecordUntilTheApplicationSeeksPastIt) {
+TEST_F(Deserialization, ALeaderChangeAfterAFailureSkipsNoRecord) {
   picky->bad = 2;
-  EXPECT_EQ(look(), (Seen{"0@0", "0@1"}));
-  EXPECT_EQ(consumer->position({"t", 0}), 2);
-  failed.reset();
-  EXPECT_TRUE(look().empty());
-  ASSERT_TRUE(failed) << "should fail again, as in Java";
-  consumer->seek(failed->topicPartition(), failed->offset() + 1);
-  Seen rest = look();
-  std::sort(rest.begin(), rest.end());
-  EXPECT_EQ(rest, (Seen{"0@3", "1@0", "1@1"})) << "should include the records that were not iterated over";
+  EXPECT_THAT(poll(), ElementsAre("0@0", "0@1"));
+  fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
+  fixture.run();
+  picky->bad = -1;
+  EXPECT_THAT(pollAll(), ElementsAre("0@2", "0@3", "1@0", "1@1"));
+}
+
+TEST_F(Deserialization, ALeaderChangeDuringDeserializationDeliversEachRecordOnce) {
+  bool hasMoved = false;
+  picky->onValue = [&](int value) {
+    if (value != 2 || std::exchange(hasMoved, true)) return;
+    fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
+    fixture.run();
+  };
+  EXPECT_THAT(pollAll(), ElementsAre("0@0", "0@1", "0@2", "0@3", "1@0", "1@1"));
+}
+
+TEST_F(Deserialization, ADeserializerCannotClearTheBufferThatItReads) {
+  picky->onValue = [&](int) {
+    EXPECT_THROW(consumer.unsubscribe(), IllegalStateException);
+    EXPECT_THROW((void)consumer.poll(Millis(0)), IllegalStateException);
+    EXPECT_EQ(consumer.assignment().size(), 2U);
+  };
+  EXPECT_EQ(pollAll().size(), 6U);
 }
 
 }  // namespace

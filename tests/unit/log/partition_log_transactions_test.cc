@@ -22,7 +22,7 @@ class LogTransactions : public testing::Test {
   }
   ErrorCode append(std::int64_t id, std::int16_t epoch, std::int32_t sequence, std::uint64_t guard) {
     record::BatchBuilder builder;
-    EXPECT_TRUE(builder.append(kNow, std::nullopt, asBytes(std::string(100, 'x'))));
+    EXPECT_TRUE(builder.append(kNow, std::nullopt, asBytes(std::string_view(std::string(100, 'x')))));
     const Buffer batch =
         *builder.close({.producerId = id, .producerEpoch = epoch, .baseSequence = sequence, .transactional = true});
     return log_->appendAsLeader(batch, {.nowMillis = kNow, .guard = guard}).error.code();

@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -22,14 +23,6 @@ namespace [[gnu::visibility("default")]] klamm {
 
 /// Receives the result of a commit. Runs inside poll(), commitSync() or close() on the application's thread.
 using CommitCallback = std::function<void(const OffsetMap&, const Error&)>;
-
-/// The first record at or after a time. Threading: value type.
-struct OffsetAndTimestamp {
-  std::int64_t offset = 0;
-  std::int64_t timestamp = 0;
-  std::optional<std::int32_t> leaderEpoch = {};
-  friend bool operator==(const OffsetAndTimestamp&, const OffsetAndTimestamp&) = default;
-};
 
 /// Identifies a consumer within its group. Threading: value type.
 struct ConsumerGroupMetadata {
@@ -47,6 +40,12 @@ class ConsumerObserver {
   virtual ~ConsumerObserver() = default;
   virtual void onCommit(const OffsetMap& offsets) noexcept = 0;
   virtual void onClose() noexcept = 0;
+};
+
+/// The optional parts of a poll(). Threading: value type.
+struct PollOptions {
+  RecordDecoder* decoder = nullptr;  ///< null if the records are decoded on access
+  std::stop_token stop = {};
 };
 
 /// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.
@@ -68,9 +67,8 @@ class ConsumerCore {
   virtual Error assignment(TopicPartitions& out) = 0;
   virtual Error subscription(std::vector<std::string>& out) = 0;
 
-  virtual Error poll(Millis timeout, FetchedRecords& out) = 0;
-  /// Undoes the poll() that has just returned `records`.
-  virtual void unread(const FetchedRecords& records) noexcept = 0;
+  /// Fails with SerializationFailed if the decoder rejects the first record.
+  virtual Error poll(Millis timeout, FetchedRecords& out, const PollOptions& options = {}) = 0;
 
   /// If `offsets` is absent, commits the positions of all assigned partitions.
   virtual Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout) = 0;
@@ -98,6 +96,8 @@ class ConsumerCore {
   virtual Error groupMetadata(ConsumerGroupMetadata& out) = 0;
   virtual Error enforceRebalance(std::string reason) = 0;
   virtual Error metrics(Metrics& out) = 0;
+  /// Returns true if enable.auto.commit is in effect.
+  [[nodiscard]] virtual bool autoCommits() const noexcept = 0;
 
   /// Safe to call from any thread or a signal handler.
   virtual void wakeup() noexcept = 0;
@@ -109,4 +109,4 @@ class ConsumerCore {
 [[nodiscard]] std::unique_ptr<ConsumerCore> makeConsumerCore(const Config& config, Error& error);
 
 }  // namespace detail
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

@@ -6,12 +6,10 @@
 #include <klamm/detail/interceptor_chain.h>
 #include <klamm/interceptor.h>
 
+#include <algorithm>
 #include <cstddef>
-#include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -23,24 +21,25 @@ template <class K, class V>
 class ConsumerInterceptors final : public ConsumerObserver {
  public:
   using Interceptor = ConsumerInterceptor<K, V>;
+  using Records = typename Interceptor::Records;
 
   ConsumerInterceptors(std::vector<std::shared_ptr<Interceptor>> interceptors, const Config& config);
 
-  /// Deserializes the records and passes them through onConsume(). If it throws, `core` returns them again later.
-  [[nodiscard]] ConsumerRecords<K, V> onConsume(const ConsumerRecords<K, V>& polled, ConsumerCore& core) const;
+  /// Passes the records through each onConsume(), and updates `fetched` to describe the result.
+  void onConsume(FetchedRecords& fetched, Records& records) const noexcept;
 
   void onCommit(const OffsetMap& offsets) noexcept override;
   void onClose() noexcept override;
 
  private:
-  using Record = ConsumerRecord<K, V>;
-  using Records = std::vector<Record>;
+  /// Everything that an interceptor's records may point into.
+  struct Memory {
+    RecordStorage storage;
+    std::vector<RecordMemory::Owner> owners;
+  };
 
-  /// Returns the records before the first one that cannot be deserialized. Throws if the very first record fails.
-  static Records deserialize(const ConsumerRecords<K, V>& polled, OffsetMap& nextOffsets);
-
-  /// Moves the records to `grouped`, and returns an index with one placeholder run per record.
-  static FetchedRecords groupByPartition(Records& records, Records& grouped);
+  /// Makes `changed` the poll's records, grouped by partition. Changes nothing if it throws.
+  static void replace(FetchedRecords& fetched, Records& records, Records changed, const RecordMemory::Owner& memory);
 
   InterceptorChain<Interceptor> chain_;
 };
@@ -53,25 +52,13 @@ ConsumerInterceptors<K, V>::ConsumerInterceptors(std::vector<std::shared_ptr<Int
     : chain_(std::move(interceptors), config) {}
 
 template <class K, class V>
-ConsumerRecords<K, V> ConsumerInterceptors<K, V>::onConsume(const ConsumerRecords<K, V>& polled,
-                                                            ConsumerCore& core) const {
-  try {
-    const auto result = std::make_shared<InterceptedRecords<K, V>>();
-    result->copy = chain_.front().copy_;
-    Records records = deserialize(polled, result->nextOffsets);
-    chain_.forEach("onConsume", [&](Interceptor& interceptor) {
-      if (auto changed = interceptor.onConsume(records, result->storage)) records = std::move(*changed);
-    });
-    ConsumerRecords<K, V> intercepted(groupByPartition(records, result->records), {});
-    intercepted.data_.owners = polled.data_.owners;
-    for (const PartitionRun& partition : polled.data_.partitions)
-      intercepted.data_.owners.push_back(partition.partition);  // the records' topics point into it
-    intercepted.intercepted_ = result;
-    return intercepted;
-  } catch (...) {
-    core.unread(polled.data_);
-    throw;
-  }
+void ConsumerInterceptors<K, V>::onConsume(FetchedRecords& fetched, Records& records) const noexcept {
+  std::shared_ptr<Memory> memory;
+  chain_.forEach("onConsume", [&](Interceptor& interceptor) {
+    if (!memory) memory = std::make_shared<Memory>(Memory{.storage = {}, .owners = fetched.owners});
+    if (auto changed = interceptor.onConsume(records, memory->storage))
+      replace(fetched, records, std::move(*changed), memory);
+  });
 }
 
 template <class K, class V>
@@ -85,37 +72,33 @@ void ConsumerInterceptors<K, V>::onClose() noexcept {
 }
 
 template <class K, class V>
-auto ConsumerInterceptors<K, V>::deserialize(const ConsumerRecords<K, V>& polled, OffsetMap& nextOffsets) -> Records {
-  Records records;
-  nextOffsets = polled.nextOffsets();
-  try {
-    for (auto&& record : polled) records.push_back(std::move(record));
-  } catch (const RecordDeserializationException& failure) {
-    if (records.empty()) throw;
-    // The iterator has rewound the consumer to the unread records.
-    nextOffsets[failure.topicPartition()] = {.offset = failure.offset()};
-    for (const PartitionRun& partition : polled.data_.partitions) {
-      if (!partition.isEntered) nextOffsets.erase(*partition.partition);
+void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& records, Records changed,
+                                         const RecordMemory::Owner& memory) {
+  std::vector<PartitionRun> partitions = fetched.partitions;
+  std::vector<std::vector<ConsumerRecord<K, V>*>> members(partitions.size());
+  std::size_t at = 0;
+  for (auto& record : changed) {
+    const auto holds = [&record](const PartitionRun& one) {
+      return one.partition->partition == record.partition && one.partition->topic == record.topic;
+    };
+    if (!holds(partitions[at]))
+      at = static_cast<std::size_t>(std::find_if(partitions.begin(), partitions.end(), holds) - partitions.begin());
+    if (at == partitions.size()) {  // the interceptor has renamed the record
+      const TopicPartition name{std::string(record.topic), record.partition};
+      partitions.push_back({.partition = std::make_shared<const TopicPartition>(name)});
+      members.emplace_back();
     }
+    members[at].push_back(&record);
   }
-  return records;
-}
-
-template <class K, class V>
-FetchedRecords ConsumerInterceptors<K, V>::groupByPartition(Records& records, Records& grouped) {
-  std::map<std::pair<std::string_view, std::int32_t>, std::vector<Record*>> partitions;
-  for (Record& record : records) partitions[{record.topic, record.partition}].push_back(&record);
-  FetchedRecords index{.runs = std::vector(records.size(), RecordRun{.count = 1}), .count = records.size()};
-  for (const auto& [name, members] : partitions) {
-    index.partitions.push_back(
-        {.partition = std::make_shared<const TopicPartition>(TopicPartition{std::string(name.first), name.second}),
-         .firstRun = grouped.size(),
-         .runCount = members.size(),
-         .count = members.size()});
-    for (Record* record : members) grouped.push_back(std::move(*record));
+  Records grouped;
+  grouped.reserve(changed.size());
+  for (std::size_t i = 0; i < partitions.size(); ++i) {
+    partitions[i].count = members[i].size();
+    for (auto* record : members[i]) grouped.emplace_back(std::move(*record)).source.memory = RecordMemory(&memory);
   }
-  return index;
+  fetched = {.partitions = std::move(partitions), .count = grouped.size()};
+  records = std::move(grouped);
 }
 
 }  // namespace detail
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

@@ -4,12 +4,9 @@
 #include <klamm/bytes.h>
 #include <klamm/record.h>
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
-#include <utility>
 #include <vector>
 
 namespace [[gnu::visibility("default")]] klamm {
@@ -27,46 +24,38 @@ struct RecordRun {
   std::int64_t baseOffset = 0;
   std::int64_t baseTimestamp = 0;
   bool logAppendTime = false;  ///< all records have baseTimestamp
+  std::uint32_t owner = 0;     ///< index into FetchedRecords::owners
 };
 
-/// One partition's records in a poll.
-/// Threading: immutable, except for `isEntered`, which belongs to the reading thread.
+/// One partition's progress in a poll. It has no records if the position only passed markers or aborted records.
+/// Threading: immutable.
 struct PartitionRun {
   std::shared_ptr<const TopicPartition> partition = {};
   std::size_t firstRun = 0;
   std::size_t runCount = 0;
   std::size_t count = 0;
-  OffsetAndMetadata next = {};     ///< the position after these records
-  std::uint64_t incarnation = 0;   ///< incremented when the position jumps
-  mutable bool isEntered = false;  ///< an iterator has reached it
-};
-
-/// Positions to rewind to after a deserialization error kept the application from seeing some records. The consumer
-/// applies them in its next call, unless the position has jumped in the meantime. Threading: thread-safe.
-class Rewinds {
- public:
-  struct Position {
-    std::shared_ptr<const TopicPartition> partition = {};
-    std::uint64_t incarnation = 0;
-    std::int64_t offset = 0;
-  };
-  void add(Position position);
-  [[nodiscard]] bool any() const noexcept { return any_.load(std::memory_order_acquire); }
-  [[nodiscard]] std::vector<Position> take();
-
- private:
-  std::mutex mutex_;
-  std::vector<Position> positions_;
-  std::atomic<bool> any_ = false;
+  std::int64_t from = 0;        ///< the position before these records
+  OffsetAndMetadata next = {};  ///< the position after them
 };
 
 /// The untyped result of one poll(). Threading: immutable once poll() has returned it.
 struct FetchedRecords {
   std::vector<PartitionRun> partitions = {};
   std::vector<RecordRun> runs = {};
-  std::vector<std::shared_ptr<const void>> owners = {};  ///< the memory that the runs point into
+  std::vector<std::shared_ptr<const void>> owners = {};  ///< each keeps a run's bytes and its partition's name alive
   std::size_t count = 0;
-  std::shared_ptr<Rewinds> rewinds = {};  ///< shared with the consumer; null if it tracks no positions
+};
+
+/// Deserializes records inside poll(), before the position moves past them. Threading: the polling thread.
+class RecordDecoder {
+ public:
+  /// Decodes a run and returns the number of records before the first that fails. `index` is the place of the run's
+  /// first record in the poll's result. Records that were decoded for that place or a later one are discarded.
+  [[nodiscard]] virtual std::int32_t decode(const TopicPartition& partition, const RecordRun& run,
+                                            const std::shared_ptr<const void>& owner, std::size_t index) = 0;
+
+ protected:
+  ~RecordDecoder() = default;
 };
 
 /// The raw fields of one record. The offset and timestamp are absolute, not deltas.
@@ -136,19 +125,5 @@ struct RawRecord {
   return record;
 }
 
-// Implementation details follow.
-
-inline void Rewinds::add(Position position) {
-  const std::lock_guard lock(mutex_);
-  positions_.push_back(std::move(position));
-  any_.store(true, std::memory_order_release);
-}
-
-inline std::vector<Rewinds::Position> Rewinds::take() {
-  const std::lock_guard lock(mutex_);
-  any_.store(false, std::memory_order_release);
-  return std::exchange(positions_, {});
-}
-
 }  // namespace detail
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

@@ -34,8 +34,6 @@ class InterceptorChain {
   /// Closes each interceptor.
   void close() const noexcept;
 
-  [[nodiscard]] const Interceptor& front() const noexcept { return *interceptors_.front(); }
-
  private:
   List interceptors_;
   Config logging_;
@@ -70,4 +68,4 @@ void InterceptorChain<Interceptor>::close() const noexcept {
 }
 
 }  // namespace detail
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

@@ -9,8 +9,7 @@
 #include <forward_list>
 #include <memory>
 #include <optional>
-#include <span>
-#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,7 +25,8 @@ class ProducerInterceptors {
 
   ProducerInterceptors(std::vector<std::shared_ptr<Interceptor>> interceptors, const Config& config);
 
-  /// Passes the record through onSend(), then to `enqueue`. Reports the result to onAcknowledgement() exactly once.
+  /// Passes the record through onSend(), then calls enqueue(record, headers, callback), which may add headers. Reports
+  /// the result to onAcknowledgement() exactly once.
   template <class Enqueue>
   void send(const Record& original, SendCallback callback, Enqueue enqueue) const;
 
@@ -43,13 +43,11 @@ class ProducerInterceptors {
 
   /// A pending record.
   struct Delivery {
-    void copyHeaders(std::span<const Header> from);
     void acknowledge(const RecordMetadata& sent, const Error& error) noexcept;
 
     std::shared_ptr<const Chain> chain;
     SendCallback callback;
-    RecordStorage storage;
-    std::vector<Header> headers;
+    HeaderList headers;
   };
 
   std::shared_ptr<const Chain> owner_;
@@ -68,7 +66,10 @@ template <class K, class V>
 template <class Enqueue>
 void ProducerInterceptors<K, V>::send(const Record& original, SendCallback callback, Enqueue enqueue) const {
   const std::shared_ptr<const Chain> chain = chain_.lock();
-  if (!chain) return enqueue(original, std::move(callback));  // the closed producer rejects it
+  if (!chain) {  // the closed producer rejects it
+    HeaderList none;
+    return enqueue(original, none, std::move(callback));
+  }
   const auto delivery = std::make_shared<Delivery>();
   delivery->chain = chain;
   delivery->callback = std::move(callback);
@@ -80,13 +81,13 @@ void ProducerInterceptors<K, V>::send(const Record& original, SendCallback callb
     if (auto changed = interceptor.onSend(*record, storage)) record = &versions.emplace_front(std::move(*changed));
   });
   try {
-    delivery->copyHeaders(record->headers);
-    enqueue(*record, [delivery](const RecordMetadata& sent, const Error& error) {
+    delivery->headers = record->headers;
+    enqueue(*record, delivery->headers, [delivery](const RecordMetadata& sent, const Error& error) {
       delivery->acknowledge(sent, error);
       if (delivery->callback) delivery->callback(sent, error);
     });
   } catch (...) {
-    delivery->acknowledge({.topic = record->topic, .partition = record->partition.value_or(-1)},
+    delivery->acknowledge({.topic = std::string_view(record->topic), .partition = record->partition.value_or(-1)},
                           currentExceptionAsError());
     throw;
   }
@@ -98,16 +99,6 @@ void ProducerInterceptors<K, V>::close() noexcept {
 }
 
 template <class K, class V>
-void ProducerInterceptors<K, V>::Delivery::copyHeaders(std::span<const Header> from) {
-  headers.reserve(from.size());
-  for (Header header : from) {
-    header.key = storage.keep(std::string(header.key));
-    if (header.value) header.value = asBytes(storage.keep(std::string(asText(*header.value))));
-    headers.push_back(header);
-  }
-}
-
-template <class K, class V>
 void ProducerInterceptors<K, V>::Delivery::acknowledge(const RecordMetadata& sent, const Error& error) noexcept {
   if (!chain) return;  // the callback already ran inside send() and threw
   chain->forEach("onAcknowledgement", [&](Interceptor& one) { one.onAcknowledgement(sent, error, headers); });
@@ -115,4 +106,4 @@ void ProducerInterceptors<K, V>::Delivery::acknowledge(const RecordMetadata& sen
 }
 
 }  // namespace detail
-}  // namespace klamm
+}  // namespace gnu::visibility("default")]]klamm

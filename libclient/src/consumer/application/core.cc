@@ -193,7 +193,7 @@ void Core::notifyLeaving() {
   bool lost = false;
   {
     const MutexLock lock(shared_->mutex);
-    lost = shared_->groupMetadata.generationId < 0;
+    lost = unwinding_ || shared_->groupMetadata.generationId < 0;
   }
   notifyRevoked(lost);
 }
@@ -201,6 +201,7 @@ void Core::notifyLeaving() {
 Error Core::unsubscribe() {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
   std::exception_ptr thrown;
   keepFirstException(thrown, [&] { notifyLeaving(); });  // while the listener can still commit
   if (!closed_) dropSubscription("the consumer unsubscribed from all topics");
@@ -287,7 +288,7 @@ void Core::closeGroup(TimePoint deadline) {
     const SubscriptionType type = shared_->subscriptions.type();
     const bool byGroup = type == SubscriptionType::Topics || type == SubscriptionType::Pattern;
     offsets = shared_->subscriptions.allConsumed();
-    if (!settings_.autoCommit || offsets == shared_->lastCommitted) offsets.clear();
+    if (!settings_.autoCommit || unwinding_ || offsets == shared_->lastCommitted) offsets.clear();
     // A member without a valid generation cannot commit.
     if (byGroup && shared_->groupMetadata.generationId < 0) offsets.clear();
   }
@@ -324,6 +325,7 @@ Error Core::close(Millis timeout) {
   if (guard.error()) return guard.error();
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
   if (std::exchange(closing_, true)) return {};  // called by a listener or callback that close() runs
+  unwinding_ = std::uncaught_exceptions() > exceptionsAtStart_;
   const TimePoint deadline = deadlineOf(timeout);
   std::exception_ptr thrown;
   keepFirstException(thrown, [&] { closeGroup(deadline); });

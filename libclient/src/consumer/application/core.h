@@ -4,6 +4,7 @@
 #include <klamm/detail/consumer_core.h>
 
 #include <atomic>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <new>
@@ -54,8 +55,7 @@ class Core final : public detail::ConsumerCore {
   Error assign(TopicPartitions partitions) override;
   Error assignment(TopicPartitions& out) override;
   Error subscription(std::vector<std::string>& out) override;
-  Error poll(Millis timeout, detail::FetchedRecords& out) override;
-  void unread(const detail::FetchedRecords& records) noexcept override { putBack(records, nullptr); }
+  Error poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options = {}) override;
   Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout) override;
   Error commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) override;
   Error seek(const TopicPartition& partition, OffsetAndMetadata to) override;
@@ -78,6 +78,7 @@ class Core final : public detail::ConsumerCore {
   Error groupMetadata(ConsumerGroupMetadata& out) override;
   Error enforceRebalance(std::string reason) override;
   Error metrics(Metrics& out) override;
+  [[nodiscard]] bool autoCommits() const noexcept override { return settings_.autoCommit; }
   void wakeup() noexcept override;
   Error close(Millis timeout) override;
 
@@ -104,7 +105,10 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] PollStatus pollStatus(TimePoint now);
   void notePoll(TimePoint now) noexcept;
   /// Handles pending events and returns the available records.
-  [[nodiscard]] Error pollOnce(PollStatus& seen, detail::FetchedRecords& out);
+  [[nodiscard]] Error pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
+  /// Repeats pollOnce() after each change, until a position advances or the poll has to end.
+  [[nodiscard]] Error awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedRecords& out,
+                                    const detail::PollOptions& options);
   [[nodiscard]] Error runEvents(TimePoint now, Turn& turn);
   void runCommitCallbacks();
   [[nodiscard]] Turn runGroupEvents(TimePoint now);
@@ -125,13 +129,12 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] bool checkSilence(TimePoint now);
   void maybeAutoCommit(TimePoint now);
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
-  [[nodiscard]] Error drain(detail::FetchedRecords& out);
-  [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, FetchedPartition*& fetched);
+  [[nodiscard]] Error drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder);
+  [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
+                                  FetchedPartition*& fetched);
   void putBack(const detail::FetchedRecords& unseen, const FetchedPartition* interrupted) noexcept;
   [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] bool settle(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_->mutex);
-  /// Rewinds positions to the records that the application did not see.
-  void rewind();
   [[nodiscard]] Error damage(const FetchedPartition& fetched, Error error);
 
   // Waiting.
@@ -175,11 +178,13 @@ class Core final : public detail::ConsumerCore {
   const Clock& clock_;
 
   std::atomic<std::thread::id> user_{};
-  const std::shared_ptr<detail::Rewinds> rewinds_ = std::make_shared<detail::Rewinds>();
   int depth_ = 0;  ///< nesting depth of calls from listeners and callbacks
   bool closing_ = false;
   bool closed_ = false;
   bool notifyingRevoked_ = false;
+  bool draining_ = false;  ///< poll() is reading from the buffer, so a deserializer must not clear it
+  const int exceptionsAtStart_ = std::uncaught_exceptions();
+  bool unwinding_ = false;      ///< close() runs because of an exception, and must not commit
   bool runIsDue_ = false;       ///< postRun() ran out of memory
   bool releasedIsDue_ = false;  ///< postReleased() ran out of memory
   std::shared_ptr<RebalanceListener> listener_;

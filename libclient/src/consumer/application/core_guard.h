@@ -18,10 +18,7 @@ class Core::Guard {
     }
     ++core.depth_;
     entered_ = true;
-    if (core.closed_)
-      error_ = Error(ErrorCode::Closed, "this consumer has already been closed");
-    else if (core.rewinds_->any())
-      core.rewind();
+    if (core.closed_) error_ = Error(ErrorCode::Closed, "this consumer has already been closed");
   }
   ~Guard() {
     if (entered_ && --core_.depth_ == 0) core_.user_.store({}, std::memory_order_release);

@@ -93,6 +93,8 @@ Error Core::commitNow(OffsetMap offsets, bool all, TimePoint deadline, bool inte
 
 Error Core::prepareCommit(std::optional<OffsetMap>& offsets) {
   if (Error error = needGroup()) return error;
+  if (unwinding_)
+    return Error(ErrorCode::CommitFailed, "The consumer commits nothing while an exception is closing it.");
   if (!offsets) {
     const MutexLock lock(shared_->mutex);
     offsets = shared_->subscriptions.allConsumed();

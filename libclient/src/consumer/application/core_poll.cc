@@ -1,6 +1,7 @@
 // poll(): group events, auto commit and records.
 
 #include <algorithm>
+#include <stop_token>
 #include <utility>
 
 #include "base/time_limit.h"
@@ -63,10 +64,12 @@ bool Core::checkSilence(TimePoint now) {
   return judged.has_value();
 }
 
-Error Core::poll(Millis timeout, detail::FetchedRecords& out) {
+Error Core::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout must not be negative");
+  if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
+  if (options.stop.stop_requested()) return {};
   const TimePoint begun = clock_.coarseNow();
   if (generation_ >= 0 && !checkSilence(begun)) return takeWakeup();  // the partitions may be lost
   PollStatus seen = pollStatus(begun);
@@ -78,26 +81,35 @@ Error Core::poll(Millis timeout, detail::FetchedRecords& out) {
   const bool isQuiet = !seen.hasEvents && !seen.memberIsSilent && !revocation_;
   if (!isQuiet) notePoll(seen.now = clock_.now());
   TimePoint deadline = after(seen.now, timeout);
-  if (Error error = pollOnce(seen, out); error || out.count > 0) return error;
+  if (Error error = pollOnce(seen, out, options.decoder); error || !out.partitions.empty()) return error;
   if (isQuiet) {
     notePoll(seen.now = clock_.now());
     deadline = after(seen.now, timeout);
   }
+  return awaitProgress(seen, deadline, out, options);
+}
+
+Error Core::awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedRecords& out,
+                          const detail::PollOptions& options) {
+  const std::stop_callback onStop(options.stop, [shared = shared_.get()] {
+    const MutexLock lock(shared->mutex);
+    shared->notify();
+  });
   // Wait in slices and record a poll after each, so that a long poll does not exceed max.poll.interval.ms.
   const Duration slice = std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
-  while (seen.now < deadline && !closed_) {
+  while (seen.now < deadline && !closed_ && !options.stop.stop_requested()) {
     const TimePoint due = revocation_ ? revocation_->giveUpAt  // nothing else runs during a revocation
                                       : std::max(nextAutoCommit_, repeatAutoCommitAt_);
     const Duration limit =
         runIsDue_ || releasedIsDue_ ? std::min<Duration>(slice, settings_.group.retryBackoff) : slice;
     if (Error error = waitForChange(seen.changes, std::min({deadline, due, seen.now + limit}))) return error;
     seen = pollStatus(clock_.now());
-    if (Error error = pollOnce(seen, out); error || out.count > 0) return error;
+    if (Error error = pollOnce(seen, out, options.decoder); error || !out.partitions.empty()) return error;
   }
   return {};
 }
 
-Error Core::pollOnce(PollStatus& seen, detail::FetchedRecords& out) {
+Error Core::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
   if (std::exchange(seen.memberIsSilent, false) || runIsDue_) postRun();
   if (releasedIsDue_) postReleased();
   if (Error error = takeWakeup()) return error;
@@ -107,7 +119,7 @@ Error Core::pollOnce(PollStatus& seen, detail::FetchedRecords& out) {
   }
   if (turn == Turn::Blocked) return {};
   if (seen.now >= nextAutoCommit_ || seen.retriesCommit) maybeAutoCommit(seen.now);
-  return drain(out);
+  return drain(out, decoder);
 }
 
 // ---- events ---------------------------------------------------------------------------------------------------------
@@ -313,10 +325,12 @@ bool Core::settle(FetchedPartition& fetched, bool& freed) {
   return true;
 }
 
-Error Core::drain(detail::FetchedRecords& out) {
+Error Core::drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+  draining_ = true;
+  const AtEnd drained([this] { draining_ = false; });
   FetchedPartition* fetched = nullptr;
   try {
-    return takeFetched(out, fetched);
+    return takeFetched(out, decoder, fetched);
   } catch (...) {
     putBack(out, fetched);
     throw;
@@ -333,19 +347,16 @@ void Core::putBack(const detail::FetchedRecords& unseen, const FetchedPartition*
       if (PartitionState* state = subscriptions.find(*source.partition, source.incarnation))
         subscriptions.startAt(*state, Position(state->position), false);
     }
-    // Iterate backwards, so that the earliest offset wins if a partition appears twice.
-    for (auto one = unseen.partitions.rbegin(); one != unseen.partitions.rend(); ++one) {
-      const detail::RecordRun& run = unseen.runs[one->firstRun];
-      const std::int64_t first = detail::decodeRecord(run, run.first).offset;
-      PartitionState* state = subscriptions.find(*one->partition);
-      if (state != nullptr && state->hasPosition() && first < state->position.offset)
-        subscriptions.startAt(*state, {first, {}, state->position.leaderEpoch}, false);
+    for (const detail::PartitionRun& one : unseen.partitions) {
+      PartitionState* state = subscriptions.find(*one.partition);
+      if (state != nullptr && state->hasPosition() && one.from < state->position.offset)
+        subscriptions.startAt(*state, {one.from, {}, state->position.leaderEpoch}, false);
     }
   }
   postRun();
 }
 
-Error Core::takeFetched(detail::FetchedRecords& out, FetchedPartition*& fetched) {
+Error Core::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder, FetchedPartition*& fetched) {
   bool freed = false;
   Error error;
   while (out.count < settings_.maxPollRecords && !error) {
@@ -358,13 +369,13 @@ Error Core::takeFetched(detail::FetchedRecords& out, FetchedPartition*& fetched)
     // Each partition's records must be contiguous. If a partition reappears after another, leave it for the next poll.
     const auto& name = taken.source().partition;
     const bool again = std::any_of(out.partitions.begin(), out.partitions.end(),
-                                   [&](const auto& one) { return *one.partition == *name; });
+                                   [&](const auto& one) { return one.partition == name; });
     if (again && out.partitions.back().partition != name) break;
     const std::size_t runs = out.runs.size();
     const std::size_t partitions = out.partitions.size();
     const std::size_t count = out.count;
     const std::uint64_t bytes = taken.bytesTaken();
-    const Status status = taken.take(settings_.maxPollRecords - count, out);
+    const Status status = taken.take(settings_.maxPollRecords - count, out, decoder);
     bool current = false;
     {
       const MutexLock lock(shared_->mutex);
@@ -381,7 +392,7 @@ Error Core::takeFetched(detail::FetchedRecords& out, FetchedPartition*& fetched)
       out.partitions.resize(partitions);
       out.count = count;
     } else if (!status) {
-      if (out.count > 0) break;
+      if (!out.partitions.empty()) break;
       error = damage(taken, status.error());
       if (!error) break;
     } else if (again && out.partitions.size() > partitions) {
@@ -393,23 +404,8 @@ Error Core::takeFetched(detail::FetchedRecords& out, FetchedPartition*& fetched)
       first.next = std::move(last.next);
     }
   }
-  out.rewinds = rewinds_;
   if (freed) continueFetching();
   return error;
-}
-
-void Core::rewind() {
-  const auto cluster = thread_->metadata().snapshot();
-  {
-    const MutexLock lock(shared_->mutex);
-    for (const detail::Rewinds::Position& to : rewinds_->take()) {
-      PartitionState* state = shared_->subscriptions.find(*to.partition, to.incarnation);
-      if (state == nullptr) continue;
-      const client::PartitionMetadata* known = cluster->partition(to.partition->topic, to.partition->partition);
-      shared_->subscriptions.seek(*state, {to.offset, {}, known == nullptr ? -1 : known->leaderEpoch});
-    }
-  }
-  postRun();
 }
 
 Error Core::damage(const FetchedPartition& fetched, Error error) {

@@ -113,46 +113,64 @@ void FetchedPartition::nextBatch() {
   inBatch_ = true;
 }
 
-std::size_t FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out) {
-  const record::RecordReader::Run passed = records_.pass(position_, limit);
-  if (passed.count == 0) return 0;
+detail::RecordRun FetchedPartition::describe(const record::RecordReader::Run& passed, detail::FetchedRecords& out) {
+  const auto& bytes = records_.bytes().owner();
+  if (!memory_ || memory_->bytes != bytes) memory_ = std::make_shared<const Memory>(Memory{bytes, source_.partition});
+  if (out.owners.empty() || out.owners.back() != memory_) out.owners.push_back(memory_);
+  const bool logAppendTime = header_.timestampType() == record::TimestampType::LogAppendTime;
+  return {.first = passed.first,
+          .count = passed.count,
+          .leaderEpoch = header_.partitionLeaderEpoch,
+          .baseOffset = header_.baseOffset,
+          .baseTimestamp = logAppendTime ? header_.maxTimestamp : header_.baseTimestamp,
+          .logAppendTime = logAppendTime,
+          .owner = static_cast<std::uint32_t>(out.owners.size() - 1)};
+}
+
+bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+  std::optional<record::RecordReader> start;
+  if (decoder != nullptr) start = records_;
+  record::RecordReader::Run passed = records_.pass(position_, limit);
+  if (passed.count == 0) return true;
+  detail::RecordRun run = describe(passed, out);
+  if (decoder != nullptr) run.count = decoder->decode(*source_.partition, run, out.owners.back(), out.count);
+  const bool isWhole = run.count == passed.count;
+  if (!isWhole) {
+    records_ = std::move(*start);
+    if (run.count == 0) return false;
+    passed = records_.pass(position_, static_cast<std::size_t>(run.count));
+  }
+  out.runs.push_back(run);
+  out.count += static_cast<std::size_t>(run.count);
   position_ = passed.lastOffset + 1;
   bytesTaken_ += passed.bytes;
   if (header_.partitionLeaderEpoch >= 0) epoch_ = header_.partitionLeaderEpoch;
-  detail::RecordRun run;
-  run.first = passed.first;
-  run.count = passed.count;
-  run.leaderEpoch = header_.partitionLeaderEpoch;
-  run.baseOffset = header_.baseOffset;
-  run.logAppendTime = header_.timestampType() == record::TimestampType::LogAppendTime;
-  run.baseTimestamp = run.logAppendTime ? header_.maxTimestamp : header_.baseTimestamp;
-  const auto& owner = records_.bytes().owner();
-  if (out.owners.empty() || out.owners.back() != owner) out.owners.push_back(owner);
-  out.runs.push_back(run);
-  return static_cast<std::size_t>(run.count);
+  return isWhole;
 }
 
-Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out) {
+Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
   const std::size_t firstRun = out.runs.size();
-  std::size_t taken = 0;
-  while (taken < limit && !drained_ && !damage_) {
+  const std::size_t before = out.count;
+  const std::int64_t from = position_;
+  bool isRejected = false;
+  while (out.count - before < limit && !drained_ && !damage_) {
     if (!inBatch_) {
       nextBatch();
       continue;
     }
-    taken += takeRun(limit - taken, out);
-    if (taken == limit && records_.remaining() > 0) continue;
+    isRejected = !takeRun(limit - (out.count - before), out, decoder);
+    if (isRejected || (out.count - before == limit && records_.remaining() > 0)) break;
     if (auto read = records_.status(); !read)
       damage_ = read.error();
     else
       closeBatch();
   }
-  if (taken > 0) {
+  if (position_ > from) {
     out.partitions.push_back(
-        {source_.partition, firstRun, out.runs.size() - firstRun, taken, {position_, epoch_, {}}, source_.incarnation});
-    out.count += taken;
-    return {};  // the next call reports any damage
+        {source_.partition, firstRun, out.runs.size() - firstRun, out.count - before, from, {position_, epoch_, {}}});
+    return {};  // the next call reports any failure
   }
+  if (isRejected) return klamm::fail(ErrorCode::SerializationFailed, "cannot deserialize a record");
   if (damage_) return damage();
   return {};
 }

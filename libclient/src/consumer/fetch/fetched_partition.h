@@ -56,9 +56,10 @@ class FetchedPartition {
 
   /// Skips the records before `offset`. Call it before take().
   void beginAt(std::int64_t offset) noexcept { position_ = std::max(position_, offset); }
-  /// Adds up to `limit` records to `out` as one PartitionRun. Returns an error, for the batch at position(), only if it
-  /// added nothing. No more records follow after an error or once drained.
-  [[nodiscard]] Status take(std::size_t limit, detail::FetchedRecords& out);
+  /// Adds up to `limit` records to `out` as one PartitionRun, which is empty if the position only passed hidden
+  /// batches. Returns an error, for the record at position(), only if it added nothing. No more records follow after
+  /// damage or once drained. A record that `decoder` rejects is offered again in the next call.
+  [[nodiscard]] Status take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder = nullptr);
   /// Returns the decompressed size of the records taken so far.
   [[nodiscard]] std::uint64_t bytesTaken() const noexcept { return bytesTaken_; }
   [[nodiscard]] bool drained() const noexcept { return drained_ && !damage_; }
@@ -72,7 +73,9 @@ class FetchedPartition {
   void nextBatch();
   [[nodiscard]] bool hides(const record::RecordBatchView& batch);
   void closeBatch();
-  std::size_t takeRun(std::size_t limit, detail::FetchedRecords& out);
+  /// Adds one run of the open batch to `out`. Returns false if the decoder rejected the record after it.
+  [[nodiscard]] bool takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
+  [[nodiscard]] detail::RecordRun describe(const record::RecordReader::Run& passed, detail::FetchedRecords& out);
   [[nodiscard]] Status damage() const;
 
   FetchedSource source_;
@@ -87,6 +90,12 @@ class FetchedPartition {
   bool inBatch_ = false;
   record::BatchHeader header_;
   record::RecordReader records_;
+  /// What the application's records point into.
+  struct Memory {
+    std::shared_ptr<const void> bytes;
+    std::shared_ptr<const TopicPartition> partition;
+  };
+  std::shared_ptr<const Memory> memory_;
 
   std::int64_t position_ = 0;
   std::optional<std::int32_t> epoch_;

@@ -63,7 +63,7 @@ TEST(FaultyPipe, DelaysAndJittersWithoutChangingTheOrder) {
   std::string sent;
   for (char letter = 'a'; letter <= 'z'; ++letter) {
     sent += frame(1, letter);
-    pipe.push(asBytes(frame(1, letter)), kStart);
+    pipe.push(asBytes(std::string_view(frame(1, letter))), kStart);
   }
   EXPECT_EQ(pipe.next(kStart).kind, Kind::Wait);
   EXPECT_GE(pipe.next(kStart).at, kStart + 5ms);
@@ -75,7 +75,7 @@ TEST(FaultyPipe, DelaysAndJittersWithoutChangingTheOrder) {
 
 TEST(FaultyPipe, RespectsItsBandwidth) {
   FaultyPipe pipe({.bytesPerSecond = 1000}, 1);
-  pipe.push(asBytes(frame(1996)), kStart);
+  pipe.push(asBytes(std::string_view(frame(1996))), kStart);
   const Outcome outcome = drain(pipe, kStart);
   EXPECT_EQ(outcome.bytes.size(), 2000U);
   EXPECT_GE(outcome.endedAt, kStart + 1900ms);
@@ -84,7 +84,7 @@ TEST(FaultyPipe, RespectsItsBandwidth) {
 
 TEST(FaultyPipe, SlicesTheHeadOfEachFrameIntoSingleBytes) {
   FaultyPipe pipe({.sliced = 1}, 1);
-  pipe.push(asBytes(frame(5000) + frame(5000)), kStart);
+  pipe.push(asBytes(std::string_view(frame(5000) + frame(5000))), kStart);
   const Outcome outcome = drain(pipe, kStart);
   EXPECT_EQ(outcome.bytes, frame(5000) + frame(5000));
   std::size_t single = 0;
@@ -100,7 +100,7 @@ TEST(FaultyPipe, CutsResetsAndSwallowsInsideAFrame) {
         std::pair{FaultProfile{.blackHole = 1}, Kind::Wait}}) {
     for (std::uint64_t seed = 0; seed < 50; ++seed) {
       FaultyPipe pipe(profile, seed);
-      pipe.push(asBytes(frame(100) + frame(100)), kStart);
+      pipe.push(asBytes(std::string_view(frame(100) + frame(100))), kStart);
       const Outcome outcome = drain(pipe, kStart);
       EXPECT_LT(outcome.bytes.size(), 104U);
       EXPECT_EQ(outcome.end, end);
@@ -129,7 +129,7 @@ TEST(FaultyPipe, HitsAboutTheRequestedFractionOfFrames) {
   std::size_t passed = 0;
   for (std::uint64_t seed = 0; seed < 400; ++seed) {
     FaultyPipe pipe({.reset = 0.1}, seed);
-    for (int i = 0; i < 200; ++i) pipe.push(asBytes(frame(20)), kStart);
+    for (int i = 0; i < 200; ++i) pipe.push(asBytes(std::string_view(frame(20))), kStart);
     passed += drain(pipe, kStart).bytes.size() / 24;
   }
   EXPECT_NEAR(static_cast<double>(passed) / 400, 9.0, 1.5) << "average number of frames before the first fault";

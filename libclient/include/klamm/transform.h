@@ -1,0 +1,181 @@
+#pragma once
+// Reads from Kafka and writes to Kafka exactly once.
+
+#include <klamm/detail/cxx20.h>
+
+#include <klamm/consumer.h>
+#include <klamm/producer.h>
+
+#include <concepts>
+#include <condition_variable>
+#include <cstddef>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <utility>
+
+namespace [[gnu::visibility("default")]] klamm {
+
+/// The optional settings of consumeTransformProduce(). Its callbacks run on the calling thread. Threading: value type.
+struct TransformOptions {
+  /// Ends the loop after the current transaction.
+  std::stop_token stop = {};
+  /// How often to try a transaction that fails, or a call that times out, before throwing the error.
+  int maxAttempts = 10;
+  /// The pause after the first failure. It grows by the same amount with each further one.
+  Millis retryBackoff = Millis(200);
+  /// Handles a record that cannot be deserialized, inside a transaction that also moves the group past the record.
+  /// Forward the record to a dead-letter topic, or do nothing to skip it. If this is not set, the loop throws.
+  std::function<void(const RecordDeserializationException&)> onBadRecord = {};
+  /// Runs after each commit, with the number of input records that it covered.
+  std::function<void(std::size_t)> onCommit = {};
+  /// Runs after a failed transaction was aborted.
+  std::function<void(const Error&)> onAbort = {};
+};
+
+/// Runs a consume-transform-produce loop. For each poll it begins a transaction, calls `transform` with each record,
+/// adds the consumer's offsets and commits. If the transaction fails, it aborts, rewinds the consumer and tries again.
+/// `transform` may therefore see a record more than once, but what it sends is committed exactly once.
+///
+///     producer.initTransactions();
+///     consumer.subscribe({"orders"});
+///     klamm::consumeTransformProduce(consumer, producer, [&](const auto& record) {
+///       producer.send({.topic = "invoices", .value = invoiceFor(*record.value), .headers = record.headers}, nullptr);
+///     });
+///
+/// The consumer needs enable.auto.commit=false, or this throws ConfigException. Give it isolation.level=read_committed
+/// if its input is written in transactions.
+///
+/// Blocks until `options.stop` is requested or Consumer::wakeup() is called. If `transform` throws, the loop aborts,
+/// rewinds and rethrows, and you may call it again. After any KafkaException other than
+/// RecordDeserializationException, close both clients. The next run resumes after the last committed transaction.
+template <class InKey, class InValue, class OutKey, class OutValue,
+          std::invocable<const ConsumerRecord<InKey, InValue>&> Transform>
+void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey, OutValue>& producer,
+                             Transform transform, const TransformOptions& options = {});
+
+// Implementation details follow.
+
+namespace detail {
+
+/// No transaction is open during poll(), where partitions change hands. The loop therefore needs no rebalance listener.
+/// Threading: one thread.
+class TransformLoop {
+ public:
+  explicit TransformLoop(const TransformOptions& options) noexcept : options_(options) {}
+
+  template <class Consumer, class Producer, class Transform>
+  void run(Consumer& consumer, Producer& producer, Transform& transform) {
+    if (consumer.core_->autoCommits())
+      throwError({ErrorCode::InvalidClientConfig, "consumeTransformProduce() needs enable.auto.commit=false"});
+    while (!options_.stop.stop_requested()) {
+      decltype(consumer.poll(options_.stop)) records;
+      std::optional<RecordDeserializationException> bad;
+      try {
+        records = consumer.poll(options_.stop);
+      } catch (const WakeupException&) {
+        return;
+      } catch (const RecordDeserializationException& thrown) {
+        if (!options_.onBadRecord) throw;
+        bad.emplace(thrown);
+      }
+      if (bad)
+        passBadRecord(consumer, producer, *bad);
+      else
+        process(consumer, producer, std::as_const(records), transform);
+    }
+  }
+
+ private:
+  template <class Consumer, class Producer, class Records, class Transform>
+  void process(Consumer& consumer, Producer& producer, const Records& records, Transform& transform) {
+    const auto work = [&] {
+      for (const auto& record : records) transform(record);
+    };
+    const auto rewind = [&] {
+      for (const PartitionRun& one : records.data_.partitions) {
+        if (one.next.offset > one.from) consumer.seek(*one.partition, one.from);
+      }
+    };
+    if (records.data_.partitions.empty()) return;
+    if (transact(
+            consumer, producer, [&] { return records.nextOffsets(); }, work, rewind) &&
+        options_.onCommit)
+      options_.onCommit(records.count());
+  }
+
+  template <class Consumer, class Producer>
+  void passBadRecord(Consumer& consumer, Producer& producer, const RecordDeserializationException& bad) {
+    const OffsetAndMetadata next{bad.offset() + 1, bad.record().leaderEpoch};
+    const auto offsets = [&] { return OffsetMap{{bad.topicPartition(), next}}; };
+    if (!transact(
+            consumer, producer, offsets, [&] { options_.onBadRecord(bad); }, [] {}))
+      return;
+    consumer.seek(bad.topicPartition(), next);
+    if (options_.onCommit) options_.onCommit(1);
+  }
+
+  /// Runs `work` in a transaction that also commits `offsets()`. Returns false if it was aborted and may be tried
+  /// again.
+  template <class Consumer, class Producer, class Offsets, class Work, class Rewind>
+  bool transact(Consumer& consumer, Producer& producer, Offsets offsets, Work work, Rewind rewind) {
+    const auto abort = [&] { repeatOnTimeout([&] { producer.abortTransaction(); }); };
+    bool isOpen = false;
+    try {
+      producer.beginTransaction();
+      isOpen = true;
+      work();
+      repeatOnTimeout([&] { producer.sendOffsetsToTransaction(offsets(), consumer.groupMetadata()); });
+      isOpen = false;  // a commit that times out may still succeed, so it must not be aborted
+      repeatOnTimeout([&] { producer.commitTransaction(); });
+      failures_ = 0;
+      return true;
+    } catch (const KafkaException& thrown) {
+      rewind();
+      const Error& error = thrown.error();
+      if (error.abortable() || (isOpen && !error.fatal())) abort();
+      if (!error.abortable()) throw;
+      if (options_.onAbort) options_.onAbort(error);
+      if (++failures_ >= options_.maxAttempts) throw;
+    } catch (...) {
+      rewind();
+      if (isOpen) abort();
+      throw;
+    }
+    backOff();
+    return false;
+  }
+
+  template <class Call>
+  void repeatOnTimeout(Call call) const {
+    for (int attempt = 1;; ++attempt) {
+      try {
+        return call();
+      } catch (const TimeoutException&) {
+        if (attempt >= options_.maxAttempts || options_.stop.stop_requested()) throw;
+      }
+    }
+  }
+
+  void backOff() const {
+    std::mutex mutex;
+    std::unique_lock lock(mutex);
+    std::condition_variable_any().wait_for(lock, options_.stop, options_.retryBackoff * failures_,
+                                           [] { return false; });
+  }
+
+  const TransformOptions& options_;
+  int failures_ = 0;  ///< transactions that have failed in a row
+};
+
+}  // namespace detail
+
+template <class InKey, class InValue, class OutKey, class OutValue,
+          std::invocable<const ConsumerRecord<InKey, InValue>&> Transform>
+void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey, OutValue>& producer,
+                             Transform transform, const TransformOptions& options) {
+  detail::TransformLoop(options).run(consumer, producer, transform);
+}
+
+}  // namespace gnu::visibility("default")]]klamm

@@ -1,0 +1,66 @@
+// The public value types own what could otherwise dangle, and print readably.
+
+#include <gtest/gtest.h>
+#include <klamm/record.h>
+
+#include <sstream>
+
+namespace klamm {
+namespace {
+
+template <class T>
+concept ViewableAsBytes = requires(T&& text) {
+  asBytes(std::forward<T>(text));
+};
+template <class T>
+concept ViewableAsText = requires(T&& bytes) {
+  asText(std::forward<T>(bytes));
+};
+static_assert(ViewableAsBytes<std::string&> && ViewableAsBytes<std::string_view> && !ViewableAsBytes<std::string>);
+static_assert(ViewableAsText<Bytes&> && ViewableAsText<BytesView> && !ViewableAsText<Bytes>);
+static_assert(!std::is_constructible_v<HeaderList::Item, const char*, std::nullptr_t>);
+static_assert(!std::is_constructible_v<TopicName, std::nullptr_t>);
+
+using Record = ProducerRecord<int, int>;
+
+TEST(PublicTypes, HeadersInBracesOwnTheirText) {
+  std::string text = "first";
+  Record record{.headers = {{text, text}, {"null", std::nullopt}, {"empty", ""}}};
+  record.headers.add("added", text);
+  text = "later";
+  ASSERT_EQ(record.headers.size(), 4U);
+  const Header* headers = record.headers.data();
+  EXPECT_EQ(headers[0].key, "first");
+  EXPECT_EQ(asText(*headers[0].value), "first");
+  EXPECT_FALSE(headers[1].value);
+  EXPECT_TRUE(headers[2].value->empty());
+  EXPECT_EQ(asText(*headers[3].value), "first");
+}
+
+TEST(PublicTypes, ARecordBorrowsOnlyVariablesAndItsCopyOwnsEverything) {
+  std::string text = "first";
+  const std::vector<Header> headers{{text, asBytes(text)}};
+  const Record record{.topic = text, .headers = headers};
+  EXPECT_EQ(record.topic.data(), text.data());
+  EXPECT_EQ(record.headers.data(), headers.data());
+
+  const Record copy = record;
+  const Record ofTemporaries{.topic = text + "-and-a-long-suffix", .headers = std::vector(headers)};
+  text[0] = 'w';
+  EXPECT_EQ(copy.topic, "first");
+  EXPECT_EQ(copy.headers.begin()->key, "first");
+  EXPECT_EQ(ofTemporaries.topic, "first-and-a-long-suffix");
+  EXPECT_EQ(ofTemporaries.headers.begin()->key, "first");
+}
+
+TEST(PublicTypes, PrintWithTheStreamOperator) {
+  const TopicPartition partition{"orders", 3};
+  std::ostringstream out;
+  out << TopicPartitions{partition, {"a", 0}} << ' ' << OffsetMap{{partition, {42, 1, "note"}}, {{"a", 0}, {7}}} << ' '
+      << RecordMetadata{.topic = "orders", .partition = 3, .offset = 42} << ' ' << OffsetAndTimestamp{5, 1000};
+  EXPECT_EQ(out.str(), "[orders-3, a-0] {a-0=7, orders-3=42 (epoch 1) 'note'} orders-3@42 5 at 1000 ms");
+  EXPECT_EQ(testing::PrintToString(partition), "orders-3");
+}
+
+}  // namespace
+}  // namespace klamm

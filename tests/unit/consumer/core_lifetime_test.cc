@@ -1,0 +1,96 @@
+// What the public Consumer promises about moves, destructors and the records that it returns.
+
+#include <gmock/gmock.h>
+#include <klamm/consumer.h>
+
+#include <iterator>
+
+#include "core_fixture.h"
+
+namespace klamm::consumer {
+namespace {
+
+using TextConsumer = Consumer<std::string, std::string>;
+using TextRecords = ConsumerRecords<std::string, std::string>;
+
+template <class Records>
+concept HasRange = requires(Records&& records) {
+  std::forward<Records>(records).records(kT0).begin();
+};
+template <class Records>
+concept HasIterator = requires(Records&& records) {
+  *std::forward<Records>(records).begin();
+};
+static_assert(HasRange<const TextRecords&> && !HasRange<TextRecords> && !HasRange<const TextRecords>);
+static_assert(HasIterator<TextRecords&> && !HasIterator<TextRecords>);
+static_assert(std::forward_iterator<TextRecords::Iterator>);
+
+/// A group member that has polled three records.
+struct ConsumerLifetime : ::testing::Test {
+  TextConsumer start(CoreFixture& from, RebalanceCallbacks callbacks = {}) {
+    from.broker.append(kT0, 3);
+    TextConsumer consumer(std::move(from.core));
+    consumer.subscribe({"t"}, std::move(callbacks));
+    for (int polls = 0; polls < 10 && records.empty(); ++polls) {
+      from.run();
+      records = consumer.poll(Millis(0));
+    }
+    EXPECT_EQ(records.count(), 3U);
+    return consumer;
+  }
+
+  CoreFixture fixture{earliest()};
+  TextRecords records;
+};
+
+TEST_F(ConsumerLifetime, MoveAssignmentRunsTheListenerAgainstTheOldConsumer) {
+  CoreFixture other;
+  TextConsumer consumer = start(fixture, {.onPartitionsRevoked = [&](const auto&) {
+                                  consumer.commitSync({{kT0, {.offset = 2}}});
+                                }});
+  consumer = TextConsumer(std::move(other.core));
+  EXPECT_EQ(fixture.broker.committed[kT0].offset, 2);
+  EXPECT_TRUE(other.broker.commits.empty());
+}
+
+TEST_F(ConsumerLifetime, AMovedFromConsumerThrowsButCanBeClosed) {
+  TextConsumer consumer = start(fixture);
+  const TextConsumer other = std::move(consumer);
+  EXPECT_THROW((void)consumer.poll(Millis(0)), IllegalStateException);  // NOLINT(bugprone-use-after-move)
+  consumer.wakeup();
+  consumer.close();
+  EXPECT_EQ(other.assignment(), TopicPartitions{kT0});
+}
+
+TEST_F(ConsumerLifetime, ADestructorThatRunsDuringUnwindingCommitsNothing) {
+  bool wasLost = false;
+  try {
+    TextConsumer consumer = start(fixture, {.onPartitionsLost = [&](const auto&) {
+                                    wasLost = true;
+                                    EXPECT_THROW(consumer.commitSync(), CommitFailedException);
+                                  }});
+    throw std::runtime_error("the database is down");
+  } catch (const std::runtime_error&) {
+  }
+  EXPECT_TRUE(wasLost);
+  EXPECT_TRUE(fixture.broker.commits.empty());
+  EXPECT_TRUE(fixture.broker.left);
+}
+
+TEST_F(ConsumerLifetime, AStoredRecordKeepsItsTopicAndHeadersAlive) {
+  std::weak_ptr<const TopicPartition> name;
+  std::vector<TextRecords::Record> stored;
+  {
+    const TextConsumer consumer = start(fixture);
+    const MutexLock lock(fixture.shared->mutex);
+    name = fixture.shared->subscriptions.find(kT0)->name;
+  }
+  for (const auto& record : std::exchange(records, {})) stored.push_back(record);
+  ASSERT_FALSE(name.expired());
+  EXPECT_EQ(stored.back().topic, "t");
+  EXPECT_TRUE(stored.back().headers.last("h"));
+  EXPECT_EQ(asText(*stored.back().serializedKey()), "k2");
+}
+
+}  // namespace
+}  // namespace klamm::consumer
