@@ -7,6 +7,7 @@
 
 #include "consumer/fetch/fetch_call.h"
 #include "consumer/group/classic.h"
+#include "consumer/needs_report.h"
 #include "protocol/03_metadata.h"
 #include "protocol/field_versions.h"
 #include "protocol/special_timestamps.h"
@@ -39,7 +40,7 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Eng
   return std::make_unique<OffsetCommits>(
       OffsetCommits::Settings{settings.group.groupId, settings.group.instanceId, settings.group.requestTimeout,
                               settings.group.retryBackoff},
-      parts.network, coordinator, parts.clock, std::move(hooks));
+      parts.network, parts.metadata, coordinator, parts.clock, std::move(hooks));
 }
 
 /// Formats the event as one log line.
@@ -65,15 +66,14 @@ Engine::Engine(const ConsumerSettings& settings, ConsumerShared& shared, EngineP
       queries_(querySettings(settings), parts_.network, parts_.metadata, [this] { run(); }),
       positions_(positionSettings(settings), shared, parts_.network, parts_.metadata, commits_.get(), parts_.clock,
                  [this] { run(); }),
-      fetcher_{settings.fetch} {
+      fetcher_{settings.fetch},
+      catchUpFetcher_{settings.fetch, &fetcher_} {
   listenToMetadata();
 }
 
 void Engine::listenToMetadata() {
-  metadataListener_ =
-      parts_.metadata.addListener([this, alive = std::weak_ptr<bool>(alive_)](const client::Snapshot& cluster) {
-        if (!alive.expired()) clusterChanged(cluster);
-      });
+  metadataListener_ = parts_.metadata.addListener(
+      lifetime_.guard([this](const client::Snapshot& cluster) { clusterChanged(cluster); }));
 }
 
 Engine::~Engine() { parts_.metadata.removeListener(metadataListener_); }
@@ -108,7 +108,6 @@ void Engine::runRounds() {
 }
 
 void Engine::step(TimePoint now) {
-  if (subscriptionChanged_ && !closing_) takeSubscription(now);
   if (!closing_) updateTopicsOfInterest();
   runTopicQueries(now);
   if (settings_.hasGroup) runMembership(now);
@@ -126,11 +125,7 @@ void Engine::runMembership(TimePoint now) {
   if (node && !coordinatorWasKnown_) membership_->coordinatorFound(now);
   if (!node && coordinatorWasKnown_) membership_->coordinatorLost();
   coordinatorWasKnown_ = node.has_value();
-  const TimePoint polledAt{TimePoint::duration(shared_.lastPoll.load(std::memory_order_relaxed))};
-  if (polledAt > seenPoll_) {
-    seenPoll_ = polledAt;
-    membership_->polled(polledAt);
-  }
+  membership_->polled(TimePoint(TimePoint::duration(shared_.lastPoll.load(std::memory_order_relaxed))));
   report();  // events left over from a failed attempt
   GroupActions actions = membership_->poll(now);
   events_ = std::move(actions.events);
@@ -153,7 +148,8 @@ void Engine::report() {
   {
     const MutexLock lock(shared_.mutex);
     shared_.groupMetadata = membership_->metadata();
-    shared_.memberSilent = membership_->silent();
+    const bool awaited = std::exchange(shared_.memberAwaitsPoll, membership_->awaitsPoll());
+    if (shared_.memberAwaitsPoll && !awaited) shared_.notify();
     if (departures_ != shared_.departures) {  // the events belong to a subscription that has ended
       events_.clear();
       return;
@@ -180,18 +176,18 @@ void Engine::sendGroupRequest(Request request, PendingAnswer::Ticket ticket, Dur
   client::CallOptions options;
   options.timeout = timeout;
   constexpr bool parks = !std::is_same_v<Request, protocol::HeartbeatRequest>;
-  parts_.network.send<Request>(node, client::Channel::Coordinator, std::move(request), options,
-                               [this, alive = std::weak_ptr<bool>(alive_),
-                                ticket = std::move(ticket)](Result<typename Request::Response> response) {
-                                 if (alive.expired()) return;
-                                 if (parks) --parked_;
-                                 const TimePoint now = parts_.clock.now();
-                                 if (response)
-                                   membership_->answered(ticket, GroupResponse(std::move(*response)), now);
-                                 else
-                                   membership_->answered(ticket, klamm::fail(response.error()), now);
-                                 run();
-                               });
+  options.mayBeHeld = parks;
+  parts_.network.send<Request>(
+      node, client::Channel::Coordinator, std::move(request), options,
+      lifetime_.guard([this, ticket = std::move(ticket)](Result<typename Request::Response> response) {
+        if (parks) --parked_;
+        const TimePoint now = parts_.clock.now();
+        if (response)
+          membership_->answered(ticket, GroupResponse(std::move(*response)), now);
+        else
+          membership_->answered(ticket, klamm::fail(response.error()), now);
+        run();
+      }));
   if (parks) ++parked_;
 }
 
@@ -219,10 +215,7 @@ void Engine::sendLeave(protocol::LeaveGroupRequest request, client::NodeId node)
         }
         return built;
       },
-      options,
-      [this, alive = std::weak_ptr<bool>(alive_)](Result<protocol::LeaveGroupResponse>) {
-        if (!alive.expired()) answerPending();
-      });
+      options, lifetime_.guard([this](Result<protocol::LeaveGroupResponse>) { answerPending(); }));
   ++pendingAtClose_;
 }
 
@@ -236,8 +229,11 @@ void Engine::coordinatorChanged(const Status& status) {
   run();
 }
 
-void Engine::released() {
-  membership_->released(parts_.clock.now());
+void Engine::join(JoinReasons reasons) {
+  const TimePoint now = parts_.clock.now();
+  if (reasons.released) membership_->released(now);
+  if (reasons.subscribed) takeSubscription(now);
+  membership_->allowJoin(now);
   run();
 }
 
@@ -255,11 +251,6 @@ void Engine::leave(const std::string& reason, std::uint64_t departures) {
 
 // ---- subscription and metadata --------------------------------------------------------------------------------------
 
-void Engine::subscriptionChanged() {
-  subscriptionChanged_ = true;
-  run();
-}
-
 void Engine::takeSubscription(TimePoint now) {
   std::optional<std::set<std::string>> topics;
   bool pattern = false;
@@ -270,7 +261,6 @@ void Engine::takeSubscription(TimePoint now) {
   }
   if (topics) membership_->subscribe(*topics, now);
   if (pattern && allTopics_) matchPattern(*parts_.metadata.snapshot(), now);
-  subscriptionChanged_ = false;
 }
 
 void Engine::matchPattern(const client::ClusterSnapshot& cluster, TimePoint now) {
@@ -326,10 +316,15 @@ void Engine::updateTopicsOfInterest() {
   bool all = false;
   {
     const MutexLock lock(shared_.mutex);
-    const auto& subscribed = shared_.subscriptions.topics();
-    topics.insert(subscribed.begin(), subscribed.end());
-    for (const auto& [partition, state] : shared_.subscriptions.partitions()) topics.insert(partition.topic);
-    all = shared_.subscriptions.type() == SubscriptionType::Pattern;
+    SubscriptionState& subscriptions = shared_.subscriptions;
+    // Asking for a topic may create it, so new topics wait until the application needs them.
+    const bool isNew = subscriptions.isNew();
+    const auto add = [&](const std::string& topic) {
+      if (!isNew || interest_.contains(topic)) topics.insert(topic);
+    };
+    for (const std::string& topic : subscriptions.topics()) add(topic);
+    for (const auto& [partition, state] : subscriptions.partitions()) add(partition.topic);
+    all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || allTopics_);
   }
   queries_.addTopics(topics);
   for (const TopicQuery& question : topicQueries_) topics.insert(question.topic);
@@ -348,8 +343,7 @@ void Engine::updateTopicsOfInterest() {
 /// Watches for permanent errors, such as a failed TLS handshake, so that poll() reports them even with no other waiter.
 void Engine::watchMetadata() {
   parts_.metadata.await(parts_.metadata.version(), TimePoint::max(),
-                        [this, alive = std::weak_ptr<bool>(alive_)](Result<client::Snapshot> update) {
-                          if (alive.expired()) return;
+                        lifetime_.guard([this](Result<client::Snapshot> update) {
                           if (!update) {
                             const Error& error = update.error();
                             if (!error.fatal() || error.code() == ErrorCode::Closed) {
@@ -359,7 +353,7 @@ void Engine::watchMetadata() {
                             refuseAll(error);
                           }
                           watchMetadata();
-                        });
+                        }));
 }
 
 /// Fails the pending topic queries or, if there are none, the next poll().
@@ -399,11 +393,11 @@ void Engine::runTopicQueries(TimePoint now) {
   for (TopicQuery& question : open) topicQueries_.push_back(std::move(question));
 }
 
-void Engine::askAllTopics(TimePoint deadline, TopicsDone done) {
+void Engine::askAllTopics(TopicsDone done) {
   protocol::MetadataRequest request;
   request.topics = std::nullopt;
   client::CallOptions options;
-  options.timeout = std::max<Duration>(deadline - parts_.clock.now(), std::chrono::milliseconds(1));
+  options.timeout = settings_.group.requestTimeout;
   auto held = std::make_shared<TopicsDone>(std::move(done));
   parts_.network.send<protocol::MetadataRequest>(
       client::kAnyNode, client::Channel::General, std::move(request), options,
@@ -469,47 +463,53 @@ void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
 
 void Engine::runFetcher(TimePoint now) {
   std::vector<Fetcher::Request> requests;
+  std::vector<Fetcher::Request> catchUps;
   {
     const client::Snapshot cluster = parts_.metadata.snapshot();
     const MutexLock lock(shared_.mutex);
     requests = fetcher_.plan(shared_.subscriptions, *cluster, now);
-    shared_.fetcherHeld = fetcher_.held();
+    if (fetcher_.leavesOutPartitions()) catchUps = catchUpFetcher_.plan(shared_.subscriptions, *cluster, now);
+    shared_.fetcherHeld = fetcher_.held() || fetcher_.leavesOutPartitions();
   }
   if (fetcher_.metadataMissing()) parts_.metadata.requestUpdate("the broker for a partition is unknown");
-  for (Fetcher::Request& request : requests) sendFetch(std::move(request));
   wantBy(fetcher_.retryAt());
+  if (fetcher_.leavesOutPartitions()) wantBy(catchUpFetcher_.retryAt());
+  for (Fetcher::Request& request : requests) sendFetch(fetcher_, std::move(request));
+  for (Fetcher::Request& request : catchUps) sendFetch(catchUpFetcher_, std::move(request));
 }
 
-void Engine::sendFetch(Fetcher::Request request) {
+void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   client::CallOptions options;
   // On a slow link, allow time for the rest of the previous response too.
   options.timeout = settings_.group.requestTimeout * (request.ahead ? 2 : 1) + settings_.fetch.maxWait;
   if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
+  const bool catchesUp = &fetcher == &catchUpFetcher_;
+  FetchCall::Seen seen;
+  if (!catchesUp) {
+    seen = lifetime_.guard([this, node = request.node](const FetchPreview& preview) { fetchBegun(node, preview); });
+  }
   auto call = std::make_unique<FetchCall>(
-      std::move(request.body), options,
-      [this, alive = std::weak_ptr<bool>(alive_), node = request.node](const FetchPreview& preview) {
-        if (!alive.expired()) fetchBegun(node, preview);
-      },
-      [this, alive = std::weak_ptr<bool>(alive_), node = request.node, sentAt = parts_.clock.now(),
-       ticket = std::move(request.ticket)](Result<protocol::FetchResponse> response) {
-        if (!alive.expired()) fetched(node, sentAt, std::move(response));
-      });
-  parts_.network.submit(request.node, client::Channel::Fetch, std::move(call));
+      std::move(request.body), options, std::move(seen),
+      lifetime_.guard([this, &fetcher, node = request.node, sentAt = parts_.clock.now(),
+                       ticket = std::move(request.ticket)](Result<protocol::FetchResponse> response) {
+        fetched(fetcher, node, sentAt, std::move(response));
+      }));
+  parts_.network.submit(request.node, catchesUp ? client::Channel::General : client::Channel::Fetch, std::move(call));
 }
 
 void Engine::fetchBegun(client::NodeId node, const FetchPreview& preview) {
   if (fetcher_.begun(node, preview)) run();
 }
 
-void Engine::fetched(client::NodeId node, TimePoint sentAt, Result<protocol::FetchResponse> response) {
+void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
+                     Result<protocol::FetchResponse> response) {
   const TimePoint now = parts_.clock.now();
   const bool lost = !response;
-  if (lost &&
-      response.error().code() == ErrorCode::MalformedResponse) {  // retried, but also reported to the application
+  if (lost && needsReport(response.error())) {
     const MutexLock lock(shared_.mutex);
     shared_.raise(response.error());
   }
-  Fetcher::Answer answer = fetcher_.digest(node, std::move(response), now);  // verifies checksums outside the lock
+  Fetcher::Answer answer = fetcher.digest(node, std::move(response), now);  // verifies checksums outside the lock
   const std::vector<client::LeaderHint> hints = std::move(answer.hints);
   const std::vector<Node> nodes = std::move(answer.nodes);
   bool refresh = false;
@@ -521,7 +521,7 @@ void Engine::fetched(client::NodeId node, TimePoint sentAt, Result<protocol::Fet
       shared_.metrics.latencyMillis.add(std::chrono::duration<double, std::milli>(now - sentAt).count());
       shared_.metrics.fetchBytes.add(static_cast<double>(answer.bytes));
     }
-    refresh = fetcher_.apply(std::move(answer), shared_.subscriptions, shared_.fetched, now);
+    refresh = fetcher.apply(std::move(answer), shared_.subscriptions, shared_.fetched, now);
     awaited = shared_.fetched.size() != before && shared_.change();
   }
   if (awaited) shared_.wake.signal();

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/logging.h"
 #include "base/random.h"
 #include "client/coordinator_finder.h"
@@ -40,7 +41,7 @@ struct EngineParts {
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
 /// do next. No part blocks.
 ///
-///     application --post--> subscribe, commit, ... --+
+///     application --callEngine--> join, commit, ... -+
 ///     NetworkClient --answers-----------------------+--> run(): membership, commits, queries, positions,
 ///                                                         --> requests
 ///     Metadata --snapshots--------------------------+                        |
@@ -65,9 +66,13 @@ class Engine {
 
   // Tasks posted by the application.
 
-  /// The topics, the pattern or the assignment changed.
-  void subscriptionChanged();
-  void released();
+  /// What the application has done since its last call of join().
+  struct JoinReasons {
+    bool subscribed = false;  ///< it has set new topics or a new pattern
+    bool released = false;    ///< it has given up its partitions
+  };
+  /// Lets the member join or rejoin if it needs to. Only poll() calls this.
+  void join(JoinReasons reasons);
   void rebalance(const std::string& reason);
   /// Leaves the group without waiting. `departures` is the new value of ConsumerShared::departures.
   void leave(const std::string& reason, std::uint64_t departures);
@@ -81,7 +86,7 @@ class Engine {
   void askTopic(std::string topic, TimePoint deadline, TopicDone done);
   /// Asks for all topics once.
   using TopicsDone = std::function<void(Result<std::map<std::string, std::vector<PartitionInfo>>>)>;
-  void askAllTopics(TimePoint deadline, TopicsDone done);
+  void askAllTopics(TopicsDone done);
   /// Leaves the group and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
   /// timeout.
   void close(std::function<void()> done);
@@ -107,9 +112,9 @@ class Engine {
   template <class Request>
   void sendGroupRequest(Request request, PendingAnswer::Ticket ticket, Duration timeout, client::NodeId node);
   void runFetcher(TimePoint now);
-  void sendFetch(Fetcher::Request request);
+  void sendFetch(Fetcher& fetcher, Fetcher::Request request);
   void fetchBegun(client::NodeId node, const FetchPreview& preview);
-  void fetched(client::NodeId node, TimePoint sentAt, Result<protocol::FetchResponse> response);
+  void fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt, Result<protocol::FetchResponse> response);
   void coordinatorChanged(const Status& status);
   void clusterChanged(const client::Snapshot& cluster);
   void matchPattern(const client::ClusterSnapshot& cluster, TimePoint now);
@@ -127,24 +132,23 @@ class Engine {
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
   EngineParts parts_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   GroupCoordinatorLink coordinator_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<OffsetCommits> commits_;
   OffsetQueries queries_;
   Positions positions_;
   Fetcher fetcher_;
+  Fetcher catchUpFetcher_;
 
   std::uint64_t metadataListener_ = 0;
   bool watchesMetadata_ = false;
   std::set<std::string> interest_;
-  bool subscriptionChanged_ = false;  ///< not yet passed to the membership
   bool allTopics_ = false;
   bool patternResolved_ = false;
   std::uint64_t departures_ = 0;
   std::vector<TopicQuery> topicQueries_;
   bool coordinatorWasKnown_ = false;
-  TimePoint seenPoll_ = {};
   std::vector<GroupEvent> events_;  ///< not reported yet
   std::size_t parked_ = 0;          ///< number of pending JoinGroup and SyncGroup requests
 

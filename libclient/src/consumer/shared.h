@@ -30,7 +30,7 @@ struct CommitDone {
 };
 
 /// An error for poll() to throw. An error about a partition's position is dropped if the position has jumped since,
-/// e.g. because of a seek between assign() and poll().
+/// e.g. because of a seek between two polls.
 struct RaisedError {
   Error error = {};
   std::optional<TopicPartition> partition = {};
@@ -52,8 +52,8 @@ struct ConsumerShared {
   std::deque<CommitDone> commitsDone KLAMM_GUARDED_BY(mutex);
   std::deque<RaisedError> errors KLAMM_GUARDED_BY(mutex);
   ConsumerGroupMetadata groupMetadata KLAMM_GUARDED_BY(mutex);
-  bool fetcherHeld KLAMM_GUARDED_BY(mutex) = false;   ///< the fetcher is waiting for the application to take records
-  bool memberSilent KLAMM_GUARDED_BY(mutex) = false;  ///< the membership is waiting for the next poll
+  bool fetcherHeld KLAMM_GUARDED_BY(mutex) = false;  ///< the fetcher is waiting for the application to take records
+  bool memberAwaitsPoll KLAMM_GUARDED_BY(mutex) = false;  ///< see Membership::awaitsPoll()
   bool autoCommitFailed KLAMM_GUARDED_BY(mutex) = false;  ///< set after a transient failure
   OffsetMap lastCommitted KLAMM_GUARDED_BY(mutex);        ///< from the last successful commit of all positions
   std::uint64_t commitsStarted KLAMM_GUARDED_BY(mutex) = 0;
@@ -76,6 +76,11 @@ struct ConsumerShared {
   void voidGroupEvents() KLAMM_REQUIRES(mutex) {
     std::erase_if(groupEvents, [](const GroupEvent& one) { return one.kind == GroupEvent::Kind::Assign; });
     for (GroupEvent& waiting : groupEvents) waiting.kind = GroupEvent::Kind::Lose;
+  }
+  /// Stops trusting lastCommitted, and keeps the commits in flight from setting it.
+  void forgetCommitted() KLAMM_REQUIRES(mutex) {
+    lastCommitted.clear();
+    ++commitsStarted;
   }
   /// Records a change. Returns true if the application is waiting; the caller must then call wake.signal(). Prefer to
   /// signal after unlocking, because the woken thread takes the lock immediately.

@@ -132,6 +132,7 @@ TEST_F(ClientCases, KeepsReadingAfterTopicIsRecreated) {
     world_.sleep(1s);
     write("new", 30);
     readUntil("new29");
+    EXPECT_EQ(read.size(), 33U) << "should read the new topic from its start";
   });
 }
 
@@ -457,6 +458,20 @@ TEST_F(ListenerCases, ACallEndsWhenItsCallbackClosesTheConsumer) {
       call(consumer);
       EXPECT_LT(world_.now() - began, 5s) << "case " << groups_;
     }
+  });
+}
+
+TEST_F(ClientCases, AConsumerThatHasNotPolledDoesNotHoldUpItsGroup) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    fill("t");
+    TextConsumer idle(readerConfig({{"group.id", "g"}}));
+    TextConsumer busy(readerConfig({{"group.id", "g"}}));
+    idle.subscribe({"t"});
+    world_.sleep(10s);
+    busy.subscribe({"t"});
+    EXPECT_FALSE(busy.poll(8s).empty());
   });
 }
 

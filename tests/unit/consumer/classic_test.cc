@@ -43,6 +43,7 @@ class ClassicMembershipTest : public ::testing::Test {
   }
 
   GroupActions poll() {
+    if (applicationPolls_ && member_->rebalancing()) member_->allowJoin(now_);
     GroupActions actions = member_->poll(now_);
     for (GroupEvent& event : actions.events) events_.push_back(std::move(event));
     if (actions.leave) leave_ = actions.leave;
@@ -112,6 +113,7 @@ class ClassicMembershipTest : public ::testing::Test {
   std::vector<GroupEvent> events_;
   std::optional<protocol::LeaveGroupRequest> leave_;
   PendingAnswer::Ticket token_;
+  bool applicationPolls_ = true;
 };
 
 class StaticMembershipTest : public ClassicMembershipTest {
@@ -134,6 +136,7 @@ TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
   JoinGroupResponse required;
   required.errorCode = ErrorCode::MemberIdRequired;
   required.memberId = "given";
+  applicationPolls_ = false;
   respond(required);
   EXPECT_EQ(expect<JoinGroupRequest>().memberId, "given");
 }
@@ -271,7 +274,7 @@ TEST_F(ClassicMembershipTest, LeavesAfterMaxPollIntervalAndRejoinsOnNextPoll) {
   EXPECT_TRUE(poll().requests.empty());
   ASSERT_TRUE(leave_);
   EXPECT_EQ(leave_->members.at(0).memberId, "me");
-  EXPECT_TRUE(member_->silent());
+  EXPECT_EQ(member_->metadata().generationId, -1);
   now_ += 1min;
   EXPECT_TRUE(poll().requests.empty()) << "heartbeats should stop";
   member_->polled(now_);
@@ -286,7 +289,7 @@ TEST_F(StaticMembershipTest, SendsNoLeaveGroupOnPollTimeoutOrLeave) {
   now_ += 5min;
   (void)poll();
   EXPECT_FALSE(leave_);
-  EXPECT_TRUE(member_->silent());
+  EXPECT_EQ(member_->metadata().generationId, -1);
   member_->polled(now_);
   (void)poll();
   member_->released(now_);
@@ -308,7 +311,7 @@ TEST_F(StaticMembershipTest, IsFencedPermanentlyByADuplicateInstance) {
   member_->released(now_);
   now_ += 1min;
   events_.clear();
-  member_->polled(now_);
+  member_->allowJoin(now_);
   EXPECT_TRUE(poll().requests.empty());
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Fail})) << "every poll should report the failure";
 }
@@ -392,7 +395,7 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
     events_.clear();
     now_ += 1min;
     EXPECT_TRUE(poll().requests.empty()) << "should not retry until the application polls";
-    member_->polled(now_);
+    member_->allowJoin(now_);
     now_ += 2s;
     (void)expect<JoinGroupRequest>();
   }
@@ -484,11 +487,16 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
   };
   const std::vector<Kind> rejoins{Kind::Assign, Kind::Revoke};
   for (const int partitions : {5, 0, 2})
-    ASSERT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", partitions}}), now_); }), rejoins)
+    ASSERT_EQ(eventsAfter([&] {
+                member_->clusterChanged(clusterOf({{"t", partitions}}), now_);
+              }),
+              rejoins)
         << partitions;
   ASSERT_EQ(eventsAfter([&] { member_->rebalance("", now_); }), rejoins);
   ASSERT_EQ(eventsAfter([&] { member_->subscribe({"t", "u"}, now_); }), rejoins);
-  EXPECT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_); }),
+  EXPECT_EQ(eventsAfter([&] {
+              member_->clusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_);
+            }),
             std::vector{Kind::Assign});
 }
 
@@ -499,6 +507,10 @@ TEST_F(ClassicMembershipTest, RejoinsWhenSyncGroupReturnsRebalanceInProgress) {
   respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
   respondWithError<SyncGroupResponse>(ErrorCode::RebalanceInProgress);
+  applicationPolls_ = false;
+  EXPECT_TRUE(poll().requests.empty()) << "should rejoin only inside the application's poll()";
+  EXPECT_TRUE(member_->awaitsPoll());
+  member_->allowJoin(now_);
   EXPECT_EQ(expect<JoinGroupRequest>().memberId, "me");
   EXPECT_TRUE(takeEvents().empty()) << "the member owned no partitions";
 }

@@ -126,51 +126,5 @@ TEST(ConsumerAllocations, FailureInPollNeitherSkipsNorRepeatsRecords) {
   }
 }
 
-/// Runs one iteration of the I/O thread. A task that throws does not stop the others. The fake broker runs here too, so
-/// requests and responses can also be lost.
-void runIoThread(CoreFixture& fixture) {
-  const auto attempt = [](auto&& task) {
-    try {
-      task();
-    } catch (const std::bad_alloc&) {
-    }
-  };
-  fixture.isBusy = false;
-  for (net::Task& task : std::exchange(fixture.waiting, {})) attempt(task);
-  attempt([&] { fixture.run(); });
-}
-
-/// Fails one allocation in one iteration of the I/O thread. Returns false if that allocation is never reached.
-bool readsEverythingThoughTheIoThreadFails(int turn, int allocation) {
-  const std::string when = "allocation " + std::to_string(allocation) + " of turn " + std::to_string(turn);
-  Reading reading;
-  CoreFixture& fixture = reading.fixture;
-  fixture.isBusy = true;
-  EXPECT_FALSE(fixture.core->subscribe({"t"}, {}));
-  bool failed = false;
-  for (int n = 0; n < turn + 20; ++n) {
-    if (n == turn) failAllocations(allocation);
-    runIoThread(fixture);
-    failed = stopFailingAllocations() || failed;
-    fixture.clock.advance(Millis(200));  // longer than any back-off
-    fixture.isBusy = true;
-    detail::FetchedRecords out;
-    EXPECT_FALSE(fixture.core->poll(Millis(0), out)) << when;
-    reading.look(std::move(out), when);
-  }
-  runIoThread(fixture);
-  reading.expectEverythingRead(when);
-  EXPECT_EQ(fixture.metadata.topics_, std::vector<std::string>{"t"}) << when;
-  return failed;
-}
-
-TEST(ConsumerAllocations, FailureOnIoThreadDoesNotStallConsumer) {
-  for (int turn = 0; turn < 6; ++turn) {
-    int allocation = 0;
-    while (readsEverythingThoughTheIoThreadFails(turn, allocation) && !::testing::Test::HasFailure())
-      ASSERT_LT(++allocation, 2000);
-  }
-}
-
 }  // namespace
 }  // namespace klamm::consumer

@@ -28,7 +28,7 @@ TEST(Assignment, PausingFullPartitionImmediatelyUnblocksOthers) {
   CoreFixture fixture(settings, false);
   fixture.broker.append(kT0, 100);
   ASSERT_FALSE(fixture.core->assign({kT0, kT1}));
-  fixture.run();  // the buffer is over its limit, so fetching pauses until it is read
+  fixture.prefetch();  // the buffer is over its limit, so fetching pauses until it is read
   fixture.broker.append(kT1, 1);
   ASSERT_FALSE(fixture.core->pause({kT0}));
   EXPECT_EQ(fixture.poll(), Offsets{0}) << "should return the record from t-1";
@@ -39,6 +39,7 @@ TEST(Assignment, FetchAfterResetUsesLeaderEpochNotRecordEpoch) {
   fixture.metadata.setTopic("t", 1, ErrorCode::None, 9);
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.core->assign({kT0}));
+  (void)fixture.poll();
   auto reset = fixture.network.find<protocol::ListOffsetsRequest>();
   ASSERT_TRUE(reset);
   protocol::ListOffsetsResponse response;
@@ -73,6 +74,7 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   auto listener = std::make_shared<AssignmentListener>();
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  (void)fixture.poll();
   protocol::JoinGroupResponse joined;
   joined.generationId = 1;
   joined.protocolName = "range";

@@ -32,6 +32,7 @@ class FakeMetadata final : public client::Metadata {
     next->nodes[1] = {1, "one", 9092, {}};
     auto topic = std::make_shared<client::TopicMetadata>();
     topic->name = name;
+    topic->id = topicId_;
     topic->error = error;
     topic->isInternal = name.rfind("__", 0) == 0;
     for (int i = 0; i < partitions; ++i)
@@ -56,6 +57,7 @@ class FakeMetadata final : public client::Metadata {
   void removeListener(std::uint64_t id) override { listeners_[id - 1] = nullptr; }
   void await(std::uint64_t, TimePoint, Waiter) override {}
 
+  Uuid topicId_;  ///< for the next setTopic()
   std::vector<std::string> topics_;
   bool all_ = false;
   int updates_ = 0;
@@ -385,6 +387,13 @@ struct CoreFixture {
     }
     EXPECT_EQ(offsets.size(), out.count);
     return offsets;
+  }
+  /// Starts fetching without taking any records.
+  void prefetch() {
+    broker.silent = true;
+    EXPECT_TRUE(poll().empty());
+    broker.silent = false;
+    run();
   }
   Error pollError() {
     Error error;

@@ -95,7 +95,9 @@ TEST(ConsumerCore, SeekBeforePollClearsMissingOffsetError) {
   CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
   fixture.broker.append(kT0, 3);
   ASSERT_FALSE(fixture.core->assign({kT0}));
-  fixture.run();  // the I/O thread now knows that there is no offset
+  fixture.isBusy = true;
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.catchUp();  // the I/O thread now knows that there is no offset
   ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 1}));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
@@ -157,7 +159,7 @@ TEST(ConsumerCore, IgnoresListOffsetsResponseForSupersededSeek) {
   ASSERT_EQ(fixture.poll().size(), 5U);
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.core->seekToBeginning({kT0}));
-  fixture.run();
+  EXPECT_TRUE(fixture.poll().empty());
   auto earlier = fixture.network.find<protocol::ListOffsetsRequest>();
   ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
   protocol::ListOffsetsResponse beginning;
@@ -174,12 +176,13 @@ TEST(ConsumerCore, SeekDiscardsPrefetchedRecords) {
   CoreFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 5);
   ASSERT_FALSE(fixture.core->assign({kT0}));
-  fixture.run();
+  fixture.prefetch();
   ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 3}));
   EXPECT_TRUE(fixture.poll().empty());
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
   ASSERT_FALSE(fixture.core->seekToBeginning({}));
+  fixture.prefetch();
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3, 4}));
   ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
@@ -193,7 +196,7 @@ TEST(ConsumerCore, PausedPartitionKeepsFetchedRecords) {
   fixture.broker.append(kT0, 2);
   fixture.broker.append({"t", 1}, 1);
   ASSERT_FALSE(fixture.core->assign({kT0, {"t", 1}}));
-  fixture.run();
+  fixture.prefetch();
   ASSERT_FALSE(fixture.core->pause({kT0}));
   EXPECT_EQ(fixture.poll(), Offsets{0});  // the record from t-1
   EXPECT_TRUE(fixture.poll().empty());
@@ -207,7 +210,7 @@ TEST(ConsumerCore, ResetsWhenTheOffsetIsOutOfRange) {
   fixture.broker.append(kT0, 2);
   ASSERT_FALSE(fixture.core->assign({kT0}));
   ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 99}));
-  fixture.expireFetches();
+  fixture.prefetch();
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
   fixture.run();
   (void)fixture.poll();
@@ -395,25 +398,47 @@ TEST(ConsumerCore, CloseCommitsRevokesAndLeaves) {
   EXPECT_FALSE(fixture.core->close(0ms)) << "a second close should do nothing";
 }
 
-/// Imitates a static object that closes its consumer at exit().
-TEST(ConsumerCore, CloseInAForkedChildKeepsTheParentInItsGroup) {
+TEST(ConsumerCore, CloseAndItsListenerIgnoreAPendingWakeup) {
+  CoreFixture fixture(earliest());
+  auto listener = std::make_shared<Listener>();
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  (void)fixture.poll();
+  listener->inRevoked = [&] {
+    fixture.broker.silent = true;  // makes the commit wait
+    fixture.clock.perLook = 1ms;
+    EXPECT_EQ(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 10ms).code(), ErrorCode::RequestTimedOut);
+    fixture.broker.silent = false;
+  };
+  fixture.core->wakeup();
+  EXPECT_FALSE(fixture.core->close(1min));
+  EXPECT_EQ(listener->lines.back(), "revoked t-0");
+}
+
+TEST(ConsumerCore, AForkedChildCannotUseTheConsumerOrDisturbItsParent) {
   CoreFixture fixture(earliest());
   ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
   EXPECT_TRUE(fixture.poll().empty());
+  (void)fixture.shared->wake.consume();
   const pid_t child = ::fork();
   if (child == 0) {
-    const bool failed = static_cast<bool>(fixture.core->close(1000ms));
-    ::_exit(failed || fixture.broker.left ? 1 : 0);
+    const auto isRefused = [](const Error& error) { return error.message().find("forked child") != std::string::npos; };
+    const bool refused = isRefused(fixture.pollError()) && isRefused(fixture.core->commitSync({}, {})) &&
+                         isRefused(fixture.core->unsubscribe());
+    fixture.core->wakeup();
+    const bool closed = !fixture.core->close(1000ms);  // a static object may close its consumer at exit()
+    ::_exit(refused && closed && !fixture.broker.left ? 0 : 1);
   }
   int status = -1;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
   EXPECT_EQ(status, 0);
+  EXPECT_FALSE(fixture.shared->wake.consume());
 }
 
 TEST(ConsumerCore, SendsLeaveGroupWhileJoinGroupIsPending) {
   CoreFixture fixture(earliest());
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  (void)fixture.poll();
   auto join = fixture.network.find<protocol::JoinGroupRequest>();
   ASSERT_TRUE(join);
   protocol::JoinGroupResponse given;
@@ -449,6 +474,7 @@ TEST(ConsumerCore, PatternMatchesNewTopicsAndExcludesInternalOnes) {
   fixture.metadata.setTopic("__orders", 1);
   fixture.metadata.setTopic("reorders", 1);
   ASSERT_FALSE(fixture.core->subscribePattern("(__)?orders.*", {}));
+  (void)fixture.poll();
   EXPECT_TRUE(fixture.metadata.all_);
   fixture.metadata.setTopic("other", 1);
   fixture.broker.pump(fixture.network);

@@ -26,12 +26,16 @@ TEST(ConsumerCore, WakeupInterruptsEveryBlockingCall) {
   detail::FetchedRecords records;
   const std::vector<std::function<Error()>> calls = {
       [&] { return fixture.core->poll(1h, records); },
-      [&] { return fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h); },
+      [&] {
+        return fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h);
+      },
       [&] { return fixture.core->committed({kT0}, 1h, offsets); },
       [&] { return fixture.core->position(kT0, 1h, position); },
       [&] { return fixture.core->beginningOffsets({kT0}, 1h, ends); },
       [&] { return fixture.core->endOffsets({kT0}, 1h, ends); },
-      [&] { return fixture.core->offsetsForTimes({{kT0, 5}}, 1h, times); },
+      [&] {
+        return fixture.core->offsetsForTimes({{kT0, 5}}, 1h, times);
+      },
       [&] { return fixture.core->partitionsFor("unknown", 1h, infos); },
       [&] { return fixture.core->listTopics(1h, topics); },
   };
@@ -84,6 +88,29 @@ TEST(ConsumerCore, WakeupInterruptsListTopicsBackoff) {
   other.join();
   ASSERT_FALSE(fixture.core->listTopics(1h, topics)) << "a wakeup should interrupt only one call";
   EXPECT_EQ(topics.count("t"), 1U);
+}
+
+/// A request that times out closes its connection, which other calls share.
+TEST(ConsumerCore, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
+  CoreFixture fixture(earliest());
+  fixture.broker.silent = true;
+  const TimePoint deadline = fixture.clock.now() + 5ms;
+  std::vector<ErrorCode> results;
+  const auto note = [&](const auto& result) { results.push_back(result ? ErrorCode::None : result.error().code()); };
+  fixture.engine().commit(
+      {.offsets = {{kT0, {1, {}, ""}}}, .untilDeadline = true, .deadline = deadline, .done = [&](const Error& error) {
+         results.push_back(error.code());
+       }});
+  fixture.engine().lookUpCommitted({{kT0}, deadline, note});
+  fixture.engine().askOffsets({{kT0, -1}}, deadline, note);
+  ASSERT_EQ(fixture.network.pending().size(), 3U);
+  for (const auto& one : fixture.network.pending())
+    EXPECT_EQ(one.call->options().timeout, fixture.settings.group.requestTimeout);
+  fixture.advance(5ms);
+  EXPECT_EQ(results, std::vector(3, ErrorCode::RequestTimedOut));
+  fixture.broker.silent = false;
+  fixture.run();
+  EXPECT_EQ(results.size(), 3U) << "should ignore the late responses";
 }
 
 TEST(ConsumerCore, RejectsConcurrentCallFromSecondThread) {

@@ -17,17 +17,12 @@ class FetchAhead : public ::testing::Test {
     fixture_.broker.silent = true;
     EXPECT_FALSE(fixture_.core->assign({kT0}));
     EXPECT_FALSE(fixture_.core->seek(kT0, {.offset = 0}));
-    forgetLookUps();
+    EXPECT_TRUE(fixture_.poll().empty());
     respond(0);  // opens the session
     EXPECT_EQ(fixture_.poll(), (Offsets{0, 1}));
   }
   ~FetchAhead() override {
     while (auto call = fixture_.network.find<protocol::FetchRequest>()) call.fail(ErrorCode::Closed);
-  }
-  /// Discards the ListOffsets requests, which are no longer needed.
-  void forgetLookUps() {
-    while (auto call = fixture_.network.find<protocol::ListOffsetsRequest>()) call.fail(ErrorCode::NetworkException);
-    fixture_.run();
   }
   static protocol::FetchResponse response(std::int64_t offset) {
     protocol::FetchResponse response;
@@ -91,10 +86,38 @@ TEST_F(FetchAhead, NewAssignmentDiscardsInFlightFetches) {
   arrive(2, 10);
   ASSERT_FALSE(fixture_.core->assign({{"t", 1}}));
   ASSERT_FALSE(fixture_.core->seek({"t", 1}, {.offset = 0}));
-  forgetLookUps();
   respond(2);
   respond(4);
   EXPECT_TRUE(fixture_.poll().empty());
+}
+
+TEST_F(FetchAhead, ASeekDoesNotWaitForTheFetchThatTheBrokerHolds) {
+  auto held = fixture_.network.take<protocol::FetchRequest>();
+  ASSERT_FALSE(fixture_.core->seek(kT0, {.offset = 0}));
+  EXPECT_TRUE(fixture_.poll().empty());
+  fixture_.advance(Millis(10));
+  auto catchUp = fixture_.network.find<protocol::FetchRequest>();
+  ASSERT_TRUE(catchUp);
+  EXPECT_EQ(catchUp.channel, client::Channel::General);
+  EXPECT_EQ(catchUp.request.maxWaitMs, 0);
+  protocol::FetchResponse withoutSession = response(0);
+  withoutSession.sessionId = 0;
+  catchUp.respond(withoutSession);
+  EXPECT_EQ(fixture_.poll(), (Offsets{0, 1}));
+  fixture_.network.take<protocol::FetchRequest>().respond({});
+  EXPECT_EQ(pendingCount(), 0U) << "should stop once there are no more records";
+  held.respond(response(2));
+  respond(2);
+  EXPECT_EQ(fixture_.poll(), (Offsets{2, 3}));
+}
+
+TEST_F(FetchAhead, PollReportsALeaderWithABadCertificate) {
+  fixture_.network.take<protocol::FetchRequest>().fail(ErrorCode::TlsFailed);
+  EXPECT_EQ(fixture_.pollError().code(), ErrorCode::TlsFailed);
+  ASSERT_FALSE(fixture_.core->seekToEnd({kT0}));
+  EXPECT_FALSE(fixture_.pollError());
+  fixture_.network.take<protocol::ListOffsetsRequest>().fail(ErrorCode::TlsFailed);
+  EXPECT_EQ(fixture_.pollError().code(), ErrorCode::TlsFailed);
 }
 
 }  // namespace

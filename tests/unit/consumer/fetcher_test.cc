@@ -34,6 +34,7 @@ class FetcherTest : public ::testing::Test {
     return *fetcher_;
   }
   std::vector<Fetcher::Request> plan() {
+    subscriptions_.demand(Demand::Records);
     auto requests = fetcher().plan(subscriptions_, cluster_, now_);
     for (const Fetcher::Request& request : requests) underWay_.push_back(request.ticket);
     return requests;

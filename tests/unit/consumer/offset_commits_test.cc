@@ -79,6 +79,7 @@ TEST(CommitOrder, NoCommitCrossesARebalance) {
   CoreFixture fixture(byHand());
   fixture.broker.generation = 2;
   ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  fixture.prefetch();
   EXPECT_EQ(fixture.core->commitSync(at(1), {}).code(), ErrorCode::RebalanceInProgress)
       << "the group has assigned partitions, but poll() has not applied the assignment yet";
   (void)fixture.poll();

@@ -8,7 +8,7 @@
 #include "base/time_limit.h"
 #include "client/cause.h"
 #include "client/config_table.h"
-#include "consumer/application/await.h"
+#include "consumer/application/call_engine.h"
 #include "consumer/application/core_guard.h"
 
 namespace klamm::consumer {
@@ -64,6 +64,7 @@ Error Core::takeWakeup() {
   if (!shared_->wakeupRequested.load(std::memory_order_relaxed) ||
       !shared_->wakeupRequested.exchange(false, std::memory_order_acq_rel))
     return {};
+  if (closing_) return {};  // nothing interrupts close(), or the listeners that it runs
   return Error(ErrorCode::Wakeup);
 }
 
@@ -97,6 +98,7 @@ Error Core::waitForChange(std::uint64_t& seen, TimePoint deadline, bool interrup
 }
 
 void Core::wakeup() noexcept {
+  if (!home_.isHere()) return;  // the descriptor is shared with the parent
   shared_->wakeupRequested.store(true, std::memory_order_release);
   shared_->wake.signal();
 }
@@ -104,7 +106,7 @@ void Core::wakeup() noexcept {
 void Core::postRun() noexcept {
   runIsDue_ = true;
   try {
-    thread_->post([engine = &thread_->engine()] { engine->run(); });
+    callEngine([](Engine& engine) { engine.run(); });
     runIsDue_ = false;
   } catch (const std::bad_alloc&) {
   }
@@ -119,12 +121,13 @@ void Core::continueFetching() {
   if (held) postRun();
 }
 
-std::function<void(const Error&)> Core::completing(std::shared_ptr<Awaited<void>> awaited) {
-  return [shared = shared_.get(), awaited = std::move(awaited)](const Error& error) {
-    const MutexLock lock(shared->mutex);
-    awaited->result = error ? Result<void>(klamm::fail(error)) : Result<void>();
-    shared->notify();
-  };
+void Core::demand(Demand level) {
+  bool changed = false;
+  {
+    const MutexLock lock(shared_->mutex);
+    changed = shared_->subscriptions.demand(level);
+  }
+  if (changed || runIsDue_) postRun();
 }
 
 // ---- subscription ---------------------------------------------------------------------------------------------------
@@ -149,9 +152,7 @@ Error Core::subscribe(std::vector<std::string> topics, std::shared_ptr<Rebalance
     const MutexLock lock(shared_->mutex);
     if (auto status = shared_->subscriptions.subscribe({topics.begin(), topics.end()}); !status) return status.error();
   }
-  listener_ = std::move(listener);
-  shared_->lastPoll.store(clock_.now().time_since_epoch().count(), std::memory_order_relaxed);
-  thread_->post([engine = &thread_->engine()] { engine->subscriptionChanged(); });
+  subscribed(std::move(listener));
   return {};
 }
 
@@ -164,10 +165,13 @@ Error Core::subscribePattern(std::string regex, std::shared_ptr<RebalanceListene
     const MutexLock lock(shared_->mutex);
     if (auto status = shared_->subscriptions.subscribePattern(regex); !status) return status.error();
   }
-  listener_ = std::move(listener);
-  shared_->lastPoll.store(clock_.now().time_since_epoch().count(), std::memory_order_relaxed);
-  thread_->post([engine = &thread_->engine()] { engine->subscriptionChanged(); });
+  subscribed(std::move(listener));
   return {};
+}
+
+void Core::subscribed(std::shared_ptr<RebalanceListener> listener) {
+  listener_ = std::move(listener);
+  requestJoin().subscribed = true;
 }
 
 void Core::dropSubscription(const std::string& reason) {
@@ -179,14 +183,14 @@ void Core::dropSubscription(const std::string& reason) {
     shared_->fetched.clear();
     shared_->groupEvents.clear();
     shared_->errors.clear();
-    shared_->lastCommitted.clear();
-    ++shared_->commitsStarted;
+    shared_->forgetCommitted();
   }
   generation_ = -1;
   revocation_.reset();
+  dueJoin_.reset();
   listener_.reset();
   nextAutoCommit_ = TimePoint::max();
-  thread_->post([engine = &thread_->engine(), text = reason, departures] { engine->leave(text, departures); });
+  callEngine([reason, departures](Engine& engine) { engine.leave(reason, departures); });
 }
 
 void Core::notifyLeaving() {
@@ -225,7 +229,6 @@ Error Core::assign(TopicPartitions partitions) {
   assignee_ = {};
   if (settings_.autoCommit && nextAutoCommit_ == TimePoint::max())
     nextAutoCommit_ = clock_.now() + settings_.autoCommitInterval;
-  postRun();
   return {};
 }
 
@@ -261,7 +264,8 @@ Error Core::enforceRebalance(std::string reason) {
   if (guard.error()) return guard.error();
   if (!settings_.hasGroup)
     return Error(ErrorCode::IllegalState, "tried to force a rebalance but consumer does not have a group");
-  thread_->post([engine = &thread_->engine(), text = std::move(reason)] { engine->rebalance(text); });
+  callEngine([reason = std::move(reason)](Engine& engine) { engine.rebalance(reason); });
+  requestJoin();
   return {};
 }
 
@@ -308,13 +312,8 @@ void Core::closeGroup(TimePoint deadline) {
 }
 
 void Core::closeEngine(TimePoint deadline) {
-  const auto left = await<void>(
-      deadline,
-      [this](std::function<void(Result<void>)> done) {
-        auto held = std::make_shared<std::function<void(Result<void>)>>(std::move(done));
-        thread_->post([engine = &thread_->engine(), held] { engine->close([held] { (*held)({}); }); });
-      },
-      false);
+  const auto left = callEngine<void>(
+      deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
   if (!left) thread_->log().warn("closing the consumer: timed out leaving the group");
 }
 

@@ -97,9 +97,8 @@ class Core final : public detail::ConsumerCore {
   struct PollStatus {
     TimePoint now;
     bool isPollable;
-    bool memberIsSilent;  ///< the membership must be notified of this poll
-    bool hasEvents;       ///< callbacks, assignment changes or errors are pending
-    bool retriesCommit;   ///< an automatic commit failed
+    bool hasEvents;      ///< there are callbacks or errors to deliver, or requests to start
+    bool retriesCommit;  ///< an automatic commit failed
     std::uint64_t changes;
   };
   [[nodiscard]] PollStatus pollStatus(TimePoint now);
@@ -110,13 +109,20 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] Error awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedRecords& out,
                                     const detail::PollOptions& options);
   [[nodiscard]] Error runEvents(TimePoint now, Turn& turn);
+  [[nodiscard]] Error takeError();
   void runCommitCallbacks();
   [[nodiscard]] Turn runGroupEvents(TimePoint now);
   void beginRevocation(bool lost, TimePoint now);
   [[nodiscard]] bool finishRevocation(TimePoint now);
   void giveUpPartitions(bool lost);
   void release() noexcept;
-  void postReleased() noexcept;
+  /// Makes the current or the next poll() call Engine::join.
+  Engine::JoinReasons& requestJoin() noexcept { return dueJoin_ ? *dueJoin_ : dueJoin_.emplace(); }
+  void startJoin();
+  /// Returns true until the engine has seen the last startJoin(), which may revoke the partitions.
+  [[nodiscard]] bool isJoinPending();
+  /// Lets the engine look up positions and, for Demand::Records, fetch.
+  void demand(Demand level);
   /// Reports the assigned partitions to the listener as revoked or lost. Does nothing if called recursively.
   void notifyRevoked(bool lost);
   /// Notifies the listener before the member leaves its group.
@@ -124,9 +130,9 @@ class Core final : public detail::ConsumerCore {
   /// Dequeues the next event. If it is an assignment, also applies it.
   [[nodiscard]] std::optional<GroupEvent> nextGroupEvent();
   void adopt(const GroupEvent& assignment);
-  /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Returns false if the check
-  /// does not finish in time.
-  [[nodiscard]] bool checkSilence(TimePoint now);
+  /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Subtracts the wait from
+  /// `timeout`, and fails with RequestTimedOut if that is too short.
+  [[nodiscard]] Error checkSilence(TimePoint now, Millis& timeout);
   void maybeAutoCommit(TimePoint now);
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
   [[nodiscard]] Error drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder);
@@ -146,9 +152,17 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] Error withCause(Error error);
   /// Waits for a change after `seen`, or until the deadline. Returns Wakeup if interrupted.
   [[nodiscard]] Error waitForChange(std::uint64_t& seen, TimePoint deadline, bool interruptible = true);
-  template <class T, class Start>
-  [[nodiscard]] Result<T> await(TimePoint deadline, Start start, bool interruptible = true);
-  [[nodiscard]] std::function<void(const Error&)> completing(std::shared_ptr<Awaited<void>> awaited);
+  /// Runs `task(engine)` on the I/O thread, without waiting.
+  template <class Task>
+  void callEngine(Task task);
+  /// Runs `task(engine, done)` on the I/O thread, and waits until it calls `done` with a Result<T>.
+  template <class T, class Task>
+  [[nodiscard]] Result<T> callEngine(TimePoint deadline, Task task, bool interruptible = true);
+  /// Returns a function that stores the result and wakes the application's thread.
+  template <class T>
+  [[nodiscard]] std::function<void(Result<T>)> completing(std::shared_ptr<Awaited<T>> awaited);
+  template <class T>
+  [[nodiscard]] Result<T> await(Awaited<T>& awaited, TimePoint deadline, bool interruptible);
   /// Schedules the engine. If memory runs out, the next poll() retries.
   void postRun() noexcept;
   /// Schedules the engine if the fetcher is waiting for the buffer to drain.
@@ -160,6 +174,8 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] Error commitNow(OffsetMap offsets, bool all, TimePoint deadline, bool interruptible);
   /// Set `all` if the offsets are the positions of all partitions.
   void startCommit(OffsetCommits::Commit commit, bool all);
+  /// Starts a commit that is retried until the deadline.
+  [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaitedCommit(OffsetCommits::Commit commit, bool all);
   /// Arranges for the observer to be called before the commit's own callback if the commit succeeds.
   void observe(OffsetCommits::Commit& commit);
   [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
@@ -167,6 +183,7 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] Error ask(OffsetQuestions questions, Timeout timeout, FoundOffsets& out);
   [[nodiscard]] Error edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
                                   std::map<TopicPartition, std::int64_t>& out);
+  void subscribed(std::shared_ptr<RebalanceListener> listener);
   void dropSubscription(const std::string& reason);
   void closeGroup(TimePoint deadline);
   void closeEngine(TimePoint deadline);
@@ -184,9 +201,10 @@ class Core final : public detail::ConsumerCore {
   bool notifyingRevoked_ = false;
   bool draining_ = false;  ///< poll() is reading from the buffer, so a deserializer must not clear it
   const int exceptionsAtStart_ = std::uncaught_exceptions();
-  bool unwinding_ = false;      ///< close() runs because of an exception, and must not commit
-  bool runIsDue_ = false;       ///< postRun() ran out of memory
-  bool releasedIsDue_ = false;  ///< postReleased() ran out of memory
+  bool unwinding_ = false;  ///< close() runs because of an exception, and must not commit
+  bool runIsDue_ = false;   ///< postRun() ran out of memory
+  std::optional<Engine::JoinReasons> dueJoin_;
+  std::shared_ptr<Awaited<void>> pendingJoin_;
   std::shared_ptr<RebalanceListener> listener_;
   std::shared_ptr<detail::ConsumerObserver> observer_;
   std::optional<Revocation> revocation_;

@@ -1,5 +1,5 @@
 #pragma once
-// Detects concurrent use of a consumer.
+// Detects the use of a consumer by a second thread, in a forked child, or after close().
 
 #include "consumer/application/core.h"
 
@@ -9,6 +9,10 @@ namespace klamm::consumer {
 class Core::Guard {
  public:
   explicit Guard(Core& core) : core_(core) {
+    if (!core.home_.isHere()) [[unlikely]] {
+      error_ = Error(ErrorCode::IllegalState, "cannot use the consumer in a forked child: create a new one there");
+      return;
+    }
     const std::thread::id self = std::this_thread::get_id();
     std::thread::id noOwner{};
     if (core.user_.load(std::memory_order_relaxed) != self &&

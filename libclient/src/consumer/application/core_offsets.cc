@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "consumer/application/await.h"
+#include "consumer/application/call_engine.h"
 #include "consumer/application/core.h"
 #include "consumer/application/core_guard.h"
 #include "protocol/special_timestamps.h"
@@ -55,38 +55,43 @@ void Core::observe(OffsetCommits::Commit& commit) {
 
 void Core::startCommit(OffsetCommits::Commit commit, bool all) {
   if (observer_) observe(commit);
-  auto held = std::make_shared<OffsetCommits::Commit>(std::move(commit));
   std::uint64_t number = 0;
   {
     const MutexLock lock(shared_->mutex);
     const SubscriptionType type = shared_->subscriptions.type();
-    if (type == SubscriptionType::Topics || type == SubscriptionType::Pattern) held->generation = generation_;
-    number = ++shared_->commitsStarted;
-    shared_->lastCommitted.clear();
+    if (type == SubscriptionType::Topics || type == SubscriptionType::Pattern) commit.generation = generation_;
+    for (const auto& [partition, offset] : commit.offsets) {
+      const PartitionState* state = shared_->subscriptions.find(partition);
+      if (state != nullptr && !state->readFrom.isZero()) commit.topicIds.emplace(partition, state->readFrom);
+    }
+    shared_->forgetCommitted();
+    number = shared_->commitsStarted;
   }
-  held->done = [shared = shared_.get(), number, positions = all ? held->offsets : OffsetMap(),
-                done = std::move(held->done),
-                underWay = std::make_shared<CommitInFlight>(*shared_)](const Error& error) {
+  commit.done = [shared = shared_.get(), number, positions = all ? commit.offsets : OffsetMap(),
+                 done = std::move(commit.done),
+                 underWay = std::make_shared<CommitInFlight>(*shared_)](const Error& error) {
     done(error);
     const MutexLock lock(shared->mutex);
     if (!error && number == shared->commitsStarted) shared->lastCommitted = positions;
   };
-  thread_->post([engine = &thread_->engine(), held] { engine->commit(std::move(*held)); });
+  callEngine([commit = std::move(commit)](Engine& engine) mutable { engine.commit(std::move(commit)); });
+}
+
+std::shared_ptr<Awaited<void>> Core::startAwaitedCommit(OffsetCommits::Commit commit, bool all) {
+  auto awaited = std::make_shared<Awaited<void>>();
+  commit.untilDeadline = true;
+  commit.done = [done = completing(awaited)](const Error& error) {
+    done(error ? Result<void>(klamm::fail(error)) : Result<void>());
+  };
+  startCommit(std::move(commit), all);
+  return awaited;
 }
 
 Error Core::commitNow(OffsetMap offsets, bool all, TimePoint deadline, bool interruptible) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
-  const auto result = await<void>(
-      deadline + kResultGracePeriod,
-      [&](std::function<void(Result<void>)> done) {
-        OffsetCommits::Commit commit{
-            .offsets = std::move(offsets), .untilDeadline = true, .deadline = deadline, .abandoned = abandoned};
-        commit.done = [done = std::move(done)](const Error& error) {
-          done(error ? Result<void>(klamm::fail(error)) : Result<void>());
-        };
-        startCommit(std::move(commit), all);
-      },
-      interruptible);
+  const auto awaited =
+      startAwaitedCommit({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned}, all);
+  const Result<void> result = await(*awaited, deadline + kResultGracePeriod, interruptible);
   *abandoned = true;
   return result ? Error() : result.error();
 }
@@ -109,12 +114,13 @@ Error Core::prepareCommit(std::optional<OffsetMap>& offsets) {
 Error Core::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  const TimePoint deadline = deadlineOf(timeout);
   const bool all = !offsets;
   if (Error error = prepareCommit(offsets)) return error;
   runCommitCallbacks();
   if (closed_) return Error(ErrorCode::Closed, "a commit callback has closed the consumer");
   if (offsets->empty()) return {};
-  if (Error error = commitNow(std::move(*offsets), all, deadlineOf(timeout), true)) return error;
+  if (Error error = commitNow(std::move(*offsets), all, deadline, true)) return error;
   runCommitCallbacks();
   return {};
 }
@@ -145,9 +151,8 @@ Error Core::committed(const TopicPartitions& partitions, Timeout timeout, Offset
   out.clear();
   if (partitions.empty()) return {};
   const TimePoint deadline = deadlineOf(timeout);
-  auto found = await<OffsetMap>(deadline + kResultGracePeriod, [&](std::function<void(Result<OffsetMap>)> done) {
-    auto lookup = std::make_shared<OffsetCommits::Lookup>(OffsetCommits::Lookup{partitions, deadline, std::move(done)});
-    thread_->post([engine = &thread_->engine(), lookup] { engine->lookUpCommitted(std::move(*lookup)); });
+  auto found = callEngine<OffsetMap>(deadline + kResultGracePeriod, [partitions, deadline](Engine& engine, auto done) {
+    engine.lookUpCommitted({partitions, deadline, std::move(done)});
   });
   if (!found) return found.error();
   out = std::move(*found);
@@ -162,28 +167,22 @@ Error Core::seek(const TopicPartition& partition, OffsetAndMetadata to) {
   if (to.offset < 0) return Error(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
   const auto cluster = thread_->metadata().snapshot();
   const client::PartitionMetadata* known = cluster->partition(partition.topic, partition.partition);
-  {
-    const MutexLock lock(shared_->mutex);
-    PartitionState* state = shared_->subscriptions.find(partition);
-    if (state == nullptr) return notAssigned(partition);
-    shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch});
-  }
-  postRun();
+  const MutexLock lock(shared_->mutex);
+  PartitionState* state = shared_->subscriptions.find(partition);
+  if (state == nullptr) return notAssigned(partition);
+  shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch});
+  shared_->notify();  // the caller may be a deserializer, whose poll() is about to wait
   return {};
 }
 
 Error Core::reset(const TopicPartitions& partitions, ResetPolicy::Kind kind) {
-  {
-    const MutexLock lock(shared_->mutex);
-    auto& subscriptions = shared_->subscriptions;
-    const TopicPartitions wanted = partitions.empty() ? subscriptions.assigned() : partitions;
-    for (const TopicPartition& partition : wanted) {
-      if (subscriptions.find(partition) == nullptr) return notAssigned(partition);
-    }
-    for (const TopicPartition& partition : wanted)
-      subscriptions.requestReset(*subscriptions.find(partition), {kind, {}});
+  const MutexLock lock(shared_->mutex);
+  auto& subscriptions = shared_->subscriptions;
+  const TopicPartitions wanted = partitions.empty() ? subscriptions.assigned() : partitions;
+  for (const TopicPartition& partition : wanted) {
+    if (subscriptions.find(partition) == nullptr) return notAssigned(partition);
   }
-  postRun();
+  for (const TopicPartition& partition : wanted) subscriptions.seek(*subscriptions.find(partition), kind);
   return {};
 }
 
@@ -210,12 +209,13 @@ Error Core::position(const TopicPartition& partition, Timeout timeout, std::int6
       if (state == nullptr)
         return Error(ErrorCode::IllegalState,
                      "you can only check the position for partitions assigned to this consumer");
-      if (state->hasPosition()) {
+      if (state->phase == PartitionState::Phase::Fetching) {
         out = state->position.offset;
         return {};
       }
       if (Error error = shared_->takeError()) return error;
     }
+    demand(Demand::Position);
     if (clock_.now() >= deadline) {
       const std::string cause = client::whyMissing(*thread_->metadata().snapshot(), partition);
       return withCause({ErrorCode::RequestTimedOut,
@@ -230,7 +230,10 @@ Error Core::setPaused(const TopicPartitions& partitions, bool paused) {
   for (const TopicPartition& partition : partitions) {
     if (shared_->subscriptions.find(partition) == nullptr) return notAssigned(partition);
   }
-  for (const TopicPartition& partition : partitions) shared_->subscriptions.find(partition)->paused = paused;
+  for (const TopicPartition& partition : partitions) {
+    PartitionState& state = *shared_->subscriptions.find(partition);
+    if (std::exchange(state.paused, paused) && !paused) shared_->subscriptions.suspend(state);
+  }
   return {};
 }
 
@@ -244,10 +247,7 @@ Error Core::pause(const TopicPartitions& partitions) {
 
 Error Core::resume(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (Error error = setPaused(partitions, false)) return error;
-  postRun();
-  return {};
+  return guard.error() ? guard.error() : setPaused(partitions, false);
 }
 
 Error Core::paused(TopicPartitions& out) {
@@ -277,7 +277,7 @@ Error Core::currentLag(const TopicPartition& partition, std::optional<std::int64
   }
   // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it
   // up so that a later call can return the lag.
-  thread_->post([engine = &thread_->engine(), asked] { engine->learnEnd(asked); });
+  callEngine([asked](Engine& engine) { engine.learnEnd(asked); });
   return {};
 }
 
@@ -286,16 +286,10 @@ Error Core::currentLag(const TopicPartition& partition, std::optional<std::int64
 Error Core::ask(OffsetQuestions questions, Timeout timeout, FoundOffsets& out) {
   if (questions.empty()) return {};
   const TimePoint deadline = deadlineOf(timeout);
-  auto found = await<FoundOffsets>(deadline + kResultGracePeriod, [&](std::function<void(Result<FoundOffsets>)> done) {
-    struct Task {
-      OffsetQuestions questions;
-      std::function<void(Result<FoundOffsets>)> done;
-    };
-    auto task = std::make_shared<Task>(Task{std::move(questions), std::move(done)});
-    thread_->post([engine = &thread_->engine(), task, deadline] {
-      engine->askOffsets(std::move(task->questions), deadline, std::move(task->done));
-    });
-  });
+  auto found = callEngine<FoundOffsets>(deadline + kResultGracePeriod,
+                                        [questions = std::move(questions), deadline](Engine& engine, auto done) {
+                                          engine.askOffsets(questions, deadline, std::move(done));
+                                        });
   if (!found) return found.error();
   out = std::move(*found);
   return {};
@@ -347,17 +341,9 @@ Error Core::partitionsFor(const std::string& topic, Timeout timeout, std::vector
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
-  auto found =
-      await<client::Snapshot>(deadline + kResultGracePeriod, [&](std::function<void(Result<client::Snapshot>)> done) {
-        struct Task {
-          std::string topic;
-          Engine::TopicDone done;
-        };
-        auto task = std::make_shared<Task>(Task{topic, std::move(done)});
-        thread_->post([engine = &thread_->engine(), task, deadline] {
-          engine->askTopic(std::move(task->topic), deadline, std::move(task->done));
-        });
-      });
+  auto found = callEngine<client::Snapshot>(
+      deadline + kResultGracePeriod,
+      [topic, deadline](Engine& engine, auto done) { engine.askTopic(topic, deadline, std::move(done)); });
   if (!found) return found.error();
   const client::TopicMetadata* known = (*found)->topic(topic);
   if (known != nullptr &&
@@ -374,11 +360,7 @@ Error Core::listTopics(Timeout timeout, std::map<std::string, std::vector<Partit
   using Topics = std::map<std::string, std::vector<PartitionInfo>>;
   const TimePoint deadline = deadlineOf(timeout);
   for (;;) {
-    auto found = await<Topics>(deadline, [&](std::function<void(Result<Topics>)> done) {
-      auto held = std::make_shared<Engine::TopicsDone>(std::move(done));
-      thread_->post(
-          [engine = &thread_->engine(), held, deadline] { engine->askAllTopics(deadline, std::move(*held)); });
-    });
+    auto found = callEngine<Topics>(deadline, [](Engine& engine, auto done) { engine.askAllTopics(std::move(done)); });
     if (found) {
       out = std::move(*found);
       return {};

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/time_limit.h"
-#include "consumer/application/await.h"
+#include "consumer/application/call_engine.h"
 #include "consumer/application/core.h"
 #include "consumer/application/core_guard.h"
 
@@ -41,27 +41,26 @@ void Core::notePoll(TimePoint now) noexcept {
 Core::PollStatus Core::pollStatus(TimePoint now) {
   notePoll(now);
   const MutexLock lock(shared_->mutex);
+  if (std::exchange(shared_->memberAwaitsPoll, false)) requestJoin();
+  const bool startsRequests = dueJoin_ || pendingJoin_ || runIsDue_ || shared_->subscriptions.awaitsPoll();
   return {.now = now,
           .isPollable = shared_->subscriptions.type() != SubscriptionType::None,
-          .memberIsSilent = std::exchange(shared_->memberSilent, false),
-          .hasEvents = !shared_->commitsDone.empty() || !shared_->groupEvents.empty() || !shared_->errors.empty(),
+          .hasEvents = startsRequests || !shared_->commitsDone.empty() || !shared_->groupEvents.empty() ||
+                       !shared_->errors.empty(),
           .retriesCommit = shared_->autoCommitFailed,
           .changes = shared_->changes};
 }
 
-bool Core::checkSilence(TimePoint now) {
+Error Core::checkSilence(TimePoint now, Millis& timeout) {
   const TimePoint last{TimePoint::duration(shared_->lastPoll.load(std::memory_order_relaxed))};
-  if (now < last || now - last < settings_.group.maxPollInterval) return true;
-  const Result<void> judged = await<void>(
-      now + settings_.group.requestTimeout,
-      [this](std::function<void(Result<void>)> done) {
-        thread_->post([engine = &thread_->engine(), done = std::move(done)] {
-          engine->run();
-          done({});
-        });
-      },
-      false);
-  return judged.has_value();
+  if (now < last || now - last < settings_.group.maxPollInterval) return {};
+  const Result<void> judged =
+      callEngine<void>(after(clock_.now(), std::max(timeout, kResultGracePeriod)), [](Engine& engine, auto done) {
+        engine.run();
+        done({});
+      });
+  timeout -= std::min(timeout, std::chrono::duration_cast<Millis>(clock_.now() - now));
+  return judged ? Error() : judged.error();
 }
 
 Error Core::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
@@ -71,14 +70,15 @@ Error Core::poll(Millis timeout, detail::FetchedRecords& out, const detail::Poll
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
   if (options.stop.stop_requested()) return {};
   const TimePoint begun = clock_.coarseNow();
-  if (generation_ >= 0 && !checkSilence(begun)) return takeWakeup();  // the partitions may be lost
+  if (generation_ >= 0) {  // the partitions may be lost
+    if (Error error = checkSilence(begun, timeout)) return error.code() == ErrorCode::RequestTimedOut ? Error() : error;
+  }
   PollStatus seen = pollStatus(begun);
   if (!seen.isPollable)
     return Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics or assigned any partitions");
   // The fast path uses the coarse clock, because reading the precise one takes a sixth of the time of a single-record
-  // poll. We need the precise time if listeners or callbacks will run, or if the member is waiting for a poll() to
-  // rejoin the group.
-  const bool isQuiet = !seen.hasEvents && !seen.memberIsSilent && !revocation_;
+  // poll. We need the precise time if listeners or callbacks will run.
+  const bool isQuiet = !seen.hasEvents && !revocation_;
   if (!isQuiet) notePoll(seen.now = clock_.now());
   TimePoint deadline = after(seen.now, timeout);
   if (Error error = pollOnce(seen, out, options.decoder); error || !out.partitions.empty()) return error;
@@ -98,10 +98,9 @@ Error Core::awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedR
   // Wait in slices and record a poll after each, so that a long poll does not exceed max.poll.interval.ms.
   const Duration slice = std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
   while (seen.now < deadline && !closed_ && !options.stop.stop_requested()) {
-    const TimePoint due = revocation_ ? revocation_->giveUpAt  // nothing else runs during a revocation
-                                      : std::max(nextAutoCommit_, repeatAutoCommitAt_);
-    const Duration limit =
-        runIsDue_ || releasedIsDue_ ? std::min<Duration>(slice, settings_.group.retryBackoff) : slice;
+    TimePoint due = std::max(nextAutoCommit_, repeatAutoCommitAt_);
+    if (revocation_ || pendingJoin_) due = revocation_ ? revocation_->giveUpAt : deadline;  // nothing else runs
+    const Duration limit = runIsDue_ ? std::min<Duration>(slice, settings_.group.retryBackoff) : slice;
     if (Error error = waitForChange(seen.changes, std::min({deadline, due, seen.now + limit}))) return error;
     seen = pollStatus(clock_.now());
     if (Error error = pollOnce(seen, out, options.decoder); error || !out.partitions.empty()) return error;
@@ -110,8 +109,6 @@ Error Core::awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedR
 }
 
 Error Core::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
-  if (std::exchange(seen.memberIsSilent, false) || runIsDue_) postRun();
-  if (releasedIsDue_) postReleased();
   if (Error error = takeWakeup()) return error;
   Turn turn = Turn::Go;
   if (seen.hasEvents || revocation_) {
@@ -127,6 +124,12 @@ Error Core::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::Reco
 Error Core::runEvents(TimePoint now, Turn& turn) {
   runCommitCallbacks();
   turn = runGroupEvents(now);
+  if (Error error = takeError(); error || turn == Turn::Blocked) return error;
+  demand(Demand::Records);  // only now, because the listener may have set the positions
+  return takeError();
+}
+
+Error Core::takeError() {
   const MutexLock lock(shared_->mutex);
   return shared_->takeError();
 }
@@ -150,14 +153,35 @@ void Core::runCommitCallbacks() {
 Core::Turn Core::runGroupEvents(TimePoint now) {
   for (;;) {
     if (!closed_ && revocation_ && !finishRevocation(now)) return Turn::Blocked;
-    if (closed_) return Turn::Blocked;  // closed by a listener or callback
+    if (closed_) return Turn::Blocked;       // closed by a listener or callback
+    const bool isPending = isJoinPending();  // read first, so that the events of a finished call are seen
     const std::optional<GroupEvent> event = nextGroupEvent();
-    if (!event) return Turn::Go;
-    if (event->kind == GroupEvent::Kind::Assign)
+    if (event && event->kind == GroupEvent::Kind::Assign)
       adopt(*event);
-    else
+    else if (event)
       beginRevocation(event->kind == GroupEvent::Kind::Lose, now);
+    else if (dueJoin_)
+      startJoin();
+    else
+      return isPending ? Turn::Blocked : Turn::Go;
   }
+}
+
+void Core::startJoin() {
+  auto pending = std::make_shared<Awaited<void>>();
+  demand(Demand::None);  // for the metadata of new topics
+  callEngine([reasons = *dueJoin_, done = completing(pending)](Engine& engine) {
+    engine.join(reasons);
+    done({});
+  });
+  dueJoin_.reset();
+  pendingJoin_ = std::move(pending);
+}
+
+bool Core::isJoinPending() {
+  const MutexLock lock(shared_->mutex);
+  if (pendingJoin_ && pendingJoin_->result) pendingJoin_.reset();
+  return pendingJoin_ != nullptr;
 }
 
 std::optional<GroupEvent> Core::nextGroupEvent() {
@@ -185,13 +209,7 @@ void Core::beginRevocation(bool lost, TimePoint now) {
     offsets = shared_->subscriptions.allConsumed();
     if (offsets.empty() || offsets == shared_->lastCommitted) return;
   }
-  auto commit = std::make_shared<Awaited<void>>();
-  startCommit({.offsets = std::move(offsets),
-               .untilDeadline = true,
-               .deadline = revocation_->giveUpAt,
-               .done = completing(commit)},
-              true);
-  revocation_->commit = std::move(commit);
+  revocation_->commit = startAwaitedCommit({.offsets = std::move(offsets), .deadline = revocation_->giveUpAt}, true);
 }
 
 bool Core::finishRevocation(TimePoint now) {
@@ -220,21 +238,10 @@ void Core::release() noexcept {
       shared_->subscriptions.assignByGroup({});
       shared_->fetched.clear();
     }
-    shared_->lastCommitted.clear();
-    ++shared_->commitsStarted;
+    shared_->forgetCommitted();
   }
   generation_ = -1;
-  postReleased();
-}
-
-/// Tells the engine that the partitions were released. If memory runs out, the next poll() retries.
-void Core::postReleased() noexcept {
-  releasedIsDue_ = true;
-  try {
-    thread_->post([engine = &thread_->engine()] { engine->released(); });
-    releasedIsDue_ = false;
-  } catch (const std::bad_alloc&) {
-  }
+  requestJoin().released = true;
 }
 
 void Core::notifyRevoked(bool lost) {
@@ -262,7 +269,6 @@ void Core::adopt(const GroupEvent& assignment) {
   }
   generation_ = assignment.generation;
   nextAutoCommit_ = settings_.autoCommit ? clock_.now() + settings_.autoCommitInterval : TimePoint::max();
-  postRun();
   if (const auto listener = listener_)
     listener->onPartitionsAssigned(assignment.partitions);  // copied, because it may unsubscribe
 }

@@ -10,6 +10,9 @@
 namespace klamm::consumer {
 namespace {
 
+/// A request that is unanswered for this long is probably waiting for records.
+constexpr Millis kCatchUpDelay{10};
+
 bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMetadata& partition, client::NodeId node) {
   const auto& offline = partition.offlineReplicas;
   return cluster.node(node) != nullptr && std::find(offline.begin(), offline.end(), node) == offline.end();
@@ -30,6 +33,8 @@ void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
     metadataMissing_ = true;
     return;
   }
+  if (state.topicId.isZero()) state.topicId = topic->id;
+  if (!topic->id.isZero() && topic->id != state.topicId) return;  // Positions has not seen this metadata yet
   const bool fromReplica = state.preferredReplica >= 0 && state.preferredUntil > now;
   if (fromReplica && !isOnline(cluster, *partition, state.preferredReplica)) {
     // The metadata may be older than the return of this follower. The leader would only name it again.
@@ -40,12 +45,21 @@ void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
     return;
   }
   const client::NodeId node = fromReplica ? state.preferredReplica : partition->leader;
-  if (inFlight_.count(node) != 0) return;
+  if (inFlight_.count(node) != 0) {
+    leavesOutPartitions_ = leavesOutPartitions_ || inFlightWithout(node, state) != nullptr;
+    return;
+  }
+  if (main_ != nullptr && !shouldCatchUp(node, state, now)) return;
   if (const auto retry = nodeRetryAt_.find(node); retry != nodeRetryAt_.end() && retry->second > now) {
     atLatest(retry->second);
     return;
   }
+  if (main_ != nullptr)
+    state.catchUpOffset = state.nextFetch;
+  else
+    state.plannedIn = plans_;
   NodePlan& plan = plans[node];
+  if (state.readFrom != state.topicId) plan.asked.firstReads[*state.name] = state.incarnation;
   const std::int64_t offset = promised(node, state);
   const bool ahead = offset != state.nextFetch;
   // Keep at most two responses per partition in memory, whether or not we fetch ahead.
@@ -53,6 +67,21 @@ void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
   plan.targets[*state.name] = {topic->id, offset, settings_.partitionMaxBytes,
                                state.position.leaderEpoch >= 0 ? state.position.leaderEpoch : partition->leaderEpoch};
   plan.asked.partitions[*state.name] = {state.name, state.incarnation, offset, fromReplica, ahead};
+}
+
+const Fetcher::InFlight* Fetcher::inFlightWithout(client::NodeId node, const PartitionState& state) const {
+  const auto request = inFlight_.find(node);
+  return request == inFlight_.end() || request->second.plannedIn == state.plannedIn ? nullptr : &request->second;
+}
+
+bool Fetcher::shouldCatchUp(client::NodeId node, const PartitionState& state, TimePoint now) {
+  if (settings_.minBytes > 1) return false;  // the application prefers waiting to small responses
+  if (state.bufferedBytes > 0 || state.catchUpOffset == state.nextFetch) return false;
+  const InFlight* waiting = main_->inFlightWithout(node, state);
+  if (waiting == nullptr || main_->arriving_.count(node) != 0) return false;
+  const TimePoint due = waiting->sentAt + kCatchUpDelay;
+  if (due > now) atLatest(due);
+  return due <= now;
 }
 
 /// Returns the next fetch offset: after the buffered records, or after the response that is arriving.
@@ -82,8 +111,10 @@ void Fetcher::forgetLost(TimePoint now) {
 
 std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
                                             TimePoint now) {
+  ++plans_;
   held_ = false;
   metadataMissing_ = false;
+  leavesOutPartitions_ = false;
   retryAt_ = TimePoint::max();
   forgetLost(now);
   std::map<client::NodeId, NodePlan> plans;
@@ -102,6 +133,8 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
       continue;
     }
     const PendingAnswer::Ticket ticket = plan.asked.answer.begin();
+    plan.asked.plannedIn = plans_;
+    plan.asked.sentAt = now;
     inFlight_[node] = std::move(plan.asked);
     requests.push_back(makeRequest(node, plan.targets));
     requests.back().ticket = ticket;
@@ -121,6 +154,10 @@ Fetcher::Request Fetcher::makeRequest(client::NodeId node, const FetchTargets& t
   FetchSession& session = sessions_[node];
   session.fill(request.body, targets);
   request.topicIds = session.usesTopicIds();
+  if (main_ != nullptr) {
+    request.body.maxWaitMs = 0;
+    request.body.sessionEpoch = -1;
+  }
   return request;
 }
 
@@ -175,7 +212,7 @@ std::optional<Fetcher::InFlight> Fetcher::takeOldest(client::NodeId node) {
 Fetcher::Answer Fetcher::digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now) {
   Answer answer;
   const bool begun = arriving_.count(node) != 0;
-  const std::optional<InFlight> asked = takeOldest(node);
+  std::optional<InFlight> asked = takeOldest(node);
   if (!asked) return answer;
   FetchSession& session = sessions_[node];
   if (!response) {
@@ -211,6 +248,10 @@ Fetcher::Answer Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
       answer.partitions.push_back(digestPartition(*of, data));
     }
   }
+  answer.firstReads = std::move(asked->firstReads);
+  for (const PartitionAnswer& one : answer.partitions) {
+    if (one.error != ErrorCode::None) answer.firstReads.erase(*one.name);
+  }
   for (const auto& endpoint : response->nodeEndpoints)
     answer.nodes.push_back({endpoint.nodeId, endpoint.host, endpoint.port, endpoint.rack});
   return answer;
@@ -232,6 +273,9 @@ bool Fetcher::apply(Answer answer, SubscriptionState& subscriptions, FetchBuffer
     for (auto& [name, state] : subscriptions.partitions()) {
       if (state.preferredReplica == answer.lostNode) state.preferredReplica = -1;
     }
+  }
+  for (const auto& [name, incarnation] : answer.firstReads) {
+    if (PartitionState* state = subscriptions.find(name, incarnation)) state->readFrom = state->topicId;
   }
   for (PartitionAnswer& one : answer.partitions) {
     PartitionState* state = subscriptions.find(*one.name, one.incarnation);

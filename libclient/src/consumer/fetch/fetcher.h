@@ -55,10 +55,16 @@ struct FetchSettings {
 /// Request 4 uses the end offset that begun() predicted (the "promise"). Response 4 is dropped if it starts past the
 /// valid part of response 3, or if the position has jumped in the meantime.
 ///
+/// A broker may hold a request for fetch.max.wait.ms, and a partition that was resumed or repositioned meanwhile is not
+/// part of it. A second Fetcher catches up on such partitions. Its requests use another connection, have no session and
+/// do not wait. If both fetch the same offset, the later response is dropped.
+///
 /// Threading: one thread. The caller holds the lock that guards the arguments.
 class Fetcher {
  public:
-  explicit Fetcher(FetchSettings settings) : settings_(std::move(settings)) {}
+  /// With `main`, creates the fetcher that catches up on what the requests of `main` leave out.
+  explicit Fetcher(FetchSettings settings, const Fetcher* main = nullptr)
+      : settings_(std::move(settings)), main_(main) {}
 
   struct Request {
     client::NodeId node = -1;
@@ -74,9 +80,13 @@ class Fetcher {
   [[nodiscard]] bool held() const noexcept { return held_; }
   /// Returns true if the last plan() found a partition with an unknown leader or preferred follower.
   [[nodiscard]] bool metadataMissing() const noexcept { return metadataMissing_; }
+  /// Returns true if the last plan() found a partition that is missing from its broker's request in flight.
+  [[nodiscard]] bool leavesOutPartitions() const noexcept { return leavesOutPartitions_; }
   /// Returns when the next backoff expires.
   [[nodiscard]] TimePoint retryAt() const noexcept { return retryAt_; }
 
+  /// The requested partitions whose position is not tied to a topic id yet, with their incarnations.
+  using FirstReads = std::map<TopicPartition, std::uint64_t>;
   struct PartitionAnswer {
     std::shared_ptr<const TopicPartition> name = {};
     std::uint64_t incarnation = 0;
@@ -95,6 +105,7 @@ class Fetcher {
     std::vector<client::LeaderHint> hints = {};
     std::vector<Node> nodes = {};   ///< addresses that came with the hints
     std::size_t bytes = 0;          ///< total size of the record batches
+    FirstReads firstReads = {};     ///< those without an error, even if the response omits them as idle
     client::NodeId lostNode = -1;   ///< the broker whose response was lost, or -1
     bool wantsNewMetadata = false;  ///< a top-level error suggests stale metadata
   };
@@ -118,6 +129,9 @@ class Fetcher {
   };
   struct InFlight {
     PendingAnswer answer = {};
+    std::uint64_t plannedIn = 0;
+    TimePoint sentAt = {};
+    FirstReads firstReads = {};
     std::map<TopicPartition, Asked> partitions = {};
     /// The partitions in response order, once the response has begun. The pointers survive a move.
     std::vector<const Asked*> begun = {};
@@ -131,6 +145,9 @@ class Fetcher {
   void forgetLost(TimePoint now);
   void planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now,
                      std::map<client::NodeId, NodePlan>& plans);
+  /// Returns the request in flight to this broker if it lacks the partition's current position, or null.
+  [[nodiscard]] const InFlight* inFlightWithout(client::NodeId node, const PartitionState& state) const;
+  [[nodiscard]] bool shouldCatchUp(client::NodeId node, const PartitionState& state, TimePoint now);
   [[nodiscard]] Request makeRequest(client::NodeId node, const FetchTargets& targets);
   [[nodiscard]] std::int64_t promised(client::NodeId node, const PartitionState& state) const;
   [[nodiscard]] std::optional<InFlight> takeOldest(client::NodeId node);
@@ -142,12 +159,15 @@ class Fetcher {
   void atLatest(TimePoint when) { retryAt_ = std::min(retryAt_, when); }
 
   FetchSettings settings_;
+  const Fetcher* main_;
   std::map<client::NodeId, FetchSession> sessions_;
   std::map<client::NodeId, InFlight> inFlight_;
   std::map<client::NodeId, InFlight> arriving_;  ///< partially received; these precede inFlight_
   std::map<client::NodeId, TimePoint> nodeRetryAt_;
+  std::uint64_t plans_ = 0;  ///< number of calls of plan()
   bool held_ = false;
   bool metadataMissing_ = false;
+  bool leavesOutPartitions_ = false;
   TimePoint retryAt_ = TimePoint::max();
 };
 

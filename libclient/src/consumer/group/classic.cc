@@ -7,6 +7,7 @@
 #include "base/backoff.h"
 #include "client/reaction.h"
 #include "consumer/group/consumer_protocol.h"
+#include "consumer/needs_report.h"
 
 namespace klamm::consumer {
 
@@ -37,6 +38,7 @@ ClassicMembership::ClassicMembership(GroupSettings settings, std::vector<std::sh
 void ClassicMembership::transitionTo(State to) {
   kStates.move(state_, to);
   step_.end();  // ignore any response that belongs to the previous state
+  mayJoin_ = false;
 }
 
 bool ClassicMembership::heartbeats() const noexcept {
@@ -58,17 +60,18 @@ void ClassicMembership::subscribe(const std::set<std::string>& topics, TimePoint
   if (joinedTopics_ != topics_) rejoin("the subscription has changed", now);
 }
 
-void ClassicMembership::polled(TimePoint now) {
-  lastPolled_ = now;
+void ClassicMembership::allowJoin(TimePoint now) {
   if (failed_ && state_ == State::Out) {
     if (failed_.code() == ErrorCode::FencedInstanceId) {
       events_.push_back({GroupEvent::Kind::Fail, {}, failed_});
     } else {
       failed_ = {};
+      lastPolled_ = now;
       backOff(now);
       transitionTo(State::Joining);
     }
   }
+  mayJoin_ = wantsToJoin();
 }
 
 void ClassicMembership::released(TimePoint now) {
@@ -133,10 +136,10 @@ void ClassicMembership::failFatally(Error error) {
   events_.push_back({GroupEvent::Kind::Fail, {}, std::move(error)});
 }
 
-/// Reports a malformed response to the application, even though the request is retried.
-void ClassicMembership::reportIfMalformed(const Error& error) {
-  if (error.code() == ErrorCode::MalformedResponse && failures_ == 0)
-    events_.push_back({GroupEvent::Kind::Fail, {}, error});
+/// Reports a failure that is unlikely to pass to the application, even though the request is retried.
+void ClassicMembership::reportFailure(const Error& error) {
+  if (!needsReport(error) || (error.code() == ErrorCode::MalformedResponse && failures_ > 0)) return;
+  events_.push_back({GroupEvent::Kind::Fail, {}, error});
 }
 
 void ClassicMembership::clusterChanged(const client::Snapshot& cluster, TimePoint now) {
@@ -156,6 +159,7 @@ void ClassicMembership::coordinatorFound(TimePoint now) {
 }
 
 void ClassicMembership::coordinatorFailed(const Error& why, TimePoint now) {
+  mayJoin_ = false;
   if (why.retriable() || why.code() == ErrorCode::RequestTimedOut)
     backOff(now);
   else if (state_ != State::Out)
@@ -182,7 +186,8 @@ void ClassicMembership::backOff(TimePoint now) {
 // ---- JoinGroup ------------------------------------------------------------------------------------------------------
 
 void ClassicMembership::answered(const PendingAnswer::Ticket& ticket, Result<GroupResponse> response, TimePoint now) {
-  if (!response && client::reactionTo(ApiKey::Heartbeat, response.error().code()) == Reaction::FindCoordinator)
+  if (!response && (client::reactionTo(ApiKey::Heartbeat, response.error().code()) == Reaction::FindCoordinator ||
+                    response.error().code() == ErrorCode::TlsFailed))
     loseCoordinator();
   if (heartbeat_.end(ticket)) {
     onHeartbeat(std::move(response), now);
@@ -197,7 +202,7 @@ void ClassicMembership::answered(const PendingAnswer::Ticket& ticket, Result<Gro
 void ClassicMembership::onJoin(Result<GroupResponse> response, TimePoint now) {
   if (!response) {
     if (response.error().code() == ErrorCode::UnsupportedVersion) return failFatally(response.error());
-    reportIfMalformed(response.error());
+    reportFailure(response.error());
     backOff(now);
     return;
   }
@@ -212,6 +217,7 @@ void ClassicMembership::onJoin(Result<GroupResponse> response, TimePoint now) {
 void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, TimePoint now) {
   const ErrorCode code = response.errorCode;
   if (code == ErrorCode::MemberIdRequired) {  // KIP-394: rejoin immediately with the assigned id
+    mayJoin_ = memberId_.empty();             // this is still the same attempt
     if (!memberId_.empty()) backOff(now);
     memberId_ = response.memberId;
     generation_ = -1;
@@ -343,6 +349,7 @@ void ClassicMembership::sendJoin(GroupActions& actions) {
   }
   joinedTopics_ = topics_;
   rejoinAgain_ = false;
+  mayJoin_ = false;
   const Duration timeout = std::max(settings_.requestTimeout, settings_.maxPollInterval + kJoinLapse);
   actions.requests.push_back({std::move(join), step_.begin(), timeout});
 }
@@ -364,7 +371,7 @@ void ClassicMembership::sendSync(GroupActions& actions) {
 void ClassicMembership::onSync(Result<GroupResponse> response, TimePoint now) {
   if (!response) {
     transitionTo(State::Joining);
-    reportIfMalformed(response.error());
+    reportFailure(response.error());
     backOff(now);
     return;
   }
@@ -435,6 +442,7 @@ void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
 void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint now) {
   const auto* heartbeat = response ? std::get_if<protocol::HeartbeatResponse>(&*response) : nullptr;
   if (heartbeat == nullptr) {
+    if (!response && response.error().code() == ErrorCode::TlsFailed) reportFailure(response.error());
     nextHeartbeat_ = now + settings_.retryBackoff;
     return;
   }
@@ -528,8 +536,7 @@ GroupActions ClassicMembership::poll(TimePoint now) {
     tryToAssign(now);
     actions.wakeAt = std::min(actions.wakeAt, metadataDeadline_);
   }
-  const bool wantsToSend = !step_.isOpen() && ((state_ == State::Joining && (!topics_.empty() || !memberId_.empty())) ||
-                                               state_ == State::Syncing);
+  const bool wantsToSend = (wantsToJoin() && mayJoin_) || (state_ == State::Syncing && !step_.isOpen());
   if (wantsToSend && retryAt_ > now) {
     actions.wakeAt = std::min(actions.wakeAt, retryAt_);
   } else if (wantsToSend && !coordinatorKnown_) {

@@ -3,6 +3,7 @@
 
 #include <klamm/assignor.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -40,6 +41,8 @@ struct GroupSettings {
 ///     Joining, Assigning, Syncing, Stable, Releasing         -> Silent   no poll in time
 ///     Joining, Assigning, Syncing, Stable, Releasing, Silent -> Out      leave, or a fatal error
 ///
+/// In Joining, each JoinGroup needs a poll (allowJoin). A member that joined without one would hold up its group.
+///
 /// After a fatal error, the application's next poll retries, unless a static member was fenced.
 ///
 /// The member enters Silent and leaves the group if max.poll.interval.ms passes without a poll. The next poll reports
@@ -68,7 +71,8 @@ class ClassicMembership final : public Membership {
   ClassicMembership(GroupSettings settings, std::vector<std::shared_ptr<PartitionAssignor>> assignors, Random& random);
 
   void subscribe(const std::set<std::string>& topics, TimePoint now) override;
-  void polled(TimePoint now) override;
+  void polled(TimePoint now) override { lastPolled_ = std::max(lastPolled_, now); }
+  void allowJoin(TimePoint now) override;
   void released(TimePoint now) override;
   void leave(const std::string& reason, TimePoint now) override;
   void rebalance(const std::string& reason, TimePoint now) override;
@@ -84,8 +88,7 @@ class ClassicMembership final : public Membership {
     return state_ == State::Joining || state_ == State::Assigning || state_ == State::Syncing;
   }
   [[nodiscard]] const std::set<std::string>& groupTopics() const noexcept override { return groupTopics_; }
-  [[nodiscard]] bool inGroup() const noexcept override { return state_ != State::Out; }
-  [[nodiscard]] bool silent() const noexcept override { return state_ == State::Silent || static_cast<bool>(failed_); }
+  [[nodiscard]] bool awaitsPoll() const noexcept override { return failed_ || (wantsToJoin() && !mayJoin_); }
 
  private:
   void transitionTo(State to);
@@ -95,10 +98,13 @@ class ClassicMembership final : public Membership {
   }
   [[nodiscard]] bool hasGeneration() const noexcept { return generation_ >= 0 && !memberId_.empty(); }
   [[nodiscard]] bool heartbeats() const noexcept;
+  [[nodiscard]] bool wantsToJoin() const noexcept {
+    return state_ == State::Joining && !step_.isOpen() && (!topics_.empty() || !memberId_.empty());
+  }
   void rejoin(const std::string& reason, TimePoint now);
   void loseGeneration(bool resetMemberId, const std::string& reason, TimePoint now);
   void failFatally(Error error);
-  void reportIfMalformed(const Error& error);
+  void reportFailure(const Error& error);
   void backOff(TimePoint now);
 
   void onJoin(Result<GroupResponse> response, TimePoint now);
@@ -131,6 +137,7 @@ class ClassicMembership final : public Membership {
   std::set<std::string> joinedTopics_;  ///< the subscription for the current generation
   std::string rejoinReason_;
   Error failed_;              ///< why a subscribed member is in state Out; the next poll() retries
+  bool mayJoin_ = false;      ///< a poll has allowed the next JoinGroup
   bool rejoinAgain_ = false;  ///< something changed while joining
 
   // Leader only.

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/lifetime.h"
 #include "base/pending_answer.h"
 #include "base/result.h"
 #include "client/coordinator_finder.h"
@@ -20,23 +21,18 @@ class GroupCoordinatorLink {
   using Changed = std::function<void(const Status&)>;
 
   GroupCoordinatorLink(client::CoordinatorFinder& finder, std::string groupId, Duration timeout, Changed changed)
-      : finder_(finder),
-        groupId_(std::move(groupId)),
-        timeout_(timeout),
-        changed_(std::move(changed)),
-        alive_(std::make_shared<bool>(true)) {}
+      : finder_(finder), groupId_(std::move(groupId)), timeout_(timeout), changed_(std::move(changed)) {}
 
   [[nodiscard]] std::optional<client::NodeId> node() const noexcept { return node_; }
   /// Starts a lookup unless the coordinator is known or a lookup is in progress.
   void need(TimePoint now) {
     if (node_ || finding_.isOpen()) return;
     finder_.find(client::CoordinatorType::Group, groupId_, now + timeout_,
-                 [this, alive = std::weak_ptr<bool>(alive_), ticket = finding_.begin()](Result<client::NodeId> found) {
-                   if (alive.expired()) return;
+                 lifetime_.guard([this, ticket = finding_.begin()](Result<client::NodeId> found) {
                    finding_.end();
                    if (found) node_ = *found;
                    changed_(found ? Status() : Status(klamm::fail(found.error())));
-                 });
+                 }));
   }
   /// Forgets the coordinator if it is still `node`.
   void wrong(client::NodeId node) {
@@ -50,7 +46,7 @@ class GroupCoordinatorLink {
   std::string groupId_;
   Duration timeout_;
   Changed changed_;
-  std::shared_ptr<bool> alive_;
+  Lifetime lifetime_;
   std::optional<client::NodeId> node_;
   PendingAnswer finding_;
 };

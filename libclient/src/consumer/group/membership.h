@@ -65,10 +65,12 @@ class Membership {
 
   // Events.
 
-  /// Joins or rejoins with these topics. For a pattern, this is called once the matching topics are known.
+  /// Sets the topics to join or rejoin with. For a pattern, this is called once the matching topics are known.
   virtual void subscribe(const std::set<std::string>& topics, TimePoint now) = 0;
   /// The application has polled: it is alive.
   virtual void polled(TimePoint now) = 0;
+  /// The application is inside poll(). If awaitsPoll() is true, allows one attempt to join. Nothing else starts one.
+  virtual void allowJoin(TimePoint now) = 0;
   /// The application has given up its partitions after a Revoke or Lose event.
   virtual void released(TimePoint now) = 0;
   /// Leaves the group, if joined, and sends `reason` to the coordinator. Static members send nothing.
@@ -93,10 +95,8 @@ class Membership {
   [[nodiscard]] virtual bool rebalancing() const noexcept = 0;
   /// Returns the additional topics whose metadata the group leader needs.
   [[nodiscard]] virtual const std::set<std::string>& groupTopics() const noexcept = 0;
-  [[nodiscard]] virtual bool inGroup() const noexcept = 0;
-  /// Returns true if the member is out of the group and waiting for the application. It needs released() after a poll
-  /// timeout, or polled() after an error.
-  [[nodiscard]] virtual bool silent() const noexcept = 0;
+  /// Returns true if the member needs allowJoin() to continue.
+  [[nodiscard]] virtual bool awaitsPoll() const noexcept = 0;
 };
 
 }  // namespace klamm::consumer

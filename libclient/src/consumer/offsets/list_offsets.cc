@@ -97,7 +97,7 @@ std::string OffsetQueries::pendingReason(const TopicPartition& partition) const 
 void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
   std::set<TopicPartition> withoutLeader;
   client::CallOptions options;
-  options.timeout = std::min(settings_.requestTimeout, query->deadline - now);
+  options.timeout = settings_.requestTimeout;
   auto questions =
       askLeaders(query->open, *metadata_.snapshot(), settings_.readCommitted, options.timeout, withoutLeader);
   if (!withoutLeader.empty())
@@ -105,13 +105,12 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
   query->retryAt = now + settings_.retryBackoff;
   PendingAnswer::Ticket ticket = query->answers.begin();  // shared by all requests; the last response releases it
   for (LeaderQuery& question : questions) {
-    network_.send<protocol::ListOffsetsRequest>(question.leader, client::Channel::General, std::move(question.request),
-                                                options,
-                                                [this, alive = std::weak_ptr<bool>(alive_), query,
-                                                 ticket](Result<protocol::ListOffsetsResponse> response) mutable {
-                                                  ticket.reset();
-                                                  if (!alive.expired()) answered(query, std::move(response));
-                                                });
+    network_.send<protocol::ListOffsetsRequest>(
+        question.leader, client::Channel::General, std::move(question.request), options,
+        lifetime_.guard([this, query, ticket](Result<protocol::ListOffsetsResponse> response) mutable {
+          ticket.reset();
+          answered(query, std::move(response));
+        }));
   }
 }
 

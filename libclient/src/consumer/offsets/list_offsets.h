@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/lifetime.h"
 #include "base/pending_answer.h"
 #include "base/result.h"
 #include "client/metadata.h"
@@ -88,7 +89,7 @@ class OffsetQueries {
   client::Metadata& metadata_;
   std::function<void()> changed_;
   std::list<std::shared_ptr<Query>> queries_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::consumer

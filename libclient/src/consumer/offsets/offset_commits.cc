@@ -1,9 +1,8 @@
 #include "consumer/offsets/offset_commits.h"
 
 #include <algorithm>
-#include <exception>
+#include <iterator>
 #include <map>
-#include <new>
 #include <utility>
 #include <vector>
 
@@ -15,11 +14,19 @@ using client::Reaction;
 
 namespace {
 
-protocol::OffsetCommitRequest commitRequest(const OffsetMap& offsets) {
+/// Omits the offsets of topics that were recreated. The result is the same as if they had been committed just before
+/// the deletion. A topic gets an id only if all its offsets have one.
+protocol::OffsetCommitRequest commitRequest(const OffsetCommits::Commit& commit,
+                                            const client::ClusterSnapshot& cluster) {
   protocol::OffsetCommitRequest request;
-  for (const auto& [partition, offset] : offsets) {
+  for (const auto& [partition, offset] : commit.offsets) {
+    const auto found = commit.topicIds.find(partition);
+    const Uuid id = found == commit.topicIds.end() ? Uuid() : found->second;
+    const client::TopicMetadata* current = cluster.topic(partition.topic);
+    if (!id.isZero() && current != nullptr && !current->id.isZero() && current->id != id) continue;
     if (request.topics.empty() || request.topics.back().name != partition.topic)
-      request.topics.emplace_back().name = partition.topic;
+      request.topics.push_back({.name = partition.topic, .topicId = id});
+    if (request.topics.back().topicId != id) request.topics.back().topicId = {};
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partitionIndex = partition.partition;
     entry.committedOffset = offset.offset;
@@ -73,20 +80,39 @@ Status addCommitted(const Topics& topics, OffsetMap& offsets) {
   return {};
 }
 
-Error notSent() { return Error(ErrorCode::RetriableCommitFailed, "the commit could not be sent"); }
+/// Completes a commit or lookup, unless its deadline has already done so.
+template <class Operation, class Outcome>
+void finish(Operation& operation, Outcome&& outcome) {
+  if (const auto done = std::exchange(operation.done, nullptr)) done(std::forward<Outcome>(outcome));
+}
+
+/// Moves the operations whose deadline has passed from `from` to `late`.
+template <class Operations, class Pointer>
+void takeLate(Operations& from, TimePoint now, std::vector<Pointer>& late) {
+  const auto isLate = [now](const Pointer& one) { return one->deadline <= now; };
+  std::copy_if(from.begin(), from.end(), std::back_inserter(late), isLate);
+  std::erase_if(from, isLate);
+}
 
 Error timedOut(const std::string& what, const Error& cause) {
   return Error(ErrorCode::RequestTimedOut, cause ? what + ": " + cause.message() : what);
 }
 
-}  // namespace
+/// Newer responses have only the topic's id.
+std::string nameOf(const OffsetCommits::Commit& commit, const std::string& name, const Uuid& topicId) {
+  const auto found = std::find_if(commit.topicIds.begin(), commit.topicIds.end(),
+                                  [&](const auto& one) { return one.second == topicId; });
+  return found == commit.topicIds.end() ? name : found->first.topic;
+}
 
-Error commitError(const protocol::OffsetCommitResponse& response) {
+/// Returns the overall error of a response.
+Error commitError(const OffsetCommits::Commit& commit, const protocol::OffsetCommitResponse& response) {
   Error first;
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.errorCode == ErrorCode::None) continue;
-      Error error(partition.errorCode, "committing " + topic.name + "-" + std::to_string(partition.partitionIndex));
+      Error error(partition.errorCode, "committing " + nameOf(commit, topic.name, topic.topicId) + "-" +
+                                           std::to_string(partition.partitionIndex));
       // Report a topic authorization failure only if there is no other error, since other errors affect the whole
       // group.
       if (!first || first.code() == ErrorCode::TopicAuthorizationFailed) first = std::move(error);
@@ -94,6 +120,8 @@ Error commitError(const protocol::OffsetCommitResponse& response) {
   }
   return first;
 }
+
+}  // namespace
 
 Result<OffsetMap> committedOffsets(const protocol::OffsetFetchResponse& response) {
   OffsetMap offsets;
@@ -107,88 +135,73 @@ Result<OffsetMap> committedOffsets(const protocol::OffsetFetchResponse& response
   return offsets;
 }
 
-OffsetCommits::OffsetCommits(Settings settings, client::NetworkClient& network, GroupCoordinatorLink& coordinator,
-                             const Clock& clock, Hooks hooks)
+OffsetCommits::OffsetCommits(Settings settings, client::NetworkClient& network, client::Metadata& metadata,
+                             GroupCoordinatorLink& coordinator, const Clock& clock, Hooks hooks)
     : settings_(std::move(settings)),
       network_(network),
+      metadata_(metadata),
       coordinator_(coordinator),
       clock_(clock),
       hooks_(std::move(hooks)) {}
 
-OffsetCommits::OpenCommit::~OpenCommit() {
-  try {
-    finish(notSent());
-  } catch (const std::exception&) {  // out of memory; the waiter will time out
-  }
-}
+void OffsetCommits::commit(Commit commit) { commits_.push_back(std::make_shared<Commit>(std::move(commit))); }
 
-void OffsetCommits::commit(Commit commit) {
-  CommitPtr open;
-  try {
-    open = std::make_shared<OpenCommit>(std::move(commit));
-  } catch (const std::bad_alloc&) {  // `commit` was not moved from
-    return commit.done(notSent());
-  }
-  commits_.push_back(std::move(open));
-}
-
-void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<const Lookup>(std::move(lookup))); }
+void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<Lookup>(std::move(lookup))); }
 
 void OffsetCommits::fail(const Error& why) {
-  for (const CommitPtr& commit : std::exchange(commits_, {})) commit->finish(why);
-  for (const LookupPtr& lookup : std::exchange(lookups_, {})) lookup->done(klamm::fail(why));
+  for (const CommitPtr& commit : std::exchange(commits_, {})) finish(*commit, why);
+  for (const LookupPtr& lookup : std::exchange(lookups_, {})) finish(*lookup, klamm::fail(why));
 }
 
 bool OffsetCommits::expire(TimePoint now) {
-  bool any = false;
-  const auto split = [now](auto& queue, auto deadlineOf) {
-    std::remove_reference_t<decltype(queue)> late;
-    std::remove_reference_t<decltype(queue)> rest;
-    // Copy rather than move, so that a failed allocation leaves no null entries in the queue.
-    for (const auto& one : queue) (deadlineOf(one) <= now ? late : rest).push_back(one);
-    queue = std::move(rest);
-    return late;
-  };
-  for (const CommitPtr& commit : split(commits_, [](const CommitPtr& commit) { return (*commit)->deadline; })) {
-    any = true;
-    commit->finish((*commit)->untilDeadline
-                       ? timedOut("the offsets could not be committed in time", lastRefusal_)
-                       : Error(ErrorCode::RetriableCommitFailed, "the coordinator could not be reached in time"));
+  std::vector<CommitPtr> commits;
+  std::vector<LookupPtr> lookups;
+  if (unsettled_ && unsettled_->deadline <= now) commits.push_back(std::exchange(unsettled_, nullptr));
+  takeLate(commits_, now, commits);
+  takeLate(sentLookups_, now, lookups);
+  takeLate(lookups_, now, lookups);
+  for (const CommitPtr& commit : commits) {
+    *commit->abandoned = true;
+    finish(*commit, commit->untilDeadline
+                        ? timedOut("the offsets could not be committed in time", lastRefusal_)
+                        : Error(ErrorCode::RetriableCommitFailed, "the coordinator could not be reached in time"));
   }
-  for (const LookupPtr& lookup : split(lookups_, [](const LookupPtr& lookup) { return lookup->deadline; })) {
-    any = true;
-    lookup->done(klamm::fail(timedOut("the committed offsets could not be looked up in time", lastRefusal_)));
-  }
-  return any;
+  for (const LookupPtr& lookup : lookups)
+    finish(*lookup, klamm::fail(timedOut("the committed offsets could not be looked up in time", lastRefusal_)));
+  return !commits.empty() || !lookups.empty();
+}
+
+TimePoint OffsetCommits::nextDeadline() const {
+  TimePoint next = unsettled_ ? unsettled_->deadline : TimePoint::max();
+  for (const CommitPtr& commit : commits_) next = std::min(next, commit->deadline);
+  for (const LookupPtr& lookup : lookups_) next = std::min(next, lookup->deadline);
+  for (const LookupPtr& lookup : sentLookups_) next = std::min(next, lookup->deadline);
+  return next;
 }
 
 TimePoint OffsetCommits::run(TimePoint now) {
-  const auto isIdle = [this] { return commits_.empty() && lookups_.empty(); };
-  while (!isIdle() && expire(now)) {
+  while (expire(now)) {
   }
-  if (isIdle()) {
-    if (unsettled_.expired()) lastRefusal_ = {};
-    return TimePoint::max();
-  }
-  TimePoint wakeAt = TimePoint::max();
-  for (const CommitPtr& commit : commits_) wakeAt = std::min(wakeAt, (*commit)->deadline);
-  for (const LookupPtr& lookup : lookups_) wakeAt = std::min(wakeAt, lookup->deadline);
-  if (retryAt_ > now) return std::min(wakeAt, retryAt_);
-  const auto node = coordinator_.node();
-  if (!node) {
+  if (commits_.empty() && lookups_.empty()) {
+    if (!unsettled_ && sentLookups_.empty()) lastRefusal_ = {};
+  } else if (retryAt_ > now) {
+    return std::min(nextDeadline(), retryAt_);
+  } else if (const auto node = coordinator_.node()) {
+    sendQueued(*node);
+  } else {
     coordinator_.need(now);
-    return wakeAt;
   }
-  while (!commits_.empty() && maySendNext()) {
-    sendCommit(*node, commits_.front(), now);  // if this throws, the commit stays at the front
+  return nextDeadline();
+}
+
+void OffsetCommits::sendQueued(client::NodeId node) {
+  while (!commits_.empty()) {
+    if (unsettled_ && !*unsettled_->abandoned) return;  // lookups wait too, because they must see earlier commits
+    const CommitPtr commit = std::move(commits_.front());
     commits_.pop_front();
+    sendCommit(node, commit);
   }
-  if (!commits_.empty()) return wakeAt;  // a lookup must see earlier commits
-  while (!lookups_.empty()) {
-    sendLookup(*node, lookups_.front(), now);
-    lookups_.pop_front();
-  }
-  return TimePoint::max();
+  for (const LookupPtr& lookup : std::exchange(lookups_, {})) sendLookup(node, lookup);
 }
 
 Error OffsetCommits::memberError(const Commit& commit) const {
@@ -205,13 +218,11 @@ Error OffsetCommits::memberError(const Commit& commit) const {
   return {};
 }
 
-void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open, TimePoint now) {
-  const Commit& commit = **open;
-  if (const Error error = memberError(commit)) {
-    open->finish(error);
-    return;
-  }
-  auto request = commitRequest(commit.offsets);
+void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
+  Commit& commit = *open;
+  if (const Error error = memberError(commit)) return finish(commit, error);
+  auto request = commitRequest(commit, *metadata_.snapshot());
+  if (request.topics.empty()) return finish(commit, Error());
   request.groupId = settings_.groupId;
   if (commit.generation) {
     const ConsumerGroupMetadata member = hooks_.member();
@@ -220,33 +231,35 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open, TimeP
     request.groupInstanceId = settings_.instanceId;
   }
   client::CallOptions options;
-  options.timeout =
-      std::min(settings_.requestTimeout, std::max<Duration>(commit.deadline - now, std::chrono::milliseconds(1)));
-  options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
+  options.timeout = settings_.requestTimeout;
+  // With ids, the broker refuses the offsets of a deleted topic even if our metadata does not show the new one yet.
+  if (std::any_of(request.topics.begin(), request.topics.end(), [](const auto& one) { return one.topicId.isZero(); }))
+    options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
+  if (commit.untilDeadline) unsettled_ = open;
   network_.send<protocol::OffsetCommitRequest>(
       node, client::Channel::Coordinator, std::move(request), options,
-      [this, alive = std::weak_ptr<bool>(alive_), node, open](Result<protocol::OffsetCommitResponse> response) {
-        if (!alive.expired()) commitAnswered(node, open, std::move(response));
-      });
-  if (commit.untilDeadline) unsettled_ = open;
+      lifetime_.guard([this, node, open](Result<protocol::OffsetCommitResponse> response) {
+        commitAnswered(node, open, std::move(response));
+      }));
 }
 
 void OffsetCommits::commitAnswered(client::NodeId node, const CommitPtr& commit,
                                    Result<protocol::OffsetCommitResponse> response) {
-  if (unsettled_.lock() == commit) unsettled_.reset();
-  const Error error = response ? commitError(*response) : response.error();
+  if (unsettled_ == commit) unsettled_.reset();
+  const Error error = response ? commitError(*commit, *response) : response.error();
   if (response) lastRefusal_ = error;
   const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetCommit, error.code());
   if (reaction == Reaction::FindCoordinator) coordinator_.wrong(node);
+  if (error.code() == ErrorCode::UnknownTopicId) metadata_.requestUpdate("a commit names a deleted topic");
   if (!error)
-    commit->finish({});
+    finish(*commit, error);
   else
     commitRefused(commit, error, reaction);
   hooks_.changed();
 }
 
 void OffsetCommits::commitRefused(const CommitPtr& open, const Error& error, Reaction reaction) {
-  const Commit& commit = **open;
+  Commit& commit = *open;
   const bool concernsMember = reaction == Reaction::Rejoin || reaction == Reaction::LoseGeneration ||
                               reaction == Reaction::LoseMember || reaction == Reaction::Fence;
   if (concernsMember) {
@@ -254,50 +267,51 @@ void OffsetCommits::commitRefused(const CommitPtr& open, const Error& error, Rea
     const bool current = hooks_.member().generationId == generation;
     hooks_.refused(error.code(), generation);
     if (reaction == Reaction::Fence && current)
-      open->finish(error);
+      finish(commit, error);
     else if (reaction == Reaction::Rejoin && current)
-      open->finish(Error(error.code(), "the group is rebalancing: poll() until it is done, then commit again"));
+      finish(commit, Error(error.code(), "the group is rebalancing: poll() until it is done, then commit again"));
     else
-      open->finish(Error(ErrorCode::CommitFailed, std::string(errorName(error.code())) + " while " + error.context()));
+      finish(commit,
+             Error(ErrorCode::CommitFailed, std::string(errorName(error.code())) + " while " + error.context()));
   } else if (client::isRetriableFailure(reaction) && commit.untilDeadline && !*commit.abandoned) {
     retryAt_ = clock_.now() + settings_.retryBackoff;
     commits_.push_front(open);  // later commits were blocked, so order is preserved
   } else if (client::isRetriableFailure(reaction)) {
-    open->finish(Error(ErrorCode::RetriableCommitFailed, error.message()));
+    finish(commit, Error(ErrorCode::RetriableCommitFailed, error.message()));
   } else {
-    open->finish(error);
+    finish(commit, error);
   }
 }
 
-void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup, TimePoint now) {
+void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup) {
+  sentLookups_.push_back(lookup);
   client::CallOptions options;
-  options.timeout =
-      std::min(settings_.requestTimeout, std::max<Duration>(lookup->deadline - now, std::chrono::milliseconds(1)));
+  options.timeout = settings_.requestTimeout;
   options.maxVersion = protocol::versions::offset_fetch_request::groups::topics::kName.last;
   network_.sendBuilt<protocol::OffsetFetchRequest>(
       node, client::Channel::Coordinator,
       [groupId = settings_.groupId, lookup](std::int16_t version) -> Result<protocol::OffsetFetchRequest> {
         return lookupRequest(groupId, lookup->partitions, version);
       },
-      options,
-      [this, alive = std::weak_ptr<bool>(alive_), node, lookup](Result<protocol::OffsetFetchResponse> response) {
-        if (!alive.expired()) lookupAnswered(node, lookup, std::move(response));
-      });
+      options, lifetime_.guard([this, node, lookup](Result<protocol::OffsetFetchResponse> response) {
+        lookupAnswered(node, lookup, std::move(response));
+      }));
 }
 
 void OffsetCommits::lookupAnswered(client::NodeId node, const LookupPtr& lookup,
                                    Result<protocol::OffsetFetchResponse> response) {
+  std::erase(sentLookups_, lookup);
   Result<OffsetMap> offsets = response ? committedOffsets(*response) : Result<OffsetMap>(klamm::fail(response.error()));
   if (response) lastRefusal_ = offsets ? Error() : offsets.error();
   if (offsets) {
-    lookup->done(std::move(offsets));
+    finish(*lookup, std::move(offsets));
   } else if (const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetFetch, offsets.error().code());
              client::isRetriableFailure(reaction)) {
     if (reaction == Reaction::FindCoordinator) coordinator_.wrong(node);
     retryAt_ = clock_.now() + settings_.retryBackoff;
     lookups_.push_front(lookup);
   } else {
-    lookup->done(std::move(offsets));
+    finish(*lookup, std::move(offsets));
   }
   hooks_.changed();
 }

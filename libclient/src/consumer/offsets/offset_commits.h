@@ -7,12 +7,16 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
+#include "base/lifetime.h"
 #include "base/result.h"
+#include "client/metadata.h"
 #include "client/network_client.h"
 #include "client/reaction.h"
 #include "consumer/group/coordinator.h"
@@ -21,14 +25,13 @@
 
 namespace klamm::consumer {
 
-/// Returns the overall error of an OffsetCommit response.
-[[nodiscard]] Error commitError(const protocol::OffsetCommitResponse& response);
 /// Returns the offsets in an OffsetFetch response of any version. Omits partitions with no committed offset.
 [[nodiscard]] Result<OffsetMap> committedOffsets(const protocol::OffsetFetchResponse& response);
 
 /// Sends commits in call order over one connection, so an old commit never overwrites a newer one. A retriable commit
 /// (`untilDeadline`) blocks later ones until it has a response. After a transient failure, it returns to the front of
-/// the queue with a backoff. Other commits fail with RetriableCommitFailed. Every operation ends by its deadline.
+/// the queue with a backoff. Other commits fail with RetriableCommitFailed. Every operation ends by its deadline,
+/// but its request keeps the full request timeout, because a request that times out closes the connection.
 ///
 /// Threading: the I/O thread; callbacks run there.
 class OffsetCommits {
@@ -41,6 +44,8 @@ class OffsetCommits {
   };
   struct Commit {
     OffsetMap offsets = {};
+    /// The topics that the offsets were read from, where known. An offset is never stored for a recreated topic.
+    std::map<TopicPartition, Uuid> topicIds = {};
     bool untilDeadline = false;
     /// The generation of the application's assignment at the time of the call, or -1 if it had none. This keeps a
     /// commit from crossing a rebalance. Absent for manual assignment.
@@ -63,8 +68,8 @@ class OffsetCommits {
     std::function<void()> changed = {};  ///< run() has something to do
   };
 
-  OffsetCommits(Settings settings, client::NetworkClient& network, GroupCoordinatorLink& coordinator,
-                const Clock& clock, Hooks hooks);
+  OffsetCommits(Settings settings, client::NetworkClient& network, client::Metadata& metadata,
+                GroupCoordinatorLink& coordinator, const Clock& clock, Hooks hooks);
 
   void commit(Commit commit);
   void lookUp(Lookup lookup);
@@ -74,49 +79,33 @@ class OffsetCommits {
   void fail(const Error& why);
 
  private:
-  /// A pending commit. If it is destroyed unfinished, it reports a failure. Threading: one thread.
-  class OpenCommit {
-   public:
-    explicit OpenCommit(Commit commit) noexcept : commit_(std::move(commit)) {}
-    OpenCommit(const OpenCommit&) = delete;
-    OpenCommit& operator=(const OpenCommit&) = delete;
-    ~OpenCommit();
-    void finish(const Error& error) {
-      if (const auto done = std::exchange(commit_.done, nullptr)) done(error);
-    }
-    const Commit& operator*() const noexcept { return commit_; }
-    const Commit* operator->() const noexcept { return &commit_; }
+  using CommitPtr = std::shared_ptr<Commit>;
+  using LookupPtr = std::shared_ptr<Lookup>;
 
-   private:
-    Commit commit_;
-  };
-  using CommitPtr = std::shared_ptr<OpenCommit>;
-  using LookupPtr = std::shared_ptr<const Lookup>;
-
-  void sendCommit(client::NodeId node, const CommitPtr& commit, TimePoint now);
+  /// Fails the operations whose deadline has passed. Returns true if there were any.
+  [[nodiscard]] bool expire(TimePoint now);
+  [[nodiscard]] TimePoint nextDeadline() const;
+  void sendQueued(client::NodeId node);
+  void sendCommit(client::NodeId node, const CommitPtr& commit);
   void commitAnswered(client::NodeId node, const CommitPtr& commit, Result<protocol::OffsetCommitResponse> response);
   void commitRefused(const CommitPtr& commit, const Error& error, client::Reaction reaction);
-  void sendLookup(client::NodeId node, const LookupPtr& lookup, TimePoint now);
+  void sendLookup(client::NodeId node, const LookupPtr& lookup);
   void lookupAnswered(client::NodeId node, const LookupPtr& lookup, Result<protocol::OffsetFetchResponse> response);
-  [[nodiscard]] bool expire(TimePoint now);
-  [[nodiscard]] bool maySendNext() const noexcept {
-    const CommitPtr before = unsettled_.lock();
-    return !before || *(*before)->abandoned;
-  }
   [[nodiscard]] Error memberError(const Commit& commit) const;
 
   Settings settings_;
   client::NetworkClient& network_;
+  client::Metadata& metadata_;
   GroupCoordinatorLink& coordinator_;
   const Clock& clock_;
   Hooks hooks_;
   std::deque<CommitPtr> commits_;
   std::deque<LookupPtr> lookups_;
-  /// The retriable commit in flight. It blocks later commits as long as it exists.
-  std::weak_ptr<OpenCommit> unsettled_;
+  std::vector<LookupPtr> sentLookups_;
+  CommitPtr unsettled_;  ///< the retriable commit in flight; it blocks later commits until it is abandoned
   TimePoint retryAt_ = {};
   Error lastRefusal_;  ///< the error in the coordinator's last response; it explains a timeout
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::consumer

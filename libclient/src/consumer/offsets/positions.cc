@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/reaction.h"
+#include "consumer/needs_report.h"
 #include "protocol/field_versions.h"
 
 namespace klamm::consumer {
@@ -11,8 +12,8 @@ namespace {
 
 using Phase = PartitionState::Phase;
 
-std::string noOffsetFor(const TopicPartition& partition) {
-  return partition.toString() + " has no committed offset, and auto.offset.reset is none";
+std::string recreated(const TopicPartition& partition) {
+  return "the topic of " + partition.toString() + " was deleted and created again; seek to continue";
 }
 
 }  // namespace
@@ -50,12 +51,19 @@ TimePoint Positions::run(TimePoint now) {
     if (state.phase != Phase::Fetching && !state.lookUp.isOpen() && state.retryAt > now)
       wakeAt = std::min(wakeAt, state.retryAt);
   }
+  if (shared_.subscriptions.awaitsPoll()) shared_.notify();  // a call that is still waiting renews its demand
   return wakeAt;
 }
 
 void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
   for (auto& [partition, state] : shared_.subscriptions.partitions()) {
+    const client::TopicMetadata* topic = cluster.topic(partition.topic);
+    if (topic != nullptr && shared_.subscriptions.topicChanged(state, topic->id)) {
+      shared_.forgetCommitted();  // the broker has deleted the offsets with the topic
+      if (state.resetTo.kind == ResetPolicy::Kind::None)
+        raise(state, ErrorCode::OffsetOutOfRange, recreated(partition));
+    }
     const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
     if (known != nullptr && known->leader >= 0)
       shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
@@ -75,15 +83,26 @@ void Positions::retryLater(const std::vector<Pending>& asked, TimePoint now) {
     if (PartitionState* state = shared_.subscriptions.find(one.partition, one.incarnation)) {
       state->lookUp.end();
       state->retryAt = now + settings_.retryBackoff;
+      shared_.subscriptions.suspend(*state);
     }
   }
 }
 
-void Positions::raise(const PartitionState& state, ErrorCode code, std::string what) {
+void Positions::raise(PartitionState& state, ErrorCode code, std::string what) {
+  shared_.subscriptions.suspend(state);
   shared_.raise({Error(code, std::move(what)), *state.name, state.incarnation});
 }
 
 // ---- committed offsets ----------------------------------------------------------------------------------------------
+
+void Positions::startWithoutCommit(PartitionState& state) {
+  const auto cluster = metadata_.snapshot();
+  const client::TopicMetadata* topic = cluster->topic(state.name->topic);
+  const ResetPolicy policy = shared_.subscriptions.initialReset(*state.name, topic == nullptr ? Uuid() : topic->id);
+  if (policy.kind != ResetPolicy::Kind::None) return shared_.subscriptions.requestReset(state, policy);
+  raise(state, ErrorCode::NoOffsetForPartition,
+        state.name->toString() + " has no committed offset, and auto.offset.reset is none");
+}
 
 void Positions::lookUpCommitted(TimePoint now) {
   const auto asked = std::make_shared<std::vector<Pending>>();
@@ -95,11 +114,8 @@ void Positions::lookUpCommitted(TimePoint now) {
       if (settings_.hasGroup && commits_ != nullptr) {
         asked->push_back({partition, state->incarnation, -1});
         state->lookUp.begin(asked);
-      } else if (subscriptions.defaultReset().kind == ResetPolicy::Kind::None) {
-        state->retryAt = now + settings_.retryBackoff;
-        raise(*state, ErrorCode::NoOffsetForPartition, noOffsetFor(partition));
       } else {
-        subscriptions.requestReset(*state, subscriptions.defaultReset());
+        startWithoutCommit(*state);
       }
     }
   }
@@ -107,9 +123,8 @@ void Positions::lookUpCommitted(TimePoint now) {
   OffsetCommits::Lookup lookup;
   for (const Pending& one : *asked) lookup.partitions.push_back(one.partition);
   lookup.deadline = now + settings_.requestTimeout;
-  lookup.done = [this, alive = std::weak_ptr<bool>(alive_), asked](Result<OffsetMap> offsets) {
-    if (!alive.expired()) committedFound(*asked, std::move(offsets));
-  };
+  lookup.done =
+      lifetime_.guard([this, asked](Result<OffsetMap> offsets) { committedFound(*asked, std::move(offsets)); });
   commits_->lookUp(std::move(lookup));
   changed_();
 }
@@ -131,11 +146,8 @@ void Positions::committedFound(const std::vector<Pending>& asked, Result<OffsetM
         const bool validate = found->second.leaderEpoch.has_value();
         subscriptions.startAt(*state, {found->second.offset, found->second.leaderEpoch, leaderEpoch(one.partition)},
                               validate);
-      } else if (subscriptions.defaultReset().kind == ResetPolicy::Kind::None) {
-        state->retryAt = now + settings_.retryBackoff;
-        raise(*state, ErrorCode::NoOffsetForPartition, noOffsetFor(one.partition));
       } else {
-        subscriptions.requestReset(*state, subscriptions.defaultReset());
+        startWithoutCommit(*state);
       }
     }
     shared_.notify();
@@ -153,7 +165,11 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
   {
     const MutexLock lock(shared_.mutex);
     for (auto& [partition, state] : shared_.subscriptions.partitions()) {
-      if (state.phase != Phase::AwaitReset || state.lookUp.isOpen() || state.retryAt > now) continue;
+      if (!state.needsLookUp(Phase::AwaitReset, now)) continue;
+      if (state.resetTo.kind == ResetPolicy::Kind::None) {
+        raise(state, ErrorCode::OffsetOutOfRange, recreated(partition));
+        continue;
+      }
       questions[partition] = state.resetTo.timestamp(clock_.wallMillis());
       pending[partition] = {partition, state.incarnation, -1};
     }
@@ -172,9 +188,9 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
     begin(asked);
     network_.send<protocol::ListOffsetsRequest>(
         question.leader, client::Channel::General, std::move(question.request), options,
-        [this, alive = std::weak_ptr<bool>(alive_), asked](Result<protocol::ListOffsetsResponse> response) {
-          if (!alive.expired()) resetFound(*asked, std::move(response));
-        });
+        lifetime_.guard([this, asked](Result<protocol::ListOffsetsResponse> response) {
+          resetFound(*asked, std::move(response));
+        }));
   }
 }
 
@@ -184,7 +200,7 @@ void Positions::resetFound(const std::vector<Pending>& asked, Result<protocol::L
   {
     const MutexLock lock(shared_.mutex);
     if (!response) {
-      if (response.error().code() == ErrorCode::MalformedResponse) shared_.raise(response.error());
+      if (needsReport(response.error())) shared_.raise(response.error());
       retryLater(asked, now);
     } else {
       const FoundOffsets found = foundOffsets(*response);
@@ -208,17 +224,18 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
   if (state == nullptr || state->phase != Phase::AwaitReset) return;
   state->lookUp.end();
   if (found.error != ErrorCode::None) {
-    state->retryAt = now + settings_.retryBackoff;
+    retryLater({pending}, now);
     if (!client::isRetriableFailure(protocol::ApiKey::ListOffsets, found.error))
       raise(*state, found.error, "resetting the offset of " + pending.partition.toString());
   } else if (found.offset >= 0) {
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
     subscriptions.startAt(*state, {found.offset, {}, leaderEpoch(pending.partition)}, false);
+    state->readFrom = {};
   } else if (state->resetTo.kind == ResetPolicy::Kind::ByDuration) {  // no record is recent enough, so start at the end
     subscriptions.requestReset(*state, {ResetPolicy::Kind::Latest, {}});
   } else {
-    state->retryAt = now + settings_.retryBackoff;
+    retryLater({pending}, now);
   }
 }
 
@@ -231,7 +248,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
   {
     const MutexLock lock(shared_.mutex);
     for (auto& [partition, state] : shared_.subscriptions.partitions()) {
-      if (state.phase != Phase::AwaitValidation || state.lookUp.isOpen() || state.retryAt > now) continue;
+      if (!state.needsLookUp(Phase::AwaitValidation, now)) continue;
       const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
       if (known == nullptr || known->leader < 0) {
         leaderMissing = true;  // the next snapshot calls this again
@@ -260,9 +277,9 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
     begin(asked);
     network_.send<protocol::OffsetForLeaderEpochRequest>(
         node, client::Channel::General, std::move(request), options,
-        [this, alive = std::weak_ptr<bool>(alive_), asked](Result<protocol::OffsetForLeaderEpochResponse> response) {
-          if (!alive.expired()) validated(*asked, std::move(response));
-        });
+        lifetime_.guard([this, asked](Result<protocol::OffsetForLeaderEpochResponse> response) {
+          validated(*asked, std::move(response));
+        }));
   }
 }
 
@@ -277,7 +294,7 @@ void Positions::validated(const std::vector<Pending>& asked, Result<protocol::Of
         if (state != nullptr && state->phase == Phase::AwaitValidation) shared_.subscriptions.validated(*state);
       }
     } else if (!response) {
-      if (response.error().code() == ErrorCode::MalformedResponse) shared_.raise(response.error());
+      if (needsReport(response.error())) shared_.raise(response.error());
       retryLater(asked, now);
       refresh = true;
     } else {
@@ -297,7 +314,7 @@ void Positions::validated(const std::vector<Pending>& asked, Result<protocol::Of
           }
           continue;
         }
-        applyValidation(one, end->second, now);
+        applyValidation(one, end->second);
       }
     }
     shared_.notify();
@@ -307,7 +324,7 @@ void Positions::validated(const std::vector<Pending>& asked, Result<protocol::Of
 }
 
 void Positions::applyValidation(const Pending& pending,
-                                const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end, TimePoint now) {
+                                const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end) {
   auto& subscriptions = shared_.subscriptions;
   PartitionState* state = subscriptions.find(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitValidation) return;
@@ -319,7 +336,6 @@ void Positions::applyValidation(const Pending& pending,
   }
   // The log was truncated below the position, so records that we read are gone.
   if (subscriptions.defaultReset().kind == ResetPolicy::Kind::None) {
-    state->retryAt = now + settings_.retryBackoff;
     raise(*state, ErrorCode::OffsetOutOfRange,
           "the log of " + pending.partition.toString() + " was truncated below offset " +
               std::to_string(state->position.offset));

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/lifetime.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
 #include "consumer/offsets/list_offsets.h"
@@ -22,6 +23,7 @@ namespace klamm::consumer {
 ///     AwaitReset       ListOffsets to the leader
 ///     AwaitValidation  OffsetForLeaderEpoch to the leader (KIP-320): was the log truncated below the position?
 ///
+/// Sends only what the application has demanded. After a failure, the partition waits for the next demand.
 /// Reports problems that it cannot resolve (auto.offset.reset=none, authorization failures) to the application.
 /// Threading: the I/O thread. Holds the shared mutex only briefly.
 class Positions {
@@ -36,7 +38,7 @@ class Positions {
             OffsetCommits* commits, const Clock& clock, std::function<void()> changed);
 
   [[nodiscard]] TimePoint run(TimePoint now);
-  /// Call when partition leaders may have changed.
+  /// Call when partition leaders or topic ids may have changed.
   void clusterChanged(const client::ClusterSnapshot& cluster);
 
  private:
@@ -47,8 +49,9 @@ class Positions {
   };
   using PendingByNode = std::map<client::NodeId, std::vector<Pending>>;
 
-  /// Queues an error for the next poll(). A seek before then cancels it.
-  void raise(const PartitionState& state, ErrorCode code, std::string what) KLAMM_REQUIRES(shared_.mutex);
+  /// Queues an error for the next poll(), and suspends the partition. A seek before then cancels the error.
+  void raise(PartitionState& state, ErrorCode code, std::string what) KLAMM_REQUIRES(shared_.mutex);
+  void startWithoutCommit(PartitionState& state) KLAMM_REQUIRES(shared_.mutex);
   void lookUpCommitted(TimePoint now);
   void committedFound(const std::vector<Pending>& asked, Result<OffsetMap> offsets);
   void reset(const client::ClusterSnapshot& cluster, TimePoint now);
@@ -56,8 +59,8 @@ class Positions {
   void applyReset(const Pending& pending, const FoundOffset& found, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
   void validate(const client::ClusterSnapshot& cluster, TimePoint now);
   void validated(const std::vector<Pending>& asked, Result<protocol::OffsetForLeaderEpochResponse> response);
-  void applyValidation(const Pending& pending, const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end,
-                       TimePoint now) KLAMM_REQUIRES(shared_.mutex);
+  void applyValidation(const Pending& pending, const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end)
+      KLAMM_REQUIRES(shared_.mutex);
   void begin(const std::shared_ptr<std::vector<Pending>>& asked);
   void retryLater(const std::vector<Pending>& asked, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
   [[nodiscard]] bool canValidate(client::NodeId node) const;
@@ -70,7 +73,7 @@ class Positions {
   OffsetCommits* commits_;
   const Clock& clock_;
   std::function<void()> changed_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::consumer

@@ -22,7 +22,7 @@ Status SubscriptionState::subscribe(std::set<std::string> topics) {
   type_ = SubscriptionType::Topics;
   topics_ = std::move(topics);
   markLeaving();
-  ++version_;
+  isNew_ = true;
   return {};
 }
 
@@ -37,7 +37,7 @@ Status SubscriptionState::subscribePattern(const std::string& regex) {
   pattern_ = pattern;
   type_ = SubscriptionType::Pattern;
   topics_.clear();
-  ++version_;
+  isNew_ = true;
   return {};
 }
 
@@ -45,6 +45,7 @@ Status SubscriptionState::assignByUser(const TopicPartitions& partitions) {
   if (type_ != SubscriptionType::None && type_ != SubscriptionType::Assigned) return exclusive("assign");
   type_ = SubscriptionType::Assigned;
   assignByGroup(partitions);
+  isNew_ = true;
   return {};
 }
 
@@ -53,7 +54,25 @@ void SubscriptionState::unsubscribe() {
   topics_.clear();
   pattern_.reset();
   partitions_.clear();
-  ++version_;
+  revoked_.clear();
+}
+
+bool SubscriptionState::demand(Demand level) noexcept {
+  bool changed = std::exchange(isNew_, false);
+  if (!awaitsPoll_) return changed;
+  for (auto& [partition, state] : partitions_) {
+    if (state.demand >= level) continue;
+    state.demand = level;
+    changed = true;
+  }
+  awaitsPoll_ = level != Demand::Records;
+  return changed;
+}
+
+void SubscriptionState::suspend(PartitionState& state) noexcept {
+  state.demand = Demand::None;
+  state.catchUpOffset = -1;
+  awaitsPoll_ = true;
 }
 
 bool SubscriptionState::matches(const std::string& topic) const {
@@ -68,7 +87,6 @@ bool SubscriptionState::matchTopics(const std::vector<std::string>& all) {
   }
   if (matched == topics_) return false;
   topics_ = std::move(matched);
-  ++version_;
   return true;
 }
 
@@ -88,8 +106,13 @@ void SubscriptionState::assignByGroup(const TopicPartitions& partitions) {
   // Nothing below allocates, so the assignment changes completely or not at all.
   for (const TopicPartition& partition : partitions) next.insert(partitions_.extract(partition));
   partitions_.swap(next);
+  if (type_ != SubscriptionType::Assigned) {
+    std::erase_if(next, [](const auto& one) { return one.second.readFrom.isZero(); });
+    next.merge(revoked_);
+    revoked_.swap(next);
+  }
   markLeaving();
-  ++version_;
+  awaitsPoll_ = true;
 }
 
 TopicPartitions SubscriptionState::assigned() const {
@@ -118,25 +141,61 @@ void SubscriptionState::transitionTo(PartitionState& state, Phase to) {
 
 void SubscriptionState::jump(PartitionState& state) {
   ++state.incarnation;
+  state.plannedIn = 0;
   state.bufferedBytes = 0;
   state.blocked = false;
   state.retryAt = {};
 }
 
+void SubscriptionState::refetch(PartitionState& state) {
+  jump(state);
+  state.nextFetch = state.position.offset;
+  state.lookUp.end();
+}
+
 void SubscriptionState::markLeaving() {
   for (auto& [partition, state] : partitions_) {
     const bool leaves = type_ == SubscriptionType::Topics && !topics_.contains(partition.topic);
-    if (leaves && !state.leaves) {
-      jump(state);
-      state.nextFetch = state.position.offset;
-      transitionTo(state, state.phase);
-    }
+    if (leaves && !state.leaves) refetch(state);
     state.leaves = leaves;
   }
 }
 
 void SubscriptionState::seek(PartitionState& state, const Position& to) {
   startAt(state, to, to.offsetEpoch.has_value());
+  state.readFrom = {};
+  suspend(state);
+}
+
+void SubscriptionState::seek(PartitionState& state, ResetPolicy::Kind to) {
+  requestReset(state, {to, {}});
+  state.readFrom = {};
+  suspend(state);
+}
+
+ResetPolicy SubscriptionState::resetAfterRecreation() const noexcept {
+  return defaultReset_.kind == ResetPolicy::Kind::None ? defaultReset_ : ResetPolicy{ResetPolicy::Kind::Earliest, {}};
+}
+
+ResetPolicy SubscriptionState::initialReset(const TopicPartition& partition, const Uuid& topicId) const {
+  const auto before = revoked_.find(partition);
+  const bool wasRecreated = before != revoked_.end() && !topicId.isZero() && before->second.readFrom != topicId;
+  return wasRecreated ? resetAfterRecreation() : defaultReset_;
+}
+
+bool SubscriptionState::topicChanged(PartitionState& state, const Uuid& topicId) {
+  if (topicId.isZero()) return false;
+  const Uuid before = std::exchange(state.topicId, topicId);
+  if (before.isZero() || before == topicId) return false;
+  state.highWatermark = state.lastStableOffset = state.logStartOffset = -1;
+  state.preferredReplica = -1;
+  if (state.readFrom.isZero()) {
+    refetch(state);
+    return false;
+  }
+  requestReset(state, resetAfterRecreation());
+  suspend(state);
+  return true;
 }
 
 void SubscriptionState::requestReset(PartitionState& state, const ResetPolicy& policy) {
@@ -166,6 +225,7 @@ void SubscriptionState::leaderChanged(PartitionState& state, std::int32_t leader
   jump(state);
   state.nextFetch = state.position.offset;
   transitionTo(state, Phase::AwaitValidation);
+  suspend(state);
 }
 
 void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {
@@ -185,8 +245,7 @@ OffsetMap SubscriptionState::allConsumed() const {
 TopicPartitions SubscriptionState::initializing(TimePoint now) const {
   TopicPartitions result;
   for (const auto& [partition, state] : partitions_) {
-    if (state.phase == Phase::Initializing && !state.lookUp.isOpen() && state.retryAt <= now)
-      result.push_back(partition);
+    if (state.needsLookUp(Phase::Initializing, now)) result.push_back(partition);
   }
   return result;
 }

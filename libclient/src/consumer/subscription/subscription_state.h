@@ -17,6 +17,7 @@
 #include "base/pending_answer.h"
 #include "base/result.h"
 #include "base/state_table.h"
+#include "base/uuid.h"
 #include "consumer/subscription/reset_policy.h"
 
 namespace re2 {
@@ -26,6 +27,13 @@ class RE2;
 namespace klamm::consumer {
 
 enum class SubscriptionType : std::uint8_t { None, Topics, Pattern, Assigned };
+
+/// What the I/O thread may request for a partition. It starts nothing that the application has not asked for.
+enum class Demand : std::uint8_t {
+  None,
+  Position,  ///< position() needs it looked up or validated
+  Records,   ///< poll() also needs it fetched
+};
 
 /// The next offset to read, with the epochs needed to detect truncation (KIP-320). Threading: value type.
 struct Position {
@@ -55,8 +63,15 @@ struct PartitionState {
 
   std::shared_ptr<const TopicPartition> name = {};
   Phase phase = Phase::Initializing;
+  Demand demand = Demand::None;
   Position position = {};
+  Uuid topicId = {};  ///< from the metadata; zero if unknown
+  /// The topic that the position belongs to. Zero until a fetch succeeds, because the metadata may be older than a
+  /// seek.
+  Uuid readFrom = {};
   std::int64_t nextFetch = 0;
+  std::uint64_t plannedIn = 0;      ///< the last Fetcher::plan() that included this incarnation
+  std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
   std::uint64_t incarnation = 0;
   std::size_t bufferedBytes = 0;
   ResetPolicy resetTo = {};
@@ -75,7 +90,13 @@ struct PartitionState {
   [[nodiscard]] bool hasPosition() const noexcept {
     return phase == Phase::Fetching || phase == Phase::AwaitValidation;
   }
-  [[nodiscard]] bool fetchable() const noexcept { return phase == Phase::Fetching && !paused && !blocked && !leaves; }
+  [[nodiscard]] bool fetchable() const noexcept {
+    return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves;
+  }
+  /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
+  [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
+    return phase == of && demand != Demand::None && !lookUp.isOpen() && retryAt <= now;
+  }
 };
 
 /// Holds the subscription and positions, but no request state. The I/O thread advances the partitions' phases and the
@@ -93,6 +114,15 @@ class SubscriptionState {
   Status assignByUser(const TopicPartitions& partitions);
   void unsubscribe();
 
+  /// Raises the demand of all partitions. Returns true if that gives the I/O thread something to do.
+  bool demand(Demand level) noexcept;
+  /// Stops requests for this partition until the next demand().
+  void suspend(PartitionState& state) noexcept;
+  /// Returns true if demand(Demand::Records) would change anything.
+  [[nodiscard]] bool awaitsPoll() const noexcept { return awaitsPoll_; }
+  /// Returns true if the application has changed its topics, and has not called demand() since.
+  [[nodiscard]] bool isNew() const noexcept { return isNew_; }
+
   [[nodiscard]] const std::set<std::string>& topics() const noexcept { return topics_; }
   /// Subscribes to the topics in `all` that match the pattern. Returns true if the subscription changed.
   bool matchTopics(const std::vector<std::string>& all);
@@ -109,12 +139,19 @@ class SubscriptionState {
   [[nodiscard]] PartitionState* find(const TopicPartition& partition, std::uint64_t incarnation);
 
   [[nodiscard]] const ResetPolicy& defaultReset() const noexcept { return defaultReset_; }
+  /// Returns where a partition without a committed offset starts. `topicId` is from the current metadata.
+  [[nodiscard]] ResetPolicy initialReset(const TopicPartition& partition, const Uuid& topicId) const;
+  /// The application's seeks. They take effect at its next demand().
   void seek(PartitionState& state, const Position& to);
+  void seek(PartitionState& state, ResetPolicy::Kind to);
   void requestReset(PartitionState& state, const ResetPolicy& policy);
   /// Sets the position that a lookup found.
   void startAt(PartitionState& state, const Position& position, bool validate);
   /// Handles a new leader or epoch. Validates the position first if it has an epoch and the broker supports that.
   void leaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate);
+  /// Takes the topic's id from new metadata. If the position belongs to another topic, requests a reset to the start
+  /// (or to nowhere, if auto.offset.reset is none) and returns true.
+  bool topicChanged(PartitionState& state, const Uuid& topicId);
   void validated(PartitionState& state) { transitionTo(state, PartitionState::Phase::Fetching); }
   /// Records that the application has consumed everything before `next`.
   static void consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch);
@@ -123,13 +160,14 @@ class SubscriptionState {
   [[nodiscard]] OffsetMap allConsumed() const;
   /// Returns the partitions whose committed offset has to be looked up.
   [[nodiscard]] TopicPartitions initializing(TimePoint now) const;
-  /// Returns a counter that increases with each assignment change, so that callers can invalidate their copies.
-  [[nodiscard]] std::uint64_t version() const noexcept { return version_; }
 
  private:
   static void transitionTo(PartitionState& state, PartitionState::Phase to);
   PartitionState makeState(const TopicPartition& partition);
   static void jump(PartitionState& state);
+  /// Discards the buffered records and those in flight, but keeps the position.
+  static void refetch(PartitionState& state);
+  [[nodiscard]] ResetPolicy resetAfterRecreation() const noexcept;
   /// Drops buffered records of unsubscribed topics. Called when the topics or partitions change.
   void markLeaving();
 
@@ -137,8 +175,11 @@ class SubscriptionState {
   std::set<std::string> topics_;
   std::shared_ptr<const re2::RE2> pattern_;
   std::map<TopicPartition, PartitionState> partitions_;
+  /// Partitions that were read and then revoked. Deleting a topic causes a rebalance, which must not hide the new id.
+  std::map<TopicPartition, PartitionState> revoked_;
   ResetPolicy defaultReset_;
-  std::uint64_t version_ = 0;
+  bool isNew_ = false;
+  bool awaitsPoll_ = false;
   std::uint64_t nextIncarnation_ = 1;
 };
 

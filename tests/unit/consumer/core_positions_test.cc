@@ -1,0 +1,163 @@
+// Checks when the consumer joins and looks up positions, and which topic a position belongs to.
+
+#include "core_fixture.h"
+
+namespace klamm::consumer {
+namespace {
+
+using namespace std::chrono_literals;
+using Offsets = std::vector<std::int64_t>;
+
+const TopicPartition kT1{"t", 1};
+
+std::int64_t positionOf(CoreFixture& fixture, const TopicPartition& partition) {
+  std::int64_t position = -1;
+  EXPECT_FALSE(fixture.core->position(partition, {}, position));
+  return position;
+}
+
+TEST(Laziness, NothingIsRequestedBeforeTheFirstPoll) {
+  const std::function<Error(Core&)> starts[] = {
+      [](Core& core) { return core.subscribe({"t"}, {}); }, [](Core& core) { return core.subscribePattern("t", {}); },
+      [](Core& core) { return core.assign({kT0}); },
+      [](Core& core) { return core.assign({kT0}) ? Error() : core.seek(kT0, {.offset = 1}); },
+      [](Core& core) { return core.assign({kT0}) ? Error() : core.seekToEnd({}); }};
+  for (const auto& start : starts) {
+    CoreFixture fixture(earliest());
+    fixture.broker.silent = true;
+    ASSERT_FALSE(start(*fixture.core));
+    fixture.metadata.setTopic("t", 4);
+    fixture.advance(1s);
+    EXPECT_TRUE(fixture.network.pending().empty());
+    EXPECT_TRUE(fixture.metadata.topics_.empty() && !fixture.metadata.all_) << "a Metadata request may create topics";
+  }
+}
+
+TEST(Laziness, TheFirstPollStartsAtTheOffsetThatIsCommittedThen) {
+  CoreFixture fixture(earliest());
+  fixture.broker.append(kT0, 4);
+  fixture.broker.committed[kT0] = {1, {}, ""};
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  OffsetMap committed;
+  ASSERT_FALSE(fixture.core->committed({kT0}, {}, committed));
+  EXPECT_EQ(committed.at(kT0).offset, 1);
+  fixture.broker.committed[kT0] = {3, {}, ""};
+  EXPECT_EQ(fixture.poll(), Offsets{3});
+}
+
+TEST(Laziness, PositionsAreLookedUpAfterTheListenerHasReturned) {
+  struct Fencing final : RebalanceListener {
+    explicit Fencing(CoreFixture& ofFixture) : fixture(ofFixture) {}
+    void onPartitionsRevoked(const TopicPartitions&) override {}
+    void onPartitionsAssigned(const TopicPartitions&) override {
+      fixture.run();
+      fixture.broker.committed[kT0] = {3, {}, ""};
+    }
+    CoreFixture& fixture;
+  };
+  CoreFixture fixture(earliest());
+  fixture.broker.append(kT0, 4);
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, std::make_shared<Fencing>(fixture)));
+  EXPECT_EQ(fixture.poll(), Offsets{3});
+}
+
+TEST(Laziness, PositionResolvesEverySeekToTheEndButDoesNotFetch) {
+  CoreFixture fixture(earliest(), false);
+  ASSERT_FALSE(fixture.core->assign({kT0, kT1}));
+  ASSERT_FALSE(fixture.core->seekToEnd({}));
+  fixture.run();
+  fixture.broker.append(kT0, 2);
+  fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;  // the next fetch clears it
+  EXPECT_EQ(positionOf(fixture, kT0), 2);
+  EXPECT_EQ(std::exchange(fixture.broker.fetchError, ErrorCode::None), ErrorCode::OffsetOutOfRange);
+  fixture.broker.append(kT1, 1);
+  EXPECT_EQ(fixture.poll(), Offsets{0});
+}
+
+TEST(Laziness, AFailedLookupIsRepeatedOnlyByTheNextPoll) {
+  CoreFixture fixture({}, false);
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.network.take<protocol::ListOffsetsRequest>().fail(ErrorCode::NetworkException);
+  fixture.advance(1s);
+  EXPECT_TRUE(fixture.network.pending().empty());
+  EXPECT_TRUE(fixture.poll().empty());
+  EXPECT_EQ(fixture.network.pending().size(), 1U);
+}
+
+/// A consumer that has read three records of a topic, and has two more in its buffer.
+struct Recreation : CoreFixture {
+  explicit Recreation(ResetPolicy::Kind reset, bool subscribes = false)
+      : CoreFixture({.reset = {reset, {}}, .autoCommit = false}) {
+    metadata.topicId_ = Uuid{1, 1};
+    metadata.setTopic("t", 1);
+    broker.append(kT0, 3);
+    broker.committed[kT0] = {0, {}, ""};
+    EXPECT_FALSE(subscribes ? core->subscribe({"t"}, {}) : core->assign({kT0}));
+    EXPECT_EQ(poll().size(), 3U);
+    broker.append(kT0, 2);
+    run();
+  }
+  /// Replaces the topic with one of four records, and tells the consumer.
+  void recreate() {
+    broker.logs.clear();
+    broker.ends.clear();
+    broker.committed.clear();
+    broker.append(kT0, 4);
+    metadata.topicId_ = Uuid{2, 2};
+    metadata.setTopic("t", 1);
+    expireFetches();
+  }
+};
+
+TEST(RecreatedTopic, IsReadFromItsStartAndGetsNoCommitOfTheOldPosition) {
+  Recreation fixture(ResetPolicy::Kind::Latest);
+  fixture.recreate();
+  EXPECT_FALSE(fixture.core->commitSync({}, {}));
+  EXPECT_FALSE(fixture.core->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
+  EXPECT_TRUE(fixture.broker.commits.empty());
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+  EXPECT_FALSE(fixture.core->commitSync({}, {}));
+  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 4);
+}
+
+TEST(RecreatedTopic, ACommitNamesTheTopicThatWasRead) {
+  Recreation fixture(ResetPolicy::Kind::Latest);
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.core->commitAsync({}, {}));
+  auto commit = fixture.network.find<protocol::OffsetCommitRequest>();
+  ASSERT_TRUE(commit);
+  EXPECT_GE(commit.options().maxVersion, 10) << "older versions have no topic ids";
+  EXPECT_EQ(commit.request.topics.at(0).topicId, (Uuid{1, 1}));
+  commit.respond({});
+}
+
+TEST(RecreatedTopic, FailsEveryPollUntilASeekIfThereIsNoResetPolicy) {
+  Recreation fixture(ResetPolicy::Kind::None);
+  fixture.recreate();
+  for (int polls = 0; polls < 3; ++polls) EXPECT_EQ(fixture.pollError().code(), ErrorCode::OffsetOutOfRange);
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 2}));
+  EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
+}
+
+TEST(RecreatedTopic, KeepsASeekThatWasMadeBeforeTheMetadataArrived) {
+  Recreation fixture(ResetPolicy::Kind::Earliest);
+  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 2}));
+  fixture.recreate();
+  EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
+}
+
+TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
+  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  ASSERT_FALSE(fixture.core->enforceRebalance({}));
+  fixture.broker.silent = true;
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.recreate();
+  fixture.broker.silent = false;
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+}
+
+}  // namespace
+}  // namespace klamm::consumer
