@@ -4,6 +4,7 @@
 #include "base/properties.h"
 #include "base/text.h"
 #include "base/time_limit.h"
+#include "client/config_hints.h"
 #include "client/config_table.h"
 
 namespace klamm {
@@ -97,7 +98,11 @@ Error Config::trySet(std::string_view name, std::string_view value) {
   const std::string_view key = trimmed(name);
   if (key.empty()) return {ErrorCode::InvalidClientConfig, "a configuration key is empty"};
   if (const client::ConfigRow* row = client::findConfig(key)) {
-    if (const Status valid = validateValue(*row, value, ErrorCode::InvalidClientConfig); !valid) return valid.error();
+    if (const Status valid = validateValue(*row, value, ErrorCode::InvalidClientConfig); !valid) {
+      const std::string_view use = client::kafkaValue(key, value);
+      if (use.empty()) return valid.error();
+      return {ErrorCode::InvalidClientConfig, fmt::format("{}={} is librdkafka's spelling; use {}", key, value, use)};
+    }
   }
   properties_.insert_or_assign(std::string(key), std::string(value));
   return {};

@@ -15,43 +15,9 @@ constexpr ConfigRow kRows[] = {
 #define KLAMM_CONFIG(clients, constant, name, kafkaType, cppType, defaultValue, range, importance, sentence) \
   {{name, ConfigType::kafkaType, defaultValue, range, sentence}, clients, ConfigImportance::importance},
 #include <klamm/config.def>
+
+#include "client/config_hints.h"
 #undef KLAMM_CONFIG
-};
-
-struct Hint {
-  std::string_view name;
-  std::string_view advice;
-};
-
-/// Obsolete keys, and keys from other client libraries, that people still use.
-constexpr Hint kHints[] = {
-    {"metadata.broker.list", "use bootstrap.servers"},
-    {"broker.list", "use bootstrap.servers"},
-    {"zookeeper.connect", "clients talk to brokers only: use bootstrap.servers"},
-    {"timeout.ms", "use request.timeout.ms or delivery.timeout.ms"},
-    {"metadata.fetch.timeout.ms", "use max.block.ms"},
-    {"block.on.buffer.full", "use max.block.ms"},
-    {"message.timeout.ms", "use delivery.timeout.ms"},
-    {"message.send.max.retries", "use retries, or preferably delivery.timeout.ms"},
-    {"request.required.acks", "use acks"},
-    {"producer.type", "sends are always asynchronous; wait for the future to send synchronously"},
-    {"serializer.class", "the template arguments of Producer and ProducerOptions choose serializers"},
-    {"compression.codec", "use compression.type"},
-    {"compressed.topics", "use compression.type"},
-    {"queue.buffering.max.ms", "use linger.ms"},
-    {"queue.buffering.max.messages", "use buffer.memory"},
-    {"queue.buffering.max.kbytes", "use buffer.memory"},
-    {"batch.num.messages", "use batch.size"},
-    {"queue.enqueue.timeout.ms", "use max.block.ms"},
-    {"max.in.flight", "use max.in.flight.requests.per.connection"},
-    {"topic.metadata.refresh.interval.ms", "use metadata.max.age.ms"},
-    {"socket.timeout.ms", "use request.timeout.ms"},
-    {"consumer.timeout.ms", "poll() takes its timeout as an argument"},
-    {"auto.commit.enable", "use enable.auto.commit"},
-    {"fetch.message.max.bytes", "use max.partition.fetch.bytes"},
-    {"fetch.wait.max.ms", "use fetch.max.wait.ms"},
-    {"rebalance.max.retries", "the group protocol no longer has this limit"},
-    {"auto.create.topics.enable", "use allow.auto.create.topics; the broker has auto.create.topics.enable"},
 };
 
 std::string_view clientName(ClientKind client) noexcept {
@@ -66,23 +32,26 @@ std::string_view clientName(ClientKind client) noexcept {
   return "client";
 }
 
-void warnAboutUnknown(std::string_view name, ClientKind client, const Log& log) {
+Status checkUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
   if (findConfig(name) != nullptr) {  // the key is for another client type; programs often share one file
     log.debug("configuration {} has no effect on the {}", name, clientName(client));
-    return;
+    return {};
   }
-  for (const Hint& hint : kHints) {
-    if (hint.name == name) return log.warn("unknown configuration key {} is ignored; {}", name, hint.advice);
+  KeyHint hint = hintForKey(config, name, client);
+  if (hint.isUnsafe) {
+    return fail(ErrorCode::InvalidClientConfig,
+                std::string(name) + " is a librdkafka key that cannot be ignored safely; " + hint.advice);
   }
-  std::vector<std::string_view> known;
-  for (const ConfigRow& row : kRows) {
-    if ((row.clients & static_cast<unsigned>(client)) != 0) known.push_back(row.name);
+  if (hint.advice.empty()) {
+    std::vector<std::string_view> known;
+    for (const ConfigRow& row : kRows) {
+      if ((row.clients & static_cast<unsigned>(client)) != 0) known.push_back(row.name);
+    }
+    if (const std::string_view nearest = nearestKey(name, known); !nearest.empty())
+      hint.advice = "did you mean " + std::string(nearest) + "?";
   }
-  const std::string_view nearest = nearestKey(name, known);
-  if (nearest.empty())
-    log.warn("unknown configuration key {} is ignored", name);
-  else
-    log.warn("unknown configuration key {} is ignored; did you mean {}?", name, nearest);
+  log.warn("unknown configuration key {} is ignored{}{}", name, hint.advice.empty() ? "" : "; ", hint.advice);
+  return {};
 }
 
 /// A key whose value is a Java class name, and what to use instead.
@@ -143,7 +112,7 @@ Log logOf(const Config& config) {
 
 Status checkConfig(const Config& config, ClientKind client, const Log& log) {
   for (const auto& [name, value] : config.properties()) {
-    if (findConfig(name, client) == nullptr) warnAboutUnknown(name, client, log);
+    if (findConfig(name, client) == nullptr) KLAMM_TRY(checkUnknown(config, name, client, log));
   }
   for (const ClassKey& key : kClassKeys) {
     if (findConfig(key.name, client) == nullptr) continue;

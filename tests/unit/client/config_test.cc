@@ -12,7 +12,10 @@ namespace klamm {
 namespace {
 
 using std::chrono_literals::operator""ms;
+using ::testing::AllOf;
 using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
 
 std::string refusal(std::string_view name, std::string_view value) {
   Config config;
@@ -157,6 +160,27 @@ TEST_F(CheckConfig, SuggestsClosestMatchForUnknownKey) {
 TEST_F(CheckConfig, SuggestsReplacementForObsoleteKey) {
   EXPECT_EQ(linesFor({{"metadata.broker.list", "x"}}),
             "unknown configuration key metadata.broker.list is ignored; use bootstrap.servers\n");
+}
+
+TEST_F(CheckConfig, RefusesLibrdkafkaKeysThatChangeDeliveryOrSecurity) {
+  EXPECT_EQ(linesFor({{"request.required.acks", "1"}}),
+            "refused: request.required.acks is a librdkafka key that cannot be ignored safely; use acks");
+  for (const char* key : {"message.timeout.ms", "partitioner", "ssl.ca.location", "ssl.crl.location", "sasl.password"})
+    EXPECT_THAT(linesFor({{key, "secret"}}), AllOf(StartsWith("refused: "), Not(HasSubstr("secret"))));
+  EXPECT_THAT(linesFor({{"enable.auto.offset.store", "false"}}, ClientKind::Consumer), StartsWith("refused: "));
+  EXPECT_THAT(linesFor({{"ssl.key.location", "key.pem"}}, ClientKind::Admin), StartsWith("refused: "));
+}
+
+TEST_F(CheckConfig, OnlyWarnsAboutLibrdkafkaKeysThatChangeNothing) {
+  for (const Config& config :
+       {Config{{"queue.buffering.max.kbytes", "1"}}, Config{{"partitioner", "murmur2_random"}},
+        Config{{"request.required.acks", "1"}, {"acks", "1"}}, Config{{"enable.auto.offset.store", "false"}}})
+    EXPECT_THAT(linesFor(config), AllOf(StartsWith("unknown configuration key "), HasSubstr(" is ignored; ")));
+}
+
+TEST(ConfigTable, TranslatesLibrdkafkaValues) {
+  EXPECT_EQ(Config().trySet("auto.offset.reset", "smallest").context(),
+            "auto.offset.reset=smallest is librdkafka's spelling; use earliest");
 }
 
 TEST_F(CheckConfig, DoesNotWarnAboutKeysOfOtherClientTypes) { EXPECT_EQ(linesFor({{"group.id", "g"}}), ""); }
