@@ -10,7 +10,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kBrokerApiVersionsOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
 };
 

@@ -15,7 +15,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kClusterOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first.", 'b'},
+    kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "The controllers to connect to, instead of brokers.", 'C'},
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings.", 'c'},
     {"config", Takes::Value, "", ""},

@@ -10,7 +10,6 @@
 
 #include "common/catalogue.h"
 #include "common/terminal.h"
-#include "spelling/nearest.h"
 
 namespace klamm::tools {
 namespace {
@@ -37,6 +36,13 @@ Values valuesOf(const Option& option) {
   return option.value == "FOLDER" ? Values::Folders : Values::Anything;
 }
 
+/// Returns the long form of an option, and the short one if it has one.
+std::vector<std::string> flagsOf(const Option& option) {
+  std::vector<std::string> flags = {fmt::format("--{}", option.name)};
+  if (option.letter != 0) flags.push_back(fmt::format("-{}", option.letter));
+  return flags;
+}
+
 /// Returns the programs other than klamm that get completions.
 std::vector<std::string> otherPrograms() {
   std::vector<std::string> programs;
@@ -57,7 +63,8 @@ std::string patternsOf(Values values) {
   for (const Tool& tool : allTools())
     for (const Option& option : shownOptions(tool.command()))
       if (valuesOf(option) == values && option.takes == Takes::Value)
-        patterns += fmt::format("{}{}/--{}", patterns.empty() ? "" : " | ", tool.name, option.name);
+        for (const std::string& flag : flagsOf(option))
+          patterns += fmt::format("{}{}/{}", patterns.empty() ? "" : " | ", tool.name, flag);
   return patterns;
 }
 
@@ -148,7 +155,6 @@ std::string zshScript() {
       const std::string_view action = valuesOf(option) == Values::Files     ? "_files"
                                       : valuesOf(option) == Values::Folders ? "_files -/"
                                                                             : " ";
-      std::string spec = fmt::format("*--{}", option.name);
       std::string value;
       if (option.takes != Takes::Nothing) {
         for (const char c : option.value) value.append(c == ':' ? "\\:" : std::string(1, c));
@@ -156,7 +162,8 @@ std::string zshScript() {
                             value.empty() ? "value" : value, action);
       }
       std::string help = inQuotes(option.help, "[]:\\");
-      script += fmt::format(" \\\n      {}", inQuotes(spec + "[") + help + inQuotes("]" + value));
+      for (const std::string& flag : flagsOf(option))
+        script += fmt::format(" \\\n      {}", inQuotes("*" + flag + "[") + help + inQuotes("]" + value));
     }
     if (!tool.command().verbs.empty()) {
       std::string verbs;
@@ -188,7 +195,9 @@ std::string fishScript() {
       const std::string_view value = valuesOf(option) == Values::None       ? ""
                                      : valuesOf(option) == Values::Anything ? " -x"
                                                                             : " -r -F";
-      const std::string words = fmt::format(" -l {}{} -d {}\n", option.name, value, inQuotes(option.help, "\\"));
+      const std::string letter = option.letter != 0 ? fmt::format(" -s {}", option.letter) : "";
+      const std::string words =
+          fmt::format("{} -l {}{} -d {}\n", letter, option.name, value, inQuotes(option.help, "\\"));
       script += within + words;
       if (!program.empty()) script += alone + words;
     }

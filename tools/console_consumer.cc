@@ -5,12 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
 #include <chrono>
 #include <set>
 #include <thread>
 
+#include "base/text.h"
 #include "common/client_config.h"
 #include "common/close_consumer.h"
 #include "common/terminal.h"
@@ -21,7 +20,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kConsoleConsumerOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"topic", Takes::Value, "TOPIC", "The topic to read."},
     {"include", Takes::Value, "REGEX", "Read all topics whose whole name matches."},
     {"from-beginning", Takes::Nothing, "", "Start at the earliest record if no offset is committed."},
@@ -83,22 +82,16 @@ struct Start {
   std::int64_t offset = 0;
 };
 
-bool isWord(std::string_view text, std::string_view word) {
-  return std::equal(text.begin(), text.end(), word.begin(), word.end(),
-                    [](unsigned char a, unsigned char b) { return std::tolower(a) == b; });
-}
-
 Start startOf(const Arguments& arguments) {
   const auto text = arguments.text("offset");
   if (arguments.has("from-beginning") && text)
     throw UsageError("Options from-beginning and offset cannot be specified together.");
   if (text && !arguments.has("partition")) throw UsageError("The partition is required when offset is specified.");
   if (!text) return {arguments.has("from-beginning") ? Start::At::Earliest : Start::At::Latest};
-  if (isWord(*text, "earliest")) return {Start::At::Earliest};
-  if (isWord(*text, "latest")) return {Start::At::Latest};
-  Start start{Start::At::Offset};
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), start.offset);
-  if (error != std::errc() || end != text->data() + text->size() || start.offset < 0) {
+  if (lowerCase(*text) == "earliest") return {Start::At::Earliest};
+  if (lowerCase(*text) == "latest") return {Start::At::Latest};
+  const Start start{Start::At::Offset, parseDecimal<std::int64_t>(*text).value_or(-1)};
+  if (start.offset < 0) {
     throw UsageError(fmt::format(
         "The provided offset value '{}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.",
         *text));
@@ -123,7 +116,7 @@ std::optional<std::string> groupOf(const Arguments& arguments, const PropertyMap
 PropertyMap consumerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "consumer.config", "command-property", "consumer-property"});
-  properties["bootstrap.servers"] = arguments.required("bootstrap-server");
+  mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "console-consumer");
   mergeOption(properties, arguments, "isolation-level", "isolation.level", "read_uncommitted");
   const auto reset = properties.find("auto.offset.reset");
@@ -319,14 +312,13 @@ int runConsoleConsumer(const Call& call) {
   const Start start = startOf(*arguments);
   const Formatter formatter =
       formatterOf(arguments->textOr("formatter", "DefaultMessageFormatter"), formatterProperties(*arguments));
-  const PropertyMap properties = consumerProperties(*arguments);
-  const auto autoCommit = properties.find("enable.auto.commit");
-  ByteConsumer consumer(clientConfig(properties));
+  const Config settings = clientConfig(consumerProperties(*arguments), ClientKind::Consumer);
+  ByteConsumer consumer(settings);
   const StopSignal stop([](void* waiting) noexcept { static_cast<ByteConsumer*>(waiting)->wakeup(); }, &consumer);
   std::uint64_t count = 0;
   int code = 0;
   {
-    Reading reading(consumer, *arguments, formatter, autoCommit == properties.end() || autoCommit->second != "false");
+    Reading reading(consumer, *arguments, formatter, settings.get(config::enableAutoCommit, ClientKind::Consumer));
     try {
       if (reachCluster(consumer, *arguments)) {
         startReading(consumer, *arguments, start);

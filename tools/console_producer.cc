@@ -20,15 +20,14 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kConsoleProducerOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"topic", Takes::Value, "TOPIC", "The topic to send to. Required."},
     {"compression-codec", Takes::OptionalValue, "CODEC",
      "none, gzip, snappy, lz4 or zstd; gzip when no codec is named."},
     {"reader-property", Takes::Value, "KEY=VALUE",
      "How lines are read: parse.key, key.separator (tab), parse.headers, headers.delimiter (tab), headers.separator "
-     "(,), "
-     "headers.key.separator (:), null.marker, ignore.error."},
-    {"reader-config", Takes::Value, "FILE", "A .properties file with formatter properties."},
+     "(a regular expression, default ,), headers.key.separator (:), null.marker, ignore.error."},
+    {"reader-config", Takes::Value, "FILE", "A .properties file with reader properties."},
     {"command-property", Takes::Value, "KEY=VALUE", "A producer setting."},
     {"command-config", Takes::Value, "FILE", "A .properties file with producer settings."},
     {"sync", Takes::Nothing, "", "Send one record at a time and wait until it is stored."},
@@ -72,7 +71,7 @@ constexpr Command kConsoleProducerCommand = {
 PropertyMap producerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-property"});
-  properties["bootstrap.servers"] = arguments.required("bootstrap-server");
+  mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "console-producer");
   if (arguments.has("compression-codec")) {
     const std::string codec = arguments.required("compression-codec");
@@ -207,7 +206,7 @@ int runConsoleProducer(const Call& call) {
   const PropertyMap properties = producerProperties(*arguments);
   LineParser parser(readerProperties);
 
-  LineProducer producer(clientConfig(properties));
+  LineProducer producer(clientConfig(properties, ClientKind::Producer));
   const StopSignal stop;
   int code = 0;
   runUntilStopped(

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text.h"
 #include "common/client_config.h"
 #include "common/name_pattern.h"
 #include "common/terminal.h"
@@ -18,7 +19,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kConsumerGroupsOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"list", Takes::Nothing, "", "List the consumer groups."},
     {"describe", Takes::Nothing, "", "Show a group: its offsets, members or state."},
@@ -82,7 +83,6 @@ void rejectCombination(const Arguments& arguments, std::string_view option,
 }
 
 void checkCombinations(const Arguments& arguments) {
-  static_cast<void>(arguments.required("bootstrap-server"));
   const auto count = std::count_if(std::begin(kConsumerGroupsActions), std::end(kConsumerGroupsActions),
                                    [&](std::string_view action) { return arguments.has(action); });
   if (arguments.has("describe")) {
@@ -126,9 +126,8 @@ Config groupsConfig(const Arguments& arguments) {
 
 /// Normalizes a state or type for comparison: lower case, without spaces or underscores.
 std::string plain(std::string_view text) {
-  std::string copy;
-  for (const char c : text)
-    if (c != ' ' && c != '_') copy += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  std::string copy = lowerCase(text);
+  std::erase_if(copy, [](char c) { return c == ' ' || c == '_'; });
   return copy;
 }
 
@@ -144,10 +143,8 @@ std::vector<std::string> chosenAmong(const Arguments& arguments, std::string_vie
                                      std::span<const std::string_view> known) {
   std::vector<std::string> chosen;
   const std::string text = arguments.textOr(option, "");
-  for (std::size_t begin = 0; begin < text.size();) {
-    const std::size_t end = std::min(text.find(',', begin), text.size());
-    const std::string_view name = knownAs(text.substr(begin, end - begin), known);
-    begin = end + 1;
+  for (const std::string& word : splitList(text)) {
+    const std::string_view name = knownAs(word, known);
     if (name.empty())
       throw UsageError(
           fmt::format("Invalid {} list '{}'. Valid {}s are: {}", option, text, option, fmt::join(known, ", ")));

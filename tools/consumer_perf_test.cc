@@ -17,7 +17,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kConsumerPerfOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"topic", Takes::Value, "TOPIC", "The topic to read."},
     {"include", Takes::Value, "REGEX", "Read all topics whose whole name matches."},
     {"num-records", Takes::Value, "N", "How many records to read. Required."},
@@ -110,7 +110,7 @@ std::string columns(const Reading& from, const Reading& to) {
 
 PropertyMap consumerProperties(const Arguments& arguments) {
   PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "command-property", ""});
-  properties["bootstrap.servers"] = arguments.required("bootstrap-server");
+  mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "perf-consumer-client");
   const auto number = std::chrono::system_clock::now().time_since_epoch().count() / 1000 % 100000;
   mergeOption(properties, arguments, "group", "group.id", fmt::format("perf-consumer-{}", number));
@@ -214,7 +214,7 @@ int runConsumerPerfTest(const Call& call) {
   if (!arguments) return 0;
   if (arguments->has("topic") == arguments->has("include"))
     throw UsageError("Exactly one of the following arguments is required: [topic], [include]");
-  ByteConsumer consumer(clientConfig(consumerProperties(*arguments)));
+  ByteConsumer consumer(clientConfig(consumerProperties(*arguments), ClientKind::Consumer));
   const StopSignal stop([](void* waiting) noexcept { static_cast<ByteConsumer*>(waiting)->wakeup(); }, &consumer);
   PerfTest test(consumer, *arguments);
   try {

@@ -17,7 +17,7 @@ using Updates = std::map<std::string, FeatureUpdate>;
 constexpr std::string_view kMetadataVersion = "metadata.version";
 
 constexpr Option kFeaturesOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first."},
+    kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "The controllers to connect to, instead of brokers."},
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"node-id", Takes::Value, "ID", "describe: the node to query (default: any node)."},
@@ -122,7 +122,7 @@ int runFeatures(const Call& call) {
   const Updates updates = verb == "describe" ? Updates() : updatesOf(verb, *arguments);
   if (verb != "describe" && updates.empty())
     throw ToolError(fmt::format("You must specify at least one feature to {}", verb));
-  Admin admin(adminConfig(*arguments, readProperties(*arguments, {"command-config", "", "", ""}), "klamm-features"));
+  Admin admin(adminConfig(*arguments, "klamm-features"));
   if (verb == "describe")
     print(featuresText(admin.describeFeatures({.nodeId = node}).get()));
   else

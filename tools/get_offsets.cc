@@ -16,7 +16,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kGetOffsetsOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"topic", Takes::Value, "REGEX", "Only the topics whose whole name matches."},
     {"partitions", Takes::Value, "NUMBER,...", "Only these partitions."},
@@ -47,7 +47,7 @@ constexpr std::pair<std::string_view, OffsetSpec> kTimes[] = {
 };
 
 OffsetSpec parseTime(const std::string& text) {
-  if (const auto number = parseInteger<std::int64_t>(text)) return {*number};
+  if (const auto number = parseDecimal<std::int64_t>(text)) return {*number};
   std::vector<std::string> choices;
   for (const auto& [name, spec] : kTimes) {
     if (text == name) return spec;
@@ -72,7 +72,7 @@ Rule wholeTopics(const std::string& regex) {
 
 Rule parseRule(const std::string& text) {
   const auto bound = [&](const std::string& digits) {
-    const auto number = parseInteger<std::int32_t>(digits);
+    const auto number = parseDecimal<std::int32_t>(digits);
     if (!number || digits.starts_with('-')) throw UsageError("Invalid rule specification: " + text);
     return *number;
   };

@@ -5,6 +5,7 @@
 
 #include <cctype>
 
+#include "base/text.h"
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/terminal.h"
@@ -16,7 +17,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kLeaderElectionOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"admin.config", Takes::Value, "", ""},
     {"election-type", Takes::Value, "TYPE",
@@ -37,10 +38,7 @@ constexpr Command kLeaderElectionCommand = {
     kLeaderElectionOptions};
 
 void checkOptions(const Arguments& arguments) {
-  std::vector<std::string> missing;
-  for (const char* option : {"bootstrap-server", "election-type"})
-    if (!arguments.has(option)) missing.emplace_back(option);
-  if (!missing.empty()) throw UsageError("Missing required option(s): " + joinList(missing, ", "));
+  if (!arguments.has("election-type")) throw UsageError("Missing required option(s): election-type");
   if (arguments.has("topic") + arguments.has("all-topic-partitions") + arguments.has("path-to-json-file") != 1)
     throw UsageError(
         "One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file");
@@ -52,10 +50,8 @@ void checkOptions(const Arguments& arguments) {
 std::string_view nameOf(ElectionType type) { return type == ElectionType::Preferred ? "PREFERRED" : "UNCLEAN"; }
 
 ElectionType parseType(const std::string& text) {
-  std::string name;
-  for (const unsigned char letter : text) name += static_cast<char>(std::toupper(letter));
   for (const ElectionType type : {ElectionType::Preferred, ElectionType::Unclean})
-    if (name == nameOf(type)) return type;
+    if (lowerCase(text) == lowerCase(nameOf(type))) return type;
   throw UsageError("Cannot parse argument '" + text + "' of option election-type: use preferred or unclean");
 }
 

@@ -15,7 +15,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kLogDirsOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"describe", Takes::Nothing, "", "Print the log directories and their replicas as JSON. Required."},
     {"broker-list", Takes::Value, "ID,...", "Ask only these brokers."},

@@ -13,7 +13,6 @@
 
 #include "common/catalogue.h"
 #include "common/terminal.h"
-#include "spelling/nearest.h"
 
 namespace klamm::tools {
 namespace {

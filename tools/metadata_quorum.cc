@@ -3,10 +3,11 @@
 #include <fmt/format.h>
 #include <klamm/admin.h>
 
-#include <charconv>
 #include <chrono>
 #include <filesystem>
 
+#include "base/text.h"
+#include "base/uuid.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -17,7 +18,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kMetadataQuorumOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first."},
+    kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "The controllers to connect to, instead of brokers."},
     {"command-config", Takes::Value, "FILE",
      "A .properties file with admin client settings. add-controller: the new controller's server.properties."},
@@ -92,16 +93,16 @@ Controller controllerOf(const PropertyMap& properties) {
   Controller controller;
   const std::string id = valueOf(properties, "node.id").value_or("");
   if (id.empty()) fail("node.id not found in");
-  if (std::from_chars(id.data(), id.data() + id.size(), controller.id) !=
-      std::from_chars_result{id.data() + id.size(), {}})
-    throw ToolError("For input string: \"" + id + "\"");
+  const auto number = parseDecimal<std::int32_t>(id);
+  if (!number) throw ToolError("For input string: \"" + id + "\"");
+  controller.id = *number;
   if (controller.id < 0) fail("node.id was negative in");
   if (!hasRole(properties, "controller")) fail("process.roles did not contain 'controller' in");
   const std::string folder = metadataFolder(properties);
   if (folder.empty()) throw ToolError(fmt::format("Neither metadata.log.dir nor log.dirs were found.{}", hint));
   const std::string file = folder + "/meta.properties";
   if (!std::filesystem::exists(file)) throw ToolError("Unable to read meta.properties from " + folder);
-  const auto stored = valueOf(readServerConfig(file), "directory.id");
+  const auto stored = valueOf(readPropertiesFile(file), "directory.id");
   if (!stored) throw ToolError("No directory id found in " + folder);
   controller.directoryId = *stored;
   controller.endpoints = controllerEndpoints(properties);
@@ -156,8 +157,7 @@ void checkRemoval(const Arguments& arguments) {
   const std::string directoryId = arguments.required("controller-directory-id");
   const std::int32_t id = *arguments.int32("controller-id");
   if (id < 0) throw ToolError(fmt::format("Invalid negative --controller-id: {}", id));
-  constexpr std::string_view digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  if (directoryId.size() != 22 || directoryId.find_first_not_of(digits) != std::string::npos)
+  if (!Uuid::parse(directoryId))
     throw ToolError("Failed to parse --controller-directory-id: '" + directoryId + "' is not 22 characters of base64");
 }
 
@@ -171,9 +171,7 @@ int runMetadataQuorum(const Call& call) {
   const std::string_view verb = verbOf(kMetadataQuorumCommand, *arguments);
   const auto file = arguments->text("command-config");
   if (file && !std::filesystem::exists(*file)) throw ToolError("Properties file " + *file + " does not exist.");
-  const bool isNodesFile = verb == "add-controller" && file;
-  PropertyMap properties =
-      isNodesFile ? readServerConfig(*file) : readProperties(*arguments, {"command-config", "", "", ""});
+  PropertyMap properties = readProperties(*arguments, {"command-config", "", "", ""});
   Controller controller;
   if (verb == "describe") {
     checkDescribe(*arguments);

@@ -19,7 +19,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kProducerPerfOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first."},
+    kBootstrapServer,
     {"topic", Takes::Value, "TOPIC", "The topic to send to. Required."},
     {"num-records", Takes::Value, "N", "How many records to send. Required."},
     {"throughput", Takes::Value, "N", "Records per second, approximately; -1: no limit. Required."},
@@ -257,9 +257,7 @@ PropertyMap producerProperties(const Arguments& arguments) {
       readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-props"});
   for (auto& [key, value] : parsePairs(arguments.words()))
     properties[key] = std::move(value);  // --command-property a=1 b=2
-  if (const auto servers = arguments.text("bootstrap-server")) properties["bootstrap.servers"] = *servers;
-  if (!properties.contains("bootstrap.servers"))
-    throw UsageError("--bootstrap-server is required, or bootstrap.servers in --command-property or --command-config");
+  mergeBootstrap(properties, arguments);
   if (const auto id = arguments.text("transactional-id")) properties["transactional.id"] = *id;
   if (arguments.has("transaction-duration-ms"))
     properties.try_emplace("transactional.id",
@@ -358,7 +356,7 @@ int runProducerPerfTest(const Call& call) {
   const StopSignal stop;
   const SteadyTime start = Pace::Clock::now();
   Statistics statistics(start, Millis(interval), static_cast<std::uint64_t>(warmup));
-  PerfProducer producer(clientConfig(properties));
+  PerfProducer producer(clientConfig(properties, ClientKind::Producer));
   const Pace pace(static_cast<double>(*arguments->int64("throughput")), start);
   runUntilStopped(
       stop,

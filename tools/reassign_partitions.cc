@@ -13,7 +13,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kReassignPartitionsOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first."},
+    kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "With --list or --cancel: connect to controllers instead."},
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"generate", Takes::Nothing, "", "Propose a plan that spreads topics over brokers. Changes nothing."},
@@ -73,8 +73,6 @@ const Action& actionOf(const Arguments& arguments) {
 void checkOptions(const Action& action, const Arguments& arguments) {
   if (arguments.has("bootstrap-server") && arguments.has("bootstrap-controller"))
     throw UsageError("Please don't specify both --bootstrap-server and --bootstrap-controller");
-  if (!arguments.has("bootstrap-server") && !arguments.has("bootstrap-controller"))
-    throw UsageError("Please specify either --bootstrap-server or --bootstrap-controller");
   for (const std::string& option : splitList(action.required)) static_cast<void>(arguments.required(option));
   const auto allowed =
       splitList(fmt::format("bootstrap-server,command-config,{},{},{}", action.name, action.required, action.optional));
@@ -93,8 +91,7 @@ int runReassignPartitions(const Call& call) {
   if (!arguments) return 0;
   const Action& action = actionOf(*arguments);
   checkOptions(action, *arguments);
-  Admin admin(
-      adminConfig(*arguments, readProperties(*arguments, {"command-config", "", "", ""}), "klamm-reassign-partitions"));
+  Admin admin(adminConfig(*arguments, "klamm-reassign-partitions"));
   action.run(admin, *arguments);
   return 0;
 }

@@ -4,9 +4,9 @@
 #include <klamm/admin.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
+#include "base/text.h"
 #include "common/client_config.h"
 #include "common/name_pattern.h"
 #include "common/terminal.h"
@@ -17,7 +17,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kTopicsOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"create", Takes::Nothing, "", "Create a topic."},
     {"list", Takes::Nothing, "", "List the topics."},
@@ -78,7 +78,6 @@ void checkCombinations(const Arguments& arguments) {
   if (std::count_if(std::begin(kTopicsActions), std::end(kTopicsActions),
                     [&](std::string_view action) { return arguments.has(action); }) != 1)
     throw UsageError("Command must include exactly one action: --list, --describe, --create, --alter or --delete");
-  if (!arguments.has("bootstrap-server")) throw UsageError("--bootstrap-server must be specified");
   if (arguments.has("alter") && arguments.has("config"))
     throw UsageError(
         "Option combination \"[[bootstrap-server], [config]]\" can't be used with option \"[alter]\" (To alter topic "
@@ -121,20 +120,17 @@ void checkCombinations(const Arguments& arguments) {
 /// Parses an assignment. "1:2,2:3" puts partition 0 on brokers 1 and 2, partition 1 on 2 and 3.
 std::vector<std::vector<std::int32_t>> parseAssignment(const std::string& text) {
   std::vector<std::vector<std::int32_t>> assignment(1, std::vector<std::int32_t>());
-  const char* at = text.data();
-  const char* const end = at + text.size();
-  for (;;) {
-    std::int32_t broker = 0;
-    const auto [next, error] = std::from_chars(at, end, broker);
+  for (std::string_view rest = text;;) {
+    const std::size_t end = rest.find_first_of(":,");
+    const auto broker = parseDecimal<std::int32_t>(rest.substr(0, end));
     auto& replicas = assignment.back();
-    if (error != std::errc() || (next != end && *next != ':' && *next != ','))
-      throw TopicError("The replica assignment '" + text + "' is not of the form 1:2,2:3");
-    if (std::find(replicas.begin(), replicas.end(), broker) != replicas.end())
-      throw TopicError(fmt::format("Partition replica lists may not contain duplicate entries: {}", broker));
-    replicas.push_back(broker);
-    if (next == end) break;
-    if (*next == ',') assignment.emplace_back();
-    at = next + 1;
+    if (!broker) throw TopicError("The replica assignment '" + text + "' is not of the form 1:2,2:3");
+    if (std::find(replicas.begin(), replicas.end(), *broker) != replicas.end())
+      throw TopicError(fmt::format("Partition replica lists may not contain duplicate entries: {}", *broker));
+    replicas.push_back(*broker);
+    if (end == std::string_view::npos) break;
+    if (rest[end] == ',') assignment.emplace_back();
+    rest.remove_prefix(end + 1);
   }
   for (const auto& replicas : assignment)
     if (replicas.size() != assignment.front().size())
@@ -150,12 +146,7 @@ std::map<std::string, std::string> parseConfigs(const std::vector<std::string>& 
     if (equals == std::string::npos || equals + 1 == word.size() || word.find('=', equals + 1) != std::string::npos)
       throw TopicError(
           "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".");
-    const auto trimmed = [](std::string text) {
-      text.erase(0, std::min(text.find_first_not_of(" \t"), text.size()));
-      text.erase(text.find_last_not_of(" \t") + 1);
-      return text;
-    };
-    configs[trimmed(word.substr(0, equals))] = trimmed(word.substr(equals + 1));
+    configs[std::string(trimmed(word.substr(0, equals)))] = trimmed(word.substr(equals + 1));
   }
   return configs;
 }

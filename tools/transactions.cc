@@ -17,7 +17,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kTransactionsOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"duration-filter", Takes::Value, "MS", "list: only transactions that began longer ago than this."},
     {"transactional-id-pattern", Takes::Value, "REGEX", "list: only ids that match this pattern."},
@@ -84,7 +84,7 @@ auto attempt(const std::string& action, Function call) {
 template <class Integer>
 Integer requiredInteger(const Arguments& arguments, std::string_view option) {
   const std::string text = arguments.required(option);
-  if (const auto number = parseInteger<Integer>(text)) return *number;
+  if (const auto number = parseDecimal<Integer>(text)) return *number;
   throw UsageError(fmt::format("--{} must be a {}-bit integer, not '{}'", option, 8 * sizeof(Integer), text));
 }
 

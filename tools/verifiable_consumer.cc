@@ -14,7 +14,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kVerifiableConsumerOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"topic", Takes::Value, "TOPIC", "The topic to read. Required."},
     {"group-id", Takes::Value, "GROUP", "The consumer group. Required."},
     {"group-protocol", Takes::Value, "PROTOCOL", "classic (default) or consumer."},
@@ -45,7 +45,7 @@ using TextRecords = ConsumerRecords<std::string_view, std::string_view>;
 
 PropertyMap consumerProperties(const Arguments& arguments) {
   PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "", ""});
-  properties["bootstrap.servers"] = bootstrapServers(arguments);
+  mergeBrokerList(properties, arguments);
   properties["group.id"] = arguments.required("group-id");
   properties["group.protocol"] = arguments.textOr("group-protocol", "classic");
   if (const auto assignor = arguments.text("group-remote-assignor")) properties["group.remote.assignor"] = *assignor;
@@ -164,7 +164,7 @@ int runVerifiableConsumer(const Call& call) {
     return std::int64_t(
         std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count());
   });
-  TextConsumer consumer(clientConfig(consumerProperties(*arguments)));
+  TextConsumer consumer(clientConfig(consumerProperties(*arguments), ClientKind::Consumer));
   VerifiableReading reading(consumer, events, *arguments);
   const StopSignal stop([](void* waiting) noexcept { static_cast<TextConsumer*>(waiting)->wakeup(); }, &consumer);
   events.startupComplete();

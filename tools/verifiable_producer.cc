@@ -17,7 +17,7 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kVerifiableProducerOptions[] = {
-    {"bootstrap-server", Takes::Value, "HOST:PORT,...", "The brokers to connect to first. Required."},
+    kBootstrapServer,
     {"topic", Takes::Value, "TOPIC", "The topic to send to. Required."},
     {"max-messages", Takes::Value, "N", "Send N records; -1: run until interrupted (default -1)."},
     {"throughput", Takes::Value, "N", "Records per second, approximately; -1: no limit (default -1)."},
@@ -46,11 +46,11 @@ std::int64_t nowMs() {
 }
 
 PropertyMap producerProperties(const Arguments& arguments) {
-  PropertyMap properties{{"bootstrap.servers", bootstrapServers(arguments)},
-                         {"acks", std::to_string(arguments.int32("acks").value_or(-1))},
-                         {"retries", "0"}};  // so that nothing is sent twice unless the config file enables retries
-  for (auto& [key, value] : readProperties(arguments, {"command-config", "producer.config", "", ""}))
-    properties[key] = value;
+  PropertyMap properties = readProperties(arguments, {"command-config", "producer.config", "", ""});
+  // Here the file overrides the options, as in Kafka's tool.
+  if (!properties.contains("bootstrap.servers")) mergeBrokerList(properties, arguments);
+  properties.try_emplace("acks", std::to_string(arguments.int32("acks").value_or(-1)));
+  properties.try_emplace("retries", "0");  // so that nothing is sent twice
   return properties;
 }
 
@@ -157,7 +157,7 @@ int runVerifiableProducer(const Call& call) {
   if (plan.createTime == -1) plan.createTime.reset();
   const std::int32_t throughput = plan.throughput;
 
-  TextProducer producer(clientConfig(producerProperties(*arguments)));
+  TextProducer producer(clientConfig(producerProperties(*arguments), ClientKind::Producer));
   VerifiableEvents events(1, nowMs);
   Counting counting(producer, events, std::move(plan));
   const StopSignal stop;

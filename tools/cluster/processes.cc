@@ -13,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+#include "common/client_config.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {
@@ -146,11 +147,7 @@ Processes::NodeState Processes::state(Slot node) {
 std::optional<net::Endpoint> Processes::address(Slot node) {
   const MutexLock lock(mutex_);
   const Process& process = processes_[node - 1];
-  const std::size_t colon = process.address.rfind(':');
-  if (!process.node.isBroker || colon == std::string::npos) return std::nullopt;
-  std::string host = process.address.substr(0, colon);
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
-  return net::Endpoint{host, static_cast<std::uint16_t>(std::stoi(process.address.substr(colon + 1)))};
+  return process.node.isBroker ? parseEndpoint(process.address) : std::nullopt;
 }
 
 Status Processes::start(Slot node) {

@@ -118,7 +118,7 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& folder, int coun
 std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files) {
   std::vector<ClusterNode> nodes;
   for (const std::string& file : files) {
-    const PropertyMap properties = readServerConfig(file);
+    const PropertyMap properties = readPropertiesFile(file);
     const auto id = valueOf(properties, "node.id");
     if (!id) throw ToolError(file + " has no node.id");
     nodes.push_back({.id = std::atoi(id->c_str()), .file = file});
@@ -133,11 +133,11 @@ std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
   std::optional<std::string> id;
   const ClusterNode* empty = nullptr;
   for (const ClusterNode& node : nodes) {
-    const PropertyMap properties = readServerConfig(node.file);
+    const PropertyMap properties = readPropertiesFile(node.file);
     const std::filesystem::path folder = node.data.empty() ? metadataFolder(properties) : node.data;
     const std::filesystem::path file = folder / "meta.properties";
     if (std::filesystem::exists(file))
-      id = valueOf(readServerConfig(file.string()), "cluster.id");
+      id = valueOf(readPropertiesFile(file.string()), "cluster.id");
     else if (hasRole(properties, "controller"))
       empty = &node;
   }
@@ -171,7 +171,7 @@ std::string formatCluster(const std::vector<ClusterNode>& nodes) {
   std::vector<std::string> files;
   std::vector<std::string> voters;
   for (const ClusterNode& node : nodes) {
-    const PropertyMap properties = readServerConfig(node.file);
+    const PropertyMap properties = readPropertiesFile(node.file);
     if (!hasRole(properties, "controller") || valueOf(properties, "controller.quorum.voters")) continue;
     const RaftVoterEndpoint own = controllerEndpoints(properties).front();
     const net::Endpoint address{own.host, static_cast<std::uint16_t>(own.port)};

@@ -2,11 +2,10 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <utility>
 
-#include "spelling/nearest.h"
+#include "base/text.h"
 
 namespace klamm::tools {
 namespace {
@@ -98,12 +97,8 @@ template <class Number>
 std::optional<Number> numberOf(const Arguments& arguments, std::string_view option) {
   const auto text = arguments.text(option);
   if (!text) return std::nullopt;
-  Number number = 0;
-  const char* begin = text->data();
-  if (text->size() > 1 && *begin == '+') ++begin;
-  const auto [end, error] = std::from_chars(begin, text->data() + text->size(), number);
-  if (error != std::errc() || end != text->data() + text->size())
-    throw UsageError("Cannot parse argument '" + *text + "' of option " + std::string(option));
+  const auto number = parseDecimal<Number>(*text);
+  if (!number) throw UsageError("Cannot parse argument '" + *text + "' of option " + std::string(option));
   return number;
 }
 
@@ -273,6 +268,10 @@ std::string helpText(const Command& command, std::string_view calledAs, std::siz
   }
   if (!command.examples.empty()) text.append("\nExamples:\n").append(command.examples);
   return text;
+}
+
+std::string_view nearest(std::string_view word, std::span<const std::string_view> candidates) {
+  return nearestWord(word, candidates, std::max<std::size_t>(2, word.size() / 3));
 }
 
 std::vector<std::pair<std::string, std::string>> parsePairs(const std::vector<std::string>& words) {

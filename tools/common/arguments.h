@@ -32,6 +32,13 @@ struct Option {
   char letter = 0;         ///< the short form, as in "-t"; 0: none
 };
 
+/// Every tool that connects to a cluster has this option. mergeBootstrap() reads it.
+inline constexpr Option kBootstrapServer = {
+    "bootstrap-server", Takes::Value, "HOST:PORT,...",
+    "The brokers to connect to first. Defaults to bootstrap.servers in the client settings, then to the environment "
+    "variable KLAMM_BOOTSTRAP.",
+    'b'};
+
 /// An action of a command, such as "describe".
 struct Verb {
   std::string_view name;
@@ -94,6 +101,9 @@ class Arguments {
 
 /// Returns the --help text, wrapped at `width` columns.
 [[nodiscard]] std::string helpText(const Command& command, std::string_view calledAs, std::size_t width);
+
+/// Returns the candidate that the user most likely meant by `word`, or an empty string if none is close.
+[[nodiscard]] std::string_view nearest(std::string_view word, std::span<const std::string_view> candidates);
 
 /// Parses "key=value" words into pairs; a word without "=" has an empty value.
 [[nodiscard]] std::vector<std::pair<std::string, std::string>> parsePairs(const std::vector<std::string>& words);

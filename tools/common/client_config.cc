@@ -1,44 +1,43 @@
 #include "common/client_config.h"
 
 #include <fmt/format.h>
-#include <netdb.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <fstream>
 #include <stdexcept>
 
+#include "base/properties.h"
+#include "base/text.h"
+#include "client/client.h"
+#include "client/config_table.h"
+#include "common/lists.h"
 #include "common/terminal.h"
+#include "net/address.h"
 
 namespace klamm::tools {
 namespace {
 
-/// Returns the host in "host:port" or "[host]:port". Returns an empty string for other forms, which the client rejects.
-std::string hostOf(std::string_view server) {
-  const std::size_t begin = server.find_first_not_of(" \t");
-  const std::size_t colon = server.rfind(':');
-  if (begin == std::string_view::npos || colon == std::string_view::npos || colon <= begin) return {};
-  std::string_view host = server.substr(begin, colon - begin);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  return std::string(host);
-}
-
 /// Fails if no bootstrap server resolves, as Kafka's clients do on construction. Klamm's client would keep trying until
 /// its timeout.
 void requireAddress(std::string_view servers) {
-  std::string failure;
-  for (std::size_t begin = 0; begin <= servers.size();) {
-    const std::size_t end = std::min(servers.find(',', begin), servers.size());
-    const std::string_view server = servers.substr(begin, end - begin);
-    begin = end + 1;
-    if (server.find_first_not_of(" \t") == std::string_view::npos) continue;
-    const std::string host = hostOf(server);
-    if (host.empty()) return;
-    addrinfo* found = nullptr;
-    const int error = ::getaddrinfo(host.c_str(), nullptr, nullptr, &found);
-    if (error == 0) return ::freeaddrinfo(found);
-    failure += fmt::format("{}cannot resolve {}: {}", failure.empty() ? "" : "; ", host, ::gai_strerror(error));
+  const auto endpoints = client::parseBootstrap(servers);
+  if (!endpoints) return;  // the client reports it
+  std::vector<std::string> failures;
+  for (const net::Endpoint& endpoint : *endpoints) {
+    const auto found = net::systemLookUp(endpoint.host, endpoint.port);
+    if (found) return;
+    failures.push_back("cannot resolve " + found.error().context());
   }
-  if (!failure.empty()) throw std::runtime_error(failure);
+  throw std::runtime_error(joinList(failures, "; "));
+}
+
+/// Kafka's tools replace an application's serializers with their own, and do not check the keys of other clients.
+bool isIgnored(std::string_view key, ClientKind kind) {
+  constexpr std::string_view kReplaced[] = {"key.serializer", "value.serializer", "key.deserializer",
+                                            "value.deserializer"};
+  return key.empty() || std::find(std::begin(kReplaced), std::end(kReplaced), key) != std::end(kReplaced) ||
+         (client::findConfig(key) != nullptr && client::findConfig(key, kind) == nullptr);
 }
 
 /// Sets the type of key and trust stores that are PEM files. Kafka's default type is JKS, which is not
@@ -47,7 +46,7 @@ void recognisePemStores(PropertyMap& properties) {
   for (const std::string store : {"ssl.keystore", "ssl.truststore"}) {
     const auto location = properties.find(store + ".location");
     if (location == properties.end() || properties.contains(store + ".type")) continue;
-    std::ifstream file(location->second, std::ios::binary);
+    std::ifstream file(std::string(trimmed(location->second)), std::ios::binary);
     std::string begin(std::size_t{64} * 1024, '\0');
     file.read(begin.data(), static_cast<std::streamsize>(begin.size()));
     if (begin.find("-----BEGIN ") != std::string::npos) properties[store + ".type"] = "PEM";
@@ -62,6 +61,21 @@ void warnDeprecated(const Arguments& arguments, std::string_view old, std::strin
 
 }  // namespace
 
+std::optional<net::Endpoint> parseEndpoint(std::string_view text) {
+  const auto endpoints = client::parseBootstrap(text);
+  if (!endpoints || endpoints->size() != 1 || !text.ends_with(fmt::format(":{}", endpoints->front().port)))
+    return std::nullopt;
+  return endpoints->front();
+}
+
+PropertyMap readPropertiesFile(const std::string& path) {
+  const auto file = Properties::load(path);
+  if (!file) throw std::runtime_error(file.error().context());
+  PropertyMap properties;
+  for (const auto& entry : file->entries()) properties[entry.key] = entry.value;
+  return properties;
+}
+
 PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& options) {
   warnDeprecated(arguments, options.deprecatedFile, options.file);
   warnDeprecated(arguments, options.deprecatedProperties, options.properties);
@@ -71,9 +85,7 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
       throw UsageError(fmt::format("Options --{} and --{} cannot be specified together.", current, old));
   PropertyMap properties;
   for (const std::string_view option : {options.file, options.deprecatedFile}) {
-    if (option.empty() || !arguments.has(option)) continue;
-    const Config file = Config::fromFile(arguments.required(option));
-    for (const auto& [key, value] : file.properties()) properties[key] = value;
+    if (!option.empty() && arguments.has(option)) properties = readPropertiesFile(arguments.required(option));
   }
   for (const std::string_view option : {options.properties, options.deprecatedProperties}) {
     if (option.empty()) continue;
@@ -82,7 +94,8 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
   return properties;
 }
 
-Config clientConfig(PropertyMap properties) {
+Config clientConfig(PropertyMap properties, ClientKind kind) {
+  std::erase_if(properties, [kind](const auto& property) { return isIgnored(property.first, kind); });
   for (const std::string_view key : {"bootstrap.servers", "bootstrap.controllers"})
     if (const auto servers = properties.find(key); servers != properties.end()) requireAddress(servers->second);
   recognisePemStores(properties);
@@ -91,33 +104,35 @@ Config clientConfig(PropertyMap properties) {
   return config;
 }
 
-std::string bootstrapServers(const Arguments& arguments) {
+void mergeBootstrap(PropertyMap& properties, const Arguments& arguments) {
+  const char* const variable = std::getenv("KLAMM_BOOTSTRAP");
+  mergeOption(properties, arguments, "bootstrap-server", "bootstrap.servers", variable != nullptr ? variable : "");
+  if (!properties.contains("bootstrap.servers"))
+    throw UsageError("--bootstrap-server must be specified, or KLAMM_BOOTSTRAP must be set");
+}
+
+void mergeBrokerList(PropertyMap& properties, const Arguments& arguments) {
   warnDeprecated(arguments, "broker-list", "bootstrap-server");
-  return arguments.required(arguments.has("broker-list") && !arguments.has("bootstrap-server") ? "broker-list"
-                                                                                               : "bootstrap-server");
+  mergeOption(properties, arguments, "broker-list", "bootstrap.servers", "");
+  mergeBootstrap(properties, arguments);
 }
 
 Config adminConfig(const Arguments& arguments, std::string_view clientId) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "", "", ""});
-  properties["bootstrap.servers"] = arguments.required("bootstrap-server");
-  properties.try_emplace("client.id", clientId);
-  return clientConfig(properties);
+  return adminConfig(arguments, readProperties(arguments, {"command-config", "", "", ""}), clientId);
 }
 
 Config adminConfig(const Arguments& arguments, PropertyMap properties, std::string_view clientId) {
-  const bool toControllers = arguments.has("bootstrap-controller");
-  if (toControllers && arguments.has("bootstrap-server"))
+  if (arguments.has("bootstrap-controller") && arguments.has("bootstrap-server"))
     throw UsageError("argument --bootstrap-controller: not allowed with argument --bootstrap-server");
-  if (!toControllers && !arguments.has("bootstrap-server"))
-    throw UsageError("one of the arguments --bootstrap-server --bootstrap-controller is required");
-  properties.erase("bootstrap.servers");
-  properties.erase("bootstrap.controllers");
-  if (toControllers)
+  if (arguments.has("bootstrap-controller")) {
+    properties.erase("bootstrap.servers");
     properties["bootstrap.controllers"] = arguments.required("bootstrap-controller");
-  else
-    properties["bootstrap.servers"] = arguments.required("bootstrap-server");
+  } else if (arguments.has("bootstrap-server") || !properties.contains("bootstrap.controllers")) {
+    properties.erase("bootstrap.controllers");
+    mergeBootstrap(properties, arguments);
+  }
   properties.try_emplace("client.id", clientId);
-  return clientConfig(std::move(properties));
+  return clientConfig(std::move(properties), ClientKind::Admin);
 }
 
 std::string reasonOf(const KafkaException& error) {

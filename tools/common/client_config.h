@@ -5,9 +5,11 @@
 #include <klamm/exceptions.h>
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "common/arguments.h"
+#include "net/transport.h"
 
 namespace klamm::tools {
 
@@ -22,21 +24,28 @@ struct ConfigOptions {
 
 using PropertyMap = std::map<std::string, std::string, std::less<>>;
 
-/// Reads both kinds of options; single properties override the file. Throws UsageError if the file is given twice. A
-/// read error names the file and line.
+/// Parses one "[NAME://]HOST:PORT" as the client does, except that the port is required.
+[[nodiscard]] std::optional<net::Endpoint> parseEndpoint(std::string_view text);
+
+/// Reads a .properties file without checking its values. Throws if it cannot be read.
+[[nodiscard]] PropertyMap readPropertiesFile(const std::string& path);
+
+/// Reads both kinds of options; single properties override the file. Throws UsageError if the file is given twice.
 [[nodiscard]] PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& options);
 
 /// Builds a client configuration that prints warnings to standard error. Throws if no bootstrap server resolves.
-[[nodiscard]] Config clientConfig(PropertyMap properties);
+[[nodiscard]] Config clientConfig(PropertyMap properties, ClientKind kind);
 
-/// Returns --bootstrap-server or its old name, --broker-list. Throws UsageError if both are missing.
-[[nodiscard]] std::string bootstrapServers(const Arguments& arguments);
+/// Sets bootstrap.servers from --bootstrap-server. Without that option, KLAMM_BOOTSTRAP applies unless `properties`
+/// has the key. Throws UsageError if there is no address.
+void mergeBootstrap(PropertyMap& properties, const Arguments& arguments);
+/// The same, for the tools that still accept --broker-list as the option's old name.
+void mergeBrokerList(PropertyMap& properties, const Arguments& arguments);
 
-/// Builds the configuration for a command that takes --bootstrap-server and --command-config.
+/// Builds the configuration for a command that takes --command-config, and --bootstrap-server or
+/// --bootstrap-controller. Throws UsageError if both addresses are given, or none.
 [[nodiscard]] Config adminConfig(const Arguments& arguments, std::string_view clientId);
-
-/// Builds the configuration for a command that takes --bootstrap-server or --bootstrap-controller. `properties` come
-/// from its file. Throws UsageError unless exactly one of the two is given.
+/// The same, with `properties` in place of --command-config.
 [[nodiscard]] Config adminConfig(const Arguments& arguments, PropertyMap properties, std::string_view clientId);
 
 /// Returns why a call failed, using the broker's message if there is one.

@@ -3,39 +3,17 @@
 
 #include <klamm/record.h>
 
-#include <algorithm>
-#include <charconv>
 #include <cstdint>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <vector>
 
+#include "base/text.h"
 #include "common/arguments.h"
 
 namespace klamm::tools {
-
-/// Splits at commas and drops empty entries.
-[[nodiscard]] inline std::vector<std::string> splitList(std::string_view text) {
-  std::vector<std::string> entries;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find(','), text.size());
-    if (end > 0) entries.emplace_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return entries;
-}
-
-/// Returns nothing unless the whole text is a decimal number that fits.
-template <class Integer>
-[[nodiscard]] std::optional<Integer> parseInteger(std::string_view text) {
-  Integer number = 0;
-  const char* const end = text.data() + text.size();
-  if (std::from_chars(text.data(), end, number) != std::from_chars_result{end, {}}) return std::nullopt;
-  return number;
-}
 
 /// Returns the ids in an option, or an empty list if it is absent. `noun` is "broker" or "partition". Throws
 /// UsageError.
@@ -44,7 +22,7 @@ template <class Integer>
   const std::string text = arguments.textOr(option, "");
   std::vector<std::int32_t> ids;
   for (const std::string& entry : splitList(text)) {
-    const auto id = parseInteger<std::int32_t>(entry);
+    const auto id = parseDecimal<std::int32_t>(entry);
     if (!id)
       throw UsageError("--" + option + " expects a comma separated list of numeric " + noun +
                        " ids, but received: " + text);

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
+#include "server_config/server_config.h"
 
 namespace klamm::tools {
 namespace {
@@ -25,11 +25,8 @@ std::string plain(std::string_view text) {
 }
 
 std::string heading(std::string_view page) {
-  std::string upper(page);
-  std::transform(upper.begin(), upper.end(), upper.begin(),
-                 [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
   return fmt::format(".\\\" Generated from the tool's option table.\n.TH {} 1 \"\" \"Klamm {}\" \"Klamm\"\n",
-                     plain(upper), KLAMM_VERSION);
+                     plain(upper(std::string(page))), KLAMM_VERSION);
 }
 
 /// Marks lines as preformatted.

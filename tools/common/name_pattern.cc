@@ -14,6 +14,23 @@ const std::string& NamePattern::error() const noexcept { return regex_->error();
 
 bool NamePattern::matches(const std::string& name) const { return regex_->ok() && re2::RE2::FullMatch(name, *regex_); }
 
+std::vector<std::string_view> NamePattern::split(std::string_view text) const {
+  const re2::StringPiece whole(text.data(), text.size());
+  std::vector<std::string_view> items;
+  std::size_t begin = 0;
+  re2::StringPiece match;
+  for (std::size_t from = 0;
+       from < text.size() && regex_->Match(whole, from, text.size(), re2::RE2::UNANCHORED, &match, 1);) {
+    const auto at = static_cast<std::size_t>(match.data() - text.data());
+    if (at + match.size() > 0) items.push_back(text.substr(begin, at - begin));
+    begin = at + match.size();
+    from = match.empty() ? begin + 1 : begin;
+  }
+  items.push_back(text.substr(begin));
+  while (begin > 0 && !items.empty() && items.back().empty()) items.pop_back();
+  return items;
+}
+
 std::string topicPattern(std::string text) {
   std::erase(text, ' ');
   std::replace(text.begin(), text.end(), ',', '|');

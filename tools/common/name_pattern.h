@@ -1,8 +1,10 @@
 #pragma once
-// Regular expressions for topic names, in the same syntax that consumers and brokers use.
+// Regular expressions for topic names and separators, in the same syntax that consumers and brokers use.
 
 #include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace re2 {
 class RE2;
@@ -22,6 +24,8 @@ class NamePattern {
   [[nodiscard]] const std::string& error() const noexcept;
   /// True when the expression is valid and matches the whole name.
   [[nodiscard]] bool matches(const std::string& name) const;
+  /// Splits `text` at each match like Java's split(), which drops empty items at the end.
+  [[nodiscard]] std::vector<std::string_view> split(std::string_view text) const;
 
  private:
   std::unique_ptr<const re2::RE2> regex_;

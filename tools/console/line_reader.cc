@@ -2,8 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstring>
+
+#include "console/properties.h"
 
 namespace klamm::tools {
 namespace {
@@ -14,13 +15,6 @@ const char* findLineEnd(const char* at, std::size_t size) {
   const std::size_t before = feed != nullptr ? static_cast<std::size_t>(feed - at) : size;
   const auto* carriage = static_cast<const char*>(std::memchr(at, '\r', before));
   return carriage != nullptr ? carriage : feed;
-}
-
-bool isTrue(std::string_view text) {
-  std::string lower(text);
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return lower == "true";
 }
 
 }  // namespace
@@ -70,34 +64,29 @@ std::optional<std::string_view> LineReader::next() {
 }
 
 LineParser::LineParser(const PropertyMap& properties) {
-  const auto text = [&properties](std::string_view key, std::string& to) {
-    if (const auto found = properties.find(key); found != properties.end()) to = found->second;
-  };
-  const auto flag = [&properties](std::string_view key) {
-    const auto found = properties.find(key);
-    return found != properties.end() && isTrue(found->second);
-  };
-  parseKey_ = flag("parse.key");
-  parseHeaders_ = flag("parse.headers");
-  ignoreError_ = flag("ignore.error");
-  text("key.separator", keySeparator_);
-  text("headers.delimiter", headersDelimiter_);
-  text("headers.separator", headersSeparator_);
-  text("headers.key.separator", headersKeySeparator_);
-  if (const auto found = properties.find("null.marker"); found != properties.end()) nullMarker_ = found->second;
+  ConsoleProperties given(properties);
+  parseKey_ = given.flag("parse.key");
+  parseHeaders_ = given.flag("parse.headers");
+  ignoreError_ = given.flag("ignore.error");
+  keySeparator_ = given.text("key.separator").value_or("\t");
+  headersDelimiter_ = given.text("headers.delimiter").value_or("\t");
+  headersKeySeparator_ = given.text("headers.key.separator").value_or(":");
+  nullMarker_ = given.text("null.marker");
+  const std::string separator = given.text("headers.separator").value_or(",");
+  given.warnAboutUnknown("reader");
+  if (const std::string& error = headersSeparator_.emplace(separator).error(); !error.empty())
+    throw UsageError("headers.separator is not a valid regular expression: " + error);
 
   const auto differ = [](std::string_view a, const std::string& first, std::string_view b, const std::string& second) {
     if (first == second) throw UsageError(fmt::format("{} and {} may not be equal", a, b));
   };
-  if (headersSeparator_.empty() || headersDelimiter_.empty() || headersKeySeparator_.empty() || keySeparator_.empty())
-    throw UsageError("key.separator, headers.delimiter, headers.separator and headers.key.separator may not be empty");
-  differ("headers.delimiter", headersDelimiter_, "headers.separator", headersSeparator_);
+  differ("headers.delimiter", headersDelimiter_, "headers.separator", separator);
   differ("headers.delimiter", headersDelimiter_, "headers.key.separator", headersKeySeparator_);
-  differ("headers.separator", headersSeparator_, "headers.key.separator", headersKeySeparator_);
+  differ("headers.separator", separator, "headers.key.separator", headersKeySeparator_);
   if (nullMarker_) {
     differ("null.marker", *nullMarker_, "key.separator", keySeparator_);
     differ("null.marker", *nullMarker_, "headers.delimiter", headersDelimiter_);
-    differ("null.marker", *nullMarker_, "headers.separator", headersSeparator_);
+    differ("null.marker", *nullMarker_, "headers.separator", separator);
     differ("null.marker", *nullMarker_, "headers.key.separator", headersKeySeparator_);
   }
 }
@@ -112,15 +101,7 @@ std::optional<std::string_view> LineParser::cut(bool enabled, std::string_view l
 }
 
 void LineParser::parseHeaders(std::string_view text) {
-  // Java's split() drops trailing empty items, but keeps an empty input as one item.
-  while (text.size() >= headersSeparator_.size() && text.ends_with(headersSeparator_)) {
-    text.remove_suffix(headersSeparator_.size());
-    if (text.empty()) return;
-  }
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(headersSeparator_, begin), text.size());
-    const std::string_view pair = text.substr(begin, end - begin);
-    begin = end + headersSeparator_.size();
+  for (const std::string_view pair : headersSeparator_->split(text)) {
     const std::size_t at = pair.find(headersKeySeparator_);
     if (at == std::string_view::npos) {
       if (!ignoreError_)

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/client_config.h"
+#include "common/name_pattern.h"
 
 namespace klamm::tools {
 
@@ -65,7 +66,7 @@ struct LineRecord {
 /// Threading: one thread.
 class LineParser {
  public:
-  /// Throws UsageError for ambiguous separators.
+  /// Warns about unknown properties. Throws UsageError for invalid or ambiguous separators.
   explicit LineParser(const PropertyMap& properties);
 
   /// Throws LineError with the line number, unless ignore.error is set. The result points into `line` and is valid
@@ -81,10 +82,10 @@ class LineParser {
   bool parseKey_ = false;
   bool parseHeaders_ = false;
   bool ignoreError_ = false;
-  std::string keySeparator_ = "\t";
-  std::string headersDelimiter_ = "\t";
-  std::string headersSeparator_ = ",";
-  std::string headersKeySeparator_ = ":";
+  std::string keySeparator_;
+  std::string headersDelimiter_;
+  std::optional<NamePattern> headersSeparator_;
+  std::string headersKeySeparator_;
   std::optional<std::string> nullMarker_;
   std::uint64_t lineNumber_ = 0;
   std::vector<Header> headers_;

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <cmath>
+#include "base/text.h"
+#include "base/utf8.h"
+#include "console/java_text.h"
+#include "console/properties.h"
 
 namespace klamm::tools {
 namespace {
@@ -14,50 +17,39 @@ struct ShapeRow {
   Shape shape;
 };
 constexpr ShapeRow kShapes[] = {
-    {"ByteArrayDeserializer", Shape::Bytes},  {"BytesDeserializer", Shape::Bytes},
+    {"ByteArrayDeserializer", Shape::Bytes},  {"BytesDeserializer", Shape::Escaped},
     {"ByteBufferDeserializer", Shape::Bytes}, {"StringDeserializer", Shape::Text},
     {"ShortDeserializer", Shape::Short},      {"IntegerDeserializer", Shape::Int},
     {"LongDeserializer", Shape::Long},        {"FloatDeserializer", Shape::Float},
     {"DoubleDeserializer", Shape::Double},    {"BooleanDeserializer", Shape::Boolean},
-    {"UUIDDeserializer", Shape::Text},        {"VoidDeserializer", Shape::Nothing},
+    {"UUIDDeserializer", Shape::Uuid},        {"VoidDeserializer", Shape::Nothing},
 };
 
-Shape shapeOf(const PropertyMap& properties, std::string_view key) {
-  const auto found = properties.find(key);
-  if (found == properties.end() || found->second.empty()) return Shape::Bytes;
-  const std::string_view name = std::string_view(found->second).substr(found->second.rfind('.') + 1);
+Shape shapeOf(ConsoleProperties& properties, std::string_view key) {
+  const std::string className(trimmed(properties.text(key).value_or("")));
+  if (className.empty()) return Shape::Bytes;
   for (const ShapeRow& row : kShapes)
-    if (row.javaClass == name) return row.shape;
+    if (row.javaClass == className.substr(className.rfind('.') + 1)) return row.shape;
   throw UsageError(
-      fmt::format("{}: {} is not a built-in deserializer, and Java classes cannot be loaded", key, found->second));
+      fmt::format("{}: {} is not a built-in deserializer, and Java classes cannot be loaded", key, className));
 }
 
-bool flagOf(const PropertyMap& properties, std::string_view key, bool byDefault) {
-  const auto found = properties.find(key);
-  if (found == properties.end()) return byDefault;
-  std::string_view text = found->second;
-  while (!text.empty() && text.front() == ' ') text.remove_prefix(1);
-  while (!text.empty() && text.back() == ' ') text.remove_suffix(1);
-  return text.size() == 4 &&
-         std::equal(text.begin(), text.end(), "true", [](char a, char b) { return (a | 0x20) == b; });
+[[noreturn]] void throwUnprintable(std::string reason) {
+  throw KafkaException(Error(ErrorCode::SerializationFailed, std::move(reason)));
 }
 
-/// Formats a floating-point number like Java, with ".0" after an integer.
-template <class T>
-std::string javaNumber(T value) {
-  if (std::isnan(value)) return "NaN";
-  if (std::isinf(value)) return value < 0 ? "-Infinity" : "Infinity";
-  std::string text = fmt::format("{}", value);
-  if (text.find_first_of(".e") == std::string::npos) text += ".0";
-  return text;
+std::string uuidText(BytesView bytes) {
+  const auto uuid = javaUuid(asText(bytes));
+  if (!uuid) throwUnprintable("a field is not a UUID");
+  return *uuid;
 }
 
 template <class T>
 std::string numberText(BytesView bytes) {
   const auto value = detail::builtInValue<T>(bytes);
-  if (!value)
-    throw KafkaException(Error(ErrorCode::SerializationFailed,
-                               fmt::format("a field has {} bytes instead of {}", bytes.size(), sizeof(T))));
+  if (bytes.size() != sizeof(T))
+    throwUnprintable(fmt::format("a field has {} bytes instead of {}", bytes.size(), sizeof(T)));
+  if (!value) throwUnprintable("a boolean field is neither 0 nor 1");
   if constexpr (std::floating_point<T>)
     return javaNumber(*value);
   else
@@ -67,24 +59,23 @@ std::string numberText(BytesView bytes) {
 }  // namespace
 
 RecordFormatter::RecordFormatter(const PropertyMap& properties) {
-  timestamp_ = flagOf(properties, "print.timestamp", false);
-  partition_ = flagOf(properties, "print.partition", false);
-  offset_ = flagOf(properties, "print.offset", false);
-  delivery_ = flagOf(properties, "print.delivery", false);
-  epoch_ = flagOf(properties, "print.epoch", false);
-  headers_ = flagOf(properties, "print.headers", false);
-  key_ = flagOf(properties, "print.key", false);
-  value_ = flagOf(properties, "print.value", true);
-  const auto text = [&properties](std::string_view key, std::string& to) {
-    if (const auto found = properties.find(key); found != properties.end()) to = found->second;
-  };
-  text("key.separator", keySeparator_);
-  text("line.separator", lineSeparator_);
-  text("headers.separator", headersSeparator_);
-  text("null.literal", nullLiteral_);
-  keyShape_ = shapeOf(properties, "key.deserializer");
-  valueShape_ = shapeOf(properties, "value.deserializer");
-  headerShape_ = shapeOf(properties, "headers.deserializer");
+  ConsoleProperties given(properties);
+  timestamp_ = given.flag("print.timestamp");
+  partition_ = given.flag("print.partition");
+  offset_ = given.flag("print.offset");
+  delivery_ = given.flag("print.delivery");
+  epoch_ = given.flag("print.epoch");
+  headers_ = given.flag("print.headers");
+  key_ = given.flag("print.key");
+  value_ = given.flag("print.value", true);
+  keySeparator_ = given.text("key.separator").value_or("\t");
+  lineSeparator_ = given.text("line.separator").value_or("\n");
+  headersSeparator_ = given.text("headers.separator").value_or(",");
+  nullLiteral_ = given.text("null.literal").value_or("null");
+  keyShape_ = shapeOf(given, "key.deserializer");
+  valueShape_ = shapeOf(given, "value.deserializer");
+  headerShape_ = shapeOf(given, "headers.deserializer");
+  given.warnAboutUnknown("formatter");
 }
 
 void RecordFormatter::print(const Record& record, Output& out) const {
@@ -137,8 +128,16 @@ void RecordFormatter::printField(Shape shape, std::optional<BytesView> bytes, Ou
   }
   switch (shape) {
     case Shape::Bytes:
-    case Shape::Text:
       out.write(asText(*bytes));
+      return;
+    case Shape::Escaped:
+      out.write(escapedBytes(asText(*bytes)));
+      return;
+    case Shape::Text:
+      out.write(readUtf8(asText(*bytes)));
+      return;
+    case Shape::Uuid:
+      out.write(uuidText(*bytes));
       return;
     case Shape::Short:
       out.write(numberText<std::int16_t>(*bytes));
@@ -159,8 +158,7 @@ void RecordFormatter::printField(Shape shape, std::optional<BytesView> bytes, Ou
       out.write(numberText<bool>(*bytes));
       return;
     case Shape::Nothing:
-      out.write(nullLiteral_);
-      return;
+      throwUnprintable("VoidDeserializer accepts only null fields");
   }
 }
 

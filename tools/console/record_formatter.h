@@ -19,12 +19,12 @@ class RecordFormatter {
  public:
   using Record = ConsumerRecord<BytesView, BytesView>;
 
-  /// Throws UsageError for an unknown deserializer.
+  /// Warns about unknown properties. Throws UsageError for an unknown deserializer.
   explicit RecordFormatter(const PropertyMap& properties);
 
   void print(const Record& record, Output& out) const;
 
-  enum class Shape { Bytes, Text, Short, Int, Long, Float, Double, Boolean, Nothing };
+  enum class Shape { Bytes, Escaped, Text, Uuid, Short, Int, Long, Float, Double, Boolean, Nothing };
 
  private:
   void printField(Shape shape, std::optional<BytesView> bytes, Output& out) const;
@@ -38,10 +38,10 @@ class RecordFormatter {
   bool headers_ = false;
   bool key_ = false;
   bool value_ = true;
-  std::string keySeparator_ = "\t";
-  std::string lineSeparator_ = "\n";
-  std::string headersSeparator_ = ",";
-  std::string nullLiteral_ = "null";
+  std::string keySeparator_;
+  std::string lineSeparator_;
+  std::string headersSeparator_;
+  std::string nullLiteral_;
   Shape keyShape_ = Shape::Bytes;
   Shape valueShape_ = Shape::Bytes;
   Shape headerShape_ = Shape::Bytes;

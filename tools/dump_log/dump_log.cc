@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "dump_log/dumpers.h"
@@ -69,13 +70,7 @@ DumpOptions dumpOptionsOf(const Arguments& arguments) {
 
 /// Returns the files in --files and the positional arguments, because a shell expands *.log to several words.
 std::vector<std::string> filesOf(const Arguments& arguments) {
-  std::vector<std::string> files;
-  const std::string list = arguments.required("files");
-  for (std::size_t begin = 0; begin <= list.size();) {
-    const std::size_t comma = std::min(list.find(',', begin), list.size());
-    if (comma > begin) files.push_back(list.substr(begin, comma - begin));
-    begin = comma + 1;
-  }
+  std::vector<std::string> files = splitList(arguments.required("files"));
   files.insert(files.end(), arguments.words().begin(), arguments.words().end());
   return files;
 }

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/text.h"
 #include "common/tools.h"
 #include "protocol/features.h"
 
@@ -12,12 +12,6 @@ namespace klamm::tools {
 namespace {
 
 using protocol::kMetadataVersionFeature;
-
-std::string trimmed(std::string text) {
-  text.erase(0, std::min(text.find_first_not_of(" \t"), text.size()));
-  text.erase(text.find_last_not_of(" \t") + 1);
-  return text;
-}
 
 std::string levelText(std::string_view feature, std::int16_t level) {
   if (feature != kMetadataVersionFeature) return std::to_string(level);
@@ -48,13 +42,11 @@ std::pair<std::string, std::int16_t> parseLevel(const std::string& text) {
   const std::size_t equals = text.find('=');
   if (equals == std::string::npos)
     throw ToolError("Can't parse feature=level string " + text + ": equals sign not found.");
-  const std::string digits = trimmed(text.substr(equals + 1));
-  std::int16_t level = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [at, error] = std::from_chars(digits.data(), end, level);
-  if (error != std::errc() || at != end)
+  const std::string digits(trimmed(text.substr(equals + 1)));
+  const auto level = parseDecimal<std::int16_t>(digits);
+  if (!level)
     throw ToolError("Can't parse feature=level string " + text + ": unable to parse " + digits + " as a short.");
-  return {trimmed(text.substr(0, equals)), level};
+  return {std::string(trimmed(text.substr(0, equals))), *level};
 }
 
 std::int16_t metadataLevelOf(std::string_view release) {

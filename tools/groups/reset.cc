@@ -10,6 +10,7 @@
 #include <limits>
 #include <regex>
 
+#include "base/text.h"
 #include "common/terminal.h"
 #include "groups/csv.h"
 #include "groups/partitions.h"
@@ -167,9 +168,10 @@ Plan readPlan(const std::string& path, const std::vector<std::string>& groups) {
     const bool named = fields.size() == 4;
     TopicPartition partition;
     std::int64_t offset = 0;
-    const auto parsed = [](const std::string& text, auto& to) {
-      const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), to);
-      return error == std::errc() && end == text.data() + text.size();
+    const auto parsed = []<class T>(const std::string& text, T& to) {
+      const auto value = parseDecimal<T>(text);
+      to = value.value_or(0);
+      return value.has_value();
     };
     if ((!named && (fields.size() != 3 || groups.size() != 1)) ||
         !parsed(fields[fields.size() - 2], partition.partition) || !parsed(fields.back(), offset))

@@ -13,15 +13,9 @@
 
 namespace klamm::tools {
 
-/// Reads a .properties file without the client's checks, which would reject some server keys. Throws ToolError if the
-/// file cannot be read.
-[[nodiscard]] PropertyMap readServerConfig(const std::string& path);
-
 /// Listener names are compared in upper case.
 [[nodiscard]] std::string upper(std::string text);
-/// Splits a comma-separated list and trims each item.
-[[nodiscard]] std::vector<std::string> listOf(std::string_view text);
-/// Returns the value of a key, or nullopt if it is missing or empty.
+/// Returns the trimmed value of a key, or nullopt if it is missing or empty.
 [[nodiscard]] std::optional<std::string> valueOf(const PropertyMap& properties, std::string_view key);
 /// Returns whether process.roles contains `role`.
 [[nodiscard]] bool hasRole(const PropertyMap& properties, std::string_view role);

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
+#include "base/text.h"
 #include "common/tools.h"
 #include "features/levels.h"
 #include "protocol/features.h"
@@ -19,34 +19,25 @@ using protocol::kMetadataVersionFeature;
 
 constexpr std::string_view kDefaultFolder = "/tmp/kafka-logs";
 
-template <class Number>
-std::optional<Number> numberOf(std::string_view text) {
-  Number number = 0;
-  const auto [at, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && at == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
-
 /// Parses "id@host:port:directory". An IPv6 address is in brackets.
 Voter parseVoter(const std::string& text, const std::string& listener) {
   const auto refuse = [](std::string_view what) { return ToolError(std::string(what)); };
   const std::size_t at = text.find('@');
   if (at == std::string::npos) throw refuse("No @ found in dynamic voter string.");
-  const auto id = numberOf<std::int32_t>(text.substr(0, at));
+  const auto id = parseDecimal<std::int32_t>(text.substr(0, at));
   if (!id || *id < 0) throw refuse("Failed to parse node id in dynamic voter string.");
   const std::size_t end = text.rfind(':');
   const std::size_t colon = end == std::string::npos || end == 0 ? end : text.rfind(':', end - 1);
   if (colon == std::string::npos || colon <= at + 1)
     throw refuse("A dynamic voter is of the form id@host:port:directory, not " + text);
-  const auto port = numberOf<std::uint16_t>(text.substr(colon + 1, end - colon - 1));
-  if (!port) throw refuse("Failed to parse port in dynamic voter string.");
+  const auto endpoint = parseEndpoint(text.substr(at + 1, end - at - 1));
+  if (!endpoint) throw refuse("Failed to parse port in dynamic voter string.");
   const auto directory = Uuid::parse(text.substr(end + 1));
   if (!directory) throw refuse("Failed to parse directory ID in dynamic voter string.");
-  std::string host = text.substr(at + 1, colon - at - 1);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   Voter voter;
   voter.voterId = *id;
   voter.voterDirectoryId = *directory;
-  voter.endpoints.push_back({listener, std::move(host), *port});
+  voter.endpoints.push_back({listener, endpoint->host, endpoint->port});
   voter.kRaftVersionFeature.maxSupportedVersion = 1;
   return voter;
 }
@@ -96,7 +87,7 @@ std::string featureNames() {
 protocol::VotersRecord parseVoters(const std::string& text, const std::string& listener) {
   protocol::VotersRecord voters;
   std::set<std::int32_t> ids;
-  for (const std::string& one : listOf(text)) {
+  for (const std::string& one : splitList(text)) {
     voters.voters.push_back(parseVoter(one, listener));
     const std::int32_t id = voters.voters.back().voterId;
     if (!ids.insert(id).second) throw ToolError(fmt::format("Node id {} was specified more than once.", id));
@@ -126,7 +117,7 @@ QuorumPlan planQuorum(const Arguments& arguments, const PropertyMap& node, std::
   QuorumPlan plan;
   plan.isDynamic = !isStatic && (standalone || initial || none);
   if (initial) {
-    const auto names = listOf(valueOf(node, "controller.listener.names").value_or(""));
+    const auto names = splitList(valueOf(node, "controller.listener.names").value_or(""));
     plan.voters = parseVoters(*initial, names.empty() ? "" : upper(names.front()));
   }
   if (standalone) {
@@ -168,7 +159,7 @@ std::vector<std::string> foldersOf(const PropertyMap& node) {
   std::set<std::string> folders;
   const std::string data =
       valueOf(node, "log.dirs").value_or(valueOf(node, "log.dir").value_or(std::string(kDefaultFolder)));
-  for (std::string& folder : listOf(data)) folders.insert(std::move(folder));
+  for (std::string& folder : splitList(data)) folders.insert(std::move(folder));
   if (const auto folder = valueOf(node, "metadata.log.dir")) folders.insert(*folder);
   return {folders.begin(), folders.end()};
 }

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <chrono>
 #include <filesystem>
 
 #include "base/random.h"
+#include "base/text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "features/levels.h"
@@ -70,7 +70,7 @@ std::int64_t nowMillis() {
 PropertyMap readNode(const Arguments& arguments) {
   const auto file = arguments.text("config");
   if (!file) throw UsageError("argument --config/-c is required");
-  PropertyMap node = readServerConfig(*file);
+  PropertyMap node = readPropertiesFile(*file);
   for (const std::string_view key : {"node.id", "process.roles", "controller.listener.names"})
     if (!valueOf(node, key))
       throw ToolError(fmt::format("Missing required configuration \"{}\" which has no default value.", key));
@@ -79,11 +79,8 @@ PropertyMap readNode(const Arguments& arguments) {
 
 std::int32_t nodeIdOf(const PropertyMap& node) {
   const std::string text = *valueOf(node, "node.id");
-  std::int32_t id = -1;
-  if (std::from_chars(text.data(), text.data() + text.size(), id) !=
-          std::from_chars_result{text.data() + text.size(), {}} ||
-      id < 0)
-    throw ToolError("Invalid value " + text + " for configuration node.id");
+  const std::int32_t id = parseDecimal<std::int32_t>(text).value_or(-1);
+  if (id < 0) throw ToolError("Invalid value " + text + " for configuration node.id");
   return id;
 }
 

@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
+
+#include "base/text.h"
 
 namespace klamm::tools {
 namespace {
@@ -55,7 +56,7 @@ std::int32_t minIsrOf(const std::vector<ConfigEntry>& entries) {
   std::int32_t number = 1;
   for (const ConfigEntry& entry : entries)
     if (entry.name == "min.insync.replicas" && entry.value)
-      std::from_chars(entry.value->data(), entry.value->data() + entry.value->size(), number);
+      number = parseDecimal<std::int32_t>(*entry.value).value_or(number);
   return number;
 }
 

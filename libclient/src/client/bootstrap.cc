@@ -2,11 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <cctype>
-#include <charconv>
-
 #include "base/text.h"
 #include "client/client.h"
+#include "net/address.h"
 
 namespace klamm::client {
 namespace {
@@ -17,7 +15,14 @@ tl::unexpected<Error> invalid(std::string_view item, std::string_view why) {
   return fail(ErrorCode::InvalidClientConfig, fmt::format("bootstrap.servers: '{}' {}", item, why));
 }
 
-/// [SCHEME://] host | v4 | [v6] | v6 without a port, [:port]
+/// Returns true if the last colon starts a port, as in "a:1" and "::1:9092", and is not part of an IPv6 address.
+bool endsWithPort(std::string_view text) {
+  const std::size_t colon = text.rfind(':');
+  if (colon == std::string_view::npos) return false;
+  return colon == text.find(':') || !net::numericAddress(std::string(text.substr(0, colon)), 0).empty();
+}
+
+/// [SCHEME://] host | v4 | [v6] | v6, [:port]. As in Java, a port without a host means this machine.
 Result<net::Endpoint> parseOne(std::string_view item) {
   std::string_view rest = item;
   if (const auto scheme = rest.find("://"); scheme != std::string_view::npos) rest.remove_prefix(scheme + 3);
@@ -31,32 +36,26 @@ Result<net::Endpoint> parseOne(std::string_view item) {
     if (!rest.empty() && !rest.starts_with(':'))
       return invalid(item, "has something other than a port after the bracket");
     if (!rest.empty()) port = rest.substr(1);
-  } else if (const auto colon = rest.find(':');
-             colon != std::string_view::npos && rest.find(':', colon + 1) == std::string_view::npos) {
-    host = rest.substr(0, colon);
-    port = rest.substr(colon + 1);
+  } else if (endsWithPort(rest)) {
+    host = rest.substr(0, rest.rfind(':'));
+    port = rest.substr(host.size() + 1);
+    if (host.empty() && !port.empty()) host = "localhost";
   } else {
     host = rest;
   }
   if (host.empty()) return invalid(item, "has no host");
   if (host.find_first_of(" \t/") != std::string_view::npos) return invalid(item, "is not in the form HOST:PORT");
   if (port.empty()) return net::Endpoint{std::string(host), kDefaultPort};
-  std::uint16_t number = 0;
-  const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), number);
-  if (error != std::errc() || end != port.data() + port.size())
-    return invalid(item, "has a port that is not a number from 0 to 65535");
-  return net::Endpoint{std::string(host), number};
+  const auto number = parseDecimal<std::uint16_t>(port);
+  if (!number) return invalid(item, "has a port that is not a number from 0 to 65535");
+  return net::Endpoint{std::string(host), *number};
 }
 
 }  // namespace
 
 Result<std::vector<net::Endpoint>> parseBootstrap(std::string_view list) {
   std::vector<net::Endpoint> endpoints;
-  for (std::size_t at = 0; at <= list.size();) {
-    const std::size_t comma = std::min(list.find(',', at), list.size());
-    const std::string_view item = trimmed(list.substr(at, comma - at));
-    at = comma + 1;
-    if (item.empty()) continue;
+  for (const std::string& item : splitList(list)) {
     KLAMM_TRY_ASSIGN(auto endpoint, parseOne(item));
     endpoints.push_back(std::move(endpoint));
   }

@@ -339,6 +339,42 @@ class ToolsTest(SystemTest):
             self.assertEqual(done.returncode, 1)
             self.assertIn(b"cannot resolve nosuchhost.invalid: ", done.stderr)
 
+    def test_addresses_may_have_a_listener_name_or_no_host(self):
+        address = self.broker.bootstrap.split(",")[0]
+        for form in (f"PLAINTEXT://{address}", address[address.rindex(":") :]):
+            klamm("topics", "-b", form, *self.broker.options, "--list")
+
+    def test_the_address_comes_from_the_option_then_the_settings_then_the_environment(self):
+        good, bad = self.broker.bootstrap, "nosuchhost.invalid:9092"
+        produce = ("console-producer", "--topic", "addressed")
+        for variable, words in (
+            (good, ("topics", "--list")),
+            (good, ("consumer-groups", "--list")),
+            (good, ("cluster", "cluster-id")),
+            (good, ("reassign-partitions", "--list")),
+            (bad, (*produce, "--command-property", f"bootstrap.servers={good}")),
+            (bad, (*produce, "--command-property", f"bootstrap.servers={bad}", "-b", good)),
+        ):
+            klamm(*words, *self.broker.options, env={**os.environ, "KLAMM_BOOTSTRAP": variable})
+        done = klamm("topics", "--list", env={**os.environ, "KLAMM_BOOTSTRAP": ""}, check=False)
+        self.assertIn(b"--bootstrap-server must be specified", done.stderr)
+
+    def test_an_applications_settings_are_accepted(self):
+        def settings(*pairs):
+            return [word for pair in pairs for word in ("--command-property", pair)]
+
+        classes = ("value.serializer=org.example.Order", "value.deserializer=org.example.Order")
+        self.produce("application", b"one\n", *settings(*classes, "max.poll.records=${RECORDS}"))
+        got = self.consume("application", "--max-messages", "1", *settings(*classes, "acks=${ACKS}"))
+        self.assertEqual(got, b"one\n")
+
+    def test_misspelt_reader_and_formatter_properties_get_a_suggestion(self):
+        sent = self.tool("console-producer", "--topic", "spelt", "--reader-property", "parse.keys=true", data=b"v\n")
+        self.assertIn(b"unknown reader property parse.keys is ignored; did you mean parse.key?", sent.stderr)
+        options = ("--from-beginning", "--max-messages", "1", "--formatter-property", "print.keys=true")
+        read = self.tool("console-consumer", "--topic", "spelt", *options)
+        self.assertIn(b"unknown formatter property print.keys is ignored; did you mean print.key?", read.stderr)
+
     def test_kafka_script_names_and_abbreviated_options_work(self):
         for name in ("kafka-topics", "kafka-topics.sh"):
             done = run(BIN / "kafka" / name, "--boot", self.broker.bootstrap, *self.broker.options, "--lis")

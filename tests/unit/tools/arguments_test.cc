@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "spelling/nearest.h"
-
 namespace klamm::tools {
 namespace {
 

@@ -28,6 +28,22 @@ TEST(Completion, CoversEveryDocumentedOptionInEveryShell) {
   EXPECT_GT(options, 80);
 }
 
+TEST(Completion, KnowsShortOptions) {
+  EXPECT_TRUE(contains(completionScript("bash"), "topics/-b "));
+  EXPECT_TRUE(contains(completionScript("zsh"), "'*-b['"));
+  EXPECT_TRUE(contains(completionScript("fish"), "-s b -l bootstrap-server -x"));
+}
+
+TEST(Manual, EveryBootstrapOptionHasTheLetterAndTheVariable) {
+  for (const Tool& tool : allTools()) {
+    for (const Option& option : tool.command().options) {
+      if (option.name != "bootstrap-server") continue;
+      EXPECT_EQ(parseArguments(tool.command(), {"-b", "a:1"}).text("bootstrap-server"), "a:1") << tool.name;
+      EXPECT_TRUE(contains(toolPage(tool), "KLAMM_BOOTSTRAP")) << tool.name;
+    }
+  }
+}
+
 TEST(Completion, OmitsHiddenOptions) {
   EXPECT_FALSE(contains(completionScript("bash"), "--partition-size-limit-per-response"));
   EXPECT_FALSE(contains(completionScript("fish"), "-l partition-size-limit-per-response"));

@@ -98,10 +98,19 @@ TEST(LineParser, HeadersFollowJavasRulesForEmptyFields) {
   EXPECT_EQ(parsed(properties, "none"), "No headers delimiter found on line number 1: 'none'");
 }
 
+TEST(LineParser, TheHeaderSeparatorIsARegularExpression) {
+  const auto with = [](const char* separator) {
+    return PropertyMap{{"parse.headers", " True\t"}, {"headers.separator", separator}};
+  };
+  EXPECT_EQ(parsed(with("\\|"), "a:1|b:2||\tv"), "a=1;b=2;|~|v");
+  EXPECT_EQ(parsed(with(" *; *"), "a:1 ; b:2\tv"), "a=1;b=2;|~|v");
+  EXPECT_EQ(parsed(with("|"), "a:1|b:2\tv"), "No header key separator found in pair 'a' on line number 1");
+}
+
 TEST(LineParser, RejectsAmbiguousSeparators) {
   for (const PropertyMap& properties :
        {PropertyMap{{"headers.separator", ":"}}, PropertyMap{{"headers.delimiter", ","}},
-        PropertyMap{{"null.marker", "\t"}}, PropertyMap{{"key.separator", ""}}})
+        PropertyMap{{"null.marker", "\t"}}, PropertyMap{{"headers.separator", "("}}})
     EXPECT_THROW(LineParser parser(properties), UsageError);
 }
 

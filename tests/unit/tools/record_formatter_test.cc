@@ -6,6 +6,8 @@
 
 #include <csignal>
 
+#include "console/java_text.h"
+
 namespace klamm::tools {
 namespace {
 
@@ -86,9 +88,32 @@ TEST(RecordFormatter, SupportsKafkasNumericDeserializers) {
   seven.push_back(std::byte{7});
   record.value = seven;
   EXPECT_EQ(printed({{"value.deserializer", "org.apache.kafka.common.serialization.LongDeserializer"}}, record), "7\n");
+  record.value.reset();
+  EXPECT_EQ(printed({{"value.deserializer", "IntegerDeserializer"}}, record), "null\n");
   record.value = number;
+  EXPECT_EQ(printed({{"value.deserializer", "ByteArrayDeserializer"}}, record), std::string(7, '\0') + "\n");
   EXPECT_THROW(static_cast<void>(printed({{"value.deserializer", "LongDeserializer"}}, record)), KafkaException);
   EXPECT_THROW(RecordFormatter(PropertyMap{{"value.deserializer", "com.example.Mine"}}), UsageError);
+}
+
+// The expected texts come from Kafka 4.4.
+TEST(RecordFormatter, PrintsValuesAsJavaDoes) {
+  const auto as = [](const std::string& type, std::string_view value) {
+    Record record = sample();
+    record.value = asBytes(value);
+    return printed({{"value.deserializer", type + "Deserializer "}, {"line.separator", ""}}, record);
+  };
+  EXPECT_EQ(as("Double", {"C\0\0\0\0\0\0\0", 8}), "5.62949953421312E14");
+  EXPECT_EQ(as("Bytes", "\\ \xFF~\x7F"), "\\x5C \\xFF~\\x7F");
+  EXPECT_EQ(as("String", "\xFF~"), "\xEF\xBF\xBD~");
+  EXPECT_EQ(as("UUID", "1-2-3-4-ABC"), "00000001-0002-0003-0004-000000000abc");
+  for (const char* type : {"UUID", "Boolean", "Void"}) EXPECT_THROW(as(type, "x"), KafkaException) << type;
+
+  std::string numbers;
+  for (const double value : {1e7, 9999999.0, 1e-3, 9.9e-4, -0.0, 4.9e-324, -1.5e-10})
+    numbers += javaNumber(value) + " ";
+  for (const float value : {1.4e-45F, 0.1F, 3.4028235e38F}) numbers += javaNumber(value) + " ";
+  EXPECT_EQ(numbers, "1.0E7 9999999.0 0.001 9.9E-4 -0.0 4.9E-324 -1.5E-10 1.4E-45 0.1 3.4028235E38 ");
 }
 
 TEST(Output, ReportsABrokenPipe) {

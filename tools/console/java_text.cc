@@ -1,0 +1,59 @@
+#include "console/java_text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <iterator>
+
+#include "base/text.h"
+
+namespace klamm::tools {
+namespace {
+
+template <class T>
+std::string floatText(T value) {
+  if (std::isnan(value)) return "NaN";
+  if (std::isinf(value)) return value < 0 ? "-Infinity" : "Infinity";
+  if (value == 0 || (std::abs(value) >= T(1e-3) && std::abs(value) < T(1e7))) {
+    const std::string text = fmt::format("{}", value);
+    return text.find('.') == std::string::npos ? text + ".0" : text;
+  }
+  char buffer[32];
+  std::string text(buffer, std::to_chars(buffer, std::end(buffer), value, std::chars_format::scientific).ptr);
+  if (text.find('.') == std::string::npos) text = fmt::format("{:.1e}", value);  // Java prints at least two digits
+  const std::size_t e = text.find('e');
+  return fmt::format("{}E{}", text.substr(0, e), parseDecimal<int>(text.substr(e + 1)).value_or(0));
+}
+
+}  // namespace
+
+std::string javaNumber(float value) { return floatText(value); }
+std::string javaNumber(double value) { return floatText(value); }
+
+std::string escapedBytes(std::string_view bytes) {
+  std::string text;
+  for (const char c : bytes) {
+    if (c >= ' ' && c <= '~' && c != '\\')
+      text += c;
+    else
+      text += fmt::format("\\x{:02X}", static_cast<unsigned char>(c));
+  }
+  return text;
+}
+
+std::optional<std::string> javaUuid(std::string_view text) {
+  if (std::count(text.begin(), text.end(), '-') != 4) return std::nullopt;
+  std::string uuid;
+  for (const std::size_t width : {8U, 4U, 4U, 4U, 12U}) {
+    const std::string group = lowerCase(text.substr(0, text.find('-')));
+    if (group.empty() || group.size() > width || group.find_first_not_of("0123456789abcdef") != std::string::npos)
+      return std::nullopt;
+    uuid.append(uuid.empty() ? "" : "-").append(width - group.size(), '0').append(group);
+    text.remove_prefix(std::min(group.size() + 1, text.size()));
+  }
+  return uuid;
+}
+
+}  // namespace klamm::tools

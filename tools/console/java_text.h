@@ -1,0 +1,20 @@
+#pragma once
+// Prints values as Java's toString() does.
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace klamm::tools {
+
+/// Returns "100.0", "1.0E7", "NaN" and so on.
+[[nodiscard]] std::string javaNumber(float value);
+[[nodiscard]] std::string javaNumber(double value);
+
+/// Writes \xNN for each backslash and each byte that is not printable ASCII, like Kafka's class Bytes.
+[[nodiscard]] std::string escapedBytes(std::string_view bytes);
+
+/// Returns the standard form of five groups of hexadecimal digits, or nothing if `text` is not a UUID.
+[[nodiscard]] std::optional<std::string> javaUuid(std::string_view text);
+
+}  // namespace klamm::tools
