@@ -13,7 +13,7 @@ struct FoundPartitions {
   std::set<TopicPartition> led = {};  ///< the subset that currently has a leader
 };
 
-/// Admin::listOffsets waits for missing and leaderless partitions until its time limit, so call this first.
+/// Admin::listOffsets fails for a missing topic and waits for a missing or leaderless partition, so call this first.
 [[nodiscard]] FoundPartitions findPartitions(Admin& admin, const TopicPartitions& partitions,
                                              const AdminOptions& options);
 

@@ -1,5 +1,5 @@
 #include <klamm.h>
-#include <klamm/detail/admin_core.h>
+#include <klamm/detail/admin_backend.h>
 
 #include <future>
 #include <memory>
@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/process.h"
 #include "config.h"
 #include "error.h"
 #include "names.h"
@@ -18,7 +19,16 @@ using namespace klamm;
 
 /// Implements klamm_admin_t. Threading: any thread.
 struct klamm_admin : c::Handle<c::Kind::Admin> {
-  std::unique_ptr<detail::AdminCore> core = {};
+  HomeProcess home = {};
+  std::unique_ptr<detail::AdminBackend> backend = {};
+
+  /// Returns the backend. Throws in a forked child, which must not touch the parent's connections.
+  [[nodiscard]] detail::AdminBackend& use() const {
+    if (!home.isHere())
+      throwError(Error(ErrorCode::IllegalState, "cannot use an admin client in a forked child: create a new one there")
+                     .asFatal());
+    return *backend;
+  }
 };
 
 namespace {
@@ -100,7 +110,7 @@ int32_t klamm_admin_new(const klamm_config_t* config, klamm_admin_t** admin, kla
     if (admin == nullptr) return c::illegalArgument("the output pointer for the admin client is NULL");
     auto made = std::make_unique<klamm_admin>();
     Error wrong;
-    made->core = detail::makeAdminCore(config->config, wrong);
+    made->backend = detail::makeAdminBackend(config->config, wrong);
     if (wrong) return wrong;
     *admin = made.release();
     return {};
@@ -129,7 +139,7 @@ int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t*
     }
     using Outcomes = detail::Outcomes<std::string, CreatedTopic>;
     const auto made =
-        awaited<Outcomes>([&](auto done) { admin->core->createTopics(std::move(asked), how, std::move(done)); });
+        awaited<Outcomes>([&](auto done) { admin->use().createTopics(std::move(asked), how, std::move(done)); });
     return answer(names, made, topics, [](c::TopicRow& row, const CreatedTopic& topic) {
       row.describe(topic.topicId, false, topic.partitions);
     });
@@ -143,7 +153,7 @@ int32_t klamm_admin_delete_topics(klamm_admin_t* admin, const char* const* names
   return askAbout(
       admin, names, count, options, error, [&](const std::vector<std::string>& asked, const AdminOptions& how) {
         using Outcomes = detail::Outcomes<std::string, detail::Nothing>;
-        const auto gone = awaited<Outcomes>([&](auto done) { admin->core->deleteTopics(asked, how, std::move(done)); });
+        const auto gone = awaited<Outcomes>([&](auto done) { admin->use().deleteTopics(asked, how, std::move(done)); });
         return answer(asked, gone, topics, [](c::TopicRow&, const detail::Nothing&) {});
       });
 }
@@ -156,7 +166,7 @@ int32_t klamm_admin_describe_topics(klamm_admin_t* admin, const char* const* nam
                   [&](const std::vector<std::string>& asked, const AdminOptions& how) {
                     using Outcomes = detail::Outcomes<std::string, TopicDescription>;
                     const auto found =
-                        awaited<Outcomes>([&](auto done) { admin->core->describeTopics(asked, how, std::move(done)); });
+                        awaited<Outcomes>([&](auto done) { admin->use().describeTopics(asked, how, std::move(done)); });
                     return answer(asked, found, topics,
                                   [](c::TopicRow& row, const TopicDescription& topic) { row.describe(topic); });
                   });
@@ -170,7 +180,7 @@ int32_t klamm_admin_list_topics(klamm_admin_t* admin, const klamm_admin_options_
     AdminOptions how;
     if (Error wrong = optionsOf(options, how)) return wrong;
     using Outcome = detail::Outcome<std::map<std::string, TopicListing>>;
-    const auto listed = awaited<Outcome>([&](auto done) { admin->core->listTopics(how, std::move(done)); });
+    const auto listed = awaited<Outcome>([&](auto done) { admin->use().listTopics(how, std::move(done)); });
     if (listed.error) return listed.error;
     auto rows = std::make_unique<klamm_topics>();
     for (const auto& [name, listing] : listed.value)
@@ -188,7 +198,7 @@ int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, i
     if (Error wrong = optionsOf(options, how)) return wrong;
     using Outcomes = detail::Outcomes<std::string, detail::Nothing>;
     const auto grown = awaited<Outcomes>([&](auto done) {
-      admin->core->createPartitions({{topic, NewPartitions{.totalCount = total}}}, how, std::move(done));
+      admin->use().createPartitions({{topic, NewPartitions{.totalCount = total}}}, how, std::move(done));
     });
     return answer({topic}, grown, nullptr, [](c::TopicRow&, const detail::Nothing&) {});
   });

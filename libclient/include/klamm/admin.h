@@ -5,7 +5,8 @@
 
 #include <klamm/admin_types.h>
 #include <klamm/config.h>
-#include <klamm/detail/admin_core.h>
+#include <klamm/detail/admin_backend.h>
+#include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
 
 #include <future>
@@ -17,10 +18,14 @@
 
 namespace [[gnu::visibility("default")]] klamm {
 
+namespace detail {
+class PendingCalls;
+}
+
 /// The result of a call on several resources: one future per resource, and one for the whole call.
 ///
 /// A future's get() returns the value or throws the error. `all` is ready once every value is ready; its get() throws
-/// the first error in key order.
+/// the first error in key order. The futures own their results and may outlive the client.
 /// Threading: the shared futures may be copied to other threads.
 template <class Key, class T>
 struct AdminResult {
@@ -36,22 +41,26 @@ struct AdminResult {
 ///
 /// Calls do not block. Each call finds the right broker (the controller, a group coordinator or a partition leader) and
 /// retries transient failures until AdminOptions::timeout expires. It then fails with a TimeoutException that names the
-/// cause. All results of one call become ready together.
+/// cause. A timeout affects no other call. All results of one call become ready together. A name that is given twice
+/// counts once.
 ///
 /// Behaves like org.apache.kafka.clients.admin.KafkaAdminClient in Kafka 4.4.
 ///
-/// Threading: thread-safe. Do not destroy the client while a call is running.
+/// Threading: thread-safe. Do not destroy or move the client while another thread uses it. In a forked child, every
+/// call on an inherited client fails with IllegalStateException, and futures that were pending never become ready.
 class Admin {
  public:
   /// Starts the I/O thread. Connects on first use. Throws ConfigException if the configuration is invalid.
   explicit Admin(const Config& config);
 
-  /// Uses the given core, e.g. a mock in tests.
-  explicit Admin(std::unique_ptr<detail::AdminCore> core);
+  /// Uses the given backend, e.g. a mock in tests.
+  explicit Admin(std::unique_ptr<detail::AdminBackend> backend);
 
   /// Calls close().
   ~Admin();
+  /// A moved-from client throws IllegalStateException from every call except close().
   Admin(Admin&&) noexcept;
+  /// Closes this client first.
   Admin& operator=(Admin&&) noexcept;
 
   // ---- Topics ----
@@ -90,7 +99,8 @@ class Admin {
   [[nodiscard]] std::future<std::map<TopicPartition, PartitionReassignment>> listPartitionReassignments(
       std::optional<TopicPartitions> partitions = {}, AdminOptions options = {});
 
-  /// Looks up the offset that each OffsetSpec selects.
+  /// Looks up the offset that each OffsetSpec selects. A topic that does not exist fails at once with
+  /// UnknownTopicOrPartitionException. A partition that is missing or has no leader is retried until the timeout.
   [[nodiscard]] AdminResult<TopicPartition, ListedOffset> listOffsets(std::map<TopicPartition, OffsetSpec> partitions,
                                                                       AdminOptions options = {});
 
@@ -167,7 +177,7 @@ class Admin {
 
   /// Changes feature levels atomically. With AdminOptions::validateOnly, only validates the change.
   /// Per-feature errors: InvalidUpdateVersionException and FeatureUpdateFailedException. A negative level, or an
-  /// upgrade to level 0, gives IllegalArgumentException.
+  /// upgrade to level 0, gives IllegalArgumentException. Throws it if `updates` is empty.
   [[nodiscard]] AdminResult<std::string, void> updateFeatures(std::map<std::string, FeatureUpdate> updates,
                                                               AdminOptions options = {});
 
@@ -228,11 +238,14 @@ class Admin {
   /// Like fenceProducers(), for one transactional id.
   [[nodiscard]] std::future<void> forceTerminateTransaction(std::string transactionalId, AdminOptions options = {});
 
-  /// Closes the client. Pending calls fail with IllegalStateException (Closed). It is safe to close twice.
-  void close();
+  /// Waits for the pending calls and closes the client. Calls that are still pending after `timeout` fail with
+  /// TimeoutException, and new calls fail with IllegalStateException. It is safe to close twice, so another thread can
+  /// end the wait with a shorter timeout. Throws IllegalArgumentException if `timeout` is negative.
+  void close(Millis timeout = Millis::max());
 
  private:
-  std::unique_ptr<detail::AdminCore> core_;
+  detail::Owned<detail::PendingCalls> calls_;  ///< outlives the backend, whose callbacks refer to it
+  detail::Owned<detail::AdminBackend> backend_;
 };
 
 }  // namespace klamm

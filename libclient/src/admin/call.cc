@@ -1,5 +1,7 @@
 #include "admin/call.h"
 
+#include "protocol/03_metadata.h"
+
 namespace klamm::admin {
 namespace {
 
@@ -20,7 +22,12 @@ void Router::resolve(const Route& route, TimePoint deadline, std::function<void(
       if (toControllers) break;
       return found(client::kAnyNode);
     case Route::Kind::Node:
-      return found(route.node);
+      if (client_.metadata().version() > 0 || client_.network().node(route.node)) return found(route.node);
+      // The node's address comes from the metadata.
+      return client_.metadata().await(0, deadline,
+                                      [node = route.node, found = std::move(found)](Result<client::Snapshot> update) {
+                                        found(update ? Result<NodeId>(node) : Result<NodeId>(fail(update.error())));
+                                      });
     case Route::Kind::Coordinator:
       return client_.coordinators().find(route.coordinatorType, route.key, deadline, std::move(found));
     case Route::Kind::Controller:
@@ -37,21 +44,21 @@ void Router::resolve(const Route& route, TimePoint deadline, std::function<void(
   });
 }
 
-void Router::sleep(TimePoint until, std::shared_ptr<Sleeper> sleeper) {
-  if (closed_) return sleeper->giveUp(ErrorCode::Closed);
-  client_.loop().schedule(until, [this, weak = std::weak_ptr(sleeper)] {
-    const auto woken = weak.lock();
-    if (woken && sleeping_.erase(woken) != 0) woken->wake();
+void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) {
+  if (closed_) return call->giveUp(ErrorCode::Closed);
+  client_.loop().schedule(until, [this, weak = std::weak_ptr(call)] {
+    const auto due = weak.lock();
+    if (due && pendingRetries_.erase(due) != 0) due->retry();
   });
-  sleeping_.insert(std::move(sleeper));  // insert last: if scheduling throws, nothing would wake it
+  pendingRetries_.insert(std::move(call));  // insert last: if scheduling throws, nothing would retry it
 }
 
 void Router::shutDown() {
   closed_ = true;
-  for (const auto& sleeper : std::exchange(sleeping_, {})) sleeper->giveUp(ErrorCode::Closed);
+  for (const auto& call : std::exchange(pendingRetries_, {})) call->giveUp(ErrorCode::Closed);
 }
 
-void Router::doubt(const Route& route, NodeId node, const Error& error) {
+void Router::invalidate(const Route& route, NodeId node, const Error& error) {
   switch (route.kind) {
     case Route::Kind::AnyNode:
       if (!client_.settings().toControllers) return;
@@ -65,6 +72,35 @@ void Router::doubt(const Route& route, NodeId node, const Error& error) {
       if (client::reactionTo(protocol::ApiKey::DescribeGroups, error.code()) == client::Reaction::Retry) return;
       return client_.coordinators().markUnknown(route.coordinatorType, route.key, node);
   }
+}
+
+Millis Router::brokerTimeout(TimePoint deadline) const {
+  const Duration limit = client_.settings().requestTimeout / 10 * 9;
+  const auto timeout = std::chrono::ceil<Millis>(std::min(limit, deadline - client_.loop().now()));
+  return std::max(timeout, Millis(1));
+}
+
+void fetchBrokers(Router& router, std::string name, TimePoint deadline,
+                  std::function<void(Result<std::vector<Node>>)> done) {
+  using protocol::MetadataRequest;
+  CallSpec<MetadataRequest> spec{.name = std::move(name), .deadline = deadline};
+  spec.build = [](std::int16_t) -> Result<MetadataRequest> {
+    MetadataRequest request;
+    request.topics.emplace();
+    return request;
+  };
+  spec.retriableError = [](const protocol::MetadataResponse& response) {
+    return response.brokers.empty() ? Error(ErrorCode::NetworkException, "the cluster has no active broker") : Error();
+  };
+  spec.done = [&router, done = std::move(done)](Result<protocol::MetadataResponse> response) {
+    if (!response) return done(fail(response.error()));
+    std::vector<Node> nodes;
+    for (const auto& broker : response->brokers)
+      nodes.push_back({broker.nodeId, broker.host, broker.port, broker.rack});
+    router.client().network().learn(nodes);
+    done(std::move(nodes));
+  };
+  RoutedCall<MetadataRequest>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

@@ -11,11 +11,13 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/result.h"
+#include "client/cause.h"
 #include "client/client.h"
 #include "client/reaction.h"
 
@@ -55,20 +57,17 @@ class RetryPolicy {
       : deadline_(deadline), backoff_(backoff), retries_(retries) {}
 
   /// Returns when to retry, or nullopt to give up. Retries transient errors until the deadline, up to `retries` times.
-  [[nodiscard]] std::optional<TimePoint> again(const Error& error, TimePoint now, Random& random) noexcept {
+  [[nodiscard]] std::optional<TimePoint> nextAttempt(const Error& error, TimePoint now, Random& random) noexcept {
     if (!error.retriable() || failures_ >= retries_) return std::nullopt;
     const TimePoint next = now + backoff_.after(static_cast<std::uint32_t>(++failures_), random);
     return next < deadline_ ? std::optional(next) : std::nullopt;
   }
   /// Returns the error to report after the last attempt. A transient error becomes a timeout.
-  [[nodiscard]] Error verdict(const std::string& call, const Error& error) const {
+  [[nodiscard]] Error finalError(const std::string& call, const Error& error) const {
     if (!error.retriable() || error.code() == ErrorCode::ThrottlingQuotaExceeded)
       return error;  // as in Kafka, quota errors are not turned into timeouts
-    if (error.code() == ErrorCode::RequestTimedOut)
-      return Error(error.code(), error.context().empty() ? call : call + ": " + error.context());
-    return Error(ErrorCode::RequestTimedOut, call + ": " + error.message());
+    return Error(ErrorCode::RequestTimedOut, call + ": " + client::causeOf(error));
   }
-  [[nodiscard]] TimePoint deadline() const noexcept { return deadline_; }
 
  private:
   TimePoint deadline_;
@@ -77,16 +76,16 @@ class RetryPolicy {
   std::int32_t failures_ = 0;
 };
 
-/// A helper for `doubt`: returns the code as an error if the whole call should be retried.
+/// A helper for `retriableError`: returns the code as an error if the whole call should be retried.
 [[nodiscard]] inline Error errorIfRetriable(protocol::ApiKey api, ErrorCode code) {
   return client::isRetriableFailure(api, code) ? Error(code) : Error();
 }
 
 /// A call that is waiting to retry. Threading: the I/O thread.
-class Sleeper {
+class PendingRetry {
  public:
-  virtual ~Sleeper() = default;
-  virtual void wake() = 0;
+  virtual ~PendingRetry() = default;
+  virtual void retry() = 0;
   virtual void giveUp(const Error& error) = 0;
 };
 
@@ -96,14 +95,22 @@ class Router {
  public:
   explicit Router(client::Client& client) noexcept : client_(client) {}
 
-  /// Calls wake() at `until`, or giveUp() with Closed if the client closes first.
-  void sleep(TimePoint until, std::shared_ptr<Sleeper> sleeper);
-  /// Fails all current and future sleepers.
+  /// Calls retry() at `until`, or giveUp() with Closed if the client closes first.
+  void scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call);
+  /// Fails all current and future retries.
   void shutDown();
 
   void resolve(const Route& route, TimePoint deadline, std::function<void(Result<NodeId>)> found);
   /// Reports a failure on `node`. If the error suggests a stale route, the next resolve() looks it up again.
-  void doubt(const Route& route, NodeId node, const Error& error);
+  void invalidate(const Route& route, NodeId node, const Error& error);
+
+  /// Returns the options for one request of a call that ends at `deadline`.
+  [[nodiscard]] client::CallOptions callOptions(TimePoint deadline) const {
+    return {.timeout = client_.settings().requestTimeout, .deadline = deadline};
+  }
+  /// Returns the timeout to put in a request. It ends before request.timeout.ms does, because a broker that uses all of
+  /// it must not look stalled.
+  [[nodiscard]] Millis brokerTimeout(TimePoint deadline) const;
 
   [[nodiscard]] client::Client& client() noexcept { return client_; }
 
@@ -111,9 +118,27 @@ class Router {
   client::Client& client_;
   /// The metadata version that named a wrong controller. The next call waits for a newer version.
   std::atomic<std::uint64_t> staleVersion_ = 0;
-  std::set<std::shared_ptr<Sleeper>> sleeping_;
+  std::set<std::shared_ptr<PendingRetry>> pendingRetries_;
   bool closed_ = false;
 };
+
+/// A request that tells the broker how long it may take.
+template <class Request>
+concept HasBrokerTimeout = requires(Request request) { request.timeoutMs; };
+
+/// Returns true if the response reports nothing but a timeout.
+template <class Response>
+[[nodiscard]] bool hasTimedOut(const Response& response) {
+  const auto timedOut = [](const auto& part) { return part.errorCode == ErrorCode::RequestTimedOut; };
+  if constexpr (requires { response.errorCode; })
+    return timedOut(response);
+  else if constexpr (requires { response.topics; })
+    return std::all_of(response.topics.begin(), response.topics.end(), timedOut);
+  else if constexpr (requires { response.responses; })
+    return std::all_of(response.responses.begin(), response.responses.end(), timedOut);
+  else
+    return std::all_of(response.results.begin(), response.results.end(), timedOut);
+}
 
 /// How a call builds its request and checks the response.
 template <class Request>
@@ -121,10 +146,11 @@ struct CallSpec {
   using Response = typename Request::Response;
   std::string name = {};  ///< for error messages
   Route route = {};
-  TimePoint deadline = {};
+  TimePoint deadline = {};  ///< the same for all steps of an admin call
+  /// Builds the request, except for its timeoutMs.
   std::function<Result<Request>(std::int16_t version)> build = {};
   /// Returns a transient error from the response that affects the whole call, such as NotController, if any.
-  std::function<Error(const Response&)> doubt = [](const Response&) { return Error(); };
+  std::function<Error(const Response&)> retriableError = [](const Response&) { return Error(); };
   std::function<void(Result<Response>)> done = {};
   std::int16_t minVersion = 0;
   std::int16_t maxVersion = std::numeric_limits<std::int16_t>::max();
@@ -133,7 +159,7 @@ struct CallSpec {
 /// Attempts a call until it succeeds, fails permanently, or runs out of time. Keeps itself alive until it is done.
 /// Threading: start() from any thread, then the I/O thread.
 template <class Request>
-class RoutedCall final : public Sleeper, public std::enable_shared_from_this<RoutedCall<Request>> {
+class RoutedCall final : public PendingRetry, public std::enable_shared_from_this<RoutedCall<Request>> {
  public:
   using Response = typename Request::Response;
 
@@ -146,7 +172,7 @@ class RoutedCall final : public Sleeper, public std::enable_shared_from_this<Rou
         policy_(spec_.deadline, {router.client().settings().retryBackoff, router.client().settings().retryBackoffMax},
                 router.client().settings().retries) {}
 
-  void wake() override { attempt(); }
+  void retry() override { attempt(); }
   void giveUp(const Error& error) override { spec_.done(fail(error)); }
 
  private:
@@ -159,32 +185,52 @@ class RoutedCall final : public Sleeper, public std::enable_shared_from_this<Rou
     });
   }
   void send(NodeId node) {
-    client::Client& client = router_.client();
-    const Duration left = std::max<Duration>(spec_.deadline - client.loop().now(), Millis(1));
-    const client::CallOptions options{.timeout = std::min(client.settings().requestTimeout, left),
-                                      .minVersion = spec_.minVersion,
-                                      .maxVersion = spec_.maxVersion};
-    client.network().sendBuilt<Request>(
+    client::CallOptions options = router_.callOptions(spec_.deadline);
+    options.minVersion = spec_.minVersion;
+    options.maxVersion = spec_.maxVersion;
+    options.mayBeHeld = HasBrokerTimeout<Request>;
+    brokerTimeout_ = router_.brokerTimeout(spec_.deadline);
+    sentAt_ = router_.client().loop().now();
+    router_.client().network().template sendBuilt<Request>(
         node, client::Channel::General,
-        [self = this->shared_from_this()](std::int16_t version) { return self->spec_.build(version); }, options,
-        [self = this->shared_from_this(), node](Result<Response> answer) { self->answered(node, std::move(answer)); });
+        [self = this->shared_from_this()](std::int16_t version) { return self->build(version); }, options,
+        [self = this->shared_from_this(), node](Result<Response> response) {
+          self->onResponse(node, std::move(response));
+        });
   }
-  void answered(NodeId node, Result<Response> answer) {
-    if (!answer) return failed(node, answer.error());
-    if (Error error = spec_.doubt(*answer)) return failed(node, std::move(error));
-    spec_.done(std::move(answer));
+  Result<Request> build(std::int16_t version) {
+    Result<Request> request = spec_.build(version);
+    if constexpr (HasBrokerTimeout<Request>) {
+      if (request) request->timeoutMs = static_cast<std::int32_t>(brokerTimeout_.count());
+    }
+    return request;
+  }
+  void onResponse(NodeId node, Result<Response> response) {
+    if (!response) return failed(node, response.error());
+    if constexpr (HasBrokerTimeout<Request>) {  // the broker had only a part of the call's time
+      if (router_.client().loop().now() - sentAt_ >= brokerTimeout_ && hasTimedOut(*response))
+        return failed(node, Error(ErrorCode::RequestTimedOut, "the broker did not finish in time"));
+    }
+    if (Error error = spec_.retriableError(*response)) return failed(node, std::move(error));
+    spec_.done(std::move(response));
   }
   void failed(NodeId node, const Error& error) {
     client::Client& client = router_.client();
-    const auto again = policy_.again(error, client.loop().now(), systemRandom());
-    router_.doubt(spec_.route, node, error);
-    if (!again) return spec_.done(fail(policy_.verdict(spec_.name, error)));
-    router_.sleep(*again, this->shared_from_this());
+    const auto next = policy_.nextAttempt(error, client.loop().now(), systemRandom());
+    router_.invalidate(spec_.route, node, error);
+    if (!next) return spec_.done(fail(policy_.finalError(spec_.name, error)));
+    router_.scheduleRetry(*next, this->shared_from_this());
   }
 
   Router& router_;
   CallSpec<Request> spec_;
   RetryPolicy policy_;
+  TimePoint sentAt_ = {};
+  Millis brokerTimeout_ = {};
 };
+
+/// Asks any broker for the current brokers, as one step of the call `name`. The shared metadata may be minutes old.
+void fetchBrokers(Router& router, std::string name, TimePoint deadline,
+                  std::function<void(Result<std::vector<Node>>)> done);
 
 }  // namespace klamm::admin

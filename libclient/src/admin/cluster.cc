@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/03_metadata.h"
 #include "protocol/32_describe_configs.h"
 #include "protocol/44_incremental_alter_configs.h"
@@ -48,14 +48,14 @@ using protocol::MetadataRequest;
 using protocol::MetadataResponse;
 
 /// The two response types use the same field names, except for the broker id and the fenced flag.
-template <class Answer, class IdOf>
-ClusterDescription clusterOf(const Answer& answer, std::string clusterId, IdOf idOf) {
+template <class Response, class IdOf>
+ClusterDescription clusterOf(const Response& response, std::string clusterId, IdOf idOf) {
   ClusterDescription cluster;
   cluster.clusterId = std::move(clusterId);
-  for (const auto& broker : answer.brokers) {
+  for (const auto& broker : response.brokers) {
     cluster.nodes.push_back({idOf(broker), broker.host, broker.port, broker.rack});
     if constexpr (requires { broker.isFenced; }) cluster.nodes.back().isFenced = broker.isFenced;
-    if (idOf(broker) == answer.controllerId) cluster.controller = cluster.nodes.back();
+    if (idOf(broker) == response.controllerId) cluster.controller = cluster.nodes.back();
   }
   return cluster;
 }
@@ -67,24 +67,28 @@ void describeClusterByMetadata(Router& router, CallSpec<MetadataRequest> spec,
     request.topics.emplace();
     return request;
   };
-  spec.done = [done = std::move(done)](Result<MetadataResponse> answer) {
-    if (!answer) return done({answer.error(), {}});
+  spec.done = [done = std::move(done)](Result<MetadataResponse> response) {
+    if (!response) return done({response.error(), {}});
     done({Error(),
-          clusterOf(*answer, answer->clusterId.value_or(""), [](const auto& broker) { return broker.nodeId; })});
+          clusterOf(*response, response->clusterId.value_or(""), [](const auto& broker) { return broker.nodeId; })});
   };
   RoutedCall<MetadataRequest>::start(router, std::move(spec));
 }
 
-/// Routes a broker's own resources to that broker, and other resources to any broker.
-std::optional<Route> routeOf(const ConfigResource& resource) {
+/// Returns the broker that owns the resource, kAnyNode if no broker does, or nullopt if the broker id is invalid.
+std::optional<NodeId> nodeOf(const ConfigResource& resource) {
   const bool forBroker =
       resource.type == ConfigResource::Type::Broker || resource.type == ConfigResource::Type::BrokerLogger;
-  if (!forBroker || resource.name.empty()) return Route::anyNode().orActiveController();
+  if (!forBroker || resource.name.empty()) return client::kAnyNode;
   NodeId id = -1;
   const char* end = resource.name.data() + resource.name.size();
   const auto [at, error] = std::from_chars(resource.name.data(), end, id);
   if (error != std::errc() || at != end || id < 0) return std::nullopt;
-  return Route::to(id).orActiveController();
+  return id;
+}
+
+Route routeTo(NodeId node) {
+  return (node == client::kAnyNode ? Route::anyNode() : Route::to(node)).orActiveController();
 }
 
 Error badBrokerId(const ConfigResource& resource) {
@@ -107,13 +111,28 @@ ConfigEntry entryOf(const DescribeConfigsResponse::DescribeConfigsResourceResult
 
 using ConfigGather = Gather<ConfigResource, std::vector<ConfigEntry>>;
 
-void takeConfigs(ConfigGather& gather, const std::vector<ConfigResource>& asked,
-                 Result<DescribeConfigsResponse> answer) {
-  if (!answer) {
-    for (const ConfigResource& resource : asked) gather.fail(resource, answer.error());
+DescribeConfigsRequest describeConfigsRequest(const std::vector<ConfigResource>& resources, const AdminOptions& options,
+                                              std::int16_t version) {
+  DescribeConfigsRequest request;
+  request.includeSynonyms = options.includeSynonyms;
+  request.includeDocumentation = options.includeDocumentation &&
+                                 protocol::versions::describe_configs_request::kIncludeDocumentation.contains(version);
+  for (const ConfigResource& resource : resources) {
+    auto& one = request.resources.emplace_back();
+    one.resourceType = static_cast<std::int8_t>(resource.type);
+    one.resourceName = resource.name;
+    one.configurationKeys.reset();
+  }
+  return request;
+}
+
+void takeConfigs(ConfigGather& gather, const std::vector<ConfigResource>& requested,
+                 Result<DescribeConfigsResponse> response) {
+  if (!response) {
+    for (const ConfigResource& resource : requested) gather.fail(resource, response.error());
     return;
   }
-  for (const auto& result : answer->results) {
+  for (const auto& result : response->results) {
     const ConfigResource resource{static_cast<ConfigResource::Type>(result.resourceType), result.resourceName};
     if (Error error = errorOf(result.errorCode, result.errorMessage)) {
       gather.fail(resource, std::move(error));
@@ -143,15 +162,15 @@ void addChanges(IncrementalAlterConfigsRequest& request, const ConfigResource& r
   }
 }
 
-Error wrongController(const IncrementalAlterConfigsResponse& answer) {
-  for (const auto& result : answer.responses)
+Error wrongController(const IncrementalAlterConfigsResponse& response) {
+  for (const auto& result : response.responses)
     if (result.errorCode == ErrorCode::NotController) return result.errorCode;
   return {};
 }
 
 }  // namespace
 
-void NetworkAdminCore::describeCluster(const AdminOptions& options, OutcomeCallback<ClusterDescription> done) {
+void NetworkAdmin::describeCluster(const AdminOptions& options, OutcomeCallback<ClusterDescription> done) {
   const bool toControllers = client_->settings().toControllers;
   if (toControllers && options.includeFencedBrokers)
     return done({Error(ErrorCode::IllegalArgument, "controllers do not list fenced brokers"), {}});
@@ -160,67 +179,44 @@ void NetworkAdminCore::describeCluster(const AdminOptions& options, OutcomeCallb
   if (toControllers) request.endpointType = client::kControllerEndpoints;
   request.includeFencedBrokers = options.includeFencedBrokers;
   spec.build = [request](std::int16_t) -> Result<DescribeClusterRequest> { return request; };
-  spec.done = [this, options, toControllers, done = std::move(done)](Result<DescribeClusterResponse> answer) {
-    const bool hasOtherCall = !toControllers && !options.includeFencedBrokers;
-    if (!answer && answer.error().code() == ErrorCode::UnsupportedVersion && hasOtherCall) {
-      return describeClusterByMetadata(router_, specOf<MetadataRequest>("describeCluster", Route::anyNode(), options),
-                                       done);
-    }
-    if (!answer) return done({answer.error(), {}});
-    if (Error error = errorOf(answer->errorCode, answer->errorMessage)) return done({std::move(error), {}});
-    done({Error(), clusterOf(*answer, answer->clusterId, [](const auto& broker) { return broker.brokerId; })});
+  const bool hasFallback = !toControllers && !options.includeFencedBrokers;
+  spec.done = [this, hasFallback, deadline = spec.deadline,
+               done = std::move(done)](Result<DescribeClusterResponse> response) {
+    if (!response && response.error().code() == ErrorCode::UnsupportedVersion && hasFallback)
+      return describeClusterByMetadata(router_, {.name = "describeCluster", .deadline = deadline}, done);
+    if (!response) return done({response.error(), {}});
+    if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
+    done({Error(), clusterOf(*response, response->clusterId, [](const auto& broker) { return broker.brokerId; })});
   };
   RoutedCall<DescribeClusterRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::describeConfigs(std::vector<ConfigResource> resources, const AdminOptions& options,
-                                       OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) {
+void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const AdminOptions& options,
+                                   OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) {
   auto gather = std::make_shared<ConfigGather>(std::move(done));
-  std::map<std::pair<Route::Kind, NodeId>, std::pair<Route, std::vector<ConfigResource>>> byRoute;
+  gather->expectDistinct(resources);
+  std::map<NodeId, std::vector<ConfigResource>> byNode;
   for (const ConfigResource& resource : resources) {
-    gather->expect(resource);
-    const auto route = routeOf(resource);
-    if (!route) {
+    if (const auto node = nodeOf(resource))
+      byNode[*node].push_back(resource);
+    else
       gather->fail(resource, badBrokerId(resource));
-      continue;
-    }
-    auto& [same, list] = byRoute[{route->kind, route->node}];
-    same = *route;
-    list.push_back(resource);
   }
-  // A node's address comes from the metadata.
-  if (byRoute.empty()) return;
-  const TimePoint deadline = deadlineOf(options);
-  client_->metadata().await(0, deadline, [this, gather, byRoute, options](Result<client::Snapshot> snapshot) {
-    if (!snapshot) return gather->failAll(snapshot.error());
-    for (const auto& [key, group] : byRoute) {
-      auto spec = specOf<DescribeConfigsRequest>("describeConfigs", group.first, options);
-      DescribeConfigsRequest request;
-      request.includeSynonyms = options.includeSynonyms;
-      for (const ConfigResource& resource : group.second) {
-        auto& one = request.resources.emplace_back();
-        one.resourceType = static_cast<std::int8_t>(resource.type);
-        one.resourceName = resource.name;
-        one.configurationKeys.reset();
-      }
-      spec.build = [request, documentation =
-                                 options.includeDocumentation](std::int16_t version) -> Result<DescribeConfigsRequest> {
-        DescribeConfigsRequest built = request;
-        built.includeDocumentation =
-            documentation && protocol::versions::describe_configs_request::kIncludeDocumentation.contains(version);
-        return built;
-      };
-      spec.done = [gather, asked = group.second](Result<DescribeConfigsResponse> answer) {
-        takeConfigs(*gather, asked, std::move(answer));
-      };
-      RoutedCall<DescribeConfigsRequest>::start(router_, std::move(spec));
-    }
-  });
+  for (auto& [node, requested] : byNode) {
+    auto spec = specOf<DescribeConfigsRequest>("describeConfigs", routeTo(node), options);
+    spec.build = [requested = requested, options](std::int16_t version) -> Result<DescribeConfigsRequest> {
+      return describeConfigsRequest(requested, options, version);
+    };
+    spec.done = [gather, requested = std::move(requested)](Result<DescribeConfigsResponse> response) {
+      takeConfigs(*gather, requested, std::move(response));
+    };
+    RoutedCall<DescribeConfigsRequest>::start(router_, std::move(spec));
+  }
 }
 
-void NetworkAdminCore::incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
-                                               const AdminOptions& options,
-                                               OutcomesCallback<ConfigResource, Nothing> done) {
+void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
+                                           const AdminOptions& options,
+                                           OutcomesCallback<ConfigResource, Nothing> done) {
   using Request = IncrementalAlterConfigsRequest;
   auto gather = std::make_shared<Gather<ConfigResource, Nothing>>(std::move(done));
   std::map<NodeId, Request> requests;
@@ -229,31 +225,26 @@ void NetworkAdminCore::incrementalAlterConfigs(std::map<ConfigResource, std::vec
     // A broker validates changes to its own configuration. With bootstrap.controllers, the changes go to the active
     // controller instead.
     const bool viaController = client_->settings().toControllers && resource.type == ConfigResource::Type::Broker;
-    if (const auto route = routeOf(resource))
-      addChanges(requests[viaController || route->kind != Route::Kind::Node ? client::kAnyNode : route->node], resource,
-                 operations);
+    if (const auto node = nodeOf(resource))
+      addChanges(requests[viaController ? client::kAnyNode : *node], resource, operations);
     else
       gather->fail(resource, badBrokerId(resource));
   }
-  std::vector<CallSpec<Request>> specs;
   for (auto& [node, request] : requests) {
     request.validateOnly = options.validateOnly;
-    Route route = node == client::kAnyNode ? Route::anyNode() : Route::to(node);
-    auto& spec =
-        specs.emplace_back(specOf<Request>("incrementalAlterConfigs", std::move(route).orActiveController(), options));
+    auto spec = specOf<Request>("incrementalAlterConfigs", routeTo(node), options);
     spec.build = [built = request](std::int16_t) -> Result<Request> { return built; };
-    spec.doubt = wrongController;
-    spec.done = [gather, asked = std::move(request.resources)](Result<Request::Response> answer) {
-      if (!answer) {
-        for (const auto& entry : asked) gather->fail(resourceOf(entry), answer.error());
+    spec.retriableError = wrongController;
+    spec.done = [gather, requested = std::move(request.resources)](Result<Request::Response> response) {
+      if (!response) {
+        for (const auto& entry : requested) gather->fail(resourceOf(entry), response.error());
         return;
       }
-      for (const auto& result : answer->responses)
+      for (const auto& result : response->responses)
         gather->fail(resourceOf(result), errorOf(result.errorCode, result.errorMessage));
     };
+    RoutedCall<Request>::start(router_, std::move(spec));
   }
-  gather.reset();  // so that the last response runs the callback, on the I/O thread
-  startWithMetadata(std::move(specs));
 }
 
 }  // namespace admin

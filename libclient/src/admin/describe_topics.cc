@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <functional>
-#include <set>
 #include <tuple>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/03_metadata.h"
 #include "protocol/75_describe_topic_partitions.h"
 #include "protocol/field_versions.h"
@@ -69,38 +68,50 @@ TopicDescription descriptionOf(const Nodes& nodes, const MetadataResponse::Metad
   return topic;
 }
 
-Nodes nodesIn(const MetadataResponse& answer) {
+Nodes nodesIn(const MetadataResponse& response) {
   Nodes nodes;
-  for (const auto& broker : answer.brokers)
+  for (const auto& broker : response.brokers)
     nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
   return nodes;
+}
+
+/// Describes the topics in `request` with one Metadata request. `keyOf` returns the key of a topic in the response.
+template <class KeyOf>
+void describeByMetadata(Router& router, CallSpec<MetadataRequest> spec, MetadataRequest request,
+                        std::shared_ptr<DescriptionGather> gather, KeyOf keyOf) {
+  request.allowAutoTopicCreation = false;
+  spec.build = [request = std::move(request)](std::int16_t) -> Result<MetadataRequest> { return request; };
+  spec.done = [gather = std::move(gather), keyOf](Result<MetadataResponse> response) {
+    if (!response) return gather->failRest(response.error());
+    const Nodes nodes = nodesIn(*response);
+    for (const auto& topic : response->topics) {
+      if (topic.errorCode != ErrorCode::None)
+        gather->fail(keyOf(topic), topic.errorCode);
+      else
+        gather->set(keyOf(topic), descriptionOf(nodes, topic));
+    }
+  };
+  RoutedCall<MetadataRequest>::start(router, std::move(spec));
 }
 
 /// Requests one page after another. A topic may span pages. Keeps itself alive until the last page.
 class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
  public:
   using Spec = CallSpec<DescribeTopicPartitionsRequest>;
-  using Fallback = std::function<void(std::vector<std::string>, std::shared_ptr<DescriptionGather>)>;
 
-  PagedDescription(Router& router, Spec spec, std::vector<std::string> names, std::shared_ptr<DescriptionGather> gather,
-                   Fallback fallback)
-      : router_(router),
-        spec_(std::move(spec)),
-        names_(std::move(names)),
-        gather_(std::move(gather)),
-        fallback_(std::move(fallback)) {
+  PagedDescription(Router& router, Spec spec, std::vector<std::string> names, std::shared_ptr<DescriptionGather> gather)
+      : router_(router), spec_(std::move(spec)), names_(std::move(names)), gather_(std::move(gather)) {
     // Sort as the broker does, because the paging cursor names the first remaining topic.
     std::sort(names_.begin(), names_.end());
   }
 
-  /// Waits for the client's metadata first, because the responses contain only broker ids, not addresses.
+  /// Lists the brokers first, because the pages contain only broker ids, not addresses.
   void start() {
-    router_.client().metadata().await(0, spec_.deadline,
-                                      [self = shared_from_this()](Result<client::Snapshot> snapshot) {
-                                        if (!snapshot) return self->gather_->failAll(snapshot.error());
-                                        self->nodes_ = (*snapshot)->nodes;
-                                        self->page(std::nullopt);
-                                      });
+    fetchBrokers(router_, spec_.name, spec_.deadline, [self = shared_from_this()](Result<std::vector<Node>> brokers) {
+      if (!brokers) return self->gather_->failRest(brokers.error());
+      for (const Node& broker : *brokers) self->nodes_[broker.id] = broker;
+      self->page(std::nullopt);
+    });
   }
 
  private:
@@ -115,13 +126,13 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
       request.cursor = cursor;
       return request;
     };
-    spec.done = [self = shared_from_this(), before = cursor](Result<DescribeTopicPartitionsResponse> answer) {
-      if (!answer) return self->failed(answer.error());
-      self->take(*answer);
-      if (!answer->nextCursor) return self->publish();
+    spec.done = [self = shared_from_this(), before = cursor](Result<DescribeTopicPartitionsResponse> response) {
+      if (!response) return self->failed(response.error());
+      self->take(*response);
+      if (!response->nextCursor) return self->publish();
       DescribeTopicPartitionsRequest::Cursor next;
-      next.topicName = answer->nextCursor->topicName;
-      next.partitionIndex = answer->nextCursor->partitionIndex;
+      next.topicName = response->nextCursor->topicName;
+      next.partitionIndex = response->nextCursor->partitionIndex;
       const bool forward = !before || std::tie(next.topicName, next.partitionIndex) >
                                           std::tie(before->topicName, before->partitionIndex);
       if (!forward)
@@ -131,8 +142,8 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
     };
     RoutedCall<DescribeTopicPartitionsRequest>::start(router_, std::move(spec));
   }
-  void take(const DescribeTopicPartitionsResponse& answer) {
-    for (const auto& from : answer.topics) {
+  void take(const DescribeTopicPartitionsResponse& response) {
+    for (const auto& from : response.topics) {
       if (!from.name) continue;
       auto& topic = topics_[*from.name];
       if (Error error = errorOf(from.errorCode, std::nullopt)) {
@@ -154,103 +165,51 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
     }
   }
   void failed(const Error& error) {
-    if (error.code() == ErrorCode::UnsupportedVersion) return fallback_(names_, gather_);
-    gather_->failAll(error);
+    if (error.code() != ErrorCode::UnsupportedVersion) return gather_->failRest(error);
+    MetadataRequest request;
+    auto& topics = request.topics.emplace();
+    for (const std::string& name : names_) topics.emplace_back().name = name;
+    // Older versions might create the topic.
+    const std::int16_t minVersion = protocol::versions::metadata_request::kAllowAutoTopicCreation.first;
+    describeByMetadata(router_, {.name = spec_.name, .deadline = spec_.deadline, .minVersion = minVersion},
+                       std::move(request), gather_, [](const auto& topic) { return topic.name.value_or(""); });
   }
 
   Router& router_;
   Spec spec_;
   std::vector<std::string> names_;
   std::shared_ptr<DescriptionGather> gather_;
-  Fallback fallback_;
   Nodes nodes_;
   Outcomes<std::string, TopicDescription> topics_;
 };
 
 }  // namespace
 
-void NetworkAdminCore::describeTopics(std::vector<std::string> names, const AdminOptions& options,
-                                      OutcomesCallback<std::string, TopicDescription> done) {
+void NetworkAdmin::describeTopics(std::vector<std::string> names, const AdminOptions& options,
+                                  OutcomesCallback<std::string, TopicDescription> done) {
   auto gather = std::make_shared<DescriptionGather>(std::move(done));
   refuseEmptyNames(names, std::identity(), *gather);
+  gather->expectDistinct(names);
   if (names.empty()) return;
-  for (const std::string& name : names) gather->expect(name);
   auto spec = specOf<DescribeTopicPartitionsRequest>("describeTopics", Route::anyNode(), options);
-  auto fallback = [this, options](std::vector<std::string> left, std::shared_ptr<DescriptionGather> into) {
-    describeByMetadata(std::move(left), options, [into](Outcomes<std::string, TopicDescription> found) {
-      for (auto& [name, outcome] : found) {
-        if (outcome.error)
-          into->fail(name, std::move(outcome.error));
-        else
-          into->set(name, std::move(outcome.value));
-      }
-    });
-  };
-  std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(gather), std::move(fallback))
-      ->start();
+  std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(gather))->start();
 }
 
-void NetworkAdminCore::describeByMetadata(std::vector<std::string> names, const AdminOptions& options,
-                                          OutcomesCallback<std::string, TopicDescription> done) {
-  auto gather = std::make_shared<DescriptionGather>(std::move(done));
-  for (const std::string& name : names) gather->expect(name);
-  auto spec = specOf<MetadataRequest>("describeTopics", Route::anyNode(), options);
-  // Older versions might create the topic.
-  spec.minVersion = protocol::versions::metadata_request::kAllowAutoTopicCreation.first;
-  spec.build = [names = std::move(names)](std::int16_t) -> Result<MetadataRequest> {
-    MetadataRequest request;
-    auto& topics = request.topics.emplace();
-    for (const std::string& name : names) topics.emplace_back().name = name;
-    request.allowAutoTopicCreation = false;
-    return request;
-  };
-  spec.done = [gather](Result<MetadataResponse> answer) {
-    if (!answer) return gather->failAll(answer.error());
-    const Nodes nodes = nodesIn(*answer);
-    for (const auto& topic : answer->topics) {
-      if (!topic.name) continue;
-      if (Error error = errorOf(topic.errorCode, std::nullopt))
-        gather->fail(*topic.name, std::move(error));
-      else
-        gather->set(*topic.name, descriptionOf(nodes, topic));
-    }
-  };
-  RoutedCall<MetadataRequest>::start(router_, std::move(spec));
-}
-
-void NetworkAdminCore::describeTopicsById(std::vector<std::string> ids, const AdminOptions& options,
-                                          OutcomesCallback<std::string, TopicDescription> done) {
+void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const AdminOptions& options,
+                                      OutcomesCallback<std::string, TopicDescription> done) {
   auto gather = std::make_shared<DescriptionGather>(std::move(done));
   MetadataRequest request;
-  request.allowAutoTopicCreation = false;
   auto& topics = request.topics.emplace();
-  for (const std::string& text : ids) {
-    gather->expect(text);
-    const auto id = Uuid::parse(text);
-    if (!id) {
-      gather->fail(text, id.error());
-      continue;
-    }
+  for (const Uuid& id : expectTopicIds(std::move(ids), *gather)) {
     auto& topic = topics.emplace_back();
-    topic.topicId = *id;
+    topic.topicId = id;
     topic.name.reset();
   }
   if (topics.empty()) return;
   auto spec = specOf<MetadataRequest>("describeTopics", Route::anyNode(), options);
   spec.minVersion = kMetadataById;
-  spec.build = [request](std::int16_t) -> Result<MetadataRequest> { return request; };
-  spec.done = [gather](Result<MetadataResponse> answer) {
-    if (!answer) return gather->failAll(answer.error());
-    const Nodes nodes = nodesIn(*answer);
-    for (const auto& topic : answer->topics) {
-      const std::string id = topic.topicId.toString();
-      if (Error error = errorOf(topic.errorCode, std::nullopt))
-        gather->fail(id, std::move(error));
-      else
-        gather->set(id, descriptionOf(nodes, topic));
-    }
-  };
-  RoutedCall<MetadataRequest>::start(router_, std::move(spec));
+  describeByMetadata(router_, std::move(spec), std::move(request), std::move(gather),
+                     [](const auto& topic) { return topic.topicId.toString(); });
 }
 
 }  // namespace klamm::admin

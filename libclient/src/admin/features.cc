@@ -1,6 +1,6 @@
 // The levels of the cluster's features (KIP-584).
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "client/node_versions.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/57_update_features.h"
@@ -13,19 +13,19 @@ using protocol::ApiVersionsResponse;
 using protocol::UpdateFeaturesRequest;
 using protocol::UpdateFeaturesResponse;
 
-FeatureMetadata featuresOf(const ApiVersionsResponse& answer) {
+FeatureMetadata featuresOf(const ApiVersionsResponse& response) {
   FeatureMetadata features;
-  for (const auto& one : answer.finalizedFeatures)
+  for (const auto& one : response.finalizedFeatures)
     features.finalizedFeatures[one.name] = {one.minVersionLevel, one.maxVersionLevel};
-  if (answer.finalizedFeaturesEpoch >= 0) features.finalizedFeaturesEpoch = answer.finalizedFeaturesEpoch;
-  for (const auto& one : answer.supportedFeatures)
+  if (response.finalizedFeaturesEpoch >= 0) features.finalizedFeaturesEpoch = response.finalizedFeaturesEpoch;
+  for (const auto& one : response.supportedFeatures)
     features.supportedFeatures[one.name] = {one.minVersion, one.maxVersion};
-  for (const auto& one : answer.apiKeys) features.apiVersions[one.apiKey] = {one.minVersion, one.maxVersion};
+  for (const auto& one : response.apiKeys) features.apiVersions[one.apiKey] = {one.minVersion, one.maxVersion};
   return features;
 }
 
 /// Performs the same local checks as Kafka's FeatureUpdate and admin client.
-Error problemOf(const std::string& feature, const FeatureUpdate& update) {
+Error errorIn(const std::string& feature, const FeatureUpdate& update) {
   if (feature.find_first_not_of(" \t") == std::string::npos)
     return {ErrorCode::IllegalArgument, "the name of a feature is empty"};
   if (update.maxVersionLevel < 0) return {ErrorCode::IllegalArgument, "Cannot specify a negative version level."};
@@ -38,35 +38,27 @@ Error problemOf(const std::string& feature, const FeatureUpdate& update) {
 
 }  // namespace
 
-void NetworkAdminCore::describeFeatures(const AdminOptions& options, OutcomeCallback<FeatureMetadata> done) {
-  if (options.nodeId && client_->metadata().version() == 0) {  // the node's address comes from the metadata
-    client_->metadata().await(0, deadlineOf(options), [this, options, done](Result<client::Snapshot> snapshot) {
-      if (!snapshot) return done({snapshot.error(), {}});
-      describeFeatures(options, done);
-    });
-    return;
-  }
+void NetworkAdmin::describeFeatures(const AdminOptions& options, OutcomeCallback<FeatureMetadata> done) {
   Route route = options.nodeId ? Route::to(*options.nodeId) : Route::anyNode();
   auto spec = specOf<ApiVersionsRequest>("describeFeatures", std::move(route).orActiveController(), options);
   spec.build = [](std::int16_t) -> Result<ApiVersionsRequest> { return client::apiVersionsRequest(); };
-  spec.done = [done = std::move(done)](Result<ApiVersionsResponse> answer) {
-    if (!answer) return done({answer.error(), {}});
-    if (answer->errorCode != ErrorCode::None) return done({Error(answer->errorCode), {}});
-    done({Error(), featuresOf(*answer)});
+  spec.done = [done = std::move(done)](Result<ApiVersionsResponse> response) {
+    if (!response) return done({response.error(), {}});
+    if (response->errorCode != ErrorCode::None) return done({Error(response->errorCode), {}});
+    done({Error(), featuresOf(*response)});
   };
   RoutedCall<ApiVersionsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::updateFeatures(std::map<std::string, FeatureUpdate> updates, const AdminOptions& options,
-                                      TextOutcomes done) {
+void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, const AdminOptions& options,
+                                  TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   for (const auto& [feature, update] : updates) gather->expect(feature);
   for (const auto& [feature, update] : updates) {
-    if (const Error problem = problemOf(feature, update)) return gather->failAll(problem);  // all or none
+    if (const Error error = errorIn(feature, update)) return gather->failRest(error);  // all or none
   }
   if (updates.empty()) return;
   UpdateFeaturesRequest request;
-  request.timeoutMs = brokerTimeout(options);
   request.validateOnly = options.validateOnly;
   for (const auto& [feature, update] : updates) {
     auto& one = request.featureUpdates.emplace_back();
@@ -76,15 +68,15 @@ void NetworkAdminCore::updateFeatures(std::map<std::string, FeatureUpdate> updat
   }
   auto spec = specOf<UpdateFeaturesRequest>("updateFeatures", Route::controller().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<UpdateFeaturesRequest> { return request; };
-  spec.doubt = [](const UpdateFeaturesResponse& answer) {
-    return answer.errorCode == ErrorCode::NotController ? Error(answer.errorCode) : Error();
+  spec.retriableError = [](const UpdateFeaturesResponse& response) {
+    return response.errorCode == ErrorCode::NotController ? Error(response.errorCode) : Error();
   };
-  spec.done = [gather](Result<UpdateFeaturesResponse> answer) {
-    if (!answer) return gather->failAll(answer.error());
+  spec.done = [gather](Result<UpdateFeaturesResponse> response) {
+    if (!response) return gather->failRest(response.error());
     // Since v2 there are no per-feature results, so the top-level error applies to all.
-    const Error error = errorOf(answer->errorCode, answer->errorMessage);
-    if (error || answer->results.empty()) return gather->failAll(error);
-    for (const auto& result : answer->results)
+    const Error error = errorOf(response->errorCode, response->errorMessage);
+    if (error || response->results.empty()) return gather->failRest(error);
+    for (const auto& result : response->results)
       gather->fail(result.feature, errorOf(result.errorCode, result.errorMessage));
   };
   RoutedCall<UpdateFeaturesRequest>::start(router_, std::move(spec));

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
 #include "protocol/47_offset_delete.h"
@@ -62,6 +62,7 @@ template <class Topics>
 Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
   for (const auto& topic : topics) {
     for (const auto& one : topic.partitions) {
+      if (one.errorCode == ErrorCode::UnknownTopicOrPartition) continue;  // it has no committed offset
       if (one.errorCode != ErrorCode::None)
         return Error(one.errorCode, TopicPartition{topic.name, one.partitionIndex}.toString());
       if (one.committedOffset < 0) continue;
@@ -74,21 +75,21 @@ Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
   return Error();
 }
 
-Error offsetsIn(const OffsetFetchResponse& answer, OffsetMap& offsets) {
-  if (answer.groups.empty()) {
-    if (answer.errorCode != ErrorCode::None) return answer.errorCode;
-    return takeOffsets(answer.topics, offsets);
+Error offsetsIn(const OffsetFetchResponse& response, OffsetMap& offsets) {
+  if (response.groups.empty()) {
+    if (response.errorCode != ErrorCode::None) return response.errorCode;
+    return takeOffsets(response.topics, offsets);
   }
-  const auto& group = answer.groups.front();
+  const auto& group = response.groups.front();
   if (group.errorCode != ErrorCode::None) return group.errorCode;
   return takeOffsets(group.topics, offsets);
 }
 
 }  // namespace
 
-void NetworkAdminCore::listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
-                                                const AdminOptions& options,
-                                                OutcomesCallback<std::string, OffsetMap> done) {
+void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
+                                            const AdminOptions& options,
+                                            OutcomesCallback<std::string, OffsetMap> done) {
   auto gather = std::make_shared<Gather<std::string, OffsetMap>>(std::move(done));
   for (const auto& [group, partitions] : groups) gather->expect(group);
   for (const auto& [group, partitions] : groups) {
@@ -99,14 +100,14 @@ void NetworkAdminCore::listConsumerGroupOffsets(std::map<std::string, std::optio
                   stable = options.requireStable](std::int16_t version) -> Result<OffsetFetchRequest> {
       return offsetFetch(group, partitions, stable, version);
     };
-    spec.doubt = [](const auto& answer) {
+    spec.retriableError = [](const auto& response) {
       OffsetMap ignored;
-      const Error error = offsetsIn(answer, ignored);
+      const Error error = offsetsIn(response, ignored);
       return errorIfRetriable(protocol::ApiKey::OffsetFetch, error.code());
     };
-    spec.done = [group = group, gather](Result<OffsetFetchResponse> answer) {
+    spec.done = [group = group, gather](Result<OffsetFetchResponse> response) {
       OffsetMap offsets;
-      Error error = answer ? offsetsIn(*answer, offsets) : answer.error();
+      Error error = response ? offsetsIn(*response, offsets) : response.error();
       if (error)
         gather->fail(group, std::move(error));
       else
@@ -116,9 +117,9 @@ void NetworkAdminCore::listConsumerGroupOffsets(std::map<std::string, std::optio
   }
 }
 
-void NetworkAdminCore::deleteConsumerGroupOffsets(std::string group, TopicPartitions partitions,
-                                                  const AdminOptions& options,
-                                                  OutcomesCallback<TopicPartition, Nothing> done) {
+void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions partitions,
+                                              const AdminOptions& options,
+                                              OutcomesCallback<TopicPartition, Nothing> done) {
   auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
   for (const TopicPartition& one : partitions) gather->expect(one);
   auto spec = specOf<OffsetDeleteRequest>("deleteConsumerGroupOffsets", Route::coordinatorOf(group), options);
@@ -132,25 +133,27 @@ void NetworkAdminCore::deleteConsumerGroupOffsets(std::string group, TopicPartit
     }
     return request;
   };
-  spec.doubt = [](const auto& answer) { return errorIfRetriable(protocol::ApiKey::OffsetDelete, answer.errorCode); };
-  spec.done = [gather](Result<protocol::OffsetDeleteResponse> answer) {
-    if (!answer) return gather->failAll(answer.error());
-    if (answer->errorCode != ErrorCode::None) return gather->failAll(answer->errorCode);
-    for (const auto& topic : answer->topics) {
+  spec.retriableError = [](const auto& response) {
+    return errorIfRetriable(protocol::ApiKey::OffsetDelete, response.errorCode);
+  };
+  spec.done = [gather](Result<protocol::OffsetDeleteResponse> response) {
+    if (!response) return gather->failRest(response.error());
+    if (response->errorCode != ErrorCode::None) return gather->failRest(response->errorCode);
+    for (const auto& topic : response->topics) {
       for (const auto& one : topic.partitions) gather->fail({topic.name, one.partitionIndex}, one.errorCode);
     }
   };
   RoutedCall<OffsetDeleteRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
-                                                 OutcomesCallback<TopicPartition, Nothing> done) {
+void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
+                                             OutcomesCallback<TopicPartition, Nothing> done) {
   auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
   if (offsets.empty()) return;
   for (const auto& [partition, committed] : offsets) gather->expect(partition);
   const auto isNegative = [](const auto& one) { return one.second.offset < 0; };
   if (std::any_of(offsets.begin(), offsets.end(), isNegative))  // a broker would read -1 as "no offset"
-    return gather->failAll(Error(ErrorCode::IllegalArgument, "Invalid negative offset"));
+    return gather->failRest(Error(ErrorCode::IllegalArgument, "Invalid negative offset"));
   OffsetCommitRequest request;
   request.groupId = group;
   request.generationIdOrMemberEpoch = -1;  // commit as a non-member
@@ -168,8 +171,8 @@ void NetworkAdminCore::alterConsumerGroupOffsets(std::string group, OffsetMap of
   auto spec = specOf<OffsetCommitRequest>("alterConsumerGroupOffsets", Route::coordinatorOf(std::move(group)), options);
   spec.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
   spec.build = [request](std::int16_t) -> Result<OffsetCommitRequest> { return request; };
-  spec.doubt = [](const auto& answer) {
-    for (const auto& topic : answer.topics) {
+  spec.retriableError = [](const auto& response) {
+    for (const auto& topic : response.topics) {
       for (const auto& one : topic.partitions) {
         if (one.errorCode == ErrorCode::UnknownTopicOrPartition)
           continue;  // a consumer retries this, but here it is final
@@ -178,9 +181,9 @@ void NetworkAdminCore::alterConsumerGroupOffsets(std::string group, OffsetMap of
     }
     return Error();
   };
-  spec.done = [gather](Result<protocol::OffsetCommitResponse> answer) {
-    if (!answer) return gather->failAll(answer.error());
-    for (const auto& topic : answer->topics) {
+  spec.done = [gather](Result<protocol::OffsetCommitResponse> response) {
+    if (!response) return gather->failRest(response.error());
+    for (const auto& topic : response->topics) {
       for (const auto& one : topic.partitions) gather->fail({topic.name, one.partitionIndex}, one.errorCode);
     }
   };

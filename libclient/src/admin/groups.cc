@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/15_describe_groups.h"
 #include "protocol/16_list_groups.h"
 #include "protocol/42_delete_groups.h"
@@ -97,12 +97,13 @@ void describeClassic(Router& router, CallSpec<DescribeGroupsRequest> spec, std::
     request.groups = {id};
     return request;
   };
-  spec.doubt = [](const auto& answer) {
-    return answer.groups.empty() ? Error() : errorIfRetriable(ApiKey::DescribeGroups, answer.groups.front().errorCode);
+  spec.retriableError = [](const auto& response) {
+    return response.groups.empty() ? Error()
+                                   : errorIfRetriable(ApiKey::DescribeGroups, response.groups.front().errorCode);
   };
-  spec.done = [&router, id, gather = std::move(gather)](Result<DescribeGroupsResponse> answer) {
-    if (!answer) return gather->fail(id, answer.error());
-    for (const auto& from : answer->groups) {
+  spec.done = [&router, id, gather = std::move(gather)](Result<DescribeGroupsResponse> response) {
+    if (!response) return gather->fail(id, response.error());
+    for (const auto& from : response->groups) {
       if (Error error = errorOf(from.errorCode, from.errorMessage)) {
         gather->fail(id, std::move(error));
       } else if (!from.protocolType.empty() && from.protocolType != kConsumerProtocol) {
@@ -145,9 +146,9 @@ class GroupList {
   void fail(const Error& error) {
     if (!error_) error_ = error;
   }
-  void take(const ListGroupsResponse& answer, const AdminOptions& options) {
-    if (answer.errorCode != ErrorCode::None) return fail(answer.errorCode);
-    for (const auto& from : answer.groups) {
+  void take(const ListGroupsResponse& response, const AdminOptions& options) {
+    if (response.errorCode != ErrorCode::None) return fail(response.errorCode);
+    for (const auto& from : response.groups) {
       if (!chosen(options.groupStates, from.groupState) || !chosen(options.groupTypes, from.groupType)) continue;
       groups_[from.groupId] = {from.groupId, from.protocolType, from.groupState, from.groupType};
     }
@@ -161,15 +162,13 @@ class GroupList {
 
 }  // namespace
 
-void NetworkAdminCore::listGroups(const AdminOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
+void NetworkAdmin::listGroups(const AdminOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
   auto list = std::make_shared<GroupList>(std::move(done));
-  // Refresh the broker list, which may have changed.
-  const std::uint64_t seen = client_->metadata().version();
-  if (seen != 0) client_->metadata().requestUpdate("listing groups");
-  client_->metadata().await(seen, deadlineOf(options), [this, options, list](Result<client::Snapshot> snapshot) {
-    if (!snapshot) return list->fail(snapshot.error());
-    for (const auto& [id, node] : (*snapshot)->nodes) {
-      auto spec = specOf<ListGroupsRequest>("listGroups", Route::to(id), options);
+  const TimePoint deadline = deadlineOf(options);
+  fetchBrokers(router_, "listGroups", deadline, [this, options, deadline, list](Result<std::vector<Node>> brokers) {
+    if (!brokers) return list->fail(brokers.error());
+    for (const Node& broker : *brokers) {
+      CallSpec<ListGroupsRequest> spec{.name = "listGroups", .route = Route::to(broker.id), .deadline = deadline};
       spec.build = [options](std::int16_t version) -> Result<ListGroupsRequest> {
         ListGroupsRequest request;
         if (protocol::versions::list_groups_request::kStatesFilter.contains(version))
@@ -182,22 +181,24 @@ void NetworkAdminCore::listGroups(const AdminOptions& options, OutcomeCallback<s
           return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by type");
         return request;
       };
-      spec.doubt = [](const auto& answer) { return errorIfRetriable(ApiKey::ListGroups, answer.errorCode); };
-      spec.done = [list, options](Result<ListGroupsResponse> answer) {
-        if (answer)
-          list->take(*answer, options);
+      spec.retriableError = [](const auto& response) {
+        return errorIfRetriable(ApiKey::ListGroups, response.errorCode);
+      };
+      spec.done = [list, options](Result<ListGroupsResponse> response) {
+        if (response)
+          list->take(*response, options);
         else
-          list->fail(answer.error());
+          list->fail(response.error());
       };
       RoutedCall<ListGroupsRequest>::start(router_, std::move(spec));
     }
   });
 }
 
-void NetworkAdminCore::describeConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
-                                              OutcomesCallback<std::string, ConsumerGroupDescription> done) {
+void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
+                                          OutcomesCallback<std::string, ConsumerGroupDescription> done) {
   auto gather = std::make_shared<DescriptionGather>(std::move(done));
-  for (const std::string& id : groups) gather->expect(id);
+  gather->expectDistinct(groups);
   for (const std::string& id : groups) {
     auto spec = specOf<ConsumerGroupDescribeRequest>("describeConsumerGroups", Route::coordinatorOf(id), options);
     spec.build = [id](std::int16_t) -> Result<ConsumerGroupDescribeRequest> {
@@ -205,25 +206,26 @@ void NetworkAdminCore::describeConsumerGroups(std::vector<std::string> groups, c
       request.groupIds = {id};
       return request;
     };
-    spec.doubt = [](const auto& answer) {
-      return answer.groups.empty() ? Error()
-                                   : errorIfRetriable(ApiKey::ConsumerGroupDescribe, answer.groups.front().errorCode);
+    spec.retriableError = [](const auto& response) {
+      return response.groups.empty()
+                 ? Error()
+                 : errorIfRetriable(ApiKey::ConsumerGroupDescribe, response.groups.front().errorCode);
     };
-    spec.done = [this, id, options, gather](Result<ConsumerGroupDescribeResponse> answer) {
+    spec.done = [this, id, deadline = spec.deadline, gather](Result<ConsumerGroupDescribeResponse> response) {
       const ErrorCode code =
-          answer ? (answer->groups.empty() ? ErrorCode::UnknownServerError : answer->groups.front().errorCode)
-                 : answer.error().code();
+          response ? (response->groups.empty() ? ErrorCode::UnknownServerError : response->groups.front().errorCode)
+                   : response.error().code();
       // The group is classic, or the broker supports only classic groups.
       if (code == ErrorCode::GroupIdNotFound || code == ErrorCode::UnsupportedVersion) {
         return describeClassic(
-            router_, specOf<DescribeGroupsRequest>("describeConsumerGroups", Route::coordinatorOf(id), options),
+            router_, {.name = "describeConsumerGroups", .route = Route::coordinatorOf(id), .deadline = deadline},
             gather);
       }
-      if (!answer) return gather->fail(id, answer.error());
+      if (!response) return gather->fail(id, response.error());
       if (code != ErrorCode::None)
-        return gather->fail(id,
-                            answer->groups.empty() ? Error(code) : errorOf(code, answer->groups.front().errorMessage));
-      auto group = descriptionOf(answer->groups.front());
+        return gather->fail(
+            id, response->groups.empty() ? Error(code) : errorOf(code, response->groups.front().errorMessage));
+      auto group = descriptionOf(response->groups.front());
       const auto node = client_->coordinators().known(client::CoordinatorType::Group, id);
       if (node) group.coordinator = client_->network().node(*node).value_or(Node{.id = *node});
       gather->set(id, std::move(group));
@@ -232,10 +234,10 @@ void NetworkAdminCore::describeConsumerGroups(std::vector<std::string> groups, c
   }
 }
 
-void NetworkAdminCore::deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
-                                            TextOutcomes done) {
+void NetworkAdmin::deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
+                                        TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
-  for (const std::string& id : groups) gather->expect(id);
+  gather->expectDistinct(groups);
   for (const std::string& id : groups) {
     auto spec = specOf<protocol::DeleteGroupsRequest>("deleteConsumerGroups", Route::coordinatorOf(id), options);
     spec.build = [id](std::int16_t) -> Result<protocol::DeleteGroupsRequest> {
@@ -243,13 +245,13 @@ void NetworkAdminCore::deleteConsumerGroups(std::vector<std::string> groups, con
       request.groupsNames = {id};
       return request;
     };
-    spec.doubt = [](const auto& answer) {
-      return answer.results.empty() ? Error()
-                                    : errorIfRetriable(ApiKey::DeleteGroups, answer.results.front().errorCode);
+    spec.retriableError = [](const auto& response) {
+      return response.results.empty() ? Error()
+                                      : errorIfRetriable(ApiKey::DeleteGroups, response.results.front().errorCode);
     };
-    spec.done = [id, gather](Result<protocol::DeleteGroupsResponse> answer) {
-      if (!answer) return gather->fail(id, answer.error());
-      for (const auto& result : answer->results)
+    spec.done = [id, gather](Result<protocol::DeleteGroupsResponse> response) {
+      if (!response) return gather->fail(id, response.error());
+      for (const auto& result : response->results)
         gather->fail(result.groupId, errorOf(result.errorCode, result.errorMessage));
     };
     RoutedCall<protocol::DeleteGroupsRequest>::start(router_, std::move(spec));

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/03_metadata.h"
 #include "protocol/field_versions.h"
 
@@ -23,6 +23,7 @@ struct LeaderCallSpec {
   TimePoint deadline = {};
   std::set<TopicPartition> partitions = {};
   std::optional<NodeId> replica = {};  ///< ask this broker instead of the leaders
+  bool waitsForTopics = true;          ///< if false, a topic that does not exist fails at once
   /// Receives the partitions, grouped by topic. May narrow the versions in the options.
   std::function<Request(const TopicPartitions&, client::CallOptions&)> build = {};
   std::function<Outcomes<TopicPartition, T>(const typename Request::Response&)> read = {};
@@ -32,7 +33,7 @@ struct LeaderCallSpec {
 /// itself alive until then.
 /// Threading: start() from any thread, then the I/O thread.
 template <class Request, class T>
-class LeaderCall final : public Sleeper, public std::enable_shared_from_this<LeaderCall<Request, T>> {
+class LeaderCall final : public PendingRetry, public std::enable_shared_from_this<LeaderCall<Request, T>> {
  public:
   using Spec = LeaderCallSpec<Request, T>;
   using Response = typename Request::Response;
@@ -50,7 +51,7 @@ class LeaderCall final : public Sleeper, public std::enable_shared_from_this<Lea
         policy_(spec_.deadline, {router.client().settings().retryBackoff, router.client().settings().retryBackoffMax}),
         gather_(std::move(gather)) {}
 
-  void wake() override { findLeaders(); }
+  void retry() override { findLeaders(); }
   void giveUp(const Error& error) override {
     for (const TopicPartition& partition : pending_) gather_->fail(partition, error);
     gather_.reset();
@@ -95,56 +96,64 @@ class LeaderCall final : public Sleeper, public std::enable_shared_from_this<Lea
     }
     running_ = byLeader.size();
     if (running_ == 0) return endRound();
-    for (const auto& [leader, partitions] : byLeader) ask(leader, partitions);
+    for (const auto& [leader, partitions] : byLeader) send(leader, partitions);
   }
   /// Fails all partitions of a topic. A transient error leaves them for the next round instead.
   void failTopic(const std::string& topic, ErrorCode code) {
     const Error error(code, "topic '" + topic + "'");
+    const bool isFinal = code == ErrorCode::UnknownTopicOrPartition && !spec_.waitsForTopics;
     for (auto next = pending_.begin(); next != pending_.end();) {
-      if (const auto at = next++; at->topic == topic) settle(*at, {error});
+      const auto at = next++;
+      if (at->topic != topic) continue;
+      if (isFinal)
+        finish(*at, {error});
+      else
+        settle(*at, {error});
     }
   }
-  void ask(NodeId leader, const TopicPartitions& partitions) {
-    client::Client& client = router_.client();
-    const Duration remaining = std::max<Duration>(spec_.deadline - client.loop().now(), Millis(1));
-    client::CallOptions options{.timeout = std::min(client.settings().requestTimeout, remaining)};
+  void send(NodeId leader, const TopicPartitions& partitions) {
+    client::CallOptions options = router_.callOptions(spec_.deadline);
     Request request = spec_.build(partitions, options);
-    client.network().send(leader, client::Channel::General, std::move(request), options,
-                          [self = this->shared_from_this(), asked = partitions](Result<Response> response) {
-                            self->onResponse(asked, response);
-                          });
+    if constexpr (HasBrokerTimeout<Request>) {
+      options.mayBeHeld = true;
+      request.timeoutMs = static_cast<std::int32_t>(router_.brokerTimeout(spec_.deadline).count());
+    }
+    router_.client().network().send(leader, client::Channel::General, std::move(request), options,
+                                    [self = this->shared_from_this(), requested = partitions](
+                                        Result<Response> response) { self->onResponse(requested, response); });
   }
-  void onResponse(const TopicPartitions& asked, const Result<Response>& response) {
+  void onResponse(const TopicPartitions& requested, const Result<Response>& response) {
     if (response) {
       for (auto& [partition, outcome] : spec_.read(*response)) settle(partition, std::move(outcome));
     } else {
-      for (const TopicPartition& partition : asked) settle(partition, {response.error()});
+      for (const TopicPartition& partition : requested) settle(partition, {response.error()});
     }
     if (--running_ == 0) endRound();
   }
   /// Records a partition's outcome, unless it is a transient error.
   void settle(const TopicPartition& partition, Outcome<T> outcome) {
-    const auto at = pending_.find(partition);
-    if (at == pending_.end()) return;
+    if (!pending_.contains(partition)) return;
     const bool isWrongReplica = spec_.replica && outcome.error.code() == ErrorCode::NotLeaderOrFollower;
-    if (outcome.error.retriable() && !isWrongReplica) {
+    if (outcome.error.retriable() && !isWrongReplica)
       lastError_ = std::move(outcome.error);
-      return;
-    }
+    else
+      finish(partition, std::move(outcome));
+  }
+  void finish(const TopicPartition& partition, Outcome<T> outcome) {
     if (outcome.error)
       gather_->fail(partition, std::move(outcome.error));
     else
       gather_->set(partition, std::move(outcome.value));
-    pending_.erase(at);
+    pending_.erase(pending_.find(partition));
   }
   void endRound() {
     if (pending_.empty()) return gather_.reset();
     // A partition that is missing from the responses may not be fully created yet.
     if (!lastError_) lastError_ = Error(ErrorCode::UnknownTopicOrPartition, pending_.begin()->toString());
-    if (const auto again = policy_.again(lastError_, router_.client().loop().now(), systemRandom()))
-      router_.sleep(*again, this->shared_from_this());
+    if (const auto next = policy_.nextAttempt(lastError_, router_.client().loop().now(), systemRandom()))
+      router_.scheduleRetry(*next, this->shared_from_this());
     else
-      giveUp(policy_.verdict(spec_.name, lastError_));
+      giveUp(policy_.finalError(spec_.name, lastError_));
   }
 
   Router& router_;

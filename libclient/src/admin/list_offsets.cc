@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "admin/core.h"
 #include "admin/leader_call.h"
+#include "admin/network_admin.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/field_versions.h"
 #include "protocol/special_timestamps.h"
@@ -36,19 +36,18 @@ Outcomes<TopicPartition, ListedOffset> offsetsIn(const ListOffsetsResponse& resp
 
 }  // namespace
 
-void NetworkAdminCore::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions& options,
-                                   OutcomesCallback<TopicPartition, ListedOffset> done) {
+void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions& options,
+                               OutcomesCallback<TopicPartition, ListedOffset> done) {
   using Call = LeaderCall<ListOffsetsRequest, ListedOffset>;
-  Call::Spec spec{.name = "listOffsets", .deadline = deadlineOf(options)};
+  Call::Spec spec{.name = "listOffsets", .deadline = deadlineOf(options), .waitsForTopics = false};
   for (const auto& entry : partitions) spec.partitions.insert(entry.first);
-  spec.build = [wanted = std::move(partitions), readCommitted = options.readCommitted](const TopicPartitions& led,
+  spec.build = [wanted = std::move(partitions), readCommitted = options.readCommitted](const TopicPartitions& hosted,
                                                                                        client::CallOptions& call) {
     ListOffsetsRequest request;
     request.replicaId = -1;
     request.isolationLevel = readCommitted ? 1 : 0;
-    request.timeoutMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(call.timeout).count());
     if (readCommitted) call.minVersion = protocol::versions::list_offsets_request::kIsolationLevel.first;
-    for (const TopicPartition& partition : led) {
+    for (const TopicPartition& partition : hosted) {
       auto& topic = entryFor(request.topics, &ListOffsetsRequest::ListOffsetsTopic::name, partition.topic);
       auto& one = topic.partitions.emplace_back();
       one.partitionIndex = partition.partition;

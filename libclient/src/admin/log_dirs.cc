@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/34_alter_replica_log_dirs.h"
 #include "protocol/35_describe_log_dirs.h"
 
@@ -14,7 +14,7 @@ using DescribeRequest = protocol::DescribeLogDirsRequest;
 using LogDirs = std::map<std::string, LogDirDescription>;
 using Replicas = std::set<TopicPartitionReplica>;
 
-/// Registers `key` as awaiting an answer. If the broker id is negative, fails the key and returns false, because the
+/// Registers `key` as awaiting a response. If the broker id is negative, fails the key and returns false, because the
 /// network client reserves negative ids.
 template <class Key, class T>
 bool expectFrom(NodeId broker, const Key& key, Gather<Key, T>& gather) {
@@ -24,12 +24,12 @@ bool expectFrom(NodeId broker, const Key& key, Gather<Key, T>& gather) {
   return broker >= 0;
 }
 
-Result<LogDirs> logDirsOf(const Result<DescribeRequest::Response>& answer) {
-  if (!answer) return fail(answer.error());
-  if (answer->errorCode != ErrorCode::None) return fail(Error(answer->errorCode));
-  if (answer->results.empty()) return fail(Error(ErrorCode::ClusterAuthorizationFailed));  // before v3
+Result<LogDirs> logDirsOf(const Result<DescribeRequest::Response>& response) {
+  if (!response) return fail(response.error());
+  if (response->errorCode != ErrorCode::None) return fail(Error(response->errorCode));
+  if (response->results.empty()) return fail(Error(ErrorCode::ClusterAuthorizationFailed));  // before v3
   LogDirs logDirs;
-  for (const auto& result : answer->results) {
+  for (const auto& result : response->results) {
     LogDirDescription& logDir = logDirs[result.logDir];
     logDir.error = result.errorCode;
     if (result.totalBytes >= 0) logDir.totalBytes = result.totalBytes;
@@ -90,69 +90,65 @@ AlterRequest alterRequest(const Replicas& replicas, const std::map<TopicPartitio
 
 }  // namespace
 
-void NetworkAdminCore::describeLogDirs(std::vector<std::int32_t> brokers, const AdminOptions& options,
-                                       OutcomesCallback<std::int32_t, LogDirs> done) {
+void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const AdminOptions& options,
+                                   OutcomesCallback<std::int32_t, LogDirs> done) {
   auto gather = std::make_shared<Gather<std::int32_t, LogDirs>>(std::move(done));
-  std::vector<CallSpec<DescribeRequest>> specs;
-  for (const NodeId broker : std::set<NodeId>(brokers.begin(), brokers.end())) {
-    if (!expectFrom(broker, broker, *gather)) continue;
-    auto& spec = specs.emplace_back(specOf<DescribeRequest>("describeLogDirs", Route::to(broker), options));
+  std::set<NodeId> valid;
+  for (const NodeId broker : brokers)
+    if (expectFrom(broker, broker, *gather)) valid.insert(broker);
+  for (const NodeId broker : valid) {
+    auto spec = specOf<DescribeRequest>("describeLogDirs", Route::to(broker), options);
     spec.build = [](std::int16_t) -> Result<DescribeRequest> {
       DescribeRequest request;
       request.topics.reset();
       return request;
     };
-    spec.done = [gather, broker](Result<DescribeRequest::Response> answer) {
-      settle(*gather, broker, logDirsOf(answer));
+    spec.done = [gather, broker](Result<DescribeRequest::Response> response) {
+      settle(*gather, broker, logDirsOf(response));
     };
+    RoutedCall<DescribeRequest>::start(router_, std::move(spec));
   }
-  gather.reset();  // so that the last response runs the callback, on the I/O thread
-  startWithMetadata(std::move(specs));
 }
 
-void NetworkAdminCore::describeReplicaLogDirs(std::vector<TopicPartitionReplica> replicas, const AdminOptions& options,
-                                              OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo> done) {
+void NetworkAdmin::describeReplicaLogDirs(std::vector<TopicPartitionReplica> replicas, const AdminOptions& options,
+                                          OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo> done) {
   auto gather = std::make_shared<Gather<TopicPartitionReplica, ReplicaLogDirInfo>>(std::move(done));
   std::map<NodeId, Replicas> byBroker;
   for (const auto& replica : replicas)
     if (expectFrom(replica.brokerId, replica, *gather)) byBroker[replica.brokerId].insert(replica);
-  std::vector<CallSpec<DescribeRequest>> specs;
   for (auto& [broker, hosted] : byBroker) {
-    auto& spec = specs.emplace_back(specOf<DescribeRequest>("describeReplicaLogDirs", Route::to(broker), options));
+    auto spec = specOf<DescribeRequest>("describeReplicaLogDirs", Route::to(broker), options);
     spec.build = [request = describeRequest(hosted)](std::int16_t) -> Result<DescribeRequest> { return request; };
-    spec.done = [gather, asked = std::move(hosted)](Result<DescribeRequest::Response> answer) {
-      const auto logDirs = logDirsOf(answer);
-      for (const auto& replica : asked) settle(*gather, replica, locate(replica, logDirs));
+    spec.done = [gather, requested = std::move(hosted)](Result<DescribeRequest::Response> response) {
+      const auto logDirs = logDirsOf(response);
+      for (const auto& replica : requested) settle(*gather, replica, locate(replica, logDirs));
     };
+    RoutedCall<DescribeRequest>::start(router_, std::move(spec));
   }
-  gather.reset();
-  startWithMetadata(std::move(specs));
 }
 
-void NetworkAdminCore::alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string> logDirs,
-                                           const AdminOptions& options,
-                                           OutcomesCallback<TopicPartitionReplica, Nothing> done) {
+void NetworkAdmin::alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string> logDirs,
+                                       const AdminOptions& options,
+                                       OutcomesCallback<TopicPartitionReplica, Nothing> done) {
   auto gather = std::make_shared<Gather<TopicPartitionReplica, Nothing>>(std::move(done));
   std::map<NodeId, Replicas> byBroker;
   for (const auto& [replica, path] : logDirs)
     if (expectFrom(replica.brokerId, replica, *gather)) byBroker[replica.brokerId].insert(replica);
-  std::vector<CallSpec<AlterRequest>> specs;
   for (auto& [broker, hosted] : byBroker) {
-    auto& spec = specs.emplace_back(specOf<AlterRequest>("alterReplicaLogDirs", Route::to(broker), options));
+    auto spec = specOf<AlterRequest>("alterReplicaLogDirs", Route::to(broker), options);
     spec.build = [request = alterRequest(hosted, logDirs)](std::int16_t) -> Result<AlterRequest> { return request; };
-    spec.done = [gather, node = broker, asked = std::move(hosted)](Result<AlterRequest::Response> answer) {
-      if (!answer) {
-        for (const auto& replica : asked) gather->fail(replica, answer.error());
+    spec.done = [gather, node = broker, requested = std::move(hosted)](Result<AlterRequest::Response> response) {
+      if (!response) {
+        for (const auto& replica : requested) gather->fail(replica, response.error());
         return;
       }
-      for (const auto& topic : answer->results) {
+      for (const auto& topic : response->results) {
         for (const auto& result : topic.partitions)
           gather->fail({topic.topicName, result.partitionIndex, node}, result.errorCode);
       }
     };
+    RoutedCall<AlterRequest>::start(router_, std::move(spec));
   }
-  gather.reset();
-  startWithMetadata(std::move(specs));
 }
 
 }  // namespace klamm::admin

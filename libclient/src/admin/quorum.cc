@@ -1,6 +1,6 @@
 // The metadata quorum, and the registrations of brokers and controllers.
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/64_unregister_broker.h"
 #include "protocol/80_add_raft_voter.h"
@@ -28,24 +28,25 @@ std::vector<QuorumInfo::ReplicaState> statesOf(const std::vector<DescribeQuorumR
 }
 
 /// Returns the response's top-level error, or else the error of its only partition.
-Error problemOf(const DescribeQuorumResponse& answer) {
-  if (Error error = errorOf(answer.errorCode, answer.errorMessage)) return error;
-  const bool isComplete = answer.topics.size() == 1 && answer.topics[0].topicName == kMetadataTopic &&
-                          answer.topics[0].partitions.size() == 1 && answer.topics[0].partitions[0].partitionIndex == 0;
+Error errorIn(const DescribeQuorumResponse& response) {
+  if (Error error = errorOf(response.errorCode, response.errorMessage)) return error;
+  const bool isComplete = response.topics.size() == 1 && response.topics[0].topicName == kMetadataTopic &&
+                          response.topics[0].partitions.size() == 1 &&
+                          response.topics[0].partitions[0].partitionIndex == 0;
   if (!isComplete) return {ErrorCode::UnknownServerError, "the broker did not describe the metadata quorum"};
-  const auto& partition = answer.topics[0].partitions[0];
+  const auto& partition = response.topics[0].partitions[0];
   return errorOf(partition.errorCode, partition.errorMessage);
 }
 
-QuorumInfo quorumOf(const DescribeQuorumResponse& answer) {
-  const auto& partition = answer.topics[0].partitions[0];
+QuorumInfo quorumOf(const DescribeQuorumResponse& response) {
+  const auto& partition = response.topics[0].partitions[0];
   QuorumInfo quorum;
   quorum.leaderId = partition.leaderId;
   quorum.leaderEpoch = partition.leaderEpoch;
   quorum.highWatermark = partition.highWatermark;
   quorum.voters = statesOf(partition.currentVoters);
   quorum.observers = statesOf(partition.observers);
-  for (const auto& node : answer.nodes) {
+  for (const auto& node : response.nodes) {
     auto& endpoints = quorum.nodes[node.nodeId];
     for (const auto& listener : node.listeners) endpoints.push_back({listener.name, listener.host, listener.port});
   }
@@ -55,40 +56,40 @@ QuorumInfo quorumOf(const DescribeQuorumResponse& answer) {
 /// Handles responses that contain only an error.
 template <class Response>
 auto takeError(OutcomeCallback<Nothing> done) {
-  return [done = std::move(done)](Result<Response> answer) {
-    done({answer ? errorOf(answer->errorCode, answer->errorMessage) : answer.error(), {}});
+  return [done = std::move(done)](Result<Response> response) {
+    done({response ? errorOf(response->errorCode, response->errorMessage) : response.error(), {}});
   };
 }
 
 /// As in Kafka, only timeouts are retried.
 template <class Response>
-Error onlyTimeout(const Response& answer) {
-  return answer.errorCode == ErrorCode::RequestTimedOut ? errorOf(answer.errorCode, answer.errorMessage) : Error();
+Error onlyTimeout(const Response& response) {
+  return response.errorCode == ErrorCode::RequestTimedOut ? errorOf(response.errorCode, response.errorMessage)
+                                                          : Error();
 }
 
 }  // namespace
 
-void NetworkAdminCore::unregisterBroker(std::int32_t brokerId, const AdminOptions& options,
-                                        OutcomeCallback<Nothing> done) {
+void NetworkAdmin::unregisterBroker(std::int32_t brokerId, const AdminOptions& options, OutcomeCallback<Nothing> done) {
   using Request = protocol::UnregisterBrokerRequest;
   auto spec = specOf<Request>("unregisterBroker", Route::anyNode().orActiveController(), options);
   spec.build = [brokerId](std::int16_t) -> Result<Request> { return Request{brokerId}; };
-  spec.doubt = onlyTimeout<Request::Response>;
+  spec.retriableError = onlyTimeout<Request::Response>;
   spec.done = takeError<Request::Response>(std::move(done));
   RoutedCall<Request>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::unregisterController(std::int32_t controllerId, const AdminOptions& options,
-                                            OutcomeCallback<Nothing> done) {
+void NetworkAdmin::unregisterController(std::int32_t controllerId, const AdminOptions& options,
+                                        OutcomeCallback<Nothing> done) {
   using Request = protocol::UnregisterControllerRequest;
   auto spec = specOf<Request>("unregisterController", Route::anyNode().orActiveController(), options);
   spec.build = [controllerId](std::int16_t) -> Result<Request> { return Request{controllerId}; };
-  spec.doubt = onlyTimeout<Request::Response>;
+  spec.retriableError = onlyTimeout<Request::Response>;
   spec.done = takeError<Request::Response>(std::move(done));
   RoutedCall<Request>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::describeMetadataQuorum(const AdminOptions& options, OutcomeCallback<QuorumInfo> done) {
+void NetworkAdmin::describeMetadataQuorum(const AdminOptions& options, OutcomeCallback<QuorumInfo> done) {
   auto spec = specOf<DescribeQuorumRequest>("describeMetadataQuorum", Route::anyNode().orActiveController(), options);
   spec.build = [](std::int16_t) -> Result<DescribeQuorumRequest> {
     DescribeQuorumRequest request;
@@ -97,27 +98,26 @@ void NetworkAdminCore::describeMetadataQuorum(const AdminOptions& options, Outco
     topic.partitions.emplace_back().partitionIndex = 0;
     return request;
   };
-  spec.doubt = [](const DescribeQuorumResponse& answer) {
-    Error error = problemOf(answer);
+  spec.retriableError = [](const DescribeQuorumResponse& response) {
+    Error error = errorIn(response);
     return client::isRetriableFailure(ApiKey::DescribeQuorum, error.code()) ? error : Error();
   };
-  spec.done = [done = std::move(done)](Result<DescribeQuorumResponse> answer) {
-    if (!answer) return done({answer.error(), {}});
-    if (Error error = problemOf(*answer)) return done({std::move(error), {}});
-    done({Error(), quorumOf(*answer)});
+  spec.done = [done = std::move(done)](Result<DescribeQuorumResponse> response) {
+    if (!response) return done({response.error(), {}});
+    if (Error error = errorIn(*response)) return done({std::move(error), {}});
+    done({Error(), quorumOf(*response)});
   };
   RoutedCall<DescribeQuorumRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::addRaftVoter(std::int32_t voterId, std::string voterDirectoryId,
-                                    std::vector<RaftVoterEndpoint> endpoints, const AdminOptions& options,
-                                    OutcomeCallback<Nothing> done) {
+void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectoryId,
+                                std::vector<RaftVoterEndpoint> endpoints, const AdminOptions& options,
+                                OutcomeCallback<Nothing> done) {
   using Request = protocol::AddRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);
   if (!directory) return done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});
   Request request;
   request.clusterId = options.clusterId;
-  request.timeoutMs = brokerTimeout(options);
   request.voterId = voterId;
   request.voterDirectoryId = *directory;
   for (auto& endpoint : endpoints)
@@ -128,8 +128,8 @@ void NetworkAdminCore::addRaftVoter(std::int32_t voterId, std::string voterDirec
   RoutedCall<Request>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const AdminOptions& options,
-                                       OutcomeCallback<Nothing> done) {
+void NetworkAdmin::removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const AdminOptions& options,
+                                   OutcomeCallback<Nothing> done) {
   using Request = protocol::RemoveRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);
   if (!directory) return done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});

@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/43_elect_leaders.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
@@ -30,16 +30,16 @@ std::set<TopicPartition> distinct(const TopicPartitions& partitions) { return {p
 template <class Request>
 void setRequest(CallSpec<Request>& spec, Request request) {
   spec.build = [request = std::move(request)](std::int16_t) -> Result<Request> { return request; };
-  spec.doubt = [](const auto& answer) { return errorIfRetriable(Request::kApiKey, answer.errorCode); };
+  spec.retriableError = [](const auto& response) { return errorIfRetriable(Request::kApiKey, response.errorCode); };
 }
 
-void takeResults(Gather<TopicPartition, Nothing>& gather, const TopicPartitions& asked,
-                 const Result<AlterRequest::Response>& answer) {
-  if (const Error error = answer ? errorOf(answer->errorCode, answer->errorMessage) : answer.error()) {
-    for (const TopicPartition& partition : asked) gather.fail(partition, error);
+void takeResults(Gather<TopicPartition, Nothing>& gather, const TopicPartitions& requested,
+                 const Result<AlterRequest::Response>& response) {
+  if (const Error error = response ? errorOf(response->errorCode, response->errorMessage) : response.error()) {
+    for (const TopicPartition& partition : requested) gather.fail(partition, error);
     return;
   }
-  for (const auto& topic : answer->responses) {
+  for (const auto& topic : response->responses) {
     for (const auto& result : topic.partitions)
       gather.fail({topic.name, result.partitionIndex}, errorOf(result.errorCode, result.errorMessage));
   }
@@ -47,12 +47,10 @@ void takeResults(Gather<TopicPartition, Nothing>& gather, const TopicPartitions&
 
 }  // namespace
 
-void NetworkAdminCore::electLeaders(ElectionType type, std::optional<TopicPartitions> partitions,
-                                    const AdminOptions& options,
-                                    OutcomeCallback<std::map<TopicPartition, Error>> done) {
+void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions> partitions,
+                                const AdminOptions& options, OutcomeCallback<std::map<TopicPartition, Error>> done) {
   ElectRequest request;
   request.electionType = static_cast<std::int8_t>(type);
-  request.timeoutMs = brokerTimeout(options);
   request.topicPartitions.reset();
   if (partitions) {
     auto& topics = request.topicPartitions.emplace();
@@ -62,11 +60,11 @@ void NetworkAdminCore::electLeaders(ElectionType type, std::optional<TopicPartit
   auto spec = specOf<ElectRequest>("electLeaders", Route::controller(), options);
   if (type != ElectionType::Preferred) spec.minVersion = protocol::versions::elect_leaders_request::kElectionType.first;
   setRequest(spec, std::move(request));
-  spec.done = [done = std::move(done)](Result<ElectRequest::Response> answer) {
-    if (!answer) return done({answer.error(), {}});
-    if (answer->errorCode != ErrorCode::None) return done({Error(answer->errorCode), {}});
+  spec.done = [done = std::move(done)](Result<ElectRequest::Response> response) {
+    if (!response) return done({response.error(), {}});
+    if (response->errorCode != ErrorCode::None) return done({Error(response->errorCode), {}});
     std::map<TopicPartition, Error> results;
-    for (const auto& topic : answer->replicaElectionResults) {
+    for (const auto& topic : response->replicaElectionResults) {
       for (const auto& result : topic.partitionResult)
         results[{topic.topic, result.partitionId}] = errorOf(result.errorCode, result.errorMessage);
     }
@@ -75,42 +73,39 @@ void NetworkAdminCore::electLeaders(ElectionType type, std::optional<TopicPartit
   RoutedCall<ElectRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::alterPartitionReassignments(
+void NetworkAdmin::alterPartitionReassignments(
     std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, const AdminOptions& options,
     OutcomesCallback<TopicPartition, Nothing> done) {
   auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
   AlterRequest request;
-  request.timeoutMs = brokerTimeout(options);
   request.allowReplicationFactorChange = options.allowReplicationFactorChange;
-  TopicPartitions asked;
+  TopicPartitions requested;
   for (auto& [partition, target] : reassignments) {
     if (Error error = checkPartition(partition)) {
       gather->fail(partition, std::move(error));
       continue;
     }
     gather->expect(partition);
-    asked.push_back(partition);
+    requested.push_back(partition);
     auto& entry =
         entryFor(request.topics, &AlterRequest::ReassignableTopic::name, partition.topic).partitions.emplace_back();
     entry.partitionIndex = partition.partition;
     if (target) entry.replicas = std::move(target->targetReplicas);
   }
-  if (asked.empty()) return;
+  if (requested.empty()) return;
   auto spec = specOf<AlterRequest>("alterPartitionReassignments", Route::controller().orActiveController(), options);
   if (!options.allowReplicationFactorChange)
     spec.minVersion = protocol::versions::alter_partition_reassignments_request::kAllowReplicationFactorChange.first;
   setRequest(spec, std::move(request));
-  spec.done = [gather = std::move(gather), asked = std::move(asked)](Result<AlterRequest::Response> answer) {
-    takeResults(*gather, asked, answer);
+  spec.done = [gather = std::move(gather), requested = std::move(requested)](Result<AlterRequest::Response> response) {
+    takeResults(*gather, requested, response);
   };
   RoutedCall<AlterRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::listPartitionReassignments(
-    std::optional<TopicPartitions> partitions, const AdminOptions& options,
-    OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) {
+void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> partitions, const AdminOptions& options,
+                                              OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) {
   ListRequest request;
-  request.timeoutMs = brokerTimeout(options);
   if (partitions) {
     auto& topics = request.topics.emplace();
     for (const TopicPartition& partition : distinct(*partitions)) {
@@ -121,11 +116,11 @@ void NetworkAdminCore::listPartitionReassignments(
   }
   auto spec = specOf<ListRequest>("listPartitionReassignments", Route::controller().orActiveController(), options);
   setRequest(spec, std::move(request));
-  spec.done = [done = std::move(done)](Result<ListRequest::Response> answer) {
-    if (!answer) return done({answer.error(), {}});
-    if (Error error = errorOf(answer->errorCode, answer->errorMessage)) return done({std::move(error), {}});
+  spec.done = [done = std::move(done)](Result<ListRequest::Response> response) {
+    if (!response) return done({response.error(), {}});
+    if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
     std::map<TopicPartition, PartitionReassignment> found;
-    for (const auto& topic : answer->topics) {
+    for (const auto& topic : response->topics) {
       for (const auto& one : topic.partitions)
         found[{topic.name, one.partitionIndex}] = {one.replicas, one.addingReplicas, one.removingReplicas};
     }

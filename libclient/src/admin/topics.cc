@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <functional>
-#include <limits>
-#include <set>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "protocol/03_metadata.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
@@ -58,13 +56,6 @@ CreatedTopic createdOf(const protocol::CreateTopicsResponse::CreatableTopicResul
   return topic;
 }
 
-/// Removes duplicates. A broker rejects every occurrence of a topic that is named twice.
-template <class Asked, class NameOf>
-void dropRepeated(Asked& asked, NameOf nameOf) {
-  std::set<std::string> seen;
-  std::erase_if(asked, [&](const auto& one) { return !seen.insert(nameOf(one)).second; });
-}
-
 const std::string& nameOf(const NewTopic& topic) noexcept { return topic.name; }
 
 /// Returns NotController if any result has that error.
@@ -77,40 +68,33 @@ Error wrongController(const Results& results) {
   return Error();
 }
 
-/// Reports the final result of each topic. Throttled topics stay in `asked` for the next attempt. Returns their error,
-/// or no error if all topics are done.
-template <class Asked, class Results, class Complete, class IsSame>
-Error settle(Asked& asked, const Results& results, Complete complete, IsSame isSame) {
+/// Reports the final result of each topic. Throttled topics stay in `requested` for the next attempt. Returns their
+/// error, or no error if all topics are done.
+template <class Entries, class Results, class Complete, class IsSame>
+Error settle(Entries& requested, const Results& results, Complete complete, IsSame isSame) {
   if (Error error = wrongController(results)) return error;
-  Error heldBack;
+  Error retriable;
   for (const auto& result : results) {
     Error error = errorOf(result.errorCode, result.errorMessage);
     if (client::isRetriableFailure(protocol::ApiKey::CreateTopics, error.code()))
-      heldBack = error;
+      retriable = error;
     else
-      std::erase_if(asked, [&](const auto& one) { return isSame(one, result); });
+      std::erase_if(requested, [&](const auto& one) { return isSame(one, result); });
     complete(result, std::move(error));
   }
-  return heldBack;
+  return retriable;
 }
 
 }  // namespace
 
-std::int32_t NetworkAdminCore::brokerTimeout(const AdminOptions& options) const {
-  const auto left = std::chrono::duration_cast<Millis>(deadlineOf(options) - client_->loop().now()).count();
-  return static_cast<std::int32_t>(std::clamp<std::int64_t>(left, 0, std::numeric_limits<std::int32_t>::max()));
-}
-
-void NetworkAdminCore::createTopics(std::vector<NewTopic> topics, const AdminOptions& options,
-                                    OutcomesCallback<std::string, CreatedTopic> done) {
+void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const AdminOptions& options,
+                                OutcomesCallback<std::string, CreatedTopic> done) {
   auto gather = std::make_shared<Gather<std::string, CreatedTopic>>(std::move(done));
   refuseEmptyNames(topics, nameOf, *gather);
-  dropRepeated(topics, nameOf);
+  gather->expectDistinct(topics, nameOf);
   if (topics.empty()) return;
-  for (const NewTopic& topic : topics) gather->expect(topic.name);
   auto spec = specOf<CreateTopicsRequest>("createTopics", Route::controller(), options);
   auto request = std::make_shared<CreateTopicsRequest>();
-  request->timeoutMs = brokerTimeout(options);
   request->validateOnly = options.validateOnly;
   for (const NewTopic& topic : topics) request->topics.push_back(creatable(topic));
   spec.build = [request](std::int16_t version) -> Result<CreateTopicsRequest> {
@@ -123,88 +107,76 @@ void NetworkAdminCore::createTopics(std::vector<NewTopic> topics, const AdminOpt
     }
     return *request;
   };
-  spec.doubt = [request, gather](const protocol::CreateTopicsResponse& answer) {
+  spec.retriableError = [request, gather](const protocol::CreateTopicsResponse& response) {
     return settle(
-        request->topics, answer.topics,
+        request->topics, response.topics,
         [&](const auto& topic, Error error) {
           if (error)
             gather->fail(topic.name, std::move(error));
           else
             gather->set(topic.name, createdOf(topic));
         },
-        [](const auto& asked, const auto& topic) { return asked.name == topic.name; });
+        [](const auto& requested, const auto& topic) { return requested.name == topic.name; });
   };
-  spec.done = [request, gather](Result<protocol::CreateTopicsResponse> answer) {
-    if (answer) return;
-    for (const auto& topic : request->topics) gather->fail(topic.name, answer.error());
+  spec.done = [request, gather](Result<protocol::CreateTopicsResponse> response) {
+    if (response) return;
+    for (const auto& topic : request->topics) gather->fail(topic.name, response.error());
   };
   RoutedCall<CreateTopicsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::deleteTopics(std::vector<std::string> names, const AdminOptions& options, TextOutcomes done) {
+void NetworkAdmin::deleteTopics(std::vector<std::string> names, const AdminOptions& options, TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   refuseEmptyNames(names, std::identity(), *gather);
-  dropRepeated(names, std::identity());
+  gather->expectDistinct(names);
   if (names.empty()) return;
-  for (const std::string& name : names) gather->expect(name);
   auto spec = specOf<DeleteTopicsRequest>("deleteTopics", Route::controller(), options);
   auto left = std::make_shared<std::vector<std::string>>(std::move(names));
-  spec.build = [left, timeout = brokerTimeout(options)](std::int16_t version) -> Result<DeleteTopicsRequest> {
+  spec.build = [left](std::int16_t version) -> Result<DeleteTopicsRequest> {
     DeleteTopicsRequest request;
-    request.timeoutMs = timeout;
     if (!protocol::versions::delete_topics_request::kTopics.contains(version))
       request.topicNames = *left;
     else
       for (const std::string& name : *left) request.topics.emplace_back().name = name;
     return request;
   };
-  spec.doubt = [left, gather](const protocol::DeleteTopicsResponse& answer) {
+  spec.retriableError = [left, gather](const protocol::DeleteTopicsResponse& response) {
     return settle(
-        *left, answer.responses,
+        *left, response.responses,
         [&](const auto& topic, Error error) {
           if (topic.name) gather->fail(*topic.name, std::move(error));
         },
-        [](const auto& asked, const auto& topic) { return topic.name == asked; });
+        [](const auto& requested, const auto& topic) { return topic.name == requested; });
   };
-  spec.done = [left, gather](Result<protocol::DeleteTopicsResponse> answer) {
-    if (answer) return;
-    for (const std::string& name : *left) gather->fail(name, answer.error());
+  spec.done = [left, gather](Result<protocol::DeleteTopicsResponse> response) {
+    if (response) return;
+    for (const std::string& name : *left) gather->fail(name, response.error());
   };
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::deleteTopicsById(std::vector<std::string> ids, const AdminOptions& options, TextOutcomes done) {
+void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const AdminOptions& options, TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   auto request = std::make_shared<DeleteTopicsRequest>();
-  request->timeoutMs = brokerTimeout(options);
-  dropRepeated(ids, std::identity());
-  for (const std::string& text : ids) {
-    gather->expect(text);
-    const auto id = Uuid::parse(text);
-    if (id)
-      request->topics.emplace_back().topicId = *id;
-    else
-      gather->fail(text, id.error());
-  }
+  for (const Uuid& id : expectTopicIds(std::move(ids), *gather)) request->topics.emplace_back().topicId = id;
   if (request->topics.empty()) return;
   auto spec = specOf<DeleteTopicsRequest>("deleteTopics", Route::controller(), options);
   spec.minVersion = protocol::versions::delete_topics_request::kTopics.first;
   spec.build = [request](std::int16_t) -> Result<DeleteTopicsRequest> { return *request; };
-  spec.doubt = [request, gather](const protocol::DeleteTopicsResponse& answer) {
+  spec.retriableError = [request, gather](const protocol::DeleteTopicsResponse& response) {
     return settle(
-        request->topics, answer.responses,
+        request->topics, response.responses,
         [&](const auto& topic, Error error) { gather->fail(topic.topicId.toString(), std::move(error)); },
-        [](const auto& asked, const auto& topic) { return asked.topicId == topic.topicId; });
+        [](const auto& requested, const auto& topic) { return requested.topicId == topic.topicId; });
   };
-  spec.done = [request, gather](Result<protocol::DeleteTopicsResponse> answer) {
-    if (answer) return;
-    for (const auto& topic : request->topics) gather->fail(topic.topicId.toString(), answer.error());
+  spec.done = [request, gather](Result<protocol::DeleteTopicsResponse> response) {
+    if (response) return;
+    for (const auto& topic : request->topics) gather->fail(topic.topicId.toString(), response.error());
   };
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::listTopics(const AdminOptions& options,
-                                  OutcomeCallback<std::map<std::string, TopicListing>> done) {
+void NetworkAdmin::listTopics(const AdminOptions& options, OutcomeCallback<std::map<std::string, TopicListing>> done) {
   auto spec = specOf<protocol::MetadataRequest>("listTopics", Route::anyNode(), options);
   spec.minVersion = protocol::versions::metadata_request::kTopicsNullable.first;  // null asks for all topics
   spec.build = [](std::int16_t version) -> Result<protocol::MetadataRequest> {
@@ -214,10 +186,10 @@ void NetworkAdminCore::listTopics(const AdminOptions& options,
     request.allowAutoTopicCreation = !protocol::versions::metadata_request::kAllowAutoTopicCreation.contains(version);
     return request;
   };
-  spec.done = [done = std::move(done), internal = options.listInternal](Result<protocol::MetadataResponse> answer) {
-    if (!answer) return done({answer.error(), {}});
+  spec.done = [done = std::move(done), internal = options.listInternal](Result<protocol::MetadataResponse> response) {
+    if (!response) return done({response.error(), {}});
     std::map<std::string, TopicListing> topics;
-    for (const auto& topic : answer->topics) {
+    for (const auto& topic : response->topics) {
       if (topic.name && (internal || !topic.isInternal))
         topics[*topic.name] = {*topic.name, idText(topic.topicId), topic.isInternal};
     }
@@ -226,13 +198,12 @@ void NetworkAdminCore::listTopics(const AdminOptions& options,
   RoutedCall<protocol::MetadataRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdminCore::createPartitions(std::map<std::string, NewPartitions> topics, const AdminOptions& options,
-                                        TextOutcomes done) {
+void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics, const AdminOptions& options,
+                                    TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   if (topics.empty()) return;
   auto spec = specOf<CreatePartitionsRequest>("createPartitions", Route::controller(), options);
   auto request = std::make_shared<CreatePartitionsRequest>();
-  request->timeoutMs = brokerTimeout(options);
   request->validateOnly = options.validateOnly;
   for (const auto& [name, wanted] : topics) {
     gather->expect(name);
@@ -246,15 +217,15 @@ void NetworkAdminCore::createPartitions(std::map<std::string, NewPartitions> top
     }
   }
   spec.build = [request](std::int16_t) -> Result<CreatePartitionsRequest> { return *request; };
-  spec.doubt = [request, gather](const protocol::CreatePartitionsResponse& answer) {
+  spec.retriableError = [request, gather](const protocol::CreatePartitionsResponse& response) {
     return settle(
-        request->topics, answer.results,
+        request->topics, response.results,
         [&](const auto& topic, Error error) { gather->fail(topic.name, std::move(error)); },
-        [](const auto& asked, const auto& topic) { return asked.name == topic.name; });
+        [](const auto& requested, const auto& topic) { return requested.name == topic.name; });
   };
-  spec.done = [request, gather](Result<protocol::CreatePartitionsResponse> answer) {
-    if (answer) return;
-    for (const auto& topic : request->topics) gather->fail(topic.name, answer.error());
+  spec.done = [request, gather](Result<protocol::CreatePartitionsResponse> response) {
+    if (response) return;
+    for (const auto& topic : request->topics) gather->fail(topic.name, response.error());
   };
   RoutedCall<CreatePartitionsRequest>::start(router_, std::move(spec));
 }

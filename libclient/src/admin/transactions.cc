@@ -1,10 +1,9 @@
 // Inspecting and ending transactions.
 
 #include <algorithm>
-#include <set>
 
-#include "admin/core.h"
 #include "admin/leader_call.h"
+#include "admin/network_admin.h"
 #include "protocol/22_init_producer_id.h"
 #include "protocol/27_write_txn_markers.h"
 #include "protocol/61_describe_producers.h"
@@ -51,7 +50,9 @@ void listOnBroker(Router& router, NodeId broker, TimePoint deadline, const Trans
     if (!filter.transactionalIdPattern.empty()) request.transactionalIdPattern = filter.transactionalIdPattern;
     return request;
   };
-  spec.doubt = [](const auto& response) { return errorIfRetriable(ApiKey::ListTransactions, response.errorCode); };
+  spec.retriableError = [](const auto& response) {
+    return errorIfRetriable(ApiKey::ListTransactions, response.errorCode);
+  };
   spec.done = [broker, gather](Result<protocol::ListTransactionsResponse> response) {
     if (!response) return gather->fail(broker, response.error());
     if (response->errorCode != ErrorCode::None) return gather->fail(broker, response->errorCode);
@@ -103,26 +104,24 @@ Error errorForId(ErrorCode code, const std::string& id) { return Error(code, "tr
 
 }  // namespace
 
-void NetworkAdminCore::listTransactions(TransactionFilter filter, const AdminOptions& options,
-                                        OutcomeCallback<Listings> done) {
+void NetworkAdmin::listTransactions(TransactionFilter filter, const AdminOptions& options,
+                                    OutcomeCallback<Listings> done) {
   auto gather = std::make_shared<Gather<NodeId, Listings>>([done = std::move(done)](const auto& byBroker) {
     done(byBroker.empty() ? Outcome<Listings>{Error(ErrorCode::BrokerNotAvailable)} : merge(byBroker));
   });
-  // Refresh the broker list, which may have changed.
-  const std::uint64_t seen = client_->metadata().version();
-  if (seen != 0) client_->metadata().requestUpdate("listing transactions");
   const TimePoint deadline = deadlineOf(options);
-  client_->metadata().await(seen, deadline, [this, deadline, filter, gather](Result<client::Snapshot> snapshot) {
-    if (!snapshot) return gather->fail(client::kAnyNode, snapshot.error());
-    for (const auto& [id, node] : (*snapshot)->nodes) gather->expect(id);
-    for (const auto& [id, node] : (*snapshot)->nodes) listOnBroker(router_, id, deadline, filter, gather);
-  });
+  fetchBrokers(router_, "listTransactions", deadline,
+               [this, deadline, filter, gather](Result<std::vector<Node>> brokers) {
+                 if (!brokers) return gather->fail(client::kAnyNode, brokers.error());
+                 for (const Node& broker : *brokers) gather->expect(broker.id);
+                 for (const Node& broker : *brokers) listOnBroker(router_, broker.id, deadline, filter, gather);
+               });
 }
 
-void NetworkAdminCore::describeTransactions(std::vector<std::string> ids, const AdminOptions& options,
-                                            OutcomesCallback<std::string, TransactionDescription> done) {
+void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const AdminOptions& options,
+                                        OutcomesCallback<std::string, TransactionDescription> done) {
   auto gather = std::make_shared<Gather<std::string, TransactionDescription>>(std::move(done));
-  for (const std::string& id : ids) gather->expect(id);
+  gather->expectDistinct(ids);
   for (const std::string& id : ids) {
     auto spec =
         specOf<DescribeTransactionsRequest>("describeTransactions", Route::transactionCoordinatorOf(id), options);
@@ -131,7 +130,7 @@ void NetworkAdminCore::describeTransactions(std::vector<std::string> ids, const 
       request.transactionalIds = {id};
       return request;
     };
-    spec.doubt = [](const auto& response) {
+    spec.retriableError = [](const auto& response) {
       const auto& states = response.transactionStates;
       return states.empty() ? Error() : errorIfRetriable(ApiKey::DescribeTransactions, states.front().errorCode);
     };
@@ -147,14 +146,14 @@ void NetworkAdminCore::describeTransactions(std::vector<std::string> ids, const 
   }
 }
 
-void NetworkAdminCore::describeProducers(TopicPartitions partitions, const AdminOptions& options,
-                                         OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) {
+void NetworkAdmin::describeProducers(TopicPartitions partitions, const AdminOptions& options,
+                                     OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) {
   using Call = LeaderCall<DescribeProducersRequest, std::vector<ProducerState>>;
   Call::Spec spec{.name = "describeProducers", .deadline = deadlineOf(options), .replica = options.nodeId};
   spec.partitions.insert(partitions.begin(), partitions.end());
-  spec.build = [](const TopicPartitions& led, client::CallOptions&) {
+  spec.build = [](const TopicPartitions& hosted, client::CallOptions&) {
     DescribeProducersRequest request;
-    for (const auto& [topic, index] : led)
+    for (const auto& [topic, index] : hosted)
       entryFor(request.topics, &DescribeProducersRequest::TopicRequest::name, topic).partitionIndexes.push_back(index);
     return request;
   };
@@ -162,8 +161,8 @@ void NetworkAdminCore::describeProducers(TopicPartitions partitions, const Admin
   Call::start(router_, std::move(spec), std::move(done));
 }
 
-void NetworkAdminCore::abortTransaction(AbortTransactionSpec transaction, const AdminOptions& options,
-                                        OutcomeCallback<Nothing> done) {
+void NetworkAdmin::abortTransaction(AbortTransactionSpec transaction, const AdminOptions& options,
+                                    OutcomeCallback<Nothing> done) {
   using Call = LeaderCall<WriteTxnMarkersRequest, Nothing>;
   Call::Spec spec{.name = "abortTransaction", .deadline = deadlineOf(options), .partitions = {transaction.partition}};
   spec.build = [transaction](const TopicPartitions&, client::CallOptions&) {
@@ -191,16 +190,16 @@ void NetworkAdminCore::abortTransaction(AbortTransactionSpec transaction, const 
   });
 }
 
-void NetworkAdminCore::fenceProducers(std::vector<std::string> ids, const AdminOptions& options,
-                                      OutcomesCallback<std::string, FencedProducer> done) {
+void NetworkAdmin::fenceProducers(std::vector<std::string> ids, const AdminOptions& options,
+                                  OutcomesCallback<std::string, FencedProducer> done) {
   auto gather = std::make_shared<Gather<std::string, FencedProducer>>(std::move(done));
-  for (const std::string& id : ids) gather->expect(id);
+  gather->expectDistinct(ids);
   // Send the request timeout as the transaction timeout, because the coordinator also uses it to limit its own log
   // write.
   const auto requestTimeout = std::chrono::duration_cast<Millis>(client_->settings().requestTimeout);
   const auto timeoutMs = static_cast<std::int32_t>(
       std::max(std::min(options.timeout.value_or(requestTimeout), requestTimeout), Millis(1)).count());
-  for (const std::string& id : std::set(ids.begin(), ids.end())) {
+  for (const std::string& id : ids) {
     auto spec = specOf<InitProducerIdRequest>("fenceProducers", Route::transactionCoordinatorOf(id), options);
     spec.build = [id, timeoutMs](std::int16_t) -> Result<InitProducerIdRequest> {
       InitProducerIdRequest request;
@@ -208,7 +207,9 @@ void NetworkAdminCore::fenceProducers(std::vector<std::string> ids, const AdminO
       request.transactionTimeoutMs = timeoutMs;
       return request;
     };
-    spec.doubt = [](const auto& response) { return errorIfRetriable(ApiKey::InitProducerId, response.errorCode); };
+    spec.retriableError = [](const auto& response) {
+      return errorIfRetriable(ApiKey::InitProducerId, response.errorCode);
+    };
     spec.done = [id, gather](Result<protocol::InitProducerIdResponse> response) {
       if (!response) return gather->fail(id, response.error());
       if (response->errorCode != ErrorCode::None) return gather->fail(id, errorForId(response->errorCode, id));

@@ -24,6 +24,8 @@ constexpr Millis kSlow{900};
 
 constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator"};
 
+Error noResponse() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
+
 ConnectionState::Timing timingOf(const ClientSettings& settings) {
   return {{settings.reconnectBackoff, settings.reconnectBackoffMax},
           {settings.connectionSetupTimeout, settings.connectionSetupTimeoutMax}};
@@ -64,7 +66,7 @@ void BrokerConnection::submit(Submission submission) {
     if (closed_) {
       endings.push_back({std::move(submission.call), *closed_});
     } else if (waiting_.empty() && canSendLocked(now)) {
-      wakeByLocked(submission.deadline);
+      wakeByLocked(submission.expiresAt());
       sendLocked(std::move(submission), endings);
     } else if (waiting_.size() >= kMaxWaiting) {
       endings.push_back({std::move(submission.call),
@@ -131,7 +133,7 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
   const bool answered = call.options().expectsResponse;
   auto kept = std::move(submission.call);
-  if (answered) inFlight_.push({id, *version, submission.deadline, std::move(kept)});
+  if (answered) inFlight_.push({id, *version, submission.timeoutAt, std::move(kept)});
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
   auto sent = socket_->send(*std::move(frame));
   if (!answered) endings.push_back({std::move(kept), sent ? Error() : sent.error()});
@@ -199,13 +201,14 @@ void BrokerConnection::drive() {
     const TimePoint now = owner_.loop().now();
     armedFor_ = TimePoint::max();
     expireWaitingLocked(now, endings);
-    late = inFlight_.anyExpired(now) || negotiationDeadline_ <= now;
+    for (auto& call : inFlight_.abandonExpired(now)) endings.push_back({std::move(call), noResponse()});
+    late = inFlight_.isStalled(now) || negotiationDeadline_ <= now;
     if (!late) {
       flushLocked(now, endings);
       connectNow = (wanted_ || !waiting_.empty()) && state_.mayConnect(now);
     }
   }
-  if (late) lost(Error(ErrorCode::RequestTimedOut, "no response in time"));
+  if (late) lost(noResponse());
   if (connectNow) startConnecting(endings);
   {
     MutexLock lock(mutex_);
@@ -216,7 +219,7 @@ void BrokerConnection::drive() {
 
 void BrokerConnection::expireWaitingLocked(TimePoint now, Endings& endings) {
   for (auto at = waiting_.begin(); at != waiting_.end();) {
-    if (at->deadline > now) {
+    if (at->expiresAt() > now) {
       ++at;
       continue;
     }
@@ -240,12 +243,12 @@ bool BrokerConnection::closeIdleLocked(TimePoint now) {
 
 TimePoint BrokerConnection::earliestWaitingLocked() const {
   TimePoint earliest = TimePoint::max();
-  for (const Submission& one : waiting_) earliest = std::min(earliest, one.deadline);
+  for (const Submission& one : waiting_) earliest = std::min(earliest, one.expiresAt());
   return earliest;
 }
 
 TimePoint BrokerConnection::nextWakeLocked() const {
-  TimePoint when = std::min(inFlight_.earliestDeadline(), negotiationDeadline_);
+  TimePoint when = std::min(inFlight_.nextExpiry(), negotiationDeadline_);
   if (!waiting_.empty()) when = std::min(when, earliestWaitingLocked());
   const Duration idle = owner_.settings().connectionsMaxIdle;
   if (state_.isReady()) {
@@ -416,6 +419,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
     MutexLock lock(mutex_);
     const TimePoint now = owner_.loop().now();
     if (outcome.throttleMs > 0) throttledUntil_ = std::max(throttledUntil_, now + Millis(outcome.throttleMs));
+    if (request.call->options().mayBeHeld) inFlight_.restartTimeouts(now);
     if (outcome.broken && socket_)
       socket_->close(outcome.broken);
     else
@@ -469,8 +473,8 @@ void BrokerConnection::lostLocked(const Error& reason, TimePoint now, Endings& e
   const bool keepsReason = reason.fatal() || reason.code() == ErrorCode::NetworkException;
   const Error why = keepsReason ? reason : Error(ErrorCode::NetworkException, reason.message());
   for (auto& request : sent) {
-    const bool late = request.deadline <= now;
-    endings.push_back({std::move(request.call), late ? Error(ErrorCode::RequestTimedOut, "no response in time") : why});
+    const bool late = request.stalledAt <= now;
+    endings.push_back({std::move(request.call), late ? noResponse() : why});
   }
   endWaiting(std::move(unsent), why, endings, elsewhere);
 }

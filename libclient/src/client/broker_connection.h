@@ -1,6 +1,7 @@
 #pragma once
 // One connection to one broker, and the requests that use it.
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -21,9 +22,12 @@ namespace klamm::client {
 /// A call that has not been sent yet.
 struct Submission {
   std::unique_ptr<Call> call = {};
-  TimePoint deadline = {};
-  bool anyNode = false;    ///< any broker can serve it
-  Error lastFailure = {};  ///< why the previously tried brokers were unreachable
+  TimePoint timeoutAt = {};  ///< the end of CallOptions::timeout
+  bool anyNode = false;      ///< any broker can serve it
+  Error lastFailure = {};    ///< why the previously tried brokers were unreachable
+
+  /// Returns when the call fails if it has no response.
+  [[nodiscard]] TimePoint expiresAt() const noexcept { return std::min(timeoutAt, call->options().deadline); }
 };
 
 /// The client services that a connection uses. Called without the connection's lock. Threading: any thread.

@@ -5,6 +5,22 @@
 #include <algorithm>
 
 namespace klamm::client {
+namespace {
+
+/// Takes the place of a call whose caller has stopped waiting.
+class AbandonedCall final : public Call {
+ public:
+  explicit AbandonedCall(const Call& call)
+      : Call(call.key(), {}, {.timeout = call.options().timeout, .mayBeHeld = call.options().mayBeHeld}) {}
+  [[nodiscard]] Result<Parts> encode(std::int16_t, std::int32_t, const ClientId&) override {
+    return klamm::fail(ErrorCode::Cancelled);
+  }
+  [[nodiscard]] Outcome decode(const Buffer&, std::int16_t) override { return {}; }
+  void complete() override {}
+  void fail(Error) override {}
+};
+
+}  // namespace
 
 Result<InFlightRequests::Request> InFlightRequests::answered(std::int32_t correlationId) {
   if (requests_.empty()) {
@@ -23,12 +39,27 @@ const InFlightRequests::Request* InFlightRequests::awaiting(std::int32_t correla
   return requests_.empty() || requests_.front().correlationId != correlationId ? nullptr : &requests_.front();
 }
 
-bool InFlightRequests::anyExpired(TimePoint now) const noexcept { return earliestDeadline() <= now; }
+bool InFlightRequests::isStalled(TimePoint now) const noexcept {
+  return std::any_of(requests_.begin(), requests_.end(), [now](const Request& one) { return one.stalledAt <= now; });
+}
 
-TimePoint InFlightRequests::earliestDeadline() const noexcept {
-  TimePoint earliest = TimePoint::max();
-  for (const Request& request : requests_) earliest = std::min(earliest, request.deadline);
-  return earliest;
+TimePoint InFlightRequests::nextExpiry() const noexcept {
+  TimePoint next = TimePoint::max();
+  for (const Request& one : requests_) next = std::min({next, one.stalledAt, one.call->options().deadline});
+  return next;
+}
+
+std::vector<std::unique_ptr<Call>> InFlightRequests::abandonExpired(TimePoint now) {
+  std::vector<std::unique_ptr<Call>> expired;
+  for (Request& one : requests_) {
+    if (one.call->options().deadline <= now)
+      expired.push_back(std::exchange(one.call, makeDerived<Call, AbandonedCall>(*one.call)));
+  }
+  return expired;
+}
+
+void InFlightRequests::restartTimeouts(TimePoint now) noexcept {
+  for (Request& one : requests_) one.stalledAt = now + one.call->options().timeout;
 }
 
 }  // namespace klamm::client

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/result.h"
@@ -17,7 +18,7 @@ class InFlightRequests {
   struct Request {
     std::int32_t correlationId = 0;
     std::int16_t version = 0;
-    TimePoint deadline = {};
+    TimePoint stalledAt = {};  ///< when the connection counts as stalled if there is no response
     std::unique_ptr<Call> call = {};
   };
 
@@ -27,9 +28,13 @@ class InFlightRequests {
   /// Returns the request that a response with this id would answer, or null.
   [[nodiscard]] const Request* awaiting(std::int32_t correlationId) const noexcept;
   [[nodiscard]] std::size_t size() const noexcept { return requests_.size(); }
-  [[nodiscard]] bool anyExpired(TimePoint now) const noexcept;
-  /// Returns TimePoint::max() if no request is in flight.
-  [[nodiscard]] TimePoint earliestDeadline() const noexcept;
+  [[nodiscard]] bool isStalled(TimePoint now) const noexcept;
+  /// Returns the next time at which the connection stalls or a call's deadline passes, or TimePoint::max().
+  [[nodiscard]] TimePoint nextExpiry() const noexcept;
+  /// Returns the calls whose deadline has passed. Their requests stay in flight, and the responses are discarded.
+  [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonExpired(TimePoint now);
+  /// Gives every request its full timeout again.
+  void restartTimeouts(TimePoint now) noexcept;
   /// May throw std::bad_alloc, because even an empty deque allocates.
   [[nodiscard]] std::deque<Request> takeAll() { return std::exchange(requests_, {}); }
 

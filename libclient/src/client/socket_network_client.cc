@@ -181,7 +181,7 @@ std::shared_ptr<BrokerConnection> SocketNetworkClient::existing(NodeId node, Cha
 
 void SocketNetworkClient::submit(NodeId node, Channel channel, std::unique_ptr<Call> call) {
   Submission submission;
-  submission.deadline = transport_.loop().now() + call->options().timeout;
+  submission.timeoutAt = transport_.loop().now() + call->options().timeout;
   submission.call = std::move(call);
   submission.anyNode = node == kAnyNode;
   if (submission.anyNode) return submitElsewhere(std::move(submission));

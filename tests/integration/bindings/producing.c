@@ -346,16 +346,20 @@ void test_cleanup_in_a_forked_child(void) {
   create_topic(record.topic, 1);
   CHECK(pthread_create(&thread, NULL, take_all, &taker) == 0);
   OK(klamm_producer_send(taker.producer, &record, &error));
+  klamm_admin_t* admin = new_admin();
   pause_ms(100);
   const pid_t child = fork();
   if (child == 0) {
     alarm(10); /* a hang is a failure */
+    FAILS(KLAMM_ILLEGAL_STATE, klamm_admin_delete_topics(admin, &record.topic, 1, NULL, NULL, &error));
+    klamm_admin_free(admin);
     OK(klamm_producer_flush(taker.producer, &error));
     OK(klamm_producer_close(taker.producer, KLAMM_DEFAULT_TIMEOUT, &error));
     klamm_producer_free(taker.producer);
     _exit(0);
   }
   CHECK(waitpid(child, &status, 0) == child && status == 0);
+  klamm_admin_free(admin);
   OK(klamm_producer_close(taker.producer, KLAMM_DEFAULT_TIMEOUT, &error));
   CHECK(pthread_join(thread, NULL) == 0 && taker.count == 1);
   klamm_producer_free(taker.producer);

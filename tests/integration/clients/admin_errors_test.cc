@@ -130,8 +130,8 @@ TEST_F(AdminErrorsList, ListOffsetsSupportsEveryOffsetSpec) {
   EXPECT_EQ(listOffset(OffsetSpec::forTimestamp(firstTimestamp() + 501)).offset, -1);
   EXPECT_EQ(listOffset(OffsetSpec::earliestLocal()).offset, 0);
   EXPECT_EQ(admin().listOffsets({{tp, OffsetSpec::latest()}}, {.readCommitted = true}).values.at(tp).get().offset, 12);
-  const auto missing = admin().listOffsets({{{uniqueName("nowhere"), 0}, OffsetSpec::latest()}}, {.timeout = 500ms});
-  EXPECT_THROW(missing.all.get(), KafkaException);
+  const auto missing = admin().listOffsets({{{uniqueName("nowhere"), 0}, OffsetSpec::latest()}});
+  EXPECT_THROW(missing.all.get(), UnknownTopicOrPartitionException);
 }
 
 TEST_F(AdminErrorsList, AGroupWithMembersCanBeDescribedButNotAlteredOrDeleted) {

@@ -82,9 +82,10 @@ void runCall(const CallCase& one, Admin& admin, CaseNotes& notes) {
     calls()[one.call].run(admin, {.timeout = one.given()}, fmt::format("calls-{}", one.seed));
   } catch (const KafkaException& error) {
     const ErrorCode code = error.error().code();
-    if (code == ErrorCode::Closed && !one.interrupted)
-      notes.failure("the call failed with Closed, but close() was never called");
-    if (code == ErrorCode::RequestTimedOut && one.interrupted)
+    const bool endedByClose =
+        code == ErrorCode::Closed || error.error().context().starts_with("the admin client was closed");
+    if (endedByClose && !one.interrupted) notes.failure("the call was ended by close(), which was never called");
+    if (code == ErrorCode::RequestTimedOut && !endedByClose && one.interrupted)
       notes.failure("the call timed out instead of ending at close()");
   }
 }
@@ -108,7 +109,7 @@ void runAdminCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
   CaseNotes closing(one.slack);
   const auto close = [&] {
     if (one.mutant == Mutant::LateClose) std::this_thread::sleep_for(one.longTimeout);
-    admin.close();
+    admin.close(Millis(0));
   };
   {
     const Interrupter beside(one, world, [&] { closing.timed("close() by another thread", Millis(0), close); });

@@ -2,7 +2,7 @@
 
 #include <klamm/admin.h>
 
-#include "admin_core_fixture.h"
+#include "network_admin_fixture.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/57_update_features.h"
@@ -33,9 +33,9 @@ protocol::DescribeQuorumResponse quorumOfTwo(ErrorCode code = ErrorCode::None) {
   return response;
 }
 
-TEST_F(AdminCoreTest, DescribeQuorumRetriesUntilLeaderResponds) {
+TEST_F(NetworkAdminTest, DescribeQuorumRetriesUntilLeaderResponds) {
   Outcome<QuorumInfo> result;
-  core_->describeMetadataQuorum({}, [&](auto outcome) { result = std::move(outcome); });
+  admin_->describeMetadataQuorum({}, [&](auto outcome) { result = std::move(outcome); });
   run();
   auto first = network().take<protocol::DescribeQuorumRequest>();
   EXPECT_EQ(first.node, client::kAnyNode);
@@ -58,18 +58,18 @@ TEST_F(AdminCoreTest, DescribeQuorumRetriesUntilLeaderResponds) {
   EXPECT_EQ(quorum.nodes.at(3), (std::vector<RaftVoterEndpoint>{{"CONTROLLER", "host3", 19093}}));
 }
 
-TEST_F(AdminCoreTest, DescribeQuorumFailsOnEmptyResponse) {
+TEST_F(NetworkAdminTest, DescribeQuorumFailsOnEmptyResponse) {
   Outcome<QuorumInfo> result;
-  core_->describeMetadataQuorum({}, [&](auto outcome) { result = std::move(outcome); });
+  admin_->describeMetadataQuorum({}, [&](auto outcome) { result = std::move(outcome); });
   run();
   network().take<protocol::DescribeQuorumRequest>().respond({});
   EXPECT_EQ(shown(result), "UNKNOWN_SERVER_ERROR");
 }
 
-TEST_F(AdminCoreTest, AddVoterDoesNotRetryAndReportsBrokerMessage) {
+TEST_F(NetworkAdminTest, AddVoterDoesNotRetryAndReportsBrokerMessage) {
   Outcome<detail::Nothing> result;
-  core_->addRaftVoter(5, "JEXY6aqzQY-32P5TStzaFg", {{"CONTROLLER", "host5", 9093}},
-                      {.timeout = Millis(500), .clusterId = "c"}, [&](auto outcome) { result = outcome; });
+  admin_->addRaftVoter(5, "JEXY6aqzQY-32P5TStzaFg", {{"CONTROLLER", "host5", 9093}},
+                       {.timeout = Millis(500), .clusterId = "c"}, [&](auto outcome) { result = outcome; });
   run();
   auto call = network().take<protocol::AddRaftVoterRequest>();
   EXPECT_EQ(call.request.clusterId, "c");
@@ -87,18 +87,18 @@ TEST_F(AdminCoreTest, AddVoterDoesNotRetryAndReportsBrokerMessage) {
   EXPECT_EQ(result.error.context(), "another change is under way");
 }
 
-TEST_F(AdminCoreTest, RejectsInvalidDirectoryIdBeforeSending) {
+TEST_F(NetworkAdminTest, RejectsInvalidDirectoryIdBeforeSending) {
   std::string added;
   std::string removed;
-  core_->addRaftVoter(5, "x", {}, {}, [&](auto outcome) { added = shown(outcome); });
-  core_->removeRaftVoter(5, "x", {}, [&](auto outcome) { removed = shown(outcome); });
+  admin_->addRaftVoter(5, "x", {}, {}, [&](auto outcome) { added = shown(outcome); });
+  admin_->removeRaftVoter(5, "x", {}, [&](auto outcome) { removed = shown(outcome); });
   EXPECT_EQ(added, "ILLEGAL_ARGUMENT");
   EXPECT_EQ(removed, "ILLEGAL_ARGUMENT");
 }
 
-TEST_F(AdminCoreTest, UnregisterBrokerRetriesOnlyAfterTimeout) {
+TEST_F(NetworkAdminTest, UnregisterBrokerRetriesOnlyAfterTimeout) {
   std::string result;
-  core_->unregisterBroker(8, {}, [&](auto outcome) { result = shown(outcome); });
+  admin_->unregisterBroker(8, {}, [&](auto outcome) { result = shown(outcome); });
   run();
   auto first = network().take<protocol::UnregisterBrokerRequest>();
   EXPECT_EQ(first.request.brokerId, 8);
@@ -112,9 +112,9 @@ TEST_F(AdminCoreTest, UnregisterBrokerRetriesOnlyAfterTimeout) {
   EXPECT_EQ(result, "BROKER_ID_NOT_REGISTERED");
 }
 
-TEST_F(AdminCoreTest, DescribeFeaturesReadsApiVersionsResponse) {
+TEST_F(NetworkAdminTest, DescribeFeaturesReadsApiVersionsResponse) {
   Outcome<FeatureMetadata> result;
-  core_->describeFeatures({}, [&](auto outcome) { result = std::move(outcome); });
+  admin_->describeFeatures({}, [&](auto outcome) { result = std::move(outcome); });
   run();
   auto call = network().take<protocol::ApiVersionsRequest>();
   EXPECT_EQ(call.request.clientSoftwareName, "klamm");
@@ -127,10 +127,10 @@ TEST_F(AdminCoreTest, DescribeFeaturesReadsApiVersionsResponse) {
   EXPECT_EQ(result.value.finalizedFeaturesEpoch, std::nullopt);
 }
 
-TEST_F(AdminCoreTest, UpdateFeaturesGoesToControllerAndFailsAsAWhole) {
+TEST_F(NetworkAdminTest, UpdateFeaturesGoesToControllerAndFailsAsAWhole) {
   Outcomes<std::string, detail::Nothing> result;
   const std::map<std::string, FeatureUpdate> updates{{"a", {1}}, {"b", {0, FeatureUpdate::UpgradeType::SafeDowngrade}}};
-  core_->updateFeatures(updates, {.validateOnly = true}, [&](auto outcomes) { result = outcomes; });
+  admin_->updateFeatures(updates, {.validateOnly = true}, [&](auto outcomes) { result = outcomes; });
   giveMetadata({1, 2});
   auto call = network().take<protocol::UpdateFeaturesRequest>();
   EXPECT_EQ(call.node, 2);
@@ -145,9 +145,9 @@ TEST_F(AdminCoreTest, UpdateFeaturesGoesToControllerAndFailsAsAWhole) {
   EXPECT_EQ(shown(result.at("b")), "INVALID_UPDATE_VERSION");
 }
 
-TEST_F(AdminCoreTest, UpdateFeaturesReportsPerFeatureResultsFromOldController) {
+TEST_F(NetworkAdminTest, UpdateFeaturesReportsPerFeatureResultsFromOldController) {
   Outcomes<std::string, detail::Nothing> result;
-  core_->updateFeatures({{"a", {1}}, {"b", {1}}, {"c", {1}}}, {}, [&](auto outcomes) { result = outcomes; });
+  admin_->updateFeatures({{"a", {1}}, {"b", {1}}, {"c", {1}}}, {}, [&](auto outcomes) { result = outcomes; });
   giveMetadata();
   protocol::UpdateFeaturesResponse response;
   response.results.push_back({"a", ErrorCode::None, {}});
@@ -158,17 +158,17 @@ TEST_F(AdminCoreTest, UpdateFeaturesReportsPerFeatureResultsFromOldController) {
   EXPECT_EQ(shown(result.at("c")), "UNKNOWN_SERVER_ERROR");
 }
 
-TEST_F(AdminCoreTest, RejectsFeatureUpgradeToLevelZero) {
+TEST_F(NetworkAdminTest, RejectsFeatureUpgradeToLevelZero) {
   Outcomes<std::string, detail::Nothing> result;
-  core_->updateFeatures({{"a", {0}}, {"b", {1}}}, {}, [&](auto outcomes) { result = outcomes; });
+  admin_->updateFeatures({{"a", {0}}, {"b", {1}}}, {}, [&](auto outcomes) { result = outcomes; });
   EXPECT_EQ(shown(result.at("a")), "ILLEGAL_ARGUMENT");
   EXPECT_EQ(shown(result.at("b")), "ILLEGAL_ARGUMENT");
 }
 
-TEST_F(AdminCoreTest, FailsImmediatelyIfBootstrapControllerIsABroker) {
+TEST_F(NetworkAdminTest, FailsImmediatelyIfBootstrapControllerIsABroker) {
   connect(true);
   std::string result;
-  core_->describeMetadataQuorum({}, [&](auto outcome) { result = shown(outcome); });
+  admin_->describeMetadataQuorum({}, [&](auto outcome) { result = shown(outcome); });
   run();
   protocol::DescribeClusterResponse refusal;
   refusal.errorCode = ErrorCode::MismatchedEndpointType;
@@ -177,11 +177,11 @@ TEST_F(AdminCoreTest, FailsImmediatelyIfBootstrapControllerIsABroker) {
   EXPECT_EQ(result, "MISMATCHED_ENDPOINT_TYPE");
 }
 
-TEST_F(AdminCoreTest, BootstrapControllersServeOnlySupportedCalls) {
+TEST_F(NetworkAdminTest, BootstrapControllersServeOnlySupportedCalls) {
   connect(true);
   std::string quorum;
   std::string topics;
-  core_->describeMetadataQuorum({}, [&](auto outcome) { quorum = shown(outcome); });
+  admin_->describeMetadataQuorum({}, [&](auto outcome) { quorum = shown(outcome); });
   run();
   auto metadata = network().take<protocol::DescribeClusterRequest>();
   EXPECT_EQ(metadata.request.endpointType, 2);
@@ -199,7 +199,7 @@ TEST_F(AdminCoreTest, BootstrapControllersServeOnlySupportedCalls) {
   EXPECT_EQ(call.node, 3);
   call.respond(quorumOfTwo());
   EXPECT_EQ(quorum, "ok");
-  core_->listTopics({}, [&](auto outcome) { topics = shown(outcome); });
+  admin_->listTopics({}, [&](auto outcome) { topics = shown(outcome); });
   run();
   EXPECT_EQ(topics, "UNSUPPORTED_ENDPOINT_TYPE");
 }

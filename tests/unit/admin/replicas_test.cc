@@ -1,6 +1,6 @@
 // Routing, retries and partial failures of the calls for leaders, reassignments, log directories and configurations.
 
-#include "admin_core_fixture.h"
+#include "network_admin_fixture.h"
 #include "protocol/34_alter_replica_log_dirs.h"
 #include "protocol/35_describe_log_dirs.h"
 #include "protocol/43_elect_leaders.h"
@@ -10,7 +10,7 @@
 namespace klamm::admin {
 namespace {
 
-class AdminReplicasTest : public AdminCoreTest {
+class AdminReplicasTest : public NetworkAdminTest {
  protected:
   /// Answers NOT_CONTROLLER from node 2 and returns the second attempt, which must go to node 1.
   template <class Request>
@@ -36,8 +36,8 @@ class AdminReplicasTest : public AdminCoreTest {
 
 TEST_F(AdminReplicasTest, AnElectionFollowsTheControllerAndDoesNotRetryPartitions) {
   std::map<TopicPartition, Error> results;
-  core_->electLeaders(ElectionType::Unclean, TopicPartitions{{"t", 1}, {"u", 0}, {"t", 0}, {"t", 1}}, {},
-                      [&](auto outcome) { results = outcome.value; });
+  admin_->electLeaders(ElectionType::Unclean, TopicPartitions{{"t", 1}, {"u", 0}, {"t", 0}, {"t", 1}}, {},
+                       [&](auto outcome) { results = outcome.value; });
   auto call = afterControllerChange<protocol::ElectLeadersRequest>();
   ASSERT_TRUE(call);
   EXPECT_EQ(call.options().minVersion, 1);
@@ -51,7 +51,7 @@ TEST_F(AdminReplicasTest, AnElectionFollowsTheControllerAndDoesNotRetryPartition
 
 TEST_F(AdminReplicasTest, AReassignmentFollowsTheControllerAndReportsEachPartition) {
   const NewPartitionReassignment target{{2, 1}};
-  core_->alterPartitionReassignments(
+  admin_->alterPartitionReassignments(
       {{{"t", -1}, target}, {{"t", 0}, target}, {{"t", 1}, std::nullopt}, {{"unanswered", 0}, target}},
       {.allowReplicationFactorChange = false}, summarize());
   auto call = afterControllerChange<protocol::AlterPartitionReassignmentsRequest>();
@@ -66,7 +66,7 @@ TEST_F(AdminReplicasTest, AReassignmentFollowsTheControllerAndReportsEachPartiti
 }
 
 TEST_F(AdminReplicasTest, DescribeLogDirsQueriesEachBrokerOnce) {
-  core_->describeLogDirs({2, 1, 2, -1}, {}, summarize());
+  admin_->describeLogDirs({2, 1, 2, -1}, {}, summarize());
   giveMetadata();
   protocol::DescribeLogDirsResponse response;
   network().take<protocol::DescribeLogDirsRequest>().respond(response);  // this is how old brokers reject the request
@@ -77,7 +77,7 @@ TEST_F(AdminReplicasTest, DescribeLogDirsQueriesEachBrokerOnce) {
 
 TEST_F(AdminReplicasTest, ReportsCurrentAndFutureLogDirOfMovingReplica) {
   ReplicaLogDirInfo info;
-  core_->describeReplicaLogDirs({{"t", 0, 2}}, {}, [&](auto outcomes) { info = outcomes.at({"t", 0, 2}).value; });
+  admin_->describeReplicaLogDirs({{"t", 0, 2}}, {}, [&](auto outcomes) { info = outcomes.at({"t", 0, 2}).value; });
   giveMetadata();
   protocol::DescribeLogDirsResponse response;
   response.results = {{ErrorCode::None, "/new"}, {ErrorCode::None, "/old"}, {ErrorCode::KafkaStorageError, "/offline"}};
@@ -90,7 +90,7 @@ TEST_F(AdminReplicasTest, ReportsCurrentAndFutureLogDirOfMovingReplica) {
 }
 
 TEST_F(AdminReplicasTest, AlterReplicaLogDirsFailureAffectsOnlyThatBroker) {
-  core_->alterReplicaLogDirs({{{"t", 0, 1}, "/a"}, {{"t", 0, 2}, "/b"}}, {}, summarize());
+  admin_->alterReplicaLogDirs({{{"t", 0, 1}, "/a"}, {{"t", 0, 2}, "/b"}}, {}, summarize());
   giveMetadata();
   auto first = network().take<protocol::AlterReplicaLogDirsRequest>();
   EXPECT_EQ(first.request.dirs.at(0).path, "/a");
@@ -103,8 +103,8 @@ TEST_F(AdminReplicasTest, AlterReplicaLogDirsFailureAffectsOnlyThatBroker) {
 
 TEST_F(AdminReplicasTest, SendsBrokerConfigChangeToThatBroker) {
   using Type = ConfigResource::Type;
-  core_->incrementalAlterConfigs({{{Type::Topic, "t"}, {}}, {{Type::Broker, "2"}, {}}, {{Type::Broker, "x"}, {}}}, {},
-                                 summarize());
+  admin_->incrementalAlterConfigs({{{Type::Topic, "t"}, {}}, {{Type::Broker, "2"}, {}}, {{Type::Broker, "x"}, {}}}, {},
+                                  summarize());
   giveMetadata();
   for (const NodeId node : {client::kAnyNode, 2}) {
     auto call = network().take<protocol::IncrementalAlterConfigsRequest>();

@@ -1,6 +1,6 @@
 // Routing, retries and partial failures of the transaction calls.
 
-#include "admin_core_fixture.h"
+#include "network_admin_fixture.h"
 #include "protocol/22_init_producer_id.h"
 #include "protocol/27_write_txn_markers.h"
 #include "protocol/61_describe_producers.h"
@@ -9,7 +9,7 @@
 namespace klamm::admin {
 namespace {
 
-class AdminTransactionsTest : public AdminCoreTest {
+class AdminTransactionsTest : public NetworkAdminTest {
  protected:
   void giveLeader(NodeId leader) {
     protocol::MetadataResponse response;
@@ -31,7 +31,7 @@ class AdminTransactionsTest : public AdminCoreTest {
 };
 
 TEST_F(AdminTransactionsTest, ListTransactionsFailsIfAnyBrokerFails) {
-  core_->listTransactions({}, {}, [&](const auto& outcome) { result_ = shown(outcome); });
+  admin_->listTransactions({}, {}, [&](const auto& outcome) { result_ = shown(outcome); });
   giveMetadata({1, 2});
   respondOn<protocol::ListTransactionsRequest>(1, {.transactionStates = {{"id", 7, "Ongoing"}}});
   EXPECT_EQ(result_, "pending");
@@ -40,7 +40,7 @@ TEST_F(AdminTransactionsTest, ListTransactionsFailsIfAnyBrokerFails) {
 }
 
 TEST_F(AdminTransactionsTest, FencingFollowsTheCoordinatorAndWaitsForTheAbort) {
-  core_->fenceProducers({"id", "id"}, {}, [&](const auto& outcomes) { result_ = shown(outcomes.at("id")); });
+  admin_->fenceProducers({"id", "id"}, {}, [&](const auto& outcomes) { result_ = shown(outcomes.at("id")); });
   giveCoordinator(1);
   respondOn<protocol::InitProducerIdRequest>(1, {.errorCode = ErrorCode::NotCoordinator});
   giveCoordinator(2);
@@ -50,7 +50,7 @@ TEST_F(AdminTransactionsTest, FencingFollowsTheCoordinatorAndWaitsForTheAbort) {
 }
 
 TEST_F(AdminTransactionsTest, AnAbortFollowsTheLeader) {
-  core_->abortTransaction({{"t", 0}, 7, 0}, {}, [&](const auto& outcome) { result_ = shown(outcome); });
+  admin_->abortTransaction({{"t", 0}, 7, 0}, {}, [&](const auto& outcome) { result_ = shown(outcome); });
   for (const NodeId leader : {1, 2}) {
     giveLeader(leader);
     protocol::WriteTxnMarkersResponse response;
@@ -62,7 +62,7 @@ TEST_F(AdminTransactionsTest, AnAbortFollowsTheLeader) {
 }
 
 TEST_F(AdminTransactionsTest, DescribeProducersFailsImmediatelyIfChosenBrokerLacksReplica) {
-  core_->describeProducers({{"t", 0}}, {.nodeId = 2}, [&](const auto& all) { result_ = shown(all.at({"t", 0})); });
+  admin_->describeProducers({{"t", 0}}, {.nodeId = 2}, [&](const auto& all) { result_ = shown(all.at({"t", 0})); });
   giveLeader(1);
   protocol::DescribeProducersResponse response;
   response.topics.push_back({"t", {{0, ErrorCode::NotLeaderOrFollower}}});

@@ -161,6 +161,43 @@ TEST_F(NetworkClientTest, RequestTimeoutClosesTheConnection) {
   EXPECT_TRUE(connection.isClosed());
 }
 
+TEST_F(NetworkClientTest, ADeadlineFailsOnlyItsOwnCall) {
+  send(1, "before");
+  sendWith(1, "sent", {.deadline = loop_.now() + Millis(200)});
+  send(1, "after");
+  sendWith(1, "queued", {.deadline = loop_.now() + Millis(300)});
+  FakeConnection& connection = negotiate();
+  loop_.advance(Millis(200));
+  EXPECT_EQ(ended_, Ended{"sent REQUEST_TIMED_OUT"});
+  loop_.advance(Millis(100));
+  for (int i = 0; i < 3; ++i) connection.respond(connection.takeRequest(), MetadataResponse());
+  EXPECT_EQ(ended_, (Ended{"sent REQUEST_TIMED_OUT", "queued REQUEST_TIMED_OUT", "before ok", "after ok"}));
+  EXPECT_FALSE(connection.isClosed());
+  EXPECT_EQ(client_->status(1, Channel::General).inFlight, 0U);
+}
+
+TEST_F(NetworkClientTest, AStallIsNoticedAfterTheCallerHasLeft) {
+  sendWith(1, "a", {.timeout = Millis(500), .deadline = loop_.now() + Millis(200)});
+  FakeConnection& connection = negotiate();
+  loop_.advance(Millis(499));
+  EXPECT_FALSE(connection.isClosed());
+  loop_.advance(Millis(1));
+  EXPECT_TRUE(connection.isClosed());
+  EXPECT_EQ(ended_, Ended{"a REQUEST_TIMED_OUT"});
+}
+
+TEST_F(NetworkClientTest, WaitingForAHeldRequestDoesNotCountAsAStall) {
+  sendWith(1, "held", {.timeout = Millis(500), .mayBeHeld = true});
+  send(1, "next", Millis(500));
+  FakeConnection& connection = negotiate();
+  loop_.advance(Millis(450));
+  connection.respond(connection.takeRequest(), MetadataResponse());
+  loop_.advance(Millis(499));
+  EXPECT_EQ(ended_, Ended{"held ok"});
+  loop_.advance(Millis(1));
+  EXPECT_TRUE(connection.isClosed());
+}
+
 TEST_F(NetworkClientTest, SlowOrFailedConnectFailsWaitingRequests) {
   send(1, "a", std::chrono::seconds(5));
   EXPECT_GT(transport_.last().deadline, loop_.now() + std::chrono::seconds(7));

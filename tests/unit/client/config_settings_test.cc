@@ -217,7 +217,7 @@ const std::vector<Wire> kWires = {
     {kAdmin, "retries", "1", {"client.retries"}},
 
     {kAll, "ssl.enabled.protocols", "TLSv1.3", {"tls.tls12"}},
-    {kAll, "ssl.protocol", "TLSv1.2", {"tls.tls13"}, {{"ssl.enabled.protocols", ""}}},
+    {kAll, "ssl.protocol", "TLSv1.2", {"tls.tls13"}},
     {kAll, "ssl.cipher.suites", "A", {"tls.cipherSuites"}},
     {kAll, "ssl.endpoint.identification.algorithm", "", {"tls.checkHost"}},
     {kAll, "ssl.key.password", "p", {"tls.keyPassword"}},

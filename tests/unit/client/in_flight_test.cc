@@ -19,11 +19,11 @@ TEST(InFlightRequests, RejectOutOfOrderResponses) {
   requests.push({2, 13, now + Millis(5), someCall()});
   EXPECT_EQ(requests.answered(2).error().context(), "a response has correlation id 2, expected 1");
   EXPECT_EQ(requests.size(), 2U);
-  EXPECT_FALSE(requests.anyExpired(now));
-  EXPECT_TRUE(requests.anyExpired(now + Millis(5)));
+  EXPECT_FALSE(requests.isStalled(now));
+  EXPECT_TRUE(requests.isStalled(now + Millis(5)));
   EXPECT_EQ(requests.answered(1)->correlationId, 1);
   EXPECT_EQ(requests.answered(2)->correlationId, 2);
-  EXPECT_EQ(requests.earliestDeadline(), TimePoint::max());
+  EXPECT_EQ(requests.nextExpiry(), TimePoint::max());
 }
 
 }  // namespace

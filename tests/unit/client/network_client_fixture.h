@@ -46,8 +46,9 @@ class NetworkClientTest : public ::testing::Test {
 
   /// Sends a request and records its outcome, in completion order: "name ok" or "name ERROR_CODE".
   void send(NodeId node, const std::string& name, Duration timeout = std::chrono::seconds(30)) {
-    CallOptions options;
-    options.timeout = timeout;
+    sendWith(node, name, {.timeout = timeout});
+  }
+  void sendWith(NodeId node, const std::string& name, const CallOptions& options) {
     client_->send(node, Channel::General, MetadataRequest(), options,
                   [this, name = std::string(name)](Result<MetadataResponse> response) {
                     ended_.push_back(name + " " + (response ? "ok" : std::string(errorName(response.error().code()))));

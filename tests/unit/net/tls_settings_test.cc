@@ -193,10 +193,28 @@ TEST(TlsSettings, VerifiesHostByDefault) {
   EXPECT_TRUE((*context)->checksHost());
 }
 
+TEST(TlsSettings, TrimsEveryValue) {
+  const Keys keys{{"ssl.protocol", "TLSv1.2 "},
+                  {"ssl.truststore.type", "PEM "},
+                  {"ssl.truststore.certificates", "trusted"},
+                  {"ssl.truststore.location", " "},
+                  {"ssl.key.password", " secret\t"},
+                  {"ssl.endpoint.identification.algorithm", " "}};
+  const auto lookUp = [&](std::string_view key) -> std::optional<std::string> {
+    return keys.contains(key) ? std::optional(keys.find(key)->second) : std::nullopt;
+  };
+  const auto settings = tlsSettings(lookUp, TlsRole::Client, ErrorCode::InvalidConfig);
+  ASSERT_TRUE(settings) << settings.error().message();
+  EXPECT_FALSE(settings->tls13);
+  EXPECT_EQ(settings->keyPassword, "secret");
+  EXPECT_FALSE(settings->checkHost);
+}
+
 TEST(TlsSettings, ChoosesVersionsAsKafkaDoes) {
   EXPECT_EQ((*made({{"ssl.enabled.protocols", "TLSv1.2"}}))->versions(), "TLSv1.2");
-  EXPECT_EQ((*made({{"ssl.enabled.protocols", " TLSv1.3 "}, {"ssl.protocol", "TLSv1.2"}}))->versions(), "TLSv1.3")
-      << "ssl.protocol should be ignored here";
+  EXPECT_EQ((*made({{"ssl.enabled.protocols", " TLSv1.3 "}}))->versions(), "TLSv1.3");
+  EXPECT_EQ((*made({{"ssl.protocol", "TLSv1.2"}}))->versions(), "TLSv1.2");
+  EXPECT_HAS(refusal({{"ssl.enabled.protocols", "TLSv1.3"}, {"ssl.protocol", "TLSv1.2"}}), "allows only TLSv1.3");
   EXPECT_EQ((*made({{"ssl.enabled.protocols", ""}, {"ssl.protocol", "TLSv1.2"}}))->versions(), "TLSv1.2");
   EXPECT_HAS(refusal({{"ssl.enabled.protocols", "TLSv1.1"}}),
              "Invalid value TLSv1.1 for configuration ssl.enabled.protocols");

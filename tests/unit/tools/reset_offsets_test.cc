@@ -24,7 +24,7 @@ constexpr std::int64_t kEnd = 9;
 constexpr const char* kOrphan = "without-leader";
 
 /// A fake cluster with single-partition topics and an empty group. Records the commits. Threading: one thread.
-class SmallCluster final : public detail::AdminCore {
+class SmallCluster final : public detail::AdminBackend {
  public:
   explicit SmallCluster(OffsetMap& committed) : committed_(committed) {}
 

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <fstream>
 
+#include "base/text.h"
+
 namespace klamm::net {
 namespace {
 
@@ -77,23 +79,14 @@ class Reader {
   [[nodiscard]] auto refuse(fmt::format_string<Args...> format, Args&&... args) const {
     return fail(code_, fmt::format(format, std::forward<Args>(args)...));
   }
-  [[nodiscard]] std::string text(std::string_view key) const { return lookUp_(key).value_or(""); }
-  [[nodiscard]] bool has(std::string_view key) const { return !text(key).empty(); }
-  [[nodiscard]] std::vector<std::string> list(std::string_view key) const {
-    std::vector<std::string> items;
-    const std::string all = text(key);
-    for (std::size_t at = 0; at <= all.size();) {
-      const std::size_t comma = std::min(all.find(',', at), all.size());
-      std::string item = all.substr(at, comma - at);
-      item.erase(0, item.find_first_not_of(" \t"));
-      item.erase(item.find_last_not_of(" \t") + 1);
-      if (!item.empty()) items.push_back(std::move(item));
-      at = comma + 1;
-    }
-    return items;
+  /// Kafka trims every value, even a password.
+  [[nodiscard]] std::string text(std::string_view key, std::string_view fallback = {}) const {
+    return std::string(trimmed(lookUp_(key).value_or(std::string(fallback))));
   }
+  [[nodiscard]] bool has(std::string_view key) const { return !text(key).empty(); }
+  [[nodiscard]] std::vector<std::string> list(std::string_view key) const { return splitList(text(key)); }
 
-  /// As in Kafka, ssl.protocol applies only if ssl.enabled.protocols is empty.
+  /// As in Java, ssl.protocol limits a client's versions. It limits a server only if ssl.enabled.protocols is empty.
   [[nodiscard]] Status readVersions(TlsSettings& settings) const {
     const std::string protocol = text("ssl.protocol");
     if (protocol != "TLSv1.3" && protocol != "TLSv1.2" && protocol != "TLS" && protocol != "SSL" && !protocol.empty()) {
@@ -114,6 +107,10 @@ class Reader {
         return refuse("Invalid value {} for configuration ssl.enabled.protocols: TLSv1.3 and TLSv1.2 are supported",
                       name);
     }
+    if (role_ == TlsRole::Server || protocol != "TLSv1.2") return {};
+    if (!settings.tls12)
+      return refuse("ssl.protocol is TLSv1.2, but ssl.enabled.protocols allows only TLSv1.3: change one of them");
+    settings.tls13 = false;
     return {};
   }
 
@@ -207,7 +204,7 @@ class Reader {
 
   [[nodiscard]] Result<TlsSettings> readClient(TlsSettings settings) const {
     // Only an explicitly empty value disables the check.
-    const std::string algorithm = upper(lookUp_("ssl.endpoint.identification.algorithm").value_or("https"));
+    const std::string algorithm = upper(text("ssl.endpoint.identification.algorithm", "https"));
     if (!algorithm.empty() && algorithm != "HTTPS") {
       return refuse(
           "Invalid value {} for configuration ssl.endpoint.identification.algorithm: use https, or leave it empty to "

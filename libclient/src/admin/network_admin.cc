@@ -1,4 +1,4 @@
-#include "admin/core.h"
+#include "admin/network_admin.h"
 
 #include "client/client_config.h"
 #include "client/config_table.h"
@@ -6,7 +6,7 @@
 namespace klamm {
 namespace admin {
 
-void NetworkAdminCore::close() {
+void NetworkAdmin::close() {
   // ~Admin() may call this in a forked child, where the loop's locks may be held by a thread that no longer exists.
   if (!home_.isHere()) return;
   client_->loop().post([this] { router_.shutDown(); });  // runs before the tasks that client_->close() posts
@@ -15,7 +15,7 @@ void NetworkAdminCore::close() {
 
 namespace {
 
-Result<std::unique_ptr<detail::AdminCore>> make(const Config& config) {
+Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   const Log log = client::logOf(config);
   KLAMM_TRY(client::checkConfig(config, ClientKind::Admin, log));
   KLAMM_TRY_ASSIGN(auto settings, client::clientSettings(config, ClientKind::Admin, "adminclient-1"));
@@ -23,13 +23,13 @@ Result<std::unique_ptr<detail::AdminCore>> make(const Config& config) {
   settings.allowAutoTopicCreation = false;
   const Duration timeout = settings.apiTimeout;
   KLAMM_TRY_ASSIGN(auto client, client::Client::start(std::move(settings), log));
-  return std::make_unique<NetworkAdminCore>(std::move(client), timeout);
+  return std::make_unique<NetworkAdmin>(std::move(client), timeout);
 }
 
 }  // namespace
 }  // namespace admin
 
-std::unique_ptr<detail::AdminCore> detail::makeAdminCore(const Config& config, Error& error) {
+std::unique_ptr<detail::AdminBackend> detail::makeAdminBackend(const Config& config, Error& error) {
   auto made = admin::make(config);
   if (made) return *std::move(made);
   error = made.error();

@@ -1,12 +1,9 @@
 // Routing, retries and fallbacks of the admin client, with a network and clock that the test controls.
 
 #include <gtest/gtest.h>
-#include <klamm/admin.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include "admin_core_fixture.h"
 #include "base/bytes.h"
+#include "network_admin_fixture.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/09_offset_fetch.h"
 #include "protocol/15_describe_groups.h"
@@ -14,6 +11,7 @@
 #include "protocol/18_api_versions.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
+#include "protocol/32_describe_configs.h"
 #include "protocol/37_create_partitions.h"
 #include "protocol/60_describe_cluster.h"
 #include "protocol/69_consumer_group_describe.h"
@@ -33,26 +31,14 @@ protocol::CreateTopicsResponse created(const std::string& name, ErrorCode code) 
   return response;
 }
 
-TEST_F(AdminCoreTest, ClosingInAForkedChildLeavesTheParentsClientAlone) {
-  const pid_t child = ::fork();
-  if (child == 0) {
-    core_->close();
-    ::_exit(client_->isClosed() ? 1 : 0);
-  }
-  int status = -1;
-  ASSERT_EQ(::waitpid(child, &status, 0), child);
-  EXPECT_EQ(status, 0);
-}
-
-TEST_F(AdminCoreTest, RetriesOnNewControllerAfterNotController) {
+TEST_F(NetworkAdminTest, RetriesOnNewControllerAfterNotController) {
   std::string result;
-  core_->createTopics({{.name = "t"}}, {},
-                      [&](Outcomes<std::string, CreatedTopic> outcomes) { result = shown(outcomes.at("t")); });
+  admin_->createTopics({{.name = "t"}}, {},
+                       [&](Outcomes<std::string, CreatedTopic> outcomes) { result = shown(outcomes.at("t")); });
   giveMetadata({1, 2});
   auto first = network().take<protocol::CreateTopicsRequest>();
   EXPECT_EQ(first.node, 2);
   EXPECT_EQ(first.request.topics[0].numPartitions, -1);
-  EXPECT_EQ(first.request.timeoutMs, 60'000);
   first.respond(created("t", ErrorCode::NotController));
   EXPECT_EQ(result, "");
   client_->loop().advance(Millis(130));
@@ -64,10 +50,10 @@ TEST_F(AdminCoreTest, RetriesOnNewControllerAfterNotController) {
   EXPECT_EQ(result, "ok");
 }
 
-TEST_F(AdminCoreTest, TopicErrorDoesNotAffectOtherTopics) {
+TEST_F(NetworkAdminTest, TopicErrorDoesNotAffectOtherTopics) {
   Outcomes<std::string, CreatedTopic> result;
-  core_->createTopics({{.name = "a"}, {.name = "b"}, {.name = "c"}}, {},
-                      [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->createTopics({{.name = "a"}, {.name = "b"}, {.name = "c"}}, {},
+                       [&](auto outcomes) { result = std::move(outcomes); });
   giveMetadata();
   auto response = created("a", ErrorCode::None);
   auto& failed = response.topics.emplace_back();
@@ -80,9 +66,9 @@ TEST_F(AdminCoreTest, TopicErrorDoesNotAffectOtherTopics) {
   EXPECT_EQ(result.at("c").error.context(), "missing from the broker's response");
 }
 
-TEST_F(AdminCoreTest, CreateTopicsUsesFirstOfDuplicateEntries) {
+TEST_F(NetworkAdminTest, CreateTopicsUsesFirstOfDuplicateEntries) {
   Outcomes<std::string, CreatedTopic> made;
-  core_->createTopics({{.name = "x", .partitions = 3}, {.name = "x"}}, {}, [&](auto outcomes) { made = outcomes; });
+  admin_->createTopics({{.name = "x", .partitions = 3}, {.name = "x"}}, {}, [&](auto outcomes) { made = outcomes; });
   giveMetadata();
   auto create = network().take<protocol::CreateTopicsRequest>();
   ASSERT_EQ(create.request.topics.size(), 1U);
@@ -91,16 +77,97 @@ TEST_F(AdminCoreTest, CreateTopicsUsesFirstOfDuplicateEntries) {
   EXPECT_EQ(shown(made.at("x")), "ok");
 }
 
-TEST_F(AdminCoreTest, DeleteTopicsIgnoresDuplicateNames) {
-  core_->deleteTopics({"x", "y", "x"}, {}, [](auto) {});
+TEST_F(NetworkAdminTest, ARepeatedNameIsSentOnce) {
+  const auto ignore = [](auto) {};
+  admin_->deleteTopics({"x", "y", "x"}, {}, ignore);
   giveMetadata();
   EXPECT_EQ(network().take<protocol::DeleteTopicsRequest>().request.topics.size(), 2U);
+  admin_->describeTopics({"x", "x"}, {}, ignore);
+  giveMetadata();
+  EXPECT_EQ(network().take<protocol::DescribeTopicPartitionsRequest>().request.topics.size(), 1U);
+  admin_->describeTopicsById({"AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAQ"}, {}, ignore);
+  EXPECT_EQ(network().take<protocol::MetadataRequest>().request.topics.value().size(), 1U);
+  admin_->describeConfigs({{.name = "x"}, {.name = "x"}}, {}, ignore);
+  EXPECT_EQ(network().take<protocol::DescribeConfigsRequest>().request.resources.size(), 1U);
+  admin_->deleteConsumerGroups({"g", "g"}, {}, ignore);
+  admin_->describeConsumerGroups({"g", "g"}, {}, ignore);
+  giveCoordinator(1);
+  admin_->describeTransactions({"id", "id"}, {}, ignore);
+  run();
+  network().find<protocol::FindCoordinatorRequest>().respond({.nodeId = 1, .host = "host1", .port = 9});
+  EXPECT_EQ(network().pending().size(), 3U);
 }
 
-TEST_F(AdminCoreTest, CreatePartitionsForwardsValidateOnly) {
+TEST_F(NetworkAdminTest, AnInvalidTopicIdKeepsItsErrorWhenTheRequestFails) {
+  const std::string zero = Uuid().toString();
+  const std::string valid = "AAAAAAAAAAAAAAAAAAAAAQ";
+  Outcomes<std::string, TopicDescription> result;
+  admin_->describeTopicsById({zero, "x", valid}, {}, [&](auto outcomes) { result = outcomes; });
+  network().take<protocol::MetadataRequest>().fail(ErrorCode::UnsupportedVersion);
+  EXPECT_EQ(shown(result.at(zero)), "INVALID_TOPIC_EXCEPTION");
+  EXPECT_EQ(shown(result.at("x")), "ILLEGAL_ARGUMENT");
+  EXPECT_EQ(shown(result.at(valid)), "UNSUPPORTED_VERSION");
+}
+
+TEST_F(NetworkAdminTest, EveryStepHasTheCallsDeadlineAndTheFullRequestTimeout) {
+  const AdminOptions options{.timeout = Millis(1000)};
+  const auto ignore = [](auto) {};
+  const std::function<void()> calls[] = {
+      [&] { admin_->describeCluster(options, ignore); },
+      [&] { admin_->describeTopics({"t"}, options, ignore); },
+      [&] { admin_->describeConfigs({{ConfigResource::Type::Broker, "1"}}, options, ignore); },
+      [&] { admin_->describeFeatures({.timeout = options.timeout, .nodeId = 1}, ignore); },
+      [&] { admin_->describeConsumerGroups({"g"}, options, ignore); },
+      [&] { admin_->listGroups(options, ignore); },
+      [&] { admin_->listTransactions({}, options, ignore); },
+  };
+  for (const auto& call : calls) {
+    SCOPED_TRACE(&call - calls);
+    connect(false);
+    const TimePoint deadline = client_->loop().now() + *options.timeout;
+    call();
+    client_->loop().advance(Millis(100));
+    for (int step = 0; !network().pending().empty(); ++step) {
+      const auto& next = network().pending().front();
+      const protocol::ApiKey key = next.call->key();
+      const bool isLookup = key == protocol::ApiKey::Metadata || key == protocol::ApiKey::FindCoordinator;
+      EXPECT_EQ(next.call->options().timeout, client_->settings().requestTimeout);
+      if (!isLookup) {  // lookups may be shared with other calls
+        EXPECT_EQ(next.call->options().deadline, deadline);
+      }
+      if (key == protocol::ApiKey::Metadata)
+        giveMetadata({1});
+      else if (key == protocol::ApiKey::FindCoordinator)
+        giveCoordinator(1);
+      else
+        network().disconnect(next.node, next.channel, ErrorCode::UnsupportedVersion);  // starts the fallback, if any
+      client_->loop().advance(Millis(10));
+      ASSERT_LT(step, 10);
+    }
+  }
+}
+
+TEST_F(NetworkAdminTest, ALongCallIsSplitIntoRequestsThatEndBeforeTheRequestTimeout) {
+  std::string result;
+  admin_->createTopics({{.name = "t"}}, {.timeout = Millis(40'000)}, [&](auto all) { result = shown(all.at("t")); });
+  giveMetadata();
+  auto first = network().take<protocol::CreateTopicsRequest>();
+  EXPECT_EQ(first.request.timeoutMs, 27'000);
+  EXPECT_TRUE(first.options().mayBeHeld);
+  client_->loop().advance(Millis(27'000));
+  first.respond(created("t", ErrorCode::RequestTimedOut));
+  client_->loop().advance(Millis(130));
+  giveMetadata();
+  auto second = network().take<protocol::CreateTopicsRequest>();
+  EXPECT_EQ(second.request.timeoutMs, 12'870);
+  second.respond(created("t", ErrorCode::RequestTimedOut));  // final, because the broker had time left
+  EXPECT_EQ(result, "REQUEST_TIMED_OUT");
+}
+
+TEST_F(NetworkAdminTest, CreatePartitionsForwardsValidateOnly) {
   for (const bool validateOnly : {false, true}) {
     connect(false);
-    core_->createPartitions({{"t", {.totalCount = 4}}}, {.validateOnly = validateOnly}, [](auto) {});
+    admin_->createPartitions({{"t", {.totalCount = 4}}}, {.validateOnly = validateOnly}, [](auto) {});
     giveMetadata();
     auto sent = network().take<protocol::CreatePartitionsRequest>();
     EXPECT_EQ(sent.request.validateOnly, validateOnly);
@@ -108,21 +175,21 @@ TEST_F(AdminCoreTest, CreatePartitionsForwardsValidateOnly) {
   }
 }
 
-TEST_F(AdminCoreTest, RejectsNegativeOffsetBeforeCommittingAnything) {
+TEST_F(NetworkAdminTest, RejectsNegativeOffsetBeforeCommittingAnything) {
   Outcomes<TopicPartition, detail::Nothing> result;
   OffsetMap offsets;
   offsets[{"t", 0}].offset = -5;
   offsets[{"t", 1}].offset = 7;
-  core_->alterConsumerGroupOffsets("g", std::move(offsets), {}, [&](auto outcomes) { result = outcomes; });
+  admin_->alterConsumerGroupOffsets("g", std::move(offsets), {}, [&](auto outcomes) { result = outcomes; });
   run();
   EXPECT_TRUE(network().pending().empty());
   EXPECT_EQ(result.at({"t", 0}).error.context(), "Invalid negative offset");
   EXPECT_EQ(result.at({"t", 1}).error.code(), ErrorCode::IllegalArgument);
 }
 
-TEST_F(AdminCoreTest, RetriesOnlyThrottledTopics) {
+TEST_F(NetworkAdminTest, RetriesOnlyThrottledTopics) {
   Outcomes<std::string, CreatedTopic> result;
-  core_->createTopics({{.name = "a"}, {.name = "b"}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->createTopics({{.name = "a"}, {.name = "b"}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
   giveMetadata();
   auto response = created("a", ErrorCode::None);
   response.topics.push_back(created("b", ErrorCode::ThrottlingQuotaExceeded).topics[0]);
@@ -138,10 +205,10 @@ TEST_F(AdminCoreTest, RetriesOnlyThrottledTopics) {
   EXPECT_EQ(shown(result.at("b")), "ok");
 }
 
-TEST_F(AdminCoreTest, ReportsQuotaErrorForTopicsStillThrottledAtDeadline) {
+TEST_F(NetworkAdminTest, ReportsQuotaErrorForTopicsStillThrottledAtDeadline) {
   Outcomes<std::string, CreatedTopic> result;
-  core_->createTopics({{.name = "a"}, {.name = "b"}}, {.timeout = Millis(50)},
-                      [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->createTopics({{.name = "a"}, {.name = "b"}}, {.timeout = Millis(50)},
+                       [&](auto outcomes) { result = std::move(outcomes); });
   giveMetadata();
   auto response = created("a", ErrorCode::None);
   response.topics.push_back(created("b", ErrorCode::ThrottlingQuotaExceeded).topics[0]);
@@ -150,10 +217,10 @@ TEST_F(AdminCoreTest, ReportsQuotaErrorForTopicsStillThrottledAtDeadline) {
   EXPECT_EQ(shown(result.at("b")), "THROTTLING_QUOTA_EXCEEDED");
 }
 
-TEST_F(AdminCoreTest, DefaultPartitionsAndReplicationRequireCreateTopicsV4) {
+TEST_F(NetworkAdminTest, DefaultPartitionsAndReplicationRequireCreateTopicsV4) {
   std::string result;
   network().setVersion(2, protocol::ApiKey::CreateTopics, 3);
-  core_->createTopics({{.name = "t"}}, {}, [&](auto outcomes) { result = shown(outcomes.at("t")); });
+  admin_->createTopics({{.name = "t"}}, {}, [&](auto outcomes) { result = shown(outcomes.at("t")); });
   giveMetadata();
   ASSERT_EQ(network().pending().size(), 1U);
   auto& call = dynamic_cast<client::TypedCall<protocol::CreateTopicsRequest>&>(*network().pending().front().call);
@@ -163,9 +230,9 @@ TEST_F(AdminCoreTest, DefaultPartitionsAndReplicationRequireCreateTopicsV4) {
   EXPECT_EQ(result, "UNSUPPORTED_VERSION");
 }
 
-TEST_F(AdminCoreTest, RetriesTransientErrorsUntilTheDeadlineAndReportsTheCause) {
+TEST_F(NetworkAdminTest, RetriesTransientErrorsUntilTheDeadlineAndReportsTheCause) {
   Error error;
-  core_->listTopics({.timeout = Millis(1000)}, [&](auto outcome) { error = outcome.error; });
+  admin_->listTopics({.timeout = Millis(1000)}, [&](auto outcome) { error = outcome.error; });
   int attempts = 0;
   while (!error && attempts < 100) {
     run();
@@ -182,27 +249,13 @@ TEST_F(AdminCoreTest, RetriesTransientErrorsUntilTheDeadlineAndReportsTheCause) 
   EXPECT_NE(error.message().find("listTopics: connecting to a:1: refused"), std::string::npos);
 }
 
-TEST_F(AdminCoreTest, CloseFailsCallThatIsBackingOff) {
+TEST_F(NetworkAdminTest, CloseFailsCallThatIsBackingOff) {
   Error error;
-  core_->listTopics({}, [&](auto outcome) { error = outcome.error; });
+  admin_->listTopics({}, [&](auto outcome) { error = outcome.error; });
   network().take<protocol::MetadataRequest>().fail(ErrorCode::NetworkException);
   EXPECT_FALSE(error);
-  core_->close();
+  admin_->close();
   EXPECT_EQ(error.code(), ErrorCode::Closed);
-}
-
-/// Simulates running out of memory while handling a response, which destroys its callback.
-TEST_F(AdminCoreTest, CallFailsIfItsCallbackIsDropped) {
-  auto client = std::make_unique<FakeClient>();
-  MockNetworkClient& lossy = client->network();
-  Admin admin(std::make_unique<NetworkAdminCore>(std::move(client), Millis(60'000)));
-  auto topics = admin.listTopics();
-  (void)lossy.take<protocol::MetadataRequest>();
-  EXPECT_THROW(topics.get(), NetworkException);
-  auto deleted = admin.deleteTopics({"t"});
-  admin.close();
-  EXPECT_THROW(deleted.all.get(), KafkaException);
-  EXPECT_THROW(deleted.values.at("t").get(), KafkaException);
 }
 
 protocol::DescribeTopicPartitionsResponse page(const std::string& topic, std::vector<std::int32_t> partitions) {
@@ -218,9 +271,9 @@ protocol::DescribeTopicPartitionsResponse page(const std::string& topic, std::ve
   return response;
 }
 
-TEST_F(AdminCoreTest, DescribesTopicsPageByPage) {
+TEST_F(NetworkAdminTest, DescribesTopicsPageByPage) {
   Outcomes<std::string, TopicDescription> result;
-  core_->describeTopics({"b", "a", "c"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->describeTopics({"b", "a", "c"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
   giveMetadata();
   auto first = network().take<protocol::DescribeTopicPartitionsRequest>();
   EXPECT_EQ(first.request.topics.size(), 3U);
@@ -245,9 +298,19 @@ TEST_F(AdminCoreTest, DescribesTopicsPageByPage) {
   EXPECT_EQ(shown(result.at("c")), "UNKNOWN_TOPIC_OR_PARTITION");
 }
 
-TEST_F(AdminCoreTest, FailsIfCursorDoesNotAdvance) {
+TEST_F(NetworkAdminTest, DescribeTopicsKnowsABrokerThatJoinedSinceTheLastCall) {
+  for (const auto& brokers : {std::vector{2}, std::vector{1, 2}}) {
+    std::string host = "no result";
+    admin_->describeTopics({"a"}, {}, [&](auto outcomes) { host = outcomes.at("a").value.partitions[0].leader->host; });
+    giveMetadata(brokers);
+    network().take<protocol::DescribeTopicPartitionsRequest>().respond(page("a", {0}));
+    EXPECT_EQ(host, brokers.size() == 1 ? "" : "host1");
+  }
+}
+
+TEST_F(NetworkAdminTest, FailsIfCursorDoesNotAdvance) {
   Outcomes<std::string, TopicDescription> result;
-  core_->describeTopics({"a"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->describeTopics({"a"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
   giveMetadata();
   auto response = page("a", {0});
   response.nextCursor = decltype(response.nextCursor)::value_type();
@@ -258,9 +321,9 @@ TEST_F(AdminCoreTest, FailsIfCursorDoesNotAdvance) {
   EXPECT_EQ(shown(result.at("a")), "MALFORMED_RESPONSE");
 }
 
-TEST_F(AdminCoreTest, DescribeTopicsFallsBackToMetadataOnOldBrokers) {
+TEST_F(NetworkAdminTest, DescribeTopicsFallsBackToMetadataOnOldBrokers) {
   Outcomes<std::string, TopicDescription> result;
-  core_->describeTopics({"a"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->describeTopics({"a"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
   giveMetadata();
   network().take<protocol::DescribeTopicPartitionsRequest>().fail(ErrorCode::UnsupportedVersion);
   auto request = network().take<protocol::MetadataRequest>();
@@ -274,9 +337,9 @@ TEST_F(AdminCoreTest, DescribeTopicsFallsBackToMetadataOnOldBrokers) {
   EXPECT_EQ(result.at("a").value.partitions[0].leader, std::nullopt);
 }
 
-TEST_F(AdminCoreTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
+TEST_F(NetworkAdminTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   Outcome<std::vector<GroupListing>> result{ErrorCode::UnknownServerError, {}};
-  core_->listGroups({.groupStates = {"stable"}}, [&](auto outcome) { result = std::move(outcome); });
+  admin_->listGroups({.groupStates = {"stable"}}, [&](auto outcome) { result = std::move(outcome); });
   giveMetadata();
   const auto responseOf = [](const std::string& id, const std::string& state) {
     protocol::ListGroupsResponse response;
@@ -293,9 +356,7 @@ TEST_F(AdminCoreTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   ASSERT_FALSE(result.error);
   ASSERT_EQ(result.value.size(), 1U);
   EXPECT_EQ(result.value[0].groupId, "g1");
-  core_->listGroups({}, [&](auto outcome) { result = std::move(outcome); });
-  run();
-  client_->loop().advance(Millis(150));
+  admin_->listGroups({}, [&](auto outcome) { result = std::move(outcome); });
   giveMetadata();
   network().take<protocol::ListGroupsRequest>().respond(responseOf("g1", "Stable"));
   network().take<protocol::ListGroupsRequest>().fail(ErrorCode::ClusterAuthorizationFailed);
@@ -303,9 +364,9 @@ TEST_F(AdminCoreTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   EXPECT_TRUE(result.value.empty());
 }
 
-TEST_F(AdminCoreTest, DescribesClassicGroupAfterCoordinatorMoves) {
+TEST_F(NetworkAdminTest, DescribesClassicGroupAfterCoordinatorMoves) {
   Outcomes<std::string, ConsumerGroupDescription> result;
-  core_->describeConsumerGroups({"g"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->describeConsumerGroups({"g"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
   giveCoordinator(1);
   protocol::ConsumerGroupDescribeResponse notHere;
   notHere.groups.emplace_back().errorCode = ErrorCode::GroupIdNotFound;
@@ -341,28 +402,30 @@ TEST_F(AdminCoreTest, DescribesClassicGroupAfterCoordinatorMoves) {
   EXPECT_TRUE(described.members[1].assignment.empty());
 }
 
-TEST_F(AdminCoreTest, TreatsZeroAsValidOffsetAndEpochAndMinusOneAsAbsent) {
+TEST_F(NetworkAdminTest, TreatsZeroAsValidOffsetAndEpochAndMinusOneAsAbsent) {
   Outcomes<std::string, OffsetMap> result;
-  core_->listConsumerGroupOffsets({{"g", std::nullopt}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->listConsumerGroupOffsets({{"g", std::nullopt}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
   giveCoordinator(1);
   protocol::OffsetFetchResponse response;
   auto& topic = response.groups.emplace_back().topics.emplace_back();
   topic.name = "t";
   topic.partitions = {{.partitionIndex = 0, .committedOffset = 0, .committedLeaderEpoch = 0},
                       {.partitionIndex = 1, .committedOffset = 1, .committedLeaderEpoch = -1},
-                      {.partitionIndex = 2, .committedOffset = -1, .committedLeaderEpoch = -1}};
+                      {.partitionIndex = 2, .committedOffset = -1, .committedLeaderEpoch = -1},
+                      {.partitionIndex = 3, .errorCode = ErrorCode::UnknownTopicOrPartition}};
   network().take<protocol::OffsetFetchRequest>().respond(response);
+  EXPECT_EQ(shown(result.at("g")), "ok");
   EXPECT_EQ(result.at("g").value, (OffsetMap{{{"t", 0}, {.offset = 0, .leaderEpoch = 0}}, {{"t", 1}, {.offset = 1}}}));
 }
 
-TEST_F(AdminCoreTest, ListOffsetsRetriesLostMetadataAndListOffsetsResponses) {
+TEST_F(NetworkAdminTest, ListOffsetsRetriesLostMetadataAndListOffsetsResponses) {
   protocol::MetadataResponse leaders;
   leaders.topics.push_back({.name = "t", .partitions = {{.leaderId = 1}}});
   for (const ErrorCode loss : {ErrorCode::NetworkException, ErrorCode::RequestTimedOut}) {
     SCOPED_TRACE(errorName(loss));
     const auto result = std::make_shared<Outcome<ListedOffset>>();
-    core_->listOffsets({{{"t", 0}, OffsetSpec::latest()}}, {},
-                       [result](auto outcomes) { *result = outcomes.at({"t", 0}); });
+    admin_->listOffsets({{{"t", 0}, OffsetSpec::latest()}}, {},
+                        [result](auto outcomes) { *result = outcomes.at({"t", 0}); });
     network().take<protocol::MetadataRequest>().fail(loss);
     client_->loop().advance(Millis(130));
     while (auto pending = network().find<protocol::MetadataRequest>()) pending.respond(leaders);
@@ -375,10 +438,22 @@ TEST_F(AdminCoreTest, ListOffsetsRetriesLostMetadataAndListOffsetsResponses) {
   }
 }
 
-TEST_F(AdminCoreTest, ListOffsetsQueriesLeadersAndFollowsLeaderChange) {
+TEST_F(NetworkAdminTest, ListOffsetsDoesNotWaitForAMissingTopic) {
   Outcomes<TopicPartition, ListedOffset> result;
-  core_->listOffsets({{{"t", 0}, OffsetSpec::latest()}, {{"t", 1}, OffsetSpec::earliest()}}, {},
-                     [&](auto outcomes) { result = std::move(outcomes); });
+  admin_->listOffsets({{{"t", 0}, {}}, {{"missing", 0}, {}}}, {}, [&](auto outcomes) { result = outcomes; });
+  protocol::MetadataResponse leaders;
+  leaders.topics.push_back({.name = "t", .partitions = {{.leaderId = 1}}});
+  leaders.topics.push_back({.errorCode = ErrorCode::UnknownTopicOrPartition, .name = "missing"});
+  network().take<protocol::MetadataRequest>().respond(leaders);
+  network().take<protocol::ListOffsetsRequest>().respond({.topics = {{.name = "t", .partitions = {{.offset = 42}}}}});
+  EXPECT_EQ(result.at({"t", 0}).value.offset, 42);
+  EXPECT_EQ(shown(result.at({"missing", 0})), "UNKNOWN_TOPIC_OR_PARTITION");
+}
+
+TEST_F(NetworkAdminTest, ListOffsetsQueriesLeadersAndFollowsLeaderChange) {
+  Outcomes<TopicPartition, ListedOffset> result;
+  admin_->listOffsets({{{"t", 0}, OffsetSpec::latest()}, {{"t", 1}, OffsetSpec::earliest()}}, {},
+                      [&](auto outcomes) { result = std::move(outcomes); });
   const auto leaders = [this](client::NodeId zero, client::NodeId one) {
     protocol::MetadataResponse response;
     response.brokers.emplace_back().nodeId = 1;

@@ -1,8 +1,9 @@
 #pragma once
 // The admin client over the network.
 
-#include <klamm/detail/admin_core.h>
+#include <klamm/detail/admin_backend.h>
 
+#include <functional>
 #include <memory>
 #include <new>
 #include <string>
@@ -23,17 +24,17 @@ using detail::OutcomesCallback;
 
 /// Each area has its file: topics.cc, describe_topics.cc, list_offsets.cc, cluster.cc, quorum.cc, features.cc,
 /// groups.cc, group_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc.
-/// Threading: see AdminCore.
-class NetworkAdminCore final : public detail::AdminCore {
+/// Threading: see AdminBackend.
+class NetworkAdmin final : public detail::AdminBackend {
  public:
-  NetworkAdminCore(std::unique_ptr<client::Client> client, Duration defaultTimeout)
+  NetworkAdmin(std::unique_ptr<client::Client> client, Duration defaultTimeout)
       : client_(std::move(client)), router_(*client_), defaultTimeout_(defaultTimeout) {}
-  ~NetworkAdminCore() override { NetworkAdminCore::close(); }
+  ~NetworkAdmin() override { NetworkAdmin::close(); }
   /// Does nothing in a forked child, because the resources belong to the parent.
-  static void operator delete(NetworkAdminCore* core, std::destroying_delete_t) {
-    if (!core->home_.isHere()) return;
-    core->~NetworkAdminCore();
-    ::operator delete(core);
+  static void operator delete(NetworkAdmin* admin, std::destroying_delete_t) {
+    if (!admin->home_.isHere()) return;
+    admin->~NetworkAdmin();
+    ::operator delete(admin);
   }
 
   void createTopics(std::vector<NewTopic> topics, const AdminOptions& options,
@@ -108,7 +109,7 @@ class NetworkAdminCore final : public detail::AdminCore {
   void close() override;
 
  private:
-  /// Creates a call with the given name, route and deadline.
+  /// Creates the first step of a call and starts its time limit. Later steps must reuse the deadline.
   template <class Request>
   [[nodiscard]] CallSpec<Request> specOf(std::string name, Route route, const AdminOptions& options) {
     CallSpec<Request> spec;
@@ -121,26 +122,6 @@ class NetworkAdminCore final : public detail::AdminCore {
     const TimePoint now = client_->loop().now();
     return options.timeout ? after(now, *options.timeout) : now + defaultTimeout_;
   }
-  /// Returns the timeout to put in a request (timeout.ms).
-  [[nodiscard]] std::int32_t brokerTimeout(const AdminOptions& options) const;
-
-  /// Starts calls to particular nodes once the metadata has supplied their addresses.
-  template <class Request>
-  void startWithMetadata(std::vector<CallSpec<Request>> specs) {
-    if (specs.empty()) return;
-    const TimePoint deadline = specs.front().deadline;
-    client_->metadata().await(0, deadline, [this, specs = std::move(specs)](Result<client::Snapshot> snapshot) mutable {
-      for (auto& spec : std::exchange(specs, {})) {
-        if (snapshot)
-          RoutedCall<Request>::start(router_, std::move(spec));
-        else
-          spec.done(fail(snapshot.error()));
-      }
-    });
-  }
-
-  void describeByMetadata(std::vector<std::string> names, const AdminOptions& options,
-                          OutcomesCallback<std::string, TopicDescription> done);
 
   const HomeProcess home_;
   std::unique_ptr<client::Client> client_;
@@ -152,7 +133,7 @@ class NetworkAdminCore final : public detail::AdminCore {
 ///
 ///     auto gather = std::make_shared<Gather<K, T>>(keys, done);   // each call holds `gather` and sets its keys
 ///
-/// A key that was never set gets Error(UnknownServerError, "the broker did not answer for it").
+/// An expected key without an outcome gets UnknownServerError.
 /// Threading: one thread at a time.
 template <class Key, class T>
 class Gather {
@@ -160,26 +141,38 @@ class Gather {
   explicit Gather(OutcomesCallback<Key, T> done) : done_(std::move(done)) {}
   ~Gather() {
     try {
-      done_(std::move(outcomes_));
+      Outcomes<Key, T> all;
+      for (auto& [key, outcome] : outcomes_) {
+        if (!outcome)
+          outcome = Outcome<T>{Error(ErrorCode::UnknownServerError, "missing from the broker's response"), {}};
+        all.emplace(key, *std::move(outcome));
+      }
+      done_(std::move(all));
     } catch (const std::bad_alloc&) {  // dropping the callback fails the call
     }
   }
   Gather(const Gather&) = delete;
   Gather& operator=(const Gather&) = delete;
 
-  void expect(const Key& key) {
-    outcomes_.try_emplace(key,
-                          Outcome<T>{Error(ErrorCode::UnknownServerError, "missing from the broker's response"), {}});
+  /// Returns false if the key is a duplicate.
+  bool expect(const Key& key) { return outcomes_.try_emplace(key).second; }
+  /// Expects the key of each entry, and removes the entries whose key is a duplicate. A broker would reject them or do
+  /// the work twice.
+  template <class Entry, class KeyOf = std::identity>
+  void expectDistinct(std::vector<Entry>& entries, KeyOf keyOf = {}) {
+    std::erase_if(entries, [&](const Entry& one) { return !expect(keyOf(one)); });
   }
-  void set(const Key& key, T value) { outcomes_[key] = {Error(), std::move(value)}; }
-  void fail(const Key& key, Error error) { outcomes_[key] = {std::move(error), {}}; }
-  void failAll(const Error& error) {
-    for (auto& [key, outcome] : outcomes_) outcome = {error, {}};
+  void set(const Key& key, T value) { outcomes_[key] = Outcome<T>{Error(), std::move(value)}; }
+  void fail(const Key& key, Error error) { outcomes_[key] = Outcome<T>{std::move(error), {}}; }
+  /// Fails the keys that have no outcome yet.
+  void failRest(const Error& error) {
+    for (auto& [key, outcome] : outcomes_) {
+      if (!outcome) outcome = Outcome<T>{error, {}};
+    }
   }
-  [[nodiscard]] const Outcomes<Key, T>& outcomes() const noexcept { return outcomes_; }
 
  private:
-  Outcomes<Key, T> outcomes_;
+  std::map<Key, std::optional<Outcome<T>>> outcomes_;
   OutcomesCallback<Key, T> done_;
 };
 
@@ -190,6 +183,23 @@ void refuseEmptyNames(Names& names, NameOf nameOf, Gather<std::string, T>& gathe
   if (refused > 0)
     gather.fail("",
                 Error(ErrorCode::InvalidTopicException, "The given topic name '' cannot be represented in a request."));
+}
+
+/// Expects each topic id and returns the distinct valid ones. Fails the others without contacting a broker.
+template <class T>
+[[nodiscard]] std::vector<Uuid> expectTopicIds(std::vector<std::string> texts, Gather<std::string, T>& gather) {
+  gather.expectDistinct(texts);
+  std::vector<Uuid> ids;
+  for (const std::string& text : texts) {
+    const auto id = Uuid::parse(text);
+    if (!id)
+      gather.fail(text, id.error());
+    else if (id->isZero())
+      gather.fail(text, Error(ErrorCode::InvalidTopicException, "a topic id cannot be zero"));
+    else
+      ids.push_back(*id);
+  }
+  return ids;
 }
 
 /// Returns the entry of a request's list whose `field` is `name`. Checks only the last entry and appends a new one if

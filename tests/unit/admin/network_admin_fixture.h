@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "admin/core.h"
+#include "admin/network_admin.h"
 #include "client/coordinator_driver.h"
 #include "client/metadata_driver.h"
 #include "protocol/03_metadata.h"
@@ -44,13 +44,13 @@ class FakeClient final : public client::Client {
   client::CoordinatorDriver coordinators_{settings_, loop_, network_, *random_, log_};
 };
 
-class AdminCoreTest : public ::testing::Test {
+class NetworkAdminTest : public ::testing::Test {
  protected:
-  AdminCoreTest() { connect(false); }
+  NetworkAdminTest() { connect(false); }
   void connect(bool toControllers) {
     auto client = std::make_unique<FakeClient>(toControllers);
     client_ = client.get();
-    core_.emplace(std::move(client), std::chrono::seconds(60));
+    admin_.emplace(std::move(client), std::chrono::seconds(60));
   }
 
   MockNetworkClient& network() { return client_->network(); }
@@ -85,7 +85,7 @@ class AdminCoreTest : public ::testing::Test {
   }
 
   FakeClient* client_ = nullptr;
-  std::optional<NetworkAdminCore> core_;
+  std::optional<NetworkAdmin> admin_;
 };
 
 }  // namespace klamm::admin

@@ -32,10 +32,10 @@ template <class Key, class T>
 using OutcomesCallback = std::function<void(Outcomes<Key, T>)>;
 
 /// See Admin for the methods. Each callback runs exactly once, normally on the I/O thread. It runs inside the call if
-/// the core is closed or the request is empty. Threading: thread-safe.
-class AdminCore {
+/// the backend is closed or the request is empty. Threading: thread-safe.
+class AdminBackend {
  public:
-  virtual ~AdminCore() = default;
+  virtual ~AdminBackend() = default;
 
   using TextOutcomes = OutcomesCallback<std::string, Nothing>;
   virtual void createTopics(std::vector<NewTopic> topics, const AdminOptions& options,
@@ -113,8 +113,8 @@ class AdminCore {
   virtual void close() = 0;
 };
 
-/// Creates the core. Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] std::unique_ptr<AdminCore> makeAdminCore(const Config& config, Error& error);
+/// Creates the backend. Returns null and sets `error` if the configuration is invalid.
+[[nodiscard]] std::unique_ptr<AdminBackend> makeAdminBackend(const Config& config, Error& error);
 
 }  // namespace detail
 }  // namespace klamm
