@@ -121,9 +121,9 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
     if (Error error = checkedHeaders(record, headers)) return error;
     bytes.headers = headers;
   }
-  if (!queue) return core->send(bytes, callbackFor(record.user));
+  if (!queue || !home.isHere()) return core->send(bytes, callbackFor(record.user));  // it refuses a forked child
   if (!queue->enter()) {
-    if (queue->isClosed()) return {ErrorCode::Closed, "send() after close()"};
+    if (queue->isClosed()) return {ErrorCode::Closed, "cannot call send() after close()"};
     return {ErrorCode::BufferExhausted,
             "delivery_queue_limit is reached: too many records are in flight or have uncollected deliveries"};
   }
@@ -180,7 +180,7 @@ int32_t klamm_producer_send_batch(klamm_producer_t* producer, const klamm_produc
 }
 
 int32_t klamm_producer_flush(klamm_producer_t* producer, klamm_error_t** error) {
-  return c::guarded(producer, error, [&] { return producer->core->flush(); });
+  return c::guarded(producer, error, [&] { return producer->core->flush(Millis::max()); });
 }
 
 int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
@@ -200,6 +200,8 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
     if (deliveries == nullptr) return c::illegalArgument("the output pointer for the deliveries is NULL");
     if (timeout_ms < 0) return c::illegalArgument("the timeout is negative");
     if (!producer->queue) return {ErrorCode::IllegalState, "the producer was created without delivery_queue_limit"};
+    if (!producer->home.isHere())
+      return Error(ErrorCode::IllegalState, "cannot take deliveries in a forked child").asFatal();
     auto taken = producer->queue->take(systemClock().now() + c::millis(timeout_ms));
     if (!taken) return {ErrorCode::Closed, "the producer is closed and all deliveries have been collected"};
     *deliveries = taken.release();

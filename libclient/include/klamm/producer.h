@@ -77,7 +77,8 @@ class Producer {
   /// Closes this producer as the destructor does, then takes over `other`.
   Producer& operator=(Producer&& other) noexcept;
 
-  /// Queues a record. Calls `callback` once, on the I/O thread, with the result. Pass nullptr to ignore the result.
+  /// Queues a record. Calls `callback` once, on the I/O thread, with the result. If it is nullptr, the producer
+  /// logs the first such record that fails.
   ///
   /// Blocks for up to max.block.ms if the topic's metadata is missing or buffer.memory is full. If that wait fails or
   /// the record is too large, the callback runs immediately on this thread. Such errors include RequestTimedOut,
@@ -103,6 +104,9 @@ class Producer {
   /// Sends all queued records immediately. Blocks until each has succeeded or failed and its callback has run, for up
   /// to delivery.timeout.ms. Throws IllegalStateException if called from a callback.
   void flush();
+
+  /// Like flush(), but throws TimeoutException after `timeout`. The remaining records stay queued and are still sent.
+  void flush(Millis timeout);
 
   // Transactions. These calls need transactional.id. With it, send() works only inside a transaction. Each call blocks
   // for up to max.block.ms. Make one call at a time, and none from a callback. Handle exceptions as follows:
@@ -243,7 +247,12 @@ std::future<RecordMetadata> Producer<K, V>::forward(const ConsumerRecord<Consume
 
 template <class K, class V>
 void Producer<K, V>::flush() {
-  throwIfError(core_->flush());
+  flush(Millis::max());
+}
+
+template <class K, class V>
+void Producer<K, V>::flush(Millis timeout) {
+  throwIfError(core_->flush(timeout));
 }
 
 template <class K, class V>
@@ -353,4 +362,4 @@ void Producer<K, V>::abortTransaction() {
   throwIfError(core_->abortTransaction());
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

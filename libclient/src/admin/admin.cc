@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "admin/pending_calls.h"
+#include "client/cause.h"
 
 namespace klamm {
 namespace {
@@ -24,7 +25,7 @@ Error publicError(Error error) {
   return {ErrorCode::RequestTimedOut, "the admin client was closed before the call completed"};
 }
 
-/// A promise that is always fulfilled. If an allocation failure drops the call, the future gets a preallocated error.
+/// A promise that is always fulfilled. If a failing client drops the call, the future gets a preallocated error.
 template <class T>
 class Promise {
  public:
@@ -47,7 +48,7 @@ class Promise {
 
  private:
   std::promise<T> promise_;
-  std::exception_ptr lost_ = exceptionOf(Error(ErrorCode::NetworkException, "Out of memory: the response was lost."));
+  std::exception_ptr lost_ = exceptionOf(client::outOfMemory());
   bool isSet_ = false;
 };
 

@@ -45,17 +45,17 @@ void Router::resolve(const Route& route, TimePoint deadline, std::function<void(
 }
 
 void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) {
-  if (closed_) return call->giveUp(ErrorCode::Closed);
+  if (closed_) return call->giveUp(closed_);
   client_.loop().schedule(until, [this, weak = std::weak_ptr(call)] {
     const auto due = weak.lock();
     if (due && pendingRetries_.erase(due) != 0) due->retry();
   });
-  pendingRetries_.insert(std::move(call));  // insert last: if scheduling throws, nothing would retry it
+  pendingRetries_.insert(std::move(call));
 }
 
-void Router::shutDown() {
-  closed_ = true;
-  for (const auto& call : std::exchange(pendingRetries_, {})) call->giveUp(ErrorCode::Closed);
+void Router::shutDown(const Error& reason) {
+  closed_ = reason;
+  for (const auto& call : std::exchange(pendingRetries_, {})) call->giveUp(reason);
 }
 
 void Router::invalidate(const Route& route, NodeId node, const Error& error) {

@@ -98,7 +98,7 @@ class Router {
   /// Calls retry() at `until`, or giveUp() with Closed if the client closes first.
   void scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call);
   /// Fails all current and future retries.
-  void shutDown();
+  void shutDown(const Error& reason = ErrorCode::Closed);
 
   void resolve(const Route& route, TimePoint deadline, std::function<void(Result<NodeId>)> found);
   /// Reports a failure on `node`. If the error suggests a stale route, the next resolve() looks it up again.
@@ -119,7 +119,7 @@ class Router {
   /// The metadata version that named a wrong controller. The next call waits for a newer version.
   std::atomic<std::uint64_t> staleVersion_ = 0;
   std::set<std::shared_ptr<PendingRetry>> pendingRetries_;
-  bool closed_ = false;
+  Error closed_;
 };
 
 /// A request that tells the broker how long it may take.

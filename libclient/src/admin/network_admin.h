@@ -3,6 +3,7 @@
 
 #include <klamm/detail/admin_backend.h>
 
+#include <exception>
 #include <functional>
 #include <memory>
 #include <new>
@@ -28,7 +29,9 @@ using detail::OutcomesCallback;
 class NetworkAdmin final : public detail::AdminBackend {
  public:
   NetworkAdmin(std::unique_ptr<client::Client> client, Duration defaultTimeout)
-      : client_(std::move(client)), router_(*client_), defaultTimeout_(defaultTimeout) {}
+      : client_(std::move(client)), router_(*client_), defaultTimeout_(defaultTimeout) {
+    client_->onFailure([this](const Error& error) { router_.shutDown(error); });
+  }
   ~NetworkAdmin() override { NetworkAdmin::close(); }
   /// Does nothing in a forked child, because the resources belong to the parent.
   static void operator delete(NetworkAdmin* admin, std::destroying_delete_t) {
@@ -140,6 +143,7 @@ class Gather {
  public:
   explicit Gather(OutcomesCallback<Key, T> done) : done_(std::move(done)) {}
   ~Gather() {
+    if (std::uncaught_exceptions() > exceptions_) return;  // the results are incomplete
     try {
       Outcomes<Key, T> all;
       for (auto& [key, outcome] : outcomes_) {
@@ -174,6 +178,7 @@ class Gather {
  private:
   std::map<Key, std::optional<Outcome<T>>> outcomes_;
   OutcomesCallback<Key, T> done_;
+  const int exceptions_ = std::uncaught_exceptions();
 };
 
 /// Fails and removes empty names without contacting a broker, as Kafka's client does.

@@ -31,6 +31,15 @@ ConnectionState::Timing timingOf(const ClientSettings& settings) {
           {settings.connectionSetupTimeout, settings.connectionSetupTimeoutMax}};
 }
 
+/// A request can be large, so a lack of memory fails only that request.
+Result<Parts> encode(Call& call, std::int16_t version, std::int32_t correlationId, const std::string& clientId) {
+  try {
+    return call.encode(version, correlationId, clientId);
+  } catch (const std::bad_alloc&) {
+    return fail(ErrorCode::NetworkException, "out of memory");
+  }
+}
+
 }  // namespace
 
 BrokerConnection::BrokerConnection(ConnectionOwner& owner, NodeId node, Channel channel)
@@ -128,7 +137,7 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   const auto version = versions_->choose(call.key(), call.minVersion(), call.maxVersion());
   if (!version) return endings.push_back({std::move(submission.call), version.error()});
   const std::int32_t id = nextCorrelationId_;
-  auto frame = call.encode(*version, id, owner_.settings().clientId);
+  auto frame = encode(call, *version, id, owner_.settings().clientId);
   if (!frame) return endings.push_back({std::move(submission.call), frame.error()});
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
   const bool answered = call.options().expectsResponse;
@@ -163,18 +172,6 @@ void BrokerConnection::wakeByLocked(TimePoint when) {
   if (when >= armedFor_) return;
   owner_.loop().post([self = shared_from_this()] { self->arm(); });  // arm() blocks on the lock that we hold
   armedFor_ = when;
-}
-
-void BrokerConnection::resume() {
-  bool unnoticed = false;
-  {
-    MutexLock lock(mutex_);
-    if (closed_) return;
-    unnoticed = socket_ && socket_->isClosed();
-    armedFor_ = TimePoint::max();
-    wakeByLocked(owner_.loop().now());
-  }
-  if (unnoticed) lost(ErrorCode::NetworkException);  // onClosed() threw or has not run yet
 }
 
 void BrokerConnection::arm() {
@@ -277,12 +274,7 @@ void BrokerConnection::startConnecting(Endings& endings) {
   options.tls = settings.tls;
   options.firstAddress = state_.failures();
   const TimePoint deadline = owner_.loop().now() + state_.connecting(owner_.random());
-  try {
-    socket_ = owner_.transport().connect(*endpoint, options, deadline, shared_from_this());
-  } catch (const std::bad_alloc&) {  // no callback will come, so count it as a failed attempt
-    state_.disconnected(owner_.loop().now(), owner_.random());
-    return;
-  }
+  socket_ = owner_.transport().connect(*endpoint, options, deadline, shared_from_this());
   owner_.loop().schedule(owner_.loop().now() + kSlow, [weak = weak_from_this(), attempt = socket_.get()] {
     if (const auto self = weak.lock()) self->reportSlow(attempt);
   });
@@ -461,8 +453,6 @@ void BrokerConnection::lost(const Error& reason) {
 /// Fails the in-flight calls in order, then the waiting ones. Reroutes unsent calls that any node can serve.
 void BrokerConnection::lostLocked(const Error& reason, TimePoint now, Endings& endings,
                                   std::vector<Submission>& elsewhere) {
-  // Do the allocations first. If they throw, nothing has changed and resume() retries. A later exception destroys the
-  // calls along with their callbacks.
   auto sent = inFlight_.takeAll();
   auto unsent = std::exchange(waiting_, {});
   socket_->close(reason);
@@ -503,19 +493,31 @@ void BrokerConnection::giveUpWaiting(const Error& why, Endings& endings) {
   for (Submission& one : elsewhere) owner_.submitElsewhere(std::move(one));
 }
 
+std::unique_ptr<Call> BrokerConnection::takeOldestCall() {
+  const MutexLock lock(mutex_);
+  std::unique_ptr<Call> call = inFlight_.takeOldest();
+  if (call != nullptr || waiting_.empty()) return call;
+  call = std::move(waiting_.front().call);
+  waiting_.pop_front();
+  return call;
+}
+
+/// Allocates nothing, because it also ends a client that has run out of memory.
 void BrokerConnection::shutDown(const Error& reason) {
-  Endings endings;
   {
     MutexLock lock(mutex_);
     if (closed_) return;
     closed_ = reason;
-    for (auto& request : inFlight_.takeAll()) endings.push_back({std::move(request.call), reason});
-    for (Submission& one : std::exchange(waiting_, {})) endings.push_back({std::move(one.call), reason});
     if (socket_) std::exchange(socket_, nullptr)->close(reason);
     if (state_.state() != ConnectionState::State::Disconnected) state_.retired();
   }
   owner_.loop().cancel(timer_);
-  finish(std::move(endings));
+  while (const std::unique_ptr<Call> call = takeOldestCall()) {
+    try {
+      call->fail(reason);
+    } catch (const std::bad_alloc&) {  // the other calls must still end
+    }
+  }
 }
 
 }  // namespace klamm::client

@@ -68,8 +68,6 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void submit(Submission submission);
   void connect();
   void disconnect(Error reason);
-  /// Rechecks all pending work after a task has thrown. Loop thread only.
-  void resume();
   /// Fails all current and future calls with `reason`. Loop thread only.
   void shutDown(const Error& reason);
   [[nodiscard]] ConnectionStatus status() const;
@@ -106,6 +104,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   static void endWaiting(std::deque<Submission> waiting, const Error& why, Endings& endings,
                          std::vector<Submission>& elsewhere);
   void giveUpWaiting(const Error& why, Endings& endings) KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
   void lost(const Error& reason);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);

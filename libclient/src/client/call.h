@@ -40,8 +40,7 @@ struct CallOptions {
 
 using ClientId = std::optional<std::string>;
 
-/// A request, its options and its callback. Either complete() or fail() is called, exactly once. If memory runs out,
-/// the call and its callback may be destroyed instead (see PendingAnswer).
+/// A request, its options and its callback. Either complete() or fail() is called, exactly once.
 /// Threading: moves between threads, but only one uses it at a time.
 class Call {
  public:

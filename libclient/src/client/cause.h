@@ -13,4 +13,7 @@ namespace klamm::client {
   return error.context().empty() ? error.message() : error.context();
 }
 
+/// Returns the error of a client whose I/O thread ran out of memory. The text is short enough to need no allocation.
+[[nodiscard]] inline Error outOfMemory() { return Error(ErrorCode::Cancelled, "out of memory").asFatal(); }
+
 }  // namespace klamm::client

@@ -2,19 +2,18 @@
 
 #include <pthread.h>
 
-#include <chrono>
 #include <exception>
 #include <functional>
 #include <memory>
 #include <new>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 #include "base/mutex.h"
 #include "base/process.h"
 #include "base/random.h"
 #include "base/thread.h"
+#include "client/cause.h"
 #include "client/coordinator_driver.h"
 #include "client/metadata_driver.h"
 #include "client/socket_network_client.h"
@@ -34,10 +33,7 @@ class IoClient final : public Client {
     try {
       thread_ = startThread([this] {
         ::pthread_setname_np(::pthread_self(), settings_.threadName.substr(0, 15).c_str());
-        while (!runLoop()) {
-          do std::this_thread::sleep_for(kPauseAfterError);
-          while (!resumeSoon());
-        }
+        if (const Error error = attempt([this] { loop_->run(); })) failWith(error);
       });
     } catch (const std::system_error& error) {
       return fail(ErrorCode::IoFailed, std::string("starting the I/O thread: ") + error.what());
@@ -52,19 +48,18 @@ class IoClient final : public Client {
   Metadata& metadata() override { return metadata_; }
   CoordinatorFinder& coordinators() override { return coordinators_; }
 
-  void onLostTask(std::function<void()> resume) override {
-    loop_->post([this, held = std::make_shared<std::function<void()>>(std::move(resume))] { resume_ = *held; });
+  void onFailure(std::function<void(const Error&)> hook) override {
+    loop_->post([this, held = std::make_shared<decltype(hook)>(std::move(hook))] { onFailure_ = std::move(*held); });
   }
 
   void close() override {
     const MutexLock lock(closeMutex_);
     if (!thread_.joinable()) return;
     try {
-      // Use separate tasks, so that an exception in one cannot keep the thread from stopping.
-      loop_->post([this] { metadata_.shutDown(); });
-      loop_->post([this] { coordinators_.shutDown(); });
-      loop_->post([this] { network_.shutDown(); });
-      loop_->post([this] { stopSoon(); });
+      loop_->post([this] {
+        shutDown(ErrorCode::Closed);
+        loop_->post([this] { loop_->stop(); });  // after the tasks that the callbacks have posted
+      });
     } catch (const std::bad_alloc&) {  // no memory for an orderly shutdown
       loop_->stop();
     }
@@ -72,43 +67,36 @@ class IoClient final : public Client {
   }
 
  private:
-  static constexpr std::chrono::milliseconds kPauseAfterError{10};
-
-  /// Stops one loop iteration later, so that tasks posted by shutdown callbacks still run.
-  void stopSoon() {
+  /// Returns a fatal error if `work` throws.
+  template <class Work>
+  Error attempt(Work work) noexcept {
     try {
-      loop_->post([this] { loop_->stop(); });
+      work();
+      return {};
     } catch (const std::bad_alloc&) {
-      loop_->stop();
-    }
-  }
-
-  /// Lets every part recover after a task has thrown. Returns false if memory is still exhausted.
-  bool resumeSoon() noexcept {
-    try {
-      loop_->post([this] {
-        network_.resume();
-        metadata_.resume();
-        coordinators_.resume();
-        if (resume_) resume_();
-      });
-      return true;
-    } catch (const std::exception&) {
-      return false;
-    }
-  }
-
-  /// Returns false if a task threw, e.g. std::bad_alloc. Both the process and the client keep running.
-  bool runLoop() noexcept {
-    try {
-      loop_->run();
-      return true;
+      return outOfMemory();
     } catch (const std::exception& error) {
-      log_.error("an error on the I/O thread: {}", error.what());
+      log_.error("an exception on the I/O thread: {}", error.what());
     } catch (...) {
-      log_.error("an error on the I/O thread");
+      log_.error("an exception on the I/O thread");
     }
-    return false;
+    return Error(ErrorCode::Cancelled, "internal error").asFatal();
+  }
+
+  /// A callback that throws must not keep the other parts open.
+  void shutDown(const Error& reason) noexcept {
+    static_cast<void>(attempt([&] { metadata_.shutDown(reason); }));
+    static_cast<void>(attempt([&] { coordinators_.shutDown(reason); }));
+    static_cast<void>(attempt([&] { network_.shutDown(reason); }));
+  }
+
+  void failWith(const Error& error) noexcept {
+    log_.error("the client has failed and must be closed: {}", error.context());
+    if (onFailure_) static_cast<void>(attempt([&] { onFailure_(error); }));
+    shutDown(error);
+    loop_->stop();
+    while (attempt([this] { loop_->run(); })) {  // the tasks that were accepted may hold callbacks
+    }
   }
 
   const ClientSettings settings_;
@@ -118,8 +106,8 @@ class IoClient final : public Client {
   SocketNetworkClient network_{settings_, *transport_, systemRandom(), log_};
   MetadataDriver metadata_{settings_, *loop_, network_, systemRandom(), log_};
   CoordinatorDriver coordinators_{settings_, *loop_, network_, systemRandom(), log_};
-  std::function<void()> resume_;  ///< I/O thread only
-  Mutex closeMutex_;              ///< only one thread may join thread_
+  std::function<void(const Error&)> onFailure_;  ///< I/O thread only
+  Mutex closeMutex_;                             ///< only one thread may join thread_
   Thread thread_;
 };
 

@@ -70,9 +70,11 @@ class Client {
   [[nodiscard]] virtual Metadata& metadata() = 0;
   [[nodiscard]] virtual CoordinatorFinder& coordinators() = 0;
 
-  /// Sets a hook that runs on the I/O thread after a task has thrown, usually std::bad_alloc. It should check whether
-  /// pending responses can still arrive. Set it before the first request.
-  virtual void onLostTask(std::function<void()> /*resume*/) {}
+  /// Sets a hook for the failure of the client. The client fails if a task on the I/O thread throws, usually
+  /// std::bad_alloc. That thread then calls the hook with a fatal error, fails all requests and waiters with it, and
+  /// stops. The callback that threw is lost, so the hook must complete the owner's calls, and should not allocate. Set
+  /// it before the first request.
+  virtual void onFailure(std::function<void(const Error&)> /*hook*/) {}
 
   /// Fails all requests and waiters with Closed on the I/O thread, closes the connections and joins the thread. Returns
   /// within milliseconds, even if a DNS lookup hangs, unless a callback blocks. Later calls to the parts fail with

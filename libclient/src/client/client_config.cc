@@ -40,6 +40,19 @@ Result<std::shared_ptr<const net::TlsContext>> tlsOf(const Config& config, Clien
   return net::makeTlsContext(value, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
 }
 
+/// Source: CommonClientConfigs.postProcessReconnectBackoffConfigs and warnDisablingExponentialBackoff.
+void reconcileBackoffs(const Config& config, ClientSettings& settings) {
+  namespace key = klamm::config;
+  const Log log = logOf(config);
+  if (config.has(key::reconnectBackoffMs.name) && !config.has(key::reconnectBackoffMaxMs.name)) {
+    settings.reconnectBackoffMax = settings.reconnectBackoff;
+    log.warn("reconnect.backoff.ms is set without reconnect.backoff.max.ms, so the backoff does not grow");
+  }
+  if (settings.retryBackoff > settings.retryBackoffMax) log.warn("retry.backoff.ms is lowered to retry.backoff.max.ms");
+  if (settings.connectionSetupTimeout > settings.connectionSetupTimeoutMax)
+    log.warn("socket.connection.setup.timeout.ms is lowered to socket.connection.setup.timeout.max.ms");
+}
+
 }  // namespace
 
 Result<ClientSettings> clientSettings(const Config& config, ClientKind client, std::string_view defaultClientId) {
@@ -64,6 +77,7 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   settings.retryBackoffMax = config.get(key::retryBackoffMaxMs, client);
   settings.connectionSetupTimeout = config.get(key::socketConnectionSetupTimeoutMs, client);
   settings.connectionSetupTimeoutMax = config.get(key::socketConnectionSetupTimeoutMaxMs, client);
+  reconcileBackoffs(config, settings);
   settings.connectionsMaxIdle = config.get(key::connectionsMaxIdleMs, client);
   settings.metadataMaxAge = config.get(key::metadataMaxAgeMs, client);
   settings.rebootstrapTrigger = config.get(key::metadataRecoveryRebootstrapTriggerMs, client);

@@ -24,23 +24,24 @@ CoordinatorDriver::CoordinatorDriver(const ClientSettings& settings, net::Loop& 
 
 void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoint deadline, Callback callback) {
   const auto asked = std::make_shared<const Key>(type, std::string(key));
+  Error closed;
   {
     MutexLock lock(mutex_);
-    if (!closed_) {
+    closed = closed_;
+    if (!closed) {
       Entry& entry = entries_[*asked];
       entry.waiters.reserve(entry.waiters.size() + 1);  // nothing may throw once the task is posted
-      const bool starts = !entry.asking.isOpen();
-      if (starts) entry.asking.begin(asked);
       // Each waiter has its own deadline, independent of the request.
-      loop_.post([this, name = std::make_shared<const Key>(*asked), deadline, first = starts ? asked : KeyPtr()] {
-        loop_.schedule(deadline, [this, name] { expire(*name); });
-        if (first) start(first);
+      loop_.post([this, asked, deadline, starts = !entry.asking] {
+        loop_.schedule(deadline, [this, asked] { expire(*asked); });
+        if (starts) start(asked);
       });
+      entry.asking = true;
       entry.waiters.push_back({deadline, std::move(callback)});
       return;
     }
   }
-  callback(fail(ErrorCode::Closed));
+  callback(fail(std::move(closed)));
 }
 
 std::optional<NodeId> CoordinatorDriver::known(CoordinatorType type, std::string_view key) const {
@@ -56,19 +57,6 @@ void CoordinatorDriver::markUnknown(CoordinatorType type, std::string_view key, 
 }
 
 // ---- Loop thread ---------------------------------------------------------------------------------------------------
-
-void CoordinatorDriver::resume() {
-  std::vector<KeyPtr> lost;
-  {
-    MutexLock lock(mutex_);
-    for (auto& [key, entry] : entries_) {
-      if (entry.waiters.empty() || entry.asking.isOpen()) continue;
-      lost.push_back(std::make_shared<const Key>(key));
-      entry.asking.begin(lost.back());
-    }
-  }
-  for (const KeyPtr& key : lost) start(key);
-}
 
 void CoordinatorDriver::start(const KeyPtr& key) {
   if (const auto node = known(key->first, key->second))
@@ -117,7 +105,7 @@ void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
     MutexLock lock(mutex_);
     Entry& entry = entries_[*key];
     entry.node = node.id;
-    entry.asking.end();
+    entry.asking = false;
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
@@ -141,7 +129,7 @@ void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
       loop_.schedule(again, [this, key] { ask(key); });
       return;
     }
-    entry.asking.end();
+    entry.asking = false;
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
@@ -170,15 +158,15 @@ void CoordinatorDriver::expire(const Key& key) {
   for (Callback& callback : late) callback(fail(error));
 }
 
-void CoordinatorDriver::shutDown() {
+void CoordinatorDriver::shutDown(const Error& reason) {
   std::map<Key, Entry> entries;
   {
     MutexLock lock(mutex_);
-    closed_ = true;
+    closed_ = reason;
     entries.swap(entries_);
   }
   for (auto& [key, entry] : entries) {
-    for (Waiter& waiter : entry.waiters) waiter.callback(fail(ErrorCode::Closed));
+    for (Waiter& waiter : entry.waiters) waiter.callback(fail(reason));
   }
 }
 

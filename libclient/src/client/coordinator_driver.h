@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/pending_answer.h"
 #include "base/random.h"
 #include "client/client.h"
 #include "client/coordinator_finder.h"
@@ -30,9 +29,8 @@ class CoordinatorDriver final : public CoordinatorFinder {
   [[nodiscard]] std::optional<NodeId> known(CoordinatorType type, std::string_view key) const override;
   void markUnknown(CoordinatorType type, std::string_view key, NodeId node) override;
 
-  /// Restarts lookups whose requests were lost. Loop thread only.
-  void resume();
-  void shutDown();
+  /// Fails current and later lookups with `reason`.
+  void shutDown(const Error& reason = ErrorCode::Closed);
 
  private:
   using Key = std::pair<CoordinatorType, std::string>;
@@ -42,7 +40,7 @@ class CoordinatorDriver final : public CoordinatorFinder {
   };
   struct Entry {
     std::optional<NodeId> node = {};
-    PendingAnswer asking = {};  ///< open during a request or backoff; the key is the ticket
+    bool asking = false;  ///< true during a request or backoff
     std::uint32_t failures = 0;
     std::vector<Waiter> waiters = {};
     Error lastFailure = {};
@@ -63,7 +61,7 @@ class CoordinatorDriver final : public CoordinatorFinder {
   const Log log_;
   mutable Mutex mutex_;
   std::map<Key, Entry> entries_ KLAMM_GUARDED_BY(mutex_);
-  bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
+  Error closed_ KLAMM_GUARDED_BY(mutex_);
 };
 
 }  // namespace klamm::client

@@ -39,6 +39,13 @@ const InFlightRequests::Request* InFlightRequests::awaiting(std::int32_t correla
   return requests_.empty() || requests_.front().correlationId != correlationId ? nullptr : &requests_.front();
 }
 
+std::unique_ptr<Call> InFlightRequests::takeOldest() noexcept {
+  if (requests_.empty()) return nullptr;
+  std::unique_ptr<Call> call = std::move(requests_.front().call);
+  requests_.pop_front();
+  return call;
+}
+
 bool InFlightRequests::isStalled(TimePoint now) const noexcept {
   return std::any_of(requests_.begin(), requests_.end(), [now](const Request& one) { return one.stalledAt <= now; });
 }

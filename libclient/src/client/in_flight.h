@@ -35,7 +35,8 @@ class InFlightRequests {
   [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonExpired(TimePoint now);
   /// Gives every request its full timeout again.
   void restartTimeouts(TimePoint now) noexcept;
-  /// May throw std::bad_alloc, because even an empty deque allocates.
+  /// Removes and returns the oldest call, or null if there is none.
+  [[nodiscard]] std::unique_ptr<Call> takeOldest() noexcept;
   [[nodiscard]] std::deque<Request> takeAll() { return std::exchange(requests_, {}); }
 
  private:

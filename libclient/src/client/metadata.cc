@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "client/cause.h"
 
 namespace klamm::client {
 
@@ -82,8 +83,8 @@ Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint 
     if (!answer->result) answer->result = std::move(result);
     answer->arrived.notifyAll();
   };
-  // If memory runs out, the waiter may be destroyed without being called. `lost` then reports a failure.
-  std::shared_ptr<void> lost(nullptr, [give](void*) { give(fail(ErrorCode::NetworkException)); });
+  // A failing client may destroy the waiter without calling it.
+  std::shared_ptr<void> lost(nullptr, [give](void*) { give(fail(outOfMemory())); });
   metadata.await(after, deadline, [give, lost = std::move(lost)](Result<Snapshot> result) { give(std::move(result)); });
   const MutexLock lock(answer->mutex);
   answer->arrived.wait(answer->mutex, [&] { return answer->result.has_value(); });

@@ -1,6 +1,7 @@
 #include "client/metadata_core.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "client/reaction.h"
@@ -27,6 +28,18 @@ bool isRetriableFailure(const TopicMetadata& topic) {
   const auto passes = [](ErrorCode error) { return client::isRetriableFailure(protocol::ApiKey::Metadata, error); };
   return passes(topic.error) || std::any_of(topic.partitions.begin(), topic.partitions.end(),
                                             [&](const auto& one) { return passes(one.error); });
+}
+
+/// One such name would keep the whole request from being encoded.
+bool isTooLong(std::string_view name) noexcept {
+  return name.size() > static_cast<std::size_t>(std::numeric_limits<std::int16_t>::max());
+}
+
+/// Gives a name that we cannot send the error that a broker would give it.
+void refuseIfTooLong(const std::string& name, ClusterSnapshot& snapshot) {
+  if (!isTooLong(name)) return;
+  const TopicMetadata refused{.name = name, .error = ErrorCode::InvalidTopicException};
+  snapshot.topics.emplace(name, std::make_shared<const TopicMetadata>(refused));
 }
 
 }  // namespace
@@ -94,6 +107,7 @@ protocol::MetadataRequest MetadataCore::request() {
   if (allTopics_) return request;
   std::set<std::string_view> names(topics_.begin(), topics_.end());
   for (const auto& [name, until] : touched_) names.insert(name);
+  std::erase_if(names, isTooLong);
   auto& asked = request.topics.emplace();
   for (const std::string_view name : names) asked.emplace_back().name = std::string(name);
   return request;
@@ -132,6 +146,8 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
     if (!topic->id.isZero()) next->namesById.emplace(topic->id, topic->name);
     next->topics.emplace(*from.name, std::move(topic));
   }
+  for (const std::string& name : topics_) refuseIfTooLong(name, *next);
+  for (const auto& [name, until] : touched_) refuseIfTooLong(name, *next);
   snapshot_ = std::move(next);
   inFlight_ = false;
   asked_ = asking_;

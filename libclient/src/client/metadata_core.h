@@ -44,7 +44,6 @@ class MetadataCore {
   /// Returns true if a request is due. Also drops idle topics.
   [[nodiscard]] bool shouldSend(TimePoint now);
   /// Returns true while a request is in flight.
-  [[nodiscard]] bool isAsking() const noexcept { return inFlight_; }
   /// Returns when shouldSend() may next become true without an event.
   [[nodiscard]] TimePoint nextAttempt() const;
   /// Marks a request as in flight.

@@ -68,9 +68,11 @@ void MetadataDriver::removeListener(std::uint64_t id) {
 }
 
 void MetadataDriver::await(std::uint64_t after, TimePoint deadline, Waiter waiter) {
+  Error closed;
   {
     MutexLock lock(mutex_);
-    if (!closed_) {
+    closed = closed_;
+    if (!closed) {
       waiters_.push_back({after, deadline, std::move(waiter)});
       if (core_.snapshot()->version == 0) core_.requestUpdate();
       if (core_.snapshot()->version > after) loop_.post([this] { serveWaiters(); });
@@ -78,7 +80,7 @@ void MetadataDriver::await(std::uint64_t after, TimePoint deadline, Waiter waite
       return;
     }
   }
-  waiter(fail(ErrorCode::Closed));
+  waiter(fail(std::move(closed)));
 }
 
 // ---- Asking (loop thread) ------------------------------------------------------------------------------------------
@@ -89,52 +91,36 @@ void MetadataDriver::kickLocked() {
   kicked_ = true;
 }
 
-void MetadataDriver::resume() {
-  {
-    MutexLock lock(mutex_);
-    kicked_ = false;
-    kickLocked();
-  }
-  if (hasUnannounced_) announce();
-}
-
 void MetadataDriver::run() {
   const TimePoint now = loop_.now();
   expireWaiters(now);
   std::optional<protocol::MetadataRequest> request;
-  PendingAnswer::Ticket ticket;
   TimePoint wake;
   {
     MutexLock lock(mutex_);
     kicked_ = false;
     if (closed_) return;
-    if (core_.isAsking() && !answer_.isOpen())
-      (void)core_.onFailure(now, random_);  // an allocation failure dropped the request
-    if (core_.shouldSend(now)) {
-      ticket = answer_.begin();
-      request = core_.request();
-    }
+    if (core_.shouldSend(now)) request = core_.request();
     wake = core_.nextAttempt();
     for (const Waiting& one : waiters_) wake = std::min(wake, one.deadline);
   }
   loop_.cancel(timer_);
   timer_ = 0;
   if (wake != TimePoint::max()) timer_ = loop_.schedule(wake, [this] { run(); });
-  if (request) send(*std::move(request), std::move(ticket));
+  if (request) send(*std::move(request));
 }
 
-void MetadataDriver::send(protocol::MetadataRequest request, PendingAnswer::Ticket ticket) {
-  if (settings_.toControllers) return askControllers(std::move(ticket));
-  network_.send(
-      kAnyNode, Channel::General, std::move(request), {.timeout = settings_.requestTimeout},
-      [this, ticket = std::move(ticket)](Result<protocol::MetadataResponse> answer) { onAnswer(std::move(answer)); });
+void MetadataDriver::send(protocol::MetadataRequest request) {
+  if (settings_.toControllers) return askControllers();
+  network_.send(kAnyNode, Channel::General, std::move(request), {.timeout = settings_.requestTimeout},
+                [this](Result<protocol::MetadataResponse> answer) { onAnswer(std::move(answer)); });
 }
 
 /// Controllers do not serve Metadata, so list them with DescribeCluster (KIP-919).
-void MetadataDriver::askControllers(PendingAnswer::Ticket ticket) {
+void MetadataDriver::askControllers() {
   protocol::DescribeClusterRequest request;
   request.endpointType = kControllerEndpoints;
-  auto done = [this, ticket = std::move(ticket)](Result<protocol::DescribeClusterResponse> answer) {
+  auto done = [this](Result<protocol::DescribeClusterResponse> answer) {
     if (!answer) return onAnswer(fail(answer.error()));
     protocol::MetadataResponse metadata;
     metadata.errorCode = answer->errorCode;
@@ -165,7 +151,6 @@ void MetadataDriver::onAnswer(Result<protocol::MetadataResponse> answer) {
     outcome = answer ? core_.onResponse(*answer, now, random_) : core_.onFailure(now, random_);
     if (outcome == MetadataCore::Outcome::Updated) {
       version_.store(core_.snapshot()->version, std::memory_order_release);
-      hasUnannounced_ = true;
     } else {
       failure = answer ? Error(answer->errorCode, "requesting metadata") : answer.error();
     }
@@ -187,7 +172,7 @@ void MetadataDriver::onAnswer(Result<protocol::MetadataResponse> answer) {
   announce();
 }
 
-/// Publishes the last response. If this throws, resume() calls it again.
+/// Publishes the last response.
 void MetadataDriver::announce() {
   const Snapshot cluster = snapshot();
   std::vector<Node> nodes;
@@ -197,7 +182,6 @@ void MetadataDriver::announce() {
   network_.retain(nodes);
   reportTopics(*cluster);
   publish();
-  hasUnannounced_ = false;
 }
 
 /// Logs each topic's error once, until the topic recovers.
@@ -268,13 +252,13 @@ void MetadataDriver::failWaiters(const Error& error) {
   for (Waiting& one : waiters) one.waiter(fail(error));
 }
 
-void MetadataDriver::shutDown() {
+void MetadataDriver::shutDown(const Error& reason) {
   {
     MutexLock lock(mutex_);
-    closed_ = true;
+    closed_ = reason;
   }
   loop_.cancel(timer_);
-  failWaiters(ErrorCode::Closed);
+  failWaiters(reason);
 }
 
 }  // namespace klamm::client

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/pending_answer.h"
 #include "base/random.h"
 #include "client/client.h"
 #include "client/metadata.h"
@@ -34,10 +33,8 @@ class MetadataDriver final : public Metadata {
   void removeListener(std::uint64_t id) override;
   void await(std::uint64_t after, TimePoint deadline, Waiter waiter) override;
 
-  /// Rechecks pending work after a task has thrown. Loop thread only.
-  void resume();
-  /// Fails current waiters with Closed before returning. Later waiters fail immediately.
-  void shutDown();
+  /// Fails current waiters with `reason` before returning. Later waiters fail immediately.
+  void shutDown(const Error& reason = ErrorCode::Closed);
 
  private:
   struct Waiting {
@@ -48,8 +45,8 @@ class MetadataDriver final : public Metadata {
 
   void kickLocked() KLAMM_REQUIRES(mutex_);
   void run();
-  void send(protocol::MetadataRequest request, PendingAnswer::Ticket ticket);
-  void askControllers(PendingAnswer::Ticket ticket);
+  void send(protocol::MetadataRequest request);
+  void askControllers();
   void onAnswer(Result<protocol::MetadataResponse> answer);
   void announce();
   void reportTopics(const ClusterSnapshot& cluster);
@@ -69,10 +66,8 @@ class MetadataDriver final : public Metadata {
   std::vector<Waiting> waiters_ KLAMM_GUARDED_BY(mutex_);
   std::map<std::uint64_t, std::shared_ptr<Listener>> listeners_ KLAMM_GUARDED_BY(mutex_);
   std::uint64_t lastListener_ KLAMM_GUARDED_BY(mutex_) = 0;
-  PendingAnswer answer_ KLAMM_GUARDED_BY(mutex_);
-  bool hasUnannounced_ = false;  ///< the last response is not fully announced yet; loop thread only
   bool kicked_ KLAMM_GUARDED_BY(mutex_) = false;
-  bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
+  Error closed_ KLAMM_GUARDED_BY(mutex_);
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> version_ = 0;
 

@@ -45,7 +45,7 @@ struct ConnectionStatus {
 ///   NetworkException   the connection was lost, or could not be made
 ///   RequestTimedOut    no response by its deadline, or within its timeout (the latter also closes the connection)
 ///   UnsupportedVersion the broker and the request have no version in common
-///   Closed             the client was closed
+///   Closed             the client was closed; a client that has failed gives its fatal error instead
 ///   Encoding and decoding errors are reported the same way.
 /// When a connection is lost its requests complete in the order in which they were sent.
 ///

@@ -8,8 +8,6 @@
 namespace klamm::client {
 namespace {
 
-Error closedError() { return Error(ErrorCode::Closed); }
-
 bool isReachable(const Node& node) noexcept { return !node.host.empty() && node.port > 0 && node.port <= 65535; }
 
 /// Negative ids are reserved for bootstrap addresses.
@@ -160,7 +158,7 @@ std::shared_ptr<BrokerConnection> SocketNetworkClient::connectionTo(NodeId node,
 /// Returns null if the client is closed or knows no node. Retries if another thread removes the chosen node, as happens
 /// to bootstrap addresses when the first metadata arrives.
 std::shared_ptr<BrokerConnection> SocketNetworkClient::anyConnection() {
-  while (!isClosed()) {
+  while (!closedWith()) {
     const NodeId node = leastLoaded();
     if (node == kAnyNode) break;
     if (auto connection = connectionTo(node, Channel::General)) return connection;
@@ -168,7 +166,7 @@ std::shared_ptr<BrokerConnection> SocketNetworkClient::anyConnection() {
   return nullptr;
 }
 
-bool SocketNetworkClient::isClosed() const {
+Error SocketNetworkClient::closedWith() const {
   MutexLock lock(mutex_);
   return closed_;
 }
@@ -186,8 +184,8 @@ void SocketNetworkClient::submit(NodeId node, Channel channel, std::unique_ptr<C
   submission.anyNode = node == kAnyNode;
   if (submission.anyNode) return submitElsewhere(std::move(submission));
   if (const auto connection = connectionTo(node, channel)) return connection->submit(std::move(submission));
-  Error error =
-      isClosed() ? closedError() : Error(ErrorCode::NetworkException, "node " + std::to_string(node) + " is not known");
+  Error error = closedWith();
+  if (!error) error = Error(ErrorCode::NetworkException, "node " + std::to_string(node) + " is not known");
   auto held = std::make_shared<std::unique_ptr<Call>>(std::move(submission.call));
   if (!loop().post([held, error] { (*held)->fail(error); })) (*held)->fail(std::move(error));
 }
@@ -201,7 +199,8 @@ void SocketNetworkClient::submitElsewhere(Submission submission) {
   }
   if (!error) {
     if (const auto connection = anyConnection()) return connection->submit(std::move(submission));
-    error = isClosed() ? closedError() : Error(ErrorCode::NetworkException, "no broker is known");
+    error = closedWith();
+    if (!error) error = Error(ErrorCode::NetworkException, "no broker is known");
   }
   auto held = std::make_shared<std::unique_ptr<Call>>(std::move(submission.call));
   if (!loop().post([held, error] { (*held)->fail(error); })) (*held)->fail(std::move(error));
@@ -279,37 +278,21 @@ NodeId SocketNetworkClient::leastLoaded() {
   return best;
 }
 
-void SocketNetworkClient::resume() {
-  std::vector<std::shared_ptr<BrokerConnection>> all;
-  {
-    MutexLock lock(mutex_);
-    for (const auto& [id, broker] : brokers_) {
-      for (const auto& connection : broker.connections) {
-        if (connection) all.push_back(connection);
-      }
-    }
-    for (const auto& weak : retired_) {
-      if (auto connection = weak.lock()) all.push_back(std::move(connection));
-    }
-  }
-  for (const auto& connection : all) connection->resume();
-}
-
-void SocketNetworkClient::shutDown() {
+void SocketNetworkClient::shutDown(const Error& reason) {
   std::map<NodeId, Broker> brokers;
   std::vector<std::weak_ptr<BrokerConnection>> retired;
   {
     MutexLock lock(mutex_);
-    closed_ = true;
+    closed_ = reason;
     brokers.swap(brokers_);
     retired.swap(retired_);
   }
   for (const auto& weak : retired) {
-    if (const auto connection = weak.lock()) connection->shutDown(closedError());
+    if (const auto connection = weak.lock()) connection->shutDown(reason);
   }
   for (auto& [id, broker] : brokers) {
     for (const auto& connection : broker.connections) {
-      if (connection) connection->shutDown(closedError());
+      if (connection) connection->shutDown(reason);
     }
   }
 }

@@ -39,14 +39,12 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   void disconnect(NodeId node, Channel channel, Error reason) override;
   [[nodiscard]] std::optional<Result<std::int16_t>> version(NodeId node, protocol::ApiKey key) const override;
 
-  /// Rechecks each connection's pending work. Loop thread only.
-  void resume();
   /// Sets a hook for failed or lost connections to known brokers, which suggest stale metadata. With acks=0, closing
   /// the connection is a broker's only way to signal that it is not the leader. Set it before the loop runs.
   void onLost(std::function<void()> lost) { onLost_ = std::move(lost); }
 
-  /// Fails all calls with Closed before returning, and closes the connections. Later calls fail immediately.
-  void shutDown();
+  /// Fails all calls with `reason` before returning, and closes the connections. Later calls fail immediately.
+  void shutDown(const Error& reason = ErrorCode::Closed);
 
   [[nodiscard]] const ClientSettings& settings() const override { return settings_; }
   [[nodiscard]] const Log& log() const override { return log_; }
@@ -73,7 +71,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] Candidates candidates() const;
   [[nodiscard]] NodeId leastLoaded();
   [[nodiscard]] std::shared_ptr<BrokerConnection> anyConnection();
-  [[nodiscard]] bool isClosed() const;
+  /// Returns the reason for shutDown(), or no error before it.
+  [[nodiscard]] Error closedWith() const;
   void addBootstrapLocked() KLAMM_REQUIRES(mutex_);
 
   const ClientSettings& settings_;
@@ -89,7 +88,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::string clusterId_ KLAMM_GUARDED_BY(mutex_);
   BootstrapNames names_ KLAMM_GUARDED_BY(mutex_);
-  bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
+  Error closed_ KLAMM_GUARDED_BY(mutex_);
 };
 
 }  // namespace klamm::client

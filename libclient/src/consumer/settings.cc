@@ -40,10 +40,24 @@ Result<std::vector<std::shared_ptr<PartitionAssignor>>> assignorsOf(const Config
   return assignors;
 }
 
+/// An instance id follows the rules for topic names.
+bool isLegalInstanceId(std::string_view id) noexcept {
+  constexpr std::string_view kLegal = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+  return id.size() <= 249 && id != "." && id != ".." && id.find_first_not_of(kLegal) == std::string_view::npos;
+}
+
 // When it inlines this function, GCC 12 wrongly warns that a message exceeds its string.
 [[gnu::noinline]] Status checkGroup(const Config& config, const ConsumerSettings& settings) {
   if (::strcasecmp(config.get(key::groupProtocol, kConsumer).c_str(), "classic") != 0) {
     return klamm::fail(ErrorCode::InvalidClientConfig, "group.protocol = consumer is not available yet: use classic");
+  }
+  if (!config.get(key::groupRemoteAssignor, kConsumer).empty())
+    return klamm::fail(ErrorCode::InvalidClientConfig, "group.remote.assignor requires group.protocol=consumer");
+  if (settings.hasGroup && settings.group.groupId.empty())
+    return klamm::fail(ErrorCode::InvalidGroupId, "group.id is empty: name a group, or do not set it");
+  if (settings.group.instanceId && !isLegalInstanceId(*settings.group.instanceId)) {
+    return klamm::fail(ErrorCode::InvalidClientConfig,
+                       "group.instance.id must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'");
   }
   if (settings.group.heartbeatInterval >= settings.group.sessionTimeout) {
     return klamm::fail(ErrorCode::InvalidClientConfig, "heartbeat.interval.ms must be lower than session.timeout.ms");
@@ -59,7 +73,6 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config) {
   KLAMM_TRY_ASSIGN(settings.client, client::clientSettings(config, kConsumer, "klamm-consumer"));
   settings.hasGroup = config.has(key::groupId.name);
   settings.group.groupId = config.get(key::groupId, kConsumer);
-  if (settings.hasGroup && settings.group.groupId.empty()) settings.hasGroup = false;
   if (config.has(key::groupInstanceId.name)) settings.group.instanceId = config.get(key::groupInstanceId, kConsumer);
   settings.fetch.rack = config.get(key::clientRack, kConsumer);
   if (!settings.fetch.rack.empty()) settings.group.rack = settings.fetch.rack;

@@ -66,6 +66,16 @@ struct ConsumerShared {
   net::Wakeup wake;
   std::atomic<bool> wakeupRequested{false};
   std::atomic<TimePoint::rep> lastPoll{0};
+  std::atomic<bool> failed{false};  ///< the I/O thread has stopped after an exception
+  Error failure;                    ///< constant once `failed` is set
+
+  /// Ends the application's current and later calls with a fatal error.
+  void fail(const Error& error) KLAMM_EXCLUDES(mutex) {
+    const MutexLock lock(mutex);
+    failure = error;
+    failed.store(true, std::memory_order_release);
+    notify();
+  }
 
   /// Returns true if partitions were lost and poll() has not reported it yet.
   [[nodiscard]] bool lossIsUnreported() const KLAMM_REQUIRES(mutex) {

@@ -6,8 +6,7 @@
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
-#include <chrono>
-#include <new>
+#include <cstddef>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -15,19 +14,42 @@
 
 #include "base/process.h"
 #include "net/transport.h"
-#include "net/wait_memory.h"
 
 namespace klamm::net {
 
-namespace {
+struct WakeMemory {
+  alignas(std::max_align_t) std::byte bytes[128];
+};
 
-/// Retry delay if arming the reactor's timer runs out of memory.
-constexpr std::chrono::milliseconds kPauseWithoutMemory{1};
+/// Gives Asio the memory for the loop's only wake-up, so that post() cannot fail after it has accepted a task.
+template <class T>
+struct WakeAllocator {
+  using value_type = T;
+  explicit WakeAllocator(WakeMemory* given) noexcept : memory(given) {}
+  template <class Other>
+  WakeAllocator(const WakeAllocator<Other>& other) noexcept  // NOLINT(google-explicit-constructor): Asio rebinds it
+      : memory(other.memory) {}
+  [[nodiscard]] T* allocate(std::size_t) noexcept {
+    static_assert(sizeof(T) <= sizeof(WakeMemory));
+    return reinterpret_cast<T*>(memory->bytes);
+  }
+  void deallocate(T*, std::size_t) noexcept {}
+  friend bool operator==(const WakeAllocator&, const WakeAllocator&) = default;
 
-}  // namespace
+  WakeMemory* memory;
+};
 
 struct AsioLoop::Reactor {
-  WaitMemory wakeMemory;  ///< ensures that an accepted task runs even when out of memory
+  struct Wake {
+    using allocator_type = WakeAllocator<std::byte>;
+    [[nodiscard]] allocator_type get_allocator() const noexcept { return allocator_type(memory); }
+    void operator()() const { loop->runPosted(); }
+
+    AsioLoop* loop;
+    WakeMemory* memory;
+  };
+
+  WakeMemory wakeMemory;
   asio::io_context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
   asio::steady_timer timer{context};
@@ -62,7 +84,7 @@ asio::io_context& AsioLoop::context() noexcept { return reactor_->context; }
 void AsioLoop::run() {
   const WithoutSigpipe held;  // sendfile() to a closed socket raises SIGPIPE and has no flag to prevent it
   runner_.store(std::this_thread::get_id());
-  resume();
+  runTaken();  // the rest of the tasks, if one threw
   reactor_->context.run();
   runPosted();  // tasks accepted during shutdown must still run
   runner_.store(std::thread::id());
@@ -87,19 +109,8 @@ bool AsioLoop::post(Task task) {
     posted_.push_back(std::move(task));
     if (std::exchange(wakePending_, true)) return true;
   }
-  wake();
+  asio::post(reactor_->context, Reactor::Wake{this, &reactor_->wakeMemory});
   return true;
-}
-
-/// Only the thread that set wakePending_ may call this.
-void AsioLoop::wake() {
-  asio::post(reactor_->context, inMemory(reactor_->wakeMemory, [this] { runPosted(); }));
-}
-
-/// Finishes the work that a throwing task interrupted.
-void AsioLoop::resume() {
-  armTimer();
-  runTaken();
 }
 
 void AsioLoop::runPosted() {
@@ -108,7 +119,6 @@ void AsioLoop::runPosted() {
     wakePending_ = false;
     running_.swap(posted_);
   }
-  armTimer();
   runTaken();
 }
 
@@ -121,13 +131,8 @@ void AsioLoop::runTaken() {
 
 TimerId AsioLoop::schedule(TimePoint when, Task task) {
   const TimerId id = ++lastTimer_;
-  const auto named = timesById_.emplace(id, when).first;
-  try {
-    timers_.emplace(std::pair(when, id), std::move(task));
-  } catch (...) {  // a timer must not run unless the caller received its id
-    timesById_.erase(named);
-    throw;
-  }
+  timesById_.emplace(id, when);
+  timers_.emplace(std::pair(when, id), std::move(task));
   armTimer();
   return id;
 }
@@ -139,25 +144,14 @@ void AsioLoop::cancel(TimerId timer) {
   timesById_.erase(at);  // a spurious firing is cheaper than rearming the reactor's timer
 }
 
-/// Arms the reactor for the earliest timer. If memory runs out, the loop retries, so no timer is lost.
-void AsioLoop::armTimer() noexcept {
+/// Arms the reactor for the earliest timer.
+void AsioLoop::armTimer() {
   if (timers_.empty() || timers_.begin()->first.first >= armedFor_) return;
-  const TimePoint first = timers_.begin()->first.first;
-  armedFor_ = TimePoint::max();  // this cancels the current wait
-  try {
-    reactor_->timer.expires_at(first);
-    reactor_->timer.async_wait([this](const asio::error_code& error) {
-      if (!error) runTimers();  // an error means that the timer was rearmed
-    });
-    armedFor_ = first;
-  } catch (const std::bad_alloc&) {
-    std::this_thread::sleep_for(kPauseWithoutMemory);
-    {
-      MutexLock lock(mutex_);
-      if (std::exchange(wakePending_, true)) return;
-    }
-    wake();
-  }
+  armedFor_ = timers_.begin()->first.first;
+  reactor_->timer.expires_at(armedFor_);  // this cancels the current wait
+  reactor_->timer.async_wait([this](const asio::error_code& error) {
+    if (!error) runTimers();  // an error means that the timer was rearmed
+  });
 }
 
 void AsioLoop::runTimers() {

@@ -38,12 +38,10 @@ class AsioLoop final : public Loop {
  private:
   struct Reactor;
 
-  void resume();
   void runPosted();
   void runTaken();
   void runTimers();
-  void armTimer() noexcept;
-  void wake();
+  void armTimer();
 
   const Clock& clock_;
   std::unique_ptr<Reactor> reactor_;

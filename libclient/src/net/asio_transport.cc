@@ -49,12 +49,7 @@ std::shared_ptr<Connection> SocketTransport::connect(const Endpoint& to, const C
   auto connection = make(options, std::move(handler));
   connection->setTarget(to);
   loop_.post([this, connection, what = std::make_shared<const Endpoint>(to), deadline] {
-    try {
-      resolve(connection, what, deadline);
-    } catch (...) {  // usually std::bad_alloc; nothing else would close the connection
-      connection->close(ErrorCode::NetworkException);
-      throw;
-    }
+    resolve(connection, what, deadline);
   });
   return connection;
 }

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
-#include <new>
 #include <utility>
 
 #include "base/bytes.h"
@@ -103,7 +102,7 @@ void FrameReader::growOwn() {
   const std::size_t needed = (ownLength_ + kOwnSteps - 1) / kOwnSteps * kOwnSteps;
   const std::size_t larger = std::min(std::max(kFirstOwn, own_.capacity * 2), std::max(kFirstOwn, needed));
   auto* moved = static_cast<std::byte*>(std::realloc(own_.bytes.get(), larger));
-  if (moved == nullptr) throw std::bad_alloc();
+  if (moved == nullptr) throw NoMemoryForFrame();
   (void)own_.bytes.release();
   own_.bytes.reset(moved);
   own_.capacity = larger;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <optional>
 #include <span>
 
@@ -12,6 +13,9 @@
 #include "net/frame_pool.h"
 
 namespace klamm::net {
+
+/// Thrown by FrameReader if it cannot allocate a large frame's buffer. Threading: value type.
+struct NoMemoryForFrame : std::bad_alloc {};
 
 /// Each frame is an int32 length followed by that many bytes. Frames are returned without the length, as slices of the
 /// read buffer:

@@ -64,7 +64,7 @@ void SocketConnection::startConnecting(std::vector<SocketAddress> addresses, Tim
     std::rotate(addresses_.begin(), addresses_.begin() + first, addresses_.end());
   }
   connectDeadline_ = deadline;
-  closingOnThrow([this] { tryNextAddress(); });
+  tryNextAddress();
 }
 
 void SocketConnection::tryNextAddress() {
@@ -89,11 +89,9 @@ void SocketConnection::tryNextAddress() {
     const TimePoint now = loop_.now();
     const TimePoint deadline = now + (connectDeadline_ - now) / static_cast<int>(left);
     timer_ = loop_.schedule(deadline, [this] {
-      closingOnThrow([this] {
-        attemptFailed("no response in time");
-        releaseSocket();
-        tryNextAddress();
-      });
+      attemptFailed("no response in time");
+      releaseSocket();
+      tryNextAddress();
     });
     watcher_->wantWrite();
     return;
@@ -218,7 +216,11 @@ void SocketConnection::releaseSocket() noexcept {
 
 void SocketConnection::onReadable() {
   const auto self = shared_from_this();  // a frame's handler may release the last reference
-  closingOnThrow([this] { readSome(); });
+  try {
+    readSome();
+  } catch (const NoMemoryForFrame&) {
+    close(Error(ErrorCode::NetworkException, "out of memory for a large frame"));
+  }
 }
 
 void SocketConnection::resumeReading() {
@@ -395,7 +397,7 @@ void SocketConnection::startWriting() {
 
 void SocketConnection::onWritable() {
   const auto self = shared_from_this();
-  closingOnThrow([this] { writeSome(); });
+  writeSome();
 }
 
 void SocketConnection::writeSome() {

@@ -95,17 +95,6 @@ class SocketConnection final : public Connection,
   [[nodiscard]] bool unsentLocked() const KLAMM_REQUIRES(mutex_);
   /// Returns true if all queued data has been written.
   [[nodiscard]] bool sentLocked() const KLAMM_REQUIRES(mutex_);
-  /// Runs `work` on the loop's thread. If it throws (usually std::bad_alloc), closes the connection, whose state is now
-  /// unknown, and rethrows. Closing notifies the handler.
-  template <class Work>
-  void closingOnThrow(Work work) {
-    try {
-      work();
-    } catch (...) {
-      close(ErrorCode::NetworkException);
-      throw;
-    }
-  }
   void tryNextAddress();
   void connectEnded();
   void attemptFailed(const std::string& why);

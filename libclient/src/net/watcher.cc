@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "net/asio_loop.h"
-#include "net/wait_memory.h"
 
 namespace klamm::net {
 
@@ -20,8 +19,6 @@ struct Watcher::Life {
   WatchTarget* target;
   bool reading = false;
   bool writing = false;
-  WaitMemory readMemory = {};
-  WaitMemory writeMemory = {};
 };
 
 Result<std::unique_ptr<Watcher>> Watcher::watch(AsioLoop& loop, int descriptor, WatchTarget& target) {
@@ -32,7 +29,7 @@ Result<std::unique_ptr<Watcher>> Watcher::watch(AsioLoop& loop, int descriptor, 
     watcher->state_->descriptor.assign(descriptor, error);
     if (error) return fail(ErrorCode::IoFailed, "cannot watch a descriptor: " + error.message());
     return watcher;
-  } catch (const std::bad_alloc&) {
+  } catch (const std::bad_alloc&) {  // the caller closes the descriptor
     return fail(ErrorCode::IoFailed);
   }
 }
@@ -48,21 +45,19 @@ Watcher::~Watcher() {
 void Watcher::wantRead() {
   if (life_->reading) return;
   life_->reading = true;
-  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_read,
-                                inMemory(life_->readMemory, [life = life_](const asio::error_code&) {
-                                  life->reading = false;
-                                  if (life->target != nullptr) life->target->onReadable();
-                                }));
+  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_read, [life = life_](const asio::error_code&) {
+    life->reading = false;
+    if (life->target != nullptr) life->target->onReadable();
+  });
 }
 
 void Watcher::wantWrite() {
   if (life_->writing) return;
   life_->writing = true;
-  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_write,
-                                inMemory(life_->writeMemory, [life = life_](const asio::error_code&) {
-                                  life->writing = false;
-                                  if (life->target != nullptr) life->target->onWritable();
-                                }));
+  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_write, [life = life_](const asio::error_code&) {
+    life->writing = false;
+    if (life->target != nullptr) life->target->onWritable();
+  });
 }
 
 }  // namespace klamm::net

@@ -28,7 +28,7 @@ void Alarm::arm() {
       earliest_.store(kNever, std::memory_order_release);
       ring_();
     });
-  } catch (...) {  // as above
+  } catch (...) {  // as above: a send() in a callback runs on the loop, and survives this
     earliest_.store(kNever, std::memory_order_release);
     throw;
   }

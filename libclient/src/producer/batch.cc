@@ -10,7 +10,6 @@ namespace klamm::producer {
 namespace {
 
 Error recordError(const Completion& completion, std::int32_t index) {
-  if (completion.recordErrors.empty()) return completion.error;
   const auto at = std::find_if(completion.recordErrors.begin(), completion.recordErrors.end(),
                                [index](const auto& one) { return one.first == index; });
   // The broker returns one code per batch. If several records are invalid, we cannot tell which one it applies to.
@@ -30,26 +29,27 @@ Error errorOf(const Completion& completion, std::int32_t index) noexcept {
 
 }  // namespace
 
-std::string Completion::run() {
-  std::string thrown;
+bool Completion::run(const Log& log) noexcept {
+  std::int32_t callbacks = 0;
   RecordMetadata sent{.topic = queue->topic.name, .partition = queue->partition};
   pending.forEach([&](const PendingRecords::Record& record, PendingRecords::Callback callback) {
+    ++callbacks;
     sent.timestamp = logAppendTime != record::kNoTimestamp ? logAppendTime : record.timestamp;
     sent.serializedKeySize = record.keySize;
     sent.serializedValueSize = record.valueSize;
     sent.offset = error || baseOffset < 0 ? -1 : baseOffset + record.index;
     try {
-      if (error) [[unlikely]]
-        callback(sent, errorOf(*this, record.index));
-      else
+      if (recordErrors.empty()) [[likely]]
         callback(sent, error);
-    } catch (const std::exception& e) {
-      thrown = e.what();
+      else
+        callback(sent, errorOf(*this, record.index));
+    } catch (const std::exception& thrown) {
+      log.error("{}-{}: a send callback threw: {}", sent.topic, sent.partition, thrown.what());
     } catch (...) {
-      thrown = "an object that is not a std::exception";
+      log.error("{}-{}: a send callback threw an object that is not a std::exception", sent.topic, sent.partition);
     }
   });
-  return thrown;
+  return error && callbacks < records;
 }
 
 }  // namespace klamm::producer

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/logging.h"
 #include "base/state_table.h"
 #include "base/uuid.h"
 #include "producer/memory_pool.h"
@@ -128,15 +129,16 @@ struct Completion {
   const OpenBatches* queue = nullptr;
   PendingRecords pending = {};
   std::uint64_t generation = 0;
-  std::uint64_t order = 0;  ///< Batch::order, if the batch was acknowledged
+  std::int32_t records = 0;  ///< with or without a callback; set if the batch failed
+  std::uint64_t order = 0;   ///< Batch::order, if the batch was acknowledged
   Error error = {};
   std::int64_t baseOffset = -1;
   std::int64_t logAppendTime = record::kNoTimestamp;
   /// Per-record errors (KIP-467), as index and message.
   std::vector<std::pair<std::int32_t, std::string>> recordErrors = {};
 
-  /// Runs every callback. If one throws, returns the exception's text for logging; otherwise returns an empty string.
-  [[nodiscard]] std::string run();
+  /// Runs every callback, and logs those that throw. Returns true if the batch failed and a record had no callback.
+  [[nodiscard]] bool run(const Log& log) noexcept;
 };
 
 }  // namespace klamm::producer

@@ -1,6 +1,8 @@
 #include "producer/core.h"
 
 #include <fmt/format.h>
+#include <klamm/detail/producer_interceptors.h>
+#include <klamm/exceptions.h>
 
 #include <algorithm>
 #include <system_error>
@@ -34,6 +36,13 @@ Error cannotWaitFor(std::string_view topic) {
       fmt::format("cannot wait for the metadata of topic '{}' in a callback; call partitionsFor() beforehand", topic)};
 }
 
+/// A forked child shares the parent's sockets and sequences, and its copies of the locks may be held forever.
+Error forkedChildError(std::string_view call) {
+  return Error(ErrorCode::IllegalState,
+               fmt::format("cannot call {} in a forked child: create a new producer there", call))
+      .asFatal();
+}
+
 std::string nextClientId() {
   static std::atomic<int> count = 0;  // as in Java, keeps producers distinct in broker logs and quotas
   return fmt::format("producer-{}", count.fetch_add(1, std::memory_order_relaxed) + 1);
@@ -54,10 +63,10 @@ Core::Core(ProducerSettings settings, std::unique_ptr<client::Client> client, st
       sender_(
           accumulator_, client_->network(), client_->metadata(), clock, random, client_->log(),
           [this](TimePoint when) { alarm_.ringAt(when); }, transactions_.get()) {
-  accumulator_.onExhausted([this] { sender_.drive(); });
-  client_->onLostTask([this] { sender_.driveSoon(); });
+  accumulator_.onExhausted([this] { driveOrDefer(); });
   listener_ =
       client_->metadata().addListener([this](const client::Snapshot& snapshot) { sender_.onMetadata(*snapshot); });
+  client_->onFailure([this](const Error& error) { onClientFailure(error); });
 }
 
 void Core::operator delete(Core* core, std::destroying_delete_t) {
@@ -92,7 +101,7 @@ Core::~Core() {
 }
 
 Accumulator::Appended Core::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
-  if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire)) return {};
+  if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire) || !home_.isHere()) return {};
   if (record.timestamp && *record.timestamp < 0) return {};
   Topic* topic = accumulator_.topics().find(record.topic);
   const PartitionTable* table = topic != nullptr ? topic->table.load(std::memory_order_acquire) : nullptr;
@@ -108,9 +117,7 @@ Accumulator::Appended Core::appendToOpen(const detail::BytesRecord& record, Send
 }
 
 [[gnu::noinline]] Error Core::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback) {
-  if (accumulator_.closed() || closing_.load(std::memory_order_acquire)) {
-    return {ErrorCode::Closed, "send() after close()"};
-  }
+  if (Error error = checkUsable("send()")) return error;
   if (record.partition && *record.partition < 0)
     return {ErrorCode::IllegalArgument, fmt::format("the partition must be 0 or more, not {}", *record.partition)};
   if (record.timestamp && *record.timestamp < 0)
@@ -118,22 +125,34 @@ Accumulator::Appended Core::appendToOpen(const detail::BytesRecord& record, Send
   const unsigned pauses = accumulator_.pauseCount();
   if (transactions_ != nullptr && !accumulator_.acceptsRecords()) return transactions_->sendError();
   const Result<Accumulator::Appended> appended = append(record, callback, pauses);
-  if (!appended && transactions_ != nullptr) {
-    const bool paused = accumulator_.pauseCount() != pauses;
-    if (!paused) transactions_->onRecordFailed(appended.error(), false);
-    sender_.drive();  // a commit may have counted the batch that was refused
-    if (paused) return transactions_->sendError();
-  }
   if (appended) {
     if (appended->newBatch || appended->readyNow) afterAppend(*appended);
-  } else if (callback) {
-    const Error& error = appended.error();
-    const Topic* topic = accumulator_.topics().find(record.topic);
-    callback({.topic = topic != nullptr ? std::string_view(topic->name) : record.topic,
-              .partition = record.partition.value_or(-1)},
-             error);
+    return {};
   }
+  Error error = failure();
+  if (!error) error = appended.error();
+  if (transactions_ != nullptr) {
+    const bool paused = accumulator_.pauseCount() != pauses;
+    if (!paused && transactions_->onRecordFailed(error, false)) error = error.asFatal();
+    driveOrDefer();  // a commit may have counted the batch that was refused
+    if (paused) return transactions_->sendError();
+  }
+  if (!callback) {
+    sender_.reportUnobserved(record.topic, error);
+    return {};
+  }
+  const Topic* topic = accumulator_.topics().find(record.topic);
+  callback({.topic = topic != nullptr ? std::string_view(topic->name) : record.topic,
+            .partition = record.partition.value_or(-1)},
+           error);
   return {};
+}
+
+Error Core::checkUsable(std::string_view call) const {
+  if (!home_.isHere()) return forkedChildError(call);
+  if (closing_.load(std::memory_order_acquire))
+    return {ErrorCode::Closed, fmt::format("cannot call {} after close()", call)};
+  return failure();
 }
 
 Result<Accumulator::Appended> Core::append(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses) {
@@ -254,7 +273,22 @@ void Core::applyBackpressure(const OpenBatches& queue) {
   try {
     wakeSender(appended);
   } catch (const std::bad_alloc&) {  // the record is already queued, so send() must succeed
-    sender_.driveSoon();
+    deferDrive();
+  }
+}
+
+void Core::driveOrDefer() noexcept {
+  try {
+    sender_.drive();
+  } catch (const std::bad_alloc&) {
+    deferDrive();
+  }
+}
+
+void Core::deferDrive() noexcept {
+  try {
+    alarm_.ringAt(clock_.now());
+  } catch (const std::bad_alloc&) {  // the next send() or response will drive
   }
 }
 
@@ -276,29 +310,33 @@ void Core::wakeSender(const Accumulator::Appended& appended) {
     alarm_.ringAt(clock_.now());
 }
 
-Error Core::flush() {
-  if (!home_.isHere()) return {};  // an exit handler in a forked child: the records are the parent's
+Error Core::flush(Millis timeout) {
+  if (!home_.isHere()) return forkedChildError("flush()");
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "cannot call flush() from a callback"};
+  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
   const Accumulator::LingerSuspension hurry(accumulator_);
   const std::uint64_t next = accumulator_.outstanding().cut();
-  sender_.drive();
-  accumulator_.outstanding().waitForOlderThan(next, TimePoint::max());
-  return {};
+  driveOrDefer();
+  if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return failure();
+  return {
+      ErrorCode::RequestTimedOut,
+      fmt::format("flush() timed out after {} ms; the producer keeps sending the remaining records", timeout.count())};
 }
 
 std::unique_ptr<TransactionDriver> Core::makeTransactions(Random& random) {
   if (!settings_.transactionalId) return nullptr;
+  const auto drive = [this] { client_->loop().runsHere() ? sender_.drive() : driveOrDefer(); };
   return std::make_unique<TransactionDriver>(accumulator_, client_->network(), client_->coordinators(), clock_, random,
-                                             [this] { sender_.drive(); });
+                                             drive);
 }
 
 Error Core::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
   const auto refuse = [call](ErrorCode code, std::string_view when) {
     return Error(code, fmt::format("cannot call {} {}", nameOf(call), when));
   };
+  if (Error error = checkUsable(nameOf(call))) return error;
   if (transactions_ == nullptr) return refuse(ErrorCode::IllegalState, "without transactional.id");
-  if (!home_.isHere()) return refuse(ErrorCode::IllegalState, "in a forked child");
-  if (closing_.load(std::memory_order_acquire)) return refuse(ErrorCode::Closed, "after close()");
   if (client_->loop().runsHere()) return refuse(ErrorCode::IllegalState, "from a callback");
   return transactions_->call(call, std::move(offsets));
 }
@@ -324,7 +362,7 @@ Error Core::close(Millis timeout) {
   }
   accumulator_.suspendLinger();
   const std::uint64_t next = accumulator_.outstanding().cut();
-  sender_.drive();
+  driveOrDefer();
   // Wait without the lock, so that the shortest timeout among concurrent close() calls ends the wait for all.
   const TimePoint deadline = after(clock_.now(), std::max(timeout, Millis(0)));
   accumulator_.outstanding().waitForOlderThan(next, deadline);
@@ -334,9 +372,19 @@ Error Core::close(Millis timeout) {
   return {};
 }
 
+void Core::onClientFailure(const Error& error) {
+  failure_ = error;
+  failed_.store(true, std::memory_order_release);
+  // End the transaction first, so that no commit follows a lost record.
+  if (transactions_ != nullptr) transactions_->failPermanently(error);
+  accumulator_.close();
+  sender_.failRemaining(error);
+  accumulator_.outstanding().abandon();
+}
+
 void Core::end() {
   accumulator_.close();
-  if (!accumulator_.outstanding().empty())
+  if (!accumulator_.outstanding().empty() && !failure())
     client_->log().warn("closing the producer with unacknowledged records, which will fail");
   // Abort even if nothing is queued, because a concurrent send() may be adding a record.
   client_->loop().post(
@@ -347,7 +395,7 @@ void Core::end() {
 }
 
 Error Core::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) {
-  if (closing_.load(std::memory_order_acquire)) return {ErrorCode::Closed, "partitionsFor() after close()"};
+  if (Error error = checkUsable("partitionsFor()")) return error;
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   const Result<Topic*> usable = awaitTopic(topic, -1, deadline);
   if (!usable) return usable.error();
@@ -365,6 +413,7 @@ Error Core::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& pa
 }
 
 Metrics Core::metrics() const {
+  if (!home_.isHere()) throwError(forkedChildError("metrics()"));
   const std::string& id = client_->settings().clientId;
   Metrics metrics;
   sender_.metrics().appendTo(metrics, id);
@@ -379,6 +428,14 @@ Metrics Core::metrics() const {
 }  // namespace klamm::producer
 
 namespace klamm::detail {
+
+void logUnobservedFailure(const Config& config, std::string_view topic, const Error& error,
+                          std::atomic<bool>& logged) noexcept {
+  try {
+    if (!logged) producer::logUnobservedFailure(client::logOf(config), topic, error, logged);
+  } catch (...) {  // copying the sink failed, so the line is dropped
+  }
+}
 
 Error makeProducerCore(const Config& config, std::shared_ptr<Partitioner> partitioner,
                        std::unique_ptr<ProducerCore>& core) {

@@ -31,7 +31,7 @@ class Core final : public detail::ProducerCore {
   static void operator delete(Core* core, std::destroying_delete_t);
 
   [[nodiscard]] Error send(const detail::BytesRecord& record, SendCallback&& callback) override;
-  [[nodiscard]] Error flush() override;
+  [[nodiscard]] Error flush(Millis timeout) override;
   [[nodiscard]] Error initTransactions() override { return transact(TransactionCall::Init); }
   [[nodiscard]] Error beginTransaction() override { return transact(TransactionCall::Begin); }
   [[nodiscard]] Error sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) override;
@@ -58,12 +58,20 @@ class Core final : public detail::ProducerCore {
                                                      unsigned pauses);
   /// Schedules the sender after an append. This is the only place that decides when it runs for a new record.
   void afterAppend(const Accumulator::Appended& appended) noexcept;
+  /// Drives the sender. If memory runs out, leaves the work to the I/O thread.
+  void driveOrDefer() noexcept;
+  void deferDrive() noexcept;
   void wakeSender(const Accumulator::Appended& appended);
   void touch(Topic& topic);
   /// Blocks briefly if batches fill faster than their broker accepts them.
   void applyBackpressure(const OpenBatches& queue);
   [[nodiscard]] std::unique_ptr<TransactionDriver> makeTransactions(Random& random);
   [[nodiscard]] Error transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
+  /// Returns why `call` is refused: this is a forked child, or the producer has failed or is closed.
+  [[nodiscard]] Error checkUsable(std::string_view call) const;
+  [[nodiscard]] Error failure() const { return failed_.load(std::memory_order_acquire) ? failure_ : Error(); }
+  /// Completes all pending calls after the client has failed. Runs on the I/O thread.
+  void onClientFailure(const Error& error);
   /// Fails the remaining records and stops the I/O thread.
   void end() KLAMM_REQUIRES(closeMutex_);
 
@@ -79,6 +87,8 @@ class Core final : public detail::ProducerCore {
   SenderDriver sender_;
   std::uint64_t listener_ = 0;
   std::atomic<bool> closing_ = false;
+  std::atomic<bool> failed_ = false;
+  Error failure_;     ///< constant once failed_ is set
   Mutex closeMutex_;  ///< held during end(), but not while close() waits for records
   bool closed_ KLAMM_GUARDED_BY(closeMutex_) = false;
 };

@@ -31,12 +31,19 @@ bool Outstanding::waitForOlderThan(std::uint64_t before, TimePoint deadline) {
   const MutexLock lock(mutex_);
   ++waiting_;
   const bool done = changed_.waitUntil(mutex_, deadline, [&]() KLAMM_REQUIRES(mutex_) {
+    if (abandoned_) return true;
     while (!counts_.empty() && counts_.begin()->second == 0 && counts_.begin()->first < before)
       counts_.erase(counts_.begin());
     return counts_.empty() || counts_.begin()->first >= before;
   });
   --waiting_;
   return done;
+}
+
+void Outstanding::abandon() {
+  const MutexLock lock(mutex_);
+  abandoned_ = true;
+  changed_.notifyAll();
 }
 
 bool Outstanding::empty() const {

@@ -25,6 +25,8 @@ class Outstanding {
   [[nodiscard]] std::uint64_t cut() KLAMM_EXCLUDES(mutex_);
   /// Waits for all batches of earlier generations. Returns false on timeout.
   bool waitForOlderThan(std::uint64_t generation, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  /// Ends all current and later waits. The counts of a failed producer may never reach zero.
+  void abandon() KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] bool empty() const KLAMM_EXCLUDES(mutex_);
 
  private:
@@ -32,6 +34,7 @@ class Outstanding {
   CondVar changed_;
   std::uint64_t current_ KLAMM_GUARDED_BY(mutex_) = 0;
   std::map<std::uint64_t, std::size_t> counts_ KLAMM_GUARDED_BY(mutex_);
+  bool abandoned_ KLAMM_GUARDED_BY(mutex_) = false;
   std::size_t waiting_ KLAMM_GUARDED_BY(mutex_) = 0;
 };
 

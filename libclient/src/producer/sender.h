@@ -9,7 +9,6 @@
 
 #include "base/clock.h"
 #include "base/logging.h"
-#include "base/pending_answer.h"
 #include "base/random.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
@@ -35,7 +34,7 @@ namespace klamm::producer {
 ///
 /// The sender calls TransactionDriver directly instead of returning actions, because the order of these calls matters.
 /// A SendPermit is valid only if it is taken after the queues are collected. A failed batch must be reported to the
-/// transaction before the next permit is taken, even if memory runs out. None of the calls performs I/O.
+/// transaction before the next permit is taken. None of the calls performs I/O.
 ///
 /// Source of the rules: org.apache.kafka.clients.producer.internals.Sender, RecordAccumulator.
 /// Threading: not synchronized. "The sender's lock" in other comments is SenderDriver's mutex.
@@ -54,8 +53,7 @@ class Sender {
     std::vector<OpenBatches*> ready = {};
     std::size_t turn = 0;  ///< which queue was first in the last request
   };
-  /// Batches in flight to one broker. Both `inFlight_` and the code that sends the request hold a reference. If
-  /// `inFlight_` holds the only reference, an allocation failure has dropped the request, and its batches are retried.
+  /// Batches in flight to one broker.
   struct Request {
     Node* node = nullptr;
     std::vector<std::unique_ptr<Batch>> batches = {};
@@ -63,7 +61,8 @@ class Sender {
     std::int16_t maxVersion = 0;
     TimePoint sentAt = {};
     std::size_t smallInFlight =
-        0;  ///< small requests in flight when this was sent, including itself; 0 if it is not small
+        0;                ///< small requests in flight when this was sent, including itself; 0 if it is not small
+    bool unsent = false;  ///< there was no memory to send it; tick() retries its batches
 
     [[nodiscard]] std::size_t bytes() const noexcept {
       std::size_t sum = 0;
@@ -72,12 +71,12 @@ class Sender {
     }
   };
   using Completions = std::vector<Completion>;
-  /// Work for the driver. Events add to it in place, so earlier actions survive a std::bad_alloc.
+  /// Work for the driver. Events add to it.
   struct Actions {
     std::set<const Topic*> topicsInUse = {};              ///< keep these topics in the metadata
     std::string metadataUpdate = {};                      ///< if not empty, refresh the metadata for this reason
     std::vector<std::shared_ptr<Request>> requests = {};  ///< encode and send these in order; from drain() only
-    PendingAnswer::Ticket producerIdRequest = {};         ///< if set, send InitProducerId; from drain() only
+    bool needsProducerId = false;                         ///< send InitProducerId; from drain() only
     Completions completions = {};                         ///< run these callbacks in order; never from drain()
   };
 
@@ -87,18 +86,24 @@ class Sender {
 
   /// Moves ready batches into requests. Returns when to call tick(). Call it after each of the other event methods.
   [[nodiscard]] TimePoint drain(TimePoint now, Actions& actions);
-  /// Fails expired and aborted batches. After a failed allocation, also retries the requests that were dropped.
-  void tick(bool allocationFailed, Actions& actions);
-  /// Completes or requeues the request's batches. If this throws, tick() finds the remaining ones.
+  /// Fails expired and aborted batches, and retries the requests that could not be sent.
+  void tick(Actions& actions);
+  /// Completes or requeues the request's batches.
   void onResponse(Request& request, const Result<protocol::ProduceResponse>& result, Actions& actions);
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions);
   /// Removes the batches with the given indexes from the request. The next tick() fails them.
   void onEncodingFailed(Request& request, std::vector<std::pair<std::size_t, Error>> failures);
+  /// Records that there was no memory to send the request. Any response to it is ignored.
+  void onUnsent(Request& request) noexcept { request.unsent = true; }
   /// Updates the partitions and leaders of every topic in use.
   void onMetadata(const client::ClusterSnapshot& snapshot);
   void applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot);
   /// Fails all current and future batches, whether in flight or not.
   void abort(const Error& error, Actions& actions);
+  /// Stops the sender after the client has failed, and returns the result of one more batch. Unlike abort(), it
+  /// allocates nothing and works after an event has thrown. Events therefore keep a batch in its request or queue until
+  /// they have taken its callbacks.
+  [[nodiscard]] std::optional<Completion> takeRemaining(const Error& error);
 
   [[nodiscard]] const SendMetrics& metrics() const noexcept { return metrics_; }
 
@@ -126,13 +131,12 @@ class Sender {
   // sender_responses.cc: turns responses and timeouts into batch results.
   [[nodiscard]] std::set<client::NodeId> nearNodes(const client::ClusterSnapshot& snapshot) const;
   void endFlight(const Request& request);
-  void retryDropped(Actions& actions);
+  void retryUnsent(Actions& actions);
   void measure(const Request& request);
   void readResponse(Request& request, const protocol::ProduceResponse& response, Actions& actions);
   [[nodiscard]] std::unique_ptr<Batch>* findBatch(Request& request,
                                                   const protocol::ProduceResponse::TopicProduceResponse& topic,
                                                   std::int32_t partition) const;
-  /// If this throws, the batch stays in place and can be settled again.
   void settleBatch(std::unique_ptr<Batch>&& batch, const protocol::ProduceResponse::PartitionProduceResponse& answer,
                    const Error& error, Actions& actions);
   /// Completes or requeues `batch`.
@@ -141,6 +145,8 @@ class Sender {
   void succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions);
   void releaseHeld(Actions& actions);
   void failBatch(Batch& batch, Error error, bool maybeWritten, Actions& actions);
+  /// Ends the batch and takes its callbacks.
+  [[nodiscard]] Completion finishWith(Batch& batch, Error error) noexcept;
   void retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& actions);
   [[nodiscard]] bool split(std::unique_ptr<Batch>& batch);
   void requeue(std::unique_ptr<Batch>&& batch);
@@ -149,7 +155,7 @@ class Sender {
   void expire(TimePoint now, Actions& actions);
   void expireQueue(OpenBatches& queue, TimePoint now, Actions& actions);
   [[nodiscard]] Error expiredError(const Batch& batch) const;
-  /// Fails the first batch and takes it out of the queue. If this throws, the batch stays there.
+  /// Fails the first batch and takes it out of the queue.
   std::unique_ptr<Batch> failFirst(OpenBatches& queue, Error error, Actions& actions) KLAMM_REQUIRES(queue.lock);
   void dropAborted(Actions& actions);
   void failAll(const Error& error, Actions& actions);
@@ -174,7 +180,7 @@ class Sender {
   SendPermit permit_;
   SendMetrics metrics_;
   std::optional<Error> fatal_;
-  PendingAnswer idRequest_;
+  bool awaitsProducerId_ = false;
   Error idFailure_;  ///< the last InitProducerId error; cleared on success
   std::int32_t idAttempts_ = 0;
   TimePoint idRetryAt_ = {};

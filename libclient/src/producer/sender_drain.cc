@@ -32,10 +32,10 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
   TimePoint next = TimePoint::max();
   for (Node* node : readyNodes_) node->ready.clear();
   readyNodes_.clear();
-  if (settings_.idempotent) idempotence_.settle();
+  if (settings_.idempotent && !fatal_) idempotence_.settle();
   refreshActive();
   if (!fatal_) {
-    if (wantsProducerId(now, next)) actions.producerIdRequest = idRequest_.begin();
+    if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
     const bool hurry = accumulator_.skipsLinger();
     for (OpenBatches* queue : active_) next = std::min(next, examine(*queue, now, hurry, actions));
     for (Node* node : readyNodes_) next = std::min(next, fillRequests(*node, now, actions));
@@ -221,7 +221,7 @@ void Sender::onEncodingFailed(Request& request, std::vector<std::pair<std::size_
 
 bool Sender::wantsProducerId(TimePoint now, TimePoint& next) {
   if (transactions_ != nullptr) return false;  // its coordinator assigns the id
-  if (!settings_.idempotent || !idempotence_.needsProducerId() || idRequest_.isOpen()) return false;
+  if (!settings_.idempotent || !idempotence_.needsProducerId() || awaitsProducerId_) return false;
   if (idRetryAt_ > now) {
     next = std::min(next, idRetryAt_);
     return false;
@@ -230,7 +230,7 @@ bool Sender::wantsProducerId(TimePoint now, TimePoint& next) {
 }
 
 void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions) {
-  idRequest_.end();
+  if (!std::exchange(awaitsProducerId_, false)) return;
   idFailure_ = result ? Error(result->errorCode) : result.error();
   if (!idFailure_ && result->producerId < 0)
     idFailure_ = Error(ErrorCode::MalformedResponse, "the producer id is negative");
@@ -246,8 +246,7 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
     return;
   }
   const std::string& cause = idFailure_.context();
-  fatal_ = Error(code, "cannot get a producer id" + (cause.empty() ? "" : ": " + cause));
-  abort(*fatal_, actions);
+  abort(Error(code, "cannot get a producer id" + (cause.empty() ? "" : ": " + cause)), actions);
 }
 
 }  // namespace klamm::producer

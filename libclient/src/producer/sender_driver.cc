@@ -10,6 +10,17 @@ namespace klamm::producer {
 
 using protocol::ProduceResponse;
 
+void logUnobservedFailure(const Log& log, std::string_view topic, const Error& error,
+                          std::atomic<bool>& logged) noexcept {
+  if (error.code() == kDroppedRecord || logged.exchange(true)) return;  // an abort is meant to drop records
+  try {
+    log.error("a record without a callback was not delivered to '{}': {}; further such failures are not logged", topic,
+              error.message());
+  } catch (const std::bad_alloc&) {
+    logged = false;
+  }
+}
+
 SenderDriver::SenderDriver(Accumulator& accumulator, client::NetworkClient& network, client::Metadata& metadata,
                            const Clock& clock, Random& random, Log log, WakeAt wakeAt, TransactionDriver* transactions)
     : accumulator_(accumulator),
@@ -22,24 +33,17 @@ SenderDriver::SenderDriver(Accumulator& accumulator, client::NetworkClient& netw
       transactions_(transactions),
       sender_(accumulator, network, clock, random, log_, transactions) {}
 
-void SenderDriver::drive() noexcept {
+void SenderDriver::drive() {
   if (driveRequests_.fetch_add(1, std::memory_order_acq_rel) != 0) return;
   for (;;) {
     std::uint32_t seen = driveRequests_.load(std::memory_order_acquire);
     try {
       driveOnce();
-    } catch (const std::bad_alloc&) {
-      driveSoon();
+    } catch (...) {
+      driveRequests_.exchange(0, std::memory_order_acq_rel);
+      throw;
     }
     if (driveRequests_.compare_exchange_strong(seen, 0, std::memory_order_acq_rel)) return;
-  }
-}
-
-void SenderDriver::driveSoon() noexcept {
-  allocationFailed_.store(true);
-  try {
-    wakeAt_(clock_.now());
-  } catch (const std::bad_alloc&) {  // the next send() or response will drive
   }
 }
 
@@ -50,13 +54,13 @@ void SenderDriver::driveOnce() {
     const MutexLock lock(mutex_);
     next = sender_.drain(now, drained_);
   }
-  if (allocationFailed_.load()) next = now;
   updateMetadata(drained_);
   for (auto& request : drained_.requests) {
     if (request != nullptr) submit(std::exchange(request, nullptr));
   }
   drained_.requests.clear();
-  if (drained_.producerIdRequest) requestProducerId(std::exchange(drained_.producerIdRequest, nullptr));
+  if (drained_.needsProducerId) requestProducerId();
+  drained_.needsProducerId = false;
   if (transactions_ != nullptr) next = std::min(next, transactions_->drive());
   if (next != TimePoint::max()) wakeAt_(next);
 }
@@ -67,10 +71,11 @@ void SenderDriver::handle(Event&& event) {
   try {
     event(actions);
     updateMetadata(actions);
-  } catch (const std::bad_alloc&) {
-    driveSoon();
+  } catch (...) {  // the client will fail, and the sender no longer has these callbacks
+    for (Completion& completion : actions.completions) runCallbacks(completion);
+    throw;
   }
-  runCallbacks(actions.completions);
+  for (Completion& completion : actions.completions) runCallbacks(completion);
   drive();
 }
 
@@ -81,7 +86,20 @@ void SenderDriver::updateMetadata(Sender::Actions& actions) {
   actions.metadataUpdate.clear();
 }
 
-void SenderDriver::submit(std::shared_ptr<Sender::Request> request) {
+/// Compressing and encoding need large buffers, so a lack of memory fails only this request.
+void SenderDriver::submit(const std::shared_ptr<Sender::Request>& request) {
+  try {
+    encodeAndSend(request);
+  } catch (const std::bad_alloc&) {
+    {
+      const MutexLock lock(mutex_);
+      sender_.onUnsent(*request);
+    }
+    wakeAt_(clock_.now());
+  }
+}
+
+void SenderDriver::encodeAndSend(const std::shared_ptr<Sender::Request>& request) {
   // Encode without the lock, since compression is slow. The sender may expire the batches meanwhile, so they must stay
   // in place.
   std::vector<std::pair<std::size_t, Error>> failures;
@@ -107,7 +125,7 @@ void SenderDriver::submit(std::shared_ptr<Sender::Request> request) {
       [this, built](std::int16_t) -> Result<protocol::ProduceRequest> {
         return buildProduceRequest(built->batches, settings_);
       },
-      options, [this, request = std::move(request)](Result<ProduceResponse> result) { onResponse(*request, result); });
+      options, [this, request](Result<ProduceResponse> result) { onResponse(*request, result); });
 }
 
 void SenderDriver::onResponse(Sender::Request& request, const Result<ProduceResponse>& result) {
@@ -120,12 +138,12 @@ void SenderDriver::onResponse(Sender::Request& request, const Result<ProduceResp
   });
 }
 
-void SenderDriver::requestProducerId(PendingAnswer::Ticket ticket) {
+void SenderDriver::requestProducerId() {
   protocol::InitProducerIdRequest request;
   request.transactionalId = std::nullopt;
   request.transactionTimeoutMs = INT32_MAX;
   network_.send(client::kAnyNode, client::Channel::General, std::move(request), {.timeout = settings_.requestTimeout},
-                [this, ticket = std::move(ticket)](Result<protocol::InitProducerIdResponse> result) {
+                [this](Result<protocol::InitProducerIdResponse> result) {
                   handle([&](Sender::Actions& actions) {
                     const MutexLock lock(mutex_);
                     sender_.onProducerId(result, actions);
@@ -156,20 +174,27 @@ void SenderDriver::applyLeaderHints(const ProduceResponse& response) {
   metadata_.applyHints(hints, nodes);
 }
 
-void SenderDriver::runCallbacks(Sender::Completions& completions) {
-  for (Completion& completion : completions) {
-    const std::string thrown = completion.run();
-    if (!thrown.empty()) {
-      log_.error("{}-{}: a send callback threw: {}", completion.queue->topic.name, completion.queue->partition, thrown);
-    }
-    accumulator_.outstanding().end(completion.generation);
-  }
+void SenderDriver::runCallbacks(Completion& completion) {
+  if (completion.run(log_)) reportUnobserved(completion.queue->topic.name, completion.error);
+  accumulator_.outstanding().end(completion.generation);
+}
+
+void SenderDriver::reportUnobserved(std::string_view topic, const Error& error) noexcept {
+  logUnobservedFailure(log_, topic, error, loggedUnobserved_);
+}
+
+void SenderDriver::failRemaining(const Error& error) {
+  const auto take = [&] {
+    const MutexLock lock(mutex_);
+    return sender_.takeRemaining(error);
+  };
+  while (std::optional<Completion> completion = take()) runCallbacks(*completion);
 }
 
 void SenderDriver::tick() {
   handle([this](Sender::Actions& actions) {
     const MutexLock lock(mutex_);
-    sender_.tick(allocationFailed_.exchange(false), actions);
+    sender_.tick(actions);
   });
 }
 

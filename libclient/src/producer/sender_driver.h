@@ -18,7 +18,8 @@ namespace klamm::producer {
 /// Only one thread drives at a time. A second caller asks it to run again and returns, so no thread waits for
 /// another's write.
 ///
-/// Threading: tick(), abort() and responses run on the I/O thread. Any thread may call the other methods.
+/// Threading: tick(), abort(), failRemaining() and responses run on the I/O thread. Any thread may call the other
+/// methods.
 class SenderDriver {
  public:
   /// Requests a tick() no later than the given time. Called from any thread, with no locks held.
@@ -27,10 +28,12 @@ class SenderDriver {
   SenderDriver(Accumulator& accumulator, client::NetworkClient& network, client::Metadata& metadata, const Clock& clock,
                Random& random, Log log, WakeAt wakeAt, TransactionDriver* transactions = nullptr);
 
-  /// Sends the batches that are ready. If memory runs out, calls driveSoon() instead of throwing.
-  void drive() noexcept;
-  /// Schedules a drive on the I/O thread after an allocation failure.
-  void driveSoon() noexcept;
+  /// Sends the batches that are ready. After a std::bad_alloc, tick() finishes the work.
+  void drive();
+  /// Runs the callbacks of all remaining records, after the client has failed. Allocates nothing.
+  void failRemaining(const Error& error);
+  /// Logs the failure of a record that has no callback, if it is the first.
+  void reportUnobserved(std::string_view topic, const Error& error) noexcept;
 
   // See Sender.
   void tick();
@@ -45,11 +48,12 @@ class SenderDriver {
   void handle(Event&& event);
   void driveOnce();
   void updateMetadata(Sender::Actions& actions);
-  void submit(std::shared_ptr<Sender::Request> request);
+  void submit(const std::shared_ptr<Sender::Request>& request);
+  void encodeAndSend(const std::shared_ptr<Sender::Request>& request);
   void onResponse(Sender::Request& request, const Result<protocol::ProduceResponse>& result);
-  void requestProducerId(PendingAnswer::Ticket ticket);
+  void requestProducerId();
   void applyLeaderHints(const protocol::ProduceResponse& response);
-  void runCallbacks(Sender::Completions& completions) KLAMM_EXCLUDES(mutex_);
+  void runCallbacks(Completion& completion) KLAMM_EXCLUDES(mutex_);
 
   Accumulator& accumulator_;
   const ProducerSettings& settings_;
@@ -60,12 +64,16 @@ class SenderDriver {
   const WakeAt wakeAt_;
   TransactionDriver* const transactions_;  ///< null without transactional.id
   std::atomic<std::uint32_t> driveRequests_ = 0;
-  std::atomic<bool> allocationFailed_ = false;  ///< tells tick() to look for dropped requests
+  std::atomic<bool> loggedUnobserved_ = false;
 
   mutable Mutex mutex_;
   Sender sender_ KLAMM_GUARDED_BY(mutex_);
   Sender::Actions
       drained_;  ///< owned by the driving thread; after an exception, the next drive() finishes these actions
 };
+
+/// Logs the failure of a record that has no callback, unless `logged` is set. Then sets `logged`.
+void logUnobservedFailure(const Log& log, std::string_view topic, const Error& error,
+                          std::atomic<bool>& logged) noexcept;
 
 }  // namespace klamm::producer

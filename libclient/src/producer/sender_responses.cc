@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <new>
 
 #include "base/backoff.h"
 #include "client/reaction.h"
@@ -36,6 +37,7 @@ bool hasUnfinishedBatchBefore(const PartitionSendState& state, std::uint64_t ord
 }  // namespace
 
 void Sender::onResponse(Request& request, const Result<ProduceResponse>& result, Actions& actions) {
+  if (request.unsent) return;
   measure(request);
   if (result) {
     request.node->flow.onResponse(request.bytes());
@@ -70,16 +72,15 @@ void Sender::endFlight(const Request& request) {
   std::erase_if(inFlight_, [&request](const auto& one) { return one.get() == &request; });
 }
 
-void Sender::retryDropped(Actions& actions) {
-  std::vector<std::shared_ptr<Request>> dropped;
-  for (const auto& request : inFlight_) {
-    if (request.use_count() == 1) dropped.push_back(request);
-  }
-  const Error error(ErrorCode::NetworkException, "out of memory while sending a request");
-  for (const auto& request : dropped) {
-    for (auto& batch : request->batches) {
-      if (batch != nullptr) settleBatch(std::move(batch), {}, error, actions);
+void Sender::retryUnsent(Actions& actions) {
+  for (std::size_t at = 0; at < inFlight_.size();) {
+    const std::shared_ptr<Request> request = inFlight_[at];
+    if (!request->unsent) {
+      ++at;
+      continue;
     }
+    const Error error(ErrorCode::NetworkException, "out of memory while sending a request");
+    for (auto& batch : request->batches) settleBatch(std::move(batch), {}, error, actions);
     endFlight(*request);
   }
 }
@@ -163,9 +164,10 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
 void Sender::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions) {
   if (settings_.idempotent) {
     idempotence_.onSuccess(stateOf(batch.queue).sequences, batch, baseOffset < 0 ? -1 : baseOffset + batch.count - 1);
+    if (batch.topicId != batch.queue.topic.id) idempotence_.onNewTopic(stateOf(batch.queue).sequences);
   }
   Completions& list = hasUnfinishedBatchBefore(stateOf(batch.queue), batch.order) ? held_ : actions.completions;
-  Completion& one = list.emplace_back();  // may throw, so do it before taking the callbacks
+  Completion& one = list.emplace_back();
   batch.moveTo(BatchState::Done);
   one = {.queue = &batch.queue,
          .pending = std::move(batch.pending),
@@ -186,19 +188,25 @@ void Sender::releaseHeld(Actions& actions) {
 }
 
 void Sender::failBatch(Batch& batch, Error error, bool maybeWritten, Actions& actions) {
-  makeRoom(actions.completions, 1);  // may throw, so do it before updating the sequence state
-  if (transactions_ != nullptr) transactions_->onRecordFailed(error, batch.hasSequence());
+  const bool endsProducer = transactions_ != nullptr && transactions_->onRecordFailed(error, batch.hasSequence());
+  if (endsProducer || fatal_) error = error.asFatal();
   if (settings_.idempotent && batch.hasSequence()) {
     if (maybeWritten) idempotence_.markUnresolved(stateOf(batch.queue).sequences, batch);
     idempotence_.onFailure(stateOf(batch.queue).sequences, batch, error.code(), maybeWritten);
   }
   Completion& one = actions.completions.emplace_back();
+  one = finishWith(batch, std::move(error));
+}
+
+Completion Sender::finishWith(Batch& batch, Error error) noexcept {
   batch.moveTo(BatchState::Done);
+  std::erase(stateOf(batch.queue).sequences.inFlight, &batch);
   metrics_.errors += static_cast<std::uint64_t>(batch.recordCount());
-  one = {.queue = &batch.queue,
-         .pending = std::move(batch.pending),
-         .generation = batch.generation,
-         .error = std::move(error)};
+  return {.queue = &batch.queue,
+          .pending = std::move(batch.pending),
+          .generation = batch.generation,
+          .records = batch.recordCount(),
+          .error = std::move(error)};
 }
 
 Error Sender::describe(const Batch& batch, const Error& error) const {
@@ -256,8 +264,11 @@ void Sender::noteReturned(OpenBatches& queue) {
 
 bool Sender::split(std::unique_ptr<Batch>& batch) {
   OpenBatches& queue = batch->queue;
-  if (settings_.idempotent) makeRoom(stateOf(queue).sequences.inFlight, static_cast<std::size_t>(batch->count));
-  const std::vector<Batch*> parts = splitBatch(*batch, settings_.batchSize);
+  std::vector<Batch*> parts;
+  try {
+    parts = splitBatch(*batch, settings_.batchSize);
+  } catch (const std::bad_alloc&) {  // no memory for a copy of its records, so the batch fails
+  }
   if (parts.empty()) return false;
   log_.warn("{}-{}: a batch of {} records ({} bytes) is too large for the broker; splitting it into {}",
             queue.topic.name, queue.partition, batch->count, batch->size, parts.size());
@@ -270,19 +281,15 @@ bool Sender::split(std::unique_ptr<Batch>& batch) {
   return true;
 }
 
-void Sender::tick(bool allocationFailed, Actions& actions) {
+void Sender::tick(Actions& actions) {
   const TimePoint now = clock_.now();
   if (fatal_) failAll(*fatal_, actions);
-  while (!broken_.empty()) {
-    auto& [batch, error] = broken_.front();
+  for (const auto& [batch, error] : broken_) {
     if (!batch->is(BatchState::Done)) failBatch(*batch, describe(*batch, error), false, actions);
     --stateOf(batch->queue).inFlight;
-    broken_.erase(broken_.begin());
   }
-  if (allocationFailed) {
-    nextSweep_ = now;  // the last sweep may not have finished
-    retryDropped(actions);
-  }
+  broken_.clear();
+  retryUnsent(actions);
   if (now >= nextSweep_) expire(now, actions);
   if (transactions_ != nullptr) dropAborted(actions);
   releaseHeld(actions);
@@ -293,7 +300,7 @@ void Sender::expire(TimePoint now, Actions& actions) {
   accumulator_.takeInbox(active_);
   for (const auto& request : inFlight_) {
     for (auto& batch : request->batches) {
-      if (batch == nullptr || batch->is(BatchState::Done)) continue;
+      if (batch->is(BatchState::Done)) continue;
       const TimePoint expiresAt = batch->createdAt + settings_.deliveryTimeout;
       if (expiresAt > now) {
         nextSweep_ = std::min(nextSweep_, expiresAt);
@@ -357,7 +364,7 @@ void Sender::failAll(const Error& error, Actions& actions) {
   std::sort(flying.begin(), flying.end(), [](const Batch* a, const Batch* b) { return a->order < b->order; });
   for (Batch* batch : flying) failBatch(*batch, describe(*batch, error), true, actions);
   // Visit inactive queues too: an append that raced with close() may be adding a batch to one.
-  for (const Topic* topic : accumulator_.topics().all()) {
+  for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     for (const auto& queue : topic->queues) {
       const SpinGuard guard(queue->lock);
       while (!queue->batches.empty()) failFirst(*queue, describe(*queue->batches.front(), error), actions);
@@ -366,9 +373,35 @@ void Sender::failAll(const Error& error, Actions& actions) {
 }
 
 void Sender::abort(const Error& error, Actions& actions) {
-  if (!fatal_) fatal_ = Error(error.code());  // if an allocation fails, the next tick() fails the rest
+  if (!fatal_) fatal_ = error;
   failAll(error, actions);
   releaseHeld(actions);
+}
+
+std::optional<Completion> Sender::takeRemaining(const Error& error) {
+  fatal_ = error;
+  for (Completion& held : held_) {
+    if (held.pending.empty()) continue;
+    return std::move(held);  // the broker has these records
+  }
+  for (const auto& request : inFlight_) {
+    for (const auto& batch : request->batches) {
+      if (batch != nullptr && !batch->is(BatchState::Done)) return finishWith(*batch, error);
+    }
+  }
+  for (const auto& [batch, cause] : broken_) {
+    if (!batch->is(BatchState::Done)) return finishWith(*batch, error);
+  }
+  for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    for (const auto& queue : topic->queues) {
+      const SpinGuard guard(queue->lock);
+      if (queue->batches.empty()) continue;
+      Completion first = finishWith(*queue->batches.front(), error);
+      queue->batches.pop_front();
+      return first;
+    }
+  }
+  return std::nullopt;
 }
 
 /// Returns the brokers whose partitions are preferred (partitioner.rack.aware).
@@ -382,12 +415,16 @@ std::set<client::NodeId> Sender::nearNodes(const client::ClusterSnapshot& snapsh
 }
 
 void Sender::onMetadata(const client::ClusterSnapshot& snapshot) {
-  for (Topic* topic : accumulator_.topics().all()) applyTopic(*topic, snapshot);
+  for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older)
+    applyTopic(*topic, snapshot);
 }
 
 void Sender::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {
   const client::TopicMetadata* known = snapshot.topic(topic.name);
   if (known == nullptr || known->error != ErrorCode::None) return;
+  if (settings_.idempotent && known->id != topic.id && snapshot.version >= topic.metadataVersion) {
+    for (PartitionSendState& state : topic.sendStates) idempotence_.onNewTopic(state.sequences);
+  }
   topic.apply(*known, snapshot.version, nearNodes(snapshot));
 }
 

@@ -138,6 +138,11 @@ void IdempotentState::recallLaterBatches(PartitionSequences& partition, const Ba
   });
 }
 
+void IdempotentState::onNewTopic(PartitionSequences& partition) {
+  partition.ackedProducerId = record::kNoProducerId;
+  if (!transactional_ && partition.identity.valid()) requestBump(partition);
+}
+
 void IdempotentState::replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts) {
   const auto at = std::find(partition.inFlight.begin(), partition.inFlight.end(), &whole);
   if (at == partition.inFlight.end()) return;

@@ -92,6 +92,10 @@ class IdempotentState {
   ///
   ///     B1 written, connection lost | B2 drained just then, sent on the next connection  --> callbacks of B2, B1
   void recallLaterBatches(PartitionSequences& partition, const Batch& batch) noexcept;
+  /// Records that the topic was recreated, so that earlier acknowledgements say nothing about its log. That log accepts
+  /// any first sequence, so the next batch goes alone. Without transactions, the partition also restarts at the next
+  /// epoch. Batches that may be written keep their sequences, because a request by name can reach either topic.
+  void onNewTopic(PartitionSequences& partition);
   /// Replaces a split batch with its parts.
   void replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts);
 

@@ -20,12 +20,14 @@ struct Conflict {
 Status resolveIdempotence(const Config& config, ProducerSettings& settings, const Log& log) {
   settings.idempotent = config.get(key::enableIdempotence, kProducer);
   if (!settings.idempotent) return {};
+  if (settings.maxInFlight > kMaxInFlightWithIdempotence) {
+    return fail(ErrorCode::InvalidClientConfig,
+                "max.in.flight.requests.per.connection must be at most 5, unless you set enable.idempotence=false");
+  }
   const bool asked = config.has(key::enableIdempotence.name);
   const Conflict conflicts[] = {
       {settings.retries == 0, "retries is 0", "with enable.idempotence=true, retries must not be 0"},
       {settings.acks != Acks::All, "acks is not all", "with enable.idempotence=true, acks must be all"},
-      {settings.maxInFlight > kMaxInFlightWithIdempotence, "max.in.flight.requests.per.connection is above 5",
-       "with enable.idempotence=true, max.in.flight.requests.per.connection must be at most 5"},
   };
   for (const Conflict& conflict : conflicts) {
     if (!conflict.holds) continue;
@@ -38,17 +40,28 @@ Status resolveIdempotence(const Config& config, ProducerSettings& settings, cons
 }
 
 Status readTransactions(const Config& config, ProducerSettings& settings) {
+  const bool twoPhase = config.get(key::transactionTwoPhaseCommitEnable, kProducer);
+  if (twoPhase && config.has(key::transactionTimeoutMs.name)) {
+    return fail(ErrorCode::InvalidClientConfig,
+                "transaction.timeout.ms cannot be set with transaction.two.phase.commit.enable=true");
+  }
   if (!config.has(key::transactionalId.name)) return {};
   if (!settings.idempotent) {
     return fail(ErrorCode::InvalidClientConfig,
-                "transactional.id requires enable.idempotence=true, acks=all, retries above 0 "
-                "and max.in.flight.requests.per.connection of at most 5");
+                "transactional.id requires enable.idempotence=true, acks=all and retries above 0");
   }
-  if (config.get(key::transactionTwoPhaseCommitEnable, kProducer))
+  if (twoPhase)
     return fail(ErrorCode::InvalidClientConfig, "transaction.two.phase.commit.enable=true is not supported");
   settings.transactionalId = config.get(key::transactionalId, kProducer);
   settings.transactionTimeout = config.get(key::transactionTimeoutMs, kProducer);
   return {};
+}
+
+Status readRack(const Config& config, ProducerSettings& settings) {
+  if (!config.get(key::partitionerRackAware, kProducer)) return {};
+  settings.rack = config.get(key::clientRack, kProducer);
+  if (!settings.rack.empty()) return {};
+  return fail(ErrorCode::InvalidClientConfig, "partitioner.rack.aware=true requires client.rack");
 }
 
 Status resolveDeliveryTimeout(const Config& config, ProducerSettings& settings, const Log& log) {
@@ -101,7 +114,7 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
   settings.acks = config.get(key::acks, kProducer);
   settings.compression = compressionOf(config);
   settings.adaptivePartitioning = config.get(key::partitionerAdaptivePartitioningEnable, kProducer);
-  if (config.get(key::partitionerRackAware, kProducer)) settings.rack = config.get(key::clientRack, kProducer);
+  KLAMM_TRY(readRack(config, settings));
   settings.ignoreKeys = config.get(key::partitionerIgnoreKeys, kProducer);
   settings.availabilityTimeout = config.get(key::partitionerAvailabilityTimeoutMs, kProducer);
   settings.roundRobin = !config.get(key::partitionerClass, kProducer).empty();

@@ -41,8 +41,10 @@ struct ProducerSettings {
 };
 
 /// Parses the settings and applies Kafka's rules for combinations of keys. Fails with InvalidClientConfig.
-/// - If idempotence was enabled explicitly, a conflicting acks, retries or max.in.flight is an error.
-///   Otherwise the conflict disables idempotence.
+/// - If idempotence was enabled explicitly, a conflicting acks or retries is an error. Otherwise the conflict disables
+///   idempotence.
+/// - More than five requests in flight require enable.idempotence=false.
+/// - partitioner.rack.aware requires client.rack.
 /// - delivery.timeout.ms must cover linger.ms + request.timeout.ms.
 /// - transactional.id requires idempotence.
 /// Source: ProducerConfig.postProcessAndValidateIdempotenceConfigs, KafkaProducer.configureDeliveryTimeout.

@@ -29,8 +29,8 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
     return;
   auto next = std::make_unique<PartitionTable>();
   for (std::size_t i = 0; i < metadata.partitions.size(); ++i) next->queues.push_back(queues[i].get());
-  table.store(next.get(), std::memory_order_release);
   tables.push_back(std::move(next));
+  table.store(tables.back().get(), std::memory_order_release);
 }
 
 Topic* TopicTable::findSlowPath(std::string_view name, std::atomic<Topic*>& slot) noexcept {
@@ -46,15 +46,10 @@ Topic& TopicTable::findOrAdd(std::string_view name) {
   const MutexLock lock(mutex_);
   auto topic = std::make_unique<Topic>(name);
   const std::string_view key = topic->name;
-  return *topics_.try_emplace(key, std::move(topic)).first->second;
-}
-
-std::vector<Topic*> TopicTable::all() const {
-  const MutexLock lock(mutex_);
-  std::vector<Topic*> topics;
-  topics.reserve(topics_.size());
-  for (const auto& [name, topic] : topics_) topics.push_back(topic.get());
-  return topics;
+  topic->older = newest();
+  const auto [at, added] = topics_.try_emplace(key, std::move(topic));
+  if (added) newest_.store(at->second.get(), std::memory_order_release);
+  return *at->second;
 }
 
 namespace {

@@ -67,6 +67,7 @@ struct Topic {
 
   const std::string name;
   const NameKey key;
+  Topic* older = nullptr;  ///< the topic that was added before this one; constant once it is in the table
   std::atomic<const PartitionTable*> table = nullptr;  ///< null until metadata arrives
   std::atomic<std::int32_t> sticky = -1;               ///< the current partition for records without a key
   std::atomic<float> ratio = 1.0F;                     ///< how well the records compress
@@ -100,13 +101,15 @@ class TopicTable {
     return findSlowPath(name, slot);
   }
   [[nodiscard]] Topic& findOrAdd(std::string_view name) KLAMM_EXCLUDES(mutex_);
-  [[nodiscard]] std::vector<Topic*> all() const KLAMM_EXCLUDES(mutex_);
+  /// Returns the topic that was added last, or null. Topic::older leads to the others.
+  [[nodiscard]] Topic* newest() const noexcept { return newest_.load(std::memory_order_acquire); }
 
  private:
   static constexpr int kSlotBits = 6;
   [[nodiscard]] Topic* findSlowPath(std::string_view name, std::atomic<Topic*>& slot) noexcept KLAMM_EXCLUDES(mutex_);
   std::array<std::atomic<Topic*>, 1U << kSlotBits> recent_ = {};
-  mutable Mutex mutex_;
+  std::atomic<Topic*> newest_ = nullptr;
+  Mutex mutex_;
   std::unordered_map<std::string_view, std::unique_ptr<Topic>> topics_ KLAMM_GUARDED_BY(mutex_);
 };
 

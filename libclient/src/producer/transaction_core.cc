@@ -176,12 +176,13 @@ void TransactionCore::requireAbort(const Error& cause) {
   kTransactionStates.move(state_, State::Abortable);
 }
 
-void TransactionCore::failPermanently(Error error) {
+void TransactionCore::failPermanently(const Error& error) {
   if (state_ == State::Fatal) return;
   if (state_ == State::Committing && error.code() == ErrorCode::Closed)  // Closed would mean "no effect"
-    finishCall({ErrorCode::Cancelled, "the producer was closed during the commit, so its outcome is unknown"});
-  finishCall(error);
-  error_ = std::move(error);
+    finishCall(
+        Error(ErrorCode::Cancelled, "the producer was closed during the commit, so its outcome is unknown").asFatal());
+  error_ = error.asFatal();
+  finishCall(error_);
   attempt_ = Attempt();
   kTransactionStates.move(state_, State::Fatal);
 }
@@ -225,7 +226,6 @@ TimePoint TransactionCore::nextPoll() const noexcept {
   return attempt_.request != nullptr && !attempt_.inFlight ? attempt_.retryAt : TimePoint::max();
 }
 
-/// If this throws, the request still counts as in flight. The driver then reports it as lost.
 void TransactionCore::onResponse(const TransactionResponse& response, TimePoint now) {
   if (!attempt_.inFlight) return;  // the producer has failed in the meantime
   const Error& error = response.error;

@@ -133,14 +133,13 @@ class TransactionCore {
   [[nodiscard]] std::shared_ptr<const TransactionRequest> poll(TimePoint now, bool flushed);
   /// Returns the time of the next retry, or TimePoint::max().
   [[nodiscard]] TimePoint nextPoll() const noexcept;
-  [[nodiscard]] bool awaitsResponse() const noexcept { return attempt_.inFlight; }
   void onResponse(const TransactionResponse& response, TimePoint now);
 
   /// Makes poll() abort the transaction unless it commits.
   void beginClose() noexcept { closing_ = true; }
   [[nodiscard]] bool inTransaction() const noexcept;
-  /// Fails the current call and all later ones.
-  void failPermanently(Error error);
+  /// Fails the current call and all later ones with a fatal error.
+  void failPermanently(const Error& error);
 
  private:
   using Kind = TransactionRequest::Kind;

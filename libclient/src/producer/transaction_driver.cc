@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <new>
 #include <utility>
 
 #include "client/reaction.h"
@@ -65,34 +66,37 @@ void TransactionDriver::close(TimePoint deadline) {
 
 TimePoint TransactionDriver::drive() {
   Request request;
-  PendingAnswer::Ticket ticket;
+  std::uint64_t attempt = 0;
   {
     const MutexLock lock(mutex_);
     const TimePoint now = clock_.now();
-    if (core_.awaitsResponse() && !response_.isOpen())  // a failed allocation dropped the request or its response
-      core_.onResponse({.error = ErrorCode::NetworkException}, now);
     request = core_.poll(now, accumulator_.outstanding().empty());
     publish();
     if (request == nullptr) return core_.nextPoll();
-    ticket = response_.begin();
+    attempt = attempt_;
   }
-  send(request, ticket);
+  try {
+    send(request, attempt);
+  } catch (const std::bad_alloc&) {  // on the application's thread, the producer must remain usable
+    onResponse(attempt, {.error = ErrorCode::NetworkException});
+    throw;
+  }
   return TimePoint::max();
 }
 
-void TransactionDriver::send(const Request& request, const PendingAnswer::Ticket& ticket) {
+void TransactionDriver::send(const Request& request, std::uint64_t attempt) {
   const bool toGroup = request->kind == TransactionRequest::Kind::CommitOffsets;
   const auto type = toGroup ? client::CoordinatorType::Group : client::CoordinatorType::Transaction;
   // The callbacks hold `request`, which keeps the key alive.
   const std::string_view key = toGroup ? request->offsets->group.groupId : *settings_.transactionalId;
-  const auto sendTo = [this, request, ticket, type, key](Result<client::NodeId> found) {
-    if (!found) return onResponse(ticket, {.error = found.error()});
-    const auto done = [this, request, ticket, type, key, node = *found](const TransactionResponse& response) {
+  const auto sendTo = [this, request, attempt, type, key](Result<client::NodeId> found) {
+    if (!found) return onResponse(attempt, {.error = found.error()});
+    const auto done = [this, request, attempt, type, key, node = *found](const TransactionResponse& response) {
       // Every coordinator API reports a move with the same codes.
       if (client::reactionTo(protocol::ApiKey::OffsetCommit, response.error.code()) ==
           client::Reaction::FindCoordinator)
         coordinators_.markUnknown(type, key, node);
-      onResponse(ticket, response);
+      onResponse(attempt, response);
     };
     sendTransactionRequest(network_, *found, settings_, *request, done);
   };
@@ -103,10 +107,12 @@ void TransactionDriver::send(const Request& request, const PendingAnswer::Ticket
   coordinators_.find(type, key, clock_.now() + timeout, sendTo);
 }
 
-void TransactionDriver::onResponse(const PendingAnswer::Ticket& ticket, const TransactionResponse& response) {
+void TransactionDriver::onResponse(std::uint64_t attempt, const TransactionResponse& response) {
   {
     const MutexLock lock(mutex_);
-    if (response_.end(ticket)) core_.onResponse(response, clock_.now());
+    if (attempt != attempt_) return;
+    ++attempt_;
+    core_.onResponse(response, clock_.now());
     publish();
   }
   driveSender_();
@@ -132,9 +138,16 @@ bool TransactionDriver::addPartition(TopicPartition partition) {
   return core_.addPartition(std::move(partition));
 }
 
-void TransactionDriver::onRecordFailed(const Error& error, bool leavesGap) {
+bool TransactionDriver::onRecordFailed(const Error& error, bool leavesGap) {
   const MutexLock lock(mutex_);
   core_.onRecordFailed(error, leavesGap);
+  publish();
+  return core_.state() == TransactionState::Fatal;
+}
+
+void TransactionDriver::failPermanently(const Error& error) {
+  const MutexLock lock(mutex_);
+  core_.failPermanently(error);
   publish();
 }
 

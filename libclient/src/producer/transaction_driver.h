@@ -1,11 +1,11 @@
 #pragma once
 // Connects TransactionCore to the application's threads, the accumulator and the network.
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 
 #include "base/mutex.h"
-#include "base/pending_answer.h"
 #include "client/coordinator_finder.h"
 #include "producer/accumulator.h"
 #include "producer/transaction_core.h"
@@ -34,13 +34,15 @@ class TransactionDriver {
   [[nodiscard]] Error lastFailure() const;
   [[nodiscard]] SendPermit permit();
   [[nodiscard]] bool addPartition(TopicPartition partition);
-  void onRecordFailed(const Error& error, bool leavesGap);
+  /// Returns true if the producer is no longer usable.
+  bool onRecordFailed(const Error& error, bool leavesGap);
+  void failPermanently(const Error& error);
 
  private:
   using Request = std::shared_ptr<const TransactionRequest>;
 
-  void send(const Request& request, const PendingAnswer::Ticket& ticket);
-  void onResponse(const PendingAnswer::Ticket& ticket, const TransactionResponse& response);
+  void send(const Request& request, std::uint64_t attempt);
+  void onResponse(std::uint64_t attempt, const TransactionResponse& response);
   /// Passes a change in the core on to the accumulator and the blocked threads.
   void publish() noexcept KLAMM_REQUIRES(mutex_);
 
@@ -54,7 +56,7 @@ class TransactionDriver {
   mutable Mutex mutex_;
   CondVar changed_;
   TransactionCore core_ KLAMM_GUARDED_BY(mutex_);
-  PendingAnswer response_ KLAMM_GUARDED_BY(mutex_);
+  std::uint64_t attempt_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< numbers the attempts, so that each gets one response
   bool inCall_ KLAMM_GUARDED_BY(mutex_) = false;
 };
 

@@ -101,7 +101,7 @@ struct ReadingCore final : detail::ProducerCore {
              (record.value ? std::ssize(*record.value) : 0);
     return {};
   }
-  Error flush() override { return {}; }
+  Error flush(Millis) override { return {}; }
   Error initTransactions() override { return {}; }
   Error beginTransaction() override { return {}; }
   Error sendOffsetsToTransaction(const OffsetMap&, const ConsumerGroupMetadata&) override { return {}; }

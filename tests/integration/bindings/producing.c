@@ -353,7 +353,10 @@ void test_cleanup_in_a_forked_child(void) {
     alarm(10); /* a hang is a failure */
     FAILS(KLAMM_ILLEGAL_STATE, klamm_admin_delete_topics(admin, &record.topic, 1, NULL, NULL, &error));
     klamm_admin_free(admin);
-    OK(klamm_producer_flush(taker.producer, &error));
+    klamm_deliveries_t* deliveries = NULL;
+    CHECK(klamm_producer_send(taker.producer, &record, NULL) == KLAMM_ILLEGAL_STATE);
+    CHECK(klamm_producer_flush(taker.producer, NULL) == KLAMM_ILLEGAL_STATE);
+    CHECK(klamm_producer_take_deliveries(taker.producer, 0, &deliveries, NULL) == KLAMM_ILLEGAL_STATE);
     OK(klamm_producer_close(taker.producer, KLAMM_DEFAULT_TIMEOUT, &error));
     klamm_producer_free(taker.producer);
     _exit(0);

@@ -285,6 +285,34 @@ TEST_F(ClientCases, ProducerReconnectsAfterAnyAllocationFailure) {
   });
 }
 
+TEST_F(ClientCases, EveryRecordGetsOneResultAfterAnAllocationFailsOnTheIoThread) {
+  start();
+  cluster_->createTopic("t", 3);
+  play([&] {
+    int failedProducers = 0;
+    for (std::uint32_t allocation = 0; allocation < 150; ++allocation) {
+      TextProducer producer(config({{"batch.size", "0"}, {"linger.ms", "0"}}));
+      std::vector<int> results(12, 0);
+      producer.send({.topic = "t"}, [=](const RecordMetadata&, const Error&) { Memory::failAfter(allocation); });
+      for (int& count : results) {
+        producer.send({.topic = "t"}, [&count](const RecordMetadata&, const Error& error) {
+          ++count;
+          EXPECT_TRUE(!error || error.fatal());
+        });
+      }
+      try {
+        producer.flush();
+      } catch (const KafkaException& thrown) {
+        failedProducers += thrown.error().fatal() ? 1 : 0;
+      }
+      EXPECT_EQ(results, std::vector<int>(12, 1)) << "allocation " << allocation;
+      producer.close();
+      Memory::calm();
+    }
+    EXPECT_GT(failedProducers, 0);
+  });
+}
+
 TEST_F(ClientCases, MemberPastMaxPollIntervalReturnsNothingWhileIoThreadIsStalled) {
   start({.brokers = 1});
   cluster_->createTopic("t", 2);

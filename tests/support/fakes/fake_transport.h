@@ -123,7 +123,6 @@ class FakeTransport final : public net::Transport {
   std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions& options,
                                            TimePoint deadline,
                                            std::shared_ptr<net::ConnectionHandler> handler) override {
-    if (std::exchange(hasNoMemory, false)) throw std::bad_alloc();
     lastOptions = options;
     connections.push_back(std::make_shared<FakeConnection>(loop_, to, deadline, std::move(handler)));
     return connections.back();
@@ -137,7 +136,6 @@ class FakeTransport final : public net::Transport {
 
   std::vector<std::shared_ptr<FakeConnection>> connections;  ///< every attempt, in order
   net::ConnectionOptions lastOptions;                        ///< options of the newest attempt
-  bool hasNoMemory = false;                                  ///< makes the next attempt run out of memory
 
  private:
   VirtualLoop& loop_;

@@ -9,24 +9,39 @@ namespace klamm::client {
 namespace {
 
 using klamm::test::failAllocations;
-using klamm::test::stopFailingAllocations;
 
-/// Fails each of the I/O thread's allocations in turn, until the first metadata arrives.
-TEST(Client, ContinuesAfterAnAllocationHasFailed) {
+/// Takes the I/O thread's memory away at each of its allocations in turn, until the first metadata arrives.
+TEST(Client, FailsAndEndsEveryWaitIfItsThreadRunsOutOfMemory) {
   TinyBroker broker;
-  bool reached = true;
-  for (int allocation = 0; reached; ++allocation) {
+  for (int allocation = 0;; ++allocation) {
     ASSERT_LT(allocation, 1000);
     const auto client = clientOf(broker.address());
-    client->loop().post([allocation] { failAllocations(allocation); });
-    const TimePoint before = systemClock().now();
-    const auto snapshot = awaitUpdate(client->metadata(), 0, before + kTestTimeout);
-    EXPECT_TRUE(snapshot) << "allocation " << allocation;
-    EXPECT_LT(systemClock().now() - before, kTestTimeout / 2) << "allocation " << allocation;
-    std::promise<bool> failed;
-    client->loop().post([&] { failed.set_value(stopFailingAllocations()); });
-    reached = failed.get_future().get();
+    Error reported;
+    client->onFailure([&](const Error& error) { reported = error; });
+    client->loop().post([allocation] { failAllocations(allocation, 1'000'000); });
+    const auto snapshot = awaitUpdate(client->metadata(), 0, TimePoint::max());
+    if (snapshot) break;
+    EXPECT_TRUE(snapshot.error().fatal()) << "allocation " << allocation;
+    EXPECT_TRUE(awaitUpdate(client->metadata(), 0, TimePoint::max()).error().fatal()) << "allocation " << allocation;
+    client->close();
+    EXPECT_TRUE(reported.fatal()) << "allocation " << allocation;
   }
+}
+
+TEST(Client, FailsOnlyTheRequestThatHasNoMemoryForItsBuffer) {
+  TinyBroker broker;
+  const auto client = clientOf(broker.address());
+  std::promise<Error> ended;
+  const auto build = [](std::int16_t) -> Result<protocol::MetadataRequest> {
+    failAllocations(0);
+    return brokersOnly();
+  };
+  client->network().sendBuilt<protocol::MetadataRequest>(kAnyNode, Channel::General, build, {},
+                                                         [&](const Result<protocol::MetadataResponse>& response) {
+                                                           ended.set_value(response ? Error() : response.error());
+                                                         });
+  EXPECT_EQ(ended.get_future().get().code(), ErrorCode::NetworkException);
+  EXPECT_TRUE(awaitUpdate(client->metadata(), 0, TimePoint::max()));
 }
 
 }  // namespace

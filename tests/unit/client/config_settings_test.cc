@@ -191,7 +191,7 @@ const std::vector<Wire> kWires = {
     {kProducer, "request.timeout.ms", "1000", {"client.requestTimeout", "producer.requestTimeout"}},
     {kConsumer, "request.timeout.ms", "1000", {"client.requestTimeout", "group.requestTimeout"}},
     {kAdmin, "request.timeout.ms", "1000", {"client.requestTimeout"}},
-    {kAll, "reconnect.backoff.ms", "51", {"client.reconnectBackoff"}},
+    {kAll, "reconnect.backoff.ms", "51", {"client.reconnectBackoff", "client.reconnectBackoffMax"}},
     {kAll, "reconnect.backoff.max.ms", "1001", {"client.reconnectBackoffMax"}},
     {kProducer, "retry.backoff.ms", "101", {"client.retryBackoff", "producer.retryBackoff"}},
     {kConsumer, "retry.backoff.ms", "101", {"client.retryBackoff", "fetch.retryBackoff", "group.retryBackoff"}},
@@ -234,7 +234,7 @@ const std::vector<Wire> kWires = {
      {{"ssl.keystore.type", "PEM"}, {"ssl.keystore.key", kPem}, {"ssl.keystore.certificate.chain", kPem}}},
 
     {kProducer, "partitioner.rack.aware", "true", {"producer.rack"}, {{"client.rack", "r"}}},
-    {kProducer, "client.rack", "r", {"producer.rack"}, {{"partitioner.rack.aware", "true"}}},
+    {kProducer, "client.rack", "r", {"producer.rack"}, {{"partitioner.rack.aware", "true"}, {"client.rack", "q"}}},
     {kProducer, "acks", "1", {"producer.acks", "producer.idempotent"}},
     {kProducer, "batch.size", "1", {"producer.batchSize"}},
     {kProducer, "linger.ms", "6", {"producer.linger"}},
@@ -322,6 +322,13 @@ TEST(Wiring, UnusedKeysAreDocumentedAsHavingNoEffect) {
     });
     EXPECT_TRUE(mentionsNoEffect || (row.clients & ~wired) == 0) << name << ": " << row.doc;
   }
+}
+
+TEST(Wiring, ConsumerRefusesConflictingSettings) {
+  for (const auto& [key, value] : {std::pair("group.remote.assignor", "uniform"), std::pair("group.id", " "),
+                                   std::pair("group.instance.id", "a b")})
+    EXPECT_TRUE(fieldsOf(Config{{"bootstrap.servers", "a:1"}}.set(key, value), ClientKind::Consumer).contains("error"))
+        << key;
 }
 
 TEST(Wiring, MaximumDurationMeansNoLimit) {

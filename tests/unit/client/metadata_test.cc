@@ -290,18 +290,16 @@ TEST_F(MetadataDriverTest, PermanentErrorFailsWaitersImmediately) {
   EXPECT_EQ(results_, std::vector<std::string>{"SASL_AUTHENTICATION_FAILED"});
 }
 
-/// Simulates running out of memory: the request gets neither a response nor an error.
-TEST_F(MetadataDriverTest, ALostRequestIsSentAgain) {
-  metadata_.await(0, in(std::chrono::seconds(60)), note());
+TEST_F(MetadataDriverTest, ANameThatCannotBeEncodedIsInvalidAndDoesNotAffectOtherTopics) {
+  const std::string sentTo(32'768, 'p'), subscribed(32'768, 'c');
+  metadata_.touch(sentTo);
+  metadata_.setTopics({subscribed, "t"});
   loop_.runPosted();
-  {
-    const auto lost = network_.take<MetadataRequest>();
-  }
-  metadata_.resume();
-  loop_.advance(std::chrono::seconds(1));
-  network_.take<MetadataRequest>().respond(clusterOf({1}));
-  loop_.runPosted();
-  EXPECT_EQ(results_, std::vector<std::string>{"v1"});
+  auto taken = network_.take<MetadataRequest>();
+  ASSERT_EQ(namesIn(taken.request).size(), 1U);
+  taken.respond(clusterOf({1}));
+  for (const std::string& name : {sentTo, subscribed})
+    EXPECT_EQ(metadata_.snapshot()->topic(name)->error, ErrorCode::InvalidTopicException);
 }
 
 TEST_F(MetadataDriverTest, ShutdownFailsAllWaiters) {
@@ -361,18 +359,6 @@ TEST_F(CoordinatorDriverTest, SharesOneLookupBetweenCallersAndCachesResult) {
   find("g");
   network_.take<FindCoordinatorRequest>().respond(at(4));
   EXPECT_EQ(results_.back(), "4");
-}
-
-TEST_F(CoordinatorDriverTest, ALostRequestIsSentAgain) {
-  find("g");
-  {
-    const auto lost = network_.take<FindCoordinatorRequest>();
-  }
-  finder_.resume();
-  network_.take<FindCoordinatorRequest>().respond(at(3));
-  finder_.resume();
-  EXPECT_TRUE(network_.pending().empty()) << "should not retry when no caller is waiting";
-  EXPECT_EQ(results_, Results{"3"});
 }
 
 TEST_F(CoordinatorDriverTest, UsesSingleKeyRequestForOldBrokers) {

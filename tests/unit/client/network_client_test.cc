@@ -243,17 +243,6 @@ TEST_F(NetworkClientTest, AnyNodeRequestIsReroutedWhenChosenNodeIsRemovedConcurr
   loop_.runPosted();
 }
 
-TEST_F(NetworkClientTest, RetriesConnectAfterAllocationFailure) {
-  transport_.hasNoMemory = true;
-  send(1, "a");
-  EXPECT_TRUE(transport_.connections.empty());
-  loop_.advance(std::chrono::seconds(1));
-  ASSERT_EQ(transport_.connections.size(), 1U);
-  negotiate();
-  transport_.last().respond(transport_.last().takeRequest(), MetadataResponse());
-  EXPECT_EQ(ended_, Ended{"a ok"});
-}
-
 TEST_F(NetworkClientTest, MetadataWithoutAValidAddressKeepsTheKnownNodes) {
   settings_.rebootstrap = false;
   client_->learn({{.id = 7, .host = "", .port = 0}});

@@ -81,6 +81,7 @@ class RespondingNetwork final : public client::NetworkClient {
 /// Threading: same rules as Client.
 class LoopClient final : public client::Client {
  public:
+  explicit LoopClient(Log log = {}) : log_(std::move(log)) {}
   ~LoopClient() override { close(); }
   [[nodiscard]] const client::ClientSettings& settings() const override { return settings_; }
   [[nodiscard]] const Log& log() const override { return log_; }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "support/fixtures/starving_config.h"
 #include "support/process/allocations.h"
 #include "unit/producer/client_fixture.h"
 #include "unit/producer/sender_harness.h"
@@ -17,6 +18,7 @@ namespace {
 
 using klamm::test::allocationCount;
 using klamm::test::failAllocations;
+using klamm::test::failsFatally;
 using klamm::test::stopFailingAllocations;
 
 /// Maximum allocations for a batch and its request, across both threads.
@@ -92,39 +94,20 @@ TEST(Allocations, FailureDoesNotStopTheProducer) {
   }
 }
 
-/// Fails each allocation for a response once. The batch must still get exactly one result.
-class StarvedResponse : public SenderHarness {
- protected:
-  void expectOneResultAfter(ErrorCode result) {
-    settings.idempotent = false;
-    for (int at = 0, reached = 1; reached != 0; ++at) {
-      ASSERT_LT(at, 200);
-      start();
-      int reported = 0;
-      SendCallback callback = [&reported](const RecordMetadata&, const Error&) { ++reported; };
-      TimePoint deadline = clock.now();
-      ASSERT_TRUE(
-          accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t", .value = {}}, callback, deadline));
-      sender->drive();
-      auto taken = take();
-      auto response = responseFor(taken, result);
-      response.responses.at(0).partitionResponses.at(0).errorMessage = "The broker explains it in a whole sentence.";
-      failAllocations(at);
-      taken.respond(std::move(response));
-      reached = stopFailingAllocations() ? 1 : 0;
-      advance(1s);
-      if (waiting() != 0) succeed(take());
-      EXPECT_EQ(reported, 1) << "allocation " << at << " failed";
-      EXPECT_TRUE(accumulator->outstanding().empty()) << "allocation " << at << " failed";
-    }
+TEST(Allocations, FailureOnTheIoThreadEndsTheBlockedCallAndLaterOnes) {
+  for (int after = 0; after < 60; ++after) {
+    Config config = test::starvingConfig(after);
+    const bool transactional = after % 2 == 0;
+    if (transactional) config.set("transactional.id", "id");
+    Producer<std::string, std::string> producer(config);
+    const auto send = [&] { producer.send({.topic = "t"}).get(); };
+    EXPECT_TRUE(transactional ? failsFatally([&] { producer.initTransactions(); }) : failsFatally(send)) << after;
+    EXPECT_TRUE(failsFatally(send)) << after;
+    EXPECT_TRUE(failsFatally([&] { producer.flush(); })) << after;
   }
-};
+}
 
-TEST_F(StarvedResponse, LosesNoBatchOnSuccess) { expectOneResultAfter(ErrorCode::None); }
-TEST_F(StarvedResponse, LosesNoBatchOnRetry) { expectOneResultAfter(ErrorCode::NotLeaderOrFollower); }
-TEST_F(StarvedResponse, LosesNoBatchOnFailure) { expectOneResultAfter(ErrorCode::TopicAuthorizationFailed); }
-
-/// Fails each allocation in one step of an idempotent sender in turn. Every record must still get one result.
+/// Takes the memory away at each allocation in one step of an idempotent sender. Every record must get one result.
 class StarvedSender : public SenderHarness {
  protected:
   static constexpr int kPartitions = 3;
@@ -132,7 +115,7 @@ class StarvedSender : public SenderHarness {
 
   /// Queues a batch for each partition, then runs `step`, which must call starve() once.
   void expectAllResultsAfter(const std::function<void()>& step) {
-    for (failing_ = 0; hasFailed_; ++failing_) {
+    for (failing_ = 0, hasFailed_ = true; hasFailed_; ++failing_) {
       ASSERT_LT(failing_, 500);
       start(std::vector<client::NodeId>(kPartitions, 1));
       respondToProducerId();
@@ -140,17 +123,19 @@ class StarvedSender : public SenderHarness {
       for (int i = 0; i < kRecords; ++i) appendCounted(i % kPartitions);
       step();
       ASSERT_EQ(reported_, kRecords) << "allocation " << failing_ << " failed";
-      ASSERT_TRUE(accumulator->outstanding().empty()) << "allocation " << failing_ << " failed";
     }
   }
-  void starve(const std::function<void()>& call) {
-    failAllocations(failing_);
-    call();
+  /// Imitates the I/O thread, which ends the sender if an event throws.
+  void starve(const std::function<void()>& event) {
+    failAllocations(failing_, 1'000'000);
+    try {
+      event();
+    } catch (const std::bad_alloc&) {
+    }
+    sender->failRemaining(ErrorCode::Cancelled);
     hasFailed_ = stopFailingAllocations();
-    advance(1s);
-  }
-  void acceptAll() {
-    for (int i = 0; i < kRecords && waiting() != 0; ++i) succeed(take());
+    while (waiting() != 0)
+      network.disconnect(network.pending().front().node, client::Channel::General, ErrorCode::Cancelled);
   }
 
  private:
@@ -166,10 +151,7 @@ class StarvedSender : public SenderHarness {
 };
 
 TEST_F(StarvedSender, LosesNoBatchWhileItFillsARequest) {
-  expectAllResultsAfter([&] {
-    starve([&] { sender->drive(); });
-    acceptAll();
-  });
+  expectAllResultsAfter([&] { starve([&] { sender->drive(); }); });
 }
 
 TEST_F(StarvedSender, LosesNoBatchThatExpires) {
@@ -180,14 +162,16 @@ TEST_F(StarvedSender, LosesNoBatchThatExpires) {
   });
 }
 
-TEST_F(StarvedSender, LosesNoBatchThatIsSplit) {
-  expectAllResultsAfter([&] {
-    sender->drive();
-    auto taken = take();
-    auto response = responseFor(taken, ErrorCode::MessageTooLarge);
-    starve([&] { taken.respond(std::move(response)); });
-    acceptAll();
-  });
+TEST_F(StarvedSender, LosesNoBatchWhileItHandlesAResponse) {
+  for (const ErrorCode code :
+       {ErrorCode::None, ErrorCode::NotLeaderOrFollower, ErrorCode::InvalidRecord, ErrorCode::MessageTooLarge}) {
+    expectAllResultsAfter([&] {
+      sender->drive();
+      auto taken = take();
+      auto response = responseFor(taken, code);
+      starve([&] { taken.respond(std::move(response)); });
+    });
+  }
 }
 
 TEST_F(StarvedSender, LosesNoBatchWhenItAborts) {

@@ -17,6 +17,7 @@ namespace {
 using std::chrono_literals::operator""h;
 using std::chrono_literals::operator""ms;
 using std::chrono_literals::operator""s;
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 class ProducerApi : public ::testing::Test {
@@ -27,10 +28,12 @@ class ProducerApi : public ::testing::Test {
     s.maxBlock = 50ms;
     return s;
   }();
-  LoopClient* client = nullptr;  ///< owned by the producer
+  LoopClient* client = nullptr;     ///< owned by the producer
+  std::vector<std::string> errors;  ///< logged lines
+  const LogSink sink = [this](LogLevel, std::string_view line) { errors.emplace_back(line); };
 
   Producer<std::string, std::string> start(std::shared_ptr<Partitioner> partitioner = nullptr) {
-    auto own = std::make_unique<LoopClient>();
+    auto own = std::make_unique<LoopClient>(Log(sink, LogLevel::Error));
     client = own.get();
     client->metadata().setTopic("t", {1, 1, 1});
     return Producer<std::string, std::string>(
@@ -76,22 +79,75 @@ TEST_F(ProducerApi, CloseSendsLingeringBatches) {
   producer.close();
 }
 
-/// Imitates a static object that closes its producer at exit().
-TEST_F(ProducerApi, CloseInAForkedChildLeavesTheRecordsToTheParent) {
+template <class Call>
+bool isRefusedAsForked(Call call) {
+  try {
+    call();
+  } catch (const IllegalStateException& thrown) {
+    return thrown.error().fatal() && thrown.error().context().find("forked child") != std::string::npos;
+  }
+  return false;
+}
+
+/// close() does not throw, because a static object may call it at exit().
+TEST_F(ProducerApi, AForkedChildIsRefusedAndLeavesTheRecordsToTheParent) {
   auto producer = start();
   std::atomic<int> reported = 0;
   producer.send({.topic = "t", .value = "x"}, [&](const auto&, const Error& error) { reported += error ? 0 : 1; });
   const pid_t child = ::fork();
   if (child == 0) {
     ::alarm(5);  // the child has no I/O thread, so a wait would never end
+    const bool refused =
+        isRefusedAsForked([&] { producer.send({.topic = "t", .value = "to the open batch"}, nullptr); }) &&
+        isRefusedAsForked([&] { producer.flush(); }) && isRefusedAsForked([&] { producer.beginTransaction(); }) &&
+        isRefusedAsForked([&] { static_cast<void>(producer.partitionsFor("t")); }) &&
+        isRefusedAsForked([&] { static_cast<void>(producer.metrics()); });
     producer.close();
-    ::_exit(0);
+    ::_exit(refused ? 0 : 1);
   }
   int status = -1;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
   EXPECT_EQ(status, 0);
   producer.close();
   EXPECT_EQ(reported, 1);
+}
+
+TEST_F(ProducerApi, FlushTimesOutAndKeepsTheRecords) {
+  auto producer = start();
+  client->network().hold = true;
+  auto sent = producer.send({.topic = "t", .value = "x"});
+  EXPECT_THROW(producer.flush(10ms), TimeoutException);
+  EXPECT_THROW(producer.flush(-1ms), IllegalArgumentException);
+  client->network().respondToHeld();
+  producer.flush(1h);
+  EXPECT_NO_THROW(sent.get());
+}
+
+TEST_F(ProducerApi, LogsTheFirstFailureThatNoCallbackObserves) {
+  auto producer = start();
+  const std::string huge(2'000'000, 'x');
+  producer.send({.topic = "t", .value = huge}, [](const auto&, const Error&) {});
+  EXPECT_THAT(errors, ElementsAre());
+  for (int i = 0; i < 2; ++i) producer.send({.topic = "t", .value = huge}, nullptr);
+  EXPECT_THAT(errors, ElementsAre(HasSubstr("max.request.size")));
+}
+
+TEST_F(ProducerApi, LogsALostRecordWhoseBatchHasOtherCallbacks) {
+  auto producer = start();
+  client->network().hold = true;
+  producer.send({.topic = "t", .partition = 0}, [](const auto&, const Error&) {});
+  producer.send({.topic = "t", .partition = 0}, nullptr);
+  producer.close(0ms);
+  EXPECT_THAT(errors, ElementsAre(HasSubstr("closed before the record was acknowledged")));
+}
+
+TEST_F(ProducerApi, AnInterceptorDoesNotCountAsACallback) {
+  Config config{{"bootstrap.servers", "127.0.0.1:1"}, {"max.block.ms", "0"}};
+  config.setLogger(sink, LogLevel::Error);
+  struct Passive final : ProducerInterceptor<std::string, std::string> {};
+  Producer<std::string, std::string> producer(config, {.interceptors = {std::make_shared<Passive>()}});
+  for (int i = 0; i < 2; ++i) producer.send({.topic = "t"}, nullptr);
+  EXPECT_THAT(errors, ElementsAre(HasSubstr("was not delivered to 't'")));
 }
 
 TEST_F(ProducerApi, CloseFailsPendingRecordsAtTimeout) {
@@ -305,9 +361,17 @@ TEST(ProducerSettings, ConflictingSettingsDisableIdempotenceUnlessExplicitlyEnab
   EXPECT_FALSE(producerSettings({{"retries", "0"}}, Log())->idempotent);
   EXPECT_THAT(refusal({{"acks", "1"}, {"enable.idempotence", "true"}}), HasSubstr("acks"));
   EXPECT_THAT(refusal({{"retries", "0"}, {"enable.idempotence", "true"}}), HasSubstr("retries"));
-  EXPECT_THAT(refusal({{"max.in.flight.requests.per.connection", "6"}, {"enable.idempotence", "true"}}),
-              HasSubstr("at most 5"));
   EXPECT_EQ(refusal({{"acks", "1"}, {"enable.idempotence", "false"}}), "accepted");
+}
+
+TEST(ProducerSettings, RefusesWhatKafkaRefuses) {
+  const char* const inFlight = "max.in.flight.requests.per.connection";
+  EXPECT_THAT(refusal({{inFlight, "6"}}), HasSubstr("at most 5"));
+  EXPECT_THAT(refusal({{inFlight, "6"}, {"acks", "1"}}), HasSubstr("at most 5"));
+  EXPECT_EQ(refusal({{inFlight, "6"}, {"enable.idempotence", "false"}}), "accepted");
+  EXPECT_THAT(refusal({{"partitioner.rack.aware", "true"}}), HasSubstr("client.rack"));
+  EXPECT_THAT(refusal({{"transaction.two.phase.commit.enable", "true"}, {"transaction.timeout.ms", "1000"}}),
+              HasSubstr("transaction.timeout.ms"));
 }
 
 TEST(ProducerSettings, DeliveryTimeoutMustCoverLingerAndRequestTimeout) {

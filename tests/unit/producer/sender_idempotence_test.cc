@@ -310,6 +310,33 @@ TEST_F(IdempotentSender, BatchOvertakenByLaterOneGetsNewSequence) {
   EXPECT_EQ(results, (Strings{"a@0", "b@1", "c@0"}));
 }
 
+TEST_F(IdempotentSender, NoBatchOvertakesARetryInARecreatedTopic) {
+  startIdempotent();
+  metadata.setTopic("t", {1}, 0, Uuid{1, 1});
+  send("a");
+  succeed(take(), 0);
+  send("b");
+  refuse(take(), ErrorCode::UnknownTopicId);
+  metadata.setTopic("t", {1}, 0, Uuid{2, 2});
+  send("c");
+  advance(300ms);
+  ASSERT_EQ(waiting(), 1U) << "the new log would accept c as its first batch";
+  refuse(take(), ErrorCode::NotLeaderOrFollower);
+  advance(1s);
+  auto b = take();
+  EXPECT_EQ(only(b).sequence, 1) << "it may have been written, so it keeps its sequence";
+  const std::int16_t epoch = only(b).epoch;
+  succeed(std::move(b), 0);
+  send("d");
+  ASSERT_EQ(waiting(), 1U);
+  auto c = take();
+  EXPECT_EQ(only(c).epoch, epoch + 1);
+  EXPECT_EQ(only(c).sequence, 0);
+  succeed(std::move(c), 1);
+  succeed(take(), 2);
+  EXPECT_EQ(results, (Strings{"a@0", "b@0", "c@1", "d@2"}));
+}
+
 TEST_F(IdempotentSender, OtherPartitionSwitchesEpochOnceItsInFlightBatchesComplete) {
   startIdempotent({1, 1});
   send("x", 1);

@@ -210,7 +210,8 @@ TEST(TopicTable, FindsTopicsByNameEvenWhenTheyShareASlot) {
   EXPECT_EQ(table.find("topic-500"), nullptr);
   EXPECT_EQ(table.find(""), nullptr);
   EXPECT_EQ(&table.findOrAdd("topic-7"), topics[7]);
-  EXPECT_EQ(table.all().size(), 500U);
+  EXPECT_EQ(table.newest(), topics[499]);
+  EXPECT_EQ(topics[499]->older, topics[498]);
 }
 
 }  // namespace

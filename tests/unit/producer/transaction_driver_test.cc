@@ -158,6 +158,44 @@ TEST_F(Transactions, InitCanBeRepeatedAfterAnAuthorizationFailure) {
   EXPECT_EQ(call(Call::Init), kOk);
 }
 
+TEST_F(Transactions, EveryErrorOfAProducerThatFailedToInitializeIsFatal) {
+  create();
+  EXPECT_EQ(call(Call::Init), kPending);
+  respondToFeatures(2);
+  network.take<InitProducerIdRequest>().respond({.errorCode = ErrorCode::InvalidTransactionTimeout});
+  for (const Error& error :
+       {transactions->call(Call::Init), transactions->call(Call::Begin), transactions->sendError()}) {
+    EXPECT_EQ(error.code(), ErrorCode::InvalidTransactionTimeout);
+    EXPECT_TRUE(error.fatal());
+  }
+}
+
+TEST_F(Transactions, TheRecordThatEndsTheProducerGetsAFatalError) {
+  open(2);
+  Error result;
+  SendCallback callback = [&](const RecordMetadata&, const Error& error) { result = error; };
+  TimePoint deadline = clock.now();
+  ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t"}, callback, deadline));
+  sender->drive();
+  refuse(take(), ErrorCode::ClusterAuthorizationFailed);
+  EXPECT_TRUE(result.fatal());
+}
+
+/// v1 names the topic, so the broker may already have stored batches in the new log.
+TEST_F(Transactions, TheFirstBatchToARecreatedTopicGoesAloneAndKeepsItsSequence) {
+  open(1);
+  EXPECT_EQ(produce(true), "7/5/0");
+  send("late");
+  Taken late = take();
+  metadata.setTopic("t", {1, 1}, 0, Uuid{1, 2});
+  succeed(std::move(late));
+  send("b");
+  send("c");
+  EXPECT_EQ(waiting(), 1U);
+  EXPECT_EQ(respondToProduce(), "7/5/2");
+  EXPECT_EQ(respondToProduce(), "7/5/3");
+}
+
 TEST_F(Transactions, LateRequestsOfAnEarlierEpochDoNotAffectTheNextTransaction) {
   open(2);
   send("a");
@@ -226,13 +264,10 @@ TEST_F(Transactions, EndTxnIsRepeatedUnchangedAfterTheCoordinatorMoves) {
   EXPECT_EQ(produce(), "8/0/0");
 }
 
-TEST_F(Transactions, ADroppedRequestAndAResponseWithoutAnEpochAreRetried) {
+TEST_F(Transactions, AResponseWithoutAnEpochIsRetried) {
   open(2);
   produce();
   EXPECT_EQ(call(Call::Commit), kPending);
-  static_cast<void>(network.take<protocol::EndTxnRequest>());
-  sender->driveSoon();
-  advance(1s);
   respondToEnd(kOk, {});
   advance(1s);
   endAndBegin(Call::Commit);

@@ -34,6 +34,9 @@ class InterceptorChain {
   /// Closes each interceptor.
   void close() const noexcept;
 
+  /// Returns a configuration that holds only the logger.
+  [[nodiscard]] const Config& logging() const noexcept { return logging_; }
+
  private:
   List interceptors_;
   Config logging_;
@@ -68,4 +71,4 @@ void InterceptorChain<Interceptor>::close() const noexcept {
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

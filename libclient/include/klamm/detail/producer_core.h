@@ -72,7 +72,7 @@ class ProducerCore {
   /// Queues a record. If the call is invalid (closed producer, negative partition), returns an error and never calls
   /// the callback. Otherwise calls the callback exactly once, even if the record fails immediately.
   [[nodiscard]] virtual Error send(const BytesRecord& record, SendCallback&& callback) = 0;
-  [[nodiscard]] virtual Error flush() = 0;
+  [[nodiscard]] virtual Error flush(Millis timeout) = 0;
   [[nodiscard]] virtual Error initTransactions() = 0;
   [[nodiscard]] virtual Error beginTransaction() = 0;
   [[nodiscard]] virtual Error sendOffsetsToTransaction(const OffsetMap& offsets,

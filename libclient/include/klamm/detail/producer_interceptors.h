@@ -16,6 +16,10 @@
 namespace [[gnu::visibility("default")]] klamm {
 namespace detail {
 
+/// Logs the failure of a record that has no callback, unless `logged` is set. Then sets `logged`.
+void logUnobservedFailure(const Config& config, std::string_view topic, const Error& error,
+                          std::atomic<bool>& logged) noexcept;
+
 /// Runs a producer's interceptors. Threading: thread-safe.
 template <class K, class V>
 class ProducerInterceptors {
@@ -39,6 +43,8 @@ class ProducerInterceptors {
   struct Chain : InterceptorChain<Interceptor> {
     using InterceptorChain<Interceptor>::InterceptorChain;
     ~Chain() { this->close(); }
+
+    mutable std::atomic<bool> loggedUnobserved = false;
   };
 
   /// A pending record.
@@ -83,6 +89,8 @@ void ProducerInterceptors<K, V>::send(const Record& original, SendCallback callb
   try {
     delivery->headers = record->headers;
     enqueue(*record, delivery->headers, [delivery](const RecordMetadata& sent, const Error& error) {
+      if (error && !delivery->callback)
+        logUnobservedFailure(delivery->chain->logging(), sent.topic, error, delivery->chain->loggedUnobserved);
       delivery->acknowledge(sent, error);
       if (delivery->callback) delivery->callback(sent, error);
     });
@@ -106,4 +114,4 @@ void ProducerInterceptors<K, V>::Delivery::acknowledge(const RecordMetadata& sen
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -84,6 +84,7 @@ Error Core::waitForChange(std::uint64_t& seen, TimePoint deadline, bool interrup
     }
     {
       const MutexLock lock(shared_->mutex);
+      if (shared_->failed) return shared_->failure;
       if (shared_->changes != seen) {
         seen = shared_->changes;
         return {};
@@ -306,14 +307,14 @@ void Core::closeGroup(TimePoint deadline) {
       const MutexLock lock(shared_->mutex);
       pending = shared_->commitsInFlight > 0;
     }
-    if (pending) static_cast<void>(waitForChange(seen, deadline, false));  // cannot fail when not interruptible
+    if (pending && waitForChange(seen, deadline, false)) break;  // the client has failed
   }
   runCommitCallbacks();
 }
 
 void Core::closeEngine(TimePoint deadline) {
-  const auto left = callEngine<void>(
-      deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
+  const auto left =
+      callEngine<void>(deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
   if (!left) thread_->log().warn("closing the consumer: timed out leaving the group");
 }
 
@@ -321,7 +322,7 @@ Error Core::close(Millis timeout) {
   if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   if (guard.error().code() == ErrorCode::Closed) return {};
-  if (guard.error()) return guard.error();
+  if (guard.error() && !guard.error().fatal()) return guard.error();  // a failed consumer can be closed
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
   if (std::exchange(closing_, true)) return {};  // called by a listener or callback that close() runs
   unwinding_ = std::uncaught_exceptions() > exceptionsAtStart_;

@@ -22,7 +22,10 @@ class Core::Guard {
     }
     ++core.depth_;
     entered_ = true;
-    if (core.closed_) error_ = Error(ErrorCode::Closed, "this consumer has already been closed");
+    if (core.closed_)
+      error_ = Error(ErrorCode::Closed, "this consumer has already been closed");
+    else if (core.shared_->failed.load(std::memory_order_acquire))
+      error_ = core.shared_->failure;
   }
   ~Guard() {
     if (entered_ && --core_.depth_ == 0) core_.user_.store({}, std::memory_order_release);

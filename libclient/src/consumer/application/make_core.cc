@@ -18,7 +18,7 @@ class ClientThread final : public EngineThread {
         engine_(settings_, shared,
                 EngineParts{client_->network(), client_->metadata(), client_->coordinators(), client_->loop().clock(),
                             systemRandom(), client_->log(), [this](TimePoint when) { wakeAt(when); }}) {
-    client_->onLostTask([this] { engine_.run(); });
+    client_->onFailure([&shared](const Error& error) { shared.fail(error); });
   }
   ~ClientThread() override { stop(); }
 
