@@ -3,6 +3,7 @@ if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
 add_subdirectory(differential)
+add_subdirectory(differential_clients)
 
 # The same requests go to a single node of Klamm or of Apache Kafka.
 klamm_test_program(conformance api klamm_test_cluster klamm_test_support)

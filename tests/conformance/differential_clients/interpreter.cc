@@ -1,0 +1,394 @@
+// Makes the calls of README.md with Klamm's clients: reads one call per line, and prints one line for each.
+// Interpreter.java does the same with Kafka's clients.
+#include <klamm/admin.h>
+#include <klamm/consumer.h>
+#include <klamm/producer.h>
+
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <iostream>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <sstream>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace klamm {
+namespace {
+
+using Text = std::string;
+using Words = std::vector<Text>;
+using std::to_string;
+
+Words split(const Text& text, char separator) {
+  Words words;
+  std::istringstream stream(text);
+  for (Text word; std::getline(stream, word, separator);) words.push_back(word);
+  return words;
+}
+
+Words after(const Words& words, int count) { return {words.begin() + count, words.end()}; }
+Text keyOf(const Text& word) { return word.substr(0, word.find('=')); }
+Text valueOf(const Text& word) { return word.substr(word.find('=') + 1); }
+std::optional<Text> nullable(const Text& word) { return word == "null" ? std::nullopt : std::optional(word); }
+
+TopicPartition partitionOf(const Text& word) {
+  const Words parts = split(keyOf(word), ':');
+  return {parts.at(0), std::stoi(parts.at(1))};
+}
+
+TopicPartitions partitionsOf(const Words& words) {
+  TopicPartitions partitions;
+  for (const Text& word : words) partitions.push_back(partitionOf(word));
+  return partitions;
+}
+
+OffsetMap offsetsOf(const Words& words) {
+  OffsetMap offsets;
+  for (const Text& word : words) offsets[partitionOf(word)] = {.offset = std::stoll(valueOf(word)), .metadata = "note"};
+  return offsets;
+}
+
+Config configOf(const Words& words) {
+  Config config;
+  for (const Text& word : words) config.set(keyOf(word), valueOf(word));
+  return config;
+}
+
+Text show(const Text& text) { return text; }
+Text show(std::int64_t number) { return to_string(number); }
+Text show(BytesView bytes) { return Text(asText(bytes)); }
+Text show(const TopicPartition& partition) { return partition.topic + ":" + to_string(partition.partition); }
+Text show(const OffsetAndMetadata& committed) { return to_string(committed.offset) + "/" + committed.metadata; }
+Text show(const OffsetAndTimestamp& found) { return to_string(found.offset); }
+Text show(const ListedOffset& listed) { return to_string(listed.offset); }
+Text show(const CreatedTopic& topic) { return to_string(topic.partitions); }
+Text show(const TopicDescription& topic) { return to_string(topic.partitions.size()); }
+Text show(const TransactionDescription& transaction) { return transaction.state; }
+Text show(const FencedProducer&) { return "ok"; }
+
+template <class T>
+Text show(const std::optional<T>& value) {
+  return value ? show(*value) : "null";
+}
+
+Text show(const ConsumerGroupDescription& group) {
+  std::set<Text> clients;
+  for (const MemberDescription& member : group.members) clients.insert(member.clientId);
+  Text text = group.state;
+  for (const Text& client : clients) text += "," + client;
+  return text;
+}
+
+template <class T>
+Text list(const std::vector<T>& values) {
+  Text text;
+  for (const T& value : values) text += show(value) + " ";
+  return text;
+}
+
+template <class Key, class T>
+Text list(const std::map<Key, T>& values) {
+  Text text;
+  for (const auto& [key, value] : values) text += show(key) + "=" + show(value) + " ";
+  return text;
+}
+
+Text exceptionName(const Error& error) {
+  switch (error.code()) {
+#define KLAMM_ERROR(code, name, kafkaName, exception, retriable, sentence) \
+  case ErrorCode::name:                                                    \
+    return "!" #exception;
+#include <klamm/errors.def>
+#undef KLAMM_ERROR
+  }
+  return "!" + error.message();
+}
+
+template <class Call>
+Text resultOrException(Call call) {
+  try {
+    return call();
+  } catch (const RecordDeserializationException& bad) {
+    const Text origin = bad.origin() == SerializationRole::Key ? "KEY" : "VALUE";
+    Text text = "!RecordDeserializationException " + show(bad.topicPartition()) + "=" + show(bad.offset()) + "," +
+                show(bad.keyBuffer()) + "," + show(bad.valueBuffer()) + "," + show(bad.timestamp()) + "," + origin;
+    for (const Header& header : bad.headers()) text += "," + Text(header.key) + "/" + show(header.value);
+    return text;
+  } catch (const KafkaException& thrown) {
+    return exceptionName(thrown.error());
+  }
+}
+
+Text resultOf(const std::shared_future<void>& future) {
+  future.get();
+  return "ok";
+}
+
+template <class T>
+Text resultOf(const std::shared_future<T>& future) {
+  return show(future.get());
+}
+
+template <class Key, class T>
+Text list(const AdminResult<Key, T>& result) {
+  Text text;
+  for (const auto& entry : result.values)
+    text += show(entry.first) + "=" + resultOrException([&] { return resultOf(entry.second); }) + " ";
+  return text;
+}
+
+/// Rejects text that starts with "bad", unless it is in `accepted`.
+struct StrictDeserializer : Deserializer<Text> {
+  Text deserialize(const DeserializationContext&, BytesView bytes) override {
+    const Text text(asText(bytes));
+    if (text.starts_with("bad") && !accepted.contains(text)) throw std::runtime_error("a bad record");
+    return text;
+  }
+  std::set<Text> accepted;
+};
+
+class ConsumerCalls {
+ public:
+  ConsumerCalls(bool isStrict, const Config& config)
+      : consumer_(config, {.keyDeserializer = isStrict ? strict_ : nullptr,
+                           .valueDeserializer = isStrict ? strict_ : nullptr}) {}
+
+  ConsumerGroupMetadata groupMetadata() const { return consumer_.groupMetadata(); }
+
+  Text call(const Text& verb, const Words& args) {
+    if (verb == "poll") return poll(Millis(std::stoi(args.at(0))));
+    if (verb == "pollUntilWakeup") return pollUntilWakeup();
+    if (verb == "commitAsync") return commitAsync(partitionsOf(args));
+    if (verb == "events") return std::exchange(events_, {});
+    if (verb == "generation") return show(groupMetadata().generationId);
+    if (verb == "assignment") return list(consumer_.assignment());
+    if (verb == "subscription") return list(consumer_.subscription());
+    if (verb == "paused") return list(consumer_.paused());
+    if (verb == "position") return positions(partitionsOf(args));
+    if (verb == "committed") return list(consumer_.committed(partitionsOf(args)));
+    if (verb == "beginningOffsets") return list(consumer_.beginningOffsets(partitionsOf(args)));
+    if (verb == "endOffsets") return list(consumer_.endOffsets(partitionsOf(args)));
+    if (verb == "offsetsForTimes")
+      return list(consumer_.offsetsForTimes({{partitionOf(args.at(0)), std::stoll(valueOf(args.at(0)))}}));
+    if (verb == "partitionsFor") return to_string(consumer_.partitionsFor(args.at(0)).size());
+    change(verb, args);
+    return "";
+  }
+
+ private:
+  /// Pauses new partitions, so that the polls of a rebalance return no records.
+  struct Listener : RebalanceListener {
+    Listener(ConsumerCalls& calls, Text action) : calls(calls), action(std::move(action)) {}
+    void onPartitionsAssigned(const TopicPartitions& partitions) override {
+      note("assigned", partitions);
+      calls.consumer_.pause(partitions);
+      if (action != "seek") return;
+      for (const TopicPartition& partition : partitions) calls.consumer_.seek(partition, 0);
+    }
+    void onPartitionsRevoked(const TopicPartitions& partitions) override {
+      note("revoked", partitions);
+      if (action == "commit") calls.consumer_.commitSync();
+    }
+    void onPartitionsLost(const TopicPartitions& partitions) override { note("lost", partitions); }
+    void note(const Text& event, const TopicPartitions& partitions) {
+      calls.events_ += event;
+      for (const auto& partition : std::set(partitions.begin(), partitions.end()))
+        calls.events_ += "," + show(partition);
+      calls.events_ += " ";
+    }
+    ConsumerCalls& calls;
+    Text action;
+  };
+
+  void change(const Text& verb, const Words& args) {
+    if (verb == "subscribe") return consumer_.subscribe(after(args, 1), std::make_shared<Listener>(*this, args.at(0)));
+    if (verb == "unsubscribe") return consumer_.unsubscribe();
+    if (verb == "assign") return consumer_.assign(partitionsOf(args));
+    if (verb == "seek") return consumer_.seek(partitionOf(args.at(0)), std::stoll(valueOf(args.at(0))));
+    if (verb == "seekToBeginning") return consumer_.seekToBeginning(partitionsOf(args));
+    if (verb == "seekToEnd") return consumer_.seekToEnd(partitionsOf(args));
+    if (verb == "pause") return consumer_.pause(partitionsOf(args));
+    if (verb == "resume") return consumer_.resume(partitionsOf(args));
+    if (verb == "commitSync") return args.empty() ? consumer_.commitSync() : consumer_.commitSync(offsetsOf(args));
+    if (verb == "enforceRebalance") return consumer_.enforceRebalance();
+    if (verb == "wakeup") return consumer_.wakeup();
+    if (verb == "close") return consumer_.close();
+    if (verb == "accept") return strict_->accepted.insert(args.begin(), args.end());
+    throw std::invalid_argument("unknown consumer call " + verb);
+  }
+
+  Text poll(Millis timeout) {
+    const auto records = consumer_.poll(timeout);
+    Text text;
+    for (const auto& record : records) {
+      text += show(TopicPartition{Text(record.topic), record.partition}) + "=" + show(record.offset) + "," +
+              show(record.key) + "," + show(record.value) + "," + show(record.timestamp) + "," +
+              show(record.leaderEpoch);
+      for (const Header& header : record.headers) text += "," + Text(header.key) + "/" + show(header.value);
+      text += " ";
+    }
+    for (const auto& [partition, next] : records.nextOffsets())
+      text += show(partition) + "=next," + show(next.offset) + "," + show(next.leaderEpoch) + " ";
+    return text;
+  }
+
+  Text pollUntilWakeup() {
+    const auto waker = std::async(std::launch::async, [this] {
+      std::this_thread::sleep_for(Millis(10));
+      consumer_.wakeup();
+    });
+    return poll(Millis(30'000));
+  }
+
+  Text commitAsync(const TopicPartitions& partitions) {
+    const auto result = std::make_shared<Text>();
+    consumer_.commitAsync([result](const OffsetMap& offsets, const Error& error) {
+      *result = error ? exceptionName(error) : "ok " + list(offsets);
+    });
+    while (result->empty()) {
+      static_cast<void>(consumer_.committed(partitions));  // as Java needs, to drive the network
+      consumer_.commitSync(OffsetMap{});                   // runs the callback
+    }
+    return *result;
+  }
+
+  Text positions(const TopicPartitions& partitions) {
+    Text text;
+    for (const auto& partition : partitions) text += show(partition) + "=" + show(consumer_.position(partition)) + " ";
+    return text;
+  }
+
+  std::shared_ptr<StrictDeserializer> strict_ = std::make_shared<StrictDeserializer>();
+  Text events_;
+  Consumer<Text, Text> consumer_;
+};
+
+class ProducerCalls {
+ public:
+  explicit ProducerCalls(const Config& config) : producer_(config) {}
+
+  Text call(const Text& verb, const Words& args, const std::map<Text, ConsumerCalls>& consumers) {
+    if (verb == "results") return results();
+    if (verb == "sendOffsetsToTransaction")
+      producer_.sendOffsetsToTransaction(offsetsOf(after(args, 1)), consumers.at(args.at(0)).groupMetadata());
+    else
+      change(verb, args);
+    return "";
+  }
+
+ private:
+  void change(const Text& verb, const Words& args) {
+    if (verb == "send") return send(args);
+    if (verb == "flush") return producer_.flush();
+    if (verb == "initTransactions") return producer_.initTransactions();
+    if (verb == "beginTransaction") return producer_.beginTransaction();
+    if (verb == "commitTransaction") return producer_.commitTransaction();
+    if (verb == "abortTransaction") return producer_.abortTransaction();
+    if (verb == "close") return producer_.close();
+    throw std::invalid_argument("unknown producer call " + verb);
+  }
+
+  void send(const Words& args) {
+    ProducerRecord<Text, Text> record{
+        .topic = args.at(0), .timestamp = std::stoll(args.at(2)), .key = nullable(args[3]), .value = nullable(args[4])};
+    if (nullable(args[1])) record.partition = std::stoi(args[1]);
+    if (args.size() > 5) record.headers = {{"first", args[5]}, {"second", std::nullopt}};
+    sent_.push_back(producer_.send(record).share());
+  }
+
+  Text results() {
+    Text text;
+    for (const auto& future : std::exchange(sent_, {})) {
+      text += resultOrException([&] { return show(future.get().partition) + "@" + show(future.get().offset); }) + " ";
+    }
+    return text;
+  }
+
+  Producer<Text, Text> producer_;
+  std::vector<std::shared_future<RecordMetadata>> sent_;
+};
+
+Text callAboutTopics(Admin& admin, const Text& verb, const Words& args) {
+  if (verb == "createTopics") {
+    std::vector<NewTopic> topics;
+    for (const Text& word : args) topics.push_back({.name = keyOf(word), .partitions = std::stoi(valueOf(word))});
+    return list(admin.createTopics(topics));
+  }
+  if (verb == "createPartitions")
+    return list(admin.createPartitions({{keyOf(args.at(0)), {.totalCount = std::stoi(valueOf(args[0]))}}}));
+  if (verb == "deleteTopics") return list(admin.deleteTopics(args));
+  if (verb == "describeTopics") return list(admin.describeTopics(args));
+  if (verb == "listOffsets") {
+    std::map<TopicPartition, OffsetSpec> specs;
+    for (const Text& word : after(args, 1)) specs[partitionOf(word)] = {std::stoll(valueOf(word))};
+    return list(admin.listOffsets(specs, {.readCommitted = args[0] == "read_committed"}));
+  }
+  if (verb == "alterPartitionReassignments") {
+    const NewPartitionReassignment replicas{{std::stoi(args.at(1)), std::stoi(args.at(2))}};
+    return list(admin.alterPartitionReassignments({{partitionOf(args[0]), replicas}}));
+  }
+  if (verb == "electLeaders") {
+    const Error error = admin.electLeaders(ElectionType::Preferred, partitionsOf(args)).get().begin()->second;
+    return error ? exceptionName(error) : "";
+  }
+  throw std::invalid_argument("unknown admin call " + verb);
+}
+
+Text callAdmin(Admin& admin, const Text& verb, const Words& args) {
+  if (verb == "describeConsumerGroups") return list(admin.describeConsumerGroups(args));
+  if (verb == "deleteConsumerGroups") return list(admin.deleteConsumerGroups(args));
+  if (verb == "listConsumerGroupOffsets")
+    return list(OffsetMap(admin.listConsumerGroupOffsets({{args.at(0), std::nullopt}}).values.at(args[0]).get()));
+  if (verb == "alterConsumerGroupOffsets")
+    return list(admin.alterConsumerGroupOffsets(args.at(0), offsetsOf(after(args, 1))));
+  if (verb == "deleteConsumerGroupOffsets")
+    return list(admin.deleteConsumerGroupOffsets(args.at(0), partitionsOf(after(args, 1))));
+  if (verb == "describeTransactions") return list(admin.describeTransactions(args));
+  if (verb == "fenceProducers") return list(admin.fenceProducers(args));
+  return callAboutTopics(admin, verb, args);
+}
+
+class Clients {
+ public:
+  Text call(const Text& client, const Text& verb, const Words& args) {
+    if (verb == "new") return create(client, args);
+    if (client.starts_with('c')) return consumers_.at(client).call(verb, args);
+    if (client.starts_with('p')) return producers_.at(client).call(verb, args, consumers_);
+    return callAdmin(admin_.value(), verb, args);
+  }
+
+ private:
+  Text create(const Text& client, const Words& args) {
+    if (client.starts_with('c'))
+      consumers_.try_emplace(client, args.at(0) == "strict", configOf(after(args, 1)));
+    else if (client.starts_with('p'))
+      producers_.try_emplace(client, configOf(args));
+    else
+      admin_.emplace(configOf(args));
+    return "";
+  }
+
+  std::map<Text, ConsumerCalls> consumers_;
+  std::map<Text, ProducerCalls> producers_;
+  std::optional<Admin> admin_;
+};
+
+}  // namespace
+}  // namespace klamm
+
+int main() {
+  klamm::Clients clients;
+  for (std::string line; std::getline(std::cin, line);) {
+    const klamm::Words words = klamm::split(line, ' ');
+    std::cout << klamm::resultOrException([&] {
+      return clients.call(words.at(0), words.at(1), klamm::after(words, 2));
+    }) << std::endl;
+  }
+}
