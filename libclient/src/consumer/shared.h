@@ -55,8 +55,6 @@ struct ConsumerShared {
   bool fetcherHeld KLAMM_GUARDED_BY(mutex) = false;  ///< the fetcher is waiting for the application to take records
   bool memberAwaitsPoll KLAMM_GUARDED_BY(mutex) = false;  ///< see Membership::awaitsPoll()
   bool autoCommitFailed KLAMM_GUARDED_BY(mutex) = false;  ///< set after a transient failure
-  OffsetMap lastCommitted KLAMM_GUARDED_BY(mutex);        ///< from the last successful commit of all positions
-  std::uint64_t commitsStarted KLAMM_GUARDED_BY(mutex) = 0;
   std::size_t commitsInFlight KLAMM_GUARDED_BY(mutex) = 0;
   std::uint64_t departures KLAMM_GUARDED_BY(mutex) = 0;  ///< number of subscriptions that the application has ended
   FetchMetrics metrics KLAMM_GUARDED_BY(mutex);
@@ -86,11 +84,6 @@ struct ConsumerShared {
   void voidGroupEvents() KLAMM_REQUIRES(mutex) {
     std::erase_if(groupEvents, [](const GroupEvent& one) { return one.kind == GroupEvent::Kind::Assign; });
     for (GroupEvent& waiting : groupEvents) waiting.kind = GroupEvent::Kind::Lose;
-  }
-  /// Stops trusting lastCommitted, and keeps the commits in flight from setting it.
-  void forgetCommitted() KLAMM_REQUIRES(mutex) {
-    lastCommitted.clear();
-    ++commitsStarted;
   }
   /// Records a change. Returns true if the application is waiting; the caller must then call wake.signal(). Prefer to
   /// signal after unlocking, because the woken thread takes the lock immediately.

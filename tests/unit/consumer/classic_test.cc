@@ -487,16 +487,11 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
   };
   const std::vector<Kind> rejoins{Kind::Assign, Kind::Revoke};
   for (const int partitions : {5, 0, 2})
-    ASSERT_EQ(eventsAfter([&] {
-                member_->clusterChanged(clusterOf({{"t", partitions}}), now_);
-              }),
-              rejoins)
+    ASSERT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", partitions}}), now_); }), rejoins)
         << partitions;
   ASSERT_EQ(eventsAfter([&] { member_->rebalance("", now_); }), rejoins);
   ASSERT_EQ(eventsAfter([&] { member_->subscribe({"t", "u"}, now_); }), rejoins);
-  EXPECT_EQ(eventsAfter([&] {
-              member_->clusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_);
-            }),
+  EXPECT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_); }),
             std::vector{Kind::Assign});
 }
 
@@ -558,6 +553,23 @@ TEST_F(ClassicMembershipTest, IgnoresRejectedCommitFromOldGeneration) {
   member_->commitRefused(ErrorCode::IllegalGeneration, 1, now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
+}
+
+TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
+  becomeStable();
+  now_ += GroupSettings().heartbeatInterval;
+  (void)expect<HeartbeatRequest>();
+  const PendingAnswer::Ticket heartbeat = token_;
+  member_->rebalance("", now_);
+  member_->released(now_);
+  (void)expect<JoinGroupRequest>();
+  member_->answered(heartbeat, GroupResponse(HeartbeatResponse{.errorCode = ErrorCode::RebalanceInProgress}), now_);
+  member_->commitRefused(ErrorCode::RebalanceInProgress, 1, now_);
+  respond(joined("me", "other", 2));
+  (void)expect<SyncGroupRequest>();
+  respond(assigned({{"t", 0}}));
+  (void)poll();
+  EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke, Kind::Assign}));
 }
 
 TEST(MembershipStates, MatchTheChart) {

@@ -69,6 +69,20 @@ TEST(Assignment, PartitionsLostWhileAwaitingRevocationAreReportedAsLost) {
   EXPECT_TRUE(fixture.broker.commits.empty());
 }
 
+TEST(Assignment, EveryRebalanceStartsWithARevocationEvenWithoutPartitions) {
+  CoreFixture fixture(earliest());
+  fixture.broker.assignment = {};
+  auto listener = std::make_shared<AssignmentListener>();
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  (void)fixture.poll();
+  fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
+  fixture.advance(3000ms);
+  (void)fixture.poll();
+  (void)fixture.poll();
+  ASSERT_FALSE(fixture.core->unsubscribe());
+  EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned", "revoked", "assigned"}));
+}
+
 TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   CoreFixture fixture(earliest());
   auto listener = std::make_shared<AssignmentListener>();

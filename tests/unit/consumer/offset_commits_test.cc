@@ -128,23 +128,18 @@ TEST(CommitOrder, CommittedOffsetLookupWaitsForEarlierCommits) {
   EXPECT_EQ(found, 2);
 }
 
-TEST(CommitOrder, CloseRecommitsPositionsAfterCommitOfLowerOffset) {
+TEST(AutoCommit, CloseCommitsAgainBecauseAnotherClientMayHaveChangedTheOffsets) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
   CoreFixture fixture(settings);
   fixture.broker.append(kT0, 10);
   ASSERT_FALSE(fixture.core->assign({kT0}));
   ASSERT_EQ(fixture.poll().size(), 10U);
-  fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->commitAsync({}, {}));
-  ASSERT_FALSE(fixture.core->commitAsync(at(5), {}));
-  auto positions = fixture.network.find<OffsetCommitRequest>();
-  ASSERT_EQ(offsetOf(positions.request), 10);
-  positions.respond({});  // the newer commit is still in flight
-  fixture.broker.silent = false;
+  ASSERT_FALSE(fixture.core->commitSync(std::nullopt, std::nullopt));
+  fixture.broker.committed.clear();
   fixture.clock.perLook = 1ms;  // advances the clock so that close() can time out
   ASSERT_FALSE(fixture.core->close(50ms));
-  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 10);
+  EXPECT_EQ(fixture.broker.committed[kT0].offset, 10);
 }
 
 TEST(LostPartitions, AreReportedBeforeAPollReturnsAnything) {

@@ -184,7 +184,6 @@ void Core::dropSubscription(const std::string& reason) {
     shared_->fetched.clear();
     shared_->groupEvents.clear();
     shared_->errors.clear();
-    shared_->forgetCommitted();
   }
   generation_ = -1;
   revocation_.reset();
@@ -200,7 +199,7 @@ void Core::notifyLeaving() {
     const MutexLock lock(shared_->mutex);
     lost = unwinding_ || shared_->groupMetadata.generationId < 0;
   }
-  notifyRevoked(lost);
+  notifyRevoked(lost, /*evenIfNone=*/false);
 }
 
 Error Core::unsubscribe() {
@@ -293,12 +292,12 @@ void Core::closeGroup(TimePoint deadline) {
     const SubscriptionType type = shared_->subscriptions.type();
     const bool byGroup = type == SubscriptionType::Topics || type == SubscriptionType::Pattern;
     offsets = shared_->subscriptions.allConsumed();
-    if (!settings_.autoCommit || unwinding_ || offsets == shared_->lastCommitted) offsets.clear();
+    if (!settings_.autoCommit || unwinding_) offsets.clear();
     // A member without a valid generation cannot commit.
     if (byGroup && shared_->groupMetadata.generationId < 0) offsets.clear();
   }
   if (!offsets.empty()) {
-    if (const Error error = commitNow(std::move(offsets), true, deadline, false))
+    if (const Error error = commitNow(std::move(offsets), deadline, false))
       thread_->log().warn("closing the consumer: the final positions were not committed: {}", error.message());
   }
   std::uint64_t seen = 0;

@@ -124,7 +124,7 @@ class Core final : public detail::ConsumerCore {
   /// Lets the engine look up positions and, for Demand::Records, fetch.
   void demand(Demand level);
   /// Reports the assigned partitions to the listener as revoked or lost. Does nothing if called recursively.
-  void notifyRevoked(bool lost);
+  void notifyRevoked(bool lost, bool evenIfNone);
   /// Notifies the listener before the member leaves its group.
   void notifyLeaving();
   /// Dequeues the next event. If it is an assignment, also applies it.
@@ -171,11 +171,10 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] Error needGroup() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Error prepareCommit(std::optional<OffsetMap>& offsets);
-  [[nodiscard]] Error commitNow(OffsetMap offsets, bool all, TimePoint deadline, bool interruptible);
-  /// Set `all` if the offsets are the positions of all partitions.
-  void startCommit(OffsetCommits::Commit commit, bool all);
+  [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline, bool interruptible);
+  void startCommit(OffsetCommits::Commit commit);
   /// Starts a commit that is retried until the deadline.
-  [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaitedCommit(OffsetCommits::Commit commit, bool all);
+  [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaitedCommit(OffsetCommits::Commit commit);
   /// Arranges for the observer to be called before the commit's own callback if the commit succeeds.
   void observe(OffsetCommits::Commit& commit);
   [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);

@@ -53,9 +53,8 @@ void Core::observe(OffsetCommits::Commit& commit) {
   };
 }
 
-void Core::startCommit(OffsetCommits::Commit commit, bool all) {
+void Core::startCommit(OffsetCommits::Commit commit) {
   if (observer_) observe(commit);
-  std::uint64_t number = 0;
   {
     const MutexLock lock(shared_->mutex);
     const SubscriptionType type = shared_->subscriptions.type();
@@ -64,33 +63,26 @@ void Core::startCommit(OffsetCommits::Commit commit, bool all) {
       const PartitionState* state = shared_->subscriptions.find(partition);
       if (state != nullptr && !state->readFrom.isZero()) commit.topicIds.emplace(partition, state->readFrom);
     }
-    shared_->forgetCommitted();
-    number = shared_->commitsStarted;
   }
-  commit.done = [shared = shared_.get(), number, positions = all ? commit.offsets : OffsetMap(),
-                 done = std::move(commit.done),
-                 underWay = std::make_shared<CommitInFlight>(*shared_)](const Error& error) {
-    done(error);
-    const MutexLock lock(shared->mutex);
-    if (!error && number == shared->commitsStarted) shared->lastCommitted = positions;
-  };
+  commit.done = [done = std::move(commit.done),
+                 underWay = std::make_shared<CommitInFlight>(*shared_)](const Error& error) { done(error); };
   callEngine([commit = std::move(commit)](Engine& engine) mutable { engine.commit(std::move(commit)); });
 }
 
-std::shared_ptr<Awaited<void>> Core::startAwaitedCommit(OffsetCommits::Commit commit, bool all) {
+std::shared_ptr<Awaited<void>> Core::startAwaitedCommit(OffsetCommits::Commit commit) {
   auto awaited = std::make_shared<Awaited<void>>();
   commit.untilDeadline = true;
   commit.done = [done = completing(awaited)](const Error& error) {
     done(error ? Result<void>(klamm::fail(error)) : Result<void>());
   };
-  startCommit(std::move(commit), all);
+  startCommit(std::move(commit));
   return awaited;
 }
 
-Error Core::commitNow(OffsetMap offsets, bool all, TimePoint deadline, bool interruptible) {
+Error Core::commitNow(OffsetMap offsets, TimePoint deadline, bool interruptible) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
-      startAwaitedCommit({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned}, all);
+      startAwaitedCommit({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
   const Result<void> result = await(*awaited, deadline + kResultGracePeriod, interruptible);
   *abandoned = true;
   return result ? Error() : result.error();
@@ -115,12 +107,11 @@ Error Core::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
-  const bool all = !offsets;
   if (Error error = prepareCommit(offsets)) return error;
   runCommitCallbacks();
   if (closed_) return Error(ErrorCode::Closed, "a commit callback has closed the consumer");
   if (offsets->empty()) return {};
-  if (Error error = commitNow(std::move(*offsets), all, deadline, true)) return error;
+  if (Error error = commitNow(std::move(*offsets), deadline, true)) return error;
   runCommitCallbacks();
   return {};
 }
@@ -128,7 +119,6 @@ Error Core::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
 Error Core::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  const bool all = !offsets;
   if (Error error = prepareCommit(offsets)) return error;
   auto due = std::make_shared<CommitDone>(CommitDone{std::move(callback), *offsets, {}});
   auto done = [shared = shared_.get(), due](const Error& error) {
@@ -140,7 +130,7 @@ Error Core::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callbac
   if (offsets->empty())
     done(Error());
   else
-    startCommit({.offsets = std::move(*offsets), .deadline = deadlineOf(std::nullopt), .done = std::move(done)}, all);
+    startCommit({.offsets = std::move(*offsets), .deadline = deadlineOf(std::nullopt), .done = std::move(done)});
   return {};
 }
 

@@ -207,9 +207,9 @@ void Core::beginRevocation(bool lost, TimePoint now) {
   {
     const MutexLock lock(shared_->mutex);
     offsets = shared_->subscriptions.allConsumed();
-    if (offsets.empty() || offsets == shared_->lastCommitted) return;
+    if (offsets.empty()) return;
   }
-  revocation_->commit = startAwaitedCommit({.offsets = std::move(offsets), .deadline = revocation_->giveUpAt}, true);
+  revocation_->commit = startAwaitedCommit({.offsets = std::move(offsets), .deadline = revocation_->giveUpAt});
 }
 
 bool Core::finishRevocation(TimePoint now) {
@@ -228,7 +228,7 @@ bool Core::finishRevocation(TimePoint now) {
 
 void Core::giveUpPartitions(bool lost) {
   const AtEnd released([this] { release(); });
-  notifyRevoked(lost);
+  notifyRevoked(lost, /*evenIfNone=*/!lost);
 }
 
 void Core::release() noexcept {
@@ -238,13 +238,12 @@ void Core::release() noexcept {
       shared_->subscriptions.assignByGroup({});
       shared_->fetched.clear();
     }
-    shared_->forgetCommitted();
   }
   generation_ = -1;
   requestJoin().released = true;
 }
 
-void Core::notifyRevoked(bool lost) {
+void Core::notifyRevoked(bool lost, bool evenIfNone) {
   const auto listener = listener_;  // copied, because it may unsubscribe
   if (!listener || notifyingRevoked_) return;
   TopicPartitions partitions;
@@ -252,7 +251,7 @@ void Core::notifyRevoked(bool lost) {
     const MutexLock lock(shared_->mutex);
     partitions = shared_->subscriptions.assigned();
   }
-  if (partitions.empty()) return;
+  if (partitions.empty() && !evenIfNone) return;
   notifyingRevoked_ = true;
   const AtEnd notified([this] { notifyingRevoked_ = false; });
   if (lost)
@@ -291,13 +290,11 @@ void Core::maybeAutoCommit(TimePoint now) {
   if (offsets.empty()) return;
   startCommit({.offsets = std::move(offsets),
                .deadline = now + settings_.group.requestTimeout,
-               .done =
-                   [shared = shared_.get(), log = thread_->log()](const Error& error) {
-                     if (shouldWarn(error)) log.warn("the automatic commit failed: {}", error.message());
-                     const MutexLock lock(shared->mutex);
-                     if (error.retriable()) shared->autoCommitFailed = true;
-                   }},
-              true);
+               .done = [shared = shared_.get(), log = thread_->log()](const Error& error) {
+                 if (shouldWarn(error)) log.warn("the automatic commit failed: {}", error.message());
+                 const MutexLock lock(shared->mutex);
+                 if (error.retriable()) shared->autoCommitFailed = true;
+               }});
 }
 
 // ---- records --------------------------------------------------------------------------------------------------------

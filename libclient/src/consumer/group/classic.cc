@@ -107,6 +107,11 @@ void ClassicMembership::rejoin(const std::string& reason, TimePoint) {
   }
 }
 
+/// A member that is already joining takes part in that rebalance. Joining again would start another one.
+void ClassicMembership::followRebalance(const std::string& reason, TimePoint now) {
+  if (state_ == State::Stable) rejoin(reason, now);
+}
+
 void ClassicMembership::loseGeneration(bool resetMemberId, const std::string& reason, TimePoint) {
   if (resetMemberId) memberId_.clear();
   generation_ = -1;
@@ -172,7 +177,7 @@ void ClassicMembership::commitRefused(ErrorCode code, std::int32_t generation, T
   if (reaction == Reaction::Fence)
     failFatally(Error(code, "group.instance.id " + settings_.instanceId.value_or("")));
   else if (reaction == Reaction::Rejoin)
-    rejoin("offset commit failed since group is already rebalancing", now);
+    followRebalance("offset commit failed since group is already rebalancing", now);
   else
     loseGeneration(reaction == Reaction::LoseMember,
                    "encountered " + std::string(errorName(code)) + " from OFFSET_COMMIT response", now);
@@ -453,7 +458,7 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
       return;
     case Reaction::Rejoin:
       lastHeard_ = now;
-      rejoin("group is already rebalancing", now);
+      followRebalance("group is already rebalancing", now);
       return;
     case Reaction::LoseGeneration:
     case Reaction::LoseMember:

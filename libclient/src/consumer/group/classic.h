@@ -102,6 +102,7 @@ class ClassicMembership final : public Membership {
     return state_ == State::Joining && !step_.isOpen() && (!topics_.empty() || !memberId_.empty());
   }
   void rejoin(const std::string& reason, TimePoint now);
+  void followRebalance(const std::string& reason, TimePoint now);
   void loseGeneration(bool resetMemberId, const std::string& reason, TimePoint now);
   void failFatally(Error error);
   void reportFailure(const Error& error);

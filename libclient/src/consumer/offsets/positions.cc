@@ -59,11 +59,9 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
   for (auto& [partition, state] : shared_.subscriptions.partitions()) {
     const client::TopicMetadata* topic = cluster.topic(partition.topic);
-    if (topic != nullptr && shared_.subscriptions.topicChanged(state, topic->id)) {
-      shared_.forgetCommitted();  // the broker has deleted the offsets with the topic
-      if (state.resetTo.kind == ResetPolicy::Kind::None)
-        raise(state, ErrorCode::OffsetOutOfRange, recreated(partition));
-    }
+    if (topic != nullptr && shared_.subscriptions.topicChanged(state, topic->id) &&
+        state.resetTo.kind == ResetPolicy::Kind::None)
+      raise(state, ErrorCode::OffsetOutOfRange, recreated(partition));
     const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
     if (known != nullptr && known->leader >= 0)
       shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
