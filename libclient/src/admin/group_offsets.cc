@@ -64,7 +64,7 @@ Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
     for (const auto& one : topic.partitions) {
       if (one.errorCode == ErrorCode::UnknownTopicOrPartition) continue;  // it has no committed offset
       if (one.errorCode != ErrorCode::None)
-        return Error(one.errorCode, TopicPartition{topic.name, one.partitionIndex}.toString());
+        return client::errorAbout(one.errorCode, TopicPartition{topic.name, one.partitionIndex}.toString());
       if (one.committedOffset < 0) continue;
       auto& committed = offsets[{topic.name, one.partitionIndex}];
       committed.offset = one.committedOffset;

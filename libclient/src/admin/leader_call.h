@@ -91,7 +91,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
         if (const NodeId node = spec_.replica.value_or(one.leaderId); node >= 0)
           byLeader[node].push_back(partition);
         else
-          lastError_ = Error(ErrorCode::LeaderNotAvailable, partition.toString());
+          lastError_ = client::errorAbout(ErrorCode::LeaderNotAvailable, partition.toString());
       }
     }
     running_ = byLeader.size();
@@ -100,7 +100,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   }
   /// Fails all partitions of a topic. A transient error leaves them for the next round instead.
   void failTopic(const std::string& topic, ErrorCode code) {
-    const Error error(code, "topic '" + topic + "'");
+    const Error error = client::errorAbout(code, "topic '" + topic + "'");
     const bool isFinal = code == ErrorCode::UnknownTopicOrPartition && !spec_.waitsForTopics;
     for (auto next = pending_.begin(); next != pending_.end();) {
       const auto at = next++;
@@ -149,7 +149,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   void endRound() {
     if (pending_.empty()) return gather_.reset();
     // A partition that is missing from the responses may not be fully created yet.
-    if (!lastError_) lastError_ = Error(ErrorCode::UnknownTopicOrPartition, pending_.begin()->toString());
+    if (!lastError_) lastError_ = client::errorAbout(ErrorCode::UnknownTopicOrPartition, pending_.begin()->toString());
     if (const auto next = policy_.nextAttempt(lastError_, router_.client().loop().now(), systemRandom()))
       router_.scheduleRetry(*next, this->shared_from_this());
     else

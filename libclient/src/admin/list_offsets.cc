@@ -28,7 +28,7 @@ Outcomes<TopicPartition, ListedOffset> offsetsIn(const ListOffsetsResponse& resp
     for (const auto& one : topic.partitions) {
       const TopicPartition partition{topic.name, one.partitionIndex};
       const auto epoch = one.leaderEpoch >= 0 ? std::optional(one.leaderEpoch) : std::nullopt;
-      outcomes[partition] = {errorOf(one.errorCode, partition.toString()), {one.offset, one.timestamp, epoch}};
+      outcomes[partition] = {errorOf(one.errorCode, std::nullopt, partition), {one.offset, one.timestamp, epoch}};
     }
   }
   return outcomes;

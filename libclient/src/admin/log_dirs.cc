@@ -48,7 +48,7 @@ Result<ReplicaLogDirInfo> locate(const TopicPartitionReplica& replica, const Res
   ReplicaLogDirInfo info;
   for (const auto& [path, logDir] : *logDirs) {
     if (logDir.error && logDir.error.code() != ErrorCode::KafkaStorageError)
-      return fail(logDir.error.code(), "log directory " + path);
+      return fail(client::errorAbout(logDir.error, "log directory " + path));
     const auto found = logDir.replicaInfos.find({replica.topic, replica.partition});
     if (found == logDir.replicaInfos.end()) continue;
     (found->second.isFuture ? info.futureLogDir : info.currentLogDir) = path;

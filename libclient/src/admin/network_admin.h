@@ -220,6 +220,12 @@ Entry& entryFor(std::vector<Entry>& entries, std::string Entry::* field, const s
   return code == ErrorCode::None ? Error() : Error(code, message.value_or(""));
 }
 
+/// Like the overload above, but names the partition.
+[[nodiscard]] inline Error errorOf(ErrorCode code, const std::optional<std::string>& message,
+                                   const TopicPartition& partition) {
+  return code == ErrorCode::None ? Error() : client::errorAbout(errorOf(code, message), partition.toString());
+}
+
 [[nodiscard]] inline std::string idText(const Uuid& id) { return id.isZero() ? std::string() : id.toString(); }
 
 }  // namespace klamm::admin

@@ -88,7 +88,7 @@ Outcomes<TopicPartition, std::vector<ProducerState>> producersOf(const protocol:
     for (const auto& one : topic.partitions) {
       const TopicPartition partition{topic.name, one.partitionIndex};
       auto& [error, producers] = outcomes[partition];
-      error = errorOf(one.errorCode, one.errorMessage.value_or(partition.toString()));
+      error = errorOf(one.errorCode, one.errorMessage, partition);
       for (const auto& from : one.activeProducers) {
         producers.push_back({from.producerId, static_cast<std::int16_t>(from.producerEpoch), from.lastSequence,
                              from.lastTimestamp, unlessNegative(from.coordinatorEpoch),
@@ -100,7 +100,9 @@ Outcomes<TopicPartition, std::vector<ProducerState>> producersOf(const protocol:
   return outcomes;
 }
 
-Error errorForId(ErrorCode code, const std::string& id) { return Error(code, "transactional id '" + id + "'"); }
+Error errorForId(ErrorCode code, const std::string& id) {
+  return client::errorAbout(code, "transactional id '" + id + "'");
+}
 
 }  // namespace
 

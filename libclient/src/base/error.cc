@@ -32,15 +32,6 @@ const Row& rowOf(ErrorCode code) noexcept {
   return kRows[0];
 }
 
-/// Returns true if the context already explains the failure. Local errors do, and so do the full sentences that brokers
-/// send. Other contexts only name the topic or the call.
-bool explains(std::string_view context, ErrorCode code) noexcept {
-  if (context.empty()) return false;
-  if (code == ErrorCode::RequestTimedOut || code == ErrorCode::NetworkException) return true;
-  if (static_cast<int>(code) <= -1001) return true;
-  return context.back() == '.' && context.front() >= 'A' && context.front() <= 'Z';
-}
-
 }  // namespace
 
 std::string_view errorName(ErrorCode code) noexcept { return rowOf(code).name; }
@@ -52,10 +43,8 @@ ErrorCode errorFromWire(std::int16_t number) noexcept {
 }
 
 std::string Error::message() const {
-  std::string text = context_;
-  if (explains(context_, code_)) return text.append(" (").append(errorName(code_)).append(")");
-  if (!text.empty()) text += ": ";
-  return text.append(errorSentence(code_)).append(" (").append(errorName(code_)).append(")");
+  std::string text(context_.empty() ? errorSentence(code_) : std::string_view(context_));
+  return text.append(" (").append(errorName(code_)).append(")");
 }
 
 Error Error::asFatal() const {

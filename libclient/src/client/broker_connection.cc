@@ -349,7 +349,7 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   }
   if (!response) return socket->close(response.error());
   if (response->errorCode != ErrorCode::None) {
-    socket->close(Error(response->errorCode, "negotiating versions"));
+    socket->close(errorAbout(response->errorCode, "negotiating versions"));
     if (response->errorCode == ErrorCode::RebootstrapRequired) owner_.rebootstrap();
     return;
   }

@@ -1,11 +1,20 @@
 #pragma once
-// Formats one error as the cause of another.
+// Builds error messages. An Error's context must be a complete message: Error::message() adds only the code's name.
 
 #include <klamm/error.h>
 
 #include <string>
+#include <utility>
 
 namespace klamm::client {
+
+/// Puts the subject in front of an error's message, or of its code's description if it has none:
+/// "topic 'x': the partition has no leader at the moment".
+[[nodiscard]] inline Error errorAbout(const Error& error, std::string subject) {
+  subject.append(": ").append(error.context().empty() ? errorSentence(error.code())
+                                                      : std::string_view(error.context()));
+  return {error.code(), std::move(subject)};
+}
 
 /// Returns a short cause, such as "connecting to localhost:9092: Connection refused". Uses the code's generic
 /// description only if there is no context, because the outer error has its own description.

@@ -152,7 +152,7 @@ void MetadataDriver::onAnswer(Result<protocol::MetadataResponse> answer) {
     if (outcome == MetadataCore::Outcome::Updated) {
       version_.store(core_.snapshot()->version, std::memory_order_release);
     } else {
-      failure = answer ? Error(answer->errorCode, "requesting metadata") : answer.error();
+      failure = answer ? errorAbout(answer->errorCode, "requesting metadata") : answer.error();
     }
     lastFailure_ = failure;
     kickLocked();

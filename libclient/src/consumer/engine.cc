@@ -5,6 +5,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "client/cause.h"
 #include "consumer/fetch/fetch_call.h"
 #include "consumer/group/classic.h"
 #include "consumer/needs_report.h"
@@ -287,7 +288,7 @@ void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
     const client::TopicMetadata* topic = cluster.topic(name);
     if (topic == nullptr) return;
     if (topic->error == ErrorCode::InvalidTopicException || topic->error == ErrorCode::TopicAuthorizationFailed) {
-      shared_.raise(Error(topic->error, "topic '" + name + "'"));
+      shared_.raise(client::errorAbout(topic->error, "topic '" + name + "'"));
     }
   };
   if (shared_.subscriptions.type() == SubscriptionType::Topics) {

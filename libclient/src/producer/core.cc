@@ -187,7 +187,8 @@ Result<Topic*> Core::awaitTopic(std::string_view name, std::int32_t partition, T
     if (table != nullptr && partition < static_cast<std::int32_t>(table->queues.size())) return &topic;
     const client::TopicMetadata* known = snapshot->topic(name);
     const ErrorCode error = known != nullptr ? known->error : ErrorCode::None;
-    if (error != ErrorCode::None && !isRetriable(error)) return fail(error, fmt::format("topic '{}'", name));
+    if (error != ErrorCode::None && !isRetriable(error))
+      return fail(client::errorAbout(error, fmt::format("topic '{}'", name)));
     if (known != nullptr) metadata.requestUpdate("a record's topic or partition is unknown");
     if (client_->loop().runsHere()) return fail(cannotWaitFor(name));
     Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/sender.h"
 #include "protocol/field_versions.h"
@@ -245,8 +246,7 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
     idRetryAt_ = clock_.now() + backoff(++idAttempts_);
     return;
   }
-  const std::string& cause = idFailure_.context();
-  abort(Error(code, "cannot get a producer id" + (cause.empty() ? "" : ": " + cause)), actions);
+  abort(client::errorAbout(idFailure_, "cannot get a producer id"), actions);
 }
 
 }  // namespace klamm::producer

@@ -7,6 +7,7 @@
 #include <new>
 
 #include "base/backoff.h"
+#include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/sender.h"
 
@@ -210,9 +211,7 @@ Completion Sender::finishWith(Batch& batch, Error error) noexcept {
 }
 
 Error Sender::describe(const Batch& batch, const Error& error) const {
-  std::string context = fmt::format("{}-{}", batch.queue.topic.name, batch.queue.partition);
-  if (!error.context().empty()) context.append(": ").append(error.context());
-  return {error.code(), std::move(context)};
+  return client::errorAbout(error, fmt::format("{}-{}", batch.queue.topic.name, batch.queue.partition));
 }
 
 Duration Sender::backoff(std::int32_t attempts) {

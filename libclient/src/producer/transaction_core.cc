@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "client/cause.h"
 
 namespace klamm::producer {
 namespace {
@@ -293,20 +294,19 @@ void TransactionCore::onSuccess(const TransactionRequest& request, const Transac
 }
 
 void TransactionCore::onFailure(Kind kind, const Error& error) {
-  std::string context = fmt::format("transactional.id '{}'", settings_.transactionalId.value_or(""));
+  const std::string subject = fmt::format("transactional.id '{}'", settings_.transactionalId.value_or(""));
   // The transaction may only have timed out. If the producer is really fenced, the abort reports it.
   if (v2_ && kind == Kind::CommitOffsets && error.code() == ErrorCode::InvalidProducerEpoch) return requireAbort(error);
   // Coordinators report fencing with either code, depending on the request's version (KIP-588).
   if (isOneOf(error, {ErrorCode::ProducerFenced, ErrorCode::InvalidProducerEpoch}))
-    return failPermanently({ErrorCode::ProducerFenced, std::move(context)});
+    return failPermanently(client::errorAbout(ErrorCode::ProducerFenced, subject));
   if (isAbortable(kind, error, v2_)) return requireAbort(error);
   if (error.code() ==
       ErrorCode::TransactionAbortable)  // reporting this code would make the application abort in a loop
-    return failPermanently({ErrorCode::InvalidTxnState, std::move(context)});
-  if (!error.context().empty()) context += ": " + error.context();
+    return failPermanently(client::errorAbout(ErrorCode::InvalidTxnState, subject));
   if (state_ != State::Initializing || !isUnauthorized(error))
-    return failPermanently({error.code(), std::move(context)});
-  finishCall({error.code(), std::move(context)});
+    return failPermanently(client::errorAbout(error, subject));
+  finishCall(client::errorAbout(error, subject));
   kTransactionStates.move(state_, State::Uninitialized);
 }
 

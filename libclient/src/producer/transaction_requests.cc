@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "client/cause.h"
 #include "client/node_versions.h"
 #include "protocol/22_init_producer_id.h"
 #include "protocol/24_add_partitions_to_txn.h"
@@ -31,7 +32,8 @@ class PartitionResults {
  public:
   void add(std::string_view topic, std::int32_t partition, ErrorCode code) {
     ++count_;
-    if (severity(code) > severity(worst_.code())) worst_ = Error(code, fmt::format("{}-{}", topic, partition));
+    if (severity(code) > severity(worst_.code()))
+      worst_ = client::errorAbout(code, fmt::format("{}-{}", topic, partition));
   }
   [[nodiscard]] Error worst(std::size_t expected) const {
     return !worst_ && count_ < expected ? unusable("a partition is missing") : worst_;

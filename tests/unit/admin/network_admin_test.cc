@@ -447,7 +447,8 @@ TEST_F(NetworkAdminTest, ListOffsetsDoesNotWaitForAMissingTopic) {
   network().take<protocol::MetadataRequest>().respond(leaders);
   network().take<protocol::ListOffsetsRequest>().respond({.topics = {{.name = "t", .partitions = {{.offset = 42}}}}});
   EXPECT_EQ(result.at({"t", 0}).value.offset, 42);
-  EXPECT_EQ(shown(result.at({"missing", 0})), "UNKNOWN_TOPIC_OR_PARTITION");
+  EXPECT_EQ(result.at({"missing", 0}).error.message(),
+            "topic 'missing': the topic or partition does not exist on this broker (UNKNOWN_TOPIC_OR_PARTITION)");
 }
 
 TEST_F(NetworkAdminTest, ListOffsetsQueriesLeadersAndFollowsLeaderChange) {

@@ -8,12 +8,12 @@ namespace klamm {
 namespace {
 
 TEST(Error, MessageIncludesContextDescriptionAndName) {
-  const Error error(ErrorCode::LeaderNotAvailable, "topic 'x'");
-  EXPECT_EQ(error.message(), "topic 'x': the partition has no leader at the moment (LEADER_NOT_AVAILABLE)");
+  const Error error(ErrorCode::LeaderNotAvailable);
+  EXPECT_EQ(error.message(), "the partition has no leader at the moment (LEADER_NOT_AVAILABLE)");
   EXPECT_EQ(Error(ErrorCode::TopicAlreadyExists, "Topic 'x' already exists.").message(),
             "Topic 'x' already exists. (TOPIC_ALREADY_EXISTS)");
-  EXPECT_EQ(Error(ErrorCode::IllegalArgument, "the timeout must not be negative").message(),
-            "the timeout must not be negative (ILLEGAL_ARGUMENT)");
+  EXPECT_EQ(Error(ErrorCode::InvalidConfig, "Unknown topic config name: retention.msec").message(),
+            "Unknown topic config name: retention.msec (INVALID_CONFIG)");
   EXPECT_TRUE(error.retriable());
   EXPECT_FALSE(Error());
 }

@@ -54,7 +54,7 @@ TEST_F(VerifiableEventLines, ReportsSendsAsKafkasProducerDoes) {
       "\n"
       R"j({"timestamp":4,"name":"producer_send_error","topic":"v","key":"1","value":"2",)j"
       R"j("exception":"class org.apache.kafka.common.errors.RecordTooLargeException",)j"
-      R"j("message":"86 bytes: a record batch is larger than the broker accepts (MESSAGE_TOO_LARGE)"})j"
+      R"j("message":"86 bytes (MESSAGE_TOO_LARGE)"})j"
       "\n"
       R"j({"timestamp":5,"name":"shutdown_complete"})j"
       "\n"

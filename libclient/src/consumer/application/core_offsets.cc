@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cause.h"
 #include "consumer/application/call_engine.h"
 #include "consumer/application/core.h"
 #include "consumer/application/core_guard.h"
@@ -338,7 +339,7 @@ Error Core::partitionsFor(const std::string& topic, Timeout timeout, std::vector
   const client::TopicMetadata* known = (*found)->topic(topic);
   if (known != nullptr &&
       (known->error == ErrorCode::TopicAuthorizationFailed || known->error == ErrorCode::InvalidTopicException)) {
-    return Error(known->error, "topic '" + topic + "'");
+    return client::errorAbout(known->error, "topic '" + topic + "'");
   }
   out = (*found)->partitionInfos(topic);
   return {};

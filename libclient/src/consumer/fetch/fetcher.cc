@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/cause.h"
 #include "client/reaction.h"
 
 namespace klamm::consumer {
@@ -308,8 +309,8 @@ void Fetcher::queueBroken(const PartitionAnswer& answer, PartitionState& state, 
   FetchedSource source{answer.name, answer.incarnation, answer.fetchOffset, false, false, {}};
   state.blocked = true;
   buffer.push_back(FetchedPartition::broken(
-      std::move(source), Error(answer.error, "fetching " + answer.name->toString() + " from offset " +
-                                                 std::to_string(answer.fetchOffset))));
+      std::move(source), client::errorAbout(answer.error, "fetching " + answer.name->toString() + " from offset " +
+                                                              std::to_string(answer.fetchOffset))));
 }
 
 bool Fetcher::applyError(PartitionAnswer& answer, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "client/cause.h"
 #include "client/reaction.h"
 #include "consumer/group/consumer_protocol.h"
 #include "consumer/needs_report.h"
@@ -175,7 +176,7 @@ void ClassicMembership::commitRefused(ErrorCode code, std::int32_t generation, T
   if (generation != generation_ || state_ == State::Out) return;  // stale generation
   const Reaction reaction = client::reactionTo(ApiKey::OffsetCommit, code);
   if (reaction == Reaction::Fence)
-    failFatally(Error(code, "group.instance.id " + settings_.instanceId.value_or("")));
+    failFatally(client::errorAbout(code, "group.instance.id " + settings_.instanceId.value_or("")));
   else if (reaction == Reaction::Rejoin)
     followRebalance("offset commit failed since group is already rebalancing", now);
   else
@@ -246,7 +247,7 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
       backOff(now);
       return;
     default:
-      failFatally(Error(code, "joining group '" + settings_.groupId + "'"));
+      failFatally(client::errorAbout(code, "joining group '" + settings_.groupId + "'"));
   }
 }
 
@@ -391,7 +392,8 @@ void ClassicMembership::onSync(Result<GroupResponse> response, TimePoint now) {
 void ClassicMembership::synced(const protocol::SyncGroupResponse& response, TimePoint now) {
   if ((response.protocolType && *response.protocolType != kProtocolType) ||
       (response.protocolName && *response.protocolName != protocolName_)) {
-    failFatally(Error(ErrorCode::InconsistentGroupProtocol, "SyncGroup of group '" + settings_.groupId + "'"));
+    failFatally(
+        client::errorAbout(ErrorCode::InconsistentGroupProtocol, "SyncGroup of group '" + settings_.groupId + "'"));
     return;
   }
   auto partitions = decodeAssignment(response.assignment);
@@ -438,7 +440,7 @@ void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
       backOff(now);
       return;
     default:
-      failFatally(Error(code, "synchronising group '" + settings_.groupId + "'"));
+      failFatally(client::errorAbout(code, "synchronising group '" + settings_.groupId + "'"));
   }
 }
 
@@ -473,7 +475,7 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
       nextHeartbeat_ = now + settings_.retryBackoff;
       return;
     default:
-      failFatally(Error(heartbeat->errorCode, "heartbeat in group '" + settings_.groupId + "'"));
+      failFatally(client::errorAbout(heartbeat->errorCode, "heartbeat in group '" + settings_.groupId + "'"));
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cause.h"
 #include "client/reaction.h"
 
 namespace klamm::consumer {
@@ -131,7 +132,7 @@ void OffsetQueries::answered(const std::shared_ptr<Query>& query, Result<protoco
       } else if (client::isRetriableFailure(reaction)) {
         metadata_.requestUpdate(errorName(found.error));
       } else {
-        query->failed = Error(found.error, "the offsets of " + partition.toString());
+        query->failed = client::errorAbout(found.error, "the offsets of " + partition.toString());
       }
     }
   }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cause.h"
 #include "protocol/field_versions.h"
 
 namespace klamm::consumer {
@@ -69,7 +70,7 @@ Status addCommitted(const Topics& topics, OffsetMap& offsets) {
     for (const auto& partition : topic.partitions) {
       const TopicPartition name{topic.name, partition.partitionIndex};
       if (partition.errorCode != ErrorCode::None)
-        return klamm::fail(partition.errorCode, "committed offset of " + name.toString());
+        return klamm::fail(client::errorAbout(partition.errorCode, "committed offset of " + name.toString()));
       if (partition.committedOffset < 0) continue;
       OffsetAndMetadata& offset = offsets[name];
       offset.offset = partition.committedOffset;
@@ -111,8 +112,8 @@ Error commitError(const OffsetCommits::Commit& commit, const protocol::OffsetCom
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.errorCode == ErrorCode::None) continue;
-      Error error(partition.errorCode, "committing " + nameOf(commit, topic.name, topic.topicId) + "-" +
-                                           std::to_string(partition.partitionIndex));
+      Error error = client::errorAbout(partition.errorCode, "committing " + nameOf(commit, topic.name, topic.topicId) +
+                                                                "-" + std::to_string(partition.partitionIndex));
       // Report a topic authorization failure only if there is no other error, since other errors affect the whole
       // group.
       if (!first || first.code() == ErrorCode::TopicAuthorizationFailed) first = std::move(error);
@@ -125,10 +126,12 @@ Error commitError(const OffsetCommits::Commit& commit, const protocol::OffsetCom
 
 Result<OffsetMap> committedOffsets(const protocol::OffsetFetchResponse& response) {
   OffsetMap offsets;
-  if (response.errorCode != ErrorCode::None) return klamm::fail(response.errorCode, "looking up committed offsets");
+  if (response.errorCode != ErrorCode::None)
+    return klamm::fail(client::errorAbout(response.errorCode, "looking up committed offsets"));
   for (const auto& group : response.groups) {
     if (group.errorCode != ErrorCode::None)
-      return klamm::fail(group.errorCode, "looking up committed offsets of group '" + group.groupId + "'");
+      return klamm::fail(
+          client::errorAbout(group.errorCode, "looking up committed offsets of group '" + group.groupId + "'"));
     KLAMM_TRY(addCommitted(group.topics, offsets));
   }
   KLAMM_TRY(addCommitted(response.topics, offsets));
@@ -271,8 +274,7 @@ void OffsetCommits::commitRefused(const CommitPtr& open, const Error& error, Rea
     else if (reaction == Reaction::Rejoin && current)
       finish(commit, Error(error.code(), "the group is rebalancing: poll() until it is done, then commit again"));
     else
-      finish(commit,
-             Error(ErrorCode::CommitFailed, std::string(errorName(error.code())) + " while " + error.context()));
+      finish(commit, Error(ErrorCode::CommitFailed, error.context()));
   } else if (client::isRetriableFailure(reaction) && commit.untilDeadline && !*commit.abandoned) {
     retryAt_ = clock_.now() + settings_.retryBackoff;
     commits_.push_front(open);  // later commits were blocked, so order is preserved

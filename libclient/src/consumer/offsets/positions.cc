@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cause.h"
 #include "client/reaction.h"
 #include "consumer/needs_report.h"
 #include "protocol/field_versions.h"
@@ -61,7 +62,7 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
     const client::TopicMetadata* topic = cluster.topic(partition.topic);
     if (topic != nullptr && shared_.subscriptions.topicChanged(state, topic->id) &&
         state.resetTo.kind == ResetPolicy::Kind::None)
-      raise(state, ErrorCode::OffsetOutOfRange, recreated(partition));
+      raise(state, Error(ErrorCode::OffsetOutOfRange, recreated(partition)));
     const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
     if (known != nullptr && known->leader >= 0)
       shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
@@ -86,9 +87,9 @@ void Positions::retryLater(const std::vector<Pending>& asked, TimePoint now) {
   }
 }
 
-void Positions::raise(PartitionState& state, ErrorCode code, std::string what) {
+void Positions::raise(PartitionState& state, Error error) {
   shared_.subscriptions.suspend(state);
-  shared_.raise({Error(code, std::move(what)), *state.name, state.incarnation});
+  shared_.raise({std::move(error), *state.name, state.incarnation});
 }
 
 // ---- committed offsets ----------------------------------------------------------------------------------------------
@@ -98,8 +99,8 @@ void Positions::startWithoutCommit(PartitionState& state) {
   const client::TopicMetadata* topic = cluster->topic(state.name->topic);
   const ResetPolicy policy = shared_.subscriptions.initialReset(*state.name, topic == nullptr ? Uuid() : topic->id);
   if (policy.kind != ResetPolicy::Kind::None) return shared_.subscriptions.requestReset(state, policy);
-  raise(state, ErrorCode::NoOffsetForPartition,
-        state.name->toString() + " has no committed offset, and auto.offset.reset is none");
+  raise(state, Error(ErrorCode::NoOffsetForPartition,
+                     state.name->toString() + " has no committed offset, and auto.offset.reset is none"));
 }
 
 void Positions::lookUpCommitted(TimePoint now) {
@@ -165,7 +166,7 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
     for (auto& [partition, state] : shared_.subscriptions.partitions()) {
       if (!state.needsLookUp(Phase::AwaitReset, now)) continue;
       if (state.resetTo.kind == ResetPolicy::Kind::None) {
-        raise(state, ErrorCode::OffsetOutOfRange, recreated(partition));
+        raise(state, Error(ErrorCode::OffsetOutOfRange, recreated(partition)));
         continue;
       }
       questions[partition] = state.resetTo.timestamp(clock_.wallMillis());
@@ -224,7 +225,7 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
   if (found.error != ErrorCode::None) {
     retryLater({pending}, now);
     if (!client::isRetriableFailure(protocol::ApiKey::ListOffsets, found.error))
-      raise(*state, found.error, "resetting the offset of " + pending.partition.toString());
+      raise(*state, client::errorAbout(found.error, "resetting the offset of " + pending.partition.toString()));
   } else if (found.offset >= 0) {
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
@@ -307,8 +308,9 @@ void Positions::validated(const std::vector<Pending>& asked, Result<protocol::Of
           refresh = true;
           if (end != ends.end() &&
               !client::isRetriableFailure(protocol::ApiKey::OffsetForLeaderEpoch, end->second.errorCode)) {
-            shared_.raise({Error(end->second.errorCode, "checking the position of " + one.partition.toString()),
-                           one.partition, one.incarnation});
+            shared_.raise(
+                {client::errorAbout(end->second.errorCode, "checking the position of " + one.partition.toString()),
+                 one.partition, one.incarnation});
           }
           continue;
         }
@@ -334,9 +336,9 @@ void Positions::applyValidation(const Pending& pending,
   }
   // The log was truncated below the position, so records that we read are gone.
   if (subscriptions.defaultReset().kind == ResetPolicy::Kind::None) {
-    raise(*state, ErrorCode::OffsetOutOfRange,
-          "the log of " + pending.partition.toString() + " was truncated below offset " +
-              std::to_string(state->position.offset));
+    raise(*state, Error(ErrorCode::OffsetOutOfRange, "the log of " + pending.partition.toString() +
+                                                         " was truncated below offset " +
+                                                         std::to_string(state->position.offset)));
   } else if (undefined) {
     subscriptions.requestReset(*state, subscriptions.defaultReset());
   } else {

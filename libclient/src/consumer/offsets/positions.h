@@ -50,7 +50,7 @@ class Positions {
   using PendingByNode = std::map<client::NodeId, std::vector<Pending>>;
 
   /// Queues an error for the next poll(), and suspends the partition. A seek before then cancels the error.
-  void raise(PartitionState& state, ErrorCode code, std::string what) KLAMM_REQUIRES(shared_.mutex);
+  void raise(PartitionState& state, Error error) KLAMM_REQUIRES(shared_.mutex);
   void startWithoutCommit(PartitionState& state) KLAMM_REQUIRES(shared_.mutex);
   void lookUpCommitted(TimePoint now);
   void committedFound(const std::vector<Pending>& asked, Result<OffsetMap> offsets);
