@@ -70,7 +70,7 @@ QuorumController::QuorumController(const Options& options, raft::MetadataLog& me
       working_(std::make_shared<image::ClusterImage>()),
       committedImage_(working_) {}
 
-QuorumController::~QuorumController() { *alive_ = false; }
+QuorumController::~QuorumController() { lifetime_.end(); }
 
 ControlContext QuorumController::context() const {
   return {*working_,           *options_.config,       *options_.random, options_.log,         options_.nodeId,
@@ -385,11 +385,10 @@ void QuorumController::publishNext() {
       applied();
       continue;
     }
-    published_(next.image, std::move(next.delta), [this, alive = alive_] {
-      if (!*alive) return;
+    published_(next.image, std::move(next.delta), lifetime_.guard([this] {
       applied();
       publishNext();
-    });
+    }));
   }
   draining_ = false;
 }

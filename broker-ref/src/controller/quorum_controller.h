@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/inline_function.h"
+#include "base/lifetime.h"
 #include "controller/brokers_control.h"
 #include "controller/control.h"
 #include "controller/controller_client.h"
@@ -170,7 +171,7 @@ class QuorumController final : public ControllerClient {
   bool publishing_ = false;                          ///< the listener is applying pending_.front()
   bool draining_ = false;
   bool closed_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker::controller

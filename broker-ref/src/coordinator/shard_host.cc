@@ -57,7 +57,7 @@ ShardHost<Shard>::ShardHost(std::int32_t brokerId, const typename Shard::Config&
 
 template <class Shard>
 ShardHost<Shard>::~ShardHost() {
-  *alive_ = false;
+  lifetime_.end();
   if (timer_ != 0) loop_.cancel(timer_);
 }
 
@@ -103,11 +103,10 @@ void ShardHost<Shard>::loadNext() {
     const bool isLong = seat.runtime->load();
     if (!isLong && loop_.now() < end) continue;
     if (!loadPosted_) {
-      loadPosted_ = loop_.post([this, alive = alive_] {
-        if (!*alive) return;
+      loadPosted_ = loop_.post(lifetime_.guard([this] {
         loadPosted_ = false;
         loadNext();
-      });
+      }));
     }
     break;
   }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "coordinator/shard_runtime.h"
 #include "image/cluster_image.h"
 #include "net/loop.h"
@@ -51,9 +52,7 @@ class ShardHost {
     const TimePoint end = loop_.now() + kTurn;
     while (work()) {
       if (loop_.now() < end) continue;
-      (void)loop_.post([this, alive = alive_, work = std::move(work)]() mutable {
-        if (*alive) runInSlices(std::move(work));
-      });
+      (void)loop_.post(lifetime_.guard([this, work = std::move(work)]() mutable { runInSlices(std::move(work)); }));
       return;
     }
   }
@@ -80,7 +79,7 @@ class ShardHost {
   net::TimerId timer_ = 0;
   TimePoint armedFor_ = {};
   bool loadPosted_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  ///< lets queued tasks detect that this object is gone
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker::coordinator

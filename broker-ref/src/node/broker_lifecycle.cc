@@ -47,15 +47,14 @@ void BrokerLifecycle::ask(Request request, Local local, OnResponse onResponse) {
   const std::int32_t leader = raft_.core().leaderId();
   if (leader < 0) return noteSilence();
   isAsking_ = true;
-  const auto onResult = [this, alive = alive_, onResponse,
-                         sentBy = incarnation()](Result<typename Request::Response> response) {
-    if (!*alive) return;
-    isAsking_ = false;
-    if (!response) return noteSilence();
-    warnAt_.reset();
-    if (sentBy != incarnation()) return contactControllerAfter({});
-    (this->*onResponse)(*response);
-  };
+  const auto onResult =
+      lifetime_.guard([this, onResponse, sentBy = incarnation()](Result<typename Request::Response> response) {
+        isAsking_ = false;
+        if (!response) return noteSilence();
+        warnAt_.reset();
+        if (sentBy != incarnation()) return contactControllerAfter({});
+        (this->*onResponse)(*response);
+      });
   if (local_.isActive()) return (local_.*local)(std::move(request), onResult);
   channel_.ask(leader, client::Channel::Coordinator, std::move(request), {.timeout = kTimeout}, onResult);
 }

@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "controller/quorum_controller.h"
 #include "net/loop.h"
 #include "node/controller_channel.h"
@@ -34,7 +34,7 @@ class BrokerLifecycle {
                   ControllerChannel& channel)
       : options_(std::move(options)), local_(local), raft_(raft), channel_(channel) {}
   ~BrokerLifecycle() {
-    *alive_ = false;
+    lifetime_.end();
     options_.loop->cancel(timer_);
   }
 
@@ -76,7 +76,7 @@ class BrokerLifecycle {
   std::function<void()> left_ = {};       ///< the callback passed to leave()
   std::optional<TimePoint> warnAt_ = {};  ///< when to log that there is no controller
   net::TimerId timer_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

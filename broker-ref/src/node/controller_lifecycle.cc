@@ -32,13 +32,12 @@ Request ControllerLifecycle::requestFor(const raft::Voter& voter) const {
 template <class OnSuccess>
 auto ControllerLifecycle::whenAnswered(OnSuccess onSuccess) {
   isAsking_ = true;
-  return [this, alive = alive_, onSuccess](const auto& response) {
-    if (!*alive) return;
+  return lifetime_.guard([this, onSuccess](const auto& response) {
     isAsking_ = false;
     // UnsupportedVersion counts as success: it means that this cluster does not need the request.
     if (response.errorCode == ErrorCode::None || response.errorCode == ErrorCode::UnsupportedVersion) onSuccess();
     timer_.setAfter(kRegistrationBackoff);
-  };
+  });
 }
 
 void ControllerLifecycle::step() {

@@ -2,8 +2,8 @@
 // Reports this controller's registration and listeners to the active controller.
 
 #include <cstdint>
-#include <memory>
 
+#include "base/lifetime.h"
 #include "controller/controller_client.h"
 #include "raft/quorum_core.h"
 #include "work/timer.h"
@@ -24,7 +24,6 @@ class ControllerLifecycle {
   };
   ControllerLifecycle(Options options, controller::ControllerClient& controller, const raft::QuorumCore& quorum,
                       net::Loop& loop);
-  ~ControllerLifecycle() { *alive_ = false; }
 
   /// Call when the leader or the voters may have changed.
   void wake();
@@ -45,7 +44,7 @@ class ControllerLifecycle {
   bool isRegistered_ = false;
   bool isAsking_ = false;
   std::int32_t updatedEpoch_ = -1;  ///< the last epoch whose leader has received our listeners
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

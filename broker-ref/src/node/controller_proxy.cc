@@ -110,14 +110,13 @@ void ControllerProxy::attempt(std::shared_ptr<Asked<Request>> asked) {
   const bool isLate = now >= asked->until;
   if (local_.isActive() || isLate) {  // a node that does not lead refuses each entry
     return (local_.*asked->change)(asked->request,
-                                   [this, alive = alive_, asked, isLate](typename Request::Response response) {
-                                     if (!*alive) return;
+                                   lifetime_.guard([this, asked, isLate](typename Request::Response response) {
                                      if (isNotController(response)) {
                                        if (!isLate) return again(asked);
                                        setTimedOut(response);
                                      }
                                      asked->done(std::move(response));
-                                   });
+                                   }));
   }
   if (leader < 0) return again(std::move(asked));
   // Only version 0 has allowDowngrade.
@@ -126,18 +125,16 @@ void ControllerProxy::attempt(std::shared_ptr<Asked<Request>> asked) {
       if (std::exchange(update.allowDowngrade, false)) update.upgradeType = 2;
   }
   channel_.ask(leader, client::Channel::General, asked->request, optionsFor<Request>(asked->until - now),
-               [this, alive = alive_, asked](Result<typename Request::Response> response) {
-                 if (!*alive) return;
+               lifetime_.guard([this, asked](Result<typename Request::Response> response) {
                  if (!response || isNotController(*response)) return again(asked);
                  deliver(asked, *std::move(response));
-               });
+               }));
 }
 
 template <class Request>
 void ControllerProxy::again(std::shared_ptr<Asked<Request>> asked) {
-  (void)loop_.schedule(loop_.now() + kRetryAfter, [this, alive = alive_, asked = std::move(asked)]() mutable {
-    if (*alive) attempt(std::move(asked));
-  });
+  (void)loop_.schedule(loop_.now() + kRetryAfter,
+                       lifetime_.guard([this, asked = std::move(asked)]() mutable { attempt(std::move(asked)); }));
 }
 
 template <class Request>
@@ -152,9 +149,7 @@ void ControllerProxy::deliver(std::shared_ptr<Asked<Request>> asked, typename Re
 void ControllerProxy::wait(Waiting waiting) {
   const TimePoint until = waiting.until;
   waiting_.push_back(std::move(waiting));
-  (void)loop_.schedule(until, [this, alive = alive_] {
-    if (*alive) imageChanged();
-  });
+  (void)loop_.schedule(until, lifetime_.guard([this] { imageChanged(); }));
 }
 
 void ControllerProxy::imageChanged() {
@@ -181,9 +176,8 @@ void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescript
   request.topics.emplace_back().topicName = raft::kMetadataTopic;
   request.topics.back().partitions.emplace_back();
   channel_.ask(leader, client::Channel::General, std::move(request), {.timeout = std::chrono::seconds(2)},
-               [alive = alive_, done = std::make_unique<controller::Done<controller::QuorumDescription>>(
+               lifetime_.guard([done = std::make_unique<controller::Done<controller::QuorumDescription>>(
                                     std::move(done))](const Result<protocol::DescribeQuorumResponse>& response) {
-                 if (!*alive) return;
                  controller::QuorumDescription quorum{.error = ErrorCode::NotLeaderOrFollower};
                  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1)
                    return (*done)(std::move(quorum));
@@ -201,7 +195,7 @@ void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescript
                  take(described.observers, quorum.observers);
                  quorum.nodes = response->nodes;
                  (*done)(std::move(quorum));
-               });
+               }));
 }
 
 }  // namespace klamm::broker

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "base/lifetime.h"
 #include "controller/quorum_controller.h"
 #include "handlers/broker_context.h"
 #include "net/loop.h"
@@ -23,7 +24,6 @@ class ControllerProxy final : public controller::ControllerClient {
   ControllerProxy(controller::QuorumController& local, const raft::RaftDriver& raft, ControllerChannel& channel,
                   net::Loop& loop, CurrentImage image)
       : local_(local), raft_(raft), channel_(channel), loop_(loop), image_(std::move(image)) {}
-  ~ControllerProxy() override { *alive_ = false; }
 
 #define KLAMM_CHANGE(method, Api, Change) \
   void method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) override;
@@ -60,7 +60,7 @@ class ControllerProxy final : public controller::ControllerClient {
   net::Loop& loop_;
   CurrentImage image_;
   std::deque<Waiting> waiting_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

@@ -54,13 +54,12 @@ void IsrLeaver::leaveIsrs() {
   }
   isLeaving_ = true;
   context_.controller.alterPartition(std::move(request),
-                                     [this, alive = alive_, sent = std::move(sent)](const auto& response) {
-                                       if (!*alive) return;
+                                     lifetime_.guard([this, sent = std::move(sent)](const auto& response) {
                                        if (response.errorCode != ErrorCode::None)
                                          leaving_.insert(sent.begin(), sent.end());
                                        isLeaving_ = false;
                                        leaveTimer_.setAfter(kLeaveRetryDelay);
-                                     });
+                                     }));
 }
 
 void IsrLeaver::expireHandovers() {

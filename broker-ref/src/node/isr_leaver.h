@@ -3,9 +3,9 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "handlers/broker_context.h"
 #include "replica/partition.h"
 #include "work/timer.h"
@@ -19,7 +19,6 @@ namespace klamm::broker {
 class IsrLeaver {
  public:
   explicit IsrLeaver(BrokerContext& context) : context_(context) {}
-  ~IsrLeaver() { *alive_ = false; }
 
   /// Asks to leave the partition's ISR if enough other replicas remain.
   void add(const PartitionAssignment& assignment, const log::LogConfig& config);
@@ -41,7 +40,7 @@ class IsrLeaver {
     TimePoint time;
   };
   std::map<Key, Handover> recentHandovers_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

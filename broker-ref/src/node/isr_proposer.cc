@@ -33,10 +33,9 @@ void IsrProposer::propose() {
   }
   if (sent.empty()) return;
   isAsking_ = true;
-  context_.controller.alterPartition(std::move(request),
-                                     [this, alive = alive_, sent = std::move(sent)](const auto& response) {
-                                       if (*alive) onAnswer(sent, response);
-                                     });
+  context_.controller.alterPartition(
+      std::move(request),
+      lifetime_.guard([this, sent = std::move(sent)](const auto& response) { onAnswer(sent, response); }));
 }
 
 /// An accepted proposal takes effect when it comes back through the metadata log.

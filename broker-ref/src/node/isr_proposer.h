@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <set>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "handlers/broker_context.h"
 #include "replica/partition.h"
 #include "work/timer.h"
@@ -19,7 +19,6 @@ namespace klamm::broker {
 class IsrProposer {
  public:
   explicit IsrProposer(BrokerContext& context) : context_(context) {}
-  ~IsrProposer() { *alive_ = false; }
 
   /// Queues the partition's current proposal.
   void add(const Partition& partition);
@@ -35,7 +34,7 @@ class IsrProposer {
   std::set<Key> proposing_;
   bool isAsking_ = false;
   Timer proposalTimer_{context_.loop, [this] { propose(); }};
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

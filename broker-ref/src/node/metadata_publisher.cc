@@ -11,7 +11,7 @@
 namespace klamm::broker {
 
 MetadataPublisher::~MetadataPublisher() {
-  *alive_ = false;
+  lifetime_.end();
   close();
 }
 
@@ -84,11 +84,10 @@ void MetadataPublisher::work() {
 
 void MetadataPublisher::workLater() {
   waiting_ = true;
-  (void)context_.loop.post([this, alive = alive_] {
-    if (!*alive) return;
+  (void)context_.loop.post(lifetime_.guard([this] {
     waiting_ = false;
     work();
-  });
+  }));
 }
 
 void MetadataPublisher::step(Topic& topic) {
@@ -107,11 +106,10 @@ void MetadataPublisher::step(Topic& topic) {
 /// After a crash, a recreated topic must not pick up the checkpoint entries of the deleted one.
 void MetadataPublisher::saveCheckpoints() {
   waiting_ = true;
-  context_.logs.saveCheckpoints(worker_, [this, alive = alive_] {
-    if (!*alive) return;
+  context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] {
     waiting_ = false;
     work();
-  });
+  }));
 }
 
 void MetadataPublisher::finish(Change change) {

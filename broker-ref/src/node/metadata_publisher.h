@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "base/inline_function.h"
+#include "base/lifetime.h"
 #include "handlers/broker_context.h"
 #include "image/image_builder.h"
 #include "log/disk_worker.h"
@@ -75,7 +76,7 @@ class MetadataPublisher {
   std::function<void()> applied_;
   PartitionOpener partitions_{context_, worker_, [this] { return !changes_.empty(); }};
   bool closed_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

@@ -12,16 +12,14 @@ namespace klamm::broker {
 
 NodeParts::NodeParts(Node::Options given)
     : options(std::move(given)), slices(options.loop), topicCreator(contextPointer) {
-  options.disk.watch([this, failures = failures, alive = alive](const std::string& path, const Error& error) {
-    if (!failures->add({path, error})) return;
-    (void)options.loop.post([this, alive] {
-      if (*alive) takeFailures();
-    });
+  const auto take = lifetime.guard([this] { takeFailures(); });
+  options.disk.watch([this, failures = failures, take](const std::string& path, const Error& error) {
+    if (failures->add({path, error})) (void)options.loop.post(take);
   });
 }
 
 NodeParts::~NodeParts() {
-  *alive = false;
+  lifetime.end();
   options.disk.watch({});
 }
 

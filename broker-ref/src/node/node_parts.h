@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/lifetime.h"
 #include "controller/quorum_controller.h"
 #include "coordinator/group_coordinator.h"
 #include "log/log_manager.h"
@@ -81,7 +82,7 @@ struct NodeParts {
                         }};
   std::optional<Error> failure;
   std::shared_ptr<DiskFailures> failures = std::make_shared<DiskFailures>();
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
 
  private:
   [[nodiscard]] Status openMetadata();

@@ -24,7 +24,7 @@ constexpr auto kRetryInterval = std::chrono::seconds(1);
 }  // namespace
 
 void PartitionOpener::close() {
-  *alive_ = false;
+  lifetime_.end();
   if (retry_ != 0) context_.loop.cancel(std::exchange(retry_, 0));
 }
 
@@ -82,12 +82,10 @@ void PartitionOpener::remove(const TopicPartition& partition) {
 }
 
 void PartitionOpener::retryLater() {
-  if (retry_ != 0 || !*alive_) return;
+  if (retry_ != 0 || lifetime_.hasEnded()) return;
   retry_ = context_.loop.schedule(context_.loop.now() + kRetryInterval, [this] {
     retry_ = 0;
-    context_.logs.saveCheckpoints(worker_, [this, alive = alive_] {
-      if (*alive) retryOffline();
-    });
+    context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] { retryOffline(); }));
   });
 }
 
@@ -111,9 +109,7 @@ void PartitionOpener::retryOffline() {
 }
 
 void PartitionOpener::retrySoon() {
-  (void)context_.loop.post([this, alive = alive_] {
-    if (*alive) retryOffline();
-  });
+  (void)context_.loop.post(lifetime_.guard([this] { retryOffline(); }));
 }
 
 log::LogConfig PartitionOpener::configOf(const image::ClusterImage& image, std::string_view topic) const {

@@ -5,11 +5,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <set>
 #include <string_view>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "handlers/broker_context.h"
 #include "log/disk_worker.h"
 #include "log/log_config.h"
@@ -48,7 +48,7 @@ class PartitionOpener {
   std::set<TopicPartition> offline_;
   TopicPartition retried_ = {};  ///< the last offline partition retried in this round
   net::TimerId retry_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

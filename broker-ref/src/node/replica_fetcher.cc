@@ -126,12 +126,11 @@ void ReplicaFetcher::fetch() {
   if (!truncatedFolders_.empty()) return syncTruncations();
   nextDue_ = TimePoint::max();
   const std::int32_t burstBytes = context_.replicas.followerThrottle().burstBytes();
-  context_.slices.run([this, alive = alive_, draft = Draft{firstServed_, burstBytes}]() mutable {
-    if (!*alive) return false;
+  context_.slices.run(lifetime_.guard([this, draft = Draft{firstServed_, burstBytes}]() mutable {
     if (addPartitions(draft)) return true;
     send(std::move(draft.request));
     return false;
-  });
+  }));
 }
 
 void ReplicaFetcher::send(protocol::FetchRequest request) {
@@ -155,12 +154,11 @@ void ReplicaFetcher::send(protocol::FetchRequest request) {
   request.minBytes = static_cast<std::int32_t>(config.number("replica.fetch.min.bytes"));
   request.maxBytes = static_cast<std::int32_t>(config.number("replica.fetch.response.max.bytes"));
   kStates.move(state_, polls ? State::Polling : State::Fetching);
-  options_.peers.ask(leader_, client::Channel::Fetch, std::move(request),
-                     {.timeout = Millis(config.number("replica.socket.timeout.ms")),
-                      .minVersion = protocol::versions::fetch_request::kReplicaState.first},
-                     [this, alive = alive_](Result<protocol::FetchResponse> response) {
-                       if (*alive) onAnswer(std::move(response));
-                     });
+  options_.peers.ask(
+      leader_, client::Channel::Fetch, std::move(request),
+      {.timeout = Millis(config.number("replica.socket.timeout.ms")),
+       .minVersion = protocol::versions::fetch_request::kReplicaState.first},
+      lifetime_.guard([this](Result<protocol::FetchResponse> response) { onAnswer(std::move(response)); }));
 }
 
 void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
@@ -176,8 +174,7 @@ void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
   isServed_ = false;
   kStates.move(state_, State::Fetching);
   context_.slices.run(
-      [this, alive = alive_, topics = std::move(response->responses), cursor = TopicCursor()]() mutable {
-        if (!*alive) return false;
+      lifetime_.guard([this, topics = std::move(response->responses), cursor = TopicCursor()]() mutable {
         const auto each = [this](const auto& topic, const auto& answer) {
           apply({topic.topicId, answer.partitionIndex}, answer);
         };
@@ -185,7 +182,7 @@ void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
           return true;
         syncTruncations();
         return false;
-      });
+      }));
 }
 
 void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::PartitionData& answer) {
@@ -228,12 +225,9 @@ void ReplicaFetcher::syncTruncations() {
   if (truncatedFolders_.empty()) return fetch();
   options_.worker.run(
       [&disk = options_.disk, folders = std::exchange(truncatedFolders_, {})] { return syncEnds(disk, folders); },
-      [this, alive = alive_](const Status&) {
-        if (!*alive) return;  // a failed sync takes its directory offline
-        context_.logs.saveCheckpoints(options_.worker, [this, alive] {
-          if (*alive) fetch();
-        });
-      });
+      lifetime_.guard([this](const Status&) {  // a failed sync takes its directory offline
+        context_.logs.saveCheckpoints(options_.worker, lifetime_.guard([this] { fetch(); }));
+      }));
 }
 
 }  // namespace klamm::broker

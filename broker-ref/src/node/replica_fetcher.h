@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/state_table.h"
 #include "handlers/broker_context.h"
 #include "node/peer_client.h"
@@ -43,7 +43,6 @@ class ReplicaFetcher {
        {State::Interrupted, "Interrupted", {State::Fetching, State::Idle}}}};
 
   ReplicaFetcher(Options options, std::int32_t leader);
-  ~ReplicaFetcher() { *alive_ = false; }
 
   void add(const Partition& partition);
 
@@ -94,7 +93,7 @@ class ReplicaFetcher {
   bool mayPoll_ = true;
   int failures_ = 0;
   Timer timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

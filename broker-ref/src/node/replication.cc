@@ -21,7 +21,7 @@ Replication::Replication(ReplicaFetcher::Options options)
 }
 
 Replication::~Replication() {
-  *alive_ = false;
+  lifetime_.end();
   context_.replicas.setReplicationListener(nullptr);
 }
 
@@ -38,11 +38,10 @@ void Replication::checkLag() {
   lagTimer_.setAfter(kLagCheckInterval);
   leaver_.expireHandovers();
   if (std::exchange(isCheckingLag_, true)) return;
-  context_.slices.run([this, alive = alive_, cursor = TopicPartition()]() mutable {
-    if (!*alive) return false;
+  context_.slices.run(lifetime_.guard([this, cursor = TopicPartition()]() mutable {
     isCheckingLag_ = context_.replicas.dropLaggingFollowers(maxLag_, cursor);
     return isCheckingLag_;
-  });
+  }));
 }
 
 void Replication::onProposal(const Partition& partition) { proposer_.add(partition); }

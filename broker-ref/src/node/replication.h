@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 
+#include "base/lifetime.h"
 #include "node/isr_leaver.h"
 #include "node/isr_proposer.h"
 #include "node/replica_fetcher.h"
@@ -34,7 +35,7 @@ class Replication final : private ReplicationListener {
   Timer lagTimer_;
   IsrProposer proposer_;
   IsrLeaver leaver_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

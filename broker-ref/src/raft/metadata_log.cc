@@ -60,7 +60,7 @@ Status MetadataLog::openSegments() {
   return {};
 }
 
-MetadataLog::~MetadataLog() { *alive_ = false; }
+MetadataLog::~MetadataLog() { lifetime_.end(); }
 
 // --- quorum-state ----------------------------------------------------------------------------------------------------
 
@@ -264,9 +264,8 @@ void MetadataLog::sync() {
         if (job->recordsUpTo < end) return fail(ErrorCode::KafkaStorageError, "its files cannot be opened");
         return job->disk != nullptr ? job->run() : Status();
       },
-      [this, alive = alive_, end, truncations = truncations_](Status status) {
-        if (*alive) finishSync(status, end, truncations);
-      });
+      lifetime_.guard(
+          [this, end, truncations = truncations_](Status status) { finishSync(status, end, truncations); }));
 }
 
 void MetadataLog::finishSync(const Status& status, std::int64_t upTo, std::uint64_t truncations) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/lifetime.h"
 #include "base/logging.h"
 #include "log/disk.h"
 #include "log/disk_worker.h"
@@ -150,7 +151,7 @@ class MetadataLog final : public QuorumLog {
   std::function<void(Status)> synced_;
   std::shared_ptr<log::FlushJob> running_;  ///< shared with the worker; null when no sync is under way
   std::optional<TimePoint> nextSync_ = {};
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   Error broken_ = {};
 };
 

@@ -86,13 +86,12 @@ void MetadataLog::takeSnapshot(std::int64_t end, std::function<Result<std::vecto
     KLAMM_TRY_ASSIGN(const std::string text, encodeSnapshot(snapshot, now));
     return disk->replace(path, asBytes(text));
   };
-  options_.worker->run(std::move(write), [this, alive = alive_, id](const Status& written) {
-    if (!*alive) return;
+  options_.worker->run(std::move(write), lifetime_.guard([this, id](const Status& written) {
     isTakingSnapshot_ = false;
     if (log_->failure() && synced_) return synced_(fail(log_->failure()));
     if (!written) return options_.log.warn("cannot write a snapshot of the metadata: {}", written.error().context());
     if (id.offset > snapshot_.offset) snapshotWritten(id);  // unless the leader has sent a newer one meanwhile
-  });
+  }));
 }
 
 /// Keeps the previous snapshot and the log after it, for lagging replicas and in case the new snapshot is damaged.

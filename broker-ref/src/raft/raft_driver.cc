@@ -45,7 +45,7 @@ RaftDriver::RaftDriver(const Options& options, MetadataLog& log, const ElectionS
     : options_(options), log_(log), core_(options.core, log, state, *options.random) {}
 
 RaftDriver::~RaftDriver() {
-  *alive_ = false;
+  lifetime_.end();
   options_.loop->cancel(timer_);
 }
 
@@ -73,9 +73,9 @@ Result<std::int64_t> RaftDriver::append(const std::vector<Buffer>& values) {
   const auto last = log_.append(values, core_.epoch());
   if (!last && last.error().code() == ErrorCode::KafkaStorageError && !core_.isSoleVoter()) {
     // A leader with a full disk could not even fence a dead broker. Stop the node, as a follower would.
-    (void)options_.loop->post([this, alive = alive_, error = last.error()] {
-      if (*alive && !isClosed_) fail(error);
-    });
+    (void)options_.loop->post(lifetime_.guard([this, error = last.error()] {
+      if (!isClosed_) fail(error);
+    }));
     return klamm::fail(ErrorCode::NotController, last.error().context());
   }
   if (!last) return last;
@@ -214,12 +214,11 @@ void RaftDriver::waitForDisk(log::DiskWorker::Job job) {
     return;
   }
   isWaitingForDisk_ = true;
-  options_.worker->run(std::move(job), [this, alive = alive_](const Status& done) {
-    if (!*alive) return;
+  options_.worker->run(std::move(job), lifetime_.guard([this](const Status& done) {
     isWaitingForDisk_ = false;
     if (!done) return fail(done.error());
     executeActions();
-  });
+  }));
 }
 
 /// A node that cannot persist its vote or records must stop, or it could contradict itself after a restart.
@@ -254,9 +253,9 @@ void RaftDriver::perform(const Send& action) {
   if (options_.network == nullptr) return;
   options_.network->send(
       action.to, action.request,
-      [this, alive = alive_, to = action.to, request = action.request](QuorumNetwork::Answer answer) {
-        if (*alive) receive(to, request, std::move(answer));
-      });
+      lifetime_.guard([this, to = action.to, request = action.request](QuorumNetwork::Answer answer) {
+        receive(to, request, std::move(answer));
+      }));
 }
 
 void RaftDriver::receive(std::int32_t from, const Request& request, QuorumNetwork::Answer answer) {

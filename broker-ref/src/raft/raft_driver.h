@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/inline_function.h"
+#include "base/lifetime.h"
 #include "base/logging.h"
 #include "net/loop.h"
 #include "raft/metadata_log.h"
@@ -151,7 +152,7 @@ class RaftDriver {
   bool isClosed_ = false;
   net::TimerId timer_ = 0;
   TimePoint timerAt_ = {};
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker::raft

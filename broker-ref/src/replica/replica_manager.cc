@@ -79,7 +79,7 @@ ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, lo
       slices_(options.slices != nullptr ? *options.slices : ownSlices_) {}
 
 ReplicaManager::~ReplicaManager() {
-  *alive_ = false;
+  lifetime_.end();
   if (timer_ != 0) loop_.cancel(timer_);
   if (housekeeping_ != 0) loop_.cancel(housekeeping_);
 }
@@ -263,11 +263,10 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
 void ReplicaManager::onAppended(Partition& partition, std::uint64_t bytes) {
   if (partition.assignment().isr.size() < 2) return progressed(partition, bytes);
   if (appended_.empty()) {
-    (void)loop_.post([this, alive = alive_] {
-      if (!*alive) return;
+    (void)loop_.post(lifetime_.guard([this] {
       for (const auto& [where, sum] : std::exchange(appended_, {}))
         if (Partition* still = find(where)) progressed(*still, sum);
-    });
+    }));
   }
   appended_[partition.topicPartition()] += bytes;
 }

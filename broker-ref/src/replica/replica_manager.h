@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/inline_function.h"
+#include "base/lifetime.h"
 #include "base/logging.h"
 #include "base/parts.h"
 #include "base/uuid.h"
@@ -257,7 +258,7 @@ class ReplicaManager {
   std::set<TopicPartition> elsewhere_;  ///< partitions that exist but have no local replica
   PartitionIndex index_;
   std::map<TopicPartition, std::uint64_t> appended_;  ///< bytes appended since the followers were last woken
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   Purgatory purgatory_;
   std::unordered_map<Purgatory::Id, DelayedFetch*> reading_;  ///< fetches that are being read in slices
   ProducerIds producerIds_;

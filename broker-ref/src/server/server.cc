@@ -49,7 +49,7 @@ Server::Server(net::Transport& transport, const HandlerTable& handlers, BrokerCo
       counts_(options_.counts) {}
 
 Server::~Server() {
-  *alive_ = false;
+  lifetime_.end();
   bound_.clear();
   for (auto& [number, connection] : connections_) {
     if (const auto alive = connection.lock()) alive->shutDown(transport_.loop().now());
@@ -158,9 +158,7 @@ void Server::continueSweep() {
     if (!connections_.empty()) scheduleSweep();
     return;
   }
-  (void)transport_.loop().post([this, alive = alive_] {
-    if (*alive) continueSweep();
-  });
+  (void)transport_.loop().post(lifetime_.guard([this] { continueSweep(); }));
 }
 
 const net::Endpoint* Server::boundAddress(std::string_view listener) const {

@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/logging.h"
 #include "net/transport.h"
 #include "server/handler_table.h"
@@ -107,7 +108,7 @@ class Server {
   net::TimerId sweep_ = 0;
   bool started_ = false;
   bool closed_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker::server

@@ -2,9 +2,9 @@
 // Defers a function call. Repeated requests before it runs result in a single call.
 
 #include <functional>
-#include <memory>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
@@ -16,12 +16,11 @@ class Deferred {
 
   /// Runs the function after the current task.
   void post() {
-    if (std::exchange(*isPosted_, true)) return;
-    (void)loop_.post([this, alive = std::weak_ptr(isPosted_)] {
-      if (alive.expired()) return;
-      *isPosted_ = false;
+    if (std::exchange(isPosted_, true)) return;
+    (void)loop_.post(lifetime_.guard([this] {
+      isPosted_ = false;
       work_();
-    });
+    }));
   }
   /// Runs the function at `when`, unless its timer is already set to an earlier time.
   void runBy(TimePoint when) {
@@ -34,7 +33,8 @@ class Deferred {
   std::function<void()> work_;
   Timer timer_;
   TimePoint due_ = {};
-  std::shared_ptr<bool> isPosted_ = std::make_shared<bool>(false);
+  bool isPosted_ = false;
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/lifetime.h"
 #include "base/make_derived.h"
 #include "net/loop.h"
 
@@ -34,7 +35,6 @@ class Slices {
   static constexpr auto kTurn = std::chrono::microseconds(300);
 
   explicit Slices(net::Loop& loop) noexcept : loop_(loop) {}
-  ~Slices() { *alive_ = false; }
   Slices(const Slices&) = delete;
   Slices& operator=(const Slices&) = delete;
 
@@ -76,11 +76,10 @@ class Slices {
 
   void post() {
     if (std::exchange(posted_, true)) return;
-    (void)loop_.post([this, alive = alive_] {
-      if (!*alive) return;
+    (void)loop_.post(lifetime_.guard([this] {
       posted_ = false;
       work();
-    });
+    }));
   }
 
   void work() {
@@ -104,7 +103,7 @@ class Slices {
   std::deque<std::unique_ptr<Work>> waiting_;
   bool posted_ = false;
   bool closed_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker
