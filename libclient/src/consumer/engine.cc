@@ -1,7 +1,6 @@
 #include "consumer/engine.h"
 
 #include <algorithm>
-#include <exception>
 #include <type_traits>
 #include <utility>
 
@@ -85,13 +84,7 @@ void Engine::run() {
     return;
   }
   running_ = true;
-  try {
-    runRounds();
-  } catch (const std::exception& error) {  // usually std::bad_alloc
-    parts_.log.error("group '{}': {}; will retry", settings_.group.groupId, error.what());
-    wakeAt_ = parts_.clock.now() + settings_.group.retryBackoff;
-    coordinatorWasKnown_ = false;  // the membership may have missed the notification
-  }
+  runRounds();
   running_ = false;
   if (parts_.wakeAt) parts_.wakeAt(wakeAt_);
 }
@@ -127,10 +120,8 @@ void Engine::runMembership(TimePoint now) {
   if (!node && coordinatorWasKnown_) membership_->coordinatorLost();
   coordinatorWasKnown_ = node.has_value();
   membership_->polled(TimePoint(TimePoint::duration(shared_.lastPoll.load(std::memory_order_relaxed))));
-  report();  // events left over from a failed attempt
   GroupActions actions = membership_->poll(now);
-  events_ = std::move(actions.events);
-  report();
+  report(std::move(actions.events));
   if (node && actions.leave) sendLeave(std::move(*actions.leave), *node);
   if (actions.forgetCoordinator && node) {
     coordinator_.wrong(*node);
@@ -144,21 +135,16 @@ void Engine::runMembership(TimePoint now) {
 }
 
 /// Hands events to the next poll().
-void Engine::report() {
+void Engine::report(std::vector<GroupEvent> events) {
   std::vector<std::string> lines;
   {
     const MutexLock lock(shared_.mutex);
     shared_.groupMetadata = membership_->metadata();
     const bool awaited = std::exchange(shared_.memberAwaitsPoll, membership_->awaitsPoll());
     if (shared_.memberAwaitsPoll && !awaited) shared_.notify();
-    if (departures_ != shared_.departures) {  // the events belong to a subscription that has ended
-      events_.clear();
-      return;
-    }
+    if (departures_ != shared_.departures) return;  // the events belong to a subscription that has ended
     if (shared_.groupMetadata.generationId < 0) shared_.voidGroupEvents();
-    const bool any = !events_.empty();
-    for (; !events_.empty(); events_.erase(events_.begin())) {
-      GroupEvent& event = events_.front();
+    for (GroupEvent& event : events) {
       if (event.kind == GroupEvent::Kind::Fail) {
         shared_.raise(event.error);
         continue;
@@ -167,7 +153,7 @@ void Engine::report() {
       if (event.kind == GroupEvent::Kind::Lose) shared_.voidGroupEvents();
       shared_.groupEvents.push_back(std::move(event));
     }
-    if (any) shared_.notify();
+    if (!events.empty()) shared_.notify();
   }
   for (const std::string& line : lines) parts_.log.info("group '{}': {}", settings_.group.groupId, line);
 }
@@ -338,7 +324,7 @@ void Engine::updateTopicsOfInterest() {
   parts_.metadata.setTopics({topics.begin(), topics.end()});
   if (!watchesMetadata_) watchMetadata();
   watchesMetadata_ = true;
-  interest_ = std::move(topics);  // update last, so that an exception leads to a retry
+  interest_ = std::move(topics);
 }
 
 /// Watches for permanent errors, such as a failed TLS handshake, so that poll() reports them even with no other waiter.
@@ -491,10 +477,10 @@ void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   }
   auto call = std::make_unique<FetchCall>(
       std::move(request.body), options, std::move(seen),
-      lifetime_.guard([this, &fetcher, node = request.node, sentAt = parts_.clock.now(),
-                       ticket = std::move(request.ticket)](Result<protocol::FetchResponse> response) {
-        fetched(fetcher, node, sentAt, std::move(response));
-      }));
+      lifetime_.guard(
+          [this, &fetcher, node = request.node, sentAt = parts_.clock.now()](Result<protocol::FetchResponse> response) {
+            fetched(fetcher, node, sentAt, std::move(response));
+          }));
   parts_.network.submit(request.node, catchesUp ? client::Channel::General : client::Channel::Fetch, std::move(call));
 }
 
@@ -539,10 +525,7 @@ void Engine::close(std::function<void()> done) {
   ++pendingAtClose_;  // keeps done() from running before everything is sent
   closed_ = std::move(done);
   run();
-  try {
-    closeSessions();
-  } catch (const std::exception&) {  // out of memory; the brokers will expire the sessions
-  }
+  closeSessions();
   answerPending();
 }
 

@@ -106,7 +106,7 @@ class Engine {
   void runRounds();
   void step(TimePoint now);
   void runMembership(TimePoint now);
-  void report();
+  void report(std::vector<GroupEvent> events);
   void send(GroupRequest request, client::NodeId node);
   void sendLeave(protocol::LeaveGroupRequest request, client::NodeId node);
   template <class Request>
@@ -149,8 +149,7 @@ class Engine {
   std::uint64_t departures_ = 0;
   std::vector<TopicQuery> topicQueries_;
   bool coordinatorWasKnown_ = false;
-  std::vector<GroupEvent> events_;  ///< not reported yet
-  std::size_t parked_ = 0;          ///< number of pending JoinGroup and SyncGroup requests
+  std::size_t parked_ = 0;  ///< number of pending JoinGroup and SyncGroup requests
 
   TimePoint wakeAt_ = TimePoint::max();
   bool running_ = false;

@@ -35,9 +35,7 @@ class FetcherTest : public ::testing::Test {
   }
   std::vector<Fetcher::Request> plan() {
     subscriptions_.demand(Demand::Records);
-    auto requests = fetcher().plan(subscriptions_, cluster_, now_);
-    for (const Fetcher::Request& request : requests) underWay_.push_back(request.ticket);
-    return requests;
+    return fetcher().plan(subscriptions_, cluster_, now_);
   }
   static protocol::FetchResponse::PartitionData data(std::int32_t partition, Buffer records = {},
                                                      ErrorCode error = ErrorCode::None) {
@@ -90,7 +88,6 @@ class FetcherTest : public ::testing::Test {
     buffer_.pop_front();
   }
 
-  std::vector<PendingAnswer::Ticket> underWay_;  ///< stands in for the request callbacks, which normally hold these
   FetchSettings settings_;
   SubscriptionState subscriptions_;
   client::ClusterSnapshot cluster_;
@@ -98,18 +95,6 @@ class FetcherTest : public ::testing::Test {
   FetchBuffer buffer_;
   TimePoint now_ = TimePoint(1h);
 };
-
-TEST_F(FetcherTest, RetriesLostRequest) {
-  startSession();
-  EXPECT_TRUE(plan().empty());
-  underWay_.clear();  // simulates running out of memory while sending
-  EXPECT_TRUE(plan().empty()) << "should not retry before the back-off ends";
-  now_ += settings_.retryBackoff;
-  const auto again = plan();
-  ASSERT_EQ(again.size(), 1U);
-  EXPECT_EQ(again[0].body.sessionEpoch, 0) << "should start a new session, as the broker may have seen the request";
-  EXPECT_EQ(again[0].body.topics.at(0).partitions.at(0).fetchOffset, 2);
-}
 
 TEST_F(FetcherTest, SendsOneFetchPerLeader) {
   settings_.rack = "r";

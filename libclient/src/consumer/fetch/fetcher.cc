@@ -95,21 +95,6 @@ std::int64_t Fetcher::promised(client::NodeId node, const PartitionState& state)
   return asked->second.offset <= state.nextFetch ? std::max(asked->second.next, state.nextFetch) : state.nextFetch;
 }
 
-/// Drops requests whose callback was destroyed without running: they were never sent, or their response was unreadable.
-void Fetcher::forgetLost(TimePoint now) {
-  for (auto* fetches : {&arriving_, &inFlight_}) {
-    for (auto at = fetches->begin(); at != fetches->end();) {
-      if (at->second.answer.isOpen()) {
-        ++at;
-        continue;
-      }
-      sessions_[at->first].failed();
-      nodeRetryAt_[at->first] = now + settings_.retryBackoff;
-      at = fetches->erase(at);
-    }
-  }
-}
-
 std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
                                             TimePoint now) {
   ++plans_;
@@ -117,7 +102,6 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
   metadataMissing_ = false;
   leavesOutPartitions_ = false;
   retryAt_ = TimePoint::max();
-  forgetLost(now);
   std::map<client::NodeId, NodePlan> plans;
   std::size_t buffered = 0;
   for (auto& [name, state] : subscriptions.partitions()) {
@@ -133,12 +117,10 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
       held_ = true;
       continue;
     }
-    const PendingAnswer::Ticket ticket = plan.asked.answer.begin();
     plan.asked.plannedIn = plans_;
     plan.asked.sentAt = now;
     inFlight_[node] = std::move(plan.asked);
     requests.push_back(makeRequest(node, plan.targets));
-    requests.back().ticket = ticket;
   }
   return requests;
 }

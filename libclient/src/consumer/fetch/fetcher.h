@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/pending_answer.h"
 #include "base/result.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
@@ -69,9 +68,8 @@ class Fetcher {
   struct Request {
     client::NodeId node = -1;
     protocol::FetchRequest body = {};
-    bool topicIds = false;              ///< if false, use version 12 or earlier
-    bool ahead = false;                 ///< its answer comes after one that is still arriving
-    PendingAnswer::Ticket ticket = {};  ///< held by the callback; dropping it marks the response as lost
+    bool topicIds = false;  ///< if false, use version 12 or earlier
+    bool ahead = false;     ///< its answer comes after one that is still arriving
   };
   /// Returns the requests to send now and marks them as in flight.
   [[nodiscard]] std::vector<Request> plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
@@ -128,7 +126,6 @@ class Fetcher {
     std::int64_t next = -1;  ///< the predicted end offset, once the response has begun
   };
   struct InFlight {
-    PendingAnswer answer = {};
     std::uint64_t plannedIn = 0;
     TimePoint sentAt = {};
     FirstReads firstReads = {};
@@ -142,7 +139,6 @@ class Fetcher {
     bool held = false;
   };
 
-  void forgetLost(TimePoint now);
   void planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now,
                      std::map<client::NodeId, NodePlan>& plans);
   /// Returns the request in flight to this broker if it lacks the partition's current position, or null.

@@ -1,7 +1,6 @@
 #include "consumer/group/classic.h"
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 #include "base/backoff.h"
@@ -406,7 +405,6 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
   failedSyncs_ = 0;
   assignments_.clear();
   rejoinReason_.clear();
-  // Always queue the event before changing state. If that throws, the step is retried.
   events_.push_back({GroupEvent::Kind::Assign, std::move(*partitions), {}, generation_});
   transitionTo(State::Stable);
   if (rejoinAgain_ || joinedTopics_ != topics_) {
@@ -519,21 +517,13 @@ void ClassicMembership::checkPollInterval(GroupActions& actions, TimePoint now) 
   events_.push_back({GroupEvent::Kind::Lose, {}, {}});
 }
 
-void ClassicMembership::sendLeaveGroup(const std::string& reason) noexcept {
-  try {
-    leave_ = leaveRequest(reason);
-  } catch (const std::exception&) {  // out of memory; the session will expire instead
-  }
-}
-
-protocol::LeaveGroupRequest ClassicMembership::leaveRequest(const std::string& reason) const {
-  protocol::LeaveGroupRequest request;
+void ClassicMembership::sendLeaveGroup(const std::string& reason) {
+  protocol::LeaveGroupRequest& request = leave_.emplace();
   request.groupId = settings_.groupId;
   auto& member = request.members.emplace_back();
   member.memberId = memberId_;
   member.groupInstanceId = settings_.instanceId;
   if (!reason.empty()) member.reason = reason.substr(0, 255);
-  return request;
 }
 
 GroupActions ClassicMembership::poll(TimePoint now) {

@@ -122,8 +122,7 @@ class ClassicMembership final : public Membership {
   void sendSync(GroupActions& actions);
   void pollHeartbeat(GroupActions& actions, TimePoint now);
   void checkPollInterval(GroupActions& actions, TimePoint now);
-  void sendLeaveGroup(const std::string& reason) noexcept;
-  [[nodiscard]] protocol::LeaveGroupRequest leaveRequest(const std::string& reason) const;
+  void sendLeaveGroup(const std::string& reason);
   [[nodiscard]] std::map<std::string, std::int32_t> partitionCounts(const std::set<std::string>& topics) const;
 
   const GroupSettings settings_;

@@ -5,10 +5,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/lifetime.h"
-#include "base/pending_answer.h"
 #include "base/result.h"
 #include "client/coordinator_finder.h"
 
@@ -26,10 +26,10 @@ class GroupCoordinatorLink {
   [[nodiscard]] std::optional<client::NodeId> node() const noexcept { return node_; }
   /// Starts a lookup unless the coordinator is known or a lookup is in progress.
   void need(TimePoint now) {
-    if (node_ || finding_.isOpen()) return;
+    if (node_ || std::exchange(finding_, true)) return;
     finder_.find(client::CoordinatorType::Group, groupId_, now + timeout_,
-                 lifetime_.guard([this, ticket = finding_.begin()](Result<client::NodeId> found) {
-                   finding_.end();
+                 lifetime_.guard([this](Result<client::NodeId> found) {
+                   finding_ = false;
                    if (found) node_ = *found;
                    changed_(found ? Status() : Status(klamm::fail(found.error())));
                  }));
@@ -48,7 +48,7 @@ class GroupCoordinatorLink {
   Changed changed_;
   Lifetime lifetime_;
   std::optional<client::NodeId> node_;
-  PendingAnswer finding_;
+  bool finding_ = false;
 };
 
 }  // namespace klamm::consumer

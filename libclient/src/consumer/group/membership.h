@@ -36,7 +36,7 @@ struct GroupEvent {
   std::int32_t generation = -1;  ///< set only for Assign
 };
 
-/// A request to the coordinator. Pass `ticket` back with the response. If it is dropped, the request is resent.
+/// A request to the coordinator. Pass `ticket` back with the response.
 struct GroupRequest {
   using Body = std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest>;
   Body body = {};

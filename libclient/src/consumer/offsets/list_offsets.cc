@@ -82,9 +82,8 @@ TimePoint OffsetQueries::run(TimePoint now) {
         query->done(klamm::fail(ErrorCode::RequestTimedOut, pendingReason(query->open.begin()->first)));
       continue;
     }
-    if (!query->answers.isOpen() && query->retryAt <= now) send(query, now);
-    wakeAt =
-        std::min({wakeAt, query->deadline, query->answers.isOpen() ? query->deadline : std::max(query->retryAt, now)});
+    if (query->inFlight == 0 && query->retryAt <= now) send(query, now);
+    wakeAt = std::min({wakeAt, query->deadline, query->inFlight > 0 ? query->deadline : std::max(query->retryAt, now)});
     ++at;
   }
   return wakeAt;
@@ -104,18 +103,17 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
   query->retryAt = now + settings_.retryBackoff;
-  PendingAnswer::Ticket ticket = query->answers.begin();  // shared by all requests; the last response releases it
+  query->inFlight = questions.size();
   for (LeaderQuery& question : questions) {
     network_.send<protocol::ListOffsetsRequest>(
         question.leader, client::Channel::General, std::move(question.request), options,
-        lifetime_.guard([this, query, ticket](Result<protocol::ListOffsetsResponse> response) mutable {
-          ticket.reset();
-          answered(query, std::move(response));
-        }));
+        lifetime_.guard(
+            [this, query](Result<protocol::ListOffsetsResponse> response) { answered(query, std::move(response)); }));
   }
 }
 
 void OffsetQueries::answered(const std::shared_ptr<Query>& query, Result<protocol::ListOffsetsResponse> response) {
+  --query->inFlight;
   if (!response) {
     if (!client::isRetriableFailure(kListOffsets, response.error().code()))
       query->failed = response.error();

@@ -15,7 +15,6 @@
 
 #include "base/clock.h"
 #include "base/lifetime.h"
-#include "base/pending_answer.h"
 #include "base/result.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
@@ -76,7 +75,7 @@ class OffsetQueries {
     FoundOffsets found = {};
     TimePoint deadline = {};
     TimePoint retryAt = {};
-    PendingAnswer answers = {};
+    std::size_t inFlight = 0;
     Error failed = {};
     Done done = {};
   };

@@ -49,7 +49,7 @@ TimePoint Positions::run(TimePoint now) {
   TimePoint wakeAt = TimePoint::max();
   const MutexLock lock(shared_.mutex);
   for (const auto& [partition, state] : shared_.subscriptions.partitions()) {
-    if (state.phase != Phase::Fetching && !state.lookUp.isOpen() && state.retryAt > now)
+    if (state.phase != Phase::Fetching && !state.looksUp && state.retryAt > now)
       wakeAt = std::min(wakeAt, state.retryAt);
   }
   if (shared_.subscriptions.awaitsPoll()) shared_.notify();  // a call that is still waiting renews its demand
@@ -69,18 +69,10 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   }
 }
 
-/// Marks the lookups as pending for as long as `asked` is alive. The request's callback owns it.
-void Positions::begin(const std::shared_ptr<std::vector<Pending>>& asked) {
-  const MutexLock lock(shared_.mutex);
-  for (const Pending& one : *asked) {
-    if (PartitionState* state = shared_.subscriptions.find(one.partition, one.incarnation)) state->lookUp.begin(asked);
-  }
-}
-
 void Positions::retryLater(const std::vector<Pending>& asked, TimePoint now) {
   for (const Pending& one : asked) {
     if (PartitionState* state = shared_.subscriptions.find(one.partition, one.incarnation)) {
-      state->lookUp.end();
+      state->looksUp = false;
       state->retryAt = now + settings_.retryBackoff;
       shared_.subscriptions.suspend(*state);
     }
@@ -112,7 +104,7 @@ void Positions::lookUpCommitted(TimePoint now) {
       PartitionState* state = subscriptions.find(partition);
       if (settings_.hasGroup && commits_ != nullptr) {
         asked->push_back({partition, state->incarnation, -1});
-        state->lookUp.begin(asked);
+        state->looksUp = true;
       } else {
         startWithoutCommit(*state);
       }
@@ -140,7 +132,7 @@ void Positions::committedFound(const std::vector<Pending>& asked, Result<OffsetM
     for (const Pending& one : asked) {
       PartitionState* state = subscriptions.find(one.partition, one.incarnation);
       if (state == nullptr || state->phase != Phase::Initializing || !offsets) continue;
-      state->lookUp.end();
+      state->looksUp = false;
       if (const auto found = offsets->find(one.partition); found != offsets->end()) {
         const bool validate = found->second.leaderEpoch.has_value();
         subscriptions.startAt(*state, {found->second.offset, found->second.leaderEpoch, leaderEpoch(one.partition)},
@@ -174,6 +166,8 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
     }
     if (questions.empty()) return;
     requests = askLeaders(questions, cluster, settings_.readCommitted, settings_.requestTimeout, withoutLeader);
+    for (const auto& [partition, timestamp] : questions)
+      shared_.subscriptions.find(partition)->looksUp = !withoutLeader.contains(partition);
   }
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
@@ -184,7 +178,6 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
     for (const auto& topic : question.request.topics) {
       for (const auto& entry : topic.partitions) asked->push_back(pending[{topic.name, entry.partitionIndex}]);
     }
-    begin(asked);
     network_.send<protocol::ListOffsetsRequest>(
         question.leader, client::Channel::General, std::move(question.request), options,
         lifetime_.guard([this, asked](Result<protocol::ListOffsetsResponse> response) {
@@ -221,7 +214,7 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
   auto& subscriptions = shared_.subscriptions;
   PartitionState* state = subscriptions.find(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitReset) return;
-  state->lookUp.end();
+  state->looksUp = false;
   if (found.error != ErrorCode::None) {
     retryLater({pending}, now);
     if (!client::isRetriableFailure(protocol::ApiKey::ListOffsets, found.error))
@@ -264,6 +257,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
       entry.partition = partition.partition;
       entry.currentLeaderEpoch = known->leaderEpoch;
       entry.leaderEpoch = *state.position.offsetEpoch;
+      state.looksUp = true;
       pending[known->leader].push_back({partition, state.incarnation, *state.position.offsetEpoch});
     }
   }
@@ -273,7 +267,6 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
   for (auto& [node, request] : requests) {
     request.replicaId = -1;
     const auto asked = std::make_shared<std::vector<Pending>>(std::move(pending[node]));
-    begin(asked);
     network_.send<protocol::OffsetForLeaderEpochRequest>(
         node, client::Channel::General, std::move(request), options,
         lifetime_.guard([this, asked](Result<protocol::OffsetForLeaderEpochResponse> response) {
@@ -328,7 +321,7 @@ void Positions::applyValidation(const Pending& pending,
   auto& subscriptions = shared_.subscriptions;
   PartitionState* state = subscriptions.find(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitValidation) return;
-  state->lookUp.end();
+  state->looksUp = false;
   const bool undefined = end.endOffset < 0 || end.leaderEpoch < 0;
   if (!undefined && end.endOffset >= state->position.offset) {
     subscriptions.validated(*state);

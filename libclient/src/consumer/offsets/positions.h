@@ -61,7 +61,6 @@ class Positions {
   void validated(const std::vector<Pending>& asked, Result<protocol::OffsetForLeaderEpochResponse> response);
   void applyValidation(const Pending& pending, const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end)
       KLAMM_REQUIRES(shared_.mutex);
-  void begin(const std::shared_ptr<std::vector<Pending>>& asked);
   void retryLater(const std::vector<Pending>& asked, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
   [[nodiscard]] bool canValidate(client::NodeId node) const;
   [[nodiscard]] std::int32_t leaderEpoch(const TopicPartition& partition) const;

@@ -136,7 +136,7 @@ void SubscriptionState::transitionTo(PartitionState& state, Phase to) {
   // Validation needs a position. All other transitions are legal, since a seek is always allowed.
   if (to == Phase::AwaitValidation && state.phase == Phase::AwaitReset && state.position.offset < 0) return;
   PartitionState::kPhases.move(state.phase, to);
-  state.lookUp.end();
+  state.looksUp = false;
 }
 
 void SubscriptionState::jump(PartitionState& state) {
@@ -150,7 +150,7 @@ void SubscriptionState::jump(PartitionState& state) {
 void SubscriptionState::refetch(PartitionState& state) {
   jump(state);
   state.nextFetch = state.position.offset;
-  state.lookUp.end();
+  state.looksUp = false;
 }
 
 void SubscriptionState::markLeaving() {

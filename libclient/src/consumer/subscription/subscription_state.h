@@ -77,9 +77,9 @@ struct PartitionState {
   ResetPolicy resetTo = {};
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;
-  bool blocked = false;       ///< damaged data is buffered; fetching stops until the application seeks
-  PendingAnswer lookUp = {};  ///< pending offset or epoch lookup
-  bool leaves = false;        ///< its topic was unsubscribed, so the group is about to revoke it
+  bool blocked = false;  ///< damaged data is buffered; fetching stops until the application seeks
+  bool looksUp = false;  ///< an offset or epoch lookup is pending
+  bool leaves = false;   ///< its topic was unsubscribed, so the group is about to revoke it
   std::int64_t highWatermark = -1;
   std::int64_t lastStableOffset = -1;
   std::int64_t logStartOffset = -1;
@@ -95,7 +95,7 @@ struct PartitionState {
   }
   /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
   [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
-    return phase == of && demand != Demand::None && !lookUp.isOpen() && retryAt <= now;
+    return phase == of && demand != Demand::None && !looksUp && retryAt <= now;
   }
 };
 
