@@ -67,6 +67,7 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
     if (known != nullptr && known->leader >= 0)
       shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
   }
+  shared_.notify();  // position() may be waiting for a validation that is no longer needed
 }
 
 void Positions::retryLater(const std::vector<Pending>& asked, TimePoint now) {
@@ -248,6 +249,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
       }
       if (!canValidate(known->leader) || !state.position.offsetEpoch) {
         shared_.subscriptions.validated(state);
+        shared_.notify();
         continue;
       }
       auto& request = requests[known->leader];
