@@ -90,6 +90,10 @@ class Engine {
   /// Leaves the group and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
   /// timeout.
   void close(std::function<void()> done);
+  /// Fails the commits that were never sent. Call it after the I/O thread has stopped.
+  void failUnsentCommits(const Error& why) {
+    if (commits_) commits_->failCommits(why);
+  }
 
  private:
   struct TopicQuery {

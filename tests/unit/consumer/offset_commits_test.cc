@@ -191,6 +191,15 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
   EXPECT_NE(lines.find("GROUP_AUTHORIZATION_FAILED"), std::string::npos) << lines;
 }
 
+TEST(Close, CallsBackACommitThatWasNeverSent) {
+  CoreFixture fixture(byHand());
+  fixture.coordinators.known_ = false;
+  Error result;
+  ASSERT_FALSE(fixture.core->commitAsync(at(1), [&](const OffsetMap&, const Error& error) { result = error; }));
+  EXPECT_FALSE(fixture.core->close(0ms));
+  EXPECT_EQ(result.code(), ErrorCode::Closed);
+}
+
 TEST(Close, LogsFailedFinalAutoCommit) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;

@@ -312,8 +312,8 @@ void Core::closeGroup(TimePoint deadline) {
 }
 
 void Core::closeEngine(TimePoint deadline) {
-  const auto left =
-      callEngine<void>(deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
+  const auto left = callEngine<void>(
+      deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
   if (!left) thread_->log().warn("closing the consumer: timed out leaving the group");
 }
 
@@ -332,6 +332,9 @@ Error Core::close(Millis timeout) {
   keepFirstException(thrown, [&] { closeEngine(deadline); });
   thread_->stop();
   closed_ = true;
+  keepFirstException(thrown, [&] {
+    thread_->engine().failUnsentCommits(shared_->failed ? shared_->failure : Error(ErrorCode::Closed));
+  });
   keepFirstException(thrown, [&] { runCommitCallbacks(); });
   if (observer_) observer_->onClose();
   if (thrown) std::rethrow_exception(thrown);

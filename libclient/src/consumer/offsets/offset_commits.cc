@@ -151,8 +151,12 @@ void OffsetCommits::commit(Commit commit) { commits_.push_back(std::make_shared<
 
 void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<Lookup>(std::move(lookup))); }
 
-void OffsetCommits::fail(const Error& why) {
+void OffsetCommits::failCommits(const Error& why) {
   for (const CommitPtr& commit : std::exchange(commits_, {})) finish(*commit, why);
+}
+
+void OffsetCommits::fail(const Error& why) {
+  failCommits(why);
   for (const LookupPtr& lookup : std::exchange(lookups_, {})) finish(*lookup, klamm::fail(why));
 }
 

@@ -77,6 +77,8 @@ class OffsetCommits {
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Fails all queued operations because the coordinator lookup failed permanently.
   void fail(const Error& why);
+  /// Fails only the queued commits.
+  void failCommits(const Error& why);
 
  private:
   using CommitPtr = std::shared_ptr<Commit>;
