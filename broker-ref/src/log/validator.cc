@@ -56,7 +56,7 @@ Error checkClientBatch(const BatchHeader& header, std::string_view name) {
 
 /// Lists the records that violate the topic's rules, since validation stops at the first. A damaged batch has no list.
 std::vector<RecordError> collectRecordErrors(const RecordBatchView& batch, const record::BatchRules& rules,
-                                             const record::BatchVerdict& verdict, bool& isUnfinished) {
+                                             const record::ValidationResult& verdict, bool& isUnfinished) {
   std::vector<RecordError> errors;
   constexpr std::size_t kMaxListed = 1000;
   constexpr std::size_t kMaxHeldBytes = 64U << 20;
@@ -114,7 +114,7 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
       .maxDecompressedBytes = config.maxDecompressedMessageBytes,
       .fromClient = fromClient,
       .maxDecompressed = fromClient ? options.maxDecompressed : std::numeric_limits<std::uint64_t>::max()};
-  record::BatchVerdict verdict = record::validateBatch(batch, rules);
+  record::ValidationResult verdict = record::validateBatch(batch, rules);
   if (verdict.error) {
     out.isUnfinished = verdict.isUnfinished;
     if (!out.isUnfinished) out.recordErrors = collectRecordErrors(batch, rules, verdict, out.isUnfinished);

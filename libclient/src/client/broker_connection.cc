@@ -140,12 +140,12 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   auto frame = encode(call, *version, id, owner_.settings().clientId);
   if (!frame) return endings.push_back({std::move(submission.call), frame.error()});
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
-  const bool answered = call.options().expectsResponse;
+  const bool expectsResponse = call.options().expectsResponse;
   auto kept = std::move(submission.call);
-  if (answered) inFlight_.push({id, *version, submission.timeoutAt, std::move(kept)});
+  if (expectsResponse) inFlight_.push({id, *version, submission.timeoutAt, std::move(kept)});
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
   auto sent = socket_->send(*std::move(frame));
-  if (!answered) endings.push_back({std::move(kept), sent ? Error() : sent.error()});
+  if (!expectsResponse) endings.push_back({std::move(kept), sent ? Error() : sent.error()});
 }
 
 void BrokerConnection::flushLocked(TimePoint now, Endings& endings) {
@@ -372,7 +372,7 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   finish(std::move(endings));
 }
 
-// ---- Answers and losses (loop thread) ------------------------------------------------------------------------------
+// ---- Responses and losses (loop thread) ----------------------------------------------------------------------------
 
 void BrokerConnection::onFrame(net::Connection& connection, Buffer frame) {
   Result<InFlightRequests::Request> request = fail(ErrorCode::None);
@@ -381,7 +381,7 @@ void BrokerConnection::onFrame(net::Connection& connection, Buffer frame) {
     if (socket_.get() != &connection) return;
     if (state_.isReady()) {
       const auto id = protocol::correlationIdOf(frame);
-      request = id ? inFlight_.answered(*id) : Result<InFlightRequests::Request>(fail(id.error()));
+      request = id ? inFlight_.takeMatching(*id) : Result<InFlightRequests::Request>(fail(id.error()));
       if (!request) return socket_->close(request.error());
     }
   }

@@ -23,20 +23,20 @@ CoordinatorDriver::CoordinatorDriver(const ClientSettings& settings, net::Loop& 
     : settings_(settings), loop_(loop), network_(network), random_(random), log_(std::move(log)) {}
 
 void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoint deadline, Callback callback) {
-  const auto asked = std::make_shared<const Key>(type, std::string(key));
+  const auto lookupKey = std::make_shared<const Key>(type, std::string(key));
   Error closed;
   {
     MutexLock lock(mutex_);
     closed = closed_;
     if (!closed) {
-      Entry& entry = entries_[*asked];
+      Entry& entry = entries_[*lookupKey];
       entry.waiters.reserve(entry.waiters.size() + 1);  // nothing may throw once the task is posted
       // Each waiter has its own deadline, independent of the request.
-      loop_.post([this, asked, deadline, starts = !entry.asking] {
-        loop_.schedule(deadline, [this, asked] { expire(*asked); });
-        if (starts) start(asked);
+      loop_.post([this, lookupKey, deadline, starts = !entry.lookup] {
+        loop_.schedule(deadline, [this, lookupKey] { expire(*lookupKey); });
+        if (starts) start(lookupKey);
       });
-      entry.asking = true;
+      entry.lookup = true;
       entry.waiters.push_back({deadline, std::move(callback)});
       return;
     }
@@ -62,11 +62,11 @@ void CoordinatorDriver::start(const KeyPtr& key) {
   if (const auto node = known(key->first, key->second))
     onFound(key, network_.node(*node).value_or(Node{.id = *node}));
   else
-    ask(key);
+    send(key);
 }
 
 /// Up to v3 a request names one key. Later versions take a list.
-void CoordinatorDriver::ask(const KeyPtr& held) {
+void CoordinatorDriver::send(const KeyPtr& held) {
   network_.sendBuilt<protocol::FindCoordinatorRequest>(
       kAnyNode, Channel::General,
       [held](std::int16_t version) -> Result<protocol::FindCoordinatorRequest> {
@@ -79,19 +79,19 @@ void CoordinatorDriver::ask(const KeyPtr& held) {
         return request;
       },
       {.timeout = settings_.requestTimeout},
-      [this, held](Result<protocol::FindCoordinatorResponse> answer) { onAnswer(held, std::move(answer)); });
+      [this, held](Result<protocol::FindCoordinatorResponse> response) { onResponse(held, std::move(response)); });
 }
 
-void CoordinatorDriver::onAnswer(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> answer) {
-  if (!answer) return onFailed(key, answer.error());
-  if (!answer->coordinators.empty()) {
-    const auto& one = answer->coordinators.front();
+void CoordinatorDriver::onResponse(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> response) {
+  if (!response) return onFailed(key, response.error());
+  if (!response->coordinators.empty()) {
+    const auto& one = response->coordinators.front();
     if (one.errorCode != ErrorCode::None) return onFailed(key, Error(one.errorCode, one.errorMessage.value_or("")));
     return onFound(key, {.id = one.nodeId, .host = one.host, .port = one.port});
   }
-  if (answer->errorCode != ErrorCode::None)
-    return onFailed(key, Error(answer->errorCode, answer->errorMessage.value_or("")));
-  onFound(key, {.id = answer->nodeId, .host = answer->host, .port = answer->port});
+  if (response->errorCode != ErrorCode::None)
+    return onFailed(key, Error(response->errorCode, response->errorMessage.value_or("")));
+  onFound(key, {.id = response->nodeId, .host = response->host, .port = response->port});
 }
 
 void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
@@ -105,7 +105,7 @@ void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
     MutexLock lock(mutex_);
     Entry& entry = entries_[*key];
     entry.node = node.id;
-    entry.asking = false;
+    entry.lookup = false;
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
@@ -126,10 +126,10 @@ void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
       if (entry.failures == kWarnAfterFailures)
         log_.warn("{} '{}' has no coordinator yet: {}",
                   key->first == CoordinatorType::Group ? "group" : "transactional id", key->second, error.message());
-      loop_.schedule(again, [this, key] { ask(key); });
+      loop_.schedule(again, [this, key] { send(key); });
       return;
     }
-    entry.asking = false;
+    entry.lookup = false;
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }

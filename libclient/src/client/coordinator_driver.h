@@ -17,7 +17,7 @@ namespace klamm::client {
 
 /// Each key cycles through these states:
 ///
-///     unknown --find--> asking --answer--> known --markUnknown--> unknown
+///     unknown --find--> lookup --response--> known --markUnknown--> unknown
 ///
 /// A transient failure is retried after a backoff as long as there are waiters.
 /// Threading: see CoordinatorFinder. Call shutDown() once, on the loop's thread.
@@ -40,7 +40,7 @@ class CoordinatorDriver final : public CoordinatorFinder {
   };
   struct Entry {
     std::optional<NodeId> node = {};
-    bool asking = false;  ///< true during a request or backoff
+    bool lookup = false;  ///< true during a request or backoff
     std::uint32_t failures = 0;
     std::vector<Waiter> waiters = {};
     Error lastFailure = {};
@@ -48,8 +48,8 @@ class CoordinatorDriver final : public CoordinatorFinder {
 
   using KeyPtr = std::shared_ptr<const Key>;
   void start(const KeyPtr& key);
-  void ask(const KeyPtr& key);
-  void onAnswer(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> answer);
+  void send(const KeyPtr& key);
+  void onResponse(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> response);
   void onFound(const KeyPtr& key, const Node& node);
   void onFailed(const KeyPtr& key, Error error);
   void expire(const Key& key);

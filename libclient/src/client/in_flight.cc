@@ -22,7 +22,7 @@ class AbandonedCall final : public Call {
 
 }  // namespace
 
-Result<InFlightRequests::Request> InFlightRequests::answered(std::int32_t correlationId) {
+Result<InFlightRequests::Request> InFlightRequests::takeMatching(std::int32_t correlationId) {
   if (requests_.empty()) {
     return fail(ErrorCode::MalformedResponse, fmt::format("unexpected response with correlation id {}", correlationId));
   }

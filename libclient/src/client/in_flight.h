@@ -24,7 +24,7 @@ class InFlightRequests {
 
   void push(Request request) { requests_.push_back(std::move(request)); }
   /// Removes and returns the oldest request. Fails if its correlation id does not match.
-  [[nodiscard]] Result<Request> answered(std::int32_t correlationId);
+  [[nodiscard]] Result<Request> takeMatching(std::int32_t correlationId);
   /// Returns the request that a response with this id would answer, or null.
   [[nodiscard]] const Request* awaiting(std::int32_t correlationId) const noexcept;
   [[nodiscard]] std::size_t size() const noexcept { return requests_.size(); }

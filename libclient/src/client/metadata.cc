@@ -72,23 +72,23 @@ std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& par
 }
 
 Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline) {
-  struct Answer {
+  struct Wait {
     Mutex mutex = {};
     CondVar arrived = {};
     std::optional<Result<Snapshot>> result = {};
   };
-  const auto answer = std::make_shared<Answer>();  // shared, because the waiter may outlive this call
-  const auto give = [answer](Result<Snapshot> result) {
-    const MutexLock lock(answer->mutex);
-    if (!answer->result) answer->result = std::move(result);
-    answer->arrived.notifyAll();
+  const auto wait = std::make_shared<Wait>();  // shared, because the waiter may outlive this call
+  const auto give = [wait](Result<Snapshot> result) {
+    const MutexLock lock(wait->mutex);
+    if (!wait->result) wait->result = std::move(result);
+    wait->arrived.notifyAll();
   };
   // A failing client may destroy the waiter without calling it.
   std::shared_ptr<void> lost(nullptr, [give](void*) { give(fail(outOfMemory())); });
   metadata.await(after, deadline, [give, lost = std::move(lost)](Result<Snapshot> result) { give(std::move(result)); });
-  const MutexLock lock(answer->mutex);
-  answer->arrived.wait(answer->mutex, [&] { return answer->result.has_value(); });
-  return *std::move(answer->result);
+  const MutexLock lock(wait->mutex);
+  wait->arrived.wait(wait->mutex, [&] { return wait->result.has_value(); });
+  return *std::move(wait->result);
 }
 
 }  // namespace klamm::client

@@ -86,7 +86,7 @@ void MetadataCore::setAllTopics(bool all) {
   allTopics_ = all;
 }
 
-// ---- Asking --------------------------------------------------------------------------------------------------------
+// ---- Requests -------------------------------------------------------------------------------------------------------
 
 bool MetadataCore::shouldSend(TimePoint now) {
   std::erase_if(touched_, [now](const auto& one) { return one.second <= now; });
@@ -95,12 +95,12 @@ bool MetadataCore::shouldSend(TimePoint now) {
 
 TimePoint MetadataCore::nextAttempt() const {
   if (inFlight_) return TimePoint::max();
-  return wants_ > asked_ ? notBefore_ : std::max(staleAt_, notBefore_);
+  return wants_ > servedWants_ ? notBefore_ : std::max(staleAt_, notBefore_);
 }
 
 protocol::MetadataRequest MetadataCore::request() {
   inFlight_ = true;
-  asking_ = wants_;
+  sentWants_ = wants_;
   protocol::MetadataRequest request;
   request.allowAutoTopicCreation = allowAutoTopicCreation_;
   request.topics.reset();
@@ -108,15 +108,15 @@ protocol::MetadataRequest MetadataCore::request() {
   std::set<std::string_view> names(topics_.begin(), topics_.end());
   for (const auto& [name, until] : touched_) names.insert(name);
   std::erase_if(names, isTooLong);
-  auto& asked = request.topics.emplace();
-  for (const std::string_view name : names) asked.emplace_back().name = std::string(name);
+  auto& requested = request.topics.emplace();
+  for (const std::string_view name : names) requested.emplace_back().name = std::string(name);
   return request;
 }
 
 MetadataCore::Outcome MetadataCore::onFailure(TimePoint now, Random& random) {
   inFlight_ = false;
   notBefore_ = now + backoff_.after(++failures_, random);
-  if (wants_ == asked_) ++wants_;
+  if (wants_ == servedWants_) ++wants_;
   if (!failingSince_) failingSince_ = now;
   if (!rebootstrap_ || now - *failingSince_ < rebootstrapTrigger_) return Outcome::Failed;
   failingSince_ = now;
@@ -150,12 +150,12 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   for (const auto& [name, until] : touched_) refuseIfTooLong(name, *next);
   snapshot_ = std::move(next);
   inFlight_ = false;
-  asked_ = asking_;
+  servedWants_ = sentWants_;
   staleAt_ = now + maxAge_;
   failingSince_.reset();
   failures_ = again ? failures_ + 1 : 0;
-  if (again && wants_ == asked_) ++wants_;
-  const bool newInterest = wants_ > asked_ && notBefore_ == TimePoint();
+  if (again && wants_ == servedWants_) ++wants_;
+  const bool newInterest = wants_ > servedWants_ && notBefore_ == TimePoint();
   if (again || !newInterest) notBefore_ = now + backoff_.after(failures_, random);
   return Outcome::Updated;
 }

@@ -57,7 +57,7 @@ class MetadataCore {
   [[nodiscard]] const Snapshot& snapshot() const noexcept { return snapshot_; }
 
  private:
-  [[nodiscard]] bool isWanted(TimePoint now) const { return wants_ > asked_ || now >= staleAt_; }
+  [[nodiscard]] bool isWanted(TimePoint now) const { return wants_ > servedWants_ || now >= staleAt_; }
   [[nodiscard]] std::shared_ptr<const TopicMetadata> merged(
       const protocol::MetadataResponse::MetadataResponseTopic& topic) const;
 
@@ -72,9 +72,9 @@ class MetadataCore {
   std::set<std::string, std::less<>> topics_;
   bool allTopics_ = false;
 
-  std::uint64_t wants_ = 0;   ///< incremented each time an update is needed
-  std::uint64_t asked_ = 0;   ///< value of wants_ when the last successful request was sent
-  std::uint64_t asking_ = 0;  ///< value of wants_ when the request in flight was sent
+  std::uint64_t wants_ = 0;        ///< incremented each time an update is needed
+  std::uint64_t servedWants_ = 0;  ///< value of wants_ when the last successful request was sent
+  std::uint64_t sentWants_ = 0;    ///< value of wants_ when the request in flight was sent
   bool inFlight_ = false;
   TimePoint notBefore_ = {};  ///< back-off
   TimePoint staleAt_ = TimePoint::max();

@@ -83,7 +83,7 @@ void MetadataDriver::await(std::uint64_t after, TimePoint deadline, Waiter waite
   waiter(fail(std::move(closed)));
 }
 
-// ---- Asking (loop thread) ------------------------------------------------------------------------------------------
+// ---- Requests (loop thread) ----------------------------------------------------------------------------------------
 
 void MetadataDriver::kickLocked() {
   if (kicked_ || closed_) return;
@@ -111,29 +111,29 @@ void MetadataDriver::run() {
 }
 
 void MetadataDriver::send(protocol::MetadataRequest request) {
-  if (settings_.toControllers) return askControllers();
+  if (settings_.toControllers) return sendDescribeCluster();
   network_.send(kAnyNode, Channel::General, std::move(request), {.timeout = settings_.requestTimeout},
-                [this](Result<protocol::MetadataResponse> answer) { onAnswer(std::move(answer)); });
+                [this](Result<protocol::MetadataResponse> response) { onResponse(std::move(response)); });
 }
 
 /// Controllers do not serve Metadata, so list them with DescribeCluster (KIP-919).
-void MetadataDriver::askControllers() {
+void MetadataDriver::sendDescribeCluster() {
   protocol::DescribeClusterRequest request;
   request.endpointType = kControllerEndpoints;
-  auto done = [this](Result<protocol::DescribeClusterResponse> answer) {
-    if (!answer) return onAnswer(fail(answer.error()));
+  auto done = [this](Result<protocol::DescribeClusterResponse> response) {
+    if (!response) return onResponse(fail(response.error()));
     protocol::MetadataResponse metadata;
-    metadata.errorCode = answer->errorCode;
-    metadata.clusterId = answer->clusterId;
-    metadata.controllerId = answer->controllerId;
-    for (const auto& from : answer->brokers) {
+    metadata.errorCode = response->errorCode;
+    metadata.clusterId = response->clusterId;
+    metadata.controllerId = response->controllerId;
+    for (const auto& from : response->brokers) {
       auto& node = metadata.brokers.emplace_back();
       node.nodeId = from.brokerId;
       node.host = from.host;
       node.port = from.port;
       node.rack = from.rack;
     }
-    onAnswer(std::move(metadata));
+    onResponse(std::move(metadata));
   };
   network_.send(
       kAnyNode, Channel::General, std::move(request),
@@ -141,25 +141,25 @@ void MetadataDriver::askControllers() {
       std::move(done));
 }
 
-void MetadataDriver::onAnswer(Result<protocol::MetadataResponse> answer) {
+void MetadataDriver::onResponse(Result<protocol::MetadataResponse> response) {
   MetadataCore::Outcome outcome;
   Error failure;
   {
     MutexLock lock(mutex_);
     if (closed_) return;
     const TimePoint now = loop_.now();
-    outcome = answer ? core_.onResponse(*answer, now, random_) : core_.onFailure(now, random_);
+    outcome = response ? core_.onResponse(*response, now, random_) : core_.onFailure(now, random_);
     if (outcome == MetadataCore::Outcome::Updated) {
       version_.store(core_.snapshot()->version, std::memory_order_release);
     } else {
-      failure = answer ? errorAbout(answer->errorCode, "requesting metadata") : answer.error();
+      failure = response ? errorAbout(response->errorCode, "requesting metadata") : response.error();
     }
     lastFailure_ = failure;
     kickLocked();
   }
   if (failure) {
     // A lost connection has already been logged.
-    if (answer)
+    if (response)
       log_.warn("metadata: {}", failure.message());
     else
       log_.debug("metadata: {}", failure.message());

@@ -46,8 +46,8 @@ class MetadataDriver final : public Metadata {
   void kickLocked() KLAMM_REQUIRES(mutex_);
   void run();
   void send(protocol::MetadataRequest request);
-  void askControllers();
-  void onAnswer(Result<protocol::MetadataResponse> answer);
+  void sendDescribeCluster();
+  void onResponse(Result<protocol::MetadataResponse> response);
   void announce();
   void reportTopics(const ClusterSnapshot& cluster);
   void publish();

@@ -159,7 +159,7 @@ void Engine::report(std::vector<GroupEvent> events) {
 }
 
 template <class Request>
-void Engine::sendGroupRequest(Request request, PendingAnswer::Ticket ticket, Duration timeout, client::NodeId node) {
+void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node) {
   client::CallOptions options;
   options.timeout = timeout;
   constexpr bool parks = !std::is_same_v<Request, protocol::HeartbeatRequest>;
@@ -170,9 +170,9 @@ void Engine::sendGroupRequest(Request request, PendingAnswer::Ticket ticket, Dur
         if (parks) --parked_;
         const TimePoint now = parts_.clock.now();
         if (response)
-          membership_->answered(ticket, GroupResponse(std::move(*response)), now);
+          membership_->onResponse(ticket, GroupResponse(std::move(*response)), now);
         else
-          membership_->answered(ticket, klamm::fail(response.error()), now);
+          membership_->onResponse(ticket, klamm::fail(response.error()), now);
         run();
       }));
   if (parks) ++parked_;
@@ -202,7 +202,7 @@ void Engine::sendLeave(protocol::LeaveGroupRequest request, client::NodeId node)
         }
         return built;
       },
-      options, lifetime_.guard([this](Result<protocol::LeaveGroupResponse>) { answerPending(); }));
+      options, lifetime_.guard([this](Result<protocol::LeaveGroupResponse>) { requestFinished(); }));
   ++pendingAtClose_;
 }
 
@@ -314,7 +314,7 @@ void Engine::updateTopicsOfInterest() {
     all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || allTopics_);
   }
   queries_.addTopics(topics);
-  for (const TopicQuery& question : topicQueries_) topics.insert(question.topic);
+  for (const TopicQuery& query : topicQueries_) topics.insert(query.topic);
   if (all != allTopics_) {
     parts_.metadata.setAllTopics(all);
     if (all) parts_.metadata.requestUpdate("subscribed to a pattern");
@@ -345,14 +345,14 @@ void Engine::watchMetadata() {
 
 /// Fails the pending topic queries or, if there are none, the next poll().
 void Engine::refuseAll(const Error& error) {
-  const auto questions = std::exchange(topicQueries_, {});
-  for (const TopicQuery& question : questions) question.done(klamm::fail(error));
-  if (!questions.empty()) return;
+  const auto queries = std::exchange(topicQueries_, {});
+  for (const TopicQuery& query : queries) query.done(klamm::fail(error));
+  if (!queries.empty()) return;
   const MutexLock lock(shared_.mutex);
   shared_.raise(error);
 }
 
-void Engine::askTopic(std::string topic, TimePoint deadline, TopicDone done) {
+void Engine::describeTopic(std::string topic, TimePoint deadline, TopicDone done) {
   topicQueries_.push_back({std::move(topic), deadline, std::move(done), parts_.metadata.version()});
   run();
 }
@@ -361,26 +361,26 @@ void Engine::runTopicQueries(TimePoint now) {
   if (topicQueries_.empty()) return;
   const client::Snapshot cluster = parts_.metadata.snapshot();
   std::vector<TopicQuery> open;
-  for (TopicQuery& question : std::exchange(topicQueries_, {})) {
-    const client::TopicMetadata* topic = cluster->topic(question.topic);
+  for (TopicQuery& query : std::exchange(topicQueries_, {})) {
+    const client::TopicMetadata* topic = cluster->topic(query.topic);
     const bool mayExistByNow = topic != nullptr && topic->error == ErrorCode::UnknownTopicOrPartition &&
-                               cluster->version == question.askedAtVersion && now < question.deadline;
+                               cluster->version == query.startVersion && now < query.deadline;
     if (topic != nullptr && topic->error != ErrorCode::LeaderNotAvailable && !mayExistByNow) {
-      question.done(cluster);
+      query.done(cluster);
       again_ = true;  // drops the topic, so that the next query needs no backoff
-    } else if (question.deadline <= now) {
-      question.done(
-          klamm::fail(ErrorCode::RequestTimedOut, "no metadata for topic '" + question.topic + "' arrived in time"));
+    } else if (query.deadline <= now) {
+      query.done(
+          klamm::fail(ErrorCode::RequestTimedOut, "no metadata for topic '" + query.topic + "' arrived in time"));
     } else {
-      if (topic != nullptr) parts_.metadata.requestUpdate("topic '" + question.topic + "' is not available yet");
-      wantBy(question.deadline);
-      open.push_back(std::move(question));
+      if (topic != nullptr) parts_.metadata.requestUpdate("topic '" + query.topic + "' is not available yet");
+      wantBy(query.deadline);
+      open.push_back(std::move(query));
     }
   }
-  for (TopicQuery& question : open) topicQueries_.push_back(std::move(question));
+  for (TopicQuery& query : open) topicQueries_.push_back(std::move(query));
 }
 
-void Engine::askAllTopics(TopicsDone done) {
+void Engine::listTopics(TopicsDone done) {
   protocol::MetadataRequest request;
   request.topics = std::nullopt;
   client::CallOptions options;
@@ -431,8 +431,8 @@ void Engine::lookUpCommitted(OffsetCommits::Lookup lookup) {
   run();
 }
 
-void Engine::askOffsets(OffsetQuestions questions, TimePoint deadline, OffsetQueries::Done done) {
-  queries_.ask(std::move(questions), deadline, std::move(done));
+void Engine::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done) {
+  queries_.start(std::move(targets), deadline, std::move(done));
   run();
 }
 
@@ -445,7 +445,7 @@ void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
     std::int64_t& end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
     if (found && end < 0) end = found->at(*partition).offset;
   };
-  askOffsets({{*partition, protocol::kLatestTimestamp}}, parts_.clock.now() + settings_.group.requestTimeout, onFound);
+  listOffsets({{*partition, protocol::kLatestTimestamp}}, parts_.clock.now() + settings_.group.requestTimeout, onFound);
 }
 
 void Engine::runFetcher(TimePoint now) {
@@ -496,9 +496,9 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
     const MutexLock lock(shared_.mutex);
     shared_.raise(response.error());
   }
-  Fetcher::Answer answer = fetcher.digest(node, std::move(response), now);  // verifies checksums outside the lock
-  const std::vector<client::LeaderHint> hints = std::move(answer.hints);
-  const std::vector<Node> nodes = std::move(answer.nodes);
+  Fetcher::Digest digest = fetcher.digest(node, std::move(response), now);  // verifies checksums outside the lock
+  const std::vector<client::LeaderHint> hints = std::move(digest.hints);
+  const std::vector<Node> nodes = std::move(digest.nodes);
   bool refresh = false;
   bool awaited = false;
   {
@@ -506,9 +506,9 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
     const std::size_t before = shared_.fetched.size();
     if (!lost) {
       shared_.metrics.latencyMillis.add(std::chrono::duration<double, std::milli>(now - sentAt).count());
-      shared_.metrics.fetchBytes.add(static_cast<double>(answer.bytes));
+      shared_.metrics.fetchBytes.add(static_cast<double>(digest.bytes));
     }
-    refresh = fetcher.apply(std::move(answer), shared_.subscriptions, shared_.fetched, now);
+    refresh = fetcher.apply(std::move(digest), shared_.subscriptions, shared_.fetched, now);
     awaited = shared_.fetched.size() != before && shared_.change();
   }
   if (awaited) shared_.wake.signal();
@@ -526,7 +526,7 @@ void Engine::close(std::function<void()> done) {
   closed_ = std::move(done);
   run();
   closeSessions();
-  answerPending();
+  requestFinished();
 }
 
 /// Best effort: does not wait for the responses.

@@ -78,15 +78,15 @@ class Engine {
   void leave(const std::string& reason, std::uint64_t departures);
   void commit(OffsetCommits::Commit commit);
   void lookUpCommitted(OffsetCommits::Lookup lookup);
-  void askOffsets(OffsetQuestions questions, TimePoint deadline, OffsetQueries::Done done);
+  void listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done);
   /// Looks up an assigned partition's end offset, for currentLag(). Holds `partition` until the lookup finishes.
   void learnEnd(const std::shared_ptr<const TopicPartition>& partition);
   /// Waits until the metadata has a definite result for the topic.
   using TopicDone = std::function<void(Result<client::Snapshot>)>;
-  void askTopic(std::string topic, TimePoint deadline, TopicDone done);
+  void describeTopic(std::string topic, TimePoint deadline, TopicDone done);
   /// Asks for all topics once.
   using TopicsDone = std::function<void(Result<std::map<std::string, std::vector<PartitionInfo>>>)>;
-  void askAllTopics(TopicsDone done);
+  void listTopics(TopicsDone done);
   /// Leaves the group and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
   /// timeout.
   void close(std::function<void()> done);
@@ -100,7 +100,7 @@ class Engine {
     std::string topic = {};
     TimePoint deadline = {};
     TopicDone done = {};
-    std::uint64_t askedAtVersion = 0;  ///< the metadata version at the time of the call
+    std::uint64_t startVersion = 0;  ///< the metadata version at the time of the call
   };
 
   void listenToMetadata();
@@ -114,7 +114,7 @@ class Engine {
   void send(GroupRequest request, client::NodeId node);
   void sendLeave(protocol::LeaveGroupRequest request, client::NodeId node);
   template <class Request>
-  void sendGroupRequest(Request request, PendingAnswer::Ticket ticket, Duration timeout, client::NodeId node);
+  void sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node);
   void runFetcher(TimePoint now);
   void sendFetch(Fetcher& fetcher, Fetcher::Request request);
   void fetchBegun(client::NodeId node, const FetchPreview& preview);
@@ -126,7 +126,7 @@ class Engine {
   void runTopicQueries(TimePoint now);
   void updateTopicsOfInterest();
   void wantBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
-  void answerPending() {
+  void requestFinished() {
     --pendingAtClose_;
     finishClose();
   }

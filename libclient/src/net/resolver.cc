@@ -69,7 +69,7 @@ void Resolver::resolve(const std::string& host, std::uint16_t port, Callback cal
       const MutexLock lock(lookup->mutex);
       lookup->result = fail(ErrorCode::ResolveFailed, error.what());
     }
-    answer(lookup);
+    response(lookup);
   }
 }
 
@@ -77,14 +77,14 @@ void Resolver::resolve(const std::string& host, std::uint16_t port, Callback cal
 bool Resolver::report(const std::shared_ptr<Lookup>& lookup) noexcept {
   const MutexLock lock(lookup->mutex);  // keeps the loop alive during post()
   try {
-    if (lookup->resolver != nullptr) lookup->resolver->loop_.post([lookup] { answer(lookup); });
+    if (lookup->resolver != nullptr) lookup->resolver->loop_.post([lookup] { response(lookup); });
     return true;
   } catch (const std::bad_alloc&) {
     return false;
   }
 }
 
-void Resolver::answer(const std::shared_ptr<Lookup>& lookup) {
+void Resolver::response(const std::shared_ptr<Lookup>& lookup) {
   Result<std::vector<SocketAddress>> result = fail(ErrorCode::ResolveFailed);
   {
     MutexLock lock(lookup->mutex);

@@ -34,7 +34,7 @@ class Resolver {
  private:
   struct Lookup;
   static bool report(const std::shared_ptr<Lookup>& lookup) noexcept;
-  static void answer(const std::shared_ptr<Lookup>& lookup);
+  static void response(const std::shared_ptr<Lookup>& lookup);
 
   Loop& loop_;
   LookUp lookUp_;

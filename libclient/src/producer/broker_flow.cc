@@ -15,9 +15,9 @@ constexpr Millis kPollInterval{1};
 
 void BrokerFlow::onResponse(std::size_t bytes) {
   const MutexLock lock(mutex_);
-  answered_ += bytes;
+  acknowledged_ += bytes;
   isFlowing_ = true;
-  if (answered_ < wakeAt_) return;
+  if (acknowledged_ < wakeAt_) return;
   wakeAt_ = UINT64_MAX;
   responded_.notifyAll();
 }
@@ -25,9 +25,9 @@ void BrokerFlow::onResponse(std::size_t bytes) {
 bool BrokerFlow::awaitResponses() {
   const MutexLock lock(mutex_);
   if (!isFlowing_) return false;
-  const std::uint64_t enough = answered_ + kWakeupBytes;
+  const std::uint64_t enough = acknowledged_ + kWakeupBytes;
   const auto ended = [&]() KLAMM_REQUIRES(mutex_) {
-    if (answered_ >= enough || !isFull()) return true;
+    if (acknowledged_ >= enough || !isFull()) return true;
     wakeAt_ = std::min(wakeAt_, enough);
     return false;
   };

@@ -34,8 +34,8 @@ class BrokerFlow {
  private:
   std::atomic<bool> isFull_ = false;
   Mutex mutex_;
-  std::uint64_t answered_ KLAMM_GUARDED_BY(mutex_) = 0;         ///< total bytes acknowledged
-  std::uint64_t wakeAt_ KLAMM_GUARDED_BY(mutex_) = UINT64_MAX;  ///< wake the waiters when answered_ reaches this
+  std::uint64_t acknowledged_ KLAMM_GUARDED_BY(mutex_) = 0;     ///< total bytes acknowledged
+  std::uint64_t wakeAt_ KLAMM_GUARDED_BY(mutex_) = UINT64_MAX;  ///< wake the waiters when acknowledged_ reaches this
   bool isFlowing_ KLAMM_GUARDED_BY(mutex_) = true;              ///< false from a timed-out wait until the next response
   CondVar responded_;
 };

@@ -137,11 +137,13 @@ class Sender {
   [[nodiscard]] std::unique_ptr<Batch>* findBatch(Request& request,
                                                   const protocol::ProduceResponse::TopicProduceResponse& topic,
                                                   std::int32_t partition) const;
-  void settleBatch(std::unique_ptr<Batch>&& batch, const protocol::ProduceResponse::PartitionProduceResponse& answer,
-                   const Error& error, Actions& actions);
+  void settleBatch(std::unique_ptr<Batch>&& batch,
+                   const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                   Actions& actions);
   /// Completes or requeues `batch`.
-  void decide(std::unique_ptr<Batch>& batch, const protocol::ProduceResponse::PartitionProduceResponse& answer,
-              const Error& error, Actions& actions);
+  void decide(std::unique_ptr<Batch>& batch,
+              const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+              Actions& actions);
   void succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions);
   void releaseHeld(Actions& actions);
   void failBatch(Batch& batch, Error error, bool maybeWritten, Actions& actions);

@@ -92,16 +92,17 @@ void Sender::readResponse(Request& request, const ProduceResponse& response, Act
     return;
   }
   for (const auto& topic : response.responses) {
-    for (const auto& answer : topic.partitionResponses) {
-      std::unique_ptr<Batch>* batch = findBatch(request, topic, answer.index);
+    for (const auto& partitionResponse : topic.partitionResponses) {
+      std::unique_ptr<Batch>* batch = findBatch(request, topic, partitionResponse.index);
       if (batch == nullptr) {
         log_.warn("broker {} returned a partition that was not in the request: '{}'-{}", request.node->id, topic.name,
-                  answer.index);
+                  partitionResponse.index);
         continue;
       }
-      const Error error =
-          answer.errorCode == ErrorCode::None ? Error() : Error(answer.errorCode, answer.errorMessage.value_or(""));
-      settleBatch(std::move(*batch), answer, error, actions);
+      const Error error = partitionResponse.errorCode == ErrorCode::None
+                              ? Error()
+                              : Error(partitionResponse.errorCode, partitionResponse.errorMessage.value_or(""));
+      settleBatch(std::move(*batch), partitionResponse, error, actions);
     }
   }
   for (auto& batch : request.batches) {
@@ -126,37 +127,38 @@ std::unique_ptr<Batch>* Sender::findBatch(Request& request, const ProduceRespons
   return nullptr;
 }
 
-void Sender::settleBatch(std::unique_ptr<Batch>&& batch, const ProduceResponse::PartitionProduceResponse& answer,
-                         const Error& error, Actions& actions) {
+void Sender::settleBatch(std::unique_ptr<Batch>&& batch,
+                         const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                         Actions& actions) {
   OpenBatches& queue = batch->queue;
   if (settings_.idempotent) idempotence_.onReturn(*batch, error.code());
   if (!batch->is(BatchState::Done))
-    decide(batch, answer, error, actions);  // otherwise it expired in flight and was already reported
+    decide(batch, partitionResponse, error, actions);  // otherwise it expired in flight and was already reported
   batch.reset();
   --stateOf(queue).inFlight;
 }
 
-void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::PartitionProduceResponse& answer,
+void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::PartitionProduceResponse& partitionResponse,
                     const Error& error, Actions& actions) {
   OpenBatches& queue = batch->queue;
   const ErrorCode code = error.code();
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
   if (reaction == client::Reaction::Accept) {
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
-    return succeed(*batch, error ? -1 : answer.baseOffset, answer.logAppendTimeMs, actions);
+    return succeed(*batch, error ? -1 : partitionResponse.baseOffset, partitionResponse.logAppendTimeMs, actions);
   }
   if (reaction == client::Reaction::RefreshMetadata)
     actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
   if (code == ErrorCode::MessageTooLarge && batch->count > 1 && split(batch)) return;
   const bool inTime = clock_.now() - batch->createdAt < settings_.deliveryTimeout;
-  const bool retriable = settings_.idempotent
-                             ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code, answer.logStartOffset)
-                             : client::isRetriableFailure(reaction);
+  const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
+                                                                      partitionResponse.logStartOffset)
+                                              : client::isRetriableFailure(reaction);
   if (retriable && inTime && batch->attempts - batch->markerWaits < settings_.retries && !fatal_) {
     return retry(std::move(batch), error, actions);
   }
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
-  for (const auto& record : answer.recordErrors)
+  for (const auto& record : partitionResponse.recordErrors)
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
   failBatch(*batch, describe(*batch, error), retriable, actions);
   actions.completions.back().recordErrors = std::move(recordErrors);

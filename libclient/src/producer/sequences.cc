@@ -56,8 +56,8 @@ void IdempotentState::onDrain(PartitionSequences& partition, Batch& batch) {
   partition.inFlight.push_back(&batch);
 }
 
-void IdempotentState::onReturn(Batch& batch, ErrorCode answer) noexcept {
-  const client::Stored stored = client::storedAfter(answer);
+void IdempotentState::onReturn(Batch& batch, ErrorCode response) noexcept {
+  const client::Stored stored = client::storedAfter(response);
   if (stored != client::Stored::NotThisTime) batch.maybeWritten = stored == client::Stored::Maybe;
 }
 

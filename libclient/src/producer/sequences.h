@@ -76,7 +76,7 @@ class IdempotentState {
   /// Assigns a sequence to a drained batch if it has none.
   void onDrain(PartitionSequences& partition, Batch& batch);
   /// Records whether the batch may have been written, in which case it keeps its sequence.
-  void onReturn(Batch& batch, ErrorCode answer) noexcept;
+  void onReturn(Batch& batch, ErrorCode response) noexcept;
   /// Records that the broker stored the batch. Requests an epoch bump if it was stored under an outdated sequence.
   void onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t lastOffset);
   /// Returns true if the batch should be retried after `error`. Requests an epoch bump if necessary.

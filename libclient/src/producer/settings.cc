@@ -14,7 +14,7 @@ constexpr std::size_t kMaxInFlightWithIdempotence = 5;
 struct Conflict {
   bool holds;
   const char* what;
-  const char* asked;
+  const char* requested;
 };
 
 Status resolveIdempotence(const Config& config, ProducerSettings& settings, const Log& log) {
@@ -24,14 +24,14 @@ Status resolveIdempotence(const Config& config, ProducerSettings& settings, cons
     return fail(ErrorCode::InvalidClientConfig,
                 "max.in.flight.requests.per.connection must be at most 5, unless you set enable.idempotence=false");
   }
-  const bool asked = config.has(key::enableIdempotence.name);
+  const bool requested = config.has(key::enableIdempotence.name);
   const Conflict conflicts[] = {
       {settings.retries == 0, "retries is 0", "with enable.idempotence=true, retries must not be 0"},
       {settings.acks != Acks::All, "acks is not all", "with enable.idempotence=true, acks must be all"},
   };
   for (const Conflict& conflict : conflicts) {
     if (!conflict.holds) continue;
-    if (asked) return fail(ErrorCode::InvalidClientConfig, conflict.asked);
+    if (requested) return fail(ErrorCode::InvalidClientConfig, conflict.requested);
     log.info("idempotence is off because {}", conflict.what);
     settings.idempotent = false;
     break;

@@ -111,22 +111,22 @@ bool readOutline(PieceReader& reader, Outline& outline, std::int64_t& body, std:
   return headers == 0 && reader.position() == end;
 }
 
-BatchVerdict refuse(ErrorCode code, std::string why, std::int32_t record = -1) {
-  BatchVerdict verdict;
-  verdict.error = Error(code, std::move(why));
-  verdict.badRecord = record;
-  return verdict;
+ValidationResult refuse(ErrorCode code, std::string why, std::int32_t record = -1) {
+  ValidationResult result;
+  result.error = Error(code, std::move(why));
+  result.badRecord = record;
+  return result;
 }
 
-BatchVerdict overLimit(const BatchRules& rules) {
-  BatchVerdict verdict =
+ValidationResult overLimit(const BatchRules& rules) {
+  ValidationResult result =
       refuse(ErrorCode::InvalidRecord,
              "the batch holds more than " + std::to_string(rules.maxDecompressed) + " bytes once it is decompressed");
-  verdict.isUnfinished = true;
-  return verdict;
+  result.isUnfinished = true;
+  return result;
 }
 
-BatchVerdict refuseRecord(const Error& stream, std::int32_t index, std::int64_t size, std::int64_t limit) {
+ValidationResult refuseRecord(const Error& stream, std::int32_t index, std::int64_t size, std::int64_t limit) {
   if (stream) return refuse(ErrorCode::InvalidRecord, stream.context(), index);
   const std::string name = "record " + std::to_string(index);
   if (size <= limit) return refuse(ErrorCode::InvalidRecord, name + " is damaged", index);
@@ -199,7 +199,7 @@ Result<RecordBatchView> parseProduced(const Buffer& records) {
   return **batch;
 }
 
-BatchVerdict validateBatch(const RecordBatchView& batch, const BatchRules& rules) {
+ValidationResult validateBatch(const RecordBatchView& batch, const BatchRules& rules) {
   const BatchHeader& header = batch.header();
   if (auto crc = batch.checkCrc(); !crc) return refuse(crc.error().code(), crc.error().context());
   if (Error error = checkHeader(header, rules)) return refuse(error.code(), error.context());
@@ -209,7 +209,7 @@ BatchVerdict validateBatch(const RecordBatchView& batch, const BatchRules& rules
   const bool isCompressed = header.isCompressed();
   PieceReader reader(*stream, isCompressed ? rules.maxDecompressed : std::numeric_limits<std::uint64_t>::max());
   const std::int64_t limit = isCompressed ? rules.maxDecompressedBytes : std::numeric_limits<std::int64_t>::max();
-  BatchVerdict verdict;
+  ValidationResult result;
   for (std::int32_t index = 0; index < header.count; ++index) {
     Outline record;
     std::int64_t size = 0;
@@ -219,18 +219,18 @@ BatchVerdict validateBatch(const RecordBatchView& batch, const BatchRules& rules
     const auto timestamp = static_cast<std::int64_t>(static_cast<std::uint64_t>(header.baseTimestamp) +
                                                      static_cast<std::uint64_t>(record.timestampDelta));
     if (Error error = checkRecord(record, index, timestamp, rules)) return refuse(error.code(), error.context(), index);
-    if (index == 0 || timestamp > verdict.maxTimestamp) {
-      verdict.maxTimestamp = timestamp;
-      verdict.offsetDeltaOfMaxTimestamp = index;
+    if (index == 0 || timestamp > result.maxTimestamp) {
+      result.maxTimestamp = timestamp;
+      result.offsetDeltaOfMaxTimestamp = index;
     }
   }
   if (reader.isOverLimit()) return overLimit(rules);
   if (!reader.atEnd()) return refuse(ErrorCode::InvalidRecord, "bytes are left after the last record");
   if (rules.timestampType == TimestampType::LogAppendTime) {
-    verdict.maxTimestamp = rules.nowMillis;
-    verdict.offsetDeltaOfMaxTimestamp = 0;
+    result.maxTimestamp = rules.nowMillis;
+    result.offsetDeltaOfMaxTimestamp = 0;
   }
-  return verdict;
+  return result;
 }
 
 }  // namespace klamm::record

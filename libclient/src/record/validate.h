@@ -25,7 +25,7 @@ struct BatchRules {
 };
 
 /// The result of validation. Threading: value type.
-struct BatchVerdict {
+struct ValidationResult {
   Error error = {};                             ///< unset if the batch may be appended
   std::int32_t badRecord = -1;                  ///< index of the invalid record, or -1 for a batch-level error
   bool isUnfinished = false;                    ///< stopped at maxDecompressed; `error` is also set
@@ -42,6 +42,6 @@ struct BatchVerdict {
 /// value bytes, and streams compressed batches instead of holding them in memory.
 /// Errors match Kafka's: CorruptMessage for a wrong CRC, InvalidRecord for a bad layout or an oversized record,
 /// InvalidTimestamp, and UnknownServerError for an unknown codec. Threading: any thread.
-[[nodiscard]] BatchVerdict validateBatch(const RecordBatchView& batch, const BatchRules& rules);
+[[nodiscard]] ValidationResult validateBatch(const RecordBatchView& batch, const BatchRules& rules);
 
 }  // namespace klamm::record

@@ -135,7 +135,7 @@ std::string buildingOf(const BatchPair& pair, const Buffer& payload, std::vector
 
 std::string validationOf(const BatchPair& pair, const RecordBatchView& batch) {
   const bool fromClient = !pair.expected["control"].get<bool>();
-  const BatchVerdict verdict = validateBatch(batch, {.nowMillis = 1700000000000, .fromClient = fromClient});
+  const ValidationResult verdict = validateBatch(batch, {.nowMillis = 1700000000000, .fromClient = fromClient});
   // Only brokers set the append time. A producer must not send it.
   if (pair.expected["logAppendTime"].get<bool>())
     return verdict.error ? "" : "passes as produced although it has an append time";

@@ -54,8 +54,8 @@ inline void rebuild(const std::vector<record::RecordView>& records, record::Comp
 
 inline void checkBatch(const record::RecordBatchView& batch) {
   const bool isSound = batch.checkCrc().has_value();
-  const record::BatchVerdict verdict = record::validateBatch(batch, {});
-  const record::BatchVerdict asBroker = record::validateBatch(batch, {.fromClient = false});
+  const record::ValidationResult verdict = record::validateBatch(batch, {});
+  const record::ValidationResult asBroker = record::validateBatch(batch, {.fromClient = false});
   if (verdict.error) demandTyped(verdict.error);
   auto reader = batch.records(kMaxContent);
   if (!reader) {

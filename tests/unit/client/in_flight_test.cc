@@ -13,16 +13,16 @@ std::unique_ptr<Call> someCall() {
 
 TEST(InFlightRequests, RejectOutOfOrderResponses) {
   InFlightRequests requests;
-  EXPECT_EQ(requests.answered(0).error().code(), ErrorCode::MalformedResponse);
+  EXPECT_EQ(requests.takeMatching(0).error().code(), ErrorCode::MalformedResponse);
   const TimePoint now = TimePoint(std::chrono::hours(1));
   requests.push({1, 13, now + Millis(10), someCall()});
   requests.push({2, 13, now + Millis(5), someCall()});
-  EXPECT_EQ(requests.answered(2).error().context(), "a response has correlation id 2, expected 1");
+  EXPECT_EQ(requests.takeMatching(2).error().context(), "a response has correlation id 2, expected 1");
   EXPECT_EQ(requests.size(), 2U);
   EXPECT_FALSE(requests.isStalled(now));
   EXPECT_TRUE(requests.isStalled(now + Millis(5)));
-  EXPECT_EQ(requests.answered(1)->correlationId, 1);
-  EXPECT_EQ(requests.answered(2)->correlationId, 2);
+  EXPECT_EQ(requests.takeMatching(1)->correlationId, 1);
+  EXPECT_EQ(requests.takeMatching(2)->correlationId, 2);
   EXPECT_EQ(requests.nextExpiry(), TimePoint::max());
 }
 

@@ -61,7 +61,7 @@ class ClassicMembershipTest : public ::testing::Test {
     ADD_FAILURE() << "no such request";
     return {};
   }
-  void respond(GroupResponse response) { member_->answered(token_, std::move(response), now_); }
+  void respond(GroupResponse response) { member_->onResponse(token_, std::move(response), now_); }
   template <class Response>
   void respondWithError(ErrorCode code) {
     Response response;
@@ -112,7 +112,7 @@ class ClassicMembershipTest : public ::testing::Test {
   std::unique_ptr<ClassicMembership> member_;
   std::vector<GroupEvent> events_;
   std::optional<protocol::LeaveGroupRequest> leave_;
-  PendingAnswer::Ticket token_;
+  PendingResponse::Ticket token_;
   bool applicationPolls_ = true;
 };
 
@@ -518,7 +518,7 @@ TEST_F(ClassicMembershipTest, IgnoresStaleJoinResponse) {
   member_->leave("", now_);
   member_->subscribe({"t"}, now_);
   (void)expect<JoinGroupRequest>();
-  member_->answered(old, GroupResponse(joined("ghost", "other", 99)), now_);
+  member_->onResponse(old, GroupResponse(joined("ghost", "other", 99)), now_);
   EXPECT_EQ(member_->metadata().generationId, -1);
   respond(joined("me", "other", 2));
   EXPECT_EQ(expect<SyncGroupRequest>().memberId, "me");
@@ -559,11 +559,11 @@ TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
   becomeStable();
   now_ += GroupSettings().heartbeatInterval;
   (void)expect<HeartbeatRequest>();
-  const PendingAnswer::Ticket heartbeat = token_;
+  const PendingResponse::Ticket heartbeat = token_;
   member_->rebalance("", now_);
   member_->released(now_);
   (void)expect<JoinGroupRequest>();
-  member_->answered(heartbeat, GroupResponse(HeartbeatResponse{.errorCode = ErrorCode::RebalanceInProgress}), now_);
+  member_->onResponse(heartbeat, GroupResponse(HeartbeatResponse{.errorCode = ErrorCode::RebalanceInProgress}), now_);
   member_->commitRefused(ErrorCode::RebalanceInProgress, 1, now_);
   respond(joined("me", "other", 2));
   (void)expect<SyncGroupRequest>();

@@ -26,16 +26,12 @@ TEST(ConsumerCore, WakeupInterruptsEveryBlockingCall) {
   detail::FetchedRecords records;
   const std::vector<std::function<Error()>> calls = {
       [&] { return fixture.core->poll(1h, records); },
-      [&] {
-        return fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h);
-      },
+      [&] { return fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h); },
       [&] { return fixture.core->committed({kT0}, 1h, offsets); },
       [&] { return fixture.core->position(kT0, 1h, position); },
       [&] { return fixture.core->beginningOffsets({kT0}, 1h, ends); },
       [&] { return fixture.core->endOffsets({kT0}, 1h, ends); },
-      [&] {
-        return fixture.core->offsetsForTimes({{kT0, 5}}, 1h, times);
-      },
+      [&] { return fixture.core->offsetsForTimes({{kT0, 5}}, 1h, times); },
       [&] { return fixture.core->partitionsFor("unknown", 1h, infos); },
       [&] { return fixture.core->listTopics(1h, topics); },
   };
@@ -102,7 +98,7 @@ TEST(ConsumerCore, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
          results.push_back(error.code());
        }});
   fixture.engine().lookUpCommitted({{kT0}, deadline, note});
-  fixture.engine().askOffsets({{kT0, -1}}, deadline, note);
+  fixture.engine().listOffsets({{kT0, -1}}, deadline, note);
   ASSERT_EQ(fixture.network.pending().size(), 3U);
   for (const auto& one : fixture.network.pending())
     EXPECT_EQ(one.call->options().timeout, fixture.settings.group.requestTimeout);

@@ -42,12 +42,12 @@ TEST(FetchSession, SendsFullFetchThenIncrementalFetches) {
   EXPECT_EQ(full.sessionEpoch, 0);
   EXPECT_EQ(topicsOf(full), (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(full.topics[0].topicId, kA);
-  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
   const auto incremental = next(session, targets(0, 5));
   EXPECT_EQ(incremental.sessionId, 77);
   EXPECT_EQ(incremental.sessionEpoch, 1);
   EXPECT_EQ(topicsOf(incremental), (std::vector<std::string>{"b"}));
-  ASSERT_TRUE(session.answered(responseOf(77)));
+  ASSERT_TRUE(session.onResponse(responseOf(77)));
   const auto same = next(session, targets(0, 5));
   EXPECT_EQ(same.sessionEpoch, 2);
   EXPECT_TRUE(same.topics.empty());
@@ -64,7 +64,7 @@ TEST(FetchSession, ResendsPartitionWhenAnyFieldChanges) {
   for (const FetchTarget& change : changes) {
     FetchSession session;
     (void)next(session, only(before));
-    ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}})));
+    ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}})));
     const auto request = next(session, only(change));
     ASSERT_EQ(topicsOf(request), std::vector<std::string>{"a"}) << "change " << &change - changes;
     EXPECT_EQ(request.topics[0].partitions.at(0).currentLeaderEpoch, change.leaderEpoch);
@@ -74,7 +74,7 @@ TEST(FetchSession, ResendsPartitionWhenAnyFieldChanges) {
 TEST(FetchSession, ForgetsPartitionsThatAreNoLongerWanted) {
   FetchSession session;
   (void)next(session, targets(0, 0));
-  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
   const auto request = next(session, {{{"a", 0}, {kA, 0, 100, 1}}});
   EXPECT_TRUE(request.topics.empty());
   ASSERT_EQ(request.forgottenTopicsData.size(), 1U);
@@ -86,7 +86,7 @@ TEST(FetchSession, ForgetsPartitionsThatAreNoLongerWanted) {
 TEST(FetchSession, ForgetsAndReaddsRecreatedTopic) {
   FetchSession session;
   (void)next(session, targets(3, 0));
-  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
   FetchTargets wanted = targets(0, 0);
   wanted[{"a", 0}].topicId = Uuid{9, 9};
   const auto request = next(session, wanted);
@@ -99,11 +99,11 @@ TEST(FetchSession, ForgetsAndReaddsRecreatedTopic) {
 TEST(FetchSession, RestartsWhenTheBrokerHasLostTheSession) {
   FetchSession session;
   (void)next(session, targets(0, 0));
-  ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
+  ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
   (void)next(session, targets(1, 0));
   auto lost = responseOf(0);
   lost.errorCode = ErrorCode::FetchSessionIdNotFound;
-  EXPECT_FALSE(session.answered(lost));
+  EXPECT_FALSE(session.onResponse(lost));
   const auto request = next(session, targets(1, 0));
   EXPECT_EQ(request.sessionId, 0);
   EXPECT_EQ(request.sessionEpoch, 0);
@@ -114,12 +114,12 @@ TEST(FetchSession, ClosesOldSessionAfterEpochMismatchOrLostResponse) {
   for (const bool disagree : {true, false}) {
     FetchSession session;
     (void)next(session, targets(0, 0));
-    ASSERT_TRUE(session.answered(responseOf(77, {{kA, 0}, {kB, 0}})));
+    ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
     (void)next(session, targets(1, 0));
     auto refused = responseOf(77);
     refused.errorCode = ErrorCode::InvalidFetchSessionEpoch;
     if (disagree)
-      EXPECT_FALSE(session.answered(refused));
+      EXPECT_FALSE(session.onResponse(refused));
     else
       session.failed();
     const auto request = next(session, targets(1, 0));
@@ -135,15 +135,15 @@ TEST(FetchSession, SendsFullFetchesWhenBrokerCreatesNoSession) {
     const auto request = next(session, targets(i, 0));
     EXPECT_EQ(request.sessionEpoch, 0);
     EXPECT_EQ(request.topics.size(), 2U);
-    ASSERT_TRUE(session.answered(responseOf(0, {{kA, 0}, {kB, 0}})));
+    ASSERT_TRUE(session.onResponse(responseOf(0, {{kA, 0}, {kB, 0}})));
   }
 }
 
 TEST(FetchSession, DiscardsResponseWithUnrequestedPartitions) {
   FetchSession session;
   (void)next(session, targets(0, 0));
-  EXPECT_FALSE(session.answered(responseOf(77, {{Uuid{5, 5}, 0}})));
-  EXPECT_FALSE(session.answered(responseOf(77, {{kA, 1}})));
+  EXPECT_FALSE(session.onResponse(responseOf(77, {{Uuid{5, 5}, 0}})));
+  EXPECT_FALSE(session.onResponse(responseOf(77, {{kA, 1}})));
   EXPECT_EQ(next(session, targets(0, 0)).sessionEpoch, 0);
 }
 
@@ -158,7 +158,7 @@ TEST(FetchSession, RefersToTopicsByNameWhenOneHasNoId) {
   auto& topic = response.responses.emplace_back();
   topic.topic = "b";
   topic.partitions.emplace_back();
-  EXPECT_TRUE(session.answered(response));
+  EXPECT_TRUE(session.onResponse(response));
   const auto request = next(session, targets(0, 0));
   EXPECT_TRUE(session.usesTopicIds());
   EXPECT_EQ(request.sessionEpoch, 0) << "a session must not mix topic names and ids";
@@ -185,7 +185,7 @@ TEST(FetchSession, FullFetchListsStarvedPartitionsFirst) {
       one.records = Parts(Buffer::copyOf(asBytes("x")));
       ++read[static_cast<std::size_t>(requested.partition)];
     }
-    ASSERT_TRUE(session.answered(response));
+    ASSERT_TRUE(session.onResponse(response));
   }
   EXPECT_EQ(read, std::vector<int>(5, 2));
 }

@@ -303,7 +303,7 @@ TEST_F(FetcherTest, ForwardsLeaderHintsFromResponse) {
   auto& endpoint = response.nodeEndpoints.emplace_back();
   endpoint.nodeId = 2;
   endpoint.host = "two";
-  const Fetcher::Answer result = fetcher().digest(1, std::move(response), now_);
+  const Fetcher::Digest result = fetcher().digest(1, std::move(response), now_);
   ASSERT_EQ(result.hints.size(), 1U);
   EXPECT_EQ(result.hints[0].topic, "t");
   EXPECT_EQ(result.hints[0].leaderEpoch, 9);

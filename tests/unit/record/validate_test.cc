@@ -14,7 +14,7 @@ namespace {
 
 using namespace test;  // NOLINT(google-build-using-namespace)
 
-BatchVerdict validated(std::vector<std::byte> bytes, const BatchRules& rules = {}) {
+ValidationResult validated(std::vector<std::byte> bytes, const BatchRules& rules = {}) {
   updateCrc(bytes);
   const auto batch = RecordBatchView::parse(Buffer::adopt(std::move(bytes)));
   EXPECT_TRUE(batch);
@@ -25,7 +25,7 @@ std::vector<std::byte> three() { return copyOf(fromHex(golden::kThree)); }
 TEST(ValidateBatch, AcceptsWhatKafkaWroteInEveryCodec) {
   for (std::string_view hex :
        {golden::kFortyNone, golden::kFortyGzip, golden::kFortySnappy, golden::kFortyLz4, golden::kFortyZstd}) {
-    const BatchVerdict verdict = validateBatch(*RecordBatchView::parse(fromHex(hex)), {.requiresKey = true});
+    const ValidationResult verdict = validateBatch(*RecordBatchView::parse(fromHex(hex)), {.requiresKey = true});
     EXPECT_FALSE(verdict.error) << verdict.error.message();
     EXPECT_EQ(verdict.maxTimestamp, kTime + 273);
     EXPECT_EQ(verdict.offsetDeltaOfMaxTimestamp, 39);
@@ -33,7 +33,7 @@ TEST(ValidateBatch, AcceptsWhatKafkaWroteInEveryCodec) {
 }
 
 TEST(ValidateBatch, FindsTheFirstRecordWithTheLargestTimestamp) {
-  const BatchVerdict verdict = validated(three());
+  const ValidationResult verdict = validated(three());
   EXPECT_FALSE(verdict.error);
   EXPECT_EQ(verdict.maxTimestamp, kTime + 300);
   EXPECT_EQ(verdict.offsetDeltaOfMaxTimestamp, 1);
@@ -44,14 +44,14 @@ TEST(ValidateBatch, FindsTheLargestTimestampInAnyOrder) {
   do {
     BatchBuilder builder;
     for (const std::int64_t time : times) ASSERT_TRUE(builder.append(time, std::nullopt, asBytes("value")));
-    const BatchVerdict verdict = validated(copyOf(*builder.close({})));
+    const ValidationResult verdict = validated(copyOf(*builder.close({})));
     EXPECT_EQ(verdict.maxTimestamp, kTime + 2);
     EXPECT_EQ(verdict.offsetDeltaOfMaxTimestamp, std::max_element(times.begin(), times.end()) - times.begin());
   } while (std::next_permutation(times.begin(), times.end()));
 }
 
 TEST(ValidateBatch, LogAppendTimeOverridesRecordTimestamps) {
-  const BatchVerdict verdict = validated(
+  const ValidationResult verdict = validated(
       three(), {.timestampType = TimestampType::LogAppendTime, .nowMillis = 77, .timestampAfterMaxMillis = 1});
   EXPECT_FALSE(verdict.error);
   EXPECT_EQ(verdict.maxTimestamp, 77);
@@ -61,7 +61,7 @@ TEST(ValidateBatch, LogAppendTimeOverridesRecordTimestamps) {
 TEST(ValidateBatch, RejectsWrongCrc) {
   auto bytes = three();
   bytes.back() ^= std::byte{1};
-  const BatchVerdict verdict = validateBatch(*RecordBatchView::parse(Buffer::adopt(std::move(bytes))), {});
+  const ValidationResult verdict = validateBatch(*RecordBatchView::parse(Buffer::adopt(std::move(bytes))), {});
   EXPECT_EQ(verdict.error.code(), ErrorCode::CorruptMessage);
 }
 
@@ -84,13 +84,13 @@ TEST(ValidateBatch, OffsetDeltasMustBeConsecutive) {
   auto bytes = three();
   // record 0: length, attributes, timestampDelta, offsetDelta
   bytes[61 + 3] = std::byte{2};
-  const BatchVerdict verdict = validated(std::move(bytes));
+  const ValidationResult verdict = validated(std::move(bytes));
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidRecord);
   EXPECT_EQ(verdict.badRecord, 0);
 }
 
 TEST(ValidateBatch, IdentifiesRecordWithoutRequiredKey) {
-  const BatchVerdict verdict = validated(three(), {.requiresKey = true});
+  const ValidationResult verdict = validated(three(), {.requiresKey = true});
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidRecord);
   EXPECT_EQ(verdict.badRecord, 1);
 }
@@ -122,7 +122,7 @@ TEST(ValidateBatch, RejectsTimestampsOutsideAllowedRange) {
   EXPECT_FALSE(
       validated(three(), {.nowMillis = kTime + 100, .timestampBeforeMaxMillis = 103, .timestampAfterMaxMillis = 200})
           .error);
-  BatchVerdict verdict = validated(three(), {.nowMillis = kTime + 100, .timestampAfterMaxMillis = 199});
+  ValidationResult verdict = validated(three(), {.nowMillis = kTime + 100, .timestampAfterMaxMillis = 199});
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidTimestamp);
   EXPECT_EQ(verdict.badRecord, 1);
   verdict = validated(three(), {.nowMillis = kTime + 100, .timestampBeforeMaxMillis = 102});
@@ -196,10 +196,10 @@ TEST(ValidateBatch, ValidatesRecordsThatSpanDecompressedChunks) {
                                  i % 2 == 0 ? std::span(headers) : std::span<const RecordHeader>()));
     }
     const auto batch = RecordBatchView::parse(*builder.close({.compression = {type, {}}}));
-    const BatchVerdict verdict = validateBatch(*batch, {});
+    const ValidationResult verdict = validateBatch(*batch, {});
     EXPECT_FALSE(verdict.error) << verdict.error.message();
     EXPECT_EQ(verdict.offsetDeltaOfMaxTimestamp, 299);
-    const BatchVerdict refused = validateBatch(*batch, {.requiresKey = true});
+    const ValidationResult refused = validateBatch(*batch, {.requiresKey = true});
     EXPECT_EQ(refused.error.code(), ErrorCode::InvalidRecord);
     EXPECT_EQ(refused.badRecord, 250);
   }
@@ -215,10 +215,10 @@ TEST(ValidateBatch, StopsAtDecompressionLimit) {
   for (const auto type :
        {CompressionType::Gzip, CompressionType::Lz4, CompressionType::Zstd, CompressionType::Snappy}) {
     const auto batch = RecordBatchView::parse(tenMegabytes(type));
-    const BatchVerdict stopped = validateBatch(*batch, {.maxDecompressed = 1'000'000});
+    const ValidationResult stopped = validateBatch(*batch, {.maxDecompressed = 1'000'000});
     EXPECT_TRUE(stopped.error);
     EXPECT_TRUE(stopped.isUnfinished);
-    const BatchVerdict whole = validateBatch(*batch, {.maxDecompressed = 20'000'000});
+    const ValidationResult whole = validateBatch(*batch, {.maxDecompressed = 20'000'000});
     EXPECT_FALSE(whole.error) << whole.error.message();
   }
   const auto plain = RecordBatchView::parse(tenMegabytes(CompressionType::None));

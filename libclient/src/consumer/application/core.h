@@ -179,7 +179,7 @@ class Core final : public detail::ConsumerCore {
   void observe(OffsetCommits::Commit& commit);
   [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
   [[nodiscard]] Error setPaused(const TopicPartitions& partitions, bool paused);
-  [[nodiscard]] Error ask(OffsetQuestions questions, Timeout timeout, FoundOffsets& out);
+  [[nodiscard]] Error listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& out);
   [[nodiscard]] Error edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
                                   std::map<TopicPartition, std::int64_t>& out);
   void subscribed(std::shared_ptr<RebalanceListener> listener);

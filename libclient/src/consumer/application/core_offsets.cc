@@ -256,7 +256,7 @@ Error Core::currentLag(const TopicPartition& partition, std::optional<std::int64
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   out.reset();
-  const auto asked = std::make_shared<const TopicPartition>(partition);
+  const auto requested = std::make_shared<const TopicPartition>(partition);
   {
     const MutexLock lock(shared_->mutex);
     PartitionState* state = shared_->subscriptions.find(partition);
@@ -264,22 +264,22 @@ Error Core::currentLag(const TopicPartition& partition, std::optional<std::int64
     const std::int64_t end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
     if (state->hasPosition() && end >= 0) out = std::max<std::int64_t>(0, end - state->position.offset);
     if (end >= 0 || state->endLookUp.isOpen()) return {};
-    state->endLookUp.begin(asked);
+    state->endLookUp.begin(requested);
   }
   // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it
   // up so that a later call can return the lag.
-  callEngine([asked](Engine& engine) { engine.learnEnd(asked); });
+  callEngine([requested](Engine& engine) { engine.learnEnd(requested); });
   return {};
 }
 
 // ---- offset queries -------------------------------------------------------------------------------------------------
 
-Error Core::ask(OffsetQuestions questions, Timeout timeout, FoundOffsets& out) {
-  if (questions.empty()) return {};
+Error Core::listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& out) {
+  if (targets.empty()) return {};
   const TimePoint deadline = deadlineOf(timeout);
   auto found = callEngine<FoundOffsets>(deadline + kResultGracePeriod,
-                                        [questions = std::move(questions), deadline](Engine& engine, auto done) {
-                                          engine.askOffsets(questions, deadline, std::move(done));
+                                        [targets = std::move(targets), deadline](Engine& engine, auto done) {
+                                          engine.listOffsets(targets, deadline, std::move(done));
                                         });
   if (!found) return found.error();
   out = std::move(*found);
@@ -288,10 +288,10 @@ Error Core::ask(OffsetQuestions questions, Timeout timeout, FoundOffsets& out) {
 
 Error Core::edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
                         std::map<TopicPartition, std::int64_t>& out) {
-  OffsetQuestions questions;
-  for (const TopicPartition& partition : partitions) questions[partition] = timestamp;
+  OffsetTargets targets;
+  for (const TopicPartition& partition : partitions) targets[partition] = timestamp;
   FoundOffsets found;
-  if (Error error = ask(std::move(questions), timeout, found)) return error;
+  if (Error error = listOffsets(std::move(targets), timeout, found)) return error;
   out.clear();
   for (const auto& [partition, offset] : found) out[partition] = offset.offset;
   return {};
@@ -319,7 +319,7 @@ Error Core::offsetsForTimes(const std::map<TopicPartition, std::int64_t>& times,
                                                    std::to_string(time) + ": the target time cannot be negative");
   }
   FoundOffsets found;
-  if (Error error = ask(times, timeout, found)) return error;
+  if (Error error = listOffsets(times, timeout, found)) return error;
   out.clear();
   for (const auto& [partition, offset] : found) {
     auto& entry = out[partition];
@@ -334,7 +334,7 @@ Error Core::partitionsFor(const std::string& topic, Timeout timeout, std::vector
   const TimePoint deadline = deadlineOf(timeout);
   auto found = callEngine<client::Snapshot>(
       deadline + kResultGracePeriod,
-      [topic, deadline](Engine& engine, auto done) { engine.askTopic(topic, deadline, std::move(done)); });
+      [topic, deadline](Engine& engine, auto done) { engine.describeTopic(topic, deadline, std::move(done)); });
   if (!found) return found.error();
   const client::TopicMetadata* known = (*found)->topic(topic);
   if (known != nullptr &&
@@ -351,7 +351,7 @@ Error Core::listTopics(Timeout timeout, std::map<std::string, std::vector<Partit
   using Topics = std::map<std::string, std::vector<PartitionInfo>>;
   const TimePoint deadline = deadlineOf(timeout);
   for (;;) {
-    auto found = callEngine<Topics>(deadline, [](Engine& engine, auto done) { engine.askAllTopics(std::move(done)); });
+    auto found = callEngine<Topics>(deadline, [](Engine& engine, auto done) { engine.listTopics(std::move(done)); });
     if (found) {
       out = std::move(*found);
       return {};

@@ -106,7 +106,7 @@ void FetchSession::noteLastRead(const protocol::FetchResponse& response) {
   }
 }
 
-bool FetchSession::answered(const protocol::FetchResponse& response) {
+bool FetchSession::onResponse(const protocol::FetchResponse& response) {
   if (response.errorCode != ErrorCode::None) {
     if (response.errorCode == ErrorCode::FetchSessionIdNotFound) id_ = 0;
     epoch_ = 0;

@@ -37,9 +37,9 @@ class FetchSession {
   /// Returns true if every partition has a topic id, which versions 13 and later require.
   [[nodiscard]] bool usesTopicIds() const noexcept { return usesTopicIds_; }
   /// Processes a response. Returns false if it must be discarded because of an error or an unrequested partition.
-  [[nodiscard]] bool answered(const protocol::FetchResponse& response);
-  /// Advances the epoch when a response starts to arrive, so the next request can be sent. Do not also call answered()
-  /// for that response. Returns false if there is no such session.
+  [[nodiscard]] bool onResponse(const protocol::FetchResponse& response);
+  /// Advances the epoch when a response starts to arrive, so the next request can be sent. Do not also call
+  /// onResponse() for that response. Returns false if there is no such session.
   [[nodiscard]] bool begun(std::int32_t sessionId) noexcept;
   /// Returns true if the last request listed every partition, as a session's first request does.
   [[nodiscard]] bool isFull() const noexcept { return full_; }

@@ -22,7 +22,7 @@ std::unique_ptr<FetchedPartition> FetchedPartition::arrive(FetchedSource source,
 std::unique_ptr<FetchedPartition> FetchedPartition::broken(FetchedSource source, Error error) {
   std::unique_ptr<FetchedPartition> fetched(new FetchedPartition(std::move(source)));
   fetched->error_ = std::move(error);
-  fetched->answeredError_ = true;
+  fetched->isBrokerError_ = true;
   return fetched;
 }
 
@@ -60,7 +60,7 @@ void FetchedPartition::inspect(const Buffer& records) {
 }
 
 Status FetchedPartition::damage() const {
-  if (answeredError_) return klamm::fail(damage_);
+  if (isBrokerError_) return klamm::fail(damage_);
   return klamm::fail(damage_.code(), "reading " + source_.partition->toString() + " at offset " +
                                          std::to_string(position_) +
                                          (damage_.context().empty() ? std::string() : ": " + damage_.context()) +

@@ -82,7 +82,7 @@ class FetchedPartition {
   std::size_t sizeInBytes_ = 0;
   std::int64_t nextFetch_ = 0;
   Error error_;  ///< found after the last valid batch
-  bool answeredError_ = false;
+  bool isBrokerError_ = false;
   record::BatchReader batches_{Buffer{}};
   std::set<std::int64_t> abortedProducers_;
   std::size_t nextAborted_ = 0;

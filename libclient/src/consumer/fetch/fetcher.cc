@@ -60,14 +60,14 @@ void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
   else
     state.plannedIn = plans_;
   NodePlan& plan = plans[node];
-  if (state.readFrom != state.topicId) plan.asked.firstReads[*state.name] = state.incarnation;
+  if (state.readFrom != state.topicId) plan.requested.firstReads[*state.name] = state.incarnation;
   const std::int64_t offset = promised(node, state);
   const bool ahead = offset != state.nextFetch;
   // Keep at most two responses per partition in memory, whether or not we fetch ahead.
   if (state.bufferedBytes > (ahead ? 0 : static_cast<std::size_t>(settings_.partitionMaxBytes))) plan.held = true;
   plan.targets[*state.name] = {topic->id, offset, settings_.partitionMaxBytes,
                                state.position.leaderEpoch >= 0 ? state.position.leaderEpoch : partition->leaderEpoch};
-  plan.asked.partitions[*state.name] = {state.name, state.incarnation, offset, fromReplica, ahead};
+  plan.requested.partitions[*state.name] = {state.name, state.incarnation, offset, fromReplica, ahead};
 }
 
 const Fetcher::InFlight* Fetcher::inFlightWithout(client::NodeId node, const PartitionState& state) const {
@@ -89,10 +89,11 @@ bool Fetcher::shouldCatchUp(client::NodeId node, const PartitionState& state, Ti
 std::int64_t Fetcher::promised(client::NodeId node, const PartitionState& state) const {
   const auto arriving = arriving_.find(node);
   if (arriving == arriving_.end()) return state.nextFetch;
-  const auto asked = arriving->second.partitions.find(*state.name);
-  if (asked == arriving->second.partitions.end() || asked->second.incarnation != state.incarnation)
+  const auto requested = arriving->second.partitions.find(*state.name);
+  if (requested == arriving->second.partitions.end() || requested->second.incarnation != state.incarnation)
     return state.nextFetch;
-  return asked->second.offset <= state.nextFetch ? std::max(asked->second.next, state.nextFetch) : state.nextFetch;
+  return requested->second.offset <= state.nextFetch ? std::max(requested->second.next, state.nextFetch)
+                                                     : state.nextFetch;
 }
 
 std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
@@ -117,9 +118,9 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
       held_ = true;
       continue;
     }
-    plan.asked.plannedIn = plans_;
-    plan.asked.sentAt = now;
-    inFlight_[node] = std::move(plan.asked);
+    plan.requested.plannedIn = plans_;
+    plan.requested.sentAt = now;
+    inFlight_[node] = std::move(plan.requested);
     requests.push_back(makeRequest(node, plan.targets));
   }
   return requests;
@@ -144,32 +145,33 @@ Fetcher::Request Fetcher::makeRequest(client::NodeId node, const FetchTargets& t
   return request;
 }
 
-Fetcher::PartitionAnswer Fetcher::digestPartition(const Asked& asked,
+Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requested,
                                                   protocol::FetchResponse::PartitionData& data) const {
-  PartitionAnswer answer;
-  answer.name = asked.name;
-  answer.incarnation = asked.incarnation;
-  answer.fetchOffset = asked.offset;
-  answer.fromReplica = asked.fromReplica;
-  answer.onPromise = asked.onPromise;
-  answer.error = data.errorCode;
-  answer.highWatermark = data.highWatermark;
-  answer.lastStableOffset = data.lastStableOffset;
-  answer.logStartOffset = data.logStartOffset;
-  answer.preferredReplica = data.preferredReadReplica;
+  PartitionResult result;
+  result.name = requested.name;
+  result.incarnation = requested.incarnation;
+  result.fetchOffset = requested.offset;
+  result.fromReplica = requested.fromReplica;
+  result.onPromise = requested.onPromise;
+  result.error = data.errorCode;
+  result.highWatermark = data.highWatermark;
+  result.lastStableOffset = data.lastStableOffset;
+  result.logStartOffset = data.logStartOffset;
+  result.preferredReplica = data.preferredReadReplica;
   Buffer records = data.records ? data.records->buffer() : Buffer();
-  if (data.errorCode != ErrorCode::None || records.empty()) return answer;
-  FetchedSource source{asked.name, asked.incarnation, asked.offset, settings_.checkCrcs, settings_.readCommitted, {}};
+  if (data.errorCode != ErrorCode::None || records.empty()) return result;
+  FetchedSource source{requested.name,      requested.incarnation,   requested.offset,
+                       settings_.checkCrcs, settings_.readCommitted, {}};
   if (data.abortedTransactions) source.aborted = std::move(*data.abortedTransactions);
-  answer.records = FetchedPartition::arrive(std::move(source), std::move(records));
-  return answer;
+  result.records = FetchedPartition::arrive(std::move(source), std::move(records));
+  return result;
 }
 
 bool Fetcher::begun(client::NodeId node, const FetchPreview& preview) {
   const auto fetches = inFlight_.find(node);
   if (fetches == inFlight_.end() || arriving_.count(node) != 0) return false;
   FetchSession& session = sessions_[node];
-  std::vector<const Asked*> order;
+  std::vector<const RequestedPartition*> order;
   for (const FetchPreview::Partition& one : preview.partitions()) {
     const TopicPartition* name = session.find(one.topic, one.topicId, one.index);
     const auto found = name == nullptr ? fetches->second.partitions.end() : fetches->second.partitions.find(*name);
@@ -192,75 +194,76 @@ std::optional<Fetcher::InFlight> Fetcher::takeOldest(client::NodeId node) {
   return std::nullopt;
 }
 
-Fetcher::Answer Fetcher::digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now) {
-  Answer answer;
+Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now) {
+  Digest result;
   const bool begun = arriving_.count(node) != 0;
-  std::optional<InFlight> asked = takeOldest(node);
-  if (!asked) return answer;
+  std::optional<InFlight> requested = takeOldest(node);
+  if (!requested) return result;
   FetchSession& session = sessions_[node];
   if (!response) {
     session.failed();
     nodeRetryAt_[node] = now + settings_.retryBackoff;
-    answer.lostNode = node;
-    return answer;
+    result.lostNode = node;
+    return result;
   }
   nodeRetryAt_.erase(node);
-  if (!begun && !session.answered(*response)) {
+  if (!begun && !session.onResponse(*response)) {
     // Replace an evicted session immediately, but back off if a full request also fails.
     if (session.isFull()) nodeRetryAt_[node] = now + settings_.retryBackoff;
-    answer.wantsNewMetadata =
+    result.wantsNewMetadata =
         client::reactionTo(protocol::ApiKey::Fetch, response->errorCode) == client::Reaction::RefreshMetadata;
-    return answer;
+    return result;
   }
   std::size_t place = 0;
   for (auto& topic : response->responses) {
     for (auto& data : topic.partitions) {
-      const Asked* of = nullptr;
+      const RequestedPartition* of = nullptr;
       if (begun) {  // the session may have different partitions by now
-        if (place < asked->begun.size()) of = asked->begun[place++];
+        if (place < requested->begun.size()) of = requested->begun[place++];
         if (of != nullptr && of->name->partition != data.partitionIndex) of = nullptr;
       } else if (const TopicPartition* name = session.find(topic.topic, topic.topicId, data.partitionIndex)) {
-        if (const auto found = asked->partitions.find(*name); found != asked->partitions.end()) of = &found->second;
+        if (const auto found = requested->partitions.find(*name); found != requested->partitions.end())
+          of = &found->second;
       }
       if (of == nullptr) continue;
       if (data.currentLeader.leaderId >= 0) {
-        answer.hints.push_back({of->name->topic, of->name->partition, data.currentLeader.leaderId,
+        result.hints.push_back({of->name->topic, of->name->partition, data.currentLeader.leaderId,
                                 data.currentLeader.leaderEpoch, topic.topicId});
       }
-      if (data.records) answer.bytes += data.records->size();
-      answer.partitions.push_back(digestPartition(*of, data));
+      if (data.records) result.bytes += data.records->size();
+      result.partitions.push_back(digestPartition(*of, data));
     }
   }
-  answer.firstReads = std::move(asked->firstReads);
-  for (const PartitionAnswer& one : answer.partitions) {
-    if (one.error != ErrorCode::None) answer.firstReads.erase(*one.name);
+  result.firstReads = std::move(requested->firstReads);
+  for (const PartitionResult& one : result.partitions) {
+    if (one.error != ErrorCode::None) result.firstReads.erase(*one.name);
   }
   for (const auto& endpoint : response->nodeEndpoints)
-    answer.nodes.push_back({endpoint.nodeId, endpoint.host, endpoint.port, endpoint.rack});
-  return answer;
+    result.nodes.push_back({endpoint.nodeId, endpoint.host, endpoint.port, endpoint.rack});
+  return result;
 }
 
 /// Returns false for a stale response. If the predicted offset was too low, the response overlaps buffered records and
 /// the overlap is skipped. That is unsafe with aborted transactions, whose markers may be in the overlap.
-bool Fetcher::fits(PartitionAnswer& answer, const PartitionState& state) {
-  if (answer.fetchOffset == state.nextFetch) return true;
-  if (!answer.onPromise || answer.fetchOffset > state.nextFetch || !answer.records) return false;
-  if (answer.records->nextFetch() <= state.nextFetch || !answer.records->source().aborted.empty()) return false;
-  answer.records->beginAt(state.nextFetch);
+bool Fetcher::fits(PartitionResult& result, const PartitionState& state) {
+  if (result.fetchOffset == state.nextFetch) return true;
+  if (!result.onPromise || result.fetchOffset > state.nextFetch || !result.records) return false;
+  if (result.records->nextFetch() <= state.nextFetch || !result.records->source().aborted.empty()) return false;
+  result.records->beginAt(state.nextFetch);
   return true;
 }
 
-bool Fetcher::apply(Answer answer, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
-  bool refresh = answer.wantsNewMetadata;
-  if (answer.lostNode >= 0) {  // fall back from an unresponsive follower to the leader
+bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
+  bool refresh = result.wantsNewMetadata;
+  if (result.lostNode >= 0) {  // fall back from an unresponsive follower to the leader
     for (auto& [name, state] : subscriptions.partitions()) {
-      if (state.preferredReplica == answer.lostNode) state.preferredReplica = -1;
+      if (state.preferredReplica == result.lostNode) state.preferredReplica = -1;
     }
   }
-  for (const auto& [name, incarnation] : answer.firstReads) {
+  for (const auto& [name, incarnation] : result.firstReads) {
     if (PartitionState* state = subscriptions.find(name, incarnation)) state->readFrom = state->topicId;
   }
-  for (PartitionAnswer& one : answer.partitions) {
+  for (PartitionResult& one : result.partitions) {
     PartitionState* state = subscriptions.find(*one.name, one.incarnation);
     if (state == nullptr || !fits(one, *state)) continue;  // the position has jumped
     if (one.error != ErrorCode::None) {
@@ -287,27 +290,27 @@ bool Fetcher::apply(Answer answer, SubscriptionState& subscriptions, FetchBuffer
   return refresh;
 }
 
-void Fetcher::queueBroken(const PartitionAnswer& answer, PartitionState& state, FetchBuffer& buffer) const {
-  FetchedSource source{answer.name, answer.incarnation, answer.fetchOffset, false, false, {}};
+void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {
+  FetchedSource source{result.name, result.incarnation, result.fetchOffset, false, false, {}};
   state.blocked = true;
   buffer.push_back(FetchedPartition::broken(
-      std::move(source), client::errorAbout(answer.error, "fetching " + answer.name->toString() + " from offset " +
-                                                              std::to_string(answer.fetchOffset))));
+      std::move(source), client::errorAbout(result.error, "fetching " + result.name->toString() + " from offset " +
+                                                              std::to_string(result.fetchOffset))));
 }
 
-bool Fetcher::applyError(PartitionAnswer& answer, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {
+bool Fetcher::applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {
   state.retryAt = now + settings_.retryBackoff;
-  switch (client::reactionTo(protocol::ApiKey::Fetch, answer.error)) {
+  switch (client::reactionTo(protocol::ApiKey::Fetch, result.error)) {
     case client::Reaction::ResetOffset:
-      if (answer.fromReplica) {  // the follower may lag: ask the leader before believing it
+      if (result.fromReplica) {  // the follower may lag: ask the leader before believing it
         state.preferredReplica = -1;
         state.retryAt = {};
         return false;
       }
-      queueBroken(answer, state, buffer);
+      queueBroken(result, state, buffer);
       return false;
     case client::Reaction::Fail:
-      queueBroken(answer, state, buffer);
+      queueBroken(result, state, buffer);
       return false;
     case client::Reaction::Retry:
       return false;

@@ -85,7 +85,7 @@ class Fetcher {
 
   /// The requested partitions whose position is not tied to a topic id yet, with their incarnations.
   using FirstReads = std::map<TopicPartition, std::uint64_t>;
-  struct PartitionAnswer {
+  struct PartitionResult {
     std::shared_ptr<const TopicPartition> name = {};
     std::uint64_t incarnation = 0;
     std::int64_t fetchOffset = 0;
@@ -98,8 +98,8 @@ class Fetcher {
     std::int32_t preferredReplica = -1;
     std::unique_ptr<FetchedPartition> records = {};
   };
-  struct Answer {
-    std::vector<PartitionAnswer> partitions = {};
+  struct Digest {
+    std::vector<PartitionResult> partitions = {};
     std::vector<client::LeaderHint> hints = {};
     std::vector<Node> nodes = {};   ///< addresses that came with the hints
     std::size_t bytes = 0;          ///< total size of the record batches
@@ -109,15 +109,15 @@ class Fetcher {
   };
   /// Handles the start of a response. Returns true if the next request to `node` need not wait for the rest.
   [[nodiscard]] bool begun(client::NodeId node, const FetchPreview& preview);
-  [[nodiscard]] Answer digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now);
+  [[nodiscard]] Digest digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now);
   /// Applies a digested response. Returns true if the metadata needs a refresh.
-  [[nodiscard]] bool apply(Answer answer, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now);
+  [[nodiscard]] bool apply(Digest result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now);
 
   /// Returns the requests that close the fetch sessions at shutdown.
   [[nodiscard]] std::vector<Request> closeSessions();
 
  private:
-  struct Asked {
+  struct RequestedPartition {
     std::shared_ptr<const TopicPartition> name = {};
     std::uint64_t incarnation = 0;
     std::int64_t offset = 0;
@@ -129,13 +129,13 @@ class Fetcher {
     std::uint64_t plannedIn = 0;
     TimePoint sentAt = {};
     FirstReads firstReads = {};
-    std::map<TopicPartition, Asked> partitions = {};
+    std::map<TopicPartition, RequestedPartition> partitions = {};
     /// The partitions in response order, once the response has begun. The pointers survive a move.
-    std::vector<const Asked*> begun = {};
+    std::vector<const RequestedPartition*> begun = {};
   };
   struct NodePlan {
     FetchTargets targets = {};
-    InFlight asked = {};
+    InFlight requested = {};
     bool held = false;
   };
 
@@ -147,11 +147,12 @@ class Fetcher {
   [[nodiscard]] Request makeRequest(client::NodeId node, const FetchTargets& targets);
   [[nodiscard]] std::int64_t promised(client::NodeId node, const PartitionState& state) const;
   [[nodiscard]] std::optional<InFlight> takeOldest(client::NodeId node);
-  [[nodiscard]] static bool fits(PartitionAnswer& answer, const PartitionState& state);
-  [[nodiscard]] PartitionAnswer digestPartition(const Asked& asked, protocol::FetchResponse::PartitionData& data) const;
-  [[nodiscard]] bool applyError(PartitionAnswer& answer, PartitionState& state, FetchBuffer& buffer,
+  [[nodiscard]] static bool fits(PartitionResult& result, const PartitionState& state);
+  [[nodiscard]] PartitionResult digestPartition(const RequestedPartition& requested,
+                                                protocol::FetchResponse::PartitionData& data) const;
+  [[nodiscard]] bool applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer,
                                 TimePoint now) const;
-  void queueBroken(const PartitionAnswer& answer, PartitionState& state, FetchBuffer& buffer) const;
+  void queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const;
   void atLatest(TimePoint when) { retryAt_ = std::min(retryAt_, when); }
 
   FetchSettings settings_;

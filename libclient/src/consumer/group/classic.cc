@@ -190,7 +190,8 @@ void ClassicMembership::backOff(TimePoint now) {
 
 // ---- JoinGroup ------------------------------------------------------------------------------------------------------
 
-void ClassicMembership::answered(const PendingAnswer::Ticket& ticket, Result<GroupResponse> response, TimePoint now) {
+void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response,
+                                   TimePoint now) {
   if (!response && (client::reactionTo(ApiKey::Heartbeat, response.error().code()) == Reaction::FindCoordinator ||
                     response.error().code() == ErrorCode::TlsFailed))
     loseCoordinator();

@@ -80,7 +80,7 @@ class ClassicMembership final : public Membership {
   void coordinatorFound(TimePoint now) override;
   void coordinatorLost() override { coordinatorKnown_ = false; }
   void coordinatorFailed(const Error& why, TimePoint now) override;
-  void answered(const PendingAnswer::Ticket& ticket, Result<GroupResponse> response, TimePoint now) override;
+  void onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response, TimePoint now) override;
   void commitRefused(ErrorCode code, std::int32_t generation, TimePoint now) override;
   [[nodiscard]] GroupActions poll(TimePoint now) override;
   [[nodiscard]] ConsumerGroupMetadata metadata() const override;
@@ -152,8 +152,8 @@ class ClassicMembership final : public Membership {
   client::Snapshot cluster_;
   bool coordinatorKnown_ = false;
   bool forgetCoordinator_ = false;
-  PendingAnswer step_;  ///< the JoinGroup or SyncGroup under way
-  PendingAnswer heartbeat_;
+  PendingResponse step_;  ///< the JoinGroup or SyncGroup under way
+  PendingResponse heartbeat_;
   std::uint32_t failures_ = 0;  ///< consecutive failures, for the backoff
   int failedSyncs_ = 0;         ///< consecutive SyncGroup failures
   TimePoint retryAt_ = {};

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/pending_answer.h"
+#include "base/pending_response.h"
 #include "base/result.h"
 #include "client/metadata.h"
 #include "protocol/11_join_group.h"
@@ -40,7 +40,7 @@ struct GroupEvent {
 struct GroupRequest {
   using Body = std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest>;
   Body body = {};
-  PendingAnswer::Ticket ticket = {};
+  PendingResponse::Ticket ticket = {};
   Duration timeout = {};
 };
 using GroupResponse =
@@ -81,7 +81,7 @@ class Membership {
   virtual void coordinatorLost() = 0;
   /// The coordinator lookup failed permanently, e.g. for lack of authorization.
   virtual void coordinatorFailed(const Error& why, TimePoint now) = 0;
-  virtual void answered(const PendingAnswer::Ticket& ticket, Result<GroupResponse> response, TimePoint now) = 0;
+  virtual void onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response, TimePoint now) = 0;
   /// A commit failed because the member is unknown, fenced or in an old generation.
   virtual void commitRefused(ErrorCode code, std::int32_t generation, TimePoint now) = 0;
 

@@ -13,10 +13,11 @@ constexpr protocol::ApiKey kListOffsets = protocol::ApiKey::ListOffsets;
 
 }  // namespace
 
-std::vector<LeaderQuery> askLeaders(const OffsetQuestions& questions, const client::ClusterSnapshot& cluster,
-                                    bool readCommitted, Duration timeout, std::set<TopicPartition>& withoutLeader) {
+std::vector<LeaderQuery> queriesByLeader(const OffsetTargets& targets, const client::ClusterSnapshot& cluster,
+                                         bool readCommitted, Duration timeout,
+                                         std::set<TopicPartition>& withoutLeader) {
   std::map<client::NodeId, protocol::ListOffsetsRequest> requests;
-  for (const auto& [partition, timestamp] : questions) {
+  for (const auto& [partition, timestamp] : targets) {
     const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
     if (known == nullptr || known->leader < 0) {
       withoutLeader.insert(partition);
@@ -54,9 +55,9 @@ FoundOffsets foundOffsets(const protocol::ListOffsetsResponse& response) {
   return found;
 }
 
-void OffsetQueries::ask(OffsetQuestions questions, TimePoint deadline, Done done) {
+void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done) {
   auto query = std::make_shared<Query>();
-  query->open = std::move(questions);
+  query->open = std::move(targets);
   query->deadline = deadline;
   query->done = std::move(done);
   queries_.push_back(std::move(query));
@@ -98,21 +99,21 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
   std::set<TopicPartition> withoutLeader;
   client::CallOptions options;
   options.timeout = settings_.requestTimeout;
-  auto questions =
-      askLeaders(query->open, *metadata_.snapshot(), settings_.readCommitted, options.timeout, withoutLeader);
+  auto leaderQueries =
+      queriesByLeader(query->open, *metadata_.snapshot(), settings_.readCommitted, options.timeout, withoutLeader);
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
   query->retryAt = now + settings_.retryBackoff;
-  query->inFlight = questions.size();
-  for (LeaderQuery& question : questions) {
+  query->inFlight = targets.size();
+  for (LeaderQuery& leaderQuery : leaderQueries) {
     network_.send<protocol::ListOffsetsRequest>(
-        question.leader, client::Channel::General, std::move(question.request), options,
+        leaderQuery.leader, client::Channel::General, std::move(leaderQuery.request), options,
         lifetime_.guard(
-            [this, query](Result<protocol::ListOffsetsResponse> response) { answered(query, std::move(response)); }));
+            [this, query](Result<protocol::ListOffsetsResponse> response) { onResponse(query, std::move(response)); }));
   }
 }
 
-void OffsetQueries::answered(const std::shared_ptr<Query>& query, Result<protocol::ListOffsetsResponse> response) {
+void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<protocol::ListOffsetsResponse> response) {
   --query->inFlight;
   if (!response) {
     if (!client::isRetriableFailure(kListOffsets, response.error().code()))

@@ -23,7 +23,7 @@
 namespace klamm::consumer {
 
 /// The timestamp to look up per partition: -2 for earliest, -1 for latest, or milliseconds since the Unix epoch.
-using OffsetQuestions = std::map<TopicPartition, std::int64_t>;
+using OffsetTargets = std::map<TopicPartition, std::int64_t>;
 
 struct FoundOffset {
   ErrorCode error = ErrorCode::None;
@@ -39,9 +39,9 @@ struct LeaderQuery {
   protocol::ListOffsetsRequest request = {};
 };
 /// Builds one request per leader. Adds partitions with no known leader to `withoutLeader`.
-[[nodiscard]] std::vector<LeaderQuery> askLeaders(const OffsetQuestions& questions,
-                                                  const client::ClusterSnapshot& cluster, bool readCommitted,
-                                                  Duration timeout, std::set<TopicPartition>& withoutLeader);
+[[nodiscard]] std::vector<LeaderQuery> queriesByLeader(const OffsetTargets& targets,
+                                                       const client::ClusterSnapshot& cluster, bool readCommitted,
+                                                       Duration timeout, std::set<TopicPartition>& withoutLeader);
 [[nodiscard]] FoundOffsets foundOffsets(const protocol::ListOffsetsResponse& response);
 
 /// Runs the application's offset queries. Retries until every partition has a result or the deadline passes.
@@ -60,7 +60,7 @@ class OffsetQueries {
                 std::function<void()> changed)
       : settings_(settings), network_(network), metadata_(metadata), changed_(std::move(changed)) {}
 
-  void ask(OffsetQuestions questions, TimePoint deadline, Done done);
+  void start(OffsetTargets targets, TimePoint deadline, Done done);
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Retries the queries that were waiting for a leader.
   void clusterChanged() {
@@ -71,7 +71,7 @@ class OffsetQueries {
 
  private:
   struct Query {
-    OffsetQuestions open = {};
+    OffsetTargets open = {};
     FoundOffsets found = {};
     TimePoint deadline = {};
     TimePoint retryAt = {};
@@ -81,7 +81,7 @@ class OffsetQueries {
   };
   void send(const std::shared_ptr<Query>& query, TimePoint now);
   [[nodiscard]] std::string pendingReason(const TopicPartition& partition) const;
-  void answered(const std::shared_ptr<Query>& query, Result<protocol::ListOffsetsResponse> response);
+  void onResponse(const std::shared_ptr<Query>& query, Result<protocol::ListOffsetsResponse> response);
 
   Settings settings_;
   client::NetworkClient& network_;

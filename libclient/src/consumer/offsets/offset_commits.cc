@@ -48,7 +48,7 @@ protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const Top
   protocol::OffsetFetchRequest request;
   // As in Java, this applies at every isolation level.
   request.requireStable = protocol::versions::offset_fetch_request::kRequireStable.contains(version);
-  const auto ask = [&](auto& ofGroup) {
+  const auto fill = [&](auto& ofGroup) {
     ofGroup.groupId = groupId;
     ofGroup.topics.emplace();
     for (auto& [topic, numbers] : byTopic(partitions)) {
@@ -58,9 +58,9 @@ protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const Top
     }
   };
   if (protocol::versions::offset_fetch_request::kGroups.contains(version))
-    ask(request.groups.emplace_back());
+    fill(request.groups.emplace_back());
   else
-    ask(request);
+    fill(request);
   return request;
 }
 
@@ -246,12 +246,12 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
   network_.send<protocol::OffsetCommitRequest>(
       node, client::Channel::Coordinator, std::move(request), options,
       lifetime_.guard([this, node, open](Result<protocol::OffsetCommitResponse> response) {
-        commitAnswered(node, open, std::move(response));
+        onCommitResponse(node, open, std::move(response));
       }));
 }
 
-void OffsetCommits::commitAnswered(client::NodeId node, const CommitPtr& commit,
-                                   Result<protocol::OffsetCommitResponse> response) {
+void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit,
+                                     Result<protocol::OffsetCommitResponse> response) {
   if (unsettled_ == commit) unsettled_.reset();
   const Error error = response ? commitError(*commit, *response) : response.error();
   if (response) lastRefusal_ = error;
@@ -300,12 +300,12 @@ void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup) {
         return lookupRequest(groupId, lookup->partitions, version);
       },
       options, lifetime_.guard([this, node, lookup](Result<protocol::OffsetFetchResponse> response) {
-        lookupAnswered(node, lookup, std::move(response));
+        onLookupResponse(node, lookup, std::move(response));
       }));
 }
 
-void OffsetCommits::lookupAnswered(client::NodeId node, const LookupPtr& lookup,
-                                   Result<protocol::OffsetFetchResponse> response) {
+void OffsetCommits::onLookupResponse(client::NodeId node, const LookupPtr& lookup,
+                                     Result<protocol::OffsetFetchResponse> response) {
   std::erase(sentLookups_, lookup);
   Result<OffsetMap> offsets = response ? committedOffsets(*response) : Result<OffsetMap>(klamm::fail(response.error()));
   if (response) lastRefusal_ = offsets ? Error() : offsets.error();

@@ -89,10 +89,10 @@ class OffsetCommits {
   [[nodiscard]] TimePoint nextDeadline() const;
   void sendQueued(client::NodeId node);
   void sendCommit(client::NodeId node, const CommitPtr& commit);
-  void commitAnswered(client::NodeId node, const CommitPtr& commit, Result<protocol::OffsetCommitResponse> response);
+  void onCommitResponse(client::NodeId node, const CommitPtr& commit, Result<protocol::OffsetCommitResponse> response);
   void commitRefused(const CommitPtr& commit, const Error& error, client::Reaction reaction);
   void sendLookup(client::NodeId node, const LookupPtr& lookup);
-  void lookupAnswered(client::NodeId node, const LookupPtr& lookup, Result<protocol::OffsetFetchResponse> response);
+  void onLookupResponse(client::NodeId node, const LookupPtr& lookup, Result<protocol::OffsetFetchResponse> response);
   [[nodiscard]] Error memberError(const Commit& commit) const;
 
   Settings settings_;

@@ -70,8 +70,8 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   shared_.notify();  // position() may be waiting for a validation that is no longer needed
 }
 
-void Positions::retryLater(const std::vector<Pending>& asked, TimePoint now) {
-  for (const Pending& one : asked) {
+void Positions::retryLater(const std::vector<Pending>& requested, TimePoint now) {
+  for (const Pending& one : requested) {
     if (PartitionState* state = shared_.subscriptions.find(one.partition, one.incarnation)) {
       state->looksUp = false;
       state->retryAt = now + settings_.retryBackoff;
@@ -97,40 +97,40 @@ void Positions::startWithoutCommit(PartitionState& state) {
 }
 
 void Positions::lookUpCommitted(TimePoint now) {
-  const auto asked = std::make_shared<std::vector<Pending>>();
+  const auto requested = std::make_shared<std::vector<Pending>>();
   {
     const MutexLock lock(shared_.mutex);
     auto& subscriptions = shared_.subscriptions;
     for (const TopicPartition& partition : subscriptions.initializing(now)) {
       PartitionState* state = subscriptions.find(partition);
       if (settings_.hasGroup && commits_ != nullptr) {
-        asked->push_back({partition, state->incarnation, -1});
+        requested->push_back({partition, state->incarnation, -1});
         state->looksUp = true;
       } else {
         startWithoutCommit(*state);
       }
     }
   }
-  if (asked->empty()) return;
+  if (requested->empty()) return;
   OffsetCommits::Lookup lookup;
-  for (const Pending& one : *asked) lookup.partitions.push_back(one.partition);
+  for (const Pending& one : *requested) lookup.partitions.push_back(one.partition);
   lookup.deadline = now + settings_.requestTimeout;
   lookup.done =
-      lifetime_.guard([this, asked](Result<OffsetMap> offsets) { committedFound(*asked, std::move(offsets)); });
+      lifetime_.guard([this, requested](Result<OffsetMap> offsets) { committedFound(*requested, std::move(offsets)); });
   commits_->lookUp(std::move(lookup));
   changed_();
 }
 
-void Positions::committedFound(const std::vector<Pending>& asked, Result<OffsetMap> offsets) {
+void Positions::committedFound(const std::vector<Pending>& requested, Result<OffsetMap> offsets) {
   const TimePoint now = clock_.now();
   {
     const MutexLock lock(shared_.mutex);
     auto& subscriptions = shared_.subscriptions;
     if (!offsets) {
       if (!offsets.error().retriable() && offsets.error().code() != ErrorCode::Closed) shared_.raise(offsets.error());
-      retryLater(asked, now);
+      retryLater(requested, now);
     }
-    for (const Pending& one : asked) {
+    for (const Pending& one : requested) {
       PartitionState* state = subscriptions.find(one.partition, one.incarnation);
       if (state == nullptr || state->phase != Phase::Initializing || !offsets) continue;
       state->looksUp = false;
@@ -150,7 +150,7 @@ void Positions::committedFound(const std::vector<Pending>& asked, Result<OffsetM
 // ---- resets ---------------------------------------------------------------------------------------------------------
 
 void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
-  OffsetQuestions questions;
+  OffsetTargets targets;
   std::map<TopicPartition, Pending> pending;
   std::set<TopicPartition> withoutLeader;
   std::vector<LeaderQuery> requests;
@@ -162,47 +162,47 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
         raise(state, Error(ErrorCode::OffsetOutOfRange, recreated(partition)));
         continue;
       }
-      questions[partition] = state.resetTo.timestamp(clock_.wallMillis());
+      targets[partition] = state.resetTo.timestamp(clock_.wallMillis());
       pending[partition] = {partition, state.incarnation, -1};
     }
-    if (questions.empty()) return;
-    requests = askLeaders(questions, cluster, settings_.readCommitted, settings_.requestTimeout, withoutLeader);
-    for (const auto& [partition, timestamp] : questions)
+    if (targets.empty()) return;
+    requests = queriesByLeader(targets, cluster, settings_.readCommitted, settings_.requestTimeout, withoutLeader);
+    for (const auto& [partition, timestamp] : targets)
       shared_.subscriptions.find(partition)->looksUp = !withoutLeader.contains(partition);
   }
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
   client::CallOptions options;
   options.timeout = settings_.requestTimeout;
-  for (LeaderQuery& question : requests) {
-    const auto asked = std::make_shared<std::vector<Pending>>();
-    for (const auto& topic : question.request.topics) {
-      for (const auto& entry : topic.partitions) asked->push_back(pending[{topic.name, entry.partitionIndex}]);
+  for (LeaderQuery& query : requests) {
+    const auto requested = std::make_shared<std::vector<Pending>>();
+    for (const auto& topic : query.request.topics) {
+      for (const auto& entry : topic.partitions) requested->push_back(pending[{topic.name, entry.partitionIndex}]);
     }
     network_.send<protocol::ListOffsetsRequest>(
-        question.leader, client::Channel::General, std::move(question.request), options,
-        lifetime_.guard([this, asked](Result<protocol::ListOffsetsResponse> response) {
-          resetFound(*asked, std::move(response));
+        query.leader, client::Channel::General, std::move(query.request), options,
+        lifetime_.guard([this, requested](Result<protocol::ListOffsetsResponse> response) {
+          resetFound(*requested, std::move(response));
         }));
   }
 }
 
-void Positions::resetFound(const std::vector<Pending>& asked, Result<protocol::ListOffsetsResponse> response) {
+void Positions::resetFound(const std::vector<Pending>& requested, Result<protocol::ListOffsetsResponse> response) {
   const TimePoint now = clock_.now();
   bool refresh = !response;
   {
     const MutexLock lock(shared_.mutex);
     if (!response) {
       if (needsReport(response.error())) shared_.raise(response.error());
-      retryLater(asked, now);
+      retryLater(requested, now);
     } else {
       const FoundOffsets found = foundOffsets(*response);
-      for (const Pending& one : asked) {
+      for (const Pending& one : requested) {
         const auto at = found.find(one.partition);
-        const FoundOffset answer =
+        const FoundOffset result =
             at == found.end() ? FoundOffset{ErrorCode::UnknownTopicOrPartition, -1, -1, {}} : at->second;
-        refresh = refresh || answer.error != ErrorCode::None;
-        applyReset(one, answer, now);
+        refresh = refresh || result.error != ErrorCode::None;
+        applyReset(one, result, now);
       }
     }
     shared_.notify();
@@ -268,35 +268,36 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
   options.timeout = settings_.requestTimeout;
   for (auto& [node, request] : requests) {
     request.replicaId = -1;
-    const auto asked = std::make_shared<std::vector<Pending>>(std::move(pending[node]));
+    const auto requested = std::make_shared<std::vector<Pending>>(std::move(pending[node]));
     network_.send<protocol::OffsetForLeaderEpochRequest>(
         node, client::Channel::General, std::move(request), options,
-        lifetime_.guard([this, asked](Result<protocol::OffsetForLeaderEpochResponse> response) {
-          validated(*asked, std::move(response));
+        lifetime_.guard([this, requested](Result<protocol::OffsetForLeaderEpochResponse> response) {
+          validated(*requested, std::move(response));
         }));
   }
 }
 
-void Positions::validated(const std::vector<Pending>& asked, Result<protocol::OffsetForLeaderEpochResponse> response) {
+void Positions::validated(const std::vector<Pending>& requested,
+                          Result<protocol::OffsetForLeaderEpochResponse> response) {
   const TimePoint now = clock_.now();
   bool refresh = false;
   {
     const MutexLock lock(shared_.mutex);
     if (!response && response.error().code() == ErrorCode::UnsupportedVersion) {
-      for (const Pending& one : asked) {
+      for (const Pending& one : requested) {
         PartitionState* state = shared_.subscriptions.find(one.partition, one.incarnation);
         if (state != nullptr && state->phase == Phase::AwaitValidation) shared_.subscriptions.validated(*state);
       }
     } else if (!response) {
       if (needsReport(response.error())) shared_.raise(response.error());
-      retryLater(asked, now);
+      retryLater(requested, now);
       refresh = true;
     } else {
       std::map<TopicPartition, protocol::OffsetForLeaderEpochResponse::EpochEndOffset> ends;
       for (const auto& topic : response->topics) {
         for (const auto& end : topic.partitions) ends[{topic.topic, end.partition}] = end;
       }
-      for (const Pending& one : asked) {
+      for (const Pending& one : requested) {
         const auto end = ends.find(one.partition);
         if (end == ends.end() || end->second.errorCode != ErrorCode::None) {
           retryLater({one}, now);

@@ -53,15 +53,15 @@ class Positions {
   void raise(PartitionState& state, Error error) KLAMM_REQUIRES(shared_.mutex);
   void startWithoutCommit(PartitionState& state) KLAMM_REQUIRES(shared_.mutex);
   void lookUpCommitted(TimePoint now);
-  void committedFound(const std::vector<Pending>& asked, Result<OffsetMap> offsets);
+  void committedFound(const std::vector<Pending>& requested, Result<OffsetMap> offsets);
   void reset(const client::ClusterSnapshot& cluster, TimePoint now);
-  void resetFound(const std::vector<Pending>& asked, Result<protocol::ListOffsetsResponse> response);
+  void resetFound(const std::vector<Pending>& requested, Result<protocol::ListOffsetsResponse> response);
   void applyReset(const Pending& pending, const FoundOffset& found, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
   void validate(const client::ClusterSnapshot& cluster, TimePoint now);
-  void validated(const std::vector<Pending>& asked, Result<protocol::OffsetForLeaderEpochResponse> response);
+  void validated(const std::vector<Pending>& requested, Result<protocol::OffsetForLeaderEpochResponse> response);
   void applyValidation(const Pending& pending, const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end)
       KLAMM_REQUIRES(shared_.mutex);
-  void retryLater(const std::vector<Pending>& asked, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
+  void retryLater(const std::vector<Pending>& requested, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
   [[nodiscard]] bool canValidate(client::NodeId node) const;
   [[nodiscard]] std::int32_t leaderEpoch(const TopicPartition& partition) const;
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/pending_answer.h"
+#include "base/pending_response.h"
 #include "base/result.h"
 #include "base/state_table.h"
 #include "base/uuid.h"
@@ -83,7 +83,7 @@ struct PartitionState {
   std::int64_t highWatermark = -1;
   std::int64_t lastStableOffset = -1;
   std::int64_t logStartOffset = -1;
-  PendingAnswer endLookUp = {};        ///< pending end offset lookup
+  PendingResponse endLookUp = {};      ///< pending end offset lookup
   std::int32_t preferredReplica = -1;  ///< read from this follower (KIP-392) until preferredUntil
   TimePoint preferredUntil = {};
 

@@ -9,10 +9,10 @@ namespace klamm {
 /// the callback is destroyed, whether or not it ran. Unlike a flag, it cannot get stuck after an exception.
 ///
 ///     const auto ticket = pending.begin();
-///     network.send(request, [this, ticket](auto response) { if (pending.end(ticket)) answered(response); });
+///     network.send(request, [this, ticket](auto response) { if (pending.end(ticket)) onResponse(response); });
 ///
 /// Threading: not synchronized, but any thread may drop a ticket.
-class PendingAnswer {
+class PendingResponse {
  public:
   using Ticket = std::shared_ptr<const void>;
 
