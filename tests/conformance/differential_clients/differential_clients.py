@@ -34,10 +34,7 @@ MUST_ABORT = [
 ]
 DEVIATIONS = {
     "send": MUST_ABORT,
-    "send_too_large": [
-        ("!RecordTooLargeException", f"!{name}Exception")
-        for name in ("TransactionAbortable", "CommitFailed", "ProducerFenced")
-    ],
+    "send_too_large": [("!RecordTooLargeException", "!TransactionAbortableException")],
     "transact": MUST_ABORT,
     "end_transaction": [*MUST_ABORT, ("!ProducerFencedException", "!TransactionAbortableException")],
 }

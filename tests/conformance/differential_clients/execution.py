@@ -58,6 +58,8 @@ def threw(reply):
 class Client:
     settings: dict
     topics: frozenset = frozenset()  # a consumer's subscription
+    has_joined: bool = False
+    assigned_after_joining: bool = False
     in_transaction: bool = False
     has_sent: bool = False  # in this transaction
     has_failed: bool = False  # in this transaction
@@ -137,6 +139,10 @@ class Run:
 
     def new_consumer(self, name, deserializer, *settings):
         self._create(name, [*CONSUMER_SETTINGS, *settings], deserializer)
+
+    def assign(self, consumer, *partitions):
+        self._call(consumer, "assign", *partitions)
+        self.clients[consumer].assigned_after_joining = self.clients[consumer].has_joined
 
     def _positions(self, consumer, notes):
         """Asks for all positions, because asking for one starts the lookup of the others."""
@@ -221,7 +227,10 @@ class Run:
         self.clients[consumer].topics = frozenset()
         if consumer in self.members:
             self.members.remove(consumer)
-            wait_for(f"{consumer} leaves the group", lambda: consumer not in self._describe_group())
+            for _ in attempts(f"{consumer} leaves the group"):
+                if consumer not in self._describe_group():
+                    break
+                self._try(consumer, "endOffsets", PARTITIONS[0])  # Java may not have sent its request yet
             results += self._rebalance()
         return results
 
@@ -229,6 +238,7 @@ class Run:
         if not self._client(consumer).topics or consumer in self.members:
             return []
         self.members.add(consumer)
+        self.clients[consumer].has_joined, self.clients[consumer].assigned_after_joining = True, False
         return self._rebalance()
 
     def _describe_group(self):
@@ -240,7 +250,7 @@ class Run:
         """Polls all members, with their partitions paused, until each has its new assignment."""
         events = {member: [] for member in sorted(self.members)}
         for member in events:
-            self._validate_positions(member)
+            self._positions(member, [])  # otherwise, a pending reset would race with the revocation's commit
             self._call(member, "pause", *self._call(member, "assignment"))
         for _ in attempts("the group becomes stable") if events else ():
             for member, seen in events.items():
@@ -281,6 +291,8 @@ class Run:
         return results
 
     def send_too_large(self, producer):
+        if self._client(producer).is_fenced:
+            raise Skipped  # Java reports an invalid state transition
         results = self.send(producer, f"$b,0,0,null,{'x' * 6000}")
         self.clients[producer].has_failed = self.clients[producer].in_transaction
         return results
@@ -300,7 +312,12 @@ class Run:
     def end_transaction(self, producer, verb, consumer=None, offset=None):
         """Also sends the offsets, because no consumer can look them up until their transaction has ended."""
         results = []
-        if consumer and "group.id" in self._client(consumer).settings:
+        # A deviation: Java's groupMetadata() would still name the former member.
+        if (
+            consumer
+            and "group.id" in self._client(consumer).settings
+            and not self.clients[consumer].assigned_after_joining
+        ):
             results = ["offsets:", *self._try(producer, "sendOffsetsToTransaction", consumer, self._settled(offset))]
         results += ["end:", *(reply := self.transact(producer, verb))]
         return results + ["abort:", *self.transact(producer, "abortTransaction")] if threw(reply) else results

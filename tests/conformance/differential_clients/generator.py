@@ -94,7 +94,7 @@ class Generator:
                 self.add("join", consumer)
         else:
             self.consumers[consumer] = self.some(PARTITIONS)
-            self.add("call", consumer, "assign", *self.consumers[consumer])
+            self.add("assign", consumer, *self.consumers[consumer])
         self.maybe_idle()
 
     def maybe_idle(self):

@@ -83,6 +83,19 @@ TEST(Assignment, EveryRebalanceStartsWithARevocationEvenWithoutPartitions) {
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned", "revoked", "assigned"}));
 }
 
+TEST(Assignment, AssignForgetsTheFormerMember) {
+  CoreFixture fixture(earliest());
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  (void)fixture.poll();
+  ASSERT_FALSE(fixture.core->unsubscribe());
+  ConsumerGroupMetadata metadata;
+  ASSERT_FALSE(fixture.core->groupMetadata(metadata));
+  EXPECT_EQ(metadata.memberId, "m1");
+  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.core->groupMetadata(metadata));
+  EXPECT_EQ(metadata.memberId, "");
+}
+
 TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   CoreFixture fixture(earliest());
   auto listener = std::make_shared<AssignmentListener>();
