@@ -34,4 +34,4 @@ BytesView asBytes(Temporary&& text) = delete;
 template <std::same_as<Bytes> Temporary>
 std::string_view asText(Temporary&& bytes) = delete;
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

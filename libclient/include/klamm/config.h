@@ -51,16 +51,14 @@ class ConfigValue {
   // NOLINTBEGIN(google-explicit-constructor)
   /// A null pointer, such as std::getenv() returns for a missing variable, makes Config::set() throw ConfigException.
   template <class Text>
-  requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
-      ConfigValue(const Text& text)
-      : text_(textOf(text)) {}
+    requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
+  ConfigValue(const Text& text) : text_(textOf(text)) {}
   template <class Number>
-  requires(std::is_arithmetic_v<Number> && !std::same_as<Number, char>) ConfigValue(Number number)
-      : text_(numberText(number)) {}
+    requires(std::is_arithmetic_v<Number> && !std::same_as<Number, char>)
+  ConfigValue(Number number) : text_(numberText(number)) {}
   template <class Rep, class Period>
-  requires std::convertible_to<std::chrono::duration<Rep, Period>, Millis> ConfigValue(
-      std::chrono::duration<Rep, Period> duration)
-      : duration_(duration) {}
+    requires std::convertible_to<std::chrono::duration<Rep, Period>, Millis>
+  ConfigValue(std::chrono::duration<Rep, Period> duration) : duration_(duration) {}
   // NOLINTEND(google-explicit-constructor)
 
  private:
@@ -179,4 +177,4 @@ T Config::get(ConfigKey<T> key, ClientKind client) const {
   return value;
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -470,4 +470,4 @@ void Consumer<K, V>::requireDeserializers() const {
     throwError({ErrorCode::InvalidClientConfig, "the value type needs a klamm::Codec or a valueDeserializer"});
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -148,4 +148,4 @@ inline Error RecordDeserializationException::errorOf(const Record& record, Seria
   return {ErrorCode::SerializationFailed, std::move(text) + "; seek past it to continue"};
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -137,4 +137,4 @@ OffsetMap ConsumerRecords<K, V>::nextOffsets() const {
   return result;
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -63,4 +63,4 @@ std::ostream& operator<<(std::ostream& out, ErrorCode code);
 /// Prints an error's message, or "no error".
 std::ostream& operator<<(std::ostream& out, const Error& error);
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

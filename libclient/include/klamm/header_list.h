@@ -30,9 +30,8 @@ class HeaderList {
   /// One header in braces. Threading: value type.
   struct Item : Header {
     template <class Text>
-    requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
-        Item(std::string_view name, const Text& text)
-    noexcept : Header{name, asBytes(std::string_view(text))} {}
+      requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
+    Item(std::string_view name, const Text& text) noexcept : Header{name, asBytes(std::string_view(text))} {}
     Item(std::string_view name, const std::optional<BytesView>& bytes) noexcept : Header{name, bytes} {}
     Item(const Header& header) noexcept : Header(header) {}  // NOLINT(google-explicit-constructor)
   };
@@ -43,10 +42,10 @@ class HeaderList {
   HeaderList(const HeadersView& headers) { own(headers); }                  // NOLINT(google-explicit-constructor)
   HeaderList(std::span<const Header> headers) noexcept : view_(headers) {}  // NOLINT(google-explicit-constructor)
   template <class Array>
-  requires(!std::same_as<std::remove_cvref_t<Array>, HeaderList> &&
-           !std::same_as<std::remove_cvref_t<Array>, std::span<const Header>> &&
-           std::convertible_to<const Array&, std::span<const Header>>) HeaderList(Array&& headers)
-      : view_(headers) {  // NOLINT(google-explicit-constructor)
+    requires(!std::same_as<std::remove_cvref_t<Array>, HeaderList> &&
+             !std::same_as<std::remove_cvref_t<Array>, std::span<const Header>> &&
+             std::convertible_to<const Array&, std::span<const Header>>)
+  HeaderList(Array&& headers) : view_(headers) {  // NOLINT(google-explicit-constructor)
     if constexpr (!std::is_lvalue_reference_v<Array>) own(view_);
   }
   HeaderList(const HeaderList& other) { own(other); }
@@ -111,4 +110,4 @@ void HeaderList::own(const Headers& headers, const Header* last) {
   view_ = headers_;
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

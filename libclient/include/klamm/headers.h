@@ -119,4 +119,4 @@ inline std::optional<Header> HeadersView::last(std::string_view key) const noexc
   return found;
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -86,4 +86,4 @@ class ConsumerInterceptor {
   virtual void close() {}
 };
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

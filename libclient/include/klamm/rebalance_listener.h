@@ -67,4 +67,4 @@ inline void CallbackListener::onPartitionsLost(const TopicPartitions& partitions
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -87,7 +87,7 @@ std::ostream& operator<<(std::ostream& out, const OffsetMap& offsets);
 std::ostream& operator<<(std::ostream& out, const OffsetAndTimestamp& found);
 std::ostream& operator<<(std::ostream& out, const RecordMetadata& sent);
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm
 
 template <>
 struct std::hash<klamm::TopicPartition> {

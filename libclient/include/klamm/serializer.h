@@ -85,19 +85,15 @@ concept WireNumber = (std::integral<T> && sizeof(T) <= 8) || std::same_as<T, flo
 
 template <class T>
 concept WireBytes = std::same_as<T, std::string> || std::same_as<T, std::string_view> || std::same_as<T, BytesView> ||
-    std::same_as<T, Bytes>;
+                    std::same_as<T, Bytes>;
 
 template <class T>
 concept BuiltInSerializable = WireNumber<T> || WireBytes<T>;
 
 template <class T, class... Context>
-concept EncodesWith = requires(const T& value, const Context&... context) {
-  Codec<T>::encode(value, context...);
-};
+concept EncodesWith = requires(const T& value, const Context&... context) { Codec<T>::encode(value, context...); };
 template <class T, class Input, class... Context>
-concept DecodesWith = requires(Input input, const Context&... context) {
-  Codec<T>::decode(input, context...);
-};
+concept DecodesWith = requires(Input input, const Context&... context) { Codec<T>::decode(input, context...); };
 template <class T, class Input>
 concept DecodesFrom = DecodesWith<T, Input> || DecodesWith<T, Input, DeserializationContext>;
 
@@ -244,4 +240,4 @@ template <class T>
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

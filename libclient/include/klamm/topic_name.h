@@ -18,12 +18,11 @@ class TopicName : public std::string_view {
  public:
   TopicName() noexcept = default;
   template <class Text>
-  requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
-      TopicName(const Text& name)
-  noexcept : std::string_view(name) {}  // NOLINT(google-explicit-constructor)
+    requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
+  TopicName(const Text& name) noexcept : std::string_view(name) {}  // NOLINT(google-explicit-constructor)
   template <class Temporary>
-  requires std::same_as<std::remove_const_t<Temporary>, std::string> TopicName(
-      Temporary&& name);  // NOLINT(google-explicit-constructor)
+    requires std::same_as<std::remove_const_t<Temporary>, std::string>
+  TopicName(Temporary&& name);  // NOLINT(google-explicit-constructor)
   TopicName(const TopicName& other) : TopicName(std::string(other)) {}
   TopicName& operator=(const TopicName& other);
   ~TopicName() = default;
@@ -37,8 +36,8 @@ class TopicName : public std::string_view {
 // Implementation details follow.
 
 template <class Temporary>
-requires std::same_as<std::remove_const_t<Temporary>, std::string> TopicName::TopicName(Temporary&& name)
-    : text_(std::forward<Temporary>(name)) {
+  requires std::same_as<std::remove_const_t<Temporary>, std::string>
+TopicName::TopicName(Temporary&& name) : text_(std::forward<Temporary>(name)) {
   viewOwnText();
 }
 
@@ -48,4 +47,4 @@ inline TopicName& TopicName::operator=(const TopicName& other) {
   return *this;
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -99,9 +99,7 @@ class TransformLoop {
       }
     };
     if (records.data_.partitions.empty()) return;
-    if (transact(
-            consumer, producer, [&] { return records.nextOffsets(); }, work, rewind) &&
-        options_.onCommit)
+    if (transact(consumer, producer, [&] { return records.nextOffsets(); }, work, rewind) && options_.onCommit)
       options_.onCommit(records.count());
   }
 
@@ -109,9 +107,7 @@ class TransformLoop {
   void passBadRecord(Consumer& consumer, Producer& producer, const RecordDeserializationException& bad) {
     const OffsetAndMetadata next{bad.offset() + 1, bad.record().leaderEpoch};
     const auto offsets = [&] { return OffsetMap{{bad.topicPartition(), next}}; };
-    if (!transact(
-            consumer, producer, offsets, [&] { options_.onBadRecord(bad); }, [] {}))
-      return;
+    if (!transact(consumer, producer, offsets, [&] { options_.onBadRecord(bad); }, [] {})) return;
     consumer.seek(bad.topicPartition(), next);
     if (options_.onCommit) options_.onCommit(1);
   }
@@ -178,4 +174,4 @@ void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey
   detail::TransformLoop(options).run(consumer, producer, transform);
 }
 
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

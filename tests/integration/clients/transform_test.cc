@@ -75,8 +75,7 @@ TEST_F(Transform, PassesABadRecordInOrderAndCommitsPastTheLastMarker) {
   writeAborted();
   TransformOptions options = until(6);
   options.onBadRecord = [&](const auto& bad) { producer.forward(bad.record(), output, nullptr); };
-  consumeTransformProduce(
-      consumer, producer, [&](const auto& record) { copy(*record.value); }, options);
+  consumeTransformProduce(consumer, producer, [&](const auto& record) { copy(*record.value); }, options);
   EXPECT_THAT(readOutput(4), ElementsAre("0", "1", "bad", "3"));
   EXPECT_EQ(consumer.committed({{input, 0}}).at({input, 0}).offset, 6);
 }

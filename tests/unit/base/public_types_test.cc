@@ -9,13 +9,9 @@ namespace klamm {
 namespace {
 
 template <class T>
-concept ViewableAsBytes = requires(T&& text) {
-  asBytes(std::forward<T>(text));
-};
+concept ViewableAsBytes = requires(T&& text) { asBytes(std::forward<T>(text)); };
 template <class T>
-concept ViewableAsText = requires(T&& bytes) {
-  asText(std::forward<T>(bytes));
-};
+concept ViewableAsText = requires(T&& bytes) { asText(std::forward<T>(bytes)); };
 static_assert(ViewableAsBytes<std::string&> && ViewableAsBytes<std::string_view> && !ViewableAsBytes<std::string>);
 static_assert(ViewableAsText<Bytes&> && ViewableAsText<BytesView> && !ViewableAsText<Bytes>);
 static_assert(!std::is_constructible_v<HeaderList::Item, const char*, std::nullptr_t>);

@@ -28,9 +28,7 @@ std::string refusal(std::string_view name, std::string_view value) {
 }
 
 template <class Key, class Value>
-concept Settable = requires(Config config, Key key, Value value) {
-  config.set(key, value);
-};
+concept Settable = requires(Config config, Key key, Value value) { config.set(key, value); };
 static_assert(!Settable<const char*, std::nullptr_t> && !Settable<const char*, std::chrono::microseconds>);
 static_assert(!Settable<ConfigKey<bool>, const char*>, "\"false\" would convert to true");
 

@@ -14,13 +14,9 @@ using TextConsumer = Consumer<std::string, std::string>;
 using TextRecords = ConsumerRecords<std::string, std::string>;
 
 template <class Records>
-concept HasRange = requires(Records&& records) {
-  std::forward<Records>(records).records(kT0).begin();
-};
+concept HasRange = requires(Records&& records) { std::forward<Records>(records).records(kT0).begin(); };
 template <class Records>
-concept HasIterator = requires(Records&& records) {
-  *std::forward<Records>(records).begin();
-};
+concept HasIterator = requires(Records&& records) { *std::forward<Records>(records).begin(); };
 static_assert(HasRange<const TextRecords&> && !HasRange<TextRecords> && !HasRange<const TextRecords>);
 static_assert(HasIterator<TextRecords&> && !HasIterator<TextRecords>);
 static_assert(std::forward_iterator<TextRecords::Iterator>);
@@ -45,9 +41,8 @@ struct ConsumerLifetime : ::testing::Test {
 
 TEST_F(ConsumerLifetime, MoveAssignmentRunsTheListenerAgainstTheOldConsumer) {
   CoreFixture other;
-  TextConsumer consumer = start(fixture, {.onPartitionsRevoked = [&](const auto&) {
-                                  consumer.commitSync({{kT0, {.offset = 2}}});
-                                }});
+  TextConsumer consumer =
+      start(fixture, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync({{kT0, {.offset = 2}}}); }});
   consumer = TextConsumer(std::move(other.core));
   EXPECT_EQ(fixture.broker.committed[kT0].offset, 2);
   EXPECT_TRUE(other.broker.commits.empty());

@@ -427,7 +427,7 @@ TEST(SystemDisk, ABulkSyncCoversEveryFileSystemInvolved) {
   for (const std::string& above : {testing::TempDir(), std::string("/dev/shm/")}) {
     folders.push_back(above + "klamm_sync_" + std::to_string(systemRandom().next()));
     if (!disk.createFolder(folders.back())) GTEST_SKIP() << "needs two writable file systems";
-    struct stat info {};
+    struct stat info{};
     ASSERT_EQ(::stat(folders.back().c_str(), &info), 0);
     devices.insert(info.st_dev);
   }
@@ -496,7 +496,7 @@ TEST(SystemDisk, LocksWritesMapsAndLists) {
 
 /// Overrides the system's function to imitate a file system that cannot sync folders.
 extern "C" int fsync(int descriptor) {
-  struct stat info {};
+  struct stat info{};
   if (klamm::broker::log::foldersCannotBeSynced && ::fstat(descriptor, &info) == 0 && S_ISDIR(info.st_mode)) {
     errno = EINVAL;
     return -1;
@@ -506,7 +506,7 @@ extern "C" int fsync(int descriptor) {
 
 /// Overrides the system's function, because its calls cannot be observed in any other way.
 extern "C" int syncfs(int descriptor) noexcept {
-  struct stat info {};
+  struct stat info{};
   if (::fstat(descriptor, &info) == 0) klamm::broker::log::syncedDevices.insert(info.st_dev);
   return static_cast<int>(::syscall(SYS_syncfs, descriptor));
 }

@@ -109,4 +109,4 @@ class ConsumerCore {
 [[nodiscard]] std::unique_ptr<ConsumerCore> makeConsumerCore(const Config& config, Error& error);
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -101,4 +101,4 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

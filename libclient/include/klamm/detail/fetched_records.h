@@ -126,4 +126,4 @@ struct RawRecord {
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -53,4 +53,4 @@ void Owned<T>::throwMovedFrom() {
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -252,4 +252,4 @@ inline void LazyIterator<K, V>::enterRun() noexcept {
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm

@@ -50,4 +50,4 @@ inline void ScratchBytes::swapWithSpare() noexcept {
 }
 
 }  // namespace detail
-}  // namespace gnu::visibility("default")]]klamm
+}  // namespace klamm
