@@ -59,6 +59,7 @@ class ConfigValue {
   template <class Rep, class Period>
     requires std::convertible_to<std::chrono::duration<Rep, Period>, Millis>
   ConfigValue(std::chrono::duration<Rep, Period> duration) : duration_(duration) {}
+  ConfigValue(Acks acks) : text_(detail::configText(acks)) {}
   // NOLINTEND(google-explicit-constructor)
 
  private:

@@ -78,11 +78,13 @@ class Consumer {
 
   /// Subscribes to topics as a group member. Replaces any previous subscription. An empty list unsubscribes.
   void subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener = {});
+  template <class = void>  // so that `{}` selects the overload above
   void subscribe(std::vector<std::string> topics, RebalanceCallbacks callbacks);
 
   /// Subscribes to all current and future topics whose full name matches `regex` (RE2 syntax, so no lookahead). Skips
   /// internal topics if exclude.internal.topics is true. Throws InvalidRegularExpressionException.
   void subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener = {});
+  template <class = void>
   void subscribePattern(std::string regex, RebalanceCallbacks callbacks);
 
   /// Leaves the group, or clears a manual assignment.
@@ -106,7 +108,7 @@ class Consumer {
   /// CorruptRecordException, TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException or
   /// FencedInstanceIdException.
   [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {});
-  /// Polls without a timeout. Once `stop` is requested, returns no records and throws no WakeupException.
+  /// Polls without a timeout. A stop request throws nothing. Process the result even then, because it may have records.
   [[nodiscard]] ConsumerRecords<K, V> poll(std::stop_token stop) { return poll(Millis::max(), std::move(stop)); }
 
   /// Commits offsets and waits for the result. By default, commits the offsets that follow all records returned by
@@ -239,11 +241,13 @@ void Consumer<K, V>::subscribe(std::vector<std::string> topics, std::shared_ptr<
 }
 
 template <class K, class V>
+template <class>
 void Consumer<K, V>::subscribe(std::vector<std::string> topics, RebalanceCallbacks callbacks) {
   subscribe(std::move(topics), std::make_shared<detail::CallbackListener>(std::move(callbacks)));
 }
 
 template <class K, class V>
+template <class>
 void Consumer<K, V>::subscribePattern(std::string regex, RebalanceCallbacks callbacks) {
   subscribePattern(std::move(regex), std::make_shared<detail::CallbackListener>(std::move(callbacks)));
 }

@@ -36,9 +36,9 @@ class RecordMemory {
   RecordMemory& operator=(const RecordMemory& other) noexcept;
   ~RecordMemory() = default;
 
- private:
   [[nodiscard]] const Owner& owner() const noexcept { return borrowed_ != nullptr ? *borrowed_ : owner_; }
 
+ private:
   const Owner* borrowed_ = nullptr;
   Owner owner_;
 };

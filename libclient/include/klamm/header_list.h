@@ -32,6 +32,9 @@ class HeaderList {
     template <class Text>
       requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
     Item(std::string_view name, const Text& text) noexcept : Header{name, asBytes(std::string_view(text))} {}
+    template <std::convertible_to<std::string_view> Text>
+    Item(std::string_view name, const std::optional<Text>& text) noexcept
+        : Header{name, text ? std::optional(asBytes(std::string_view(*text))) : std::nullopt} {}
     Item(std::string_view name, const std::optional<BytesView>& bytes) noexcept : Header{name, bytes} {}
     Item(const Header& header) noexcept : Header(header) {}  // NOLINT(google-explicit-constructor)
   };

@@ -39,11 +39,12 @@ class HeadersView {
   /// Threading: value type.
   class Iterator {
    public:
-    using iterator_category = std::forward_iterator_tag;
+    using iterator_concept = std::forward_iterator_tag;
+    using iterator_category = std::input_iterator_tag;
     using value_type = Header;
     using difference_type = std::ptrdiff_t;
     using pointer = const Header*;
-    using reference = const Header&;
+    using reference = const Header;  ///< a value, which may outlive the iterator; const, so that `auto&` binds to it
 
     Iterator() noexcept = default;
     Iterator(std::size_t left, const std::byte* at) noexcept : left_(left), at_(at) { decode(); }

@@ -84,6 +84,7 @@ std::ostream& operator<<(std::ostream& out, const TopicPartition& partition);
 std::ostream& operator<<(std::ostream& out, const TopicPartitions& partitions);
 std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset);
 std::ostream& operator<<(std::ostream& out, const OffsetMap& offsets);
+std::ostream& operator<<(std::ostream& out, const std::map<TopicPartition, std::int64_t>& offsets);
 std::ostream& operator<<(std::ostream& out, const OffsetAndTimestamp& found);
 std::ostream& operator<<(std::ostream& out, const RecordMetadata& sent);
 

@@ -47,7 +47,7 @@ struct DeserializationContext {
 ///       static Order decode(std::string_view text) { return parseOrder(text); }
 ///     };
 ///
-/// encode() returns std::string or Bytes. decode() takes std::string_view or BytesView. Either may take its context as
+/// encode() returns std::string or Bytes. decode() takes text or a BytesView. Either may take its context as
 /// a second parameter, and you may omit the one that you do not need. They report failures as Serializer and
 /// Deserializer do. Threading: called from every thread that sends or polls, possibly concurrently.
 template <class T>
@@ -100,7 +100,7 @@ concept DecodesFrom = DecodesWith<T, Input> || DecodesWith<T, Input, Deserializa
 template <class T>
 concept HasEncoder = EncodesWith<T> || EncodesWith<T, SerializationContext>;
 template <class T>
-concept HasDecoder = DecodesFrom<T, BytesView> || DecodesFrom<T, std::string_view>;
+concept HasDecoder = DecodesFrom<T, BytesView> || DecodesFrom<T, std::string>;
 
 /// Types that need no Serializer object, and types that need no Deserializer object.
 template <class T>
@@ -226,6 +226,8 @@ template <class T>
 [[nodiscard]] T deserialize(Deserializer<T>* deserializer, const DeserializationContext& context, BytesView bytes) {
   if constexpr (DecodesFrom<T, std::string_view>) {
     if (deserializer == nullptr) return decodeWithCodec<T>(asText(bytes), context);
+  } else if constexpr (DecodesFrom<T, std::string>) {
+    if (deserializer == nullptr) return decodeWithCodec<T>(std::string(asText(bytes)), context);
   } else if constexpr (DecodesFrom<T, BytesView>) {
     if (deserializer == nullptr) return decodeWithCodec<T>(bytes, context);
   } else if constexpr (BuiltInSerializable<T>) {

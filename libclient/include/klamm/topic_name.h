@@ -3,48 +3,57 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <array>
 #include <concepts>
-#include <string>
+#include <cstring>
+#include <memory>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 
 namespace [[gnu::visibility("default")]] klamm {
 
-/// A topic's name, usable as a std::string_view. If you initialize it from a variable or a literal, it borrows the
-/// text, so send() allocates nothing. In every other case it owns the text: when it is initialized from a temporary
-/// string, copied, moved or assigned. Threading: value type.
+/// A topic's name, usable as a std::string_view. It borrows the text if you initialize it from a literal or a view. It
+/// copies a std::string, and a copy of it always owns its text. Names of up to 128 bytes need no allocation.
+/// Threading: value type.
 class TopicName : public std::string_view {
  public:
-  TopicName() noexcept = default;
+  TopicName() noexcept {}  // NOLINT(modernize-use-equals-default): a defaulted one would zero the buffer
   template <class Text>
     requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
-  TopicName(const Text& name) noexcept : std::string_view(name) {}  // NOLINT(google-explicit-constructor)
-  template <class Temporary>
-    requires std::same_as<std::remove_const_t<Temporary>, std::string>
-  TopicName(Temporary&& name);  // NOLINT(google-explicit-constructor)
-  TopicName(const TopicName& other) : TopicName(std::string(other)) {}
+  TopicName(const Text& name);  // NOLINT(google-explicit-constructor)
+  TopicName(const TopicName& other) : std::string_view() { own(other); }
   TopicName& operator=(const TopicName& other);
   ~TopicName() = default;
 
  private:
-  void viewOwnText() noexcept { std::string_view::operator=(text_); }
+  void own(std::string_view name);
 
-  std::string text_;
+  std::unique_ptr<char[]> long_;
+  std::array<char, 128> short_;
 };
 
 // Implementation details follow.
 
-template <class Temporary>
-  requires std::same_as<std::remove_const_t<Temporary>, std::string>
-TopicName::TopicName(Temporary&& name) : text_(std::forward<Temporary>(name)) {
-  viewOwnText();
+template <class Text>
+  requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
+inline TopicName::TopicName(const Text& name) : std::string_view(name) {
+  if constexpr (!std::is_trivially_destructible_v<Text>) own(*this);
 }
 
 inline TopicName& TopicName::operator=(const TopicName& other) {
-  text_.assign(other.begin(), other.end());
-  viewOwnText();
+  if (this != &other) own(other);
   return *this;
+}
+
+inline void TopicName::own(std::string_view name) {
+  std::unique_ptr<char[]> room;
+  if (name.size() > short_.size()) [[unlikely]]
+    room = std::make_unique<char[]>(name.size());
+  char* const text = room ? room.get() : short_.data();
+  if (!name.empty()) std::memmove(text, name.data(), name.size());
+  long_ = std::move(room);
+  std::string_view::operator=({text, name.size()});
 }
 
 }  // namespace klamm

@@ -11,8 +11,8 @@
 #include <cstddef>
 #include <functional>
 #include <mutex>
-#include <optional>
 #include <stop_token>
+#include <type_traits>
 #include <utility>
 
 namespace [[gnu::visibility("default")]] klamm {
@@ -71,19 +71,15 @@ class TransformLoop {
       throwError({ErrorCode::InvalidClientConfig, "consumeTransformProduce() needs enable.auto.commit=false"});
     while (!options_.stop.stop_requested()) {
       decltype(consumer.poll(options_.stop)) records;
-      std::optional<RecordDeserializationException> bad;
       try {
         records = consumer.poll(options_.stop);
       } catch (const WakeupException&) {
         return;
-      } catch (const RecordDeserializationException& thrown) {
+      } catch (const RecordDeserializationException& bad) {
         if (!options_.onBadRecord) throw;
-        bad.emplace(thrown);
+        passBadRecord(consumer, producer, bad);
       }
-      if (bad)
-        passBadRecord(consumer, producer, *bad);
-      else
-        process(consumer, producer, std::as_const(records), transform);
+      process(consumer, producer, std::as_const(records), transform);
     }
   }
 
@@ -112,8 +108,7 @@ class TransformLoop {
     if (options_.onCommit) options_.onCommit(1);
   }
 
-  /// Runs `work` in a transaction that also commits `offsets()`. Returns false if it was aborted and may be tried
-  /// again.
+  /// Runs `work` in a transaction that also commits `offsets()`. Returns false if it was aborted and can be retried.
   template <class Consumer, class Producer, class Offsets, class Work, class Rewind>
   bool transact(Consumer& consumer, Producer& producer, Offsets offsets, Work work, Rewind rewind) {
     const auto abort = [&] { repeatOnTimeout([&] { producer.abortTransaction(); }); };
@@ -171,6 +166,8 @@ template <class InKey, class InValue, class OutKey, class OutValue,
           std::invocable<const ConsumerRecord<InKey, InValue>&> Transform>
 void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey, OutValue>& producer,
                              Transform transform, const TransformOptions& options) {
+  static_assert(std::is_void_v<std::invoke_result_t<Transform&, const ConsumerRecord<InKey, InValue>&>>,
+                "the function must send its output with the producer, and return nothing");
   detail::TransformLoop(options).run(consumer, producer, transform);
 }
 

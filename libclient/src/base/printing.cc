@@ -7,6 +7,17 @@
 #include <utility>
 
 namespace klamm {
+namespace {
+
+template <class Offsets>
+std::ostream& printOffsets(std::ostream& out, const Offsets& offsets) {
+  const char* separator = "";
+  out << '{';
+  for (const auto& [partition, offset] : offsets) out << std::exchange(separator, ", ") << partition << '=' << offset;
+  return out << '}';
+}
+
+}  // namespace
 
 std::ostream& operator<<(std::ostream& out, ErrorCode code) {
   return out << errorName(code) << " (" << static_cast<int>(code) << ')';
@@ -31,11 +42,10 @@ std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset) {
   return out;
 }
 
-std::ostream& operator<<(std::ostream& out, const OffsetMap& offsets) {
-  const char* separator = "";
-  out << '{';
-  for (const auto& [partition, offset] : offsets) out << std::exchange(separator, ", ") << partition << '=' << offset;
-  return out << '}';
+std::ostream& operator<<(std::ostream& out, const OffsetMap& offsets) { return printOffsets(out, offsets); }
+
+std::ostream& operator<<(std::ostream& out, const std::map<TopicPartition, std::int64_t>& offsets) {
+  return printOffsets(out, offsets);
 }
 
 std::ostream& operator<<(std::ostream& out, const OffsetAndTimestamp& found) {

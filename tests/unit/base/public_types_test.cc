@@ -33,19 +33,21 @@ TEST(PublicTypes, HeadersInBracesOwnTheirText) {
   EXPECT_EQ(asText(*headers[3].value), "first");
 }
 
-TEST(PublicTypes, ARecordBorrowsOnlyVariablesAndItsCopyOwnsEverything) {
+TEST(PublicTypes, ARecordBorrowsOnlyViewsAndItsCopyOwnsEverything) {
   std::string text = "first";
   const std::vector<Header> headers{{text, asBytes(text)}};
-  const Record record{.topic = text, .headers = headers};
+  const Record record{.topic = std::string_view(text), .headers = headers};
   EXPECT_EQ(record.topic.data(), text.data());
   EXPECT_EQ(record.headers.data(), headers.data());
 
   const Record copy = record;
-  const Record ofTemporaries{.topic = text + "-and-a-long-suffix", .headers = std::vector(headers)};
+  const Record ofString{.topic = text};
+  const Record ofTemporaries{.topic = text + std::string(200, 'x'), .headers = std::vector(headers)};
   text[0] = 'w';
   EXPECT_EQ(copy.topic, "first");
   EXPECT_EQ(copy.headers.begin()->key, "first");
-  EXPECT_EQ(ofTemporaries.topic, "first-and-a-long-suffix");
+  EXPECT_EQ(ofString.topic, "first");
+  EXPECT_EQ(ofTemporaries.topic, "first" + std::string(200, 'x'));
   EXPECT_EQ(ofTemporaries.headers.begin()->key, "first");
 }
 

@@ -104,6 +104,15 @@ TEST_F(Deserialization, ALeaderChangeDuringDeserializationDeliversEachRecordOnce
   EXPECT_THAT(pollAll(), ElementsAre("0@0", "0@1", "0@2", "0@3", "1@0", "1@1"));
 }
 
+TEST_F(Deserialization, RunningOutOfMemoryDoesNotMakeARecordBad) {
+  picky->onValue = [](int value) {
+    if (value == 2) throw std::bad_alloc();
+  };
+  EXPECT_THROW(poll(), std::bad_alloc);
+  picky->onValue = nullptr;
+  EXPECT_THAT(pollAll(), ElementsAre("0@0", "0@1", "0@2", "0@3", "1@0", "1@1"));
+}
+
 TEST_F(Deserialization, ADeserializerCannotClearTheBufferThatItReads) {
   picky->onValue = [&](int) {
     EXPECT_THROW(consumer.unsubscribe(), IllegalStateException);

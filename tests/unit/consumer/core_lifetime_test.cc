@@ -87,5 +87,26 @@ TEST_F(ConsumerLifetime, AStoredRecordKeepsItsTopicAndHeadersAlive) {
   EXPECT_EQ(asText(*stored.back().serializedKey()), "k2");
 }
 
+TEST_F(ConsumerLifetime, AnInterceptorMayReturnARecordFromAnEarlierPoll) {
+  struct Delay final : ConsumerInterceptor<std::string, std::string> {
+    std::optional<Records> onConsume(const Records& polled, RecordStorage&) override {
+      return std::exchange(held, polled);
+    }
+    Records held;
+  };
+  TextConsumer consumer(std::move(fixture.core), {.interceptors = {std::make_shared<Delay>()}});
+  consumer.assign({kT0});
+  for (int batch = 0; batch < 2; ++batch) {
+    fixture.broker.append(kT0, 1);
+    do {
+      fixture.expireFetches();
+      records = consumer.poll(Millis(0));
+    } while (records.nextOffsets().empty());
+  }
+  ASSERT_EQ(records.count(), 1U);
+  EXPECT_EQ(records.begin()->offset, 0);
+  for (auto& record : records) EXPECT_EQ(asText(*record.serializedKey()), "k0");  // the sanitizer checks this read
+}
+
 }  // namespace
 }  // namespace klamm::consumer

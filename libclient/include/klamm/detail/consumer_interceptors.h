@@ -39,7 +39,8 @@ class ConsumerInterceptors final : public ConsumerObserver {
   };
 
   /// Makes `changed` the poll's records, grouped by partition. Changes nothing if it throws.
-  static void replace(FetchedRecords& fetched, Records& records, Records changed, const RecordMemory::Owner& memory);
+  static void replace(FetchedRecords& fetched, Records& records, Records changed,
+                      const std::shared_ptr<Memory>& memory);
 
   InterceptorChain<Interceptor> chain_;
 };
@@ -73,7 +74,7 @@ void ConsumerInterceptors<K, V>::onClose() noexcept {
 
 template <class K, class V>
 void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& records, Records changed,
-                                         const RecordMemory::Owner& memory) {
+                                         const std::shared_ptr<Memory>& memory) {
   std::vector<PartitionRun> partitions = fetched.partitions;
   std::vector<std::vector<ConsumerRecord<K, V>*>> members(partitions.size());
   std::size_t at = 0;
@@ -89,12 +90,15 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
       members.emplace_back();
     }
     members[at].push_back(&record);
+    const RecordMemory::Owner& own = record.source.memory.owner();  // the record may come from an earlier poll
+    if (own != memory && own != memory->owners.back()) memory->owners.push_back(own);
   }
+  const RecordMemory::Owner owner = memory;
   Records grouped;
   grouped.reserve(changed.size());
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     partitions[i].count = members[i].size();
-    for (auto* record : members[i]) grouped.emplace_back(std::move(*record)).source.memory = RecordMemory(&memory);
+    for (auto* record : members[i]) grouped.emplace_back(std::move(*record)).source.memory = RecordMemory(&owner);
   }
   fetched = {.partitions = std::move(partitions), .count = grouped.size()};
   records = std::move(grouped);

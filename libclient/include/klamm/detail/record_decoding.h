@@ -10,6 +10,7 @@
 #include <exception>
 #include <iterator>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -110,8 +111,12 @@ class LazyIterator {
   using iterator_category = std::input_iterator_tag;
   using value_type = ConsumerRecord<K, V>;
   using difference_type = std::ptrdiff_t;
-  using reference = BorrowedRecord<K, V>;
-  using pointer = void;
+  using reference = const BorrowedRecord<K, V>;  ///< const, so that `auto&` binds to it
+  /// Holds a record for the expression that uses operator->. Threading: one thread.
+  struct pointer {
+    reference record;
+    const value_type* operator->() const noexcept { return &record; }
+  };
 
   LazyIterator() noexcept = default;
   /// Starts at the first record at or after a partition of `data`, which is the record number `index` in the poll.
@@ -120,6 +125,7 @@ class LazyIterator {
   LazyIterator(const value_type* decoded, std::size_t index) noexcept : decoded_(decoded), index_(index) {}
 
   [[nodiscard]] [[gnu::always_inline]] inline reference operator*() const;
+  [[nodiscard]] pointer operator->() const { return {**this}; }
   LazyIterator& operator++() noexcept;
   LazyIterator operator++(int) noexcept;
   bool operator==(const LazyIterator& other) const noexcept { return index_ == other.index_; }
@@ -151,16 +157,15 @@ std::int32_t TypedDecoder<K, V>::decode(const TopicPartition& partition, const R
   for (std::int32_t decoded = 0; decoded < run.count; ++decoded) {
     const RawRecord raw = decodeRecord(run, at);
     DeserializationContext context{partition.topic, SerializationRole::Key, headersOf(raw)};
-    bool isDeserializing = true;
     try {
       std::optional<K> key = field(deserializers_.key.get(), context, fieldOf(raw.key, raw.keySize));
       context.role = SerializationRole::Value;
       std::optional<V> value = field(deserializers_.value.get(), context, fieldOf(raw.value, raw.valueSize));
-      isDeserializing = false;
       records_.push_back(makeRecord<K, V>(
           partition, run, raw, owner, [&] { return std::move(key); }, [&] { return std::move(value); }));
+    } catch (const std::bad_alloc&) {
+      throw;  // the record may be good, so the application must not skip it
     } catch (...) {
-      if (!isDeserializing) throw;
       noteFailure(plainRecord<BytesView, BytesView>(partition, run, raw, owner), context.role);
       return decoded;
     }
