@@ -152,7 +152,10 @@ KeyHint hintForKey(const Config& config, std::string_view name, ClientKind clien
     if (!isRowFor(key, name)) continue;
     const std::string value = config.find(name).value_or("");
     // A file that serves both libraries sets both keys.
-    const bool isHarmless = trimmed(value).empty() || isListed(value, key.harmless) || config.has(key.use);
+    const bool isReplaced = name == "enable.auto.offset.store"
+                                ? !config.get(config::enableAutoCommit, ClientKind::Consumer)
+                                : config.has(key.use);
+    const bool isHarmless = trimmed(value).empty() || isListed(value, key.harmless) || isReplaced;
     return {key.use.empty() ? std::string(key.note) : std::string(trimmed(fmt::format("use {} {}", key.use, key.note))),
             !isHarmless && (key.refuses & static_cast<unsigned>(client)) != 0};
   }

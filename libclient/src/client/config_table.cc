@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "client/config_hints.h"
 #include "client/stderr_log.h"
 
 namespace klamm::client {
@@ -15,8 +16,6 @@ constexpr ConfigRow kRows[] = {
 #define KLAMM_CONFIG(clients, constant, name, kafkaType, cppType, defaultValue, range, importance, sentence) \
   {{name, ConfigType::kafkaType, defaultValue, range, sentence}, clients, ConfigImportance::importance},
 #include <klamm/config.def>
-
-#include "client/config_hints.h"
 #undef KLAMM_CONFIG
 };
 

@@ -133,7 +133,14 @@ TimerId AsioLoop::schedule(TimePoint when, Task task) {
   const TimerId id = ++lastTimer_;
   timesById_.emplace(id, when);
   timers_.emplace(std::pair(when, id), std::move(task));
-  armTimer();
+  try {
+    armTimer();
+  } catch (...) {  // the wait for the other timers is already cancelled, and the caller may carry on
+    cancel(id);
+    armedFor_ = TimePoint::max();
+    post([this] { armTimer(); });
+    throw;
+  }
   return id;
 }
 

@@ -376,10 +376,15 @@ Status SocketConnection::send(Parts frame) {
     handOver = waitingToWrite_ = unsentLocked();
   }
   if (!handOver) return {};
-  if (loop_.runsHere())
-    startWriting();
-  else
-    loop_.post([self = shared_from_this()] { self->startWriting(); });
+  try {
+    if (loop_.runsHere())
+      startWriting();
+    else
+      loop_.post([self = shared_from_this()] { self->startWriting(); });
+  } catch (const std::bad_alloc&) {  // nothing would ever write the rest
+    close(ErrorCode::NetworkException);
+    return fail(ErrorCode::NetworkException);
+  }
   return {};
 }
 

@@ -166,6 +166,8 @@ TEST_F(CheckConfig, RefusesLibrdkafkaKeysThatChangeDeliveryOrSecurity) {
   for (const char* key : {"message.timeout.ms", "partitioner", "ssl.ca.location", "ssl.crl.location", "sasl.password"})
     EXPECT_THAT(linesFor({{key, "secret"}}), AllOf(StartsWith("refused: "), Not(HasSubstr("secret"))));
   EXPECT_THAT(linesFor({{"enable.auto.offset.store", "false"}}, ClientKind::Consumer), StartsWith("refused: "));
+  EXPECT_THAT(linesFor({{"enable.auto.offset.store", false}, {"enable.auto.commit", false}}, ClientKind::Consumer),
+              testing::Not(StartsWith("refused: ")));
   EXPECT_THAT(linesFor({{"ssl.key.location", "key.pem"}}, ClientKind::Admin), StartsWith("refused: "));
 }
 

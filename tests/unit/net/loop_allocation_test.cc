@@ -24,6 +24,23 @@ TEST(LoopAllocations, PostingATaskDoesNotAllocate) {
   loop.run();
 }
 
+/// A send() inside a callback survives a failed schedule(), and the producer still needs its timers.
+TEST(LoopAllocations, AFailedScheduleLeavesTheOtherTimersRunning) {
+  for (int good = 0; good < 6; ++good) {
+    AsioLoop loop(systemClock());
+    loop.post([&] {
+      loop.schedule(loop.now() + Millis(5), [&] { loop.stop(); });
+      failAllocations(good);
+      try {
+        loop.schedule(loop.now(), [] {});
+      } catch (const std::bad_alloc&) {
+      }
+      stopFailingAllocations();
+    });
+    loop.run();  // hangs if the first timer was lost
+  }
+}
+
 struct Target final : WatchTarget {
   void onReadable() override {}
   void onWritable() override {}
