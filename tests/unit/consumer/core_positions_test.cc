@@ -148,6 +148,35 @@ TEST(RecreatedTopic, KeepsASeekThatWasMadeBeforeTheMetadataArrived) {
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
 }
 
+TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
+  Recreation fixture(ResetPolicy::Kind::Latest);
+  fixture.metadata.topicId_ = Uuid{9, 9};
+  fixture.metadata.setTopic("t", 1);
+  std::int64_t position = -1;
+  ASSERT_FALSE(fixture.core->position(kT0, {}, position));
+  fixture.metadata.topicId_ = Uuid{1, 1};
+  fixture.metadata.setTopic("t", 1);
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
+}
+
+TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
+  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  fixture.broker.committed.clear();
+  ASSERT_FALSE(fixture.core->enforceRebalance({}));
+  for (int polls = 0; polls < 3; ++polls) EXPECT_TRUE(fixture.poll().empty());
+  fixture.recreate();
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+}
+
+TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
+  Recreation fixture(ResetPolicy::Kind::Earliest, true);
+  fixture.isBusy = true;
+  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
+  fixture.catchUp();
+}
+
 TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
   Recreation fixture(ResetPolicy::Kind::Latest, true);
   ASSERT_FALSE(fixture.core->enforceRebalance({}));

@@ -149,11 +149,16 @@ Error Core::subscribe(std::vector<std::string> topics, std::shared_ptr<Rebalance
     if (topic.find_first_not_of(" \t\r\n") == std::string::npos)
       return Error(ErrorCode::IllegalArgument, "topic collection to subscribe to cannot contain null or empty topic");
   }
+  std::set<std::string> wanted(topics.begin(), topics.end());
   {
     const MutexLock lock(shared_->mutex);
-    if (auto status = shared_->subscriptions.subscribe({topics.begin(), topics.end()}); !status) return status.error();
+    auto& subscriptions = shared_->subscriptions;
+    if (subscriptions.type() != SubscriptionType::Topics || subscriptions.topics() != wanted) {
+      if (auto status = subscriptions.subscribe(std::move(wanted)); !status) return status.error();
+      requestJoin().subscribed = true;
+    }
   }
-  subscribed(std::move(listener));
+  listener_ = std::move(listener);
   return {};
 }
 
@@ -164,15 +169,13 @@ Error Core::subscribePattern(std::string regex, std::shared_ptr<RebalanceListene
   if (regex.empty()) return Error(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
   {
     const MutexLock lock(shared_->mutex);
-    if (auto status = shared_->subscriptions.subscribePattern(regex); !status) return status.error();
+    if (!shared_->subscriptions.isSubscribedTo(regex)) {
+      if (auto status = shared_->subscriptions.subscribePattern(regex); !status) return status.error();
+      requestJoin().subscribed = true;
+    }
   }
-  subscribed(std::move(listener));
-  return {};
-}
-
-void Core::subscribed(std::shared_ptr<RebalanceListener> listener) {
   listener_ = std::move(listener);
-  requestJoin().subscribed = true;
+  return {};
 }
 
 void Core::dropSubscription(const std::string& reason) {

@@ -182,7 +182,6 @@ class Core final : public detail::ConsumerCore {
   [[nodiscard]] Error listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& out);
   [[nodiscard]] Error edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
                                   std::map<TopicPartition, std::int64_t>& out);
-  void subscribed(std::shared_ptr<RebalanceListener> listener);
   void dropSubscription(const std::string& reason);
   void closeGroup(TimePoint deadline);
   void closeEngine(TimePoint deadline);

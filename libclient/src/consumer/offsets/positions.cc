@@ -90,8 +90,7 @@ void Positions::raise(PartitionState& state, Error error) {
 void Positions::startWithoutCommit(PartitionState& state) {
   const auto cluster = metadata_.snapshot();
   const client::TopicMetadata* topic = cluster->topic(state.name->topic);
-  const ResetPolicy policy = shared_.subscriptions.initialReset(*state.name, topic == nullptr ? Uuid() : topic->id);
-  if (policy.kind != ResetPolicy::Kind::None) return shared_.subscriptions.requestReset(state, policy);
+  if (shared_.subscriptions.requestInitialReset(state, topic == nullptr ? Uuid() : topic->id)) return;
   raise(state, Error(ErrorCode::NoOffsetForPartition,
                      state.name->toString() + " has no committed offset, and auto.offset.reset is none"));
 }
@@ -224,7 +223,7 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
     subscriptions.startAt(*state, {found.offset, {}, leaderEpoch(pending.partition)}, false);
-    state->readFrom = {};
+    if (!state->readFrom.isZero()) state->readFrom = state->topicId;
   } else if (state->resetTo.kind == ResetPolicy::Kind::ByDuration) {  // no record is recent enough, so start at the end
     subscriptions.requestReset(*state, {ResetPolicy::Kind::Latest, {}});
   } else {

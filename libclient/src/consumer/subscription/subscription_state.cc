@@ -75,6 +75,10 @@ void SubscriptionState::suspend(PartitionState& state) noexcept {
   awaitsPoll_ = true;
 }
 
+bool SubscriptionState::isSubscribedTo(const std::string& regex) const {
+  return pattern_ && pattern_->pattern() == regex;
+}
+
 bool SubscriptionState::matches(const std::string& topic) const {
   return pattern_ && re2::RE2::FullMatch(topic, *pattern_);
 }
@@ -164,12 +168,14 @@ void SubscriptionState::markLeaving() {
 void SubscriptionState::seek(PartitionState& state, const Position& to) {
   startAt(state, to, to.offsetEpoch.has_value());
   state.readFrom = {};
+  state.interrupted.reset();
   suspend(state);
 }
 
 void SubscriptionState::seek(PartitionState& state, ResetPolicy::Kind to) {
   requestReset(state, {to, {}});
   state.readFrom = {};
+  state.interrupted.reset();
   suspend(state);
 }
 
@@ -177,10 +183,15 @@ ResetPolicy SubscriptionState::resetAfterRecreation() const noexcept {
   return defaultReset_.kind == ResetPolicy::Kind::None ? defaultReset_ : ResetPolicy{ResetPolicy::Kind::Earliest, {}};
 }
 
-ResetPolicy SubscriptionState::initialReset(const TopicPartition& partition, const Uuid& topicId) const {
-  const auto before = revoked_.find(partition);
-  const bool wasRecreated = before != revoked_.end() && !topicId.isZero() && before->second.readFrom != topicId;
-  return wasRecreated ? resetAfterRecreation() : defaultReset_;
+bool SubscriptionState::requestInitialReset(PartitionState& state, const Uuid& topicId) {
+  if (defaultReset_.kind == ResetPolicy::Kind::None) return false;
+  if (const auto before = revoked_.find(*state.name); before != revoked_.end()) {
+    state.readFrom = before->second.readFrom;  // the metadata may show a new topic only after the reset
+    state.topicId = topicId.isZero() ? state.readFrom : topicId;
+  }
+  const bool wasRecreated = !state.readFrom.isZero() && state.readFrom != state.topicId;
+  requestReset(state, wasRecreated ? resetAfterRecreation() : defaultReset_);
+  return true;
 }
 
 bool SubscriptionState::topicChanged(PartitionState& state, const Uuid& topicId) {
@@ -193,8 +204,15 @@ bool SubscriptionState::topicChanged(PartitionState& state, const Uuid& topicId)
     refetch(state);
     return false;
   }
-  requestReset(state, resetAfterRecreation());
+  const auto earlier = state.interrupted;
+  if (state.hasPosition()) state.interrupted.emplace(state.readFrom, state.position);
   suspend(state);
+  if (earlier && earlier->first == topicId) {
+    startAt(state, earlier->second, /*validate=*/true);
+    state.readFrom = topicId;
+    return false;
+  }
+  requestReset(state, resetAfterRecreation());
   return true;
 }
 

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -69,6 +70,9 @@ struct PartitionState {
   /// The topic that the position belongs to. Zero until a fetch succeeds, because the metadata may be older than a
   /// seek.
   Uuid readFrom = {};
+  /// The position before the topic's id last changed. The other id may have come from a lagging broker, in which case
+  /// this one returns.
+  std::optional<std::pair<Uuid, Position>> interrupted = {};
   std::int64_t nextFetch = 0;
   std::uint64_t plannedIn = 0;      ///< the last Fetcher::plan() that included this incarnation
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
@@ -126,6 +130,7 @@ class SubscriptionState {
   [[nodiscard]] const std::set<std::string>& topics() const noexcept { return topics_; }
   /// Subscribes to the topics in `all` that match the pattern. Returns true if the subscription changed.
   bool matchTopics(const std::vector<std::string>& all);
+  [[nodiscard]] bool isSubscribedTo(const std::string& regex) const;
   [[nodiscard]] bool matches(const std::string& topic) const;
 
   /// Applies the group's assignment. Retained partitions keep their state.
@@ -139,8 +144,9 @@ class SubscriptionState {
   [[nodiscard]] PartitionState* find(const TopicPartition& partition, std::uint64_t incarnation);
 
   [[nodiscard]] const ResetPolicy& defaultReset() const noexcept { return defaultReset_; }
-  /// Returns where a partition without a committed offset starts. `topicId` is from the current metadata.
-  [[nodiscard]] ResetPolicy initialReset(const TopicPartition& partition, const Uuid& topicId) const;
+  /// Requests the reset of a partition without a committed offset. `topicId` is from the current metadata. Returns false
+  /// if auto.offset.reset is none.
+  [[nodiscard]] bool requestInitialReset(PartitionState& state, const Uuid& topicId);
   /// The application's seeks. They take effect at its next demand().
   void seek(PartitionState& state, const Position& to);
   void seek(PartitionState& state, ResetPolicy::Kind to);
