@@ -53,6 +53,8 @@ bool isLegalInstanceId(std::string_view id) noexcept {
   }
   if (!config.get(key::groupRemoteAssignor, kConsumer).empty())
     return klamm::fail(ErrorCode::InvalidClientConfig, "group.remote.assignor requires group.protocol=consumer");
+  if (config.has(key::shareAcknowledgementMode.name))
+    return klamm::fail(ErrorCode::InvalidClientConfig, "share.acknowledgement.mode is only for share consumers");
   if (settings.hasGroup && settings.group.groupId.empty())
     return klamm::fail(ErrorCode::InvalidGroupId, "group.id is empty: name a group, or do not set it");
   if (settings.group.instanceId && !isLegalInstanceId(*settings.group.instanceId)) {
