@@ -7,7 +7,7 @@ set(klamm_unbatched_targets
     package_downstream)  # separate programs
 set(klamm_unbatched_sources
     # These run per record, and batching changes inlining.
-    "/consumer/fetch/fetched_partition.cc" "/log/validator.cc" "/producer/(core|accumulator).cc" "/crc32c.cc"
+    "/consumer/fetch/fetched_partition.cc" "/log/validator.cc" "/producer/(network_producer|accumulator).cc" "/crc32c.cc"
     "/protocol/(decode|encode|frame).cc"
     # package.quiet allows these objects, by name, to use standard error or signals.
     "/base/state_table.cc" "/faults/http.cc"

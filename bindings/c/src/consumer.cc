@@ -52,7 +52,7 @@ int32_t klamm_consumer_new(const klamm_config_t* config, klamm_consumer_t** cons
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
     auto made = std::make_unique<klamm_consumer>();
     Error wrong;
-    made->core = detail::makeConsumerCore(config->config, wrong);
+    made->backend = detail::makeConsumerBackend(config->config, wrong);
     if (wrong) return wrong;
     *consumer = made.release();
     return {};
@@ -70,7 +70,7 @@ int32_t klamm_consumer_subscribe(klamm_consumer_t* consumer, const char* const* 
     std::shared_ptr<RebalanceListener> adapter;
     if (Error wrong = c::namesOf(topics, count, names)) return wrong;
     if (Error wrong = listenerOf(*consumer, listener, adapter)) return wrong;
-    return consumer->core->subscribe(std::move(names), std::move(adapter));
+    return consumer->backend->subscribe(std::move(names), std::move(adapter));
   });
 }
 
@@ -80,24 +80,24 @@ int32_t klamm_consumer_subscribe_pattern(klamm_consumer_t* consumer, const char*
     if (pattern == nullptr) return c::illegalArgument("the pattern is NULL");
     std::shared_ptr<RebalanceListener> adapter;
     if (Error wrong = listenerOf(*consumer, listener, adapter)) return wrong;
-    return consumer->core->subscribePattern(pattern, std::move(adapter));
+    return consumer->backend->subscribePattern(pattern, std::move(adapter));
   });
 }
 
 int32_t klamm_consumer_unsubscribe(klamm_consumer_t* consumer, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] { return consumer->core->unsubscribe(); });
+  return c::guarded(consumer, error, [&] { return consumer->backend->unsubscribe(); });
 }
 
 int32_t klamm_consumer_assign(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
-    return c::isA(partitions) ? consumer->core->assign(c::partitionsIn(*partitions))
+    return c::isA(partitions) ? consumer->backend->assign(c::partitionsIn(*partitions))
                               : c::illegalArgument("the list is NULL");
   });
 }
 
 int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_partitions_t** partitions, klamm_error_t** error) {
   return c::giveList<TopicPartitions>(consumer, partitions, error,
-                                      [&](auto& result) { return consumer->core->assignment(result); });
+                                      [&](auto& result) { return consumer->backend->assignment(result); });
 }
 
 int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
@@ -105,7 +105,7 @@ int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klam
   return c::guarded(consumer, error, [&]() -> Error {
     if (records == nullptr) return c::illegalArgument("the output pointer for the records is NULL");
     auto polled = std::make_unique<klamm_records>();
-    if (Error wrong = consumer->core->poll(c::millis(timeout_ms), polled->fetched)) return wrong;
+    if (Error wrong = consumer->backend->poll(c::millis(timeout_ms), polled->fetched)) return wrong;
     *records = polled.release();
     return {};
   });
@@ -113,30 +113,30 @@ int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klam
 
 int32_t klamm_consumer_pause(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
-    return c::isA(partitions) ? consumer->core->pause(c::partitionsIn(*partitions))
+    return c::isA(partitions) ? consumer->backend->pause(c::partitionsIn(*partitions))
                               : c::illegalArgument("the list is NULL");
   });
 }
 
 int32_t klamm_consumer_resume(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
-    return c::isA(partitions) ? consumer->core->resume(c::partitionsIn(*partitions))
+    return c::isA(partitions) ? consumer->backend->resume(c::partitionsIn(*partitions))
                               : c::illegalArgument("the list is NULL");
   });
 }
 
 int32_t klamm_consumer_paused(klamm_consumer_t* consumer, klamm_partitions_t** partitions, klamm_error_t** error) {
   return c::giveList<TopicPartitions>(consumer, partitions, error,
-                                      [&](auto& result) { return consumer->core->paused(result); });
+                                      [&](auto& result) { return consumer->backend->paused(result); });
 }
 
 void klamm_consumer_wakeup(klamm_consumer_t* consumer) {
-  if (c::isA(consumer)) consumer->core->wakeup();
+  if (c::isA(consumer)) consumer->backend->wakeup();
 }
 
 int32_t klamm_consumer_close(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
     constexpr Millis kUsual = std::chrono::seconds(30);
-    return consumer->core->close(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? kUsual : c::millis(timeout_ms));
+    return consumer->backend->close(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? kUsual : c::millis(timeout_ms));
   });
 }

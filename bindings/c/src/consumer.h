@@ -1,7 +1,7 @@
 #pragma once
 
 #include <klamm.h>
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 
 #include <memory>
 
@@ -10,10 +10,10 @@
 #include "partitions.h"
 #include "timeout.h"
 
-/// Implements klamm_consumer_t. Threading: as ConsumerCore.
+/// Implements klamm_consumer_t. Threading: as ConsumerBackend.
 struct klamm_consumer : klamm::c::Handle<klamm::c::Kind::Consumer> {
   int callbacks = 0;  // callback nesting depth; used only by the calling thread
-  std::unique_ptr<klamm::detail::ConsumerCore> core = {};
+  std::unique_ptr<klamm::detail::ConsumerBackend> backend = {};
 };
 
 namespace klamm::c {
@@ -30,7 +30,7 @@ class InCallback {
   klamm_consumer& consumer_;
 };
 
-[[nodiscard]] inline detail::ConsumerCore::Timeout timeoutOf(std::int64_t milliseconds) {
+[[nodiscard]] inline detail::ConsumerBackend::Timeout timeoutOf(std::int64_t milliseconds) {
   if (milliseconds == KLAMM_DEFAULT_TIMEOUT) return std::nullopt;
   return millis(milliseconds);
 }

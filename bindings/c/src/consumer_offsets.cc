@@ -19,7 +19,7 @@ namespace {
   if (given == nullptr) return {};
   if (!c::isA(given)) return c::illegalArgument("the list is not a valid handle");
   partitions = c::partitionsIn(*given);
-  nothing = partitions.empty();  // the core would read an empty list as "all"
+  nothing = partitions.empty();  // the backend would read an empty list as "all"
   return {};
 }
 
@@ -32,7 +32,7 @@ int32_t klamm_consumer_commit_sync(klamm_consumer_t* consumer, const klamm_parti
   return c::guarded(consumer, error, [&]() -> Error {
     std::optional<OffsetMap> what;
     if (Error wrong = offsetsOrAll(offsets, what)) return wrong;
-    return consumer->core->commitSync(std::move(what), c::timeoutOf(timeout_ms));
+    return consumer->backend->commitSync(std::move(what), c::timeoutOf(timeout_ms));
   });
 }
 
@@ -50,7 +50,7 @@ int32_t klamm_consumer_commit_async(klamm_consumer_t* consumer, const klamm_part
         done(list.get(), outcome ? &described : nullptr, user);
       };
     }
-    return consumer->core->commitAsync(std::move(what), std::move(callback));
+    return consumer->backend->commitAsync(std::move(what), std::move(callback));
   });
 }
 
@@ -58,7 +58,7 @@ int32_t klamm_consumer_committed(klamm_consumer_t* consumer, const klamm_partiti
                                  klamm_partitions_t** offsets, klamm_error_t** error) {
   return c::giveList<OffsetMap>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
-    return consumer->core->committed(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
+    return consumer->backend->committed(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
   });
 }
 
@@ -66,7 +66,7 @@ int32_t klamm_consumer_seek(klamm_consumer_t* consumer, const char* topic, int32
                             klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
     if (topic == nullptr) return c::illegalArgument("the topic is NULL");
-    return consumer->core->seek({.topic = topic, .partition = partition}, {.offset = offset});
+    return consumer->backend->seek({.topic = topic, .partition = partition}, {.offset = offset});
   });
 }
 
@@ -74,7 +74,7 @@ int32_t klamm_consumer_seek_all(klamm_consumer_t* consumer, const klamm_partitio
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(offsets)) return c::illegalArgument("the list is NULL");
     for (const klamm_partition_t& row : offsets->rows) {
-      if (Error wrong = consumer->core->seek({.topic = row.topic, .partition = row.partition}, c::offsetIn(row)))
+      if (Error wrong = consumer->backend->seek({.topic = row.topic, .partition = row.partition}, c::offsetIn(row)))
         return wrong;
     }
     return {};
@@ -87,7 +87,7 @@ int32_t klamm_consumer_seek_to_beginning(klamm_consumer_t* consumer, const klamm
     TopicPartitions which;
     bool nothing = false;
     if (Error wrong = partitionsOrAll(partitions, which, nothing)) return wrong;
-    return nothing ? Error() : consumer->core->seekToBeginning(which);
+    return nothing ? Error() : consumer->backend->seekToBeginning(which);
   });
 }
 
@@ -97,7 +97,7 @@ int32_t klamm_consumer_seek_to_end(klamm_consumer_t* consumer, const klamm_parti
     TopicPartitions which;
     bool nothing = false;
     if (Error wrong = partitionsOrAll(partitions, which, nothing)) return wrong;
-    return nothing ? Error() : consumer->core->seekToEnd(which);
+    return nothing ? Error() : consumer->backend->seekToEnd(which);
   });
 }
 
@@ -107,7 +107,7 @@ int32_t klamm_consumer_position(klamm_consumer_t* consumer, const char* topic, i
     if (topic == nullptr || offset == nullptr) return c::illegalArgument("topic or offset is NULL");
     std::int64_t result = 0;
     if (Error wrong =
-            consumer->core->position({.topic = topic, .partition = partition}, c::timeoutOf(timeout_ms), result))
+            consumer->backend->position({.topic = topic, .partition = partition}, c::timeoutOf(timeout_ms), result))
       return wrong;
     *offset = result;
     return {};
@@ -118,7 +118,7 @@ int32_t klamm_consumer_beginning_offsets(klamm_consumer_t* consumer, const klamm
                                          int64_t timeout_ms, klamm_partitions_t** offsets, klamm_error_t** error) {
   return c::giveList<Offsets>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
-    return consumer->core->beginningOffsets(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
+    return consumer->backend->beginningOffsets(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
   });
 }
 
@@ -126,7 +126,7 @@ int32_t klamm_consumer_end_offsets(klamm_consumer_t* consumer, const klamm_parti
                                    klamm_partitions_t** offsets, klamm_error_t** error) {
   return c::giveList<Offsets>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
-    return consumer->core->endOffsets(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
+    return consumer->backend->endOffsets(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
   });
 }
 
@@ -138,7 +138,7 @@ int32_t klamm_consumer_offsets_for_times(klamm_consumer_t* consumer, const klamm
     Offsets asked;
     for (const klamm_partition_t& row : times->rows)
       asked[{.topic = row.topic, .partition = row.partition}] = row.timestamp;
-    return consumer->core->offsetsForTimes(asked, c::timeoutOf(timeout_ms), result);
+    return consumer->backend->offsetsForTimes(asked, c::timeoutOf(timeout_ms), result);
   });
 }
 
@@ -147,7 +147,7 @@ int32_t klamm_consumer_partitions_for(klamm_consumer_t* consumer, const char* to
   return c::giveList<TopicPartitions>(consumer, partitions, error, [&](TopicPartitions& result) -> Error {
     if (topic == nullptr) return c::illegalArgument("the topic is NULL");
     std::vector<PartitionInfo> infos;
-    if (Error wrong = consumer->core->partitionsFor(topic, c::timeoutOf(timeout_ms), infos)) return wrong;
+    if (Error wrong = consumer->backend->partitionsFor(topic, c::timeoutOf(timeout_ms), infos)) return wrong;
     for (const PartitionInfo& info : infos) result.push_back({.topic = info.topic, .partition = info.partition});
     return {};
   });

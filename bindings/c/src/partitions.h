@@ -2,7 +2,7 @@
 // Converts between klamm_partitions_t and the C++ types.
 
 #include <klamm.h>
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 #include <klamm/record.h>
 
 #include <deque>

@@ -121,14 +121,14 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
     if (Error error = checkedHeaders(record, headers)) return error;
     bytes.headers = headers;
   }
-  if (!queue || !home.isHere()) return core->send(bytes, callbackFor(record.user));  // it refuses a forked child
+  if (!queue || !home.isHere()) return backend->send(bytes, callbackFor(record.user));  // it refuses a forked child
   if (!queue->enter()) {
     if (queue->isClosed()) return {ErrorCode::Closed, "cannot call send() after close()"};
     return {ErrorCode::BufferExhausted,
             "delivery_queue_limit is reached: too many records are in flight or have uncollected deliveries"};
   }
   Entered entered{.queue = *queue, .callback = callbackFor(record.user)};
-  Error error = core->send(bytes, std::move(entered.callback));
+  Error error = backend->send(bytes, std::move(entered.callback));
   entered.accepted = !error;
   return error;
 }
@@ -148,7 +148,7 @@ int32_t klamm_producer_new(const klamm_config_t* config, const klamm_producer_op
     made->onDelivery = asked.on_delivery;
     made->user = asked.user;
     if (asked.delivery_queue_limit != 0) made->queue = std::make_unique<c::DeliveryQueue>(asked.delivery_queue_limit);
-    if (Error wrong = detail::makeProducerCore(config->config, nullptr, made->core)) return wrong;
+    if (Error wrong = detail::makeProducerBackend(config->config, nullptr, made->backend)) return wrong;
     *producer = made.release();
     return {};
   });
@@ -180,7 +180,7 @@ int32_t klamm_producer_send_batch(klamm_producer_t* producer, const klamm_produc
 }
 
 int32_t klamm_producer_flush(klamm_producer_t* producer, klamm_error_t** error) {
-  return c::guarded(producer, error, [&] { return producer->core->flush(Millis::max()); });
+  return c::guarded(producer, error, [&] { return producer->backend->flush(Millis::max()); });
 }
 
 int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
@@ -188,7 +188,7 @@ int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* t
   return c::guarded(producer, error, [&]() -> Error {
     if (topic == nullptr || count == nullptr) return c::illegalArgument("topic or count is NULL");
     std::vector<PartitionInfo> partitions;
-    if (Error wrong = producer->core->partitionsFor(topic, partitions)) return wrong;
+    if (Error wrong = producer->backend->partitionsFor(topic, partitions)) return wrong;
     *count = static_cast<int32_t>(partitions.size());
     return {};
   });
@@ -211,7 +211,7 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
 
 int32_t klamm_producer_close(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(producer, error, [&] {
-    Error wrong = producer->core->close(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? Millis::max() : c::millis(timeout_ms));
+    Error wrong = producer->backend->close(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? Millis::max() : c::millis(timeout_ms));
     if (!wrong && producer->queue && producer->home.isHere()) producer->queue->close();  // after the last delivery
     return wrong;
   });

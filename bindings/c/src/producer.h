@@ -2,7 +2,7 @@
 // The producer's handle.
 
 #include <klamm.h>
-#include <klamm/detail/producer_core.h>
+#include <klamm/detail/producer_backend.h>
 
 #include <cstddef>
 #include <memory>
@@ -17,7 +17,8 @@ struct klamm_producer : klamm::c::Handle<klamm::c::Kind::Producer> {
   klamm_delivery_fn onDelivery = nullptr;
   void* user = nullptr;
   std::unique_ptr<klamm::c::DeliveryQueue> queue = {};
-  std::unique_ptr<klamm::detail::ProducerCore> core = {};  // declared last, because its callbacks use the other members
+  std::unique_ptr<klamm::detail::ProducerBackend> backend =
+      {};  // declared last, because its callbacks use the other members
 
   void deliver(const klamm::RecordMetadata& sent, const klamm::Error& error, void* recordUser) noexcept;
   [[nodiscard]] klamm::Error send(const klamm_producer_record_t* record, std::size_t size);

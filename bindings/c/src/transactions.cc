@@ -30,11 +30,11 @@ template <class Call>
 }  // namespace
 
 int32_t klamm_producer_init_transactions(klamm_producer_t* producer, klamm_error_t** error) {
-  return transact(producer, error, [&] { return producer->core->initTransactions(); });
+  return transact(producer, error, [&] { return producer->backend->initTransactions(); });
 }
 
 int32_t klamm_producer_begin_transaction(klamm_producer_t* producer, klamm_error_t** error) {
-  return transact(producer, error, [&] { return producer->core->beginTransaction(); });
+  return transact(producer, error, [&] { return producer->backend->beginTransaction(); });
 }
 
 int32_t klamm_producer_send_offsets_to_transaction(klamm_producer_t* producer, const klamm_partitions_t* offsets,
@@ -42,16 +42,16 @@ int32_t klamm_producer_send_offsets_to_transaction(klamm_producer_t* producer, c
   return transact(producer, error, [&] {
     if (!c::isA(offsets)) return c::illegalArgument("offsets is not a valid list of partitions");
     if (!c::isA(group)) return c::illegalArgument("group is not valid group metadata");
-    return producer->core->sendOffsetsToTransaction(c::offsetsIn(*offsets), group->value);
+    return producer->backend->sendOffsetsToTransaction(c::offsetsIn(*offsets), group->value);
   });
 }
 
 int32_t klamm_producer_commit_transaction(klamm_producer_t* producer, klamm_error_t** error) {
-  return transact(producer, error, [&] { return producer->core->commitTransaction(); });
+  return transact(producer, error, [&] { return producer->backend->commitTransaction(); });
 }
 
 int32_t klamm_producer_abort_transaction(klamm_producer_t* producer, klamm_error_t** error) {
-  return transact(producer, error, [&] { return producer->core->abortTransaction(); });
+  return transact(producer, error, [&] { return producer->backend->abortTransaction(); });
 }
 
 int32_t klamm_consumer_group_metadata(klamm_consumer_t* consumer, klamm_group_metadata_t** group,
@@ -59,7 +59,7 @@ int32_t klamm_consumer_group_metadata(klamm_consumer_t* consumer, klamm_group_me
   return c::guarded(consumer, error, [&]() -> Error {
     if (group == nullptr) return c::illegalArgument("group is NULL");
     auto result = std::make_unique<klamm_group_metadata>();
-    if (Error failure = consumer->core->groupMetadata(result->value)) return failure;
+    if (Error failure = consumer->backend->groupMetadata(result->value)) return failure;
     *group = result.release();
     return {};
   });

@@ -6,7 +6,7 @@
 #include <klamm/assignor.h>
 #include <klamm/config.h>
 #include <klamm/consumer_records.h>
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 #include <klamm/detail/consumer_interceptors.h>
 #include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
@@ -67,8 +67,8 @@ class Consumer {
   explicit Consumer(const Config& config);
   Consumer(const Config& config, ConsumerOptions<K, V> options);
 
-  /// Uses the given core, e.g. a mock in tests.
-  explicit Consumer(std::unique_ptr<detail::ConsumerCore> core, ConsumerOptions<K, V> options = {});
+  /// Uses the given backend, e.g. a mock in tests.
+  explicit Consumer(std::unique_ptr<detail::ConsumerBackend> backend, ConsumerOptions<K, V> options = {});
   Consumer(Consumer&&) noexcept = default;
   /// Closes this consumer as the destructor does, then takes over `other`.
   Consumer& operator=(Consumer&& other) noexcept;
@@ -198,7 +198,8 @@ class Consumer {
 
   detail::Deserializers<K, V> deserializers_;
   std::shared_ptr<detail::ConsumerInterceptors<K, V>> interceptors_;  ///< null if there are none
-  detail::Owned<detail::ConsumerCore> core_;  ///< destroyed first, because its last listener may call the consumer
+  detail::Owned<detail::ConsumerBackend>
+      backend_;  ///< destroyed first, because its last listener may call the consumer
 };
 
 // Implementation details follow.
@@ -214,14 +215,15 @@ Consumer<K, V>::Consumer(const Config& config, ConsumerOptions<K, V> options)
     : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)} {
   requireDeserializers();
   Error error;
-  core_ = detail::Owned(detail::makeConsumerCore(config, error));
+  backend_ = detail::Owned(detail::makeConsumerBackend(config, error));
   throwIfError(std::move(error));
   installInterceptors(std::move(options.interceptors), config);
 }
 
 template <class K, class V>
-Consumer<K, V>::Consumer(std::unique_ptr<detail::ConsumerCore> core, ConsumerOptions<K, V> options)
-    : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)}, core_(std::move(core)) {
+Consumer<K, V>::Consumer(std::unique_ptr<detail::ConsumerBackend> backend, ConsumerOptions<K, V> options)
+    : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)},
+      backend_(std::move(backend)) {
   requireDeserializers();
   installInterceptors(std::move(options.interceptors), {});
 }
@@ -229,7 +231,7 @@ Consumer<K, V>::Consumer(std::unique_ptr<detail::ConsumerCore> core, ConsumerOpt
 template <class K, class V>
 Consumer<K, V>& Consumer<K, V>::operator=(Consumer&& other) noexcept {
   if (this == &other) return *this;
-  core_ = std::move(other.core_);
+  backend_ = std::move(other.backend_);
   deserializers_ = std::move(other.deserializers_);
   interceptors_ = std::move(other.interceptors_);
   return *this;
@@ -237,7 +239,7 @@ Consumer<K, V>& Consumer<K, V>::operator=(Consumer&& other) noexcept {
 
 template <class K, class V>
 void Consumer<K, V>::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
-  throwIfError(core_->subscribe(std::move(topics), std::move(listener)));
+  throwIfError(backend_->subscribe(std::move(topics), std::move(listener)));
 }
 
 template <class K, class V>
@@ -254,30 +256,30 @@ void Consumer<K, V>::subscribePattern(std::string regex, RebalanceCallbacks call
 
 template <class K, class V>
 void Consumer<K, V>::subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) {
-  throwIfError(core_->subscribePattern(std::move(regex), std::move(listener)));
+  throwIfError(backend_->subscribePattern(std::move(regex), std::move(listener)));
 }
 
 template <class K, class V>
 void Consumer<K, V>::unsubscribe() {
-  throwIfError(core_->unsubscribe());
+  throwIfError(backend_->unsubscribe());
 }
 
 template <class K, class V>
 void Consumer<K, V>::assign(TopicPartitions partitions) {
-  throwIfError(core_->assign(std::move(partitions)));
+  throwIfError(backend_->assign(std::move(partitions)));
 }
 
 template <class K, class V>
 TopicPartitions Consumer<K, V>::assignment() const {
   TopicPartitions result;
-  throwIfError(core_->assignment(result));
+  throwIfError(backend_->assignment(result));
   return result;
 }
 
 template <class K, class V>
 std::vector<std::string> Consumer<K, V>::subscription() const {
   std::vector<std::string> result;
-  throwIfError(core_->subscription(result));
+  throwIfError(backend_->subscription(result));
   return result;
 }
 
@@ -286,7 +288,7 @@ ConsumerRecords<K, V> Consumer<K, V>::poll(Millis timeout, std::stop_token stop)
   if constexpr (detail::LazilyDecodable<K> && detail::LazilyDecodable<V>) {
     if (!deserializers_.key && !deserializers_.value && !interceptors_) [[likely]] {
       detail::FetchedRecords fetched;
-      throwIfError(core_->poll(timeout, fetched, {.stop = std::move(stop)}));
+      throwIfError(backend_->poll(timeout, fetched, {.stop = std::move(stop)}));
       return {std::move(fetched), {}};
     }
   }
@@ -297,7 +299,7 @@ template <class K, class V>
 ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, std::stop_token stop) {
   detail::FetchedRecords fetched;
   detail::TypedDecoder<K, V> decoder(deserializers_);
-  Error error = core_->poll(timeout, fetched, {.decoder = &decoder, .stop = std::move(stop)});
+  Error error = backend_->poll(timeout, fetched, {.decoder = &decoder, .stop = std::move(stop)});
   if (error.code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
   throwIfError(std::move(error));
   auto records = decoder.take(fetched.count);
@@ -307,79 +309,79 @@ ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, std::st
 
 template <class K, class V>
 void Consumer<K, V>::commitSync() {
-  throwIfError(core_->commitSync(std::nullopt, std::nullopt));
+  throwIfError(backend_->commitSync(std::nullopt, std::nullopt));
 }
 
 template <class K, class V>
 void Consumer<K, V>::commitSync(Millis timeout) {
-  throwIfError(core_->commitSync(std::nullopt, timeout));
+  throwIfError(backend_->commitSync(std::nullopt, timeout));
 }
 
 template <class K, class V>
 void Consumer<K, V>::commitSync(OffsetMap offsets) {
-  throwIfError(core_->commitSync(std::move(offsets), std::nullopt));
+  throwIfError(backend_->commitSync(std::move(offsets), std::nullopt));
 }
 
 template <class K, class V>
 void Consumer<K, V>::commitSync(OffsetMap offsets, Millis timeout) {
-  throwIfError(core_->commitSync(std::move(offsets), timeout));
+  throwIfError(backend_->commitSync(std::move(offsets), timeout));
 }
 
 template <class K, class V>
 void Consumer<K, V>::commitAsync(CommitCallback callback) {
-  throwIfError(core_->commitAsync(std::nullopt, std::move(callback)));
+  throwIfError(backend_->commitAsync(std::nullopt, std::move(callback)));
 }
 
 template <class K, class V>
 void Consumer<K, V>::commitAsync(OffsetMap offsets, CommitCallback callback) {
-  throwIfError(core_->commitAsync(std::move(offsets), std::move(callback)));
+  throwIfError(backend_->commitAsync(std::move(offsets), std::move(callback)));
 }
 
 template <class K, class V>
 void Consumer<K, V>::seek(const TopicPartition& partition, std::int64_t offset) {
-  throwIfError(core_->seek(partition, {.offset = offset}));
+  throwIfError(backend_->seek(partition, {.offset = offset}));
 }
 
 template <class K, class V>
 void Consumer<K, V>::seek(const TopicPartition& partition, OffsetAndMetadata to) {
-  throwIfError(core_->seek(partition, std::move(to)));
+  throwIfError(backend_->seek(partition, std::move(to)));
 }
 
 template <class K, class V>
 void Consumer<K, V>::seekToBeginning(const TopicPartitions& partitions) {
-  throwIfError(core_->seekToBeginning(partitions));
+  throwIfError(backend_->seekToBeginning(partitions));
 }
 
 template <class K, class V>
 void Consumer<K, V>::seekToEnd(const TopicPartitions& partitions) {
-  throwIfError(core_->seekToEnd(partitions));
+  throwIfError(backend_->seekToEnd(partitions));
 }
 
 template <class K, class V>
 std::int64_t Consumer<K, V>::position(const TopicPartition& partition, std::optional<Millis> timeout) {
   std::int64_t result = 0;
-  throwIfError(core_->position(partition, timeout, result));
+  throwIfError(backend_->position(partition, timeout, result));
   return result;
 }
 
 template <class K, class V>
 OffsetMap Consumer<K, V>::committed(const TopicPartitions& partitions, std::optional<Millis> timeout) {
   OffsetMap result;
-  throwIfError(core_->committed(partitions, timeout, result));
+  throwIfError(backend_->committed(partitions, timeout, result));
   return result;
 }
 
 template <class K, class V>
 auto Consumer<K, V>::beginningOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout) -> Offsets {
   Offsets result;
-  throwIfError(core_->beginningOffsets(partitions, timeout, result));
+  throwIfError(backend_->beginningOffsets(partitions, timeout, result));
   return result;
 }
 
 template <class K, class V>
 auto Consumer<K, V>::endOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout) -> Offsets {
   Offsets result;
-  throwIfError(core_->endOffsets(partitions, timeout, result));
+  throwIfError(backend_->endOffsets(partitions, timeout, result));
   return result;
 }
 
@@ -387,75 +389,75 @@ template <class K, class V>
 std::map<TopicPartition, std::optional<OffsetAndTimestamp>> Consumer<K, V>::offsetsForTimes(
     const Offsets& times, std::optional<Millis> timeout) {
   std::map<TopicPartition, std::optional<OffsetAndTimestamp>> result;
-  throwIfError(core_->offsetsForTimes(times, timeout, result));
+  throwIfError(backend_->offsetsForTimes(times, timeout, result));
   return result;
 }
 
 template <class K, class V>
 std::vector<PartitionInfo> Consumer<K, V>::partitionsFor(const std::string& topic, std::optional<Millis> timeout) {
   std::vector<PartitionInfo> result;
-  throwIfError(core_->partitionsFor(topic, timeout, result));
+  throwIfError(backend_->partitionsFor(topic, timeout, result));
   return result;
 }
 
 template <class K, class V>
 std::map<std::string, std::vector<PartitionInfo>> Consumer<K, V>::listTopics(std::optional<Millis> timeout) {
   std::map<std::string, std::vector<PartitionInfo>> result;
-  throwIfError(core_->listTopics(timeout, result));
+  throwIfError(backend_->listTopics(timeout, result));
   return result;
 }
 
 template <class K, class V>
 void Consumer<K, V>::pause(const TopicPartitions& partitions) {
-  throwIfError(core_->pause(partitions));
+  throwIfError(backend_->pause(partitions));
 }
 
 template <class K, class V>
 void Consumer<K, V>::resume(const TopicPartitions& partitions) {
-  throwIfError(core_->resume(partitions));
+  throwIfError(backend_->resume(partitions));
 }
 
 template <class K, class V>
 TopicPartitions Consumer<K, V>::paused() const {
   TopicPartitions result;
-  throwIfError(core_->paused(result));
+  throwIfError(backend_->paused(result));
   return result;
 }
 
 template <class K, class V>
 std::optional<std::int64_t> Consumer<K, V>::currentLag(const TopicPartition& partition) const {
   std::optional<std::int64_t> result;
-  throwIfError(core_->currentLag(partition, result));
+  throwIfError(backend_->currentLag(partition, result));
   return result;
 }
 
 template <class K, class V>
 ConsumerGroupMetadata Consumer<K, V>::groupMetadata() const {
   ConsumerGroupMetadata result;
-  throwIfError(core_->groupMetadata(result));
+  throwIfError(backend_->groupMetadata(result));
   return result;
 }
 
 template <class K, class V>
 Metrics Consumer<K, V>::metrics() const {
   Metrics result;
-  throwIfError(core_->metrics(result));
+  throwIfError(backend_->metrics(result));
   return result;
 }
 
 template <class K, class V>
 void Consumer<K, V>::enforceRebalance(std::string reason) {
-  throwIfError(core_->enforceRebalance(std::move(reason)));
+  throwIfError(backend_->enforceRebalance(std::move(reason)));
 }
 
 template <class K, class V>
 void Consumer<K, V>::wakeup() noexcept {
-  if (core_) core_->wakeup();
+  if (backend_) backend_->wakeup();
 }
 
 template <class K, class V>
 void Consumer<K, V>::close(Millis timeout) {
-  if (core_) throwIfError(core_->close(timeout));
+  if (backend_) throwIfError(backend_->close(timeout));
 }
 
 template <class K, class V>
@@ -463,7 +465,7 @@ void Consumer<K, V>::installInterceptors(std::vector<std::shared_ptr<ConsumerInt
                                          const Config& config) {
   if (interceptors.empty()) return;
   interceptors_ = std::make_shared<detail::ConsumerInterceptors<K, V>>(std::move(interceptors), config);
-  core_->setObserver(interceptors_);
+  backend_->setObserver(interceptors_);
 }
 
 template <class K, class V>

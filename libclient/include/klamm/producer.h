@@ -7,7 +7,7 @@
 #include <klamm/config.h>
 #include <klamm/consumer_record.h>
 #include <klamm/detail/owned.h>
-#include <klamm/detail/producer_core.h>
+#include <klamm/detail/producer_backend.h>
 #include <klamm/detail/producer_interceptors.h>
 #include <klamm/detail/scratch_bytes.h>
 #include <klamm/exceptions.h>
@@ -67,8 +67,8 @@ class Producer {
   /// Starts the I/O thread. Connects on first use. Throws ConfigException if the configuration is invalid.
   explicit Producer(const Config& config);
   Producer(const Config& config, ProducerOptions<K, V> options);
-  /// Uses the given core, e.g. a mock in tests.
-  explicit Producer(std::unique_ptr<detail::ProducerCore> core, ProducerOptions<K, V> options = {});
+  /// Uses the given backend, e.g. a mock in tests.
+  explicit Producer(std::unique_ptr<detail::ProducerBackend> backend, ProducerOptions<K, V> options = {});
   /// Closes the producer, blocking for up to delivery.timeout.ms. Inside a callback it does not block, and queued
   /// records are still delivered.
   ~Producer() = default;
@@ -167,7 +167,7 @@ class Producer {
 
   std::unique_ptr<detail::ProducerInterceptors<K, V>> interceptors_;  ///< null if there are none
   ProducerOptions<K, V> options_;
-  detail::Owned<detail::ProducerCore> core_;  ///< destroyed first, because its last callbacks may call send()
+  detail::Owned<detail::ProducerBackend> backend_;  ///< destroyed first, because its last callbacks may call send()
 };
 
 // Implementation details follow.
@@ -181,15 +181,15 @@ Producer<K, V>::Producer(const Config& config) : Producer(config, {}) {
 template <class K, class V>
 Producer<K, V>::Producer(const Config& config, ProducerOptions<K, V> options) : options_(std::move(options)) {
   checkSerializers();
-  std::unique_ptr<detail::ProducerCore> core;
-  throwIfError(detail::makeProducerCore(config, options_.partitioner, core));
-  core_ = detail::Owned(std::move(core));
+  std::unique_ptr<detail::ProducerBackend> backend;
+  throwIfError(detail::makeProducerBackend(config, options_.partitioner, backend));
+  backend_ = detail::Owned(std::move(backend));
   installInterceptors(config);
 }
 
 template <class K, class V>
-Producer<K, V>::Producer(std::unique_ptr<detail::ProducerCore> core, ProducerOptions<K, V> options)
-    : options_(std::move(options)), core_(std::move(core)) {
+Producer<K, V>::Producer(std::unique_ptr<detail::ProducerBackend> backend, ProducerOptions<K, V> options)
+    : options_(std::move(options)), backend_(std::move(backend)) {
   checkSerializers();
   installInterceptors({});
 }
@@ -197,7 +197,7 @@ Producer<K, V>::Producer(std::unique_ptr<detail::ProducerCore> core, ProducerOpt
 template <class K, class V>
 Producer<K, V>& Producer<K, V>::operator=(Producer&& other) noexcept {
   if (this == &other) return *this;
-  core_ = std::move(other.core_);
+  backend_ = std::move(other.backend_);
   options_ = std::move(other.options_);
   interceptors_ = std::move(other.interceptors_);
   return *this;
@@ -252,24 +252,24 @@ void Producer<K, V>::flush() {
 
 template <class K, class V>
 void Producer<K, V>::flush(Millis timeout) {
-  throwIfError(core_->flush(timeout));
+  throwIfError(backend_->flush(timeout));
 }
 
 template <class K, class V>
 std::vector<PartitionInfo> Producer<K, V>::partitionsFor(std::string_view topic) {
   std::vector<PartitionInfo> partitions;
-  throwIfError(core_->partitionsFor(topic, partitions));
+  throwIfError(backend_->partitionsFor(topic, partitions));
   return partitions;
 }
 
 template <class K, class V>
 Metrics Producer<K, V>::metrics() const {
-  return core_->metrics();
+  return backend_->metrics();
 }
 
 template <class K, class V>
 void Producer<K, V>::close(Millis timeout) {
-  if (core_) throwIfError(core_->close(timeout));
+  if (backend_) throwIfError(backend_->close(timeout));
   if (interceptors_) interceptors_->close();
 }
 
@@ -283,7 +283,7 @@ inline void Producer<K, V>::enqueue(const Record& record, std::optional<BytesVie
   if (record.timestamp) bytes.timestamp = *record.timestamp;
   if (key) bytes.key = *key;
   if (value) bytes.value = *value;
-  if (Error error = core_->send(bytes, std::move(callback))) [[unlikely]]
+  if (Error error = backend_->send(bytes, std::move(callback))) [[unlikely]]
     throwError(std::move(error));
 }
 
@@ -339,27 +339,27 @@ void Producer<K, V>::checkSerializers() const {
 
 template <class K, class V>
 void Producer<K, V>::initTransactions() {
-  throwIfError(core_->initTransactions());
+  throwIfError(backend_->initTransactions());
 }
 
 template <class K, class V>
 void Producer<K, V>::beginTransaction() {
-  throwIfError(core_->beginTransaction());
+  throwIfError(backend_->beginTransaction());
 }
 
 template <class K, class V>
 void Producer<K, V>::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
-  throwIfError(core_->sendOffsetsToTransaction(offsets, group));
+  throwIfError(backend_->sendOffsetsToTransaction(offsets, group));
 }
 
 template <class K, class V>
 void Producer<K, V>::commitTransaction() {
-  throwIfError(core_->commitTransaction());
+  throwIfError(backend_->commitTransaction());
 }
 
 template <class K, class V>
 void Producer<K, V>::abortTransaction() {
-  throwIfError(core_->abortTransaction());
+  throwIfError(backend_->abortTransaction());
 }
 
 }  // namespace klamm

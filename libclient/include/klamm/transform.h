@@ -67,7 +67,7 @@ class TransformLoop {
 
   template <class Consumer, class Producer, class Transform>
   void run(Consumer& consumer, Producer& producer, Transform& transform) {
-    if (consumer.core_->autoCommits())
+    if (consumer.backend_->autoCommits())
       throwError({ErrorCode::InvalidClientConfig, "consumeTransformProduce() needs enable.auto.commit=false"});
     while (!options_.stop.stop_requested()) {
       decltype(consumer.poll(options_.stop)) records;

@@ -1,7 +1,7 @@
 #pragma once
 // The state shared by a consumer's application thread and I/O thread.
 
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 
 #include <algorithm>
 #include <atomic>

@@ -1,7 +1,7 @@
 #pragma once
 // One batch of one partition, from the first record to the last callback.
 
-#include <klamm/detail/producer_core.h>
+#include <klamm/detail/producer_backend.h>
 
 #include <atomic>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #pragma once
 // The callbacks that wait for a batch's result.
 
-#include <klamm/detail/producer_core.h>
+#include <klamm/detail/producer_backend.h>
 
 #include <bit>
 #include <cstddef>

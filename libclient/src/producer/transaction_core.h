@@ -1,7 +1,7 @@
 #pragma once
 // The rules of a transactional producer, without threads, sockets or a clock.
 
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 
 #include <cstdint>
 #include <memory>

@@ -91,8 +91,8 @@ void appendUnderLock() {
   }
 }
 
-/// Reads every field of a record, as the real core does.
-struct ReadingCore final : detail::ProducerCore {
+/// Reads every field of a record, as the real backend does.
+struct ReadingBackend final : detail::ProducerBackend {
   [[gnu::noinline]] Error send(const detail::BytesRecord& record, SendCallback&& callback) override {
     escape(record);
     escape(callback);
@@ -113,7 +113,7 @@ struct ReadingCore final : detail::ProducerCore {
 };
 
 /// send() as an ordinary function that copies whole fields. It even skips the checks for serializers.
-[[gnu::noinline]] void plainSend(detail::ProducerCore& core, const ViewProducer::Record& record,
+[[gnu::noinline]] void plainSend(detail::ProducerBackend& backend, const ViewProducer::Record& record,
                                  SendCallback callback) {
   detail::BytesRecord bytes{.topic = record.topic,
                             .partition = record.partition,
@@ -121,16 +121,16 @@ struct ReadingCore final : detail::ProducerCore {
                             .headers = {record.headers.data(), record.headers.size()}};
   if (record.key) bytes.key = asBytes(*record.key);
   if (record.value) bytes.value = asBytes(*record.value);
-  throwIfError(core.send(bytes, std::move(callback)));
+  throwIfError(backend.send(bytes, std::move(callback)));
 }
 
 void sendPlain() {
-  ReadingCore core;
-  for (int i = 0; i < kRecords; ++i) plainSend(core, {.topic = "orders", .value = kValue}, makeCallback());
+  ReadingBackend backend;
+  for (int i = 0; i < kRecords; ++i) plainSend(backend, {.topic = "orders", .value = kValue}, makeCallback());
 }
 
 void sendInlined() {
-  ViewProducer producer(std::make_unique<ReadingCore>());
+  ViewProducer producer(std::make_unique<ReadingBackend>());
   escape(producer);
   for (int i = 0; i < kRecords; ++i) producer.send({.topic = "orders", .value = kValue}, makeCallback());
 }

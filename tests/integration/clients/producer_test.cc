@@ -6,7 +6,7 @@
 
 #include "client/client_config.h"
 #include "integration/clients/client_test.h"
-#include "producer/core.h"
+#include "producer/network_producer.h"
 
 namespace klamm::producer {
 namespace {
@@ -76,8 +76,9 @@ TEST_F(ProducerList, LosesAndDuplicatesNothingWhenItsConnectionsAreCutRepeatedly
   auto client = client::Client::start(*common, log);
   ASSERT_TRUE(client);
   client::Client& under = **client;
-  auto core = std::make_unique<Core>(*settings, *std::move(client), nullptr, systemClock(), systemRandom());
-  Producer<std::string_view, std::string_view> producer(std::move(core));
+  auto backend =
+      std::make_unique<NetworkProducer>(*settings, *std::move(client), nullptr, systemClock(), systemRandom());
+  Producer<std::string_view, std::string_view> producer(std::move(backend));
   Reports reports;
   std::atomic<bool> done = false;
   std::thread cutter([&] {

@@ -325,8 +325,9 @@ TEST(Wiring, UnusedKeysAreDocumentedAsHavingNoEffect) {
 }
 
 TEST(Wiring, ConsumerRefusesConflictingSettings) {
-  for (const auto& [key, value] : {std::pair("group.remote.assignor", "uniform"), std::pair("share.acknowledgement.mode", "explicit"), std::pair("group.id", " "),
-                                   std::pair("group.instance.id", "a b")})
+  for (const auto& [key, value] :
+       {std::pair("group.remote.assignor", "uniform"), std::pair("share.acknowledgement.mode", "explicit"),
+        std::pair("group.id", " "), std::pair("group.instance.id", "a b")})
     EXPECT_TRUE(fieldsOf(Config{{"bootstrap.servers", "a:1"}}.set(key, value), ClientKind::Consumer).contains("error"))
         << key;
 }

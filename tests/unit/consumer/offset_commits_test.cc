@@ -1,6 +1,6 @@
 // Checks that commits are sent in call order, and that lost partitions are reported first.
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -35,12 +35,12 @@ struct CommitListener final : RebalanceListener {
 };
 
 TEST(CommitOrder, AbandonedCommitIsNotRetriedAfterNewerOne) {
-  CoreFixture fixture(byHand());
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ConsumerFixture fixture(byHand());
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.broker.silent = true;
-  fixture.core->wakeup();
-  EXPECT_EQ(fixture.core->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
-  ASSERT_FALSE(fixture.core->commitAsync(at(200), {}));
+  fixture.backend->wakeup();
+  EXPECT_EQ(fixture.backend->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
+  ASSERT_FALSE(fixture.backend->commitAsync(at(200), {}));
   auto old = fixture.network.find<OffsetCommitRequest>();
   auto newer = fixture.network.find<OffsetCommitRequest>();
   ASSERT_TRUE(old && newer) << "the newer commit should not be delayed";
@@ -51,12 +51,12 @@ TEST(CommitOrder, AbandonedCommitIsNotRetriedAfterNewerOne) {
   fixture.broker.silent = false;
   fixture.advance(1s);
   EXPECT_TRUE(fixture.broker.commits.empty());
-  ASSERT_FALSE(fixture.core->commitSync(at(300), {}));
+  ASSERT_FALSE(fixture.backend->commitSync(at(300), {}));
   EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 300);
 }
 
 TEST(CommitOrder, RetriedCommitBlocksLaterCommits) {
-  CoreFixture fixture(byHand());
+  ConsumerFixture fixture(byHand());
   fixture.broker.silent = true;
   int done = 0;
   const auto count = [&](const Error& error) { done += error ? 100 : 1; };
@@ -76,14 +76,14 @@ TEST(CommitOrder, RetriedCommitBlocksLaterCommits) {
 }
 
 TEST(CommitOrder, NoCommitCrossesARebalance) {
-  CoreFixture fixture(byHand());
+  ConsumerFixture fixture(byHand());
   fixture.broker.generation = 2;
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   fixture.prefetch();
-  EXPECT_EQ(fixture.core->commitSync(at(1), {}).code(), ErrorCode::RebalanceInProgress)
+  EXPECT_EQ(fixture.backend->commitSync(at(1), {}).code(), ErrorCode::RebalanceInProgress)
       << "the group has assigned partitions, but poll() has not applied the assignment yet";
   (void)fixture.poll();
-  EXPECT_FALSE(fixture.core->commitSync(at(2), {}));
+  EXPECT_FALSE(fixture.backend->commitSync(at(2), {}));
   Error error;
   fixture.engine().commit({.offsets = at(3),
                            .untilDeadline = true,
@@ -98,9 +98,9 @@ TEST(AutoCommit, ZeroIntervalCommitsNewPositionsButNotOnEveryIdlePoll) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
   settings.autoCommitInterval = Duration::zero();
-  CoreFixture fixture(settings);
+  ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 1);
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 1U);
   const std::size_t before = fixture.broker.commits.size();
   (void)fixture.poll();
@@ -111,7 +111,7 @@ TEST(AutoCommit, ZeroIntervalCommitsNewPositionsButNotOnEveryIdlePoll) {
 }
 
 TEST(CommitOrder, CommittedOffsetLookupWaitsForEarlierCommits) {
-  CoreFixture fixture(byHand());
+  ConsumerFixture fixture(byHand());
   fixture.broker.silent = true;
   const TimePoint deadline = fixture.clock.now() + 1min;
   std::int64_t found = -1;
@@ -131,14 +131,14 @@ TEST(CommitOrder, CommittedOffsetLookupWaitsForEarlierCommits) {
 TEST(AutoCommit, CloseCommitsAgainBecauseAnotherClientMayHaveChangedTheOffsets) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
-  CoreFixture fixture(settings);
+  ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 10);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   ASSERT_EQ(fixture.poll().size(), 10U);
-  ASSERT_FALSE(fixture.core->commitSync(std::nullopt, std::nullopt));
+  ASSERT_FALSE(fixture.backend->commitSync(std::nullopt, std::nullopt));
   fixture.broker.committed.clear();
   fixture.clock.perLook = 1ms;  // advances the clock so that close() can time out
-  ASSERT_FALSE(fixture.core->close(50ms));
+  ASSERT_FALSE(fixture.backend->close(50ms));
   EXPECT_EQ(fixture.broker.committed[kT0].offset, 10);
 }
 
@@ -146,10 +146,10 @@ TEST(LostPartitions, AreReportedBeforeAPollReturnsAnything) {
   for (const bool wasFrozen : {false, true}) {  // a frozen I/O thread has not noticed the poll timeout
     ConsumerSettings settings = byHand();
     settings.maxPollRecords = 2;
-    CoreFixture fixture(settings);
+    ConsumerFixture fixture(settings);
     fixture.broker.append(kT0, 5);
     auto listener = std::make_shared<CommitListener>();
-    ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+    ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
     EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
     fixture.broker.assignment = {{"t", 1}};
     fixture.clock.advance(5min);
@@ -162,10 +162,10 @@ TEST(LostPartitions, AreReportedBeforeAPollReturnsAnything) {
 TEST(LostPartitions, ReturnNoRecordsOnceCoordinatorRejectsMember) {
   ConsumerSettings settings = byHand();
   settings.maxPollRecords = 2;
-  CoreFixture fixture(settings);
+  ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 5);
   auto listener = std::make_shared<CommitListener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
   fixture.broker.heartbeat = ErrorCode::UnknownMemberId;
   fixture.broker.assignment = {{"t", 1}};
@@ -178,13 +178,13 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
   std::string lines;
-  CoreFixture fixture(settings);
+  ConsumerFixture fixture(settings);
   fixture.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); }, LogLevel::Warn);
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.commitErrors = {ErrorCode::OffsetMetadataTooLarge, ErrorCode::GroupAuthorizationFailed};
-  ASSERT_FALSE(fixture.core->commitAsync(std::nullopt, {}));
+  ASSERT_FALSE(fixture.backend->commitAsync(std::nullopt, {}));
   fixture.advance(6s);
   (void)fixture.poll();
   EXPECT_NE(lines.find("OFFSET_METADATA_TOO_LARGE"), std::string::npos) << lines;
@@ -192,25 +192,25 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
 }
 
 TEST(Close, CallsBackACommitThatWasNeverSent) {
-  CoreFixture fixture(byHand());
+  ConsumerFixture fixture(byHand());
   fixture.coordinators.known_ = false;
   Error result;
-  ASSERT_FALSE(fixture.core->commitAsync(at(1), [&](const OffsetMap&, const Error& error) { result = error; }));
-  EXPECT_FALSE(fixture.core->close(0ms));
+  ASSERT_FALSE(fixture.backend->commitAsync(at(1), [&](const OffsetMap&, const Error& error) { result = error; }));
+  EXPECT_FALSE(fixture.backend->close(0ms));
   EXPECT_EQ(result.code(), ErrorCode::Closed);
 }
 
 TEST(Close, LogsFailedFinalAutoCommit) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;
-  CoreFixture fixture(settings);
+  ConsumerFixture fixture(settings);
   std::string lines;
   fixture.log = Log([&lines](LogLevel, std::string_view line) { lines.append(line).append("\n"); });
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.commitErrors = {ErrorCode::UnknownMemberId};
-  EXPECT_FALSE(fixture.core->close(1000ms));
+  EXPECT_FALSE(fixture.backend->close(1000ms));
   EXPECT_NE(lines.find("the final positions were not committed"), std::string::npos) << lines;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// A producer core with a real loop and thread, on a network that the test controls.
+// A NetworkProducer with a real loop and thread, on a network that the test controls.
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 
 #include "client/client.h"
 #include "net/transport.h"
-#include "producer/core.h"
+#include "producer/network_producer.h"
 #include "protocol/00_produce.h"
 #include "protocol/22_init_producer_id.h"
 #include "support/fakes/fake_metadata.h"

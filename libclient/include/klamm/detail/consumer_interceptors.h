@@ -2,7 +2,7 @@
 // Passes polled records through a consumer's interceptors.
 
 #include <klamm/consumer_records.h>
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 #include <klamm/detail/interceptor_chain.h>
 #include <klamm/interceptor.h>
 

@@ -2,7 +2,7 @@
 // Passes records through a producer's interceptors.
 
 #include <klamm/detail/interceptor_chain.h>
-#include <klamm/detail/producer_core.h>
+#include <klamm/detail/producer_backend.h>
 #include <klamm/interceptor.h>
 
 #include <atomic>

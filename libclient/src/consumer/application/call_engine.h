@@ -4,25 +4,25 @@
 #include <memory>
 #include <utility>
 
-#include "consumer/application/core.h"
+#include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
 
 template <class Task>
-void Core::callEngine(Task task) {
+void NetworkConsumer::callEngine(Task task) {
   // The loop's tasks have room for only a few captures.
   thread_->post([engine = &thread_->engine(), held = std::make_unique<Task>(std::move(task))] { (*held)(*engine); });
 }
 
 template <class T, class Task>
-Result<T> Core::callEngine(TimePoint deadline, Task task, bool interruptible) {
+Result<T> NetworkConsumer::callEngine(TimePoint deadline, Task task, bool interruptible) {
   const auto awaited = std::make_shared<Awaited<T>>();
   callEngine([task = std::move(task), done = completing(awaited)](Engine& engine) mutable { task(engine, done); });
   return await(*awaited, deadline, interruptible);
 }
 
 template <class T>
-std::function<void(Result<T>)> Core::completing(std::shared_ptr<Awaited<T>> awaited) {
+std::function<void(Result<T>)> NetworkConsumer::completing(std::shared_ptr<Awaited<T>> awaited) {
   return [shared = shared_.get(), awaited = std::move(awaited)](Result<T> result) {
     const MutexLock lock(shared->mutex);
     awaited->result = std::move(result);
@@ -31,7 +31,7 @@ std::function<void(Result<T>)> Core::completing(std::shared_ptr<Awaited<T>> awai
 }
 
 template <class T>
-Result<T> Core::await(Awaited<T>& awaited, TimePoint deadline, bool interruptible) {
+Result<T> NetworkConsumer::await(Awaited<T>& awaited, TimePoint deadline, bool interruptible) {
   for (;;) {
     std::uint64_t seen = 0;
     {

@@ -1,7 +1,7 @@
 #pragma once
 // A consumer's group membership. Takes events and the time, and returns requests and assignments.
 
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 #include <klamm/record.h>
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #pragma once
 // Commits and look-ups of committed offsets, through the group's coordinator.
 
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 
 #include <atomic>
 #include <cstdint>

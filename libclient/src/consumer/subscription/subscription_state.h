@@ -144,8 +144,8 @@ class SubscriptionState {
   [[nodiscard]] PartitionState* find(const TopicPartition& partition, std::uint64_t incarnation);
 
   [[nodiscard]] const ResetPolicy& defaultReset() const noexcept { return defaultReset_; }
-  /// Requests the reset of a partition without a committed offset. `topicId` is from the current metadata. Returns false
-  /// if auto.offset.reset is none.
+  /// Requests the reset of a partition without a committed offset. `topicId` is from the current metadata. Returns
+  /// false if auto.offset.reset is none.
   [[nodiscard]] bool requestInitialReset(PartitionState& state, const Uuid& topicId);
   /// The application's seeks. They take effect at its next demand().
   void seek(PartitionState& state, const Position& to);

@@ -2,21 +2,21 @@
 
 #include <thread>
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 
 namespace klamm::consumer {
 namespace {
 
 using namespace std::chrono_literals;
 
-TEST(ConsumerCore, WakeupInterruptsEveryBlockingCall) {
+TEST(NetworkConsumer, WakeupInterruptsEveryBlockingCall) {
   ConsumerSettings settings = earliest();
   settings.autoCommit = false;
-  CoreFixture fixture(settings);
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ConsumerFixture fixture(settings);
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
+  ASSERT_FALSE(fixture.backend->seekToEnd({kT0}));
   std::int64_t position = 0;
   OffsetMap offsets;
   std::map<TopicPartition, std::int64_t> ends;
@@ -25,70 +25,70 @@ TEST(ConsumerCore, WakeupInterruptsEveryBlockingCall) {
   std::map<std::string, std::vector<PartitionInfo>> topics;
   detail::FetchedRecords records;
   const std::vector<std::function<Error()>> calls = {
-      [&] { return fixture.core->poll(1h, records); },
-      [&] { return fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h); },
-      [&] { return fixture.core->committed({kT0}, 1h, offsets); },
-      [&] { return fixture.core->position(kT0, 1h, position); },
-      [&] { return fixture.core->beginningOffsets({kT0}, 1h, ends); },
-      [&] { return fixture.core->endOffsets({kT0}, 1h, ends); },
-      [&] { return fixture.core->offsetsForTimes({{kT0, 5}}, 1h, times); },
-      [&] { return fixture.core->partitionsFor("unknown", 1h, infos); },
-      [&] { return fixture.core->listTopics(1h, topics); },
+      [&] { return fixture.backend->poll(1h, records); },
+      [&] { return fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h); },
+      [&] { return fixture.backend->committed({kT0}, 1h, offsets); },
+      [&] { return fixture.backend->position(kT0, 1h, position); },
+      [&] { return fixture.backend->beginningOffsets({kT0}, 1h, ends); },
+      [&] { return fixture.backend->endOffsets({kT0}, 1h, ends); },
+      [&] { return fixture.backend->offsetsForTimes({{kT0, 5}}, 1h, times); },
+      [&] { return fixture.backend->partitionsFor("unknown", 1h, infos); },
+      [&] { return fixture.backend->listTopics(1h, topics); },
   };
   for (std::size_t i = 0; i < calls.size(); ++i) {
-    fixture.core->wakeup();
+    fixture.backend->wakeup();
     EXPECT_EQ(calls[i]().code(), ErrorCode::Wakeup) << i;
   }
   EXPECT_FALSE(fixture.pollError()) << "a wakeup should interrupt only one call";
 }
 
-TEST(ConsumerCore, WakeupInterruptsCallThatIsAlreadyBlocked) {
-  CoreFixture fixture(earliest(), false);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
-  std::thread other([&] { fixture.core->wakeup(); });
+TEST(NetworkConsumer, WakeupInterruptsCallThatIsAlreadyBlocked) {
+  ConsumerFixture fixture(earliest(), false);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  std::thread other([&] { fixture.backend->wakeup(); });
   detail::FetchedRecords records;
-  EXPECT_EQ(fixture.core->poll(1h, records).code(), ErrorCode::Wakeup);
+  EXPECT_EQ(fixture.backend->poll(1h, records).code(), ErrorCode::Wakeup);
   other.join();
 }
 
-TEST(ConsumerCore, ListTopicsRetriesWhenResponseIsLost) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, ListTopicsRetriesWhenResponseIsLost) {
+  ConsumerFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.clock.perLook = 60ms;
   fixture.broker.allTopicsLost = 2;
-  ASSERT_FALSE(fixture.core->listTopics(1min, topics));
+  ASSERT_FALSE(fixture.backend->listTopics(1min, topics));
   EXPECT_EQ(topics.count("t"), 1U);
   EXPECT_EQ(fixture.broker.allTopicsLost, 0);
 }
 
-TEST(ConsumerCore, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
+  ConsumerFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.clock.perLook = 60ms;
   fixture.broker.allTopicsLost = 1000;
-  const Error error = fixture.core->listTopics(500ms, topics);
+  const Error error = fixture.backend->listTopics(500ms, topics);
   EXPECT_TRUE(error.code() == ErrorCode::NetworkException || error.code() == ErrorCode::RequestTimedOut)
       << error.message();
   EXPECT_LT(fixture.broker.allTopicsLost, 1000);
   EXPECT_GT(fixture.broker.allTopicsLost, 980) << "should back off between requests";
 }
 
-TEST(ConsumerCore, WakeupInterruptsListTopicsBackoff) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, WakeupInterruptsListTopicsBackoff) {
+  ConsumerFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.broker.allTopicsLost = 1;
   std::thread other;
   // The clock does not advance, so only the wakeup can end the back-off.
-  fixture.broker.onLost = [&] { other = std::thread([&] { fixture.core->wakeup(); }); };
-  EXPECT_EQ(fixture.core->listTopics(1h, topics).code(), ErrorCode::Wakeup);
+  fixture.broker.onLost = [&] { other = std::thread([&] { fixture.backend->wakeup(); }); };
+  EXPECT_EQ(fixture.backend->listTopics(1h, topics).code(), ErrorCode::Wakeup);
   other.join();
-  ASSERT_FALSE(fixture.core->listTopics(1h, topics)) << "a wakeup should interrupt only one call";
+  ASSERT_FALSE(fixture.backend->listTopics(1h, topics)) << "a wakeup should interrupt only one call";
   EXPECT_EQ(topics.count("t"), 1U);
 }
 
 /// A request that times out closes its connection, which other calls share.
-TEST(ConsumerCore, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
+  ConsumerFixture fixture(earliest());
   fixture.broker.silent = true;
   const TimePoint deadline = fixture.clock.now() + 5ms;
   std::vector<ErrorCode> results;
@@ -109,39 +109,39 @@ TEST(ConsumerCore, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
   EXPECT_EQ(results.size(), 3U) << "should ignore the late responses";
 }
 
-TEST(ConsumerCore, RejectsConcurrentCallFromSecondThread) {
-  CoreFixture fixture(earliest(), false);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+TEST(NetworkConsumer, RejectsConcurrentCallFromSecondThread) {
+  ConsumerFixture fixture(earliest(), false);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   std::thread other([&] {
     detail::FetchedRecords records;
     Error ended;
-    do ended = fixture.core->poll(1h, records);
+    do ended = fixture.backend->poll(1h, records);
     while (ended.code() == ErrorCode::ConcurrentModification);  // the assignment() call below may get in first
     EXPECT_EQ(ended.code(), ErrorCode::Wakeup);
   });
   TopicPartitions out;
   Error error;
-  while (!(error = fixture.core->assignment(out)))
+  while (!(error = fixture.backend->assignment(out)))
     std::this_thread::yield();  // wait for the other thread to enter its call
   EXPECT_EQ(error.code(), ErrorCode::ConcurrentModification);
-  fixture.core->wakeup();
+  fixture.backend->wakeup();
   other.join();
 }
 
-TEST(ConsumerCore, LooksUpOffsetsAndPartitions) {
-  CoreFixture fixture({}, false);
+TEST(NetworkConsumer, LooksUpOffsetsAndPartitions) {
+  ConsumerFixture fixture({}, false);
   fixture.broker.append(kT0, 7);
   std::map<TopicPartition, std::int64_t> offsets;
-  ASSERT_FALSE(fixture.core->beginningOffsets({kT0}, {}, offsets));
+  ASSERT_FALSE(fixture.backend->beginningOffsets({kT0}, {}, offsets));
   EXPECT_EQ(offsets.at(kT0), 0);
-  ASSERT_FALSE(fixture.core->endOffsets({kT0, {"t", 1}}, {}, offsets));
+  ASSERT_FALSE(fixture.backend->endOffsets({kT0, {"t", 1}}, {}, offsets));
   EXPECT_EQ(offsets, (std::map<TopicPartition, std::int64_t>{{kT0, 7}, {{"t", 1}, 0}}));
   std::vector<PartitionInfo> infos;
-  ASSERT_FALSE(fixture.core->partitionsFor("t", {}, infos));
+  ASSERT_FALSE(fixture.backend->partitionsFor("t", {}, infos));
   EXPECT_EQ(infos.size(), 4U);
   EXPECT_EQ(infos[2].leader->id, 1);
   std::map<TopicPartition, std::optional<OffsetAndTimestamp>> times;
-  EXPECT_EQ(fixture.core->offsetsForTimes({{kT0, -5}}, {}, times).code(), ErrorCode::IllegalArgument);
+  EXPECT_EQ(fixture.backend->offsetsForTimes({{kT0, -5}}, {}, times).code(), ErrorCode::IllegalArgument);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "producer/core.h"
+#include "producer/network_producer.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -36,8 +36,8 @@ class ProducerApi : public ::testing::Test {
     auto own = std::make_unique<LoopClient>(Log(sink, LogLevel::Error));
     client = own.get();
     client->metadata().setTopic("t", {1, 1, 1});
-    return Producer<std::string, std::string>(
-        std::make_unique<Core>(settings, std::move(own), std::move(partitioner), systemClock(), systemRandom()));
+    return Producer<std::string, std::string>(std::make_unique<NetworkProducer>(
+        settings, std::move(own), std::move(partitioner), systemClock(), systemRandom()));
   }
 };
 
@@ -59,7 +59,8 @@ TEST_F(ProducerApi, TheOptionsOutliveTheLastCallback) {
     bool wasAlive = false;
     {
       Producer<std::string, std::string> producer(
-          std::make_unique<Core>(settings, std::move(own), nullptr, systemClock(), systemRandom()), std::move(options));
+          std::make_unique<NetworkProducer>(settings, std::move(own), nullptr, systemClock(), systemRandom()),
+          std::move(options));
       producer.send({.topic = "t"}, [&](const auto&, const Error&) {
         wasAlive = !option.expired();
         EXPECT_THROW(producer.send({.topic = "t"}, nullptr), IllegalStateException);

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <klamm/consumer.h>
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -51,8 +51,8 @@ struct Deserialization : ::testing::Test {
   }
 
   std::shared_ptr<Picky> picky = std::make_shared<Picky>();
-  CoreFixture fixture{earliest(), false};
-  Consumer<std::string, int> consumer{std::move(fixture.core), {.valueDeserializer = picky}};
+  ConsumerFixture fixture{earliest(), false};
+  Consumer<std::string, int> consumer{std::move(fixture.backend), {.valueDeserializer = picky}};
 };
 
 TEST_F(Deserialization, PollReturnsTheGoodRecordsAndThenThrowsUntilTheApplicationSeeks) {

@@ -66,9 +66,9 @@ struct BytesRecord {
 };
 
 /// See Producer for the methods. Threading: thread-safe.
-class ProducerCore {
+class ProducerBackend {
  public:
-  virtual ~ProducerCore() = default;
+  virtual ~ProducerBackend() = default;
   /// Queues a record. If the call is invalid (closed producer, negative partition), returns an error and never calls
   /// the callback. Otherwise calls the callback exactly once, even if the record fails immediately.
   [[nodiscard]] virtual Error send(const BytesRecord& record, SendCallback&& callback) = 0;
@@ -84,9 +84,9 @@ class ProducerCore {
   [[nodiscard]] virtual Metrics metrics() const = 0;
 };
 
-/// Validates the configuration and starts the I/O thread. Sets `core` on success.
-[[nodiscard]] Error makeProducerCore(const Config& config, std::shared_ptr<Partitioner> partitioner,
-                                     std::unique_ptr<ProducerCore>& core);
+/// Validates the configuration and starts the I/O thread. Sets `backend` on success.
+[[nodiscard]] Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
+                                        std::unique_ptr<ProducerBackend>& backend);
 
 }  // namespace detail
 }  // namespace klamm

@@ -5,8 +5,8 @@
 
 #include "client/cause.h"
 #include "consumer/application/call_engine.h"
-#include "consumer/application/core.h"
-#include "consumer/application/core_guard.h"
+#include "consumer/application/guard.h"
+#include "consumer/application/network_consumer.h"
 #include "protocol/special_timestamps.h"
 
 namespace klamm::consumer {
@@ -40,7 +40,7 @@ class CommitInFlight {
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-void Core::observe(OffsetCommits::Commit& commit) {
+void NetworkConsumer::observe(OffsetCommits::Commit& commit) {
   CommitDone report{
       [this](const OffsetMap& offsets, const Error&) { observer_->onCommit(offsets); }, commit.offsets, {}};
   commit.done = [shared = shared_.get(), report = std::move(report),
@@ -54,7 +54,7 @@ void Core::observe(OffsetCommits::Commit& commit) {
   };
 }
 
-void Core::startCommit(OffsetCommits::Commit commit) {
+void NetworkConsumer::startCommit(OffsetCommits::Commit commit) {
   if (observer_) observe(commit);
   {
     const MutexLock lock(shared_->mutex);
@@ -70,7 +70,7 @@ void Core::startCommit(OffsetCommits::Commit commit) {
   callEngine([commit = std::move(commit)](Engine& engine) mutable { engine.commit(std::move(commit)); });
 }
 
-std::shared_ptr<Awaited<void>> Core::startAwaitedCommit(OffsetCommits::Commit commit) {
+std::shared_ptr<Awaited<void>> NetworkConsumer::startAwaitedCommit(OffsetCommits::Commit commit) {
   auto awaited = std::make_shared<Awaited<void>>();
   commit.untilDeadline = true;
   commit.done = [done = completing(awaited)](const Error& error) {
@@ -80,7 +80,7 @@ std::shared_ptr<Awaited<void>> Core::startAwaitedCommit(OffsetCommits::Commit co
   return awaited;
 }
 
-Error Core::commitNow(OffsetMap offsets, TimePoint deadline, bool interruptible) {
+Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline, bool interruptible) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
       startAwaitedCommit({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
@@ -89,7 +89,7 @@ Error Core::commitNow(OffsetMap offsets, TimePoint deadline, bool interruptible)
   return result ? Error() : result.error();
 }
 
-Error Core::prepareCommit(std::optional<OffsetMap>& offsets) {
+Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   if (Error error = needGroup()) return error;
   if (unwinding_)
     return Error(ErrorCode::CommitFailed, "The consumer commits nothing while an exception is closing it.");
@@ -104,7 +104,7 @@ Error Core::prepareCommit(std::optional<OffsetMap>& offsets) {
   return {};
 }
 
-Error Core::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
+Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
@@ -117,7 +117,7 @@ Error Core::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
   return {};
 }
 
-Error Core::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
+Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = prepareCommit(offsets)) return error;
@@ -135,7 +135,7 @@ Error Core::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callbac
   return {};
 }
 
-Error Core::committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) {
+Error NetworkConsumer::committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = needGroup()) return error;
@@ -152,7 +152,7 @@ Error Core::committed(const TopicPartitions& partitions, Timeout timeout, Offset
 
 // ---- positions ------------------------------------------------------------------------------------------------------
 
-Error Core::seek(const TopicPartition& partition, OffsetAndMetadata to) {
+Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata to) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (to.offset < 0) return Error(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
@@ -166,7 +166,7 @@ Error Core::seek(const TopicPartition& partition, OffsetAndMetadata to) {
   return {};
 }
 
-Error Core::reset(const TopicPartitions& partitions, ResetPolicy::Kind kind) {
+Error NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kind kind) {
   const MutexLock lock(shared_->mutex);
   auto& subscriptions = shared_->subscriptions;
   const TopicPartitions wanted = partitions.empty() ? subscriptions.assigned() : partitions;
@@ -177,17 +177,17 @@ Error Core::reset(const TopicPartitions& partitions, ResetPolicy::Kind kind) {
   return {};
 }
 
-Error Core::seekToBeginning(const TopicPartitions& partitions) {
+Error NetworkConsumer::seekToBeginning(const TopicPartitions& partitions) {
   const Guard guard(*this);
   return guard.error() ? guard.error() : reset(partitions, ResetPolicy::Kind::Earliest);
 }
 
-Error Core::seekToEnd(const TopicPartitions& partitions) {
+Error NetworkConsumer::seekToEnd(const TopicPartitions& partitions) {
   const Guard guard(*this);
   return guard.error() ? guard.error() : reset(partitions, ResetPolicy::Kind::Latest);
 }
 
-Error Core::position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) {
+Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
@@ -216,7 +216,7 @@ Error Core::position(const TopicPartition& partition, Timeout timeout, std::int6
   }
 }
 
-Error Core::setPaused(const TopicPartitions& partitions, bool paused) {
+Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused) {
   const MutexLock lock(shared_->mutex);
   for (const TopicPartition& partition : partitions) {
     if (shared_->subscriptions.find(partition) == nullptr) return notAssigned(partition);
@@ -228,7 +228,7 @@ Error Core::setPaused(const TopicPartitions& partitions, bool paused) {
   return {};
 }
 
-Error Core::pause(const TopicPartitions& partitions) {
+Error NetworkConsumer::pause(const TopicPartitions& partitions) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = setPaused(partitions, true)) return error;
@@ -236,12 +236,12 @@ Error Core::pause(const TopicPartitions& partitions) {
   return {};
 }
 
-Error Core::resume(const TopicPartitions& partitions) {
+Error NetworkConsumer::resume(const TopicPartitions& partitions) {
   const Guard guard(*this);
   return guard.error() ? guard.error() : setPaused(partitions, false);
 }
 
-Error Core::paused(TopicPartitions& out) {
+Error NetworkConsumer::paused(TopicPartitions& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   out.clear();
@@ -252,7 +252,7 @@ Error Core::paused(TopicPartitions& out) {
   return {};
 }
 
-Error Core::currentLag(const TopicPartition& partition, std::optional<std::int64_t>& out) {
+Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional<std::int64_t>& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   out.reset();
@@ -274,7 +274,7 @@ Error Core::currentLag(const TopicPartition& partition, std::optional<std::int64
 
 // ---- offset queries -------------------------------------------------------------------------------------------------
 
-Error Core::listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& out) {
+Error NetworkConsumer::listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& out) {
   if (targets.empty()) return {};
   const TimePoint deadline = deadlineOf(timeout);
   auto found = callEngine<FoundOffsets>(deadline + kResultGracePeriod,
@@ -286,8 +286,8 @@ Error Core::listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& ou
   return {};
 }
 
-Error Core::edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
-                        std::map<TopicPartition, std::int64_t>& out) {
+Error NetworkConsumer::edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
+                                   std::map<TopicPartition, std::int64_t>& out) {
   OffsetTargets targets;
   for (const TopicPartition& partition : partitions) targets[partition] = timestamp;
   FoundOffsets found;
@@ -297,20 +297,20 @@ Error Core::edgeOffsets(const TopicPartitions& partitions, std::int64_t timestam
   return {};
 }
 
-Error Core::beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
-                             std::map<TopicPartition, std::int64_t>& out) {
+Error NetworkConsumer::beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
+                                        std::map<TopicPartition, std::int64_t>& out) {
   const Guard guard(*this);
   return guard.error() ? guard.error() : edgeOffsets(partitions, protocol::kEarliestTimestamp, timeout, out);
 }
 
-Error Core::endOffsets(const TopicPartitions& partitions, Timeout timeout,
-                       std::map<TopicPartition, std::int64_t>& out) {
+Error NetworkConsumer::endOffsets(const TopicPartitions& partitions, Timeout timeout,
+                                  std::map<TopicPartition, std::int64_t>& out) {
   const Guard guard(*this);
   return guard.error() ? guard.error() : edgeOffsets(partitions, protocol::kLatestTimestamp, timeout, out);
 }
 
-Error Core::offsetsForTimes(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
-                            std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& out) {
+Error NetworkConsumer::offsetsForTimes(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
+                                       std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   for (const auto& [partition, time] : times) {
@@ -328,7 +328,7 @@ Error Core::offsetsForTimes(const std::map<TopicPartition, std::int64_t>& times,
   return {};
 }
 
-Error Core::partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) {
+Error NetworkConsumer::partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
@@ -345,7 +345,7 @@ Error Core::partitionsFor(const std::string& topic, Timeout timeout, std::vector
   return {};
 }
 
-Error Core::listTopics(Timeout timeout, std::map<std::string, std::vector<PartitionInfo>>& out) {
+Error NetworkConsumer::listTopics(Timeout timeout, std::map<std::string, std::vector<PartitionInfo>>& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   using Topics = std::map<std::string, std::vector<PartitionInfo>>;

@@ -1,4 +1,4 @@
-#include "consumer/application/core.h"
+#include "consumer/application/network_consumer.h"
 
 #include <algorithm>
 #include <exception>
@@ -9,7 +9,7 @@
 #include "client/cause.h"
 #include "client/config_table.h"
 #include "consumer/application/call_engine.h"
-#include "consumer/application/core_guard.h"
+#include "consumer/application/guard.h"
 
 namespace klamm::consumer {
 namespace {
@@ -29,19 +29,20 @@ void keepFirstException(std::exception_ptr& first, Step step) {
 
 }  // namespace
 
-Core::Core(ConsumerSettings settings, std::unique_ptr<ConsumerShared> shared, std::unique_ptr<EngineThread> thread)
+NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::unique_ptr<ConsumerShared> shared,
+                                 std::unique_ptr<EngineThread> thread)
     : settings_(std::move(settings)),
       shared_(std::move(shared)),
       thread_(std::move(thread)),
       clock_(thread_->clock()) {}
 
-void Core::operator delete(Core* core, std::destroying_delete_t) {
-  if (!core->home_.isHere()) return;
-  core->~Core();
-  ::operator delete(core);
+void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_delete_t) {
+  if (!backend->home_.isHere()) return;
+  backend->~NetworkConsumer();
+  ::operator delete(backend);
 }
 
-Core::~Core() {
+NetworkConsumer::~NetworkConsumer() {
   try {
     (void)close(kCloseTimeout);
   } catch (const std::exception& thrown) {  // from a listener or callback; close() still completed
@@ -51,16 +52,18 @@ Core::~Core() {
   }
 }
 
-void Core::setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept { observer_ = std::move(observer); }
+void NetworkConsumer::setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept {
+  observer_ = std::move(observer);
+}
 
 // ---- waiting --------------------------------------------------------------------------------------------------------
 
-TimePoint Core::deadlineOf(Timeout timeout) const {
+TimePoint NetworkConsumer::deadlineOf(Timeout timeout) const {
   const TimePoint now = clock_.now();
   return timeout ? after(now, *timeout) : now + settings_.apiTimeout;
 }
 
-Error Core::takeWakeup() {
+Error NetworkConsumer::takeWakeup() {
   if (!shared_->wakeupRequested.load(std::memory_order_relaxed) ||
       !shared_->wakeupRequested.exchange(false, std::memory_order_acq_rel))
     return {};
@@ -68,7 +71,7 @@ Error Core::takeWakeup() {
   return Error(ErrorCode::Wakeup);
 }
 
-Error Core::withCause(Error error) {
+Error NetworkConsumer::withCause(Error error) {
   if (error.code() != ErrorCode::RequestTimedOut) return error;
   const Error failure = thread_->engine().lastConnectionFailure();
   if (!failure) return error;
@@ -77,7 +80,7 @@ Error Core::withCause(Error error) {
   return Error(error.code(), client::causeOf(error) + "; last failure: " + cause);
 }
 
-Error Core::waitForChange(std::uint64_t& seen, TimePoint deadline, bool interruptible) {
+Error NetworkConsumer::waitForChange(std::uint64_t& seen, TimePoint deadline, bool interruptible) {
   for (;;) {
     if (interruptible) {
       if (Error error = takeWakeup()) return error;
@@ -98,13 +101,13 @@ Error Core::waitForChange(std::uint64_t& seen, TimePoint deadline, bool interrup
   }
 }
 
-void Core::wakeup() noexcept {
+void NetworkConsumer::wakeup() noexcept {
   if (!home_.isHere()) return;  // the descriptor is shared with the parent
   shared_->wakeupRequested.store(true, std::memory_order_release);
   shared_->wake.signal();
 }
 
-void Core::postRun() noexcept {
+void NetworkConsumer::postRun() noexcept {
   runIsDue_ = true;
   try {
     callEngine([](Engine& engine) { engine.run(); });
@@ -113,7 +116,7 @@ void Core::postRun() noexcept {
   }
 }
 
-void Core::continueFetching() {
+void NetworkConsumer::continueFetching() {
   bool held = false;
   {
     const MutexLock lock(shared_->mutex);
@@ -122,7 +125,7 @@ void Core::continueFetching() {
   if (held) postRun();
 }
 
-void Core::demand(Demand level) {
+void NetworkConsumer::demand(Demand level) {
   bool changed = false;
   {
     const MutexLock lock(shared_->mutex);
@@ -133,14 +136,14 @@ void Core::demand(Demand level) {
 
 // ---- subscription ---------------------------------------------------------------------------------------------------
 
-Error Core::needGroup() const {
+Error NetworkConsumer::needGroup() const {
   if (settings_.hasGroup) return {};
   return Error(ErrorCode::InvalidGroupId,
                "to use the group management or offset commit APIs, you must provide a valid group.id in the consumer "
                "configuration");
 }
 
-Error Core::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
+Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (topics.empty()) return unsubscribe();
@@ -162,7 +165,7 @@ Error Core::subscribe(std::vector<std::string> topics, std::shared_ptr<Rebalance
   return {};
 }
 
-Error Core::subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) {
+Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = needGroup()) return error;
@@ -178,7 +181,7 @@ Error Core::subscribePattern(std::string regex, std::shared_ptr<RebalanceListene
   return {};
 }
 
-void Core::dropSubscription(const std::string& reason) {
+void NetworkConsumer::dropSubscription(const std::string& reason) {
   std::uint64_t departures = 0;
   {
     const MutexLock lock(shared_->mutex);
@@ -196,7 +199,7 @@ void Core::dropSubscription(const std::string& reason) {
   callEngine([reason, departures](Engine& engine) { engine.leave(reason, departures); });
 }
 
-void Core::notifyLeaving() {
+void NetworkConsumer::notifyLeaving() {
   bool lost = false;
   {
     const MutexLock lock(shared_->mutex);
@@ -205,7 +208,7 @@ void Core::notifyLeaving() {
   notifyRevoked(lost, /*evenIfNone=*/false);
 }
 
-Error Core::unsubscribe() {
+Error NetworkConsumer::unsubscribe() {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
@@ -216,7 +219,7 @@ Error Core::unsubscribe() {
   return {};
 }
 
-Error Core::assign(TopicPartitions partitions) {
+Error NetworkConsumer::assign(TopicPartitions partitions) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (partitions.empty()) return unsubscribe();
@@ -235,7 +238,7 @@ Error Core::assign(TopicPartitions partitions) {
   return {};
 }
 
-Error Core::assignment(TopicPartitions& out) {
+Error NetworkConsumer::assignment(TopicPartitions& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const MutexLock lock(shared_->mutex);
@@ -243,7 +246,7 @@ Error Core::assignment(TopicPartitions& out) {
   return {};
 }
 
-Error Core::subscription(std::vector<std::string>& out) {
+Error NetworkConsumer::subscription(std::vector<std::string>& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const MutexLock lock(shared_->mutex);
@@ -252,7 +255,7 @@ Error Core::subscription(std::vector<std::string>& out) {
   return {};
 }
 
-Error Core::groupMetadata(ConsumerGroupMetadata& out) {
+Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = needGroup()) return error;
@@ -262,7 +265,7 @@ Error Core::groupMetadata(ConsumerGroupMetadata& out) {
   return {};
 }
 
-Error Core::enforceRebalance(std::string reason) {
+Error NetworkConsumer::enforceRebalance(std::string reason) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (!settings_.hasGroup)
@@ -272,7 +275,7 @@ Error Core::enforceRebalance(std::string reason) {
   return {};
 }
 
-Error Core::metrics(Metrics& out) {
+Error NetworkConsumer::metrics(Metrics& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const std::string& id = settings_.client.clientId;
@@ -288,7 +291,7 @@ Error Core::metrics(Metrics& out) {
 // ---- end ------------------------------------------------------------------------------------------------------------
 
 /// As in Java, a failed auto commit is only logged, since the application did not request it.
-void Core::closeGroup(TimePoint deadline) {
+void NetworkConsumer::closeGroup(TimePoint deadline) {
   OffsetMap offsets;
   {
     const MutexLock lock(shared_->mutex);
@@ -314,13 +317,13 @@ void Core::closeGroup(TimePoint deadline) {
   runCommitCallbacks();
 }
 
-void Core::closeEngine(TimePoint deadline) {
-  const auto left = callEngine<void>(
-      deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
+void NetworkConsumer::closeEngine(TimePoint deadline) {
+  const auto left =
+      callEngine<void>(deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
   if (!left) thread_->log().warn("closing the consumer: timed out leaving the group");
 }
 
-Error Core::close(Millis timeout) {
+Error NetworkConsumer::close(Millis timeout) {
   if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   if (guard.error().code() == ErrorCode::Closed) return {};

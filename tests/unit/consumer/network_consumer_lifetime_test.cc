@@ -5,7 +5,7 @@
 
 #include <iterator>
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -23,9 +23,9 @@ static_assert(std::forward_iterator<TextRecords::Iterator>);
 
 /// A group member that has polled three records.
 struct ConsumerLifetime : ::testing::Test {
-  TextConsumer start(CoreFixture& from, RebalanceCallbacks callbacks = {}) {
+  TextConsumer start(ConsumerFixture& from, RebalanceCallbacks callbacks = {}) {
     from.broker.append(kT0, 3);
-    TextConsumer consumer(std::move(from.core));
+    TextConsumer consumer(std::move(from.backend));
     consumer.subscribe({"t"}, std::move(callbacks));
     for (int polls = 0; polls < 10 && records.empty(); ++polls) {
       from.run();
@@ -35,15 +35,15 @@ struct ConsumerLifetime : ::testing::Test {
     return consumer;
   }
 
-  CoreFixture fixture{earliest()};
+  ConsumerFixture fixture{earliest()};
   TextRecords records;
 };
 
 TEST_F(ConsumerLifetime, MoveAssignmentRunsTheListenerAgainstTheOldConsumer) {
-  CoreFixture other;
+  ConsumerFixture other;
   TextConsumer consumer =
       start(fixture, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync({{kT0, {.offset = 2}}}); }});
-  consumer = TextConsumer(std::move(other.core));
+  consumer = TextConsumer(std::move(other.backend));
   EXPECT_EQ(fixture.broker.committed[kT0].offset, 2);
   EXPECT_TRUE(other.broker.commits.empty());
 }
@@ -94,7 +94,7 @@ TEST_F(ConsumerLifetime, AnInterceptorMayReturnARecordFromAnEarlierPoll) {
     }
     Records held;
   };
-  TextConsumer consumer(std::move(fixture.core), {.interceptors = {std::make_shared<Delay>()}});
+  TextConsumer consumer(std::move(fixture.backend), {.interceptors = {std::make_shared<Delay>()}});
   consumer.assign({kT0});
   for (int batch = 0; batch < 2; ++batch) {
     fixture.broker.append(kT0, 1);

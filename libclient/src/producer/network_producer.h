@@ -1,7 +1,7 @@
 #pragma once
 // The untyped producer: the accumulator, the sender and the client they run on.
 
-#include <klamm/detail/producer_core.h>
+#include <klamm/detail/producer_backend.h>
 
 #include <atomic>
 #include <memory>
@@ -22,13 +22,13 @@ namespace klamm::producer {
 /// Implements send() on the application's thread, and owns the sender and its timer.
 ///
 /// Threading: any thread. On the I/O thread, close() only marks the producer as closed.
-class Core final : public detail::ProducerCore {
+class NetworkProducer final : public detail::ProducerBackend {
  public:
-  Core(ProducerSettings settings, std::unique_ptr<client::Client> client, std::shared_ptr<Partitioner> partitioner,
-       const Clock& clock, Random& random);
-  ~Core() override;
+  NetworkProducer(ProducerSettings settings, std::unique_ptr<client::Client> client,
+                  std::shared_ptr<Partitioner> partitioner, const Clock& clock, Random& random);
+  ~NetworkProducer() override;
   /// If one of its own callbacks destroys the producer, a temporary thread closes and frees it.
-  static void operator delete(Core* core, std::destroying_delete_t);
+  static void operator delete(NetworkProducer* backend, std::destroying_delete_t);
 
   [[nodiscard]] Error send(const detail::BytesRecord& record, SendCallback&& callback) override;
   [[nodiscard]] Error flush(Millis timeout) override;

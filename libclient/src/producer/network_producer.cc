@@ -1,4 +1,4 @@
-#include "producer/core.h"
+#include "producer/network_producer.h"
 
 #include <fmt/format.h>
 #include <klamm/detail/producer_interceptors.h>
@@ -50,8 +50,8 @@ std::string nextClientId() {
 
 }  // namespace
 
-Core::Core(ProducerSettings settings, std::unique_ptr<client::Client> client, std::shared_ptr<Partitioner> partitioner,
-           const Clock& clock, Random& random)
+NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<client::Client> client,
+                                 std::shared_ptr<Partitioner> partitioner, const Clock& clock, Random& random)
     : settings_(settings),
       clock_(clock),
       partitioner_(std::move(partitioner)),
@@ -69,29 +69,29 @@ Core::Core(ProducerSettings settings, std::unique_ptr<client::Client> client, st
   client_->onFailure([this](const Error& error) { onClientFailure(error); });
 }
 
-void Core::operator delete(Core* core, std::destroying_delete_t) {
-  if (!core->home_.isHere()) return;  // a forked child must leave the parent's resources alone
-  const auto end = [core] {
-    core->~Core();
-    ::operator delete(core);
+void NetworkProducer::operator delete(NetworkProducer* backend, std::destroying_delete_t) {
+  if (!backend->home_.isHere()) return;  // a forked child must leave the parent's resources alone
+  const auto end = [backend] {
+    backend->~NetworkProducer();
+    ::operator delete(backend);
   };
   // The I/O thread cannot join itself. If we are inside one of its callbacks, close the producer on a temporary thread.
-  if (!core->client_->loop().runsHere()) return end();
+  if (!backend->client_->loop().runsHere()) return end();
   try {
     startThread(end).detach();
   } catch (const std::system_error& error) {
-    core->client_->log().error("cannot close a producer that was destroyed in a callback: {}", error.what());
+    backend->client_->log().error("cannot close a producer that was destroyed in a callback: {}", error.what());
   }
 }
 
-Core::~Core() {
+NetworkProducer::~NetworkProducer() {
   static_cast<void>(close(std::chrono::duration_cast<Millis>(settings_.deliveryTimeout)));
   // If close() was called from a callback, the I/O thread is still running.
   client_->close();
 }
 
 /// All calls are inlined (gnu::flatten), because about 90% of records take only this path.
-[[gnu::flatten]] Error Core::send(const detail::BytesRecord& record, SendCallback&& callback) {
+[[gnu::flatten]] Error NetworkProducer::send(const detail::BytesRecord& record, SendCallback&& callback) {
   const Accumulator::Appended appended = appendToOpen(record, callback);
   if (appended.queue == nullptr) [[unlikely]]
     return sendSlowPath(record, callback);
@@ -100,7 +100,7 @@ Core::~Core() {
   return {};
 }
 
-Accumulator::Appended Core::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
+Accumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
   if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire) || !home_.isHere()) return {};
   if (record.timestamp && *record.timestamp < 0) return {};
   Topic* topic = accumulator_.topics().find(record.topic);
@@ -116,7 +116,7 @@ Accumulator::Appended Core::appendToOpen(const detail::BytesRecord& record, Send
   return accumulator_.appendToOpen(*topic, partition, record, callback);
 }
 
-[[gnu::noinline]] Error Core::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback) {
+[[gnu::noinline]] Error NetworkProducer::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback) {
   if (Error error = checkUsable("send()")) return error;
   if (record.partition && *record.partition < 0)
     return {ErrorCode::IllegalArgument, fmt::format("the partition must be 0 or more, not {}", *record.partition)};
@@ -148,14 +148,15 @@ Accumulator::Appended Core::appendToOpen(const detail::BytesRecord& record, Send
   return {};
 }
 
-Error Core::checkUsable(std::string_view call) const {
+Error NetworkProducer::checkUsable(std::string_view call) const {
   if (!home_.isHere()) return forkedChildError(call);
   if (closing_.load(std::memory_order_acquire))
     return {ErrorCode::Closed, fmt::format("cannot call {} after close()", call)};
   return failure();
 }
 
-Result<Accumulator::Appended> Core::append(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses) {
+Result<Accumulator::Appended> NetworkProducer::append(const detail::BytesRecord& record, SendCallback& callback,
+                                                      unsigned pauses) {
   if (record.topic.empty()) return fail(ErrorCode::InvalidTopicException, "the record has no topic");
   TimePoint deadline = Accumulator::kNoDeadlineYet;         // read the clock only if we have to wait
   if (client_->loop().runsHere()) deadline = clock_.now();  // only this thread frees memory, so it must not wait
@@ -165,7 +166,7 @@ Result<Accumulator::Appended> Core::append(const detail::BytesRecord& record, Se
   return accumulator_.append(*topic, partition, record, callback, deadline, pauses);
 }
 
-Result<Topic*> Core::usableTopic(const detail::BytesRecord& record, TimePoint& deadline) {
+Result<Topic*> NetworkProducer::usableTopic(const detail::BytesRecord& record, TimePoint& deadline) {
   Topic* topic = accumulator_.topics().find(record.topic);
   if (topic != nullptr) [[likely]] {
     const PartitionTable* table = topic->table.load(std::memory_order_acquire);
@@ -176,7 +177,7 @@ Result<Topic*> Core::usableTopic(const detail::BytesRecord& record, TimePoint& d
   return awaitTopic(record.topic, record.partition.value_or(-1), deadline);
 }
 
-Result<Topic*> Core::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline) {
+Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline) {
   Topic& topic = accumulator_.topics().findOrAdd(name);
   client::Metadata& metadata = client_->metadata();
   client::Snapshot snapshot = metadata.snapshot();
@@ -201,8 +202,8 @@ Result<Topic*> Core::awaitTopic(std::string_view name, std::int32_t partition, T
   }
 }
 
-std::string Core::describeMissingTopic(std::string_view name, std::int32_t partition, const PartitionTable* table,
-                                       const Error& wait) const {
+std::string NetworkProducer::describeMissingTopic(std::string_view name, std::int32_t partition,
+                                                  const PartitionTable* table, const Error& wait) const {
   const auto waited = std::chrono::duration_cast<Millis>(settings_.maxBlock).count();
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const client::TopicMetadata* known = snapshot->topic(name);
@@ -218,13 +219,13 @@ std::string Core::describeMissingTopic(std::string_view name, std::int32_t parti
 }
 
 /// A cheap check that the record clearly fits in max.request.size.
-bool Core::isSmall(const detail::BytesRecord& record) const noexcept {
+bool NetworkProducer::isSmall(const detail::BytesRecord& record) const noexcept {
   constexpr std::size_t overhead = 128;  // covers the batch header and a record without headers
   const std::size_t bytes = (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
   return record.headers.empty() && bytes + overhead <= settings_.maxRequestSize;
 }
 
-Status Core::checkSize(const detail::BytesRecord& record) const {
+Status NetworkProducer::checkSize(const detail::BytesRecord& record) const {
   if (isSmall(record)) return {};
   const std::size_t size = record::BatchHeader::kSize + record::maxRecordSize(record.key, record.value, record.headers);
   if (size <= settings_.maxRequestSize) return {};
@@ -232,7 +233,7 @@ Status Core::checkSize(const detail::BytesRecord& record) const {
               fmt::format("The record needs {} bytes; max.request.size allows {}.", size, settings_.maxRequestSize));
 }
 
-Result<std::int32_t> Core::choosePartition(const Topic& topic, const detail::BytesRecord& record) const {
+Result<std::int32_t> NetworkProducer::choosePartition(const Topic& topic, const detail::BytesRecord& record) const {
   if (record.partition) return *record.partition;
   if (partitioner_ == nullptr) [[likely]] {
     if (!record.key || settings_.ignoreKeys) return -1;  // sticky; the accumulator chooses it
@@ -255,7 +256,7 @@ Result<std::int32_t> Core::choosePartition(const Topic& topic, const detail::Byt
               fmt::format("the partitioner returned {}, but the partition count is {}", chosen, count));
 }
 
-void Core::touch(Topic& topic) {
+void NetworkProducer::touch(Topic& topic) {
   const std::int64_t now = clock_.coarseWallMillis();
   const std::int64_t last = topic.touchedAt.load(std::memory_order_relaxed);
   if (now - last < kTouchMillis && now >= last) [[likely]]
@@ -264,13 +265,13 @@ void Core::touch(Topic& topic) {
   client_->metadata().touch(topic.name);
 }
 
-void Core::applyBackpressure(const OpenBatches& queue) {
+void NetworkProducer::applyBackpressure(const OpenBatches& queue) {
   if (!queue.awaitsResponse() || settings_.maxBlock < BrokerFlow::kMaxWait || client_->loop().runsHere()) return;
   const auto used = static_cast<std::int64_t>(settings_.bufferMemory) - accumulator_.pool().available();
   if (used > kBackpressureBytes) static_cast<void>(queue.hints.broker.load()->awaitResponses());
 }
 
-[[gnu::noinline]] void Core::afterAppend(const Accumulator::Appended& appended) noexcept {
+[[gnu::noinline]] void NetworkProducer::afterAppend(const Accumulator::Appended& appended) noexcept {
   try {
     wakeSender(appended);
   } catch (const std::bad_alloc&) {  // the record is already queued, so send() must succeed
@@ -278,7 +279,7 @@ void Core::applyBackpressure(const OpenBatches& queue) {
   }
 }
 
-void Core::driveOrDefer() noexcept {
+void NetworkProducer::driveOrDefer() noexcept {
   try {
     sender_.drive();
   } catch (const std::bad_alloc&) {
@@ -286,7 +287,7 @@ void Core::driveOrDefer() noexcept {
   }
 }
 
-void Core::deferDrive() noexcept {
+void NetworkProducer::deferDrive() noexcept {
   try {
     alarm_.ringAt(clock_.now());
   } catch (const std::bad_alloc&) {  // the next send() or response will drive
@@ -296,7 +297,7 @@ void Core::deferDrive() noexcept {
 /// Runs the sender now if the batch is full or must not linger (linger.ms=0, flush, close, or a wait for memory).
 /// Otherwise sets the timer. If the broker is at its in-flight limit, its next response drives the sender instead. That
 /// does not apply to a partition whose leader has moved.
-void Core::wakeSender(const Accumulator::Appended& appended) {
+void NetworkProducer::wakeSender(const Accumulator::Appended& appended) {
   if (appended.newBatch) touch(appended.queue->topic);
   if (!appended.readyNow)
     return alarm_.ringAt(TimePoint(Duration(appended.queue->readyAt.load(std::memory_order_acquire))));
@@ -311,7 +312,7 @@ void Core::wakeSender(const Accumulator::Appended& appended) {
     alarm_.ringAt(clock_.now());
 }
 
-Error Core::flush(Millis timeout) {
+Error NetworkProducer::flush(Millis timeout) {
   if (!home_.isHere()) return forkedChildError("flush()");
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "cannot call flush() from a callback"};
   if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
@@ -325,14 +326,14 @@ Error Core::flush(Millis timeout) {
       fmt::format("flush() timed out after {} ms; the producer keeps sending the remaining records", timeout.count())};
 }
 
-std::unique_ptr<TransactionDriver> Core::makeTransactions(Random& random) {
+std::unique_ptr<TransactionDriver> NetworkProducer::makeTransactions(Random& random) {
   if (!settings_.transactionalId) return nullptr;
   const auto drive = [this] { client_->loop().runsHere() ? sender_.drive() : driveOrDefer(); };
   return std::make_unique<TransactionDriver>(accumulator_, client_->network(), client_->coordinators(), clock_, random,
                                              drive);
 }
 
-Error Core::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+Error NetworkProducer::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
   const auto refuse = [call](ErrorCode code, std::string_view when) {
     return Error(code, fmt::format("cannot call {} {}", nameOf(call), when));
   };
@@ -342,7 +343,7 @@ Error Core::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> o
   return transactions_->call(call, std::move(offsets));
 }
 
-Error Core::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
+Error NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
   if (group.generationId > 0 && group.memberId.empty())
     return {ErrorCode::IllegalArgument, "the group metadata has a generation but no member id"};
   for (const auto& [partition, offset] : offsets) {
@@ -353,7 +354,7 @@ Error Core::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGro
   return transact(TransactionCall::SendOffsets, std::make_shared<const GroupOffsets>(GroupOffsets{offsets, group}));
 }
 
-Error Core::close(Millis timeout) {
+Error NetworkProducer::close(Millis timeout) {
   if (!home_.isHere()) return {};  // an exiting child must not send its parent's records
   closing_.store(true, std::memory_order_release);
   if (client_->loop().runsHere()) return {};
@@ -373,7 +374,7 @@ Error Core::close(Millis timeout) {
   return {};
 }
 
-void Core::onClientFailure(const Error& error) {
+void NetworkProducer::onClientFailure(const Error& error) {
   failure_ = error;
   failed_.store(true, std::memory_order_release);
   // End the transaction first, so that no commit follows a lost record.
@@ -383,7 +384,7 @@ void Core::onClientFailure(const Error& error) {
   accumulator_.outstanding().abandon();
 }
 
-void Core::end() {
+void NetworkProducer::end() {
   accumulator_.close();
   if (!accumulator_.outstanding().empty() && !failure())
     client_->log().warn("closing the producer with unacknowledged records, which will fail");
@@ -395,7 +396,7 @@ void Core::end() {
   client_->close();
 }
 
-Error Core::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) {
+Error NetworkProducer::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) {
   if (Error error = checkUsable("partitionsFor()")) return error;
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   const Result<Topic*> usable = awaitTopic(topic, -1, deadline);
@@ -413,7 +414,7 @@ Error Core::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& pa
   return {};
 }
 
-Metrics Core::metrics() const {
+Metrics NetworkProducer::metrics() const {
   if (!home_.isHere()) throwError(forkedChildError("metrics()"));
   const std::string& id = client_->settings().clientId;
   Metrics metrics;
@@ -438,8 +439,8 @@ void logUnobservedFailure(const Config& config, std::string_view topic, const Er
   }
 }
 
-Error makeProducerCore(const Config& config, std::shared_ptr<Partitioner> partitioner,
-                       std::unique_ptr<ProducerCore>& core) {
+Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
+                          std::unique_ptr<ProducerBackend>& backend) {
   const Log log = client::logOf(config);
   if (const Status status = client::checkConfig(config, ClientKind::Producer, log); !status) return status.error();
   auto settings = producer::producerSettings(config, log);
@@ -453,8 +454,8 @@ Error makeProducerCore(const Config& config, std::shared_ptr<Partitioner> partit
   if (partitioner == nullptr && settings->roundRobin) partitioner = std::make_shared<RoundRobinPartitioner>();
   auto client = client::Client::start(*std::move(common), log);
   if (!client) return client.error();
-  core = std::make_unique<producer::Core>(*settings, *std::move(client), std::move(partitioner), systemClock(),
-                                          systemRandom());
+  backend = std::make_unique<producer::NetworkProducer>(*settings, *std::move(client), std::move(partitioner),
+                                                        systemClock(), systemRandom());
   return {};
 }
 

@@ -5,7 +5,7 @@
 
 #include <new>
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 #include "support/process/allocations.h"
 
 namespace klamm::consumer {
@@ -22,21 +22,21 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
   ConsumerSettings settings;
   settings.reset.kind = ResetPolicy::Kind::Earliest;
   settings.maxPollRecords = perPoll;
-  CoreFixture fixture(settings, false);
+  ConsumerFixture fixture(settings, false);
   const TopicPartition partition{"t", 0};
   fixture.broker.logs[partition].push_back(makeBatch({.count = 5000, .codec = codec}));
   fixture.broker.ends[partition] = 5000;
-  EXPECT_FALSE(fixture.core->assign({partition}));
+  EXPECT_FALSE(fixture.backend->assign({partition}));
   for (int warm = 0; warm < 3; ++warm) {
     detail::FetchedRecords out;
-    EXPECT_FALSE(fixture.core->poll(Millis(0), out));
+    EXPECT_FALSE(fixture.backend->poll(Millis(0), out));
     EXPECT_EQ(out.count, perPoll);
   }
   const std::size_t before = allocationCount();
   std::size_t bytes = 0;
   {
     detail::FetchedRecords out;
-    EXPECT_FALSE(fixture.core->poll(Millis(0), out));
+    EXPECT_FALSE(fixture.backend->poll(Millis(0), out));
     const Records records(std::move(out), {});
     EXPECT_EQ(records.count(), perPoll);
     for (const auto& record : records) {
@@ -90,7 +90,7 @@ struct Reading {
   }
 
   const TopicPartitions partitions{{"t", 0}, {"t", 1}};
-  CoreFixture fixture;
+  ConsumerFixture fixture;
   std::map<TopicPartition, std::int64_t> next;
 };
 
@@ -98,15 +98,15 @@ struct Reading {
 bool readsEverythingThough(int poll, int allocation) {
   const std::string when = "allocation " + std::to_string(allocation) + " of poll " + std::to_string(poll);
   Reading reading;
-  CoreFixture& fixture = reading.fixture;
-  EXPECT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ConsumerFixture& fixture = reading.fixture;
+  EXPECT_FALSE(fixture.backend->subscribe({"t"}, {}));
   bool failed = false;
   for (int n = 0; n < poll + 10; ++n) {
     detail::FetchedRecords out;
     fixture.isBusy = true;  // keeps the I/O thread's allocations out of the count
     if (n == poll) failAllocations(allocation);
     try {
-      (void)fixture.core->poll(Millis(0), out);
+      (void)fixture.backend->poll(Millis(0), out);
     } catch (const std::bad_alloc&) {
       out = {};
     }

@@ -4,7 +4,7 @@
 
 #include "client/client.h"
 #include "client/config_table.h"
-#include "consumer/application/core.h"
+#include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
 namespace {
@@ -53,7 +53,7 @@ class ClientThread final : public EngineThread {
 
 namespace klamm::detail {
 
-std::unique_ptr<ConsumerCore> makeConsumerCore(const Config& config, Error& error) {
+std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error) {
   const Log log = client::logOf(config);
   if (auto checked = client::checkConfig(config, ClientKind::Consumer, log); !checked) {
     error = checked.error();
@@ -71,7 +71,7 @@ std::unique_ptr<ConsumerCore> makeConsumerCore(const Config& config, Error& erro
   }
   auto shared = std::make_unique<consumer::ConsumerShared>(settings->reset, (*client)->loop().clock());
   auto thread = std::make_unique<consumer::ClientThread>(std::move(*client), *settings, *shared);
-  return std::make_unique<consumer::Core>(std::move(*settings), std::move(shared), std::move(thread));
+  return std::make_unique<consumer::NetworkConsumer>(std::move(*settings), std::move(shared), std::move(thread));
 }
 
 }  // namespace klamm::detail

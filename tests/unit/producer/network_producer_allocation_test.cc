@@ -32,7 +32,7 @@ void expectNoAllocationPerRecord(const char* what, Send send) {
   LoopClient& client = *own;
   client.metadata().setTopic("a-topic", {1, 1});
   Producer<std::string_view, std::string_view> producer(
-      std::make_unique<Core>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
+      std::make_unique<NetworkProducer>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
   constexpr std::size_t kRecords = 200'000;
   for (std::size_t i = 0; i < 10'000; ++i) send(producer, i);
   producer.flush();
@@ -74,7 +74,7 @@ TEST(Allocations, FailureDoesNotStopTheProducer) {
     auto own = std::make_unique<LoopClient>();
     own->metadata().setTopic("t", {1});
     Producer<std::string_view, std::string_view> producer(
-        std::make_unique<Core>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
+        std::make_unique<NetworkProducer>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
     ASSERT_EQ(producer.send({.topic = "t", .value = "first"}).wait_for(std::chrono::seconds(10)),
               std::future_status::ready);
     bool wasTaken = true;

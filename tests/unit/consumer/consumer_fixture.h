@@ -1,5 +1,5 @@
 #pragma once
-// A whole consumer on one thread: the real core and engine over a mock network with a small scripted broker.
+// A whole consumer on one thread: the real backend and engine over a mock network with a small scripted broker.
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "batches.h"
-#include "consumer/application/core.h"
+#include "consumer/application/network_consumer.h"
 #include "consumer/assignors/range.h"
 #include "consumer/group/consumer_protocol.h"
 #include "protocol/03_metadata.h"
@@ -305,8 +305,8 @@ class FixtureClock final : public Clock {
 };
 
 /// One consumer with all its dependencies. Threading: the test's thread.
-struct CoreFixture {
-  explicit CoreFixture(ConsumerSettings base = {}, bool group = true) {
+struct ConsumerFixture {
+  explicit ConsumerFixture(ConsumerSettings base = {}, bool group = true) {
     settings = std::move(base);
     settings.hasGroup = group;
     settings.group.groupId = "g";
@@ -316,18 +316,18 @@ struct CoreFixture {
     auto thread = std::make_unique<Thread>(*this, *owned);
     engine_ = &thread->engine();
     shared = owned.get();
-    core = std::make_unique<Core>(settings, std::move(owned), std::move(thread));
+    backend = std::make_unique<NetworkConsumer>(settings, std::move(owned), std::move(thread));
   }
-  ~CoreFixture() {
-    if (!core) return;  // a test has moved the core into a Consumer
+  ~ConsumerFixture() {
+    if (!backend) return;  // a test has moved the backend into a Consumer
     broker.silent = false;
     run();
-    core.reset();
+    backend.reset();
   }
 
   /// Runs tasks at once, and lets the broker answer. Threading: the test's thread.
   struct Thread final : EngineThread {
-    Thread(CoreFixture& fixture, ConsumerShared& shared)
+    Thread(ConsumerFixture& fixture, ConsumerShared& shared)
         : fixture(fixture),
           engine_(
               fixture.settings, shared,
@@ -348,7 +348,7 @@ struct CoreFixture {
       return true;
     }
     void stop() override { stopped = true; }
-    CoreFixture& fixture;
+    ConsumerFixture& fixture;
     Engine engine_;
     bool stopped = false;
   };
@@ -374,7 +374,7 @@ struct CoreFixture {
   /// Polls once without waiting and returns the records' offsets.
   std::vector<std::int64_t> poll(Error* error = nullptr) {
     detail::FetchedRecords out;
-    const Error result = core->poll(Millis(0), out);
+    const Error result = backend->poll(Millis(0), out);
     if (error != nullptr)
       *error = result;
     else
@@ -413,7 +413,7 @@ struct CoreFixture {
   ConsumerSettings settings;
   ConsumerShared* shared = nullptr;
   Engine* engine_ = nullptr;
-  std::unique_ptr<Core> core;
+  std::unique_ptr<NetworkConsumer> backend;
 };
 
 inline ConsumerSettings earliest() {

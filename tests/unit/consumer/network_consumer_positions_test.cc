@@ -1,6 +1,6 @@
 // Checks when the consumer joins and looks up positions, and which topic a position belongs to.
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -10,22 +10,23 @@ using Offsets = std::vector<std::int64_t>;
 
 const TopicPartition kT1{"t", 1};
 
-std::int64_t positionOf(CoreFixture& fixture, const TopicPartition& partition) {
+std::int64_t positionOf(ConsumerFixture& fixture, const TopicPartition& partition) {
   std::int64_t position = -1;
-  EXPECT_FALSE(fixture.core->position(partition, {}, position));
+  EXPECT_FALSE(fixture.backend->position(partition, {}, position));
   return position;
 }
 
 TEST(Laziness, NothingIsRequestedBeforeTheFirstPoll) {
-  const std::function<Error(Core&)> starts[] = {
-      [](Core& core) { return core.subscribe({"t"}, {}); }, [](Core& core) { return core.subscribePattern("t", {}); },
-      [](Core& core) { return core.assign({kT0}); },
-      [](Core& core) { return core.assign({kT0}) ? Error() : core.seek(kT0, {.offset = 1}); },
-      [](Core& core) { return core.assign({kT0}) ? Error() : core.seekToEnd({}); }};
+  const std::function<Error(NetworkConsumer&)> starts[] = {
+      [](NetworkConsumer& backend) { return backend.subscribe({"t"}, {}); },
+      [](NetworkConsumer& backend) { return backend.subscribePattern("t", {}); },
+      [](NetworkConsumer& backend) { return backend.assign({kT0}); },
+      [](NetworkConsumer& backend) { return backend.assign({kT0}) ? Error() : backend.seek(kT0, {.offset = 1}); },
+      [](NetworkConsumer& backend) { return backend.assign({kT0}) ? Error() : backend.seekToEnd({}); }};
   for (const auto& start : starts) {
-    CoreFixture fixture(earliest());
+    ConsumerFixture fixture(earliest());
     fixture.broker.silent = true;
-    ASSERT_FALSE(start(*fixture.core));
+    ASSERT_FALSE(start(*fixture.backend));
     fixture.metadata.setTopic("t", 4);
     fixture.advance(1s);
     EXPECT_TRUE(fixture.network.pending().empty());
@@ -34,12 +35,12 @@ TEST(Laziness, NothingIsRequestedBeforeTheFirstPoll) {
 }
 
 TEST(Laziness, TheFirstPollStartsAtTheOffsetThatIsCommittedThen) {
-  CoreFixture fixture(earliest());
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 4);
   fixture.broker.committed[kT0] = {1, {}, ""};
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   OffsetMap committed;
-  ASSERT_FALSE(fixture.core->committed({kT0}, {}, committed));
+  ASSERT_FALSE(fixture.backend->committed({kT0}, {}, committed));
   EXPECT_EQ(committed.at(kT0).offset, 1);
   fixture.broker.committed[kT0] = {3, {}, ""};
   EXPECT_EQ(fixture.poll(), Offsets{3});
@@ -47,24 +48,24 @@ TEST(Laziness, TheFirstPollStartsAtTheOffsetThatIsCommittedThen) {
 
 TEST(Laziness, PositionsAreLookedUpAfterTheListenerHasReturned) {
   struct Fencing final : RebalanceListener {
-    explicit Fencing(CoreFixture& ofFixture) : fixture(ofFixture) {}
+    explicit Fencing(ConsumerFixture& ofFixture) : fixture(ofFixture) {}
     void onPartitionsRevoked(const TopicPartitions&) override {}
     void onPartitionsAssigned(const TopicPartitions&) override {
       fixture.run();
       fixture.broker.committed[kT0] = {3, {}, ""};
     }
-    CoreFixture& fixture;
+    ConsumerFixture& fixture;
   };
-  CoreFixture fixture(earliest());
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 4);
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, std::make_shared<Fencing>(fixture)));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, std::make_shared<Fencing>(fixture)));
   EXPECT_EQ(fixture.poll(), Offsets{3});
 }
 
 TEST(Laziness, PositionResolvesEverySeekToTheEndButDoesNotFetch) {
-  CoreFixture fixture(earliest(), false);
-  ASSERT_FALSE(fixture.core->assign({kT0, kT1}));
-  ASSERT_FALSE(fixture.core->seekToEnd({}));
+  ConsumerFixture fixture(earliest(), false);
+  ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
+  ASSERT_FALSE(fixture.backend->seekToEnd({}));
   fixture.run();
   fixture.broker.append(kT0, 2);
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;  // the next fetch clears it
@@ -75,9 +76,9 @@ TEST(Laziness, PositionResolvesEverySeekToTheEndButDoesNotFetch) {
 }
 
 TEST(Laziness, AFailedLookupIsRepeatedOnlyByTheNextPoll) {
-  CoreFixture fixture({}, false);
+  ConsumerFixture fixture({}, false);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
   fixture.network.take<protocol::ListOffsetsRequest>().fail(ErrorCode::NetworkException);
   fixture.advance(1s);
@@ -87,14 +88,14 @@ TEST(Laziness, AFailedLookupIsRepeatedOnlyByTheNextPoll) {
 }
 
 /// A consumer that has read three records of a topic, and has two more in its buffer.
-struct Recreation : CoreFixture {
+struct Recreation : ConsumerFixture {
   explicit Recreation(ResetPolicy::Kind reset, bool subscribes = false)
-      : CoreFixture({.reset = {reset, {}}, .autoCommit = false}) {
+      : ConsumerFixture({.reset = {reset, {}}, .autoCommit = false}) {
     metadata.topicId_ = Uuid{1, 1};
     metadata.setTopic("t", 1);
     broker.append(kT0, 3);
     broker.committed[kT0] = {0, {}, ""};
-    EXPECT_FALSE(subscribes ? core->subscribe({"t"}, {}) : core->assign({kT0}));
+    EXPECT_FALSE(subscribes ? backend->subscribe({"t"}, {}) : backend->assign({kT0}));
     EXPECT_EQ(poll().size(), 3U);
     broker.append(kT0, 2);
     run();
@@ -114,18 +115,18 @@ struct Recreation : CoreFixture {
 TEST(RecreatedTopic, IsReadFromItsStartAndGetsNoCommitOfTheOldPosition) {
   Recreation fixture(ResetPolicy::Kind::Latest);
   fixture.recreate();
-  EXPECT_FALSE(fixture.core->commitSync({}, {}));
-  EXPECT_FALSE(fixture.core->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
+  EXPECT_FALSE(fixture.backend->commitSync({}, {}));
+  EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
   EXPECT_TRUE(fixture.broker.commits.empty());
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
-  EXPECT_FALSE(fixture.core->commitSync({}, {}));
+  EXPECT_FALSE(fixture.backend->commitSync({}, {}));
   EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 4);
 }
 
 TEST(RecreatedTopic, ACommitNamesTheTopicThatWasRead) {
   Recreation fixture(ResetPolicy::Kind::Latest);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->commitAsync({}, {}));
+  ASSERT_FALSE(fixture.backend->commitAsync({}, {}));
   auto commit = fixture.network.find<protocol::OffsetCommitRequest>();
   ASSERT_TRUE(commit);
   EXPECT_GE(commit.options().maxVersion, 10) << "older versions have no topic ids";
@@ -137,13 +138,13 @@ TEST(RecreatedTopic, FailsEveryPollUntilASeekIfThereIsNoResetPolicy) {
   Recreation fixture(ResetPolicy::Kind::None);
   fixture.recreate();
   for (int polls = 0; polls < 3; ++polls) EXPECT_EQ(fixture.pollError().code(), ErrorCode::OffsetOutOfRange);
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 2}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
 }
 
 TEST(RecreatedTopic, KeepsASeekThatWasMadeBeforeTheMetadataArrived) {
   Recreation fixture(ResetPolicy::Kind::Earliest);
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 2}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
   fixture.recreate();
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
 }
@@ -153,7 +154,7 @@ TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
   fixture.metadata.topicId_ = Uuid{9, 9};
   fixture.metadata.setTopic("t", 1);
   std::int64_t position = -1;
-  ASSERT_FALSE(fixture.core->position(kT0, {}, position));
+  ASSERT_FALSE(fixture.backend->position(kT0, {}, position));
   fixture.metadata.topicId_ = Uuid{1, 1};
   fixture.metadata.setTopic("t", 1);
   fixture.expireFetches();
@@ -163,7 +164,7 @@ TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
 TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
   Recreation fixture(ResetPolicy::Kind::Latest, true);
   fixture.broker.committed.clear();
-  ASSERT_FALSE(fixture.core->enforceRebalance({}));
+  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   for (int polls = 0; polls < 3; ++polls) EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
@@ -172,14 +173,14 @@ TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
 TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
   Recreation fixture(ResetPolicy::Kind::Earliest, true);
   fixture.isBusy = true;
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
   fixture.catchUp();
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
   Recreation fixture(ResetPolicy::Kind::Latest, true);
-  ASSERT_FALSE(fixture.core->enforceRebalance({}));
+  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();

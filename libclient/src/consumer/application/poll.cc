@@ -6,8 +6,8 @@
 
 #include "base/time_limit.h"
 #include "consumer/application/call_engine.h"
-#include "consumer/application/core.h"
-#include "consumer/application/core_guard.h"
+#include "consumer/application/guard.h"
+#include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
 namespace {
@@ -33,12 +33,12 @@ bool shouldWarn(const Error& error) {
 
 }  // namespace
 
-void Core::notePoll(TimePoint now) noexcept {
+void NetworkConsumer::notePoll(TimePoint now) noexcept {
   const auto at = now.time_since_epoch().count();
   if (at > shared_->lastPoll.load(std::memory_order_relaxed)) shared_->lastPoll.store(at, std::memory_order_relaxed);
 }
 
-Core::PollStatus Core::pollStatus(TimePoint now) {
+NetworkConsumer::PollStatus NetworkConsumer::pollStatus(TimePoint now) {
   notePoll(now);
   const MutexLock lock(shared_->mutex);
   if (std::exchange(shared_->memberAwaitsPoll, false)) requestJoin();
@@ -51,7 +51,7 @@ Core::PollStatus Core::pollStatus(TimePoint now) {
           .changes = shared_->changes};
 }
 
-Error Core::checkSilence(TimePoint now, Millis& timeout) {
+Error NetworkConsumer::checkSilence(TimePoint now, Millis& timeout) {
   const TimePoint last{TimePoint::duration(shared_->lastPoll.load(std::memory_order_relaxed))};
   if (now < last || now - last < settings_.group.maxPollInterval) return {};
   const Result<void> judged =
@@ -63,7 +63,7 @@ Error Core::checkSilence(TimePoint now, Millis& timeout) {
   return judged ? Error() : judged.error();
 }
 
-Error Core::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
+Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout must not be negative");
@@ -89,8 +89,8 @@ Error Core::poll(Millis timeout, detail::FetchedRecords& out, const detail::Poll
   return awaitProgress(seen, deadline, out, options);
 }
 
-Error Core::awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedRecords& out,
-                          const detail::PollOptions& options) {
+Error NetworkConsumer::awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedRecords& out,
+                                     const detail::PollOptions& options) {
   const std::stop_callback onStop(options.stop, [shared = shared_.get()] {
     const MutexLock lock(shared->mutex);
     shared->notify();
@@ -108,7 +108,7 @@ Error Core::awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedR
   return {};
 }
 
-Error Core::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+Error NetworkConsumer::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
   if (Error error = takeWakeup()) return error;
   Turn turn = Turn::Go;
   if (seen.hasEvents || revocation_) {
@@ -121,7 +121,7 @@ Error Core::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::Reco
 
 // ---- events ---------------------------------------------------------------------------------------------------------
 
-Error Core::runEvents(TimePoint now, Turn& turn) {
+Error NetworkConsumer::runEvents(TimePoint now, Turn& turn) {
   runCommitCallbacks();
   turn = runGroupEvents(now);
   if (Error error = takeError(); error || turn == Turn::Blocked) return error;
@@ -129,12 +129,12 @@ Error Core::runEvents(TimePoint now, Turn& turn) {
   return takeError();
 }
 
-Error Core::takeError() {
+Error NetworkConsumer::takeError() {
   const MutexLock lock(shared_->mutex);
   return shared_->takeError();
 }
 
-void Core::runCommitCallbacks() {
+void NetworkConsumer::runCommitCallbacks() {
   for (;;) {
     CommitDone done;
     {
@@ -150,7 +150,7 @@ void Core::runCommitCallbacks() {
   }
 }
 
-Core::Turn Core::runGroupEvents(TimePoint now) {
+NetworkConsumer::Turn NetworkConsumer::runGroupEvents(TimePoint now) {
   for (;;) {
     if (!closed_ && revocation_ && !finishRevocation(now)) return Turn::Blocked;
     if (closed_) return Turn::Blocked;       // closed by a listener or callback
@@ -167,7 +167,7 @@ Core::Turn Core::runGroupEvents(TimePoint now) {
   }
 }
 
-void Core::startJoin() {
+void NetworkConsumer::startJoin() {
   auto pending = std::make_shared<Awaited<void>>();
   demand(Demand::None);  // for the metadata of new topics
   callEngine([reasons = *dueJoin_, done = completing(pending)](Engine& engine) {
@@ -178,13 +178,13 @@ void Core::startJoin() {
   pendingJoin_ = std::move(pending);
 }
 
-bool Core::isJoinPending() {
+bool NetworkConsumer::isJoinPending() {
   const MutexLock lock(shared_->mutex);
   if (pendingJoin_ && pendingJoin_->result) pendingJoin_.reset();
   return pendingJoin_ != nullptr;
 }
 
-std::optional<GroupEvent> Core::nextGroupEvent() {
+std::optional<GroupEvent> NetworkConsumer::nextGroupEvent() {
   const MutexLock lock(shared_->mutex);
   if (shared_->groupEvents.empty()) return std::nullopt;
   GroupEvent& first = shared_->groupEvents.front();
@@ -200,7 +200,7 @@ std::optional<GroupEvent> Core::nextGroupEvent() {
   return event;
 }
 
-void Core::beginRevocation(bool lost, TimePoint now) {
+void NetworkConsumer::beginRevocation(bool lost, TimePoint now) {
   revocation_ = Revocation{.lost = lost, .giveUpAt = now + settings_.group.maxPollInterval};
   if (lost || !settings_.autoCommit) return;
   OffsetMap offsets;
@@ -212,7 +212,7 @@ void Core::beginRevocation(bool lost, TimePoint now) {
   revocation_->commit = startAwaitedCommit({.offsets = std::move(offsets), .deadline = revocation_->giveUpAt});
 }
 
-bool Core::finishRevocation(TimePoint now) {
+bool NetworkConsumer::finishRevocation(TimePoint now) {
   {
     const MutexLock lock(shared_->mutex);
     // If the partitions were lost in the meantime, do not wait for the commit.
@@ -226,12 +226,12 @@ bool Core::finishRevocation(TimePoint now) {
   return true;
 }
 
-void Core::giveUpPartitions(bool lost) {
+void NetworkConsumer::giveUpPartitions(bool lost) {
   const AtEnd released([this] { release(); });
   notifyRevoked(lost, /*evenIfNone=*/!lost);
 }
 
-void Core::release() noexcept {
+void NetworkConsumer::release() noexcept {
   {
     const MutexLock lock(shared_->mutex);
     if (shared_->subscriptions.type() != SubscriptionType::Assigned) {
@@ -243,7 +243,7 @@ void Core::release() noexcept {
   requestJoin().released = true;
 }
 
-void Core::notifyRevoked(bool lost, bool evenIfNone) {
+void NetworkConsumer::notifyRevoked(bool lost, bool evenIfNone) {
   const auto listener = listener_;  // copied, because it may unsubscribe
   if (!listener || notifyingRevoked_) return;
   TopicPartitions partitions;
@@ -260,7 +260,7 @@ void Core::notifyRevoked(bool lost, bool evenIfNone) {
     listener->onPartitionsRevoked(partitions);
 }
 
-void Core::adopt(const GroupEvent& assignment) {
+void NetworkConsumer::adopt(const GroupEvent& assignment) {
   {
     const MutexLock lock(shared_->mutex);
     const SubscriptionType type = shared_->subscriptions.type();
@@ -272,7 +272,7 @@ void Core::adopt(const GroupEvent& assignment) {
     listener->onPartitionsAssigned(assignment.partitions);  // copied, because it may unsubscribe
 }
 
-void Core::maybeAutoCommit(TimePoint now) {
+void NetworkConsumer::maybeAutoCommit(TimePoint now) {
   if (!settings_.autoCommit) return;
   OffsetMap offsets;
   {
@@ -299,7 +299,7 @@ void Core::maybeAutoCommit(TimePoint now) {
 
 // ---- records --------------------------------------------------------------------------------------------------------
 
-FetchedPartition* Core::pickFetched(bool& freed) {
+FetchedPartition* NetworkConsumer::pickFetched(bool& freed) {
   if (shared_->lossIsUnreported()) return nullptr;  // report the loss first; the records are stale
   auto& fetched = shared_->fetched;
   for (auto at = fetched.begin(); at != fetched.end();) {
@@ -316,7 +316,7 @@ FetchedPartition* Core::pickFetched(bool& freed) {
   return nullptr;
 }
 
-bool Core::settle(FetchedPartition& fetched, bool& freed) {
+bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
   PartitionState* state = shared_->subscriptions.find(*fetched.source().partition, fetched.source().incarnation);
   if (state == nullptr) return false;
   SubscriptionState::consumed(*state, fetched.position(), fetched.epoch());
@@ -328,7 +328,7 @@ bool Core::settle(FetchedPartition& fetched, bool& freed) {
   return true;
 }
 
-Error Core::drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+Error NetworkConsumer::drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
   draining_ = true;
   const AtEnd drained([this] { draining_ = false; });
   FetchedPartition* fetched = nullptr;
@@ -341,7 +341,7 @@ Error Core::drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
 }
 
 /// Restores the positions of records that were taken but will not reach the application.
-void Core::putBack(const detail::FetchedRecords& unseen, const FetchedPartition* interrupted) noexcept {
+void NetworkConsumer::putBack(const detail::FetchedRecords& unseen, const FetchedPartition* interrupted) noexcept {
   {
     const MutexLock lock(shared_->mutex);
     auto& subscriptions = shared_->subscriptions;
@@ -359,7 +359,8 @@ void Core::putBack(const detail::FetchedRecords& unseen, const FetchedPartition*
   postRun();
 }
 
-Error Core::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder, FetchedPartition*& fetched) {
+Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
+                                   FetchedPartition*& fetched) {
   bool freed = false;
   Error error;
   while (out.count < settings_.maxPollRecords && !error) {
@@ -411,7 +412,7 @@ Error Core::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* deco
   return error;
 }
 
-Error Core::damage(const FetchedPartition& fetched, Error error) {
+Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
   {
     const MutexLock lock(shared_->mutex);
     auto& subscriptions = shared_->subscriptions;

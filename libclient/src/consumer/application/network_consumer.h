@@ -1,7 +1,7 @@
 #pragma once
 // The application's half of a consumer.
 
-#include <klamm/detail/consumer_core.h>
+#include <klamm/detail/consumer_backend.h>
 
 #include <atomic>
 #include <exception>
@@ -37,16 +37,17 @@ class EngineThread {
   virtual void stop() = 0;
 };
 
-/// Implements ConsumerCore. Runs listeners and callbacks, takes records from the buffer and waits for the engine.
+/// Implements ConsumerBackend. Runs listeners and callbacks, takes records from the buffer and waits for the engine.
 ///
 /// Threading: one thread at a time, enforced by Guard; any thread may call wakeup(). ConsumerShared holds the state
 /// shared with the engine. Its mutex is never held during a listener, callback or wait.
-class Core final : public detail::ConsumerCore {
+class NetworkConsumer final : public detail::ConsumerBackend {
  public:
-  Core(ConsumerSettings settings, std::unique_ptr<ConsumerShared> shared, std::unique_ptr<EngineThread> thread);
-  ~Core() override;
+  NetworkConsumer(ConsumerSettings settings, std::unique_ptr<ConsumerShared> shared,
+                  std::unique_ptr<EngineThread> thread);
+  ~NetworkConsumer() override;
   /// Does nothing in a forked child, because the resources belong to the parent.
-  static void operator delete(Core* core, std::destroying_delete_t);
+  static void operator delete(NetworkConsumer* backend, std::destroying_delete_t);
 
   void setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept override;
   Error subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) override;
@@ -92,7 +93,7 @@ class Core final : public detail::ConsumerCore {
   };
   enum class Turn : std::uint8_t { Go, Blocked };
 
-  // poll() and its parts: core_poll.cc
+  // poll() and its parts: poll.cc
   /// The state that poll() checks before returning records, read under one lock. Usually none of it needs action.
   struct PollStatus {
     TimePoint now;

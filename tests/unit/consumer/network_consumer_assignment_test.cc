@@ -1,6 +1,6 @@
 // Checks that the consumer reads every assigned partition and no others.
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -25,20 +25,20 @@ struct AssignmentListener final : RebalanceListener {
 TEST(Assignment, PausingFullPartitionImmediatelyUnblocksOthers) {
   ConsumerSettings settings = earliest();
   settings.fetch.partitionMaxBytes = 10;
-  CoreFixture fixture(settings, false);
+  ConsumerFixture fixture(settings, false);
   fixture.broker.append(kT0, 100);
-  ASSERT_FALSE(fixture.core->assign({kT0, kT1}));
+  ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
   fixture.prefetch();  // the buffer is over its limit, so fetching pauses until it is read
   fixture.broker.append(kT1, 1);
-  ASSERT_FALSE(fixture.core->pause({kT0}));
+  ASSERT_FALSE(fixture.backend->pause({kT0}));
   EXPECT_EQ(fixture.poll(), Offsets{0}) << "should return the record from t-1";
 }
 
 TEST(Assignment, FetchAfterResetUsesLeaderEpochNotRecordEpoch) {
-  CoreFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), false);
   fixture.metadata.setTopic("t", 1, ErrorCode::None, 9);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   (void)fixture.poll();
   auto reset = fixture.network.find<protocol::ListOffsetsRequest>();
   ASSERT_TRUE(reset);
@@ -54,10 +54,10 @@ TEST(Assignment, FetchAfterResetUsesLeaderEpochNotRecordEpoch) {
 }
 
 TEST(Assignment, PartitionsLostWhileAwaitingRevocationAreReportedAsLost) {
-  CoreFixture fixture(earliest());
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<AssignmentListener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.advance(3000ms);  // revocation is due, but the application is busy
@@ -70,16 +70,16 @@ TEST(Assignment, PartitionsLostWhileAwaitingRevocationAreReportedAsLost) {
 }
 
 TEST(Assignment, EveryRebalanceStartsWithARevocationEvenWithoutPartitions) {
-  CoreFixture fixture(earliest());
+  ConsumerFixture fixture(earliest());
   fixture.broker.assignment = {};
   auto listener = std::make_shared<AssignmentListener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.advance(3000ms);
   (void)fixture.poll();
   (void)fixture.poll();
-  ASSERT_FALSE(fixture.core->unsubscribe());
+  ASSERT_FALSE(fixture.backend->unsubscribe());
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned", "revoked", "assigned"}));
 }
 
@@ -97,10 +97,10 @@ TEST(Assignment, AssignForgetsTheFormerMember) {
 }
 
 TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
-  CoreFixture fixture(earliest());
+  ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<AssignmentListener>();
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   protocol::JoinGroupResponse joined;
   joined.generationId = 1;
@@ -111,8 +111,8 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   auto sync = fixture.network.find<protocol::SyncGroupRequest>();
   ASSERT_TRUE(sync);
   fixture.isBusy = true;
-  ASSERT_FALSE(fixture.core->unsubscribe());
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->unsubscribe());
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   protocol::SyncGroupResponse assignment;
   assignment.assignment = *encodeAssignment({kT0});
   sync.respond(assignment);  // the I/O thread does not know yet that the subscription ended
@@ -125,16 +125,16 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
 }
 
 TEST(Assignment, UnsubscribedTopicReturnsNoRecords) {
-  CoreFixture fixture(earliest());
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.append(kT0, 2);
   fixture.run();
   fixture.isBusy = true;  // delays the update to the group
-  ASSERT_FALSE(fixture.core->subscribe({"other"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"other"}, {}));
   EXPECT_TRUE(fixture.poll().empty());
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   fixture.catchUp();
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3})) << "the partition was never revoked";
@@ -143,28 +143,28 @@ TEST(Assignment, UnsubscribedTopicReturnsNoRecords) {
 TEST(Assignment, AssignAutoCommitsReplacedPartitionsIfCommitIsDue) {
   ConsumerSettings settings = earliest();
   settings.autoCommitInterval = 5s;
-  CoreFixture fixture(settings);
+  ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.advance(5s);
-  ASSERT_FALSE(fixture.core->assign({kT1}));
+  ASSERT_FALSE(fixture.backend->assign({kT1}));
   ASSERT_EQ(fixture.broker.commits.size(), 1U);
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 2);
 }
 
 /// Incremental fetch responses omit idle partitions, so they do not report the high watermark again.
 TEST(Assignment, ReportsLagOfIdlePartitionAfterReassignment) {
-  CoreFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 5U);
-  ASSERT_FALSE(fixture.core->assign({kT1}));
-  ASSERT_FALSE(fixture.core->assign({kT0}));
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 5}));
+  ASSERT_FALSE(fixture.backend->assign({kT1}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 5}));
   std::optional<std::int64_t> lag;
-  ASSERT_FALSE(fixture.core->currentLag(kT0, lag));  // requests the lag unless it is already known
-  ASSERT_FALSE(fixture.core->currentLag(kT0, lag));
+  ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));  // requests the lag unless it is already known
+  ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));
   EXPECT_EQ(lag, 0);
 }
 

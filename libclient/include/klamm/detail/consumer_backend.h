@@ -51,11 +51,11 @@ struct PollOptions {
 /// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.
 /// Outputs are set only on success (ErrorCode::None).
 /// Threading: one thread at a time, except for wakeup(). A second thread gets ConcurrentModification.
-class ConsumerCore {
+class ConsumerBackend {
  public:
   using Timeout = std::optional<Millis>;
 
-  virtual ~ConsumerCore() = default;
+  virtual ~ConsumerBackend() = default;
 
   /// Must precede all other calls.
   virtual void setObserver(std::shared_ptr<ConsumerObserver> observer) noexcept = 0;
@@ -105,8 +105,8 @@ class ConsumerCore {
   virtual Error close(Millis timeout) = 0;
 };
 
-/// Creates the core. Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] std::unique_ptr<ConsumerCore> makeConsumerCore(const Config& config, Error& error);
+/// Creates the backend. Returns null and sets `error` if the configuration is invalid.
+[[nodiscard]] std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error);
 
 }  // namespace detail
 }  // namespace klamm

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <thread>
 
-#include "core_fixture.h"
+#include "consumer_fixture.h"
 
 namespace klamm::consumer {
 namespace {
@@ -35,32 +35,32 @@ ConsumerSettings withReset(ResetPolicy::Kind kind) {
   return settings;
 }
 
-TEST(ConsumerCore, StartsAssignedPartitionAccordingToResetPolicy) {
+TEST(NetworkConsumer, StartsAssignedPartitionAccordingToResetPolicy) {
   for (const auto& [kind, expected] : std::vector<std::pair<ResetPolicy::Kind, Offsets>>{
            {ResetPolicy::Kind::Earliest, {0, 1, 2}}, {ResetPolicy::Kind::Latest, {}}}) {
-    CoreFixture fixture(withReset(kind), false);
+    ConsumerFixture fixture(withReset(kind), false);
     fixture.broker.append(kT0, 3);
-    ASSERT_FALSE(fixture.core->assign({kT0}));
+    ASSERT_FALSE(fixture.backend->assign({kT0}));
     EXPECT_EQ(fixture.poll(), expected);
     fixture.broker.append(kT0, 1);
     fixture.run();
     EXPECT_EQ(fixture.poll(), Offsets{3});
     std::int64_t position = 0;
-    ASSERT_FALSE(fixture.core->position(kT0, {}, position));
+    ASSERT_FALSE(fixture.backend->position(kT0, {}, position));
     EXPECT_EQ(position, 4);
     std::optional<std::int64_t> lag;
-    ASSERT_FALSE(fixture.core->currentLag(kT0, lag));
+    ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));
     EXPECT_EQ(lag, 0);
   }
 }
 
-TEST(ConsumerCore, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
+TEST(NetworkConsumer, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
   for (const bool readCommitted : {false, true}) {
     ConsumerSettings settings = withReset(ResetPolicy::Kind::Latest);
     settings.fetch.readCommitted = readCommitted;
-    CoreFixture fixture(settings);
+    ConsumerFixture fixture(settings);
     fixture.broker.silent = true;
-    ASSERT_FALSE(fixture.core->assign({kT0}));
+    ASSERT_FALSE(fixture.backend->assign({kT0}));
     EXPECT_TRUE(fixture.poll().empty());
     auto committed = fixture.network.find<protocol::OffsetFetchRequest>();
     ASSERT_TRUE(committed);
@@ -82,56 +82,56 @@ TEST(ConsumerCore, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
   }
 }
 
-TEST(ConsumerCore, PolicyNoneThrowsUntilTheApplicationSeeks) {
-  CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
+TEST(NetworkConsumer, PolicyNoneThrowsUntilTheApplicationSeeks) {
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
   fixture.broker.append(kT0, 3);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::NoOffsetForPartition);
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 1}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 1}));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
 
-TEST(ConsumerCore, SeekBeforePollClearsMissingOffsetError) {
-  CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
+TEST(NetworkConsumer, SeekBeforePollClearsMissingOffsetError) {
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
   fixture.broker.append(kT0, 3);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.isBusy = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.catchUp();  // the I/O thread now knows that there is no offset
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 1}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 1}));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
 
-TEST(ConsumerCore, ReturnsAtMostMaxPollRecordsPerPoll) {
+TEST(NetworkConsumer, ReturnsAtMostMaxPollRecordsPerPoll) {
   ConsumerSettings settings = earliest();
   settings.maxPollRecords = 4;
-  CoreFixture fixture(settings, false);
+  ConsumerFixture fixture(settings, false);
   fixture.broker.append(kT0, 3);
   fixture.broker.append(kT0, 3);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
   EXPECT_EQ(fixture.poll(), (Offsets{4, 5}));
   EXPECT_TRUE(fixture.poll().empty());
 }
 
-TEST(ConsumerCore, MaxPollRecordsAppliesAcrossPartitions) {
+TEST(NetworkConsumer, MaxPollRecordsAppliesAcrossPartitions) {
   const TopicPartitions partitions{kT0, {"t", 1}, {"t", 2}};
   for (std::size_t limit = 1; limit <= 10; ++limit) {
     ConsumerSettings settings = earliest();
     settings.maxPollRecords = limit;
-    CoreFixture fixture(settings, false);
+    ConsumerFixture fixture(settings, false);
     for (const TopicPartition& partition : partitions) fixture.broker.append(partition, 3);
-    ASSERT_FALSE(fixture.core->assign(partitions));
+    ASSERT_FALSE(fixture.backend->assign(partitions));
     for (std::size_t read = 0; read < 9; read += limit)
       EXPECT_EQ(fixture.poll().size(), std::min(limit, 9 - read)) << "limit " << limit;
   }
 }
 
-TEST(ConsumerCore, ReportsConsumedAndFetchedMetrics) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, ReportsConsumedAndFetchedMetrics) {
+  ConsumerFixture fixture(earliest(), false);
   const auto metric = [&](const std::string& name) {
     Metrics metrics;
-    EXPECT_FALSE(fixture.core->metrics(metrics));
+    EXPECT_FALSE(fixture.backend->metrics(metrics));
     for (const Metric& one : metrics) {
       if (one.name == name) return one.value;
     }
@@ -140,8 +140,8 @@ TEST(ConsumerCore, ReportsConsumedAndFetchedMetrics) {
   };
   EXPECT_TRUE(std::isnan(metric("fetch-latency-avg")));
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 2}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3, 4}));
   EXPECT_EQ(metric("records-consumed-total"), 3.0);
@@ -152,16 +152,16 @@ TEST(ConsumerCore, ReportsConsumedAndFetchedMetrics) {
   EXPECT_EQ(metric("assigned-partitions"), 1.0);
 }
 
-TEST(ConsumerCore, IgnoresListOffsetsResponseForSupersededSeek) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, IgnoresListOffsetsResponseForSupersededSeek) {
+  ConsumerFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   ASSERT_EQ(fixture.poll().size(), 5U);
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->seekToBeginning({kT0}));
+  ASSERT_FALSE(fixture.backend->seekToBeginning({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
   auto earlier = fixture.network.find<protocol::ListOffsetsRequest>();
-  ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
+  ASSERT_FALSE(fixture.backend->seekToEnd({kT0}));
   protocol::ListOffsetsResponse beginning;
   beginning.topics.emplace_back().name = "t";
   beginning.topics[0].partitions.emplace_back().offset = 0;
@@ -172,44 +172,44 @@ TEST(ConsumerCore, IgnoresListOffsetsResponseForSupersededSeek) {
   EXPECT_TRUE(fixture.poll().empty());
 }
 
-TEST(ConsumerCore, SeekDiscardsPrefetchedRecords) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, SeekDiscardsPrefetchedRecords) {
+  ConsumerFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.prefetch();
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 3}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 3}));
   EXPECT_TRUE(fixture.poll().empty());
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
-  ASSERT_FALSE(fixture.core->seekToBeginning({}));
+  ASSERT_FALSE(fixture.backend->seekToBeginning({}));
   fixture.prefetch();
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3, 4}));
-  ASSERT_FALSE(fixture.core->seekToEnd({kT0}));
+  ASSERT_FALSE(fixture.backend->seekToEnd({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
-  EXPECT_EQ(fixture.core->seek({"t", 1}, {.offset = 0}).code(), ErrorCode::IllegalState);
-  EXPECT_EQ(fixture.core->seek(kT0, {.offset = -1}).code(), ErrorCode::IllegalArgument);
+  EXPECT_EQ(fixture.backend->seek({"t", 1}, {.offset = 0}).code(), ErrorCode::IllegalState);
+  EXPECT_EQ(fixture.backend->seek(kT0, {.offset = -1}).code(), ErrorCode::IllegalArgument);
 }
 
-TEST(ConsumerCore, PausedPartitionKeepsFetchedRecords) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, PausedPartitionKeepsFetchedRecords) {
+  ConsumerFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 2);
   fixture.broker.append({"t", 1}, 1);
-  ASSERT_FALSE(fixture.core->assign({kT0, {"t", 1}}));
+  ASSERT_FALSE(fixture.backend->assign({kT0, {"t", 1}}));
   fixture.prefetch();
-  ASSERT_FALSE(fixture.core->pause({kT0}));
+  ASSERT_FALSE(fixture.backend->pause({kT0}));
   EXPECT_EQ(fixture.poll(), Offsets{0});  // the record from t-1
   EXPECT_TRUE(fixture.poll().empty());
   fixture.broker.logs.clear();
-  ASSERT_FALSE(fixture.core->resume({kT0}));
+  ASSERT_FALSE(fixture.backend->resume({kT0}));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1})) << "should return buffered records that the broker no longer has";
 }
 
-TEST(ConsumerCore, ResetsWhenTheOffsetIsOutOfRange) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, ResetsWhenTheOffsetIsOutOfRange) {
+  ConsumerFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 99}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 99}));
   fixture.prefetch();
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
   fixture.run();
@@ -217,11 +217,11 @@ TEST(ConsumerCore, ResetsWhenTheOffsetIsOutOfRange) {
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
 }
 
-TEST(ConsumerCore, EveryPollThrowsOutOfRangeWithoutResetPolicy) {
-  CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+TEST(NetworkConsumer, EveryPollThrowsOutOfRangeWithoutResetPolicy) {
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 99}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 99}));
   fixture.run();
   const Error error = fixture.pollError();
   EXPECT_EQ(error.code(), ErrorCode::OffsetOutOfRange);
@@ -229,43 +229,43 @@ TEST(ConsumerCore, EveryPollThrowsOutOfRangeWithoutResetPolicy) {
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::OffsetOutOfRange);
 }
 
-TEST(ConsumerCore, ReportsCorruptBatchAndContinuesAfterSeek) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, ReportsCorruptBatchAndContinuesAfterSeek) {
+  ConsumerFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 2);
   fixture.broker.append(kT0, 2);
   fixture.broker.append(kT0, 1);
   std::vector<std::byte> bad(fixture.broker.logs[kT0][1].view().begin(), fixture.broker.logs[kT0][1].view().end());
   bad.back() ^= std::byte{1};
   fixture.broker.logs[kT0][1] = Buffer::adopt(bad);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
   const Error error = fixture.pollError();
   EXPECT_EQ(error.code(), ErrorCode::CorruptMessage);
   EXPECT_NE(error.message().find("t-0 at offset 2"), std::string::npos) << error.message();
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::CorruptMessage);
-  ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 4}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 4}));
   EXPECT_EQ(fixture.poll(), Offsets{4});
 }
 
-TEST(ConsumerCore, RewindsToEpochEndOffsetAfterTruncation) {
-  CoreFixture fixture(earliest(), false);
+TEST(NetworkConsumer, RewindsToEpochEndOffsetAfterTruncation) {
+  ConsumerFixture fixture(earliest(), false);
   fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.core->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 5U);
   fixture.broker.epochEnd = 3;  // the new leader has only 0..2 of the old epoch
   fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
   fixture.run();
   std::int64_t position = 0;
-  ASSERT_FALSE(fixture.core->position(kT0, {}, position));
+  ASSERT_FALSE(fixture.backend->position(kT0, {}, position));
   EXPECT_EQ(position, 3);
 }
 
-TEST(ConsumerCore, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {
+TEST(NetworkConsumer, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {
   for (const std::int64_t epochEnd : {4, 5, 6}) {
-    CoreFixture fixture(withReset(ResetPolicy::Kind::None), false);
+    ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
     fixture.broker.append(kT0, 5);
-    ASSERT_FALSE(fixture.core->assign({kT0}));
-    ASSERT_FALSE(fixture.core->seek(kT0, {.offset = 0}));
+    ASSERT_FALSE(fixture.backend->assign({kT0}));
+    ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 0}));
     ASSERT_EQ(fixture.poll().size(), 5U);
     fixture.broker.epochEnd = epochEnd;
     fixture.metadata.setTopic("t", 4, ErrorCode::None, 6);
@@ -276,51 +276,51 @@ TEST(ConsumerCore, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {
 
 // ---- groups ---------------------------------------------------------------------------------------------------------
 
-TEST(ConsumerCore, JoinsResumesFromCommittedOffsetAndCommitsPosition) {
+TEST(NetworkConsumer, JoinsResumesFromCommittedOffsetAndCommitsPosition) {
   ConsumerSettings settings = earliest();
   settings.autoCommit = false;
-  CoreFixture fixture(settings);
+  ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 4);
   fixture.broker.committed[kT0] = {1, {}, "note"};
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2, 3}));
   EXPECT_EQ(listener->lines, (std::vector<std::string>{"assigned t-0"}));
-  ASSERT_FALSE(fixture.core->commitSync({}, {}));
+  ASSERT_FALSE(fixture.backend->commitSync({}, {}));
   ASSERT_EQ(fixture.broker.commits.size(), 1U);
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 4);
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).leaderEpoch, 5);
   OffsetMap committed;
-  ASSERT_FALSE(fixture.core->committed({kT0, {"t", 1}}, {}, committed));
+  ASSERT_FALSE(fixture.backend->committed({kT0, {"t", 1}}, {}, committed));
   EXPECT_EQ(committed.size(), 1U);
   EXPECT_EQ(committed.at(kT0).offset, 4);
   ConsumerGroupMetadata metadata;
-  ASSERT_FALSE(fixture.core->groupMetadata(metadata));
+  ASSERT_FALSE(fixture.backend->groupMetadata(metadata));
   EXPECT_EQ(metadata.memberId, "m1");
   EXPECT_EQ(metadata.generationId, 1);
 }
 
-TEST(ConsumerCore, ACommittedOffsetAtEitherEndOfTheLogOverridesEveryResetPolicy) {
+TEST(NetworkConsumer, ACommittedOffsetAtEitherEndOfTheLogOverridesEveryResetPolicy) {
   for (const auto kind : {ResetPolicy::Kind::Earliest, ResetPolicy::Kind::Latest, ResetPolicy::Kind::None}) {
     for (const auto& [offset, expected] : std::map<std::int64_t, Offsets>{{0, {0, 1}}, {1, {1}}, {2, {}}}) {
-      CoreFixture fixture(withReset(kind));
+      ConsumerFixture fixture(withReset(kind));
       fixture.broker.append(kT0, 2);
       fixture.broker.committed[kT0] = {offset, {}, ""};
-      ASSERT_FALSE(fixture.core->assign({kT0}));
+      ASSERT_FALSE(fixture.backend->assign({kT0}));
       EXPECT_EQ(fixture.poll(), expected) << "committed offset " << offset;
     }
   }
 }
 
-TEST(ConsumerCore, AutoCommitsBeforeRevocationAndLetsListenerCommit) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, AutoCommitsBeforeRevocationAndLetsListenerCommit) {
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
   listener->inRevoked = [&] {
     EXPECT_EQ(fixture.broker.commits.size(), 1U) << "the poll should auto-commit first";
-    EXPECT_FALSE(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, "mine"}}}, {}));
+    EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, "mine"}}}, {}));
   };
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.broker.assignment = {{"t", 1}};
@@ -333,16 +333,16 @@ TEST(ConsumerCore, AutoCommitsBeforeRevocationAndLetsListenerCommit) {
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 2);
   EXPECT_EQ(fixture.broker.commits[1].at(kT0).metadata, "mine");
   TopicPartitions assignment;
-  ASSERT_FALSE(fixture.core->assignment(assignment));
+  ASSERT_FALSE(fixture.backend->assignment(assignment));
   EXPECT_EQ(assignment, (TopicPartitions{{"t", 1}}));
   listener->inRevoked = nullptr;
 }
 
-TEST(ConsumerCore, AListenerThatThrowsLeavesTheConsumerUsable) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, AListenerThatThrowsLeavesTheConsumerUsable) {
+  ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
   listener->inRevoked = [] { throw std::runtime_error("listener"); };
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
   fixture.broker.generation = 2;
@@ -355,11 +355,11 @@ TEST(ConsumerCore, AListenerThatThrowsLeavesTheConsumerUsable) {
   listener->inRevoked = nullptr;
 }
 
-TEST(ConsumerCore, LosesPartitionsWithoutCommittingAfterMaxPollInterval) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, LosesPartitionsWithoutCommittingAfterMaxPollInterval) {
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.advance(5min);
   EXPECT_EQ(fixture.broker.left, "m1");
@@ -370,10 +370,10 @@ TEST(ConsumerCore, LosesPartitionsWithoutCommittingAfterMaxPollInterval) {
   EXPECT_EQ(fixture.broker.commits.size(), commits);
 }
 
-TEST(ConsumerCore, AutoCommitCoversOnlyRecordsFromEarlierPolls) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, AutoCommitCoversOnlyRecordsFromEarlierPolls) {
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll().size(), 2U);
   EXPECT_TRUE(fixture.broker.commits.empty());
   fixture.advance(5000ms);
@@ -384,48 +384,48 @@ TEST(ConsumerCore, AutoCommitCoversOnlyRecordsFromEarlierPolls) {
   EXPECT_EQ(fixture.broker.commits[0].at(kT0).offset, 2) << "should not commit the records that this poll returns";
 }
 
-TEST(ConsumerCore, CloseCommitsRevokesAndLeaves) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, CloseCommitsRevokesAndLeaves) {
+  ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
-  ASSERT_FALSE(fixture.core->close(1000ms));
+  ASSERT_FALSE(fixture.backend->close(1000ms));
   EXPECT_EQ(fixture.broker.commits.at(0).at(kT0).offset, 2);
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
   EXPECT_EQ(fixture.broker.left, "m1");
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::Closed);
-  EXPECT_FALSE(fixture.core->close(0ms)) << "a second close should do nothing";
+  EXPECT_FALSE(fixture.backend->close(0ms)) << "a second close should do nothing";
 }
 
-TEST(ConsumerCore, CloseAndItsListenerIgnoreAPendingWakeup) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, CloseAndItsListenerIgnoreAPendingWakeup) {
+  ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
   listener->inRevoked = [&] {
     fixture.broker.silent = true;  // makes the commit wait
     fixture.clock.perLook = 1ms;
-    EXPECT_EQ(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 10ms).code(), ErrorCode::RequestTimedOut);
+    EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 10ms).code(), ErrorCode::RequestTimedOut);
     fixture.broker.silent = false;
   };
-  fixture.core->wakeup();
-  EXPECT_FALSE(fixture.core->close(1min));
+  fixture.backend->wakeup();
+  EXPECT_FALSE(fixture.backend->close(1min));
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
 }
 
-TEST(ConsumerCore, AForkedChildCannotUseTheConsumerOrDisturbItsParent) {
-  CoreFixture fixture(earliest());
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+TEST(NetworkConsumer, AForkedChildCannotUseTheConsumerOrDisturbItsParent) {
+  ConsumerFixture fixture(earliest());
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_TRUE(fixture.poll().empty());
   (void)fixture.shared->wake.consume();
   const pid_t child = ::fork();
   if (child == 0) {
     const auto isRefused = [](const Error& error) { return error.message().find("forked child") != std::string::npos; };
-    const bool refused = isRefused(fixture.pollError()) && isRefused(fixture.core->commitSync({}, {})) &&
-                         isRefused(fixture.core->unsubscribe());
-    fixture.core->wakeup();
-    const bool closed = !fixture.core->close(1000ms);  // a static object may close its consumer at exit()
+    const bool refused = isRefused(fixture.pollError()) && isRefused(fixture.backend->commitSync({}, {})) &&
+                         isRefused(fixture.backend->unsubscribe());
+    fixture.backend->wakeup();
+    const bool closed = !fixture.backend->close(1000ms);  // a static object may close its consumer at exit()
     ::_exit(refused && closed && !fixture.broker.left ? 0 : 1);
   }
   int status = -1;
@@ -434,10 +434,10 @@ TEST(ConsumerCore, AForkedChildCannotUseTheConsumerOrDisturbItsParent) {
   EXPECT_FALSE(fixture.shared->wake.consume());
 }
 
-TEST(ConsumerCore, SendsLeaveGroupWhileJoinGroupIsPending) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, SendsLeaveGroupWhileJoinGroupIsPending) {
+  ConsumerFixture fixture(earliest());
   fixture.broker.silent = true;
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   auto join = fixture.network.find<protocol::JoinGroupRequest>();
   ASSERT_TRUE(join);
@@ -446,7 +446,7 @@ TEST(ConsumerCore, SendsLeaveGroupWhileJoinGroupIsPending) {
   given.memberId = "m1";
   join.respond(given);
   ASSERT_EQ(fixture.network.pending().size(), 1U) << "should have rejoined and be waiting for the other members";
-  ASSERT_FALSE(fixture.core->unsubscribe());
+  ASSERT_FALSE(fixture.backend->unsubscribe());
   auto leave = fixture.network.find<protocol::LeaveGroupRequest>();
   ASSERT_TRUE(leave);
   EXPECT_EQ(leave.request.members.at(0).memberId, "m1");
@@ -455,55 +455,55 @@ TEST(ConsumerCore, SendsLeaveGroupWhileJoinGroupIsPending) {
   leave.respond({});
 }
 
-TEST(ConsumerCore, UnsubscribeRevokesLeavesAndClearsSubscription) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, UnsubscribeRevokesLeavesAndClearsSubscription) {
+  ConsumerFixture fixture(earliest());
   auto listener = std::make_shared<Listener>();
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, listener));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
-  ASSERT_FALSE(fixture.core->unsubscribe());
+  ASSERT_FALSE(fixture.backend->unsubscribe());
   EXPECT_EQ(listener->lines.back(), "revoked t-0");
   EXPECT_EQ(fixture.broker.left, "m1");
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::IllegalState);
-  ASSERT_FALSE(fixture.core->assign({{"t", 3}}));
-  EXPECT_EQ(fixture.core->subscribe({"t"}, {}).code(), ErrorCode::IllegalState);
+  ASSERT_FALSE(fixture.backend->assign({{"t", 3}}));
+  EXPECT_EQ(fixture.backend->subscribe({"t"}, {}).code(), ErrorCode::IllegalState);
 }
 
-TEST(ConsumerCore, PatternMatchesNewTopicsAndExcludesInternalOnes) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, PatternMatchesNewTopicsAndExcludesInternalOnes) {
+  ConsumerFixture fixture(earliest());
   fixture.metadata.setTopic("orders-1", 1);
   fixture.metadata.setTopic("__orders", 1);
   fixture.metadata.setTopic("reorders", 1);
-  ASSERT_FALSE(fixture.core->subscribePattern("(__)?orders.*", {}));
+  ASSERT_FALSE(fixture.backend->subscribePattern("(__)?orders.*", {}));
   (void)fixture.poll();
   EXPECT_TRUE(fixture.metadata.all_);
   fixture.metadata.setTopic("other", 1);
   fixture.broker.pump(fixture.network);
   std::vector<std::string> topics;
-  ASSERT_FALSE(fixture.core->subscription(topics));
+  ASSERT_FALSE(fixture.backend->subscription(topics));
   EXPECT_EQ(topics, (std::vector<std::string>{"orders-1"}));
   (void)fixture.poll();
   fixture.metadata.setTopic("orders-2", 1);
-  ASSERT_FALSE(fixture.core->subscription(topics));
+  ASSERT_FALSE(fixture.backend->subscription(topics));
   EXPECT_EQ(topics, (std::vector<std::string>{"orders-1", "orders-2"}));
   (void)fixture.poll();
   fixture.run();
   EXPECT_EQ(fixture.broker.joins, 2);
-  CoreFixture another;
-  EXPECT_EQ(another.core->subscribePattern("orders[", {}).code(), ErrorCode::InvalidRegularExpression);
+  ConsumerFixture another;
+  EXPECT_EQ(another.backend->subscribePattern("orders[", {}).code(), ErrorCode::InvalidRegularExpression);
 }
 
-TEST(ConsumerCore, ReportsUnauthorizedTopics) {
-  CoreFixture fixture(earliest());
-  ASSERT_FALSE(fixture.core->subscribe({"secret", "t"}, {}));
+TEST(NetworkConsumer, ReportsUnauthorizedTopics) {
+  ConsumerFixture fixture(earliest());
+  ASSERT_FALSE(fixture.backend->subscribe({"secret", "t"}, {}));
   fixture.metadata.setTopic("secret", 0, ErrorCode::TopicAuthorizationFailed);
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::TopicAuthorizationFailed);
 }
 
-TEST(ConsumerCore, FencedMemberKeepsFailingPollsWhenCoarseClockLags) {
-  CoreFixture fixture(earliest());
+TEST(NetworkConsumer, FencedMemberKeepsFailingPollsWhenCoarseClockLags) {
+  ConsumerFixture fixture(earliest());
   fixture.clock.coarseLag = Millis(10);
   fixture.broker.joinError = ErrorCode::FencedInstanceId;
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   int thrown = 0;
   for (int n = 0; n < 8; ++n) {  // one poll sends the request, and the next reports the result
     fixture.clock.advance(Millis(1));
@@ -512,29 +512,29 @@ TEST(ConsumerCore, FencedMemberKeepsFailingPollsWhenCoarseClockLags) {
   EXPECT_GE(thrown, 4);
 }
 
-TEST(ConsumerCore, ListenerMayUnsubscribeWhenConsumerHoldsItsOnlyReference) {
+TEST(NetworkConsumer, ListenerMayUnsubscribeWhenConsumerHoldsItsOnlyReference) {
   struct Leaving final : RebalanceListener {
-    explicit Leaving(Core& ofCore) : core(ofCore) {}
+    explicit Leaving(NetworkConsumer& ofCore) : backend(ofCore) {}
     void onPartitionsAssigned(const TopicPartitions& partitions) override {
-      EXPECT_FALSE(core.unsubscribe());
+      EXPECT_FALSE(backend.unsubscribe());
       EXPECT_EQ(partitions, TopicPartitions{kT0});
       ++calls;  // lets AddressSanitizer detect a use after free
     }
     void onPartitionsRevoked(const TopicPartitions&) override { ++calls; }
-    Core& core;
+    NetworkConsumer& backend;
     int calls = 0;
   };
-  CoreFixture fixture(earliest());
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, std::make_shared<Leaving>(*fixture.core)));
+  ConsumerFixture fixture(earliest());
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, std::make_shared<Leaving>(*fixture.backend)));
   (void)fixture.poll();
   TopicPartitions assigned;
-  ASSERT_FALSE(fixture.core->assignment(assigned));
+  ASSERT_FALSE(fixture.backend->assignment(assigned));
   EXPECT_TRUE(assigned.empty());
 }
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-TEST(ConsumerCore, CommitErrorsMatchKafka) {
+TEST(NetworkConsumer, CommitErrorsMatchKafka) {
   const std::vector<std::pair<ErrorCode, ErrorCode>> cases = {
       {ErrorCode::UnknownMemberId, ErrorCode::CommitFailed},
       {ErrorCode::IllegalGeneration, ErrorCode::CommitFailed},
@@ -546,24 +546,24 @@ TEST(ConsumerCore, CommitErrorsMatchKafka) {
       {ErrorCode::TopicAuthorizationFailed, ErrorCode::TopicAuthorizationFailed},
   };
   for (const auto& [returned, thrown] : cases) {
-    CoreFixture fixture(earliest());
-    ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+    ConsumerFixture fixture(earliest());
+    ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
     (void)fixture.poll();
     fixture.broker.commitErrors = {returned};
-    EXPECT_EQ(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}).code(), thrown) << errorName(returned);
+    EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}).code(), thrown) << errorName(returned);
   }
 }
 
-TEST(ConsumerCore, CommitSyncRetriesButCommitAsyncDoesNot) {
+TEST(NetworkConsumer, CommitSyncRetriesButCommitAsyncDoesNot) {
   ConsumerSettings settings = earliest();
   settings.group.retryBackoff = Duration::zero();
   settings.autoCommit = false;
-  CoreFixture fixture(settings);
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ConsumerFixture fixture(settings);
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
   fixture.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress, ErrorCode::NotCoordinator,
                                  ErrorCode::UnknownTopicOrPartition};
-  EXPECT_FALSE(fixture.core->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}));
+  EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, {}));
   EXPECT_EQ(fixture.coordinators.forgotten_, 1);
   EXPECT_EQ(fixture.broker.commits.size(), 1U);
 
@@ -572,20 +572,20 @@ TEST(ConsumerCore, CommitSyncRetriesButCommitAsyncDoesNot) {
   const auto note = [&](const OffsetMap& offsets, const Error& error) {
     done.emplace_back(offsets.at(kT0).offset, error.code());
   };
-  ASSERT_FALSE(fixture.core->commitAsync(OffsetMap{{kT0, {2, {}, ""}}}, note));
-  ASSERT_FALSE(fixture.core->commitAsync(OffsetMap{{kT0, {3, {}, ""}}}, note));
+  ASSERT_FALSE(fixture.backend->commitAsync(OffsetMap{{kT0, {2, {}, ""}}}, note));
+  ASSERT_FALSE(fixture.backend->commitAsync(OffsetMap{{kT0, {3, {}, ""}}}, note));
   EXPECT_TRUE(done.empty()) << "callbacks should not run until the application's next call";
   (void)fixture.poll();
   EXPECT_EQ(done, (std::vector<std::pair<std::int64_t, ErrorCode>>{{2, ErrorCode::RetriableCommitFailed},
                                                                    {3, ErrorCode::None}}));
 }
 
-TEST(ConsumerCore, GroupCallsFailWithoutGroupId) {
-  CoreFixture fixture({}, false);
-  EXPECT_EQ(fixture.core->subscribe({"t"}, {}).code(), ErrorCode::InvalidGroupId);
-  EXPECT_EQ(fixture.core->commitSync({}, {}).code(), ErrorCode::InvalidGroupId);
+TEST(NetworkConsumer, GroupCallsFailWithoutGroupId) {
+  ConsumerFixture fixture({}, false);
+  EXPECT_EQ(fixture.backend->subscribe({"t"}, {}).code(), ErrorCode::InvalidGroupId);
+  EXPECT_EQ(fixture.backend->commitSync({}, {}).code(), ErrorCode::InvalidGroupId);
   OffsetMap committed;
-  EXPECT_EQ(fixture.core->committed({kT0}, {}, committed).code(), ErrorCode::InvalidGroupId);
+  EXPECT_EQ(fixture.backend->committed({kT0}, {}, committed).code(), ErrorCode::InvalidGroupId);
 }
 
 }  // namespace
