@@ -104,7 +104,7 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
   query->retryAt = now + settings_.retryBackoff;
-  query->inFlight = targets.size();
+  query->inFlight = leaderQueries.size();
   for (LeaderQuery& leaderQuery : leaderQueries) {
     network_.send<protocol::ListOffsetsRequest>(
         leaderQuery.leader, client::Channel::General, std::move(leaderQuery.request), options,
