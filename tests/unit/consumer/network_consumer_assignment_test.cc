@@ -84,15 +84,15 @@ TEST(Assignment, EveryRebalanceStartsWithARevocationEvenWithoutPartitions) {
 }
 
 TEST(Assignment, AssignForgetsTheFormerMember) {
-  CoreFixture fixture(earliest());
-  ASSERT_FALSE(fixture.core->subscribe({"t"}, {}));
+  ConsumerFixture fixture(earliest());
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
-  ASSERT_FALSE(fixture.core->unsubscribe());
+  ASSERT_FALSE(fixture.backend->unsubscribe());
   ConsumerGroupMetadata metadata;
-  ASSERT_FALSE(fixture.core->groupMetadata(metadata));
+  ASSERT_FALSE(fixture.backend->groupMetadata(metadata));
   EXPECT_EQ(metadata.memberId, "m1");
-  ASSERT_FALSE(fixture.core->assign({kT0}));
-  ASSERT_FALSE(fixture.core->groupMetadata(metadata));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->groupMetadata(metadata));
   EXPECT_EQ(metadata.memberId, "");
 }
 
