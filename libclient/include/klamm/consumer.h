@@ -206,8 +206,10 @@ class Consumer {
 
 template <class K, class V>
 Consumer<K, V>::Consumer(const Config& config) : Consumer(config, {}) {
-  static_assert(detail::Decodable<K>, "specialize klamm::Codec for the key type, or pass a keyDeserializer");
-  static_assert(detail::Decodable<V>, "specialize klamm::Codec for the value type, or pass a valueDeserializer");
+  static_assert(detail::Decodable<K>,
+                "the key type needs a keyDeserializer, or a klamm::Codec with static T decode(std::string_view)");
+  static_assert(detail::Decodable<V>,
+                "the value type needs a valueDeserializer, or a klamm::Codec with static T decode(std::string_view)");
 }
 
 template <class K, class V>

@@ -27,9 +27,9 @@ class TransformLoop;
 /// when you dereference it, and returns it by value. Otherwise it returns a reference to the record that poll() has
 /// deserialized, and you may move the key and value out of it.
 ///
-/// Iterators and ranges need this object, so you cannot take them from a temporary. So does a variable declared as
-/// `auto record = *iterator`. To keep a record for longer, copy it or declare it as a ConsumerRecord.
-/// Threading: value type. It may outlive the consumer.
+/// Iterators, ranges and `auto record = *iterator` are valid only while this object exists, so you cannot take them
+/// from a temporary. To keep a record for longer, copy it or declare it as a ConsumerRecord. Threading: value type. It
+/// may outlive the consumer.
 template <class K, class V>
 class ConsumerRecords {
   static constexpr bool kIsLazy = detail::LazilyDecodable<K> && detail::LazilyDecodable<V>;

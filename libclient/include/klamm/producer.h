@@ -58,7 +58,7 @@ struct ProducerOptions {
 /// Behaves like org.apache.kafka.clients.producer.KafkaProducer in Kafka 4.4.
 ///
 /// Threading: thread-safe. Do not destroy the producer while a call is running. Callbacks run on the producer's single
-/// I/O thread and must not block. They may send, but must not flush or close.
+/// I/O thread and must not block. They may send and close, but must not flush.
 template <class K, class V>
 class Producer {
  public:
@@ -89,12 +89,13 @@ class Producer {
   [[gnu::always_inline]] inline void send(const Record& record, SendCallback callback);
 
   /// Queues a record and returns a future for the result, which costs one allocation per record. The future's get()
-  /// returns the metadata or throws the error.
+  /// returns the metadata or throws the error. A failure is not logged, even if you discard the future.
   [[nodiscard]] std::future<RecordMetadata> send(const Record& record);
 
-  /// Sends a consumed record to `topic` with its stored key, value and headers, e.g. to a dead-letter topic. No
-  /// serializer runs, and interceptors see the record without key and value. The record gets a new partition and the
-  /// current time, so that retention does not delete it early. Otherwise works like send().
+  /// Sends a consumed record to `topic` with its original bytes and headers, e.g. to a dead-letter topic. Changes to
+  /// its key or value are ignored. No serializer runs, and interceptors see the record without key and value. The
+  /// record gets a new partition and the current time, so that retention does not delete it early. Otherwise works like
+  /// send().
   template <class ConsumedKey, class ConsumedValue>
   void forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic, SendCallback callback);
   template <class ConsumedKey, class ConsumedValue>
@@ -174,8 +175,10 @@ class Producer {
 
 template <class K, class V>
 Producer<K, V>::Producer(const Config& config) : Producer(config, {}) {
-  static_assert(detail::Encodable<K>, "specialize klamm::Codec for the key type, or pass a keySerializer");
-  static_assert(detail::Encodable<V>, "specialize klamm::Codec for the value type, or pass a valueSerializer");
+  static_assert(detail::Encodable<K>,
+                "the key type needs a keySerializer, or a klamm::Codec with static std::string encode(const T&)");
+  static_assert(detail::Encodable<V>,
+                "the value type needs a valueSerializer, or a klamm::Codec with static std::string encode(const T&)");
 }
 
 template <class K, class V>

@@ -16,7 +16,11 @@ namespace [[gnu::visibility("default")]] klamm {
 ///     onPartitionsAssigned  after the rebalance, before the first fetch from the new partitions
 ///     onPartitionsLost      the member was evicted or timed out: other members may already own the partitions
 ///
-/// An exception from a listener propagates out of the call that ran it. The consumer remains usable.
+/// The revoked and assigned lists may be empty. An exception from a listener propagates out of the call that ran it.
+/// The consumer remains usable.
+///
+/// The consumer's destructor calls the listener too. Declare everything that the listener uses before the consumer, or
+/// call close() while it still exists.
 /// Threading: runs inside poll(), unsubscribe() and close() on the application's thread, never on the I/O thread.
 class RebalanceListener {
  public:
@@ -28,7 +32,7 @@ class RebalanceListener {
 
 /// A RebalanceListener made of lambdas. Set the ones that you need, in this order:
 ///
-///     consumer.subscribe({"orders"}, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync(); }});
+///     consumer.subscribe({"orders"}, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync(processed); }});
 ///
 /// Without onPartitionsLost, lost partitions are passed to onPartitionsRevoked. Threading: as RebalanceListener.
 struct RebalanceCallbacks {

@@ -44,8 +44,7 @@ struct TransformOptions {
 ///       producer.send({.topic = "invoices", .value = invoiceFor(*record.value), .headers = record.headers}, nullptr);
 ///     });
 ///
-/// The consumer needs enable.auto.commit=false, or this throws ConfigException. Give it isolation.level=read_committed
-/// if its input is written in transactions.
+/// Throws ConfigException unless the consumer has enable.auto.commit=false and isolation.level=read_committed.
 ///
 /// Blocks until `options.stop` is requested or Consumer::wakeup() is called. If `transform` throws, the loop aborts,
 /// rewinds and rethrows, and you may call it again. After any KafkaException other than
@@ -67,8 +66,10 @@ class TransformLoop {
 
   template <class Consumer, class Producer, class Transform>
   void run(Consumer& consumer, Producer& producer, Transform& transform) {
-    if (consumer.backend_->autoCommits())
-      throwError({ErrorCode::InvalidClientConfig, "consumeTransformProduce() needs enable.auto.commit=false"});
+    if (!consumer.backend_->suitsTransactions()) {
+      throwError({ErrorCode::InvalidClientConfig,
+                  "consumeTransformProduce() needs enable.auto.commit=false and isolation.level=read_committed"});
+    }
     while (!options_.stop.stop_requested()) {
       decltype(consumer.poll(options_.stop)) records;
       try {

@@ -68,7 +68,7 @@ constexpr ForeignKey kForeignKeys[] = {
     {"ssl.engine.location", "", "OpenSSL engines are not supported", kAll},
     {"enable.ssl.certificate.verification", "",
      "certificates are always verified, so put the broker's authority in ssl.truststore.location", kAll, "true"},
-    {"sasl.mechanisms", "sasl.mechanism", "", kAll},
+    {"sasl.mechanisms", "sasl.mechanism", "(SASL is not supported yet)", kAll},
     {"sasl.username", "", kNoSasl, kAll},
     {"sasl.password", "", kNoSasl, kAll},
     {"sasl.kerberos.principal", "", kNoSasl, kAll},

@@ -112,8 +112,10 @@ TEST_F(Transform, GivesUpAfterMaxAttemptsAndEndsAtAWakeup) {
   EXPECT_EQ(attempts, 3);
   EXPECT_TRUE(consumer.committed({{input, 0}}).empty());
 
-  TextConsumer automatic(config({{"group.id", "automatic"}}));
+  TextConsumer automatic(config({{"group.id", "g"}, {"isolation.level", "read_committed"}}));
   EXPECT_THROW(consumeTransformProduce(automatic, producer, [](const auto&) {}), ConfigException);
+  TextConsumer uncommitted(reading("g"));
+  EXPECT_THROW(consumeTransformProduce(uncommitted, producer, [](const auto&) {}), ConfigException);
 }
 
 }  // namespace

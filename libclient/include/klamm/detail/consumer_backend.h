@@ -96,8 +96,8 @@ class ConsumerBackend {
   virtual Error groupMetadata(ConsumerGroupMetadata& out) = 0;
   virtual Error enforceRebalance(std::string reason) = 0;
   virtual Error metrics(Metrics& out) = 0;
-  /// Returns true if enable.auto.commit is in effect.
-  [[nodiscard]] virtual bool autoCommits() const noexcept = 0;
+  /// Returns true if the consumer reads only committed records, and leaves all commits to the application.
+  [[nodiscard]] virtual bool suitsTransactions() const noexcept = 0;
 
   /// Safe to call from any thread or a signal handler.
   virtual void wakeup() noexcept = 0;

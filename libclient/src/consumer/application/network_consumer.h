@@ -79,7 +79,9 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Error groupMetadata(ConsumerGroupMetadata& out) override;
   Error enforceRebalance(std::string reason) override;
   Error metrics(Metrics& out) override;
-  [[nodiscard]] bool autoCommits() const noexcept override { return settings_.autoCommit; }
+  [[nodiscard]] bool suitsTransactions() const noexcept override {
+    return !settings_.autoCommit && settings_.fetch.readCommitted;
+  }
   void wakeup() noexcept override;
   Error close(Millis timeout) override;
 

@@ -92,7 +92,7 @@ Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline, bool int
 Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   if (Error error = needGroup()) return error;
   if (unwinding_)
-    return Error(ErrorCode::CommitFailed, "The consumer commits nothing while an exception is closing it.");
+    return Error(ErrorCode::CommitFailed, "offsets were not committed, because an exception is closing the consumer");
   if (!offsets) {
     const MutexLock lock(shared_->mutex);
     offsets = shared_->subscriptions.allConsumed();
