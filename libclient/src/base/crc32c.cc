@@ -1,5 +1,6 @@
 #include "base/crc32c.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 
@@ -219,28 +220,34 @@ KLAMM_HALF_WIDE std::uint32_t byFoldingAndInstruction(BytesView bytes, std::uint
 #undef KLAMM_WIDE
 #endif
 
+/// Returns the implementations that this CPU supports, fastest first, and then null pointers. Does not allocate.
+std::array<detail::Crc32cWay, 4> supportedWays() noexcept {
+  std::array<detail::Crc32cWay, 4> ways{};
+  auto next = ways.begin();
+#if defined(__x86_64__)
+  __builtin_cpu_init();
+  const bool instruction = __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
+  if (instruction && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq")) *next++ = byFolding;
+  if (instruction && __builtin_cpu_supports("avx2") && __builtin_cpu_supports("vpclmulqdq"))
+    *next++ = byFoldingAndInstruction;
+  if (instruction) *next++ = byInstruction;
+#endif
+  *next = detail::crc32cByTable;
+  return ways;
+}
+
 }  // namespace
 
 std::uint32_t crc32c(BytesView bytes, std::uint32_t crc) noexcept {
-  static const detail::Crc32cWay fastest = detail::crc32cWays().front();
+  static const detail::Crc32cWay fastest = supportedWays().front();
   return fastest(bytes, crc);
 }
 
 namespace detail {
 
 std::vector<Crc32cWay> crc32cWays() {
-  std::vector<Crc32cWay> ways;
-#if defined(__x86_64__)
-  __builtin_cpu_init();
-  const bool instruction = __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
-  if (instruction && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq"))
-    ways.push_back(byFolding);
-  if (instruction && __builtin_cpu_supports("avx2") && __builtin_cpu_supports("vpclmulqdq"))
-    ways.push_back(byFoldingAndInstruction);
-  if (instruction) ways.push_back(byInstruction);
-#endif
-  ways.push_back(crc32cByTable);
-  return ways;
+  const auto ways = supportedWays();
+  return {ways.begin(), std::find(ways.begin(), ways.end(), nullptr)};
 }
 
 std::uint32_t crc32cByTable(BytesView bytes, std::uint32_t crc) noexcept {
