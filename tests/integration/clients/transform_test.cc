@@ -15,6 +15,11 @@ struct Number final : Deserializer<int> {
   }
 };
 
+/// GCC 12 crashes on braced options in a member's initializer.
+Consumer<std::string, int> numberConsumer(const Config& config) {
+  return Consumer<std::string, int>(config, {.valueDeserializer = std::make_shared<Number>()});
+}
+
 struct Transform : ClientTest {
   Transform() {
     producer.initTransactions();
@@ -46,8 +51,8 @@ struct Transform : ClientTest {
   const std::string input = makeTopic("input");
   const std::string output = makeTopic("output");
   TextProducer producer{config({{"transactional.id", uniqueName("id")}, {"max.request.size", "1000"}})};
-  Consumer<std::string, int> consumer{reading(uniqueName("g"), {{"isolation.level", "read_committed"}}),
-                                      {.valueDeserializer = std::make_shared<Number>()}};
+  Consumer<std::string, int> consumer =
+      numberConsumer(reading(uniqueName("g"), {{"isolation.level", "read_committed"}}));
   std::stop_source stop;
 };
 

@@ -27,7 +27,7 @@ struct Picky final : Deserializer<int> {
 };
 
 struct Deserialization : ::testing::Test {
-  Deserialization() {
+  Deserialization() : consumer(std::move(fixture.backend), {.valueDeserializer = picky}) {
     fixture.broker.append(kT0, 4);
     fixture.broker.append({"t", 1}, 2);
     consumer.assign({kT0, {"t", 1}});
@@ -52,7 +52,7 @@ struct Deserialization : ::testing::Test {
 
   std::shared_ptr<Picky> picky = std::make_shared<Picky>();
   ConsumerFixture fixture{earliest(), false};
-  Consumer<std::string, int> consumer{std::move(fixture.backend), {.valueDeserializer = picky}};
+  Consumer<std::string, int> consumer;
 };
 
 TEST_F(Deserialization, PollReturnsTheGoodRecordsAndThenThrowsUntilTheApplicationSeeks) {
