@@ -42,6 +42,12 @@ TEST(NetworkConsumer, WakeupInterruptsEveryBlockingCall) {
   EXPECT_FALSE(fixture.pollError()) << "a wakeup should interrupt only one call";
 }
 
+TEST(NetworkConsumer, PendingWakeupInterruptsCallThatIsAnsweredAtOnce) {
+  ConsumerFixture fixture(earliest());
+  fixture.backend->wakeup();
+  EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 1h).code(), ErrorCode::Wakeup);
+}
+
 TEST(NetworkConsumer, WakeupInterruptsCallThatIsAlreadyBlocked) {
   ConsumerFixture fixture(earliest(), false);
   ASSERT_FALSE(fixture.backend->assign({kT0}));

@@ -32,6 +32,8 @@ std::function<void(Result<T>)> NetworkConsumer::completing(std::shared_ptr<Await
 
 template <class T>
 Result<T> NetworkConsumer::await(Awaited<T>& awaited, TimePoint deadline, bool interruptible) {
+  // A pending wakeup interrupts this call even if its result arrives at once.
+  if (Error error = interruptible ? takeWakeup() : Error()) return klamm::fail(std::move(error));
   for (;;) {
     std::uint64_t seen = 0;
     {
