@@ -119,7 +119,7 @@ TopicPartitions ConsumerRecords<K, V>::partitions() const {
 }
 
 template <class K, class V>
-auto ConsumerRecords<K, V>::records(const TopicPartition& wanted) const& -> Range {
+typename ConsumerRecords<K, V>::Range ConsumerRecords<K, V>::records(const TopicPartition& wanted) const& {
   std::size_t index = 0;
   for (std::size_t i = 0; i < data_.partitions.size(); ++i) {
     const std::size_t size = data_.partitions[i].count;
