@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "faults/decorators.h"
 #include "handlers/handler.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "node/node.h"
 #include "server/line_limiter.h"
 #include "server/server.h"
@@ -108,9 +108,9 @@ struct Broker::Parts {
         quorumWorker(makeWorker()),
         log(server::limitLines(options.log, loop->clock())) {}
 
-  [[nodiscard]] std::unique_ptr<log::DiskWorker> makeWorker() {
-    return std::make_unique<log::ThreadDiskWorker>(
-        [this](log::ThreadDiskWorker::Task task) { (void)loop->post(std::move(task)); });
+  [[nodiscard]] std::unique_ptr<Executor> makeWorker() {
+    return std::make_unique<ThreadExecutor>(
+        [this](ThreadExecutor::Task task) { (void)loop->post(std::move(task)); });
   }
 
   const BrokerOptions& options;
@@ -118,9 +118,9 @@ struct Broker::Parts {
   std::unique_ptr<log::Disk> disk;
   std::unique_ptr<net::Loop> loop;
   std::unique_ptr<net::Transport> transport;
-  std::unique_ptr<log::DiskWorker> worker;
-  std::unique_ptr<log::DiskWorker> compute;  ///< for CPU-heavy work
-  std::unique_ptr<log::DiskWorker> quorumWorker;
+  std::unique_ptr<Executor> worker;
+  std::unique_ptr<Executor> compute;  ///< for CPU-heavy work
+  std::unique_ptr<Executor> quorumWorker;
   Log log;
   std::unique_ptr<Node> node;
   std::unique_ptr<server::RequestHook> hook = faults::makeRequestFaults(*loop, options.faults);

@@ -28,7 +28,7 @@ SEAMS = [
     (r"(?<!\w)::(socket|connect|sendmsg|recvmsg|accept4?|epoll_\w+)\(", ["libclient/src/net/"]),
     (
         r"\bstd::(abort|exit|terminate)\(|\bassert\(",
-        ["tools/", "examples/", "broker-ref/src/main.cc", "libclient/src/base/state_table.cc"],
+        ["tools/", "examples/", "broker-ref/src/main.cc", "libclient/src/base/check.cc"],
     ),
     (r"\bstd::(cout|cerr|clog)\b|\b(printf|puts|perror)\(", ["tools/", "examples/", "broker-ref/src/main.cc"]),
 ]

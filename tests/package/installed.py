@@ -299,8 +299,8 @@ LOUD = re.compile(
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
 # httplib.h includes <iostream>, and the fault endpoint restores the SIGPIPE handler that httplib replaces.
-# An illegal state transition is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
-ALLOWED = {"http.cc.o": ("std::ios_base::Init::Init()", "sigaction"), "state_table.cc.o": ("abort", "stderr")}
+# A failed check is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
+ALLOWED = {"http.cc.o": ("std::ios_base::Init::Init()", "sigaction"), "check.cc.o": ("abort", "stderr")}
 
 
 def check_quiet(installed, work):

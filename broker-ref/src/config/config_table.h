@@ -41,7 +41,7 @@ inline constexpr ConfigRow kBrokerRows[] = {
 #define KLAMM_BROKER(name, type, defaultValue, range, acts, update, doc) \
   {{name, ConfigType::type, defaultValue, range, doc}, Acts::acts, Update::update, {}},
 #define KLAMM_TOPIC(name, type, defaultValue, range, acts, synonym, doc)
-#include "config.def"
+#include "config/config.def"
 #undef KLAMM_BROKER
 #undef KLAMM_TOPIC
 };
@@ -49,7 +49,7 @@ inline constexpr ConfigRow kTopicRows[] = {
 #define KLAMM_BROKER(name, type, defaultValue, range, acts, update, doc)
 #define KLAMM_TOPIC(name, type, defaultValue, range, acts, synonym, doc) \
   {{name, ConfigType::type, defaultValue, range, doc}, Acts::acts, Update::Cluster, synonym},
-#include "config.def"
+#include "config/config.def"
 #undef KLAMM_BROKER
 #undef KLAMM_TOPIC
 };

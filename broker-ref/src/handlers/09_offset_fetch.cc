@@ -163,7 +163,7 @@ class Fetching {
   static constexpr std::size_t kPartitionsPerPart = 5000;
 
   /// Merging many parts is slow, so the compute worker does it.
-  static void finish(const std::shared_ptr<Asked>& asked, log::DiskWorker& compute, Groups reported) {
+  static void finish(const std::shared_ptr<Asked>& asked, Executor& compute, Groups reported) {
     constexpr std::size_t kPartsInPlace = 4;
     if (reported.size() <= kPartsInPlace) return asked->finish(std::move(reported));
     compute.run(

@@ -24,7 +24,7 @@ class DescribeLogDirs {
  public:
   using Request = protocol::DescribeLogDirsRequest;
   using Response = protocol::DescribeLogDirsResponse;
-  using Folder = Response::DescribeLogDirsResult;
+  using DirectoryResult = Response::DescribeLogDirsResult;
 
   DescribeLogDirs(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
 
@@ -56,27 +56,27 @@ class DescribeLogDirs {
 
  private:
   void describe(const log::LogDirectory& directory) {
-    Folder& folder = response.results.emplace_back();
-    folder.logDir = absolutePathOf(directory);
+    DirectoryResult& result = response.results.emplace_back();
+    result.logDir = absolutePathOf(directory);
     if (!directory.online) {
-      folder.errorCode = ErrorCode::KafkaStorageError;
+      result.errorCode = ErrorCode::KafkaStorageError;
       return;
     }
     std::error_code error;
     const auto space = std::filesystem::space(directory.path, error);
     if (error) return;
-    folder.totalBytes = static_cast<std::int64_t>(space.capacity);
-    folder.usableBytes = static_cast<std::int64_t>(space.available);
+    result.totalBytes = static_cast<std::int64_t>(space.capacity);
+    result.usableBytes = static_cast<std::int64_t>(space.available);
   }
 
   void describe(const Partition& partition) {
     const log::LogDirectory* directory = context_.broker.logs.directoryOf(last_);
     if (directory == nullptr || !directory->online || !directory->holdsPartitions) return;
     const auto index = static_cast<std::size_t>(directory - context_.broker.logs.directories().data());
-    Folder& folder = response.results[index];
-    if (folder.topics.empty() || folder.topics.back().name != last_.topic)
-      folder.topics.push_back({last_.topic, {}, {}});
-    Response::DescribeLogDirsPartition& described = folder.topics.back().partitions.emplace_back();
+    DirectoryResult& result = response.results[index];
+    if (result.topics.empty() || result.topics.back().name != last_.topic)
+      result.topics.push_back({last_.topic, {}, {}});
+    Response::DescribeLogDirsPartition& described = result.topics.back().partitions.emplace_back();
     described.partitionIndex = last_.partition;
     described.partitionSize = static_cast<std::int64_t>(partition.log().sizeInBytes());
     described.offsetLag = std::max<std::int64_t>(0, partition.highWatermark() - partition.logEndOffset());

@@ -20,6 +20,7 @@
 
 namespace klamm::broker {
 
+class Executor;
 class ReplicaManager;
 class FetchService;
 class TransactionGate;
@@ -34,7 +35,6 @@ namespace raft {
 class RaftDriver;
 }
 namespace log {
-class DiskWorker;
 class LogManager;
 }  // namespace log
 
@@ -71,7 +71,7 @@ struct BrokerContext {
   /// Runs long work on the loop in slices.
   Slices& slices;
   /// Runs CPU-heavy work on a separate thread. The work must not use the loop's state.
-  log::DiskWorker& compute;
+  Executor& compute;
   /// This node's replica of the metadata log.
   raft::RaftDriver& raft;
   /// Set only on controller listeners. There, `controller` is the local one, which rejects changes unless it leads.

@@ -5,13 +5,13 @@
 #include <memory>
 #include <utility>
 
-#include "log/disk_worker.h"
+#include "work/executor.h"
 
 namespace klamm::broker::handlers {
 
 /// Frees `large` on the worker if its list `entries` is long. Threading: the loop.
 template <class Large, class Entries>
-void destroyOnWorker(log::DiskWorker& worker, Large& large, const Entries& entries) {
+void destroyOnWorker(Executor& worker, Large& large, const Entries& entries) {
   constexpr std::size_t kMany = 5000;
   if (entries.size() < kMany) return;
   worker.run(

@@ -27,7 +27,7 @@
 #include <utility>
 
 #include "handlers/broker_context.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "protocol/decode_limits.h"
 #include "server/handler_table.h"
 #include "server/request_context.h"
@@ -48,7 +48,7 @@ template <class Response>
 class Reply {
  public:
   /// If `encoder` is set, that worker encodes and frees a moved-in response. Otherwise this happens immediately.
-  Reply(server::ResponseSlot slot, std::int16_t version, log::DiskWorker* encoder = nullptr) noexcept
+  Reply(server::ResponseSlot slot, std::int16_t version, Executor* encoder = nullptr) noexcept
       : slot_(std::move(slot)), version_(version), encoder_(encoder) {}
 
   void operator()(const Response& response) { slot_.answer(response, version_); }
@@ -84,7 +84,7 @@ class Reply {
  private:
   server::ResponseSlot slot_;
   std::int16_t version_;
-  log::DiskWorker* encoder_;
+  Executor* encoder_;
 };
 
 template <class H>
@@ -135,7 +135,7 @@ class SlicedCall {
   void postponed() noexcept { isLarge_ = true; }
 
  private:
-  log::DiskWorker* compute_;
+  Executor* compute_;
   Reply<typename H::Request::Response> reply_;
   H handler_;
   bool isLarge_ = false;
@@ -144,7 +144,7 @@ class SlicedCall {
 /// `encoder`: see Reply.
 template <class H>
 void call(Context context, typename H::Request message, server::ResponseSlot& slot,
-          log::DiskWorker* encoder = nullptr) {
+          Executor* encoder = nullptr) {
   if constexpr (ImmediateHandler<H>) {
     Reply<typename H::Request::Response>(std::move(slot), context.version(), encoder)(H::handle(context, message));
   } else if constexpr (SlicedHandler<H>) {

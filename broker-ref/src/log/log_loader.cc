@@ -38,11 +38,11 @@ bool areNearlyEqual(const Uuid& one, const Uuid& other) {
 
 /// Compaction leaves gaps between segments. Only Apache Kafka compacts, and its cleaner records its progress.
 bool mayBeCompacted(const PartitionLog::OpenOptions& options, std::int64_t gapStart, std::int64_t gapEnd) {
-  const std::string directory = options.folder.substr(0, options.folder.rfind('/'));
-  const std::string progress = directory + "/cleaner-offset-checkpoint";
+  const std::string logDirectory = options.folder.substr(0, options.folder.rfind('/'));
+  const std::string progress = logDirectory + "/cleaner-offset-checkpoint";
   if (!options.config.compact || !options.disk->exists(progress).value_or(true)) return false;
   // If Kafka was the last to use the directory, its cleaner may have died before it recorded its progress.
-  if (!options.disk->exists(directory + "/.klamm_boot").value_or(false)) return true;
+  if (!options.disk->exists(logDirectory + "/.klamm_boot").value_or(false)) return true;
   return gapStart < options.recoveryPoint || gapEnd <= readOffsetCheckpoint(*options.disk, progress)[options.name];
 }
 

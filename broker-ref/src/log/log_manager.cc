@@ -78,16 +78,16 @@ Status LogManager::openDirectory(const std::string& path, bool holdsPartitions) 
     const auto partition = partitionOfFolder(entry.name);
     if (!partition) continue;
     for (const LogDirectory& other : directories_) {
-      if (options_.acceptsDoubles || !other.folders.contains(*partition)) continue;
+      if (options_.acceptsDoubles || !other.partitions.contains(*partition)) continue;
       KLAMM_TRY_ASSIGN(const bool mayBeSame, mayBeSameTopic(other.path + "/" + entry.name, path + "/" + entry.name));
       if (mayBeSame)
         return fail(ErrorCode::InvalidConfig,
                     fmt::format("{} is in both {} and {}: move one of them away", entry.name, other.path, path));
     }
-    directory.folders.emplace(*partition, CheckpointedOffsets());
+    directory.partitions.emplace(*partition, CheckpointedOffsets());
   }
   KLAMM_TRY(readCheckpoints(directory));
-  if (!directory.cleanShutdown && !directory.folders.empty())
+  if (!directory.cleanShutdown && !directory.partitions.empty())
     options_.log.info("{}: was not stopped cleanly; checking the end of each log", path);
   directories_.push_back(std::move(directory));
   return {};
@@ -107,17 +107,17 @@ Status LogManager::readCheckpoints(LogDirectory& directory) {
     for (const auto& [name, offset] : readOffsetCheckpoint(*options_.disk, path)) {
       const auto partition = partitionOfFolder(name);
       if (!partition) continue;
-      const auto folder = directory.folders.find(*partition);
-      if (folder == directory.folders.end()) directory.cleanEpoch = -1;  // the folder was removed externally
-      if (folder != directory.folders.end())
-        set(folder->second, offset);
+      const auto found = directory.partitions.find(*partition);
+      if (found == directory.partitions.end()) directory.cleanEpoch = -1;  // the folder was removed externally
+      if (found != directory.partitions.end())
+        set(found->second, offset);
       else if (partition->topic != kMetadataTopic)
         stale_[*partition] = ++removals_;
     }
   };
-  read(kRecoveryPoints, [](CheckpointedOffsets& folder, std::int64_t offset) { folder.recoveryPoint = offset; });
-  read(kStartOffsets, [](CheckpointedOffsets& folder, std::int64_t offset) { folder.logStart = offset; });
-  read(kHighWatermarks, [](CheckpointedOffsets& folder, std::int64_t offset) { folder.highWatermark = offset; });
+  read(kRecoveryPoints, [](CheckpointedOffsets& saved, std::int64_t offset) { saved.recoveryPoint = offset; });
+  read(kStartOffsets, [](CheckpointedOffsets& saved, std::int64_t offset) { saved.logStart = offset; });
+  read(kHighWatermarks, [](CheckpointedOffsets& saved, std::int64_t offset) { saved.highWatermark = offset; });
   return {};
 }
 
@@ -146,8 +146,8 @@ void LogManager::noteRecovery() {
 }
 
 bool LogManager::hasOpenedAll(const LogDirectory& directory) const {
-  return std::all_of(directory.folders.begin(), directory.folders.end(), [&](const auto& folder) {
-    return folder.first.topic == kMetadataTopic || logs_.contains(folder.first);  // the quorum opens the metadata log
+  return std::all_of(directory.partitions.begin(), directory.partitions.end(), [&](const auto& entry) {
+    return entry.first.topic == kMetadataTopic || logs_.contains(entry.first);  // the quorum opens the metadata log
   });
 }
 
@@ -161,7 +161,7 @@ void LogManager::setDirectoryId(const std::string& path, const Uuid& id) {
 std::size_t LogManager::holderOf(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) const {
   std::vector<std::size_t> holders;
   for (std::size_t i = 0; i < directories_.size(); ++i)
-    if (directories_[i].folders.contains(partition))
+    if (directories_[i].partitions.contains(partition))
       holders.insert(directories_[i].id == assigned ? holders.begin() : holders.end(), i);
   if (holders.size() == 1 && directories_[holders[0]].id == assigned) return holders[0];
   std::size_t best = directories_.size();
@@ -187,7 +187,7 @@ Result<std::size_t> LogManager::chooseDirectory(const TopicPartition& partition,
     const LogDirectory& directory = directories_[i];
     if (!directory.online || !directory.holdsPartitions) continue;
     if (!assigned.isZero() && directory.id == assigned) return i;
-    if (best == directories_.size() || directory.folders.size() < directories_[best].folders.size()) best = i;
+    if (best == directories_.size() || directory.partitions.size() < directories_[best].partitions.size()) best = i;
   }
   if (best == directories_.size()) return fail(ErrorCode::KafkaStorageError, "no log directory is online");
   return best;
@@ -202,8 +202,8 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   }
   KLAMM_TRY_ASSIGN(const std::size_t index, chooseDirectory(partition, topicId, assigned));
   LogDirectory& directory = directories_[index];
-  const auto known = directory.folders.find(partition);
-  const bool isNew = known == directory.folders.end();
+  const auto known = directory.partitions.find(partition);
+  const bool isNew = known == directory.partitions.end();
   if (isNew && hasStaleCheckpoint(partition))
     return fail(ErrorCode::KafkaStorageError,
                 "the checkpoints of a deleted topic of this name could not be removed yet");
@@ -228,11 +228,11 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
     // Remember any folder that was created, so that deleting the topic finds it. If in doubt, assume that it exists: a
     // second folder in another directory would make every later start fail.
     const auto made = options_.disk->exists(options.folder);
-    if (!made || *made) directory.folders.try_emplace(partition);
+    if (!made || *made) directory.partitions.try_emplace(partition);
     return fail(log.error());
   }
   if (!isNew) (void)(*log)->setHighWatermark(offsets.highWatermark.value_or((*log)->logStartOffset()));
-  directory.folders.try_emplace(partition);
+  directory.partitions.try_emplace(partition);
   PartitionLog* opened = log->get();
   opened->setStartInDoubt(hasLostStart(*opened, offsets));
   logs_.emplace(partition, OpenLog{*std::move(log), index});
@@ -250,9 +250,9 @@ const LogDirectory* LogManager::directoryOf(const TopicPartition& partition) con
 }
 
 CheckpointedOffsets LogManager::metadataOffsets() const {
-  const auto& folders = metadataDirectory().folders;
-  const auto found = folders.find({kMetadataTopic, 0});
-  return found == folders.end() ? CheckpointedOffsets() : found->second;
+  const auto& partitions = metadataDirectory().partitions;
+  const auto found = partitions.find({kMetadataTopic, 0});
+  return found == partitions.end() ? CheckpointedOffsets() : found->second;
 }
 
 std::vector<PartitionLog*> LogManager::logs() {
@@ -265,7 +265,7 @@ std::vector<PartitionLog*> LogManager::logs() {
 std::vector<TopicPartition> LogManager::foldersOnDisk() const {
   std::vector<TopicPartition> all;
   for (const LogDirectory& directory : directories_)
-    for (const auto& [partition, offsets] : directory.folders) all.push_back(partition);
+    for (const auto& [partition, offsets] : directory.partitions) all.push_back(partition);
   return all;
 }
 
@@ -288,7 +288,7 @@ std::size_t LogManager::unusedFolder(const TopicPartition& partition) const {
   const auto open = logs_.find(partition);
   std::size_t i = 0;
   while (i < directories_.size() &&
-         (!directories_[i].folders.contains(partition) || (open != logs_.end() && open->second.directory == i)))
+         (!directories_[i].partitions.contains(partition) || (open != logs_.end() && open->second.directory == i)))
     ++i;
   return i;
 }
@@ -304,7 +304,7 @@ std::vector<TopicPartition> LogManager::doubles() const {
 Result<std::optional<std::string>> LogManager::moveAway(LogDirectory& directory, const TopicPartition& partition,
                                                         const char* suffix) {
   if (!directory.online) {  // leave it for the next start
-    directory.folders.erase(partition);
+    directory.partitions.erase(partition);
     return std::optional<std::string>();
   }
   const Uuid unique = Uuid::random(*options_.random);
@@ -318,14 +318,14 @@ Result<std::optional<std::string>> LogManager::moveAway(LogDirectory& directory,
   if (std::string_view(suffix) == kStray) {
     // Keep the partition here until the rename is durable. Otherwise a directory failure plus a power loss could
     // restore the folder alongside its successor in another directory. For deleted folders, the worker does the sync.
-    directory.folders[partition] = {};
+    directory.partitions[partition] = {};
     KLAMM_TRY(options_.disk->sync({&directory.path, 1}));
   }
-  directory.folders.erase(partition);
+  directory.partitions.erase(partition);
   return std::optional(target);
 }
 
-Status LogManager::removeFolder(std::size_t directory, const TopicPartition& partition, DiskWorker& worker) {
+Status LogManager::removeFolder(std::size_t directory, const TopicPartition& partition, Executor& worker) {
   if (directory == directories_.size()) return {};
   KLAMM_TRY_ASSIGN(const auto renamed, moveAway(directories_[directory], partition, "-delete"));
   if (renamed) leftovers_.push_back(*renamed);
@@ -333,7 +333,7 @@ Status LogManager::removeFolder(std::size_t directory, const TopicPartition& par
   return {};
 }
 
-Status LogManager::remove(const TopicPartition& partition, DiskWorker& worker) {
+Status LogManager::remove(const TopicPartition& partition, Executor& worker) {
   const auto found = logs_.find(partition);
   if (found == logs_.end()) return removeFolder(unusedFolder(partition), partition, worker);
   const std::size_t directory = found->second.directory;
@@ -344,7 +344,7 @@ Status LogManager::remove(const TopicPartition& partition, DiskWorker& worker) {
   return removeFolder(directory, partition, worker);
 }
 
-Status LogManager::discard(const TopicPartition& partition, DiskWorker& worker) {
+Status LogManager::discard(const TopicPartition& partition, Executor& worker) {
   const std::size_t index = unusedFolder(partition);
   if (index == directories_.size()) return {};
   LogDirectory& directory = directories_[index];
@@ -356,7 +356,7 @@ Status LogManager::discard(const TopicPartition& partition, DiskWorker& worker) 
   return {};
 }
 
-void LogManager::removeLeftovers(DiskWorker& worker) {
+void LogManager::removeLeftovers(Executor& worker) {
   for (const LogDirectory& directory : directories_)
     if (!directory.online)
       std::erase_if(leftovers_, [&](const std::string& path) { return path.starts_with(directory.path + "/"); });
@@ -394,7 +394,7 @@ LogManager::Checkpoints LogManager::currentCheckpoints() {
                                            : metadataOffsets().recoveryPoint;
     if (&directory == &metadataDirectory() && metadataPoint > 0) recoveryPoints.add(kMetadataTopic, 0, metadataPoint);
     auto open = logs_.begin();  // both maps have the same order
-    for (auto& [partition, offsets] : directory.folders) {
+    for (auto& [partition, offsets] : directory.partitions) {
       if (partition.topic == kMetadataTopic) continue;
       while (open != logs_.end() && open->first < partition) ++open;
       if (open != logs_.end() && open->first == partition) {
@@ -449,7 +449,7 @@ Status LogManager::saveCheckpointsNow() {
   return {};
 }
 
-void LogManager::saveCheckpoints(DiskWorker& worker, InlineFunction<void(), 64> done) {
+void LogManager::saveCheckpoints(Executor& worker, InlineFunction<void(), 64> done) {
   struct Saving {
     Checkpoints checkpoints;
     InlineFunction<void(), 64> done;
@@ -473,13 +473,13 @@ void LogManager::saveCheckpoints(DiskWorker& worker, InlineFunction<void(), 64> 
              });
 }
 
-void LogManager::housekeep(DiskWorker& worker) {
+void LogManager::housekeep(Executor& worker) {
   removeLeftovers(worker);
   if (!flushing_ && !logs_.empty()) flushFrom(logs_.begin()->first, worker);
   saveCheckpoints(worker, {});
 }
 
-void LogManager::flushFrom(const TopicPartition& first, DiskWorker& worker) {
+void LogManager::flushFrom(const TopicPartition& first, Executor& worker) {
   struct Flush {
     std::vector<TopicPartition> partitions;
     std::vector<FlushJob> jobs;

@@ -20,7 +20,7 @@
 #include "log/checkpoint.h"
 #include "log/directory_names.h"
 #include "log/disk.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "log/partition_log.h"
 
 namespace klamm::broker::log {
@@ -42,7 +42,7 @@ struct LogDirectory {
   std::int64_t cleanEpoch = -1;  ///< the broker epoch in that marker
   bool powerLost = true;         ///< the machine may have rebooted since its last use
   std::unique_ptr<FolderLock> lock = {};
-  std::map<TopicPartition, CheckpointedOffsets> folders = {};  ///< partitions that have a folder here
+  std::map<TopicPartition, CheckpointedOffsets> partitions = {};  ///< those that have a directory here
 };
 
 /// Opens the log directories of a broker and the partitions in them.
@@ -86,12 +86,12 @@ class LogManager {
                                               const LogConfig& config, const Uuid& assigned = {});
   [[nodiscard]] PartitionLog* find(const TopicPartition& partition) noexcept;
   /// Renames the partition's folder to its "-delete" name at once; the worker removes it.
-  [[nodiscard]] Status remove(const TopicPartition& partition, DiskWorker& worker);
+  [[nodiscard]] Status remove(const TopicPartition& partition, Executor& worker);
   /// Sets the topics known to be deleted, whose folders discard() may remove.
   void setDeletedTopics(std::unordered_set<Uuid> topics) { deletedTopics_ = std::move(topics); }
   /// Handles a folder that is not in the metadata or has the wrong topic id. Removes it if its topic was deleted.
   /// Otherwise renames it to "NAME.<uuid>-stray", as Apache Kafka does.
-  [[nodiscard]] Status discard(const TopicPartition& partition, DiskWorker& worker);
+  [[nodiscard]] Status discard(const TopicPartition& partition, Executor& worker);
   /// Returns open partitions that also have an earlier topic's folder in another directory, for discard().
   [[nodiscard]] std::vector<TopicPartition> doubles() const;
   /// Returns all partition folders, open or not. Startup checks them against the metadata.
@@ -111,11 +111,11 @@ class LogManager {
   /// Returns true if the checkpoints on disk may still describe a removed partition with this name.
   [[nodiscard]] bool hasStaleCheckpoint(const TopicPartition& partition) const { return stale_.contains(partition); }
   /// Writes the three checkpoints on the worker if they changed. Calls `done` on this thread, even after a failure.
-  void saveCheckpoints(DiskWorker& worker, InlineFunction<void(), 64> done);
+  void saveCheckpoints(Executor& worker, InlineFunction<void(), 64> done);
   /// Writes the checkpoints on this thread. Slow.
   [[nodiscard]] Status saveCheckpointsNow();
   /// Runs periodic work: syncs segments on the worker, expires producers, removes deleted files and saves checkpoints.
-  void housekeep(DiskWorker& worker);
+  void housekeep(Executor& worker);
   /// Stops all I/O in the directory that contains `path`. Returns the partitions that went offline.
   std::vector<TopicPartition> takeOffline(const std::string& path, const Error& why);
   /// Returns false if the metadata directory or all data directories are offline.
@@ -157,13 +157,13 @@ class LogManager {
   /// Renames the partition's folder out of the way. Returns nullopt if its directory is offline.
   [[nodiscard]] Result<std::optional<std::string>> moveAway(LogDirectory& directory, const TopicPartition& partition,
                                                             const char* suffix);
-  [[nodiscard]] Status removeFolder(std::size_t directory, const TopicPartition& partition, DiskWorker& worker);
+  [[nodiscard]] Status removeFolder(std::size_t directory, const TopicPartition& partition, Executor& worker);
   [[nodiscard]] Checkpoints currentCheckpoints();
   void noteSaved(const Checkpoints& checkpoints);
   void dropHidden(const Checkpoints& checkpoints);
-  void removeLeftovers(DiskWorker& worker);
+  void removeLeftovers(Executor& worker);
   /// Flushes the logs in groups, starting at `first`.
-  void flushFrom(const TopicPartition& first, DiskWorker& worker);
+  void flushFrom(const TopicPartition& first, Executor& worker);
   /// Flushes and closes all logs in a directory for a clean shutdown.
   [[nodiscard]] Status closeLogs(std::size_t directory);
   [[nodiscard]] Status markClean(std::size_t directory);

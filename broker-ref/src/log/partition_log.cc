@@ -242,7 +242,7 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
   return LogLoader::restoreProducers(*this);
 }
 
-DiskWorker::Job PartitionLog::syncCut() const {
+Executor::Job PartitionLog::syncCut() const {
   Segment& last = *segments_.rbegin()->second;
   std::vector<std::string> changed{last.paths().front(), folder_};
   if (last.aborted().hasFile()) changed.insert(changed.begin(), last.aborted().path());

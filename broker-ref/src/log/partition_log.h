@@ -15,7 +15,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "log/disk.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "log/flush_job.h"
 #include "log/leader_epochs.h"
 #include "log/log_config.h"
@@ -104,7 +104,7 @@ class PartitionLog {
   /// Removes everything at or after `offset`. See segment.h for a batch that straddles it.
   [[nodiscard]] Status truncateTo(std::int64_t offset);
   /// Returns the job that makes a truncation durable. Until it has run, a loss of power may mix old records with new.
-  [[nodiscard]] DiskWorker::Job syncCut() const;
+  [[nodiscard]] Executor::Job syncCut() const;
   /// Drops everything and starts again at `offset`.
   [[nodiscard]] Status truncateFullyAndStartAt(std::int64_t offset);
   /// Hides everything below `offset` (DeleteRecords).

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/peer_client.h"
+#include "replication/peer_client.h"
 #include "raft/raft_driver.h"
 
 namespace klamm::broker {

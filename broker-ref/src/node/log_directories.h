@@ -29,8 +29,8 @@ class LogDirectories {
   log::StorageIdentity identity;
 
  private:
-  [[nodiscard]] Status open(std::vector<std::string> folders, const std::string& metadataFolder);
-  [[nodiscard]] bool omitFailed(std::vector<std::string>& folders, const std::string& metadataFolder);
+  [[nodiscard]] Status open(std::vector<std::string> folders, const std::string& metadataPath);
+  [[nodiscard]] bool omitFailed(std::vector<std::string>& folders, const std::string& metadataPath);
   [[nodiscard]] Status checkMetadataPlace() const;
 
   const Node::Options& options_;

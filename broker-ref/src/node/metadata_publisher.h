@@ -12,7 +12,7 @@
 #include "base/lifetime.h"
 #include "handlers/broker_context.h"
 #include "image/image_builder.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "log/log_config.h"
 #include "node/partition_opener.h"
 
@@ -29,7 +29,7 @@ class MetadataPublisher {
  public:
   using Done = InlineFunction<void(), 64>;
 
-  MetadataPublisher(BrokerContext& context, log::DiskWorker& worker) : context_(context), worker_(worker) {}
+  MetadataPublisher(BrokerContext& context, Executor& worker) : context_(context), worker_(worker) {}
   ~MetadataPublisher();
   MetadataPublisher(const MetadataPublisher&) = delete;
   MetadataPublisher& operator=(const MetadataPublisher&) = delete;
@@ -68,7 +68,7 @@ class MetadataPublisher {
   void finish(Change change);
 
   BrokerContext& context_;
-  log::DiskWorker& worker_;
+  Executor& worker_;
   std::deque<Change> changes_;
   bool hasPublished_ = false;
   bool working_ = false;

@@ -14,7 +14,7 @@
 #include "handlers/broker_context.h"
 #include "image/cluster_image.h"
 #include "log/disk.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "net/loop.h"
 #include "net/transport.h"
 #include "raft/quorum_messages.h"
@@ -40,11 +40,11 @@ class Node {
   struct Options {
     const config::BrokerConfig& config;
     log::Disk& disk;
-    log::DiskWorker& worker;
+    Executor& worker;
     net::Loop& loop;
     Random& random;
-    log::DiskWorker* compute = nullptr;       ///< for CPU-heavy work; defaults to `worker`
-    log::DiskWorker* quorumWorker = nullptr;  ///< keeps votes from waiting for partition I/O; defaults to `worker`
+    Executor* compute = nullptr;       ///< for CPU-heavy work; defaults to `worker`
+    Executor* quorumWorker = nullptr;  ///< keeps votes from waiting for partition I/O; defaults to `worker`
     Log log = {};
     std::vector<image::BrokerEndpoint> endpoints = {};  ///< the addresses that clients connect to
     /// Hosts by listener, for endpoints that advertise none. A sole voter reports the address that the client used.

@@ -55,7 +55,7 @@ Status NodeParts::openMetadata() {
   KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(how));
   logs->setMetadataLog(&metadata->partitionLog());
   if (quorum.isSoleVoter() && metadata->end().offset == 0 &&
-      logs->foldersOnDisk().size() > directory.folders.count(kMetadataPartition)) {
+      logs->foldersOnDisk().size() > directory.partitions.count(kMetadataPartition)) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
         fmt::format(
@@ -156,7 +156,7 @@ void NodeParts::wire() {
   replicaOptions.brokerId = nodeId;
   replicaOptions.log = options.log;
   replicaOptions.slices = &slices;
-  log::DiskWorker& compute = options.compute != nullptr ? *options.compute : options.worker;
+  Executor& compute = options.compute != nullptr ? *options.compute : options.worker;
   replicaOptions.compute = &compute;
   replicas = std::make_unique<ReplicaManager>(replicaOptions, *logs, options.worker, options.loop);
   const auto sessionSlots = options.config.number("max.incremental.fetch.session.cache.slots");

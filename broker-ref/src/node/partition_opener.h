@@ -11,7 +11,7 @@
 
 #include "base/lifetime.h"
 #include "handlers/broker_context.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "log/log_config.h"
 
 namespace klamm::broker {
@@ -22,7 +22,7 @@ namespace klamm::broker {
 class PartitionOpener {
  public:
   /// `isImageStale` returns true while an image newer than the context's is being applied. Retries pause meanwhile.
-  PartitionOpener(BrokerContext& context, log::DiskWorker& worker, std::function<bool()> isImageStale)
+  PartitionOpener(BrokerContext& context, Executor& worker, std::function<bool()> isImageStale)
       : context_(context), worker_(worker), isImageStale_(std::move(isImageStale)) {}
   ~PartitionOpener() { close(); }
   PartitionOpener(const PartitionOpener&) = delete;
@@ -43,7 +43,7 @@ class PartitionOpener {
   void retrySoon();
 
   BrokerContext& context_;
-  log::DiskWorker& worker_;
+  Executor& worker_;
   std::function<bool()> isImageStale_;
   std::set<TopicPartition> offline_;
   TopicPartition retried_ = {};  ///< the last offline partition retried in this round

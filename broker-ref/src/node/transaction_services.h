@@ -7,7 +7,7 @@
 
 #include "coordinator/transaction_coordinator.h"
 #include "handlers/broker_context.h"
-#include "node/peer_client.h"
+#include "replication/peer_client.h"
 #include "replica/transaction_gate.h"
 #include "server/request_context.h"
 

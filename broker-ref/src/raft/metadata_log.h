@@ -12,7 +12,7 @@
 #include "base/lifetime.h"
 #include "base/logging.h"
 #include "log/disk.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "log/partition_log.h"
 #include "raft/election_state.h"
 #include "raft/quorum_core.h"
@@ -40,7 +40,7 @@ class MetadataLog final : public QuorumLog {
     bool powerLost = true;           ///< see PartitionLog::OpenOptions
     std::int64_t recoveryPoint = 0;  ///< from the checkpoint: everything below was synced
     const Clock* clock = nullptr;
-    log::DiskWorker* worker = nullptr;
+    Executor* worker = nullptr;
     Log log = {};
   };
   /// Opens or creates the log, starting at its newest intact snapshot. Fails if records are missing or damaged.
@@ -76,7 +76,7 @@ class MetadataLog final : public QuorumLog {
   /// Truncates the log. Run the syncCut() job before appending, or a power loss could leave old records after new ones.
   [[nodiscard]] Status truncateTo(std::int64_t offset);
   /// Returns the job that makes the truncation durable.
-  [[nodiscard]] log::DiskWorker::Job syncCut() const { return log_->syncCut(); }
+  [[nodiscard]] Executor::Job syncCut() const { return log_->syncCut(); }
   /// Reads whole batches from `offset`. Always includes the first, even if it exceeds `maxBytes`.
   [[nodiscard]] Result<Parts> read(std::int64_t offset, std::size_t maxBytes);
 

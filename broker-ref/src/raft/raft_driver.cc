@@ -208,7 +208,7 @@ void RaftDriver::perform(const LeaderChanged& changed) {
 void RaftDriver::perform(const Broken& broken) { fail(broken.why); }
 
 /// Nothing else happens until the job is done.
-void RaftDriver::waitForDisk(log::DiskWorker::Job job) {
+void RaftDriver::waitForDisk(Executor::Job job) {
   if (isStarting_) {
     if (const Status done = job(); !done) fail(done.error());
     return;

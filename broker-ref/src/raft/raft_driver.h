@@ -43,7 +43,7 @@ class RaftDriver {
   struct Options {
     QuorumCore::Options core = {};
     net::Loop* loop = nullptr;
-    log::DiskWorker* worker = nullptr;
+    Executor* worker = nullptr;
     Random* random = nullptr;
     QuorumNetwork* network = nullptr;  ///< null: there is no other voter
     Log log = {};
@@ -125,7 +125,7 @@ class RaftDriver {
   void perform(const Committed& committed);
   void perform(const LeaderChanged& changed);
   void perform(const Broken& broken);
-  void waitForDisk(log::DiskWorker::Job job);
+  void waitForDisk(Executor::Job job);
   void receive(std::int32_t from, const Request& request, QuorumNetwork::Answer answer);
   void takeSnapshot(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response);
   void completeSnapshot(const LogEnd& snapshot);

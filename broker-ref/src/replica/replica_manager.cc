@@ -70,7 +70,7 @@ struct ReplicaManager::WaitingDeletion final : DelayedOperation {
   InlineFunction<void(ErrorCode), 64> done;
 };
 
-ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, log::DiskWorker& worker, net::Loop& loop)
+ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Executor& worker, net::Loop& loop)
     : options_(options),
       logs_(logs),
       worker_(worker),
@@ -294,7 +294,7 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
                                                 loop_.clock().wallMillis(),
                                                 {}});
   shared->params.parsed = nullptr;
-  log::DiskWorker& worker = options_.compute != nullptr ? *options_.compute : worker_;
+  Executor& worker = options_.compute != nullptr ? *options_.compute : worker_;
   worker.run(
       [shared]() -> Status {
         const log::AppendOptions how{.origin = shared->params.origin, .nowMillis = shared->nowMillis};

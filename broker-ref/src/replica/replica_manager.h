@@ -139,9 +139,9 @@ class ReplicaManager {
     std::size_t maxWaitingFetches = 100'000;
     Log log = {};
     Slices* slices = nullptr;            ///< shared with other work on the loop; null: a private instance
-    log::DiskWorker* compute = nullptr;  ///< for CPU-heavy work; null: the disk worker
+    Executor* compute = nullptr;  ///< for CPU-heavy work; null: the disk worker
   };
-  ReplicaManager(const Options& options, log::LogManager& logs, log::DiskWorker& worker, net::Loop& loop);
+  ReplicaManager(const Options& options, log::LogManager& logs, Executor& worker, net::Loop& loop);
   ~ReplicaManager();
   ReplicaManager(const ReplicaManager&) = delete;
   ReplicaManager& operator=(const ReplicaManager&) = delete;
@@ -249,7 +249,7 @@ class ReplicaManager {
 
   Options options_;
   log::LogManager& logs_;
-  log::DiskWorker& worker_;
+  Executor& worker_;
   net::Loop& loop_;
   Slices ownSlices_;
   Slices& slices_;

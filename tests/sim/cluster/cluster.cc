@@ -5,7 +5,7 @@
 #include "record/batch_builder.h"
 #include "server/server.h"
 #include "support/fakes/faulty_disk.h"
-#include "support/fakes/seeded_disk_worker.h"
+#include "support/fakes/seeded_executor.h"
 
 namespace klamm::cluster_sim {
 
@@ -30,7 +30,7 @@ struct Cluster::Running {
 
   std::shared_ptr<quorum_sim::Process> process = std::make_shared<quorum_sim::Process>();
   quorum_sim::ProcessLoop loop;
-  disk_sim::SeededDiskWorker worker;
+  disk_sim::SeededExecutor worker;
   std::unique_ptr<net::Transport> transport;
   std::unique_ptr<broker::Node> node;
   broker::BrokerContext* context = nullptr;

@@ -2,7 +2,7 @@
 
 #include <list>
 
-#include "node/peer_client.h"
+#include "replication/peer_client.h"
 #include "protocol/00_produce.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"

@@ -30,7 +30,7 @@ Status SimulatedBroker::start(int boot) {
   failure_.reset();
   loop_ = std::make_unique<test::VirtualLoop>();
   loop_->advance(elapsed_);
-  worker_ = std::make_unique<SeededDiskWorker>(*loop_, *random_);
+  worker_ = std::make_unique<SeededExecutor>(*loop_, *random_);
   auto node = broker::Node::start({.config = *config_,
                                    .disk = disk_,
                                    .worker = *worker_,

@@ -12,7 +12,7 @@
 #include "node/node.h"
 #include "sim/disk/expected_log.h"
 #include "support/fakes/faulty_disk.h"
-#include "support/fakes/seeded_disk_worker.h"
+#include "support/fakes/seeded_executor.h"
 #include "support/fakes/virtual_loop.h"
 
 namespace klamm::disk_sim {
@@ -74,7 +74,7 @@ class SimulatedBroker {
   std::optional<Error> failure_;
   std::optional<broker::config::BrokerConfig> config_;
   std::unique_ptr<test::VirtualLoop> loop_;
-  std::unique_ptr<SeededDiskWorker> worker_;
+  std::unique_ptr<SeededExecutor> worker_;
   std::unique_ptr<broker::Node> node_;
 };
 

@@ -10,7 +10,7 @@
 #include "raft/raft_driver.h"
 #include "sim/core/processes.h"
 #include "support/fakes/faulty_disk.h"
-#include "support/fakes/seeded_disk_worker.h"
+#include "support/fakes/seeded_executor.h"
 
 namespace klamm::quorum_sim {
 
@@ -73,7 +73,7 @@ class Replica {
     Running(Events& events, const std::shared_ptr<Process>& process, Random& random)
         : loop(events, process), worker(loop, random) {}
     ProcessLoop loop;
-    disk_sim::SeededDiskWorker worker;
+    disk_sim::SeededExecutor worker;
     std::unique_ptr<broker::raft::MetadataLog> log;
     std::unique_ptr<broker::raft::RaftDriver> driver;
   };

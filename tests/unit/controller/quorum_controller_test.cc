@@ -23,7 +23,7 @@ class TestClock final : public Clock {
 };
 
 /// Runs or fails its jobs when the test says so.
-class TestWorker final : public log::DiskWorker {
+class TestWorker final : public Executor {
  public:
   void run(Job job, Done done) override { queue_.push_back({std::move(job), std::move(done)}); }
   void runOne() {

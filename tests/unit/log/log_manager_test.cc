@@ -11,7 +11,7 @@
 #include <set>
 
 #include "support/fakes/faulty_disk.h"
-#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/manual_clock.h"
 #include "support/fakes/virtual_loop.h"
 #include "support/fixtures/log_fixture.h"
@@ -20,7 +20,7 @@ namespace klamm::broker::log {
 namespace {
 
 using namespace test;  // NOLINT(google-build-using-namespace)
-using klamm::test::InlineDiskWorker;
+using klamm::test::InlineExecutor;
 using klamm::test::ManualClock;
 using klamm::test::MemoryDisk;
 using testing::ElementsAre;
@@ -43,7 +43,7 @@ class LogManagerTest : public testing::Test {
   }
   ManualClock clock_;
   std::unique_ptr<Random> random_ = seededRandom(1);
-  InlineDiskWorker worker_;
+  InlineExecutor worker_;
 };
 
 TEST_F(LogManagerTest, RejectsASecondManagerOnTheSameDirectory) {
@@ -208,8 +208,8 @@ TEST_F(LogManagerTest, SpreadsNewPartitionsOverTheDirectories) {
   auto manager = *open(disk, {"/one", "/two"});
   for (int partition = 0; partition < 4; ++partition)
     ASSERT_TRUE(manager->openLog({"orders", partition}, kTopicId, {}));
-  EXPECT_EQ(manager->directories()[0].folders.size(), 2U);
-  EXPECT_EQ(manager->directories()[1].folders.size(), 2U);
+  EXPECT_EQ(manager->directories()[0].partitions.size(), 2U);
+  EXPECT_EQ(manager->directories()[1].partitions.size(), 2U);
   EXPECT_EQ(manager->directoryOf({"orders", 1})->path, "/two");
 }
 
@@ -251,7 +251,7 @@ TEST_F(LogManagerTest, ARecreatedTopicDoesNotInheritCheckpoints) {
 TEST_F(LogManagerTest, APartitionRecreatedDuringACheckpointWriteDoesNotInheritCheckpoints) {
   MemoryDisk disk;
   klamm::test::VirtualLoop loop;
-  klamm::test::LoopDiskWorker worker(loop);
+  klamm::test::LoopExecutor worker(loop);
   const auto make = [&](LogManager& manager, const Uuid& id) {
     PartitionLog* log = *manager.openLog({"orders", 0}, id, {});
     for (int i = 0; i < 4; ++i) EXPECT_FALSE(append(*log).error);
@@ -366,7 +366,7 @@ TEST_F(LogManagerTest, APowerLossAfterRecreatingAPartitionLeavesNoDuplicateFolde
     ASSERT_TRUE(manager->saveCheckpointsNow());
     const std::string folders[] = {"/", "/a"};
     ASSERT_TRUE(disk.sync(folders));
-    InlineDiskWorker worker;
+    InlineExecutor worker;
     worker.hold = true;
     ASSERT_TRUE(manager->discard({"orders", 0}, worker));
     (void)manager->takeOffline("/a", Error(ErrorCode::KafkaStorageError, "a read has failed"));

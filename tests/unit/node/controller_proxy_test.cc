@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "support/fakes/fake_transport.h"
-#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
 
 namespace klamm::broker {
@@ -76,7 +76,7 @@ class ControllerProxyTest : public ::testing::Test {
   klamm::test::VirtualLoop loop_{klamm::test::VirtualLoop::Realistic};
   klamm::test::FakeTransport transport_{loop_};
   test::MemoryDisk disk_;
-  test::LoopDiskWorker worker_{loop_};
+  test::LoopExecutor worker_{loop_};
   config::BrokerConfig config_;
   std::unique_ptr<Random> random_ = seededRandom(3);
   Electorate electorate_{loop_};

@@ -113,9 +113,9 @@ TEST(NodeOnAFailingDisk, EachDirectoryThatFailsGoesOffline) {
     ASSERT_FALSE(node.produce(topic).error);
   }
   for (const std::string directory : {"/b", "/c"}) {
-    const std::string folder = foldersIn(disk, directory).front();
-    const std::string topic = folder.substr(0, folder.rfind('-'));
-    disk.failReads(directory + "/" + folder + "/00000000000000000000.log");
+    const std::string partition = foldersIn(disk, directory).front();
+    const std::string topic = partition.substr(0, partition.rfind('-'));
+    disk.failReads(directory + "/" + partition + "/00000000000000000000.log");
     (void)node.offset(topic, 5);  // a look-up by time reads the file
     node.settle();
     EXPECT_EQ(node.produce(topic).error.code(), ErrorCode::KafkaStorageError) << directory;

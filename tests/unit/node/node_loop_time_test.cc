@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "handlers/handler.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "node/node.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/decode_limits.h"
@@ -24,7 +24,7 @@ using protocol::test::AnyMessage;
 
 /// Measures a loop's longest busy period. The clock is this thread's CPU time, so slices are as long as on an idle
 /// machine. Worker jobs run immediately and are not counted. Threading: one thread.
-class LoopMeter final : public Clock, public log::DiskWorker {
+class LoopMeter final : public Clock, public Executor {
  public:
   [[nodiscard]] TimePoint now() const noexcept override {
     timespec spent{};

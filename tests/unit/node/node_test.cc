@@ -1,6 +1,6 @@
 // Tests how complete nodes on an in-memory disk start after a crash, a full disk or a configuration mistake.
 
-#include "node/replica_fetcher.h"
+#include "replication/replica_fetcher.h"
 #include "support/fixtures/state_chart.h"
 #include "unit/node/running_node.h"
 
@@ -330,7 +330,7 @@ TEST(NodeStart, ReportsADamagedQuorumStateAndStartsOnceItIsRemoved) {
 }
 
 TEST(ReplicaFetcherStates, MatchTheChart) {
-  EXPECT_TRUE(klamm::test::chartMatches(ReplicaFetcher::kStates, "broker-ref/src/node/replica_fetcher.h"));
+  EXPECT_TRUE(klamm::test::chartMatches(ReplicaFetcher::kStates, "broker-ref/src/replication/replica_fetcher.h"));
 }
 
 }  // namespace

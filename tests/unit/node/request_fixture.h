@@ -6,13 +6,13 @@
 #include "handlers/handler.h"
 #include "node/node.h"
 #include "protocol/19_create_topics.h"
-#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
 #include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker {
 
-using klamm::test::LoopDiskWorker;
+using klamm::test::LoopExecutor;
 using klamm::test::MemoryDisk;
 using klamm::test::VirtualLoop;
 
@@ -85,7 +85,7 @@ class NodeRequests : public testing::Test {
   config::BrokerConfig config_;
   MemoryDisk disk_;
   VirtualLoop loop_;
-  LoopDiskWorker worker_{loop_};
+  LoopExecutor worker_{loop_};
   std::unique_ptr<Random> random_ = seededRandom(11);
   server::RequestContext request_;
   std::unique_ptr<Node> node_;

@@ -8,7 +8,7 @@
 #include "node/node.h"
 #include "replica/replica_manager.h"
 #include "support/fakes/faulty_disk.h"
-#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
 #include "support/fakes/virtual_loop.h"
 #include "support/fixtures/log_fixture.h"
@@ -17,7 +17,7 @@
 namespace klamm::broker {
 
 using klamm::test::FaultyDisk;
-using klamm::test::LoopDiskWorker;
+using klamm::test::LoopExecutor;
 using klamm::test::MemoryDisk;
 using klamm::test::VirtualLoop;
 using log::test::batchOf;
@@ -87,7 +87,7 @@ class Running {
   }
 
   VirtualLoop loop;
-  LoopDiskWorker worker{loop};
+  LoopExecutor worker{loop};
   std::unique_ptr<Node> node;
   std::string refused;
   std::optional<Error> failure;

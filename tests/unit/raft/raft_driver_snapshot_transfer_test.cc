@@ -5,14 +5,14 @@
 #include "raft/raft_driver.h"
 #include "record/batch_builder.h"
 #include "record/control_record.h"
-#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
 #include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker::raft {
 namespace {
 
-using klamm::test::InlineDiskWorker;
+using klamm::test::InlineExecutor;
 using klamm::test::MemoryDisk;
 using klamm::test::VirtualLoop;
 using testing::ElementsAre;
@@ -95,7 +95,7 @@ class SnapshotTransfer : public testing::Test, protected QuorumNetwork {
 
   MemoryDisk disk_;
   VirtualLoop loop_;
-  InlineDiskWorker worker_;
+  InlineExecutor worker_;
   std::unique_ptr<Random> random_ = seededRandom(1);
   std::vector<std::pair<Request, Done>> requests_;
   std::unique_ptr<MetadataLog> log_;

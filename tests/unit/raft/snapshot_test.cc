@@ -7,14 +7,14 @@
 #include "raft/metadata_log.h"
 #include "record/batch_builder.h"
 #include "record/control_record.h"
-#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/manual_clock.h"
 #include "support/fakes/memory_disk.h"
 
 namespace klamm::broker::raft {
 namespace {
 
-using klamm::test::InlineDiskWorker;
+using klamm::test::InlineExecutor;
 using klamm::test::ManualClock;
 using klamm::test::MemoryDisk;
 using testing::ElementsAre;
@@ -59,7 +59,7 @@ class MetadataAfterASnapshot : public testing::Test {
   }
   MemoryDisk disk_;
   ManualClock clock_;
-  InlineDiskWorker worker_;
+  InlineExecutor worker_;
 };
 
 TEST_F(MetadataAfterASnapshot, ReplaysTheNewestCompleteSnapshot) {

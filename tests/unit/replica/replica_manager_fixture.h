@@ -5,13 +5,13 @@
 
 #include "replica/follower.h"
 #include "replica/replica_manager.h"
-#include "support/fakes/inline_disk_worker.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/virtual_loop.h"
 #include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker {
 
-using klamm::test::InlineDiskWorker;
+using klamm::test::InlineExecutor;
 using klamm::test::MemoryDisk;
 using klamm::test::VirtualLoop;
 using log::test::batchOf;
@@ -62,7 +62,7 @@ class ReplicaManagerTest : public testing::Test {
   }
   MemoryDisk disk_;
   VirtualLoop loop_;
-  InlineDiskWorker worker_;
+  InlineExecutor worker_;
   std::unique_ptr<Random> random_ = seededRandom(3);
   std::unique_ptr<log::LogManager> logs_;
   std::unique_ptr<ReplicaManager> manager_;

@@ -9,7 +9,7 @@
 #include "base/lifetime.h"
 #include "base/state_table.h"
 #include "handlers/broker_context.h"
-#include "node/peer_client.h"
+#include "replication/peer_client.h"
 #include "replica/follower.h"
 #include "replica/replica_manager.h"
 #include "work/timer.h"
@@ -26,7 +26,7 @@ class ReplicaFetcher {
     BrokerContext& context;
     PeerClient& peers;
     log::Disk& disk;
-    log::DiskWorker& worker;
+    Executor& worker;
     std::string listener;  ///< the inter-broker listener
   };
   enum class State : std::uint8_t { Idle, Fetching, Polling, Interrupted };

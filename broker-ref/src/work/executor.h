@@ -1,5 +1,5 @@
 #pragma once
-// A thread for blocking disk work, so that event loops never block.
+// A thread for blocking or CPU-heavy work, so that event loops never block.
 
 #include <deque>
 #include <functional>
@@ -10,26 +10,26 @@
 #include "base/result.h"
 #include "base/thread.h"
 
-namespace klamm::broker::log {
+namespace klamm::broker {
 
-/// Keeps blocking disk work off the event loops.
+/// Keeps slow work off the event loops.
 /// Threading: run() from any thread; `job` runs on a worker, and the implementation decides where `done` runs.
-class DiskWorker {
+class Executor {
  public:
   using Job = InlineFunction<Status(), 64>;
   using Done = InlineFunction<void(Status), 64>;
-  virtual ~DiskWorker() = default;
+  virtual ~Executor() = default;
   virtual void run(Job job, Done done) = 0;
 };
 
 /// Runs jobs on one thread, started on first use. `post` passes each `done` to the requesting loop, like Loop::post.
 /// The destructor finishes the queued jobs. Threading: any thread, but do not destroy it during a call.
-class ThreadDiskWorker final : public DiskWorker {
+class ThreadExecutor final : public Executor {
  public:
   using Task = InlineFunction<void(), 64>;
   using Post = std::function<void(Task)>;
-  explicit ThreadDiskWorker(Post post) : post_(std::move(post)) {}
-  ~ThreadDiskWorker() override;
+  explicit ThreadExecutor(Post post) : post_(std::move(post)) {}
+  ~ThreadExecutor() override;
   void run(Job job, Done done) override;
 
  private:
@@ -51,4 +51,4 @@ class ThreadDiskWorker final : public DiskWorker {
   Thread thread_;
 };
 
-}  // namespace klamm::broker::log
+}  // namespace klamm::broker

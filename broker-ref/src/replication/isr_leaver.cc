@@ -1,9 +1,9 @@
-#include "node/isr_leaver.h"
+#include "replication/isr_leaver.h"
 
 #include <algorithm>
 
 #include "controller/partition_change.h"
-#include "node/isr_request.h"
+#include "replication/isr_request.h"
 #include "replica/replica_manager.h"
 
 namespace klamm::broker {

@@ -1,4 +1,4 @@
-#include "node/replica_fetcher.h"
+#include "replication/replica_fetcher.h"
 
 #include <algorithm>
 #include <bit>
@@ -42,8 +42,8 @@ constexpr int kFailuresUntilWarning = 12;
 [[nodiscard]] bool wasEmptied(const Partition& partition, const log::LogManager& logs) {
   const log::LogDirectory* directory = logs.directoryOf(partition.topicPartition());
   if (partition.logEndOffset() > 0 || directory == nullptr) return false;
-  const auto saved = directory->folders.find(partition.topicPartition());
-  return saved != directory->folders.end() && (saved->second.logStart || saved->second.recoveryPoint > 0);
+  const auto saved = directory->partitions.find(partition.topicPartition());
+  return saved != directory->partitions.end() && (saved->second.logStart || saved->second.recoveryPoint > 0);
 }
 
 }  // namespace

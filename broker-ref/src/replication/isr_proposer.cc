@@ -1,6 +1,6 @@
-#include "node/isr_proposer.h"
+#include "replication/isr_proposer.h"
 
-#include "node/isr_request.h"
+#include "replication/isr_request.h"
 #include "replica/replica_manager.h"
 
 namespace klamm::broker {

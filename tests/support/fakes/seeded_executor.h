@@ -7,16 +7,16 @@
 #include <utility>
 
 #include "base/random.h"
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "net/loop.h"
 
 namespace klamm::disk_sim {
 
 /// Runs jobs one at a time, like the real worker thread, but in virtual time. Other events may occur before a job, or
 /// between a job and its completion. Threading: one thread.
-class SeededDiskWorker final : public broker::log::DiskWorker {
+class SeededExecutor final : public broker::Executor {
  public:
-  SeededDiskWorker(net::Loop& loop, Random& random) : loop_(loop), random_(random) {}
+  SeededExecutor(net::Loop& loop, Random& random) : loop_(loop), random_(random) {}
 
   void run(Job job, Done done) override {
     queue_.push_back(std::make_unique<Item>(Item{std::move(job), std::move(done)}));

@@ -1,4 +1,4 @@
-#include "node/broker_watch.h"
+#include "replication/broker_watch.h"
 
 #include <algorithm>
 #include <utility>

@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "base/lifetime.h"
-#include "node/isr_leaver.h"
-#include "node/isr_proposer.h"
-#include "node/replica_fetcher.h"
+#include "replication/isr_leaver.h"
+#include "replication/isr_proposer.h"
+#include "replication/replica_fetcher.h"
 
 namespace klamm::broker {
 

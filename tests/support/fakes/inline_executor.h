@@ -5,13 +5,13 @@
 #include <utility>
 #include <vector>
 
-#include "log/disk_worker.h"
+#include "work/executor.h"
 #include "net/loop.h"
 
 namespace klamm::test {
 
 /// Runs each job at once, or when it is released. Threading: one thread.
-class InlineDiskWorker final : public broker::log::DiskWorker {
+class InlineExecutor final : public broker::Executor {
  public:
   bool hold = false;
   void run(Job job, Done done) override {
@@ -28,9 +28,9 @@ class InlineDiskWorker final : public broker::log::DiskWorker {
 
 /// Runs each job at once, or when it is released, and hands its outcome to the loop, as a broker's worker does.
 /// Threading: one thread.
-class LoopDiskWorker final : public broker::log::DiskWorker {
+class LoopExecutor final : public broker::Executor {
  public:
-  explicit LoopDiskWorker(net::Loop& loop) : loop_(loop) {}
+  explicit LoopExecutor(net::Loop& loop) : loop_(loop) {}
   bool hold = false;
   void run(Job job, Done done) override {
     waiting_.emplace_back(std::move(job), std::move(done));

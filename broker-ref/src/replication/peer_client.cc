@@ -1,4 +1,4 @@
-#include "node/peer_client.h"
+#include "replication/peer_client.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "node/replication.h"
+#include "replication/replication.h"
 
 #include <algorithm>
 

@@ -1,13 +1,13 @@
-#include "log/disk_worker.h"
+#include "work/executor.h"
 
 #include <system_error>
 #include <utility>
 
 #include "base/process.h"
 
-namespace klamm::broker::log {
+namespace klamm::broker {
 
-ThreadDiskWorker::~ThreadDiskWorker() {
+ThreadExecutor::~ThreadExecutor() {
   {
     const MutexLock lock(mutex_);
     stopping_ = true;
@@ -16,7 +16,7 @@ ThreadDiskWorker::~ThreadDiskWorker() {
   if (thread_.joinable()) thread_.join();
 }
 
-void ThreadDiskWorker::run(Job job, Done done) {
+void ThreadExecutor::run(Job job, Done done) {
   auto item = std::make_unique<Item>(Item{std::move(job), std::move(done)});
   if (!startWorker()) return finish(std::move(item));
   {
@@ -26,7 +26,7 @@ void ThreadDiskWorker::run(Job job, Done done) {
   changed_.notifyOne();
 }
 
-bool ThreadDiskWorker::startWorker() {
+bool ThreadExecutor::startWorker() {
   const MutexLock lock(mutex_);
   if (thread_.joinable()) return true;
   try {
@@ -37,12 +37,12 @@ bool ThreadDiskWorker::startWorker() {
   }
 }
 
-void ThreadDiskWorker::finish(std::unique_ptr<Item> item) {
+void ThreadExecutor::finish(std::unique_ptr<Item> item) {
   item->outcome = item->job();
   post_([item = std::move(item)] { item->done(std::move(item->outcome)); });
 }
 
-void ThreadDiskWorker::work() {
+void ThreadExecutor::work() {
   for (;;) {
     std::unique_ptr<Item> item;
     {
@@ -56,4 +56,4 @@ void ThreadDiskWorker::work() {
   }
 }
 
-}  // namespace klamm::broker::log
+}  // namespace klamm::broker

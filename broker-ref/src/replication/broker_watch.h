@@ -6,7 +6,7 @@
 #include <string>
 
 #include "handlers/broker_context.h"
-#include "node/peer_client.h"
+#include "replication/peer_client.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
