@@ -1,4 +1,4 @@
-// klamm-manual FOLDER: writes the manual pages of all tools, at build time.
+// klamm-manual DIRECTORY: writes the manual pages of all tools, at build time.
 
 #include <filesystem>
 #include <fstream>
@@ -25,14 +25,14 @@ bool write(const std::filesystem::path& file, const std::string& page) {
 int main(int count, char** words) {
   using namespace klamm::tools;
   if (count != 2) {
-    reportError("usage: klamm-manual FOLDER");
+    reportError("usage: klamm-manual DIRECTORY");
     return 1;
   }
-  const std::filesystem::path folder = words[1];
-  std::filesystem::create_directories(folder);
-  bool written = write(folder / "klamm.1", overviewPage());
+  const std::filesystem::path directory = words[1];
+  std::filesystem::create_directories(directory);
+  bool written = write(directory / "klamm.1", overviewPage());
   for (const Tool& tool : allTools())
     if (const std::string program = programOf(tool); !program.empty())
-      written = write(folder / (program + ".1"), toolPage(tool)) && written;
+      written = write(directory / (program + ".1"), toolPage(tool)) && written;
   return written ? 0 : 1;
 }

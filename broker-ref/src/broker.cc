@@ -10,10 +10,10 @@
 #include "base/text.h"
 #include "faults/decorators.h"
 #include "handlers/handler.h"
-#include "work/executor.h"
 #include "node/node.h"
 #include "server/line_limiter.h"
 #include "server/server.h"
+#include "work/executor.h"
 
 namespace klamm::broker {
 namespace {
@@ -109,8 +109,7 @@ struct Broker::Parts {
         log(server::limitLines(options.log, loop->clock())) {}
 
   [[nodiscard]] std::unique_ptr<Executor> makeWorker() {
-    return std::make_unique<ThreadExecutor>(
-        [this](ThreadExecutor::Task task) { (void)loop->post(std::move(task)); });
+    return std::make_unique<ThreadExecutor>([this](ThreadExecutor::Task task) { (void)loop->post(std::move(task)); });
   }
 
   const BrokerOptions& options;
@@ -185,7 +184,7 @@ Result<std::unique_ptr<Broker>> Broker::start(BrokerOptions options) {
   return broker;
 }
 
-/// Binds before changing the folders, so that a port conflict leaves nothing on disk.
+/// Binds before changing the directories, so that a port conflict leaves nothing on disk.
 Result<std::unique_ptr<Broker>> Broker::bind(BrokerOptions options) {
   std::unique_ptr<Broker> broker(new Broker(std::move(options)));
   KLAMM_TRY(broker->open());

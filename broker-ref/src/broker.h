@@ -24,9 +24,9 @@ struct BrokerOptions {
   config::BrokerConfig config = {};
   Log log = {};
   bool logRequests = false;
-  /// False turns syncing off, for a folder that is removed at exit.
+  /// False turns syncing off, for a directory that is removed at exit.
   bool durable = true;
-  /// Used to format empty data folders. Without it, only a standalone node formats its folders.
+  /// Used to format empty data directories. Without it, only a standalone node formats its directories.
   std::string clusterId = {};
   /// Called once, on the broker's thread, when its last log directory fails or it cannot write its metadata. The broker
   /// closes its connections; the owner should then call stop().
@@ -38,7 +38,7 @@ struct BrokerOptions {
 /// Runs one node, standalone or in a cluster, on its own thread.
 ///
 ///     bind():  listening; nothing is served yet, and nothing was changed on the disk
-///     run():   folders locked -> metadata replayed -> ... (see node/node.h)
+///     run():   directories locked -> metadata replayed -> ... (see node/node.h)
 ///     stop():  leadership handed over -> listeners closed -> waiting requests answered -> connections closed
 ///              -> logs closed and marked clean
 ///     abandon(): threads end, files are left as they are

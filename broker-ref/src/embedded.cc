@@ -27,12 +27,12 @@ using faults::NodeState;
 using faults::Slot;
 
 struct [[gnu::visibility("hidden")]] Embedded::State {
-  /// One node. It keeps its ports and folder across restarts.
+  /// One node. It keeps its ports and directory across restarts.
   struct Node {
     int id = 1;
     std::uint16_t port = 0;
     std::uint16_t controllerPort = 0;
-    std::string folder = {};
+    std::string directory = {};
     std::unique_ptr<Broker> broker = {};
     std::future<void> stopped = {};  ///< tracks a broker shutdown that runs outside the lock
 
@@ -44,7 +44,7 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   EmbeddedOptions options;
   std::unique_ptr<AsyncLog> lines;  ///< null without a sink
   Log log;
-  std::string folder;
+  std::string directory;
   bool temporary = false;
   std::string clusterId;  ///< empty for a standalone node
   std::optional<faults::Board> board;
@@ -58,7 +58,7 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
 
   const HomeProcess home = {};
 
-  /// Does nothing in a forked child: the broker and its folder belong to the parent.
+  /// Does nothing in a forked child: the broker and its directory belong to the parent.
   static void operator delete(State* state, std::destroying_delete_t) {
     if (!state->home.isHere()) return;
     state->~State();
@@ -68,7 +68,7 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
     isEnding = true;
     endpoint.reset();
     (void)stop();
-    if (temporary) (void)log::systemDisk().removeAll(folder);
+    if (temporary) (void)log::systemDisk().removeAll(directory);
   }
   [[nodiscard]] bool isCluster() const noexcept { return nodes.size() > 1; }
   [[nodiscard]] std::string voters() const;
@@ -91,7 +91,7 @@ namespace {
   return fmt::format("{}:{}", listeners.substr(0, listeners.size() - 2), port);
 }
 
-[[nodiscard]] std::string temporaryFolder() {
+[[nodiscard]] std::string temporaryDirectory() {
   std::error_code error;
   const auto base = std::filesystem::temp_directory_path(error);
   std::string name = (error ? std::filesystem::path("/tmp") : base) / "klamm-XXXXXX";
@@ -101,10 +101,10 @@ namespace {
   return name;
 }
 
-/// Returns the cluster id stored in the folders, or a new id.
-[[nodiscard]] std::string clusterIdIn(const std::vector<std::string>& folders) {
-  for (const std::string& folder : folders) {
-    const std::string path = log::metaPropertiesPath(folder);
+/// Returns the cluster id stored in the directories, or a new id.
+[[nodiscard]] std::string clusterIdIn(const std::vector<std::string>& directories) {
+  for (const std::string& directory : directories) {
+    const std::string path = log::metaPropertiesPath(directory);
     const auto text = log::systemDisk().readText(path);
     if (!text) continue;
     if (const auto properties = log::parseMetaProperties(*text, path)) return properties->clusterId;
@@ -205,11 +205,11 @@ std::string Embedded::State::voters() const {
 Status Embedded::State::bind(Node& node) {
   node.awaitStop();
   const std::string client = fmt::format("PLAINTEXT://localhost:{}", node.port);
-  config::BrokerConfig::Entries entries{{"listeners", client}, {"log.dirs", node.folder}};
+  config::BrokerConfig::Entries entries{{"listeners", client}, {"log.dirs", node.directory}};
   if (isCluster()) {
     entries = {{"listeners", fmt::format("{},CONTROLLER://localhost:{}", client, node.controllerPort)},
                {"controller.listener.names", "CONTROLLER"},
-               {"log.dirs", node.folder},
+               {"log.dirs", node.directory},
                {"node.id", std::to_string(node.id)}};
   }
   for (const auto& [key, value] : options.config)
@@ -310,19 +310,19 @@ Embedded Embedded::start(EmbeddedOptions options) {
     state->lines = std::make_unique<AsyncLog>(state->options.log, AsyncLog::AtEnd::WaitForSink);
     state->log = Log([&lines = *state->lines](LogLevel level, std::string_view line) { lines.write(level, line); });
   }
-  state->temporary = state->options.dataFolder.empty();
-  state->folder = state->temporary ? temporaryFolder() : state->options.dataFolder;
+  state->temporary = state->options.dataDirectory.empty();
+  state->directory = state->temporary ? temporaryDirectory() : state->options.dataDirectory;
   state->nodes.resize(static_cast<std::size_t>(state->options.brokers));
   for (std::size_t i = 0; i < state->nodes.size(); ++i) {
     state->nodes[i].id = static_cast<int>(i) + 1;
-    state->nodes[i].folder =
-        state->isCluster() ? fmt::format("{}/node-{}", state->folder, state->nodes[i].id) : state->folder;
+    state->nodes[i].directory =
+        state->isCluster() ? fmt::format("{}/node-{}", state->directory, state->nodes[i].id) : state->directory;
   }
   state->nodes.front().port = state->options.port;
   if (state->isCluster()) {
-    std::vector<std::string> folders;
-    for (const State::Node& node : state->nodes) folders.push_back(node.folder);
-    state->clusterId = clusterIdIn(folders);
+    std::vector<std::string> directories;
+    for (const State::Node& node : state->nodes) directories.push_back(node.directory);
+    state->clusterId = clusterIdIn(directories);
   }
   state->setUpFaults();
   state->run();
@@ -345,7 +345,7 @@ std::uint16_t Embedded::port() const noexcept {
   const MutexLock lock(state_->mutex);
   return state_->nodes.front().port;
 }
-const std::string& Embedded::dataFolder() const noexcept { return state_->folder; }
+const std::string& Embedded::dataDirectory() const noexcept { return state_->directory; }
 std::string Embedded::faultUrl() const { return state_->endpoint ? state_->endpoint->url() : std::string(); }
 bool Embedded::isRunning() const noexcept {
   const MutexLock lock(state_->mutex);

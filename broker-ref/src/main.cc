@@ -137,8 +137,8 @@ void secureDescriptors() {
   }
 }
 
-/// A folder that is removed at exit.
-class TemporaryFolder {
+/// A directory that is removed at exit.
+class TemporaryDirectory {
  public:
   [[nodiscard]] klamm::Status make() {
     std::error_code error;
@@ -149,7 +149,7 @@ class TemporaryFolder {
     path_ = name;
     return {};
   }
-  ~TemporaryFolder() {
+  ~TemporaryDirectory() {
     if (!path_.empty()) (void)klamm::broker::log::systemDisk().removeAll(path_);
   }
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
@@ -177,7 +177,7 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   std::vector<std::string> warnings;
   KLAMM_TRY_ASSIGN(auto config, BrokerConfig::make(entries, &warnings));
   for (const std::string& warning : warnings) log.warn("{}", warning);
-  TemporaryFolder temporary;
+  TemporaryDirectory temporary;
   const bool durable = config.isSet("log.dirs") || config.isSet("log.dir");
   if (!durable) {
     KLAMM_TRY(temporary.make());

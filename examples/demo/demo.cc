@@ -237,7 +237,7 @@ void demo(const Input& input) {
       Embedded::start({.brokers = 3, .config = {{"default.replication.factor", "3"}, {"min.insync.replicas", "2"}}});
   report(Green, "Started", "3 nodes inside this process in " + milliseconds(Clock::now() - start));
   report(Green, "", "(one partition, 3 replicas, min.insync.replicas=2)");
-  requireDiskSpace(cluster.dataFolder(), input);
+  requireDiskSpace(cluster.dataDirectory(), input);
   // The nodes notice a crash immediately only once they have connected to each other. A tiny input would be too fast
   // for that, and the pause would last until broker.session.timeout.ms.
   std::this_thread::sleep_for(250ms);

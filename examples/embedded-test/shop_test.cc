@@ -11,7 +11,7 @@
 
 namespace {
 
-/// Each test gets its own broker, with its own port and temporary folder.
+/// Each test gets its own broker, with its own port and temporary directory.
 class ShopTest : public testing::Test {
  protected:
   klamm::broker::Embedded kafka = klamm::broker::Embedded::start();

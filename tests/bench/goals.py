@@ -148,10 +148,10 @@ def rows():
     )
     yield "broker CPU per record, produce, vs. Apache Kafka", "≤ 1/5", same_client(1 / 5, PLAIN)
     yield "broker CPU per record, fetch, vs. Apache Kafka", "≤ 1/2", same_client(1 / 2, READ)
-    yield "time from broker start to first response, temporary folder", "≤ 10 ms", below(
+    yield "time from broker start to first response, temporary directory", "≤ 10 ms", below(
         10, "broker/start/temporary", "none", "first_answer_ms", "ms"
     )
-    yield "time from broker start to first response, durable folder", "≤ 30 ms", below(
+    yield "time from broker start to first response, durable directory", "≤ 30 ms", below(
         30, "broker/start/durable", "none", "first_answer_ms", "ms"
     )
     yield "broker, idle memory", "≤ 10 MB", all_below(

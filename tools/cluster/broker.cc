@@ -1,4 +1,4 @@
-// klamm broker: executes the klamm-broker in the same folder as this program.
+// klamm broker: executes the klamm-broker in the same directory as this program.
 
 #include <unistd.h>
 
@@ -15,7 +15,7 @@ namespace {
 constexpr Option kBrokerOptions[] = {
     {"override", Takes::Value, "KEY=VALUE", "Override a setting from the file. May be repeated."},
     {"port", Takes::Value, "N", "Listen on 127.0.0.1 and ::1 at this port instead of listeners; 0 picks a free one."},
-    {"data", Takes::Value, "FOLDER", "Data directory, instead of log.dirs."},
+    {"data", Takes::Value, "DIRECTORY", "Data directory, instead of log.dirs."},
     {"cluster-id", Takes::Value, "ID",
      "Format empty data directories for this cluster; all its nodes need the same id."},
     {"log-requests", Takes::Nothing, "", "Log each request to standard error."},
@@ -39,8 +39,8 @@ const Command& brokerCommand() noexcept { return kBrokerCommand; }
 int runBroker(const Call& call) {
   static_cast<void>(parseArguments(kBrokerCommand, call.words));  // suggests corrections for mistyped options
   std::error_code error;
-  std::filesystem::path folder = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
-  const std::string program = (folder / "klamm-broker").string();
+  std::filesystem::path directory = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
+  const std::string program = (directory / "klamm-broker").string();
   std::vector<char*> words{const_cast<char*>(program.c_str())};
   for (const std::string& word : call.words)
     words.push_back(const_cast<char*>(word.c_str()));  // execv does not modify them

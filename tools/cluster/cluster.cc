@@ -36,7 +36,8 @@ constexpr Verb kClusterVerbs[] = {
 constexpr Command kClusterCommand = {
     "cluster",
     "Starts a cluster, lists its nodes, and unregisters nodes.",
-    "start [-n N] [--data FOLDER] | (cluster-id | list-endpoints | unregister | unregister-controller | api-versions) "
+    "start [-n N] [--data DIRECTORY] | (cluster-id | list-endpoints | unregister | unregister-controller | "
+    "api-versions) "
     "--bootstrap-server HOST:PORT",
     "  klamm cluster start -n 3\n"
     "  klamm cluster cluster-id --bootstrap-server localhost:9092\n"

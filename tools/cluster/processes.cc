@@ -159,7 +159,7 @@ Status Processes::start(Slot node) {
   if (!std::filesystem::exists(program, error))
     return fail(ErrorCode::IoFailed, program + " was not found; install the Debian package klamm-broker");
   std::vector<std::string> words{program, process.node.file, "--cluster-id", clusterId_};
-  // The folder may have been copied or moved since the file was written.
+  // The directory may have been copied or moved since the file was written.
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);
   if (board_ >= 0) words.push_back(fmt::format("--fault-slot={}", node));
   int ends[2];

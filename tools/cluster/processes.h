@@ -15,7 +15,7 @@ namespace klamm::tools {
 struct ClusterNode {
   int id = 0;
   std::string file;
-  std::string data = {};  ///< overrides the folder in `file` unless empty
+  std::string data = {};  ///< overrides the directory in `file` unless empty
   bool isBroker = true;
 };
 

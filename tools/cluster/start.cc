@@ -32,7 +32,8 @@ namespace {
 
 constexpr Option kStartOptions[] = {
     {"nodes", Takes::Value, "N", "Number of nodes, 1 to 9 (default 3). Each is both a broker and a controller.", 'n'},
-    {"data", Takes::Value, "FOLDER", "Keep the data here, in node-1, node-2, ... By default, data is deleted at exit."},
+    {"data", Takes::Value, "DIRECTORY",
+     "Keep the data here, in node-1, node-2, ... By default, data is deleted at exit."},
     {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
     {"fault-port", Takes::Value, "PORT", "Accept fault commands over HTTP on this port of 127.0.0.1; 0 picks one."},
     {"scenario", Takes::Value, "FILE", "Run the fault commands in this file once the cluster is ready."},
@@ -41,7 +42,7 @@ constexpr Option kStartOptions[] = {
 constexpr Command kStartCommand = {
     "cluster start",
     "Starts a cluster on this machine; Ctrl-C stops it.",
-    "[-n N] [--data FOLDER] | --config a.properties b.properties c.properties",
+    "[-n N] [--data DIRECTORY] | --config a.properties b.properties c.properties",
     "  klamm cluster start -n 3                     three nodes, data deleted at exit\n"
     "  klamm cluster start -n 3 --data ./cluster    three nodes, data kept\n"
     "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
@@ -79,20 +80,20 @@ std::vector<int> freePorts(int count) {
   return ports;
 }
 
-/// Returns the number of nodes in the folder, or 0 if it has none yet.
-int nodesIn(const std::filesystem::path& folder) {
+/// Returns the number of nodes in the directory, or 0 if it has none yet.
+int nodesIn(const std::filesystem::path& directory) {
   int count = 0;
-  while (std::filesystem::exists(folder / fmt::format("node-{}.properties", count + 1))) ++count;
+  while (std::filesystem::exists(directory / fmt::format("node-{}.properties", count + 1))) ++count;
   return count;
 }
 
 /// Reuses existing files, so that a restarted cluster keeps its addresses.
-std::vector<ClusterNode> makeFiles(const std::filesystem::path& folder, int count) {
+std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count) {
   std::vector<ClusterNode> nodes;
   for (int id = 1; id <= count; ++id)
     nodes.push_back({.id = id,
-                     .file = (folder / fmt::format("node-{}.properties", id)).string(),
-                     .data = (folder / fmt::format("node-{}", id)).string()});
+                     .file = (directory / fmt::format("node-{}.properties", id)).string(),
+                     .data = (directory / fmt::format("node-{}", id)).string()});
   const auto exists = [](const ClusterNode& node) { return std::filesystem::exists(node.file); };
   if (std::all_of(nodes.begin(), nodes.end(), exists)) return nodes;
   if (const auto missing = std::find_if_not(nodes.begin(), nodes.end(), exists);
@@ -109,7 +110,7 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& folder, int coun
         "listeners=PLAINTEXT://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n"
         "log.dirs={}\n",
         i + 1, voters, ports[static_cast<std::size_t>(2 * i + 1)], ports[static_cast<std::size_t>(2 * i)],
-        std::filesystem::absolute(folder / fmt::format("node-{}", i + 1)).string());
+        std::filesystem::absolute(directory / fmt::format("node-{}", i + 1)).string());
     if (!file.flush()) throw ToolError("cannot write " + nodes[static_cast<std::size_t>(i)].file);
   }
   return nodes;
@@ -134,8 +135,8 @@ std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
   const ClusterNode* empty = nullptr;
   for (const ClusterNode& node : nodes) {
     const PropertyMap properties = readPropertiesFile(node.file);
-    const std::filesystem::path folder = node.data.empty() ? metadataFolder(properties) : node.data;
-    const std::filesystem::path file = folder / "meta.properties";
+    const std::filesystem::path directory = node.data.empty() ? metadataDirectory(properties) : node.data;
+    const std::filesystem::path file = directory / "meta.properties";
     if (std::filesystem::exists(file))
       id = valueOf(readPropertiesFile(file.string()), "cluster.id");
     else if (hasRole(properties, "controller"))
@@ -184,7 +185,7 @@ std::string formatCluster(const std::vector<ClusterNode>& nodes) {
   return clusterId;
 }
 
-std::string prepareFolders(const std::vector<ClusterNode>& nodes) {
+std::string prepareDirectories(const std::vector<ClusterNode>& nodes) {
   const auto formatted = clusterIdOf(nodes);
   return formatted ? *formatted : formatCluster(nodes);
 }
@@ -211,7 +212,7 @@ bool startAll(Processes& processes, std::size_t count) {
 
 /// Runs until a signal arrives or the last node ends. Returns 1 if any node exited on its own.
 int runPlain(const std::vector<ClusterNode>& nodes) {
-  Processes processes(nodes, prepareFolders(nodes), -1);
+  Processes processes(nodes, prepareDirectories(nodes), -1);
   if (!startAll(processes, nodes.size())) return stopAsked ? 0 : 1;
   printBootstrap(processes.bootstrapServers());
   std::size_t ended = 0;
@@ -234,7 +235,7 @@ int runWithFaults(const std::vector<ClusterNode>& nodes, const Arguments& argume
   const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
   if (file) orThrow(faults::parseScenario(scenario, *shared.board));
 
-  Processes processes(nodes, prepareFolders(nodes), shared.descriptor);
+  Processes processes(nodes, prepareDirectories(nodes), shared.descriptor);
   if (!startAll(processes, nodes.size())) return stopAsked ? 0 : 1;
   const std::string servers = processes.bootstrapServers();
   faults::Injector injector(*shared.board, processes, stopAsked);
@@ -259,20 +260,20 @@ int runWithFaults(const std::vector<ClusterNode>&, const Arguments&) {
 }
 #endif
 
-/// The folder of a throwaway cluster.
-class TemporaryFolder {
+/// The directory of a throwaway cluster.
+class TemporaryDirectory {
  public:
-  TemporaryFolder() {
+  TemporaryDirectory() {
     std::string name = std::filesystem::temp_directory_path() / "klamm-cluster-XXXXXX";
     if (::mkdtemp(name.data()) == nullptr) throw ToolError("cannot create the temporary directory " + name);
     path_ = name;
   }
-  ~TemporaryFolder() {
+  ~TemporaryDirectory() {
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);
   }
-  TemporaryFolder(const TemporaryFolder&) = delete;
-  TemporaryFolder& operator=(const TemporaryFolder&) = delete;
+  TemporaryDirectory(const TemporaryDirectory&) = delete;
+  TemporaryDirectory& operator=(const TemporaryDirectory&) = delete;
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
 
  private:
@@ -315,7 +316,7 @@ int startCluster(const std::vector<std::string>& words, const std::string& calle
           fmt::format("{} holds a cluster of {} nodes: omit --nodes, or use another directory", *data, existing));
     return run(makeFiles(*data, existing != 0 ? existing : count), *arguments);
   }
-  const TemporaryFolder temporary;
+  const TemporaryDirectory temporary;
   return run(makeFiles(temporary.path(), count), *arguments);
 }
 

@@ -28,12 +28,12 @@ constexpr Command kCompletionCommand = {
     true};
 
 /// The kind of value that an option takes.
-enum class Values { None, Anything, Files, Folders };
+enum class Values { None, Anything, Files, Directories };
 
 Values valuesOf(const Option& option) {
   if (option.takes == Takes::Nothing) return Values::None;
   if (option.value.starts_with("FILE")) return Values::Files;
-  return option.value == "FOLDER" ? Values::Folders : Values::Anything;
+  return option.value == "DIRECTORY" ? Values::Directories : Values::Anything;
 }
 
 /// Returns the long form of an option, and the short one if it has one.
@@ -113,7 +113,7 @@ std::string bashScript() {
       "  [[ -z $words ]] || mapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$current\")\n"
       "}}\n"
       "complete -F _klamm klamm {5}\n",
-      toolNames(), fmt::join(kShells, " "), patternsOf(Values::Files), patternsOf(Values::Folders),
+      toolNames(), fmt::join(kShells, " "), patternsOf(Values::Files), patternsOf(Values::Directories),
       patternsOf(Values::Anything), fmt::join(otherPrograms(), " "));
   return script;
 }
@@ -152,9 +152,9 @@ std::string zshScript() {
   for (const Tool& tool : allTools()) {
     script += fmt::format("  {})\n    _arguments", tool.name);
     for (const Option& option : shownOptions(tool.command())) {
-      const std::string_view action = valuesOf(option) == Values::Files     ? "_files"
-                                      : valuesOf(option) == Values::Folders ? "_files -/"
-                                                                            : " ";
+      const std::string_view action = valuesOf(option) == Values::Files         ? "_files"
+                                      : valuesOf(option) == Values::Directories ? "_files -/"
+                                                                                : " ";
       std::string value;
       if (option.takes != Takes::Nothing) {
         for (const char c : option.value) value.append(c == ':' ? "\\:" : std::string(1, c));

@@ -1,5 +1,5 @@
 #pragma once
-// Reads the files of a partition folder incrementally.
+// Reads the files of a partition directory incrementally.
 
 #include <algorithm>
 #include <cstdint>
@@ -50,7 +50,7 @@ class SegmentReader {
 /// Returns the offset at the start of a segment's file name, if any.
 [[nodiscard]] std::optional<std::int64_t> offsetOfName(const std::filesystem::path& path);
 
-/// Returns the file in the same folder with the same offset and another extension.
+/// Returns the file in the same directory with the same offset and another extension.
 [[nodiscard]] std::filesystem::path sibling(const std::filesystem::path& path, std::string_view ending);
 
 }  // namespace klamm::tools::dump

@@ -98,12 +98,12 @@ Controller controllerOf(const PropertyMap& properties) {
   controller.id = *number;
   if (controller.id < 0) fail("node.id was negative in");
   if (!hasRole(properties, "controller")) fail("process.roles did not contain 'controller' in");
-  const std::string folder = metadataFolder(properties);
-  if (folder.empty()) throw ToolError(fmt::format("Neither metadata.log.dir nor log.dirs were found.{}", hint));
-  const std::string file = folder + "/meta.properties";
-  if (!std::filesystem::exists(file)) throw ToolError("Unable to read meta.properties from " + folder);
+  const std::string directory = metadataDirectory(properties);
+  if (directory.empty()) throw ToolError(fmt::format("Neither metadata.log.dir nor log.dirs were found.{}", hint));
+  const std::string file = directory + "/meta.properties";
+  if (!std::filesystem::exists(file)) throw ToolError("Unable to read meta.properties from " + directory);
   const auto stored = valueOf(readPropertiesFile(file), "directory.id");
-  if (!stored) throw ToolError("No directory id found in " + folder);
+  if (!stored) throw ToolError("No directory id found in " + directory);
   controller.directoryId = *stored;
   controller.endpoints = controllerEndpoints(properties);
   return controller;

@@ -36,10 +36,11 @@ bool hasRole(const PropertyMap& properties, std::string_view role) {
   return std::find(roles.begin(), roles.end(), role) != roles.end();
 }
 
-std::string metadataFolder(const PropertyMap& properties) {
-  if (const auto folder = valueOf(properties, "metadata.log.dir")) return *folder;
-  const auto folders = splitList(valueOf(properties, "log.dirs").value_or(valueOf(properties, "log.dir").value_or("")));
-  return folders.empty() ? "" : folders.front();
+std::string metadataDirectory(const PropertyMap& properties) {
+  if (const auto directory = valueOf(properties, "metadata.log.dir")) return *directory;
+  const auto directories =
+      splitList(valueOf(properties, "log.dirs").value_or(valueOf(properties, "log.dir").value_or("")));
+  return directories.empty() ? "" : directories.front();
 }
 
 std::vector<RaftVoterEndpoint> controllerEndpoints(const PropertyMap& properties) {

@@ -1,5 +1,5 @@
 #pragma once
-// Reads a node's server.properties and folders for the tools.
+// Reads a node's server.properties and directories for the tools.
 
 #include <klamm/admin_types.h>
 
@@ -21,7 +21,7 @@ namespace klamm::tools {
 [[nodiscard]] bool hasRole(const PropertyMap& properties, std::string_view role);
 
 /// Returns metadata.log.dir, or else the first entry of log.dirs. Returns an empty string if neither is set.
-[[nodiscard]] std::string metadataFolder(const PropertyMap& properties);
+[[nodiscard]] std::string metadataDirectory(const PropertyMap& properties);
 
 /// Returns the endpoints of controller.listener.names, from advertised.listeners or else from listeners. Throws
 /// ToolError for a name that is in neither.

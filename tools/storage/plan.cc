@@ -17,7 +17,7 @@ using Voter = protocol::VotersRecord::Voter;
 using protocol::kKRaftVersionFeature;
 using protocol::kMetadataVersionFeature;
 
-constexpr std::string_view kDefaultFolder = "/tmp/kafka-logs";
+constexpr std::string_view kDefaultDirectory = "/tmp/kafka-logs";
 
 /// Parses "id@host:port:directory". An IPv6 address is in brackets.
 Voter parseVoter(const std::string& text, const std::string& listener) {
@@ -155,13 +155,13 @@ std::map<std::string, std::int16_t, std::less<>> planLevels(const Arguments& arg
   return levels;
 }
 
-std::vector<std::string> foldersOf(const PropertyMap& node) {
-  std::set<std::string> folders;
+std::vector<std::string> directoriesOf(const PropertyMap& node) {
+  std::set<std::string> directories;
   const std::string data =
-      valueOf(node, "log.dirs").value_or(valueOf(node, "log.dir").value_or(std::string(kDefaultFolder)));
-  for (std::string& folder : splitList(data)) folders.insert(std::move(folder));
-  if (const auto folder = valueOf(node, "metadata.log.dir")) folders.insert(*folder);
-  return {folders.begin(), folders.end()};
+      valueOf(node, "log.dirs").value_or(valueOf(node, "log.dir").value_or(std::string(kDefaultDirectory)));
+  for (std::string& directory : splitList(data)) directories.insert(std::move(directory));
+  if (const auto directory = valueOf(node, "metadata.log.dir")) directories.insert(*directory);
+  return {directories.begin(), directories.end()};
 }
 
 }  // namespace klamm::tools

@@ -27,7 +27,7 @@ struct QuorumPlan {
 /// Returns the level of every feature. Throws ToolError for unknown or incompatible levels.
 [[nodiscard]] std::map<std::string, std::int16_t, std::less<>> planLevels(const Arguments& arguments, bool isDynamic);
 
-/// Returns the node's folders, sorted and without duplicates.
-[[nodiscard]] std::vector<std::string> foldersOf(const PropertyMap& node);
+/// Returns the node's directories, sorted and without duplicates.
+[[nodiscard]] std::vector<std::string> directoriesOf(const PropertyMap& node);
 
 }  // namespace klamm::tools

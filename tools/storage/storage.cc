@@ -114,14 +114,14 @@ void format(const Arguments& arguments) {
   const QuorumPlan quorum = planQuorum(arguments, node, nodeId, Uuid::random(systemRandom()));
   const raft::InitialMetadata metadata{planLevels(arguments, quorum.isDynamic), quorum.voters};
 
-  const std::vector<std::string> paths = foldersOf(node);
-  const std::string metadataPath = metadataFolder(node).empty() ? paths.front() : metadataFolder(node);
-  const auto folders = orThrow(raft::readFolders(log::systemDisk(), paths, clusterId, nodeId));
+  const std::vector<std::string> paths = directoriesOf(node);
+  const std::string metadataPath = metadataDirectory(node).empty() ? paths.front() : metadataDirectory(node);
+  const auto directories = orThrow(raft::readDirectories(log::systemDisk(), paths, clusterId, nodeId));
   std::vector<std::string> empty;
-  for (const raft::NodeFolder& folder : folders) {
-    if (!folder.owner) empty.push_back(folder.path);
-    if (folder.owner && !arguments.has("ignore-formatted"))
-      throw ToolError("Log directory " + folder.path +
+  for (const raft::NodeDirectory& directory : directories) {
+    if (!directory.owner) empty.push_back(directory.path);
+    if (directory.owner && !arguments.has("ignore-formatted"))
+      throw ToolError("Log directory " + directory.path +
                       " is already formatted. Use --ignore-formatted to ignore this directory and format the others.");
   }
   if (empty.empty()) return print("All of the log directories are already formatted.\n");
@@ -130,7 +130,7 @@ void format(const Arguments& arguments) {
   const std::string_view release =
       protocol::findMetadataVersion(metadata.levels.find(protocol::kMetadataVersionFeature)->second)->name;
   for (const std::string& path : empty) {
-    raft::FolderFormat how{{clusterId, nodeId, Uuid::random(systemRandom())}, {}};
+    raft::DirectoryFormat how{{clusterId, nodeId, Uuid::random(systemRandom())}, {}};
     std::string_view kind = "data directory";
     if (path == metadataPath) {
       kind = quorum.voters ? "dynamic metadata directory" : "metadata directory";
@@ -143,17 +143,17 @@ void format(const Arguments& arguments) {
           }
     }
     print(fmt::format("Formatting {} {} with metadata.version {}.\n", kind, path, release));
-    const Status done = raft::formatFolder(log::systemDisk(), path, how, nowMillis());
+    const Status done = raft::formatDirectory(log::systemDisk(), path, how, nowMillis());
     if (!done) throw ToolError("Error while writing meta.properties file " + path + ": " + done.error().context());
   }
 }
 
-/// Returns exit code 1 if something is wrong with the folders.
+/// Returns exit code 1 if something is wrong with the directories.
 int info(const Arguments& arguments) {
   std::vector<std::string> found;
   std::vector<std::string> problems;
   std::optional<log::MetaProperties> first;
-  for (const std::string& path : foldersOf(readNode(arguments))) {
+  for (const std::string& path : directoriesOf(readNode(arguments))) {
     if (!std::filesystem::is_directory(path)) {
       problems.push_back(path + (std::filesystem::exists(path) ? " is not a directory" : " does not exist"));
       continue;

@@ -44,8 +44,8 @@ class Assignment {
       : broker_(broker), missing_(missing), chooser_(image, {}) {}
 
   [[nodiscard]] Uuid directoryOf(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
-    if (!broker_.findFolder) return assigned;
-    if (const auto found = broker_.findFolder(partition, topicId, assigned))
+    if (!broker_.findDirectory) return assigned;
+    if (const auto found = broker_.findDirectory(partition, topicId, assigned))
       return contains(broker_.logDirs, *found) ? *found : Uuid();  // it may be in metadata.log.dir
     if (!assigned.isZero()) return assigned;
     // Apache Kafka assigns a directory only after it has created the partition. An unassigned replica may therefore

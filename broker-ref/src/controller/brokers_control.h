@@ -20,9 +20,10 @@ struct BrokerRegistration {
   std::vector<image::BrokerEndpoint> endpoints = {};
   std::optional<std::string> rack = {};
   std::vector<Uuid> logDirs = {};
-  /// Returns the id of the directory that holds a partition; see LogManager::findFolder(). If unset, each partition is
-  /// assumed to be where the metadata says.
-  std::function<std::optional<Uuid>(const TopicPartition&, const Uuid& topicId, const Uuid& assigned)> findFolder = {};
+  /// Returns the id of the directory that holds a partition; see LogManager::findDirectory(). If unset, each partition
+  /// is assumed to be where the metadata says.
+  std::function<std::optional<Uuid>(const TopicPartition&, const Uuid& topicId, const Uuid& assigned)> findDirectory =
+      {};
 };
 
 inline constexpr std::int32_t kProducerIdBlock = 1000;

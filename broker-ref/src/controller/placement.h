@@ -30,9 +30,9 @@ namespace klamm::broker::controller {
 [[nodiscard]] Status checkReplicas(const image::ClusterImage& image, const std::vector<std::int32_t>& replicas);
 
 /// Puts each new replica in the broker's log directory with the fewest replicas. The metadata thus records the location
-/// before the folder exists, so a broker that starts without a directory knows which replicas are missing. (In Apache
-/// Kafka the broker chooses, and reports it later with AssignReplicasToDirs.) Threading: value type; the image outlives
-/// it.
+/// before the directory exists, so a broker that starts without a directory knows which replicas are missing. (In
+/// Apache Kafka the broker chooses, and reports it later with AssignReplicasToDirs.) Threading: value type; the image
+/// outlives it.
 class DirectoryChooser {
  public:
   DirectoryChooser(const image::ClusterImage& image, std::vector<Uuid> offline);

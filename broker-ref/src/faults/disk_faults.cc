@@ -113,10 +113,10 @@ class GatedDisk final : public log::Disk {
   }
   Status remove(const std::string& path) override { return pass(&Disk::remove, path); }
   Status removeAll(const std::string& path) override { return pass(&Disk::removeAll, path); }
-  Status createFolder(const std::string& path) override { return pass(&Disk::createFolder, path); }
-  Result<std::vector<log::FolderEntry>> list(const std::string& path) override { return pass(&Disk::list, path); }
+  Status createDirectory(const std::string& path) override { return pass(&Disk::createDirectory, path); }
+  Result<std::vector<log::DirectoryEntry>> list(const std::string& path) override { return pass(&Disk::list, path); }
   Result<bool> exists(const std::string& path) override { return pass(&Disk::exists, path); }
-  Result<std::unique_ptr<log::FolderLock>> lock(const std::string& path) override { return pass(&Disk::lock, path); }
+  Result<std::unique_ptr<log::DirectoryLock>> lock(const std::string& path) override { return pass(&Disk::lock, path); }
 
  private:
   template <class Outcome>

@@ -27,10 +27,10 @@
 #include <utility>
 
 #include "handlers/broker_context.h"
-#include "work/executor.h"
 #include "protocol/decode_limits.h"
 #include "server/handler_table.h"
 #include "server/request_context.h"
+#include "work/executor.h"
 
 namespace klamm::broker::handlers {
 
@@ -143,8 +143,7 @@ class SlicedCall {
 
 /// `encoder`: see Reply.
 template <class H>
-void call(Context context, typename H::Request message, server::ResponseSlot& slot,
-          Executor* encoder = nullptr) {
+void call(Context context, typename H::Request message, server::ResponseSlot& slot, Executor* encoder = nullptr) {
   if constexpr (ImmediateHandler<H>) {
     Reply<typename H::Request::Response>(std::move(slot), context.version(), encoder)(H::handle(context, message));
   } else if constexpr (SlicedHandler<H>) {

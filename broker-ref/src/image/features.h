@@ -14,8 +14,8 @@ struct SupportedFeature {
   std::int16_t max = 0;
 };
 
-/// An empty folder gets metadata.version 33 (4.4-IV2). The oldest supported level is 30 (4.3-IV0). Level 0 disables a
-/// feature; raise its maximum when you implement it.
+/// An empty directory gets metadata.version 33 (4.4-IV2). The oldest supported level is 30 (4.3-IV0). Level 0 disables
+/// a feature; raise its maximum when you implement it.
 inline constexpr std::string_view kMetadataVersion = "metadata.version";
 inline constexpr std::int16_t kMetadataLevel = 33;
 inline constexpr std::int16_t kOldestMetadataLevel = 30;

@@ -11,7 +11,7 @@
 
 namespace klamm::broker::log {
 
-std::optional<TopicPartition> partitionOfFolder(std::string_view name) {
+std::optional<TopicPartition> partitionOfDirectory(std::string_view name) {
   const std::size_t dash = name.rfind('-');
   if (dash == std::string_view::npos || dash == 0) return std::nullopt;
   const auto partition = parseNumber(name.substr(dash + 1));
@@ -20,13 +20,13 @@ std::optional<TopicPartition> partitionOfFolder(std::string_view name) {
   return TopicPartition{std::string(name.substr(0, dash)), static_cast<std::int32_t>(*partition)};
 }
 
-bool isDeleted(std::string_view folder) noexcept {
+bool isDeleted(std::string_view directory) noexcept {
   constexpr std::string_view kSuffix = "-delete";
   constexpr std::size_t kDigits = 32;
-  if (folder.size() <= 1 + kDigits + kSuffix.size() || !folder.ends_with(kSuffix)) return false;
-  folder.remove_suffix(kSuffix.size());
-  const std::string_view unique = folder.substr(folder.size() - kDigits);
-  return folder[folder.size() - kDigits - 1] == '.' &&
+  if (directory.size() <= 1 + kDigits + kSuffix.size() || !directory.ends_with(kSuffix)) return false;
+  directory.remove_suffix(kSuffix.size());
+  const std::string_view unique = directory.substr(directory.size() - kDigits);
+  return directory[directory.size() - kDigits - 1] == '.' &&
          unique.find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos;
 }
 

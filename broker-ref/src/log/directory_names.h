@@ -1,5 +1,5 @@
 #pragma once
-// Folder names in a log directory, and the clean shutdown marker.
+// Directory names in a log directory, and the clean shutdown marker.
 
 #include <klamm/record.h>
 
@@ -10,11 +10,11 @@
 
 namespace klamm::broker::log {
 
-/// Parses a partition folder's name: "orders-0" -> {orders, 0}. Returns nullopt for other folders.
-[[nodiscard]] std::optional<TopicPartition> partitionOfFolder(std::string_view name);
+/// Parses a partition directory's name: "orders-0" -> {orders, 0}. Returns nullopt for other directories.
+[[nodiscard]] std::optional<TopicPartition> partitionOfDirectory(std::string_view name);
 
 /// Returns true for "NAME.<32 hex digits>-delete", a name that only brokers create.
-[[nodiscard]] bool isDeleted(std::string_view folder) noexcept;
+[[nodiscard]] bool isDeleted(std::string_view directory) noexcept;
 /// Returns the content of .kafka_cleanshutdown.
 [[nodiscard]] std::string cleanMark(std::int64_t brokerEpoch);
 /// Returns -1 if the marker contains no broker epoch.

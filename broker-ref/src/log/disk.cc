@@ -126,11 +126,11 @@ class SystemFile final : public File {
 };
 
 /// Threading: any thread.
-class SystemFolderLock final : public FolderLock {
+class SystemDirectoryLock final : public DirectoryLock {
  public:
-  explicit SystemFolderLock(int descriptor) : file_(descriptor) {}
+  explicit SystemDirectoryLock(int descriptor) : file_(descriptor) {}
   /// Unlock explicitly, because a forked child holds a copy of the descriptor until it calls exec.
-  ~SystemFolderLock() override {
+  ~SystemDirectoryLock() override {
     struct flock whole{};
     whole.l_type = F_UNLCK;
     whole.l_whence = SEEK_SET;
@@ -165,8 +165,8 @@ class SystemDisk final : public Disk {
       KLAMM_TRY(file->sync());
     }
     KLAMM_TRY(rename(temporary, path));
-    const std::string folder = fs::path(path).parent_path().string();
-    return sync({&folder, 1});
+    const std::string directory = fs::path(path).parent_path().string();
+    return sync({&directory, 1});
   }
 
   Status sync(std::span<const std::string> paths) override {
@@ -181,7 +181,7 @@ class SystemDisk final : public Disk {
       // file timestamps need not be synced
       const bool isFile = ::fstat(descriptor, &info) == 0 && S_ISREG(info.st_mode);
       if ((isFile ? ::fdatasync(descriptor) : ::fsync(descriptor)) == 0) continue;
-      // Some file systems, such as VM shared folders, cannot sync a directory.
+      // Some file systems, such as VM shared directories, cannot sync a directory.
       if (isFile || errno != EINVAL) return watch_->failed("cannot sync", path, errno, false);
     }
     return {};
@@ -202,19 +202,19 @@ class SystemDisk final : public Disk {
     fs::remove_all(path, error);
     return watch_->check("cannot remove", path, error);
   }
-  Status createFolder(const std::string& path) override {
+  Status createDirectory(const std::string& path) override {
     std::error_code error;
     fs::create_directories(path, error);
     return watch_->check("cannot create the directory", path, error);
   }
 
-  Result<std::vector<FolderEntry>> list(const std::string& path) override {
+  Result<std::vector<DirectoryEntry>> list(const std::string& path) override {
     std::error_code error;
-    std::vector<FolderEntry> entries;
+    std::vector<DirectoryEntry> entries;
     for (fs::directory_iterator it(path, error), end; !error && it != end; it.increment(error)) {
       std::error_code unreadable;
-      FolderEntry entry{.name = it->path().filename().string(), .isFolder = it->is_directory(unreadable)};
-      if (!unreadable && !entry.isFolder && it->is_regular_file(unreadable)) entry.size = it->file_size(unreadable);
+      DirectoryEntry entry{.name = it->path().filename().string(), .isDirectory = it->is_directory(unreadable)};
+      if (!unreadable && !entry.isDirectory && it->is_regular_file(unreadable)) entry.size = it->file_size(unreadable);
       // Skip entries that were just removed. Any other failure must not look like an empty file.
       if (unreadable == std::errc::no_such_file_or_directory) continue;
       if (unreadable) return watch_->failed("cannot stat", it->path().string(), unreadable.value());
@@ -232,10 +232,10 @@ class SystemDisk final : public Disk {
     return found;
   }
 
-  Result<std::unique_ptr<FolderLock>> lock(const std::string& path) override {
+  Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) override {
     const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (descriptor < 0) return watch_->failed("cannot open", path, errno);
-    auto held = std::make_unique<SystemFolderLock>(descriptor);
+    auto held = std::make_unique<SystemDirectoryLock>(descriptor);
     struct flock whole{};
     whole.l_type = F_WRLCK;
     whole.l_whence = SEEK_SET;

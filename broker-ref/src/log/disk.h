@@ -31,10 +31,10 @@ class File {
   [[nodiscard]] virtual std::shared_ptr<const FileHandle> handle() const = 0;
 };
 
-/// Locks a folder against other processes for the lifetime of this object.
-class FolderLock {
+/// Locks a directory against other processes for the lifetime of this object.
+class DirectoryLock {
  public:
-  virtual ~FolderLock() = default;
+  virtual ~DirectoryLock() = default;
 };
 
 enum class OpenMode {
@@ -43,9 +43,9 @@ enum class OpenMode {
   Create,  ///< read and write; created if missing
 };
 
-struct FolderEntry {
+struct DirectoryEntry {
   std::string name = {};
-  bool isFolder = false;
+  bool isDirectory = false;
   std::uint64_t size = 0;  ///< only meaningful for files
 };
 
@@ -53,7 +53,7 @@ struct FolderEntry {
 ///
 /// Some failures are transient: a full disk, too many open files, a missing file. All others, such as an unreadable
 /// sector or a failed sync, mean that the device may have lost data. They are reported to the watcher, which must stop
-/// using the folder. Never retry a failed sync: the kernel may have dropped the data and would report success.
+/// using the directory. Never retry a failed sync: the kernel may have dropped the data and would report success.
 ///
 /// Threading: any thread.
 class Disk {
@@ -67,20 +67,20 @@ class Disk {
   [[nodiscard]] virtual Result<std::shared_ptr<File>> open(const std::string& path, OpenMode mode) = 0;
   /// Atomically replaces a file's content, even across a power loss. It syncs, so do not call it on an event loop.
   [[nodiscard]] virtual Status replace(const std::string& path, BytesView content) = 0;
-  /// Makes files and folders durable, skipping any that no longer exist. Do not call it on an event loop.
+  /// Makes files and directories durable, skipping any that no longer exist. Do not call it on an event loop.
   [[nodiscard]] virtual Status sync(std::span<const std::string> paths) = 0;
   [[nodiscard]] virtual Status rename(const std::string& from, const std::string& to) = 0;
   /// Removes a file. Succeeds if it does not exist.
   [[nodiscard]] virtual Status remove(const std::string& path) = 0;
-  /// Removes a folder recursively.
+  /// Removes a directory recursively.
   [[nodiscard]] virtual Status removeAll(const std::string& path) = 0;
-  /// Creates a folder and its parents. Succeeds if it already exists.
-  [[nodiscard]] virtual Status createFolder(const std::string& path) = 0;
-  /// Lists a folder's entries, sorted by name.
-  [[nodiscard]] virtual Result<std::vector<FolderEntry>> list(const std::string& path) = 0;
+  /// Creates a directory and its parents. Succeeds if it already exists.
+  [[nodiscard]] virtual Status createDirectory(const std::string& path) = 0;
+  /// Lists a directory's entries, sorted by name.
+  [[nodiscard]] virtual Result<std::vector<DirectoryEntry>> list(const std::string& path) = 0;
   [[nodiscard]] virtual Result<bool> exists(const std::string& path) = 0;
   /// Locks `path`, creating it if necessary. Fails if any process, including this one, holds the lock.
-  [[nodiscard]] virtual Result<std::unique_ptr<FolderLock>> lock(const std::string& path) = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) = 0;
 
   /// Reads the whole file into memory.
   [[nodiscard]] Result<std::string> readText(const std::string& path);
@@ -88,7 +88,7 @@ class Disk {
   [[nodiscard]] Status write(const std::string& path, BytesView content);
 };
 
-/// Returns the real file system. Pass `syncs` = false to skip syncing for temporary folders.
+/// Returns the real file system. Pass `syncs` = false to skip syncing for temporary directories.
 [[nodiscard]] std::unique_ptr<Disk> makeSystemDisk(bool syncs);
 /// Returns a shared Disk with no watcher, for use outside a broker.
 [[nodiscard]] Disk& systemDisk() noexcept;

@@ -8,19 +8,19 @@ Status FlushJob::runAll(std::span<const FlushJob> jobs) {
   constexpr const char* kEpochs = "/leader-epoch-checkpoint";
   constexpr const char* kNewEpochs = "/leader-epoch-checkpoint.tmp";
   std::vector<std::string> files;
-  std::vector<std::string> folders;
+  std::vector<std::string> directories;
   std::vector<const FlushJob*> alive;
   for (const FlushJob& job : jobs) {
-    KLAMM_TRY_ASSIGN(const bool exists, disk.exists(job.logFolder));
+    KLAMM_TRY_ASSIGN(const bool exists, disk.exists(job.logDirectory));
     if (!exists) continue;  // its topic was deleted meanwhile
     alive.push_back(&job);
     files.insert(files.end(), job.paths.begin(), job.paths.end());
     if (job.epochs) {
-      KLAMM_TRY(job.log->use([&] { return disk.write(job.logFolder + kNewEpochs, asBytes(*job.epochs)); }));
-      files.push_back(job.logFolder + kNewEpochs);
+      KLAMM_TRY(job.log->use([&] { return disk.write(job.logDirectory + kNewEpochs, asBytes(*job.epochs)); }));
+      files.push_back(job.logDirectory + kNewEpochs);
     }
-    // Sync the folder too, because the segments' index files may be new.
-    if (job.epochs || job.nameChanges != 0 || !job.segments.empty()) folders.push_back(job.logFolder);
+    // Sync the directory too, because the segments' index files may be new.
+    if (job.epochs || job.nameChanges != 0 || !job.segments.empty()) directories.push_back(job.logDirectory);
   }
   if (jobs.size() == 1) {
     // Use the open files, so that a broker that is out of descriptors can still commit metadata.
@@ -32,8 +32,9 @@ Status FlushJob::runAll(std::span<const FlushJob> jobs) {
   KLAMM_TRY(disk.sync(files));
   for (const FlushJob* job : alive)
     if (job->epochs)
-      KLAMM_TRY(job->log->use([&] { return disk.rename(job->logFolder + kNewEpochs, job->logFolder + kEpochs); }));
-  return disk.sync(folders);
+      KLAMM_TRY(
+          job->log->use([&] { return disk.rename(job->logDirectory + kNewEpochs, job->logDirectory + kEpochs); }));
+  return disk.sync(directories);
 }
 
 }  // namespace klamm::broker::log

@@ -14,9 +14,9 @@
 
 namespace klamm::broker::log {
 
-/// A log's right to write to its folder. After a deletion, the same path may belong to another log.
+/// A log's right to write to its directory. After a deletion, the same path may belong to another log.
 /// Threading: any thread.
-class FolderLease {
+class DirectoryLease {
  public:
   /// Calls `write` unless the lease has ended. `write` must not sync, because end() waits for it.
   template <class Write>
@@ -38,8 +38,8 @@ class FolderLease {
 /// Threading: value type.
 struct FlushJob {
   Disk* disk = nullptr;
-  std::shared_ptr<FolderLease> log = {};  ///< identifies the log, since its name may be reused
-  std::string logFolder = {};
+  std::shared_ptr<DirectoryLease> log = {};  ///< identifies the log, since its name may be reused
+  std::string logDirectory = {};
   std::vector<std::shared_ptr<File>> held = {};  ///< segment files, kept open so that the kernel remembers write errors
   std::vector<std::string> heldPaths = {};       ///< their names
   std::vector<std::string> paths = {};           ///< indexes, snapshots

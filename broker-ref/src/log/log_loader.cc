@@ -38,7 +38,7 @@ bool areNearlyEqual(const Uuid& one, const Uuid& other) {
 
 /// Compaction leaves gaps between segments. Only Apache Kafka compacts, and its cleaner records its progress.
 bool mayBeCompacted(const PartitionLog::OpenOptions& options, std::int64_t gapStart, std::int64_t gapEnd) {
-  const std::string logDirectory = options.folder.substr(0, options.folder.rfind('/'));
+  const std::string logDirectory = options.directory.substr(0, options.directory.rfind('/'));
   const std::string progress = logDirectory + "/cleaner-offset-checkpoint";
   if (!options.config.compact || !options.disk->exists(progress).value_or(true)) return false;
   // If Kafka was the last to use the directory, its cleaner may have died before it recorded its progress.
@@ -48,8 +48,8 @@ bool mayBeCompacted(const PartitionLog::OpenOptions& options, std::int64_t gapSt
 
 }  // namespace
 
-Result<std::optional<Uuid>> storedTopicId(Disk& disk, const std::string& folder) {
-  const std::string path = folder + "/partition.metadata";
+Result<std::optional<Uuid>> storedTopicId(Disk& disk, const std::string& directory) {
+  const std::string path = directory + "/partition.metadata";
   KLAMM_TRY_ASSIGN(const bool exists, disk.exists(path));
   if (!exists) return std::nullopt;
   KLAMM_TRY_ASSIGN(const std::string text, disk.readText(path));
@@ -61,15 +61,15 @@ bool belongsToOtherTopic(const std::optional<Uuid>& stored, const Uuid& topicId)
 }
 
 Status LogLoader::load() {
-  KLAMM_TRY(log_.disk_.createFolder(log_.folder_));
+  KLAMM_TRY(log_.disk_.createDirectory(log_.directory_));
   KLAMM_TRY(checkTopicId());
-  KLAMM_TRY_ASSIGN(auto entries, log_.disk_.list(log_.folder_));
+  KLAMM_TRY_ASSIGN(auto entries, log_.disk_.list(log_.directory_));
   KLAMM_TRY(finishSwaps(entries));
   KLAMM_TRY(removeLeftovers(entries));
   KLAMM_TRY(openSegments(entries));
   log_.logStartOffset_ = std::max(options_.logStartOffset, log_.segments_.begin()->first);
   for (const auto& [base, segment] : log_.segments_) segment->setDurable(!isNew_);
-  const bool hasEpochs = log_.epochs_->load(log_.disk_, log_.folder_ + "/leader-epoch-checkpoint");
+  const bool hasEpochs = log_.epochs_->load(log_.disk_, log_.directory_ + "/leader-epoch-checkpoint");
   if (!options_.cleanShutdown) KLAMM_TRY(recoverTail());
   KLAMM_TRY(findLogEnd());
   log_.recoveryPoint_ =
@@ -86,53 +86,53 @@ Status LogLoader::load() {
 }
 
 Status LogLoader::checkTopicId() {
-  const std::string path = log_.folder_ + "/partition.metadata";
-  KLAMM_TRY_ASSIGN(const auto stored, storedTopicId(log_.disk_, log_.folder_));
+  const std::string path = log_.directory_ + "/partition.metadata";
+  KLAMM_TRY_ASSIGN(const auto stored, storedTopicId(log_.disk_, log_.directory_));
   if (stored && log_.topicId_.isZero()) log_.topicId_ = *stored;
   if (log_.topicId_.isZero() || stored == log_.topicId_) return {};
   if (belongsToOtherTopic(stored, log_.topicId_)) {
     return fail(ErrorCode::InconsistentTopicId,
-                fmt::format("directory '{}' belongs to topic id {}, not to {}", log_.folder_, stored->toString(),
+                fmt::format("directory '{}' belongs to topic id {}, not to {}", log_.directory_, stored->toString(),
                             log_.topicId_.toString()));
   }
   // The id is synced before the recovery point covers any record. So if there is a recovery point, a missing id only
   // means a damaged file. If there is none, a power loss may have left records of a deleted topic with this name.
-  // Apache Kafka also sets such a folder aside.
+  // Apache Kafka also sets such a directory aside.
   const bool mayBeForeign = options_.powerLost && options_.recoveryPoint == 0 && !options_.isMetadata;
-  KLAMM_TRY_ASSIGN(const auto entries, log_.disk_.list(log_.folder_));
-  const bool hasRecords = std::any_of(entries.begin(), entries.end(), [](const FolderEntry& entry) {
+  KLAMM_TRY_ASSIGN(const auto entries, log_.disk_.list(log_.directory_));
+  const bool hasRecords = std::any_of(entries.begin(), entries.end(), [](const DirectoryEntry& entry) {
     return entry.size > 0 && (entry.name.ends_with(".log") || entry.name.ends_with(".log.swap"));
   });
   if (hasRecords && mayBeForeign && !stored)
     return fail(ErrorCode::InconsistentTopicId,
-                fmt::format("directory '{}' contains records but no topic id", log_.folder_));
+                fmt::format("directory '{}' contains records but no topic id", log_.directory_));
   ++log_.nameChanges_;  // the next flush syncs it before the recovery point moves
   return log_.disk_.write(
       path, asBytes(std::string_view(fmt::format("version: 0\n{}{}", kTopicIdLine, log_.topicId_.toString()))));
 }
 
-Status LogLoader::finishSwaps(std::vector<FolderEntry>& entries) {
+Status LogLoader::finishSwaps(std::vector<DirectoryEntry>& entries) {
   // Kafka's cleaner renames the old segments to .deleted before it renames the merged .swap file. If the old segments
   // are gone, the .swap file is the only copy of the records.
   bool renamed = false;
-  for (const FolderEntry& entry : entries) {
-    const auto base = entry.isFolder ? std::nullopt : offsetOfFileName(entry.name, ".log.swap");
+  for (const DirectoryEntry& entry : entries) {
+    const auto base = entry.isDirectory ? std::nullopt : offsetOfFileName(entry.name, ".log.swap");
     if (!base) continue;
-    const std::string target = log_.folder_ + "/" + segmentFileName(*base, ".log");
+    const std::string target = log_.directory_ + "/" + segmentFileName(*base, ".log");
     KLAMM_TRY_ASSIGN(const bool exists, log_.disk_.exists(target));
     if (exists) continue;
     log_.log_.info("{}: finishing the swap of segment {}", log_.name_, *base);
-    KLAMM_TRY(log_.disk_.rename(log_.folder_ + "/" + entry.name, target));
+    KLAMM_TRY(log_.disk_.rename(log_.directory_ + "/" + entry.name, target));
     renamed = true;
   }
   if (!renamed) return {};
-  KLAMM_TRY_ASSIGN(entries, log_.disk_.list(log_.folder_));
+  KLAMM_TRY_ASSIGN(entries, log_.disk_.list(log_.directory_));
   return {};
 }
 
-Status LogLoader::removeLeftovers(std::vector<FolderEntry>& entries) {
+Status LogLoader::removeLeftovers(std::vector<DirectoryEntry>& entries) {
   std::set<std::int64_t> segments;
-  for (const FolderEntry& entry : entries)
+  for (const DirectoryEntry& entry : entries)
     if (const auto base = offsetOfFileName(entry.name, ".log")) segments.insert(*base);
   const auto isLeftover = [&](const std::string& name) {
     for (const char* suffix : {".deleted", ".cleaned", ".tmp", ".swap"})
@@ -141,19 +141,19 @@ Status LogLoader::removeLeftovers(std::vector<FolderEntry>& entries) {
       if (const auto base = offsetOfFileName(name, suffix)) return !segments.contains(*base);
     return false;
   };
-  for (const FolderEntry& entry : entries) {
-    if (entry.isFolder || !isLeftover(entry.name)) continue;
+  for (const DirectoryEntry& entry : entries) {
+    if (entry.isDirectory || !isLeftover(entry.name)) continue;
     log_.log_.info("{}: removing the leftover file {}", log_.name_, entry.name);
-    KLAMM_TRY(log_.disk_.remove(log_.folder_ + "/" + entry.name));
+    KLAMM_TRY(log_.disk_.remove(log_.directory_ + "/" + entry.name));
   }
   return {};
 }
 
-Status LogLoader::openSegments(const std::vector<FolderEntry>& entries) {
-  for (const FolderEntry& entry : entries) {
+Status LogLoader::openSegments(const std::vector<DirectoryEntry>& entries) {
+  for (const DirectoryEntry& entry : entries) {
     const auto base = offsetOfFileName(entry.name, ".log");
-    if (!base || entry.isFolder) continue;
-    auto segment = std::make_unique<Segment>(log_.disk_, log_.folder_, *base,
+    if (!base || entry.isDirectory) continue;
+    auto segment = std::make_unique<Segment>(log_.disk_, log_.directory_, *base,
                                              static_cast<std::uint32_t>(log_.config_.indexIntervalBytes));
     segment->takeExisting(entry.size, options_.nowMillis);
     log_.segments_.emplace(*base, std::move(segment));
@@ -169,7 +169,7 @@ Status LogLoader::openSegments(const std::vector<FolderEntry>& entries) {
 }
 
 Status LogLoader::addSegment(std::int64_t offset) {
-  auto segment = std::make_unique<Segment>(log_.disk_, log_.folder_, offset,
+  auto segment = std::make_unique<Segment>(log_.disk_, log_.directory_, offset,
                                            static_cast<std::uint32_t>(log_.config_.indexIntervalBytes));
   segment->setActive(true);
   KLAMM_TRY(segment->create(options_.nowMillis));
@@ -218,7 +218,7 @@ Status LogLoader::recover(Segment& segment) {
   segment.setActive(true);
   KLAMM_TRY(segment.cutTo(check.good));
   // Sync the truncation, so that a power loss cannot mix the old records with new ones.
-  const std::string paths[] = {log_.folder_ + "/" + segmentFileName(segment.baseOffset(), ".log"), log_.folder_};
+  const std::string paths[] = {log_.directory_ + "/" + segmentFileName(segment.baseOffset(), ".log"), log_.directory_};
   return log_.disk_.sync(paths);
 }
 
@@ -238,7 +238,7 @@ Status LogLoader::mayCut(const Segment& segment, const Segment::Check& check) co
       ErrorCode::CorruptMessage,
       fmt::format("{}/{} is damaged at position {}, and {}. Nothing was changed. Restore the file from a backup. To "
                   "discard the rest of the log instead, truncate the file to {} bytes and remove the later segments",
-                  log_.folder_, segmentFileName(segment.baseOffset(), ".log"), check.good,
+                  log_.directory_, segmentFileName(segment.baseOffset(), ".log"), check.good,
                   recordsFollow ? "complete records follow" : "the cause is not an interrupted write", check.good));
 }
 
@@ -320,9 +320,9 @@ void LogLoader::recallBatches(PartitionLog& log, std::int64_t covered) {
   log.producers_->recall(tail);
 }
 
-Status LogLoader::loadTransactionIndexes(const std::vector<FolderEntry>& entries) {
+Status LogLoader::loadTransactionIndexes(const std::vector<DirectoryEntry>& entries) {
   std::set<std::int64_t> indexed;
-  for (const FolderEntry& entry : entries) {
+  for (const DirectoryEntry& entry : entries) {
     if (const auto segment = offsetOfFileName(entry.name, ".index")) indexed.insert(*segment);
     const auto base = offsetOfFileName(entry.name, ".txnindex");
     const auto place = base ? log_.segments_.find(*base) : log_.segments_.end();
@@ -360,7 +360,7 @@ Status LogLoader::replayProducers(PartitionLog& log, Segment& segment, std::uint
   if (!isRepaired) return {};  // the next flush covers the entries
   // Sync now, because the next start trusts index entries below the recovery point.
   KLAMM_TRY(saved);
-  const std::string paths[] = {segment.aborted().path(), log.folder_};
+  const std::string paths[] = {segment.aborted().path(), log.directory_};
   return log.disk_.sync(paths);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Opens and recovers a partition's folder.
+// Opens and recovers a partition's directory.
 
 #include <cstdint>
 #include <vector>
@@ -8,7 +8,7 @@
 
 namespace klamm::broker::log {
 
-/// Fills a PartitionLog from its folder.
+/// Fills a PartitionLog from its directory.
 ///
 ///     clean stop:  segments as they are, state from the snapshot at the log end; the last batch is read and, if there
 ///                  are idempotent producers, the headers of the last 5 MiB
@@ -37,11 +37,11 @@ class LogLoader {
   /// may also be retried. Ignores damage, because the snapshot is enough to open the log.
   static void recallBatches(PartitionLog& log, std::int64_t covered);
   [[nodiscard]] static Status replayProducers(PartitionLog& log, Segment& segment, std::uint64_t position);
-  [[nodiscard]] Status loadTransactionIndexes(const std::vector<FolderEntry>& entries);
+  [[nodiscard]] Status loadTransactionIndexes(const std::vector<DirectoryEntry>& entries);
   [[nodiscard]] Status checkTopicId();
-  [[nodiscard]] Status finishSwaps(std::vector<FolderEntry>& entries);
-  [[nodiscard]] Status removeLeftovers(std::vector<FolderEntry>& entries);
-  [[nodiscard]] Status openSegments(const std::vector<FolderEntry>& entries);
+  [[nodiscard]] Status finishSwaps(std::vector<DirectoryEntry>& entries);
+  [[nodiscard]] Status removeLeftovers(std::vector<DirectoryEntry>& entries);
+  [[nodiscard]] Status openSegments(const std::vector<DirectoryEntry>& entries);
   [[nodiscard]] Status recoverTail();
   [[nodiscard]] Status recover(Segment& segment);
   /// Succeeds if it is safe to discard the data after a segment's valid batches.
@@ -55,11 +55,11 @@ class LogLoader {
   const PartitionLog::OpenOptions& options_;
   std::vector<EpochEntry> recovered_;       ///< epochs found in the checked batches
   std::int64_t unindexedFrom_ = INT64_MAX;  ///< the transaction indexes may lack the markers from here on
-  bool isNew_ = false;                      ///< the folder had no segment
+  bool isNew_ = false;                      ///< the directory had no segment
 };
 
-/// Returns the topic id stored in a partition's folder, or nullopt if there is none.
-[[nodiscard]] Result<std::optional<Uuid>> storedTopicId(Disk& disk, const std::string& folder);
+/// Returns the topic id stored in a partition's directory, or nullopt if there is none.
+[[nodiscard]] Result<std::optional<Uuid>> storedTopicId(Disk& disk, const std::string& directory);
 /// Returns true if the ids differ. A one-character difference counts as damage, not as another topic.
 [[nodiscard]] bool belongsToOtherTopic(const std::optional<Uuid>& stored, const Uuid& topicId);
 

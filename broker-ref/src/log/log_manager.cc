@@ -58,7 +58,7 @@ Result<std::unique_ptr<LogManager>> LogManager::open(const Options& options) {
 
 Status LogManager::openDirectory(const std::string& path, bool holdsPartitions) {
   Disk& disk = *options_.disk;
-  KLAMM_TRY(disk.createFolder(path));
+  KLAMM_TRY(disk.createDirectory(path));
   LogDirectory directory{.path = path, .holdsPartitions = holdsPartitions};
   KLAMM_TRY_ASSIGN(directory.lock, disk.lock(path + "/.lock"));
   KLAMM_TRY_ASSIGN(directory.cleanShutdown, disk.exists(path + kCleanShutdown));
@@ -72,10 +72,10 @@ Status LogManager::openDirectory(const std::string& path, bool holdsPartitions) 
     directory.powerLost = boot != options_.bootId;
   }
   KLAMM_TRY_ASSIGN(const auto entries, disk.list(path));
-  for (const FolderEntry& entry : entries) {
-    if (!entry.isFolder) continue;
+  for (const DirectoryEntry& entry : entries) {
+    if (!entry.isDirectory) continue;
     if (isDeleted(entry.name)) leftovers_.push_back(path + "/" + entry.name);
-    const auto partition = partitionOfFolder(entry.name);
+    const auto partition = partitionOfDirectory(entry.name);
     if (!partition) continue;
     for (const LogDirectory& other : directories_) {
       if (options_.acceptsDoubles || !other.partitions.contains(*partition)) continue;
@@ -93,8 +93,8 @@ Status LogManager::openDirectory(const std::string& path, bool holdsPartitions) 
   return {};
 }
 
-/// Returns true if both folders have the same topic id. They differ if a topic was deleted while its directory was
-/// missing. A folder without an id was never fully created, so openLog() prefers the other.
+/// Returns true if both directories have the same topic id. They differ if a topic was deleted while its directory was
+/// missing. A directory without an id was never fully created, so openLog() prefers the other.
 Result<bool> LogManager::mayBeSameTopic(const std::string& one, const std::string& other) const {
   KLAMM_TRY_ASSIGN(const auto first, storedTopicId(*options_.disk, one));
   KLAMM_TRY_ASSIGN(const auto second, storedTopicId(*options_.disk, other));
@@ -105,10 +105,10 @@ Status LogManager::readCheckpoints(LogDirectory& directory) {
   const auto read = [&](const char* file, auto set) {
     const std::string path = directory.path + file;
     for (const auto& [name, offset] : readOffsetCheckpoint(*options_.disk, path)) {
-      const auto partition = partitionOfFolder(name);
+      const auto partition = partitionOfDirectory(name);
       if (!partition) continue;
       const auto found = directory.partitions.find(*partition);
-      if (found == directory.partitions.end()) directory.cleanEpoch = -1;  // the folder was removed externally
+      if (found == directory.partitions.end()) directory.cleanEpoch = -1;  // the directory was removed externally
       if (found != directory.partitions.end())
         set(found->second, offset);
       else if (partition->topic != kMetadataTopic)
@@ -210,7 +210,7 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   static const CheckpointedOffsets kNone;
   const CheckpointedOffsets offsets = isNew ? kNone : known->second;
   PartitionLog::OpenOptions options{.disk = options_.disk,
-                                    .folder = directory.path + "/" + partition.toString(),
+                                    .directory = directory.path + "/" + partition.toString(),
                                     .name = partition.toString(),
                                     .topicId = topicId,
                                     .config = config,
@@ -225,9 +225,9 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
     directory.cleanEpoch = -1;
   if (!log) {
     unclean_.insert(index);
-    // Remember any folder that was created, so that deleting the topic finds it. If in doubt, assume that it exists: a
-    // second folder in another directory would make every later start fail.
-    const auto made = options_.disk->exists(options.folder);
+    // Remember any directory that was created, so that deleting the topic finds it. If in doubt, assume that it exists:
+    // a second directory in another directory would make every later start fail.
+    const auto made = options_.disk->exists(options.directory);
     if (!made || *made) directory.partitions.try_emplace(partition);
     return fail(log.error());
   }
@@ -262,15 +262,15 @@ std::vector<PartitionLog*> LogManager::logs() {
   return all;
 }
 
-std::vector<TopicPartition> LogManager::foldersOnDisk() const {
+std::vector<TopicPartition> LogManager::partitionsOnDisk() const {
   std::vector<TopicPartition> all;
   for (const LogDirectory& directory : directories_)
     for (const auto& [partition, offsets] : directory.partitions) all.push_back(partition);
   return all;
 }
 
-std::optional<Uuid> LogManager::findFolder(const TopicPartition& partition, const Uuid& topicId,
-                                           const Uuid& assigned) const {
+std::optional<Uuid> LogManager::findDirectory(const TopicPartition& partition, const Uuid& topicId,
+                                              const Uuid& assigned) const {
   const std::size_t holder = holderOf(partition, topicId, assigned);
   return holder == directories_.size() ? std::nullopt : std::optional(directories_[holder].id);
 }
@@ -284,7 +284,7 @@ std::vector<Uuid> LogManager::offlineDirectories() const {
 
 // --- removal ---------------------------------------------------------------------------------------------------------
 
-std::size_t LogManager::unusedFolder(const TopicPartition& partition) const {
+std::size_t LogManager::unusedDirectory(const TopicPartition& partition) const {
   const auto open = logs_.find(partition);
   std::size_t i = 0;
   while (i < directories_.size() &&
@@ -297,7 +297,7 @@ std::vector<TopicPartition> LogManager::doubles() const {
   std::vector<TopicPartition> all;
   if (directories_.size() == 1) return all;
   for (const auto& [partition, open] : logs_)
-    if (unusedFolder(partition) != directories_.size()) all.push_back(partition);
+    if (unusedDirectory(partition) != directories_.size()) all.push_back(partition);
   return all;
 }
 
@@ -317,7 +317,8 @@ Result<std::optional<std::string>> LogManager::moveAway(LogDirectory& directory,
   KLAMM_TRY(options_.disk->rename(directory.path + "/" + name, target));
   if (std::string_view(suffix) == kStray) {
     // Keep the partition here until the rename is durable. Otherwise a directory failure plus a power loss could
-    // restore the folder alongside its successor in another directory. For deleted folders, the worker does the sync.
+    // restore the directory alongside its successor in another directory. For deleted directories, the worker does the
+    // sync.
     directory.partitions[partition] = {};
     KLAMM_TRY(options_.disk->sync({&directory.path, 1}));
   }
@@ -325,7 +326,7 @@ Result<std::optional<std::string>> LogManager::moveAway(LogDirectory& directory,
   return std::optional(target);
 }
 
-Status LogManager::removeFolder(std::size_t directory, const TopicPartition& partition, Executor& worker) {
+Status LogManager::removeDirectory(std::size_t directory, const TopicPartition& partition, Executor& worker) {
   if (directory == directories_.size()) return {};
   KLAMM_TRY_ASSIGN(const auto renamed, moveAway(directories_[directory], partition, "-delete"));
   if (renamed) leftovers_.push_back(*renamed);
@@ -335,21 +336,21 @@ Status LogManager::removeFolder(std::size_t directory, const TopicPartition& par
 
 Status LogManager::remove(const TopicPartition& partition, Executor& worker) {
   const auto found = logs_.find(partition);
-  if (found == logs_.end()) return removeFolder(unusedFolder(partition), partition, worker);
+  if (found == logs_.end()) return removeDirectory(unusedDirectory(partition), partition, worker);
   const std::size_t directory = found->second.directory;
   deletedTopics_.insert(found->second.log->topicId());
   found->second.log->takeOffline(Error(ErrorCode::KafkaStorageError, "the topic was deleted"));
-  found->second.log->abandonFolder();
+  found->second.log->abandonDirectory();
   logs_.erase(found);
-  return removeFolder(directory, partition, worker);
+  return removeDirectory(directory, partition, worker);
 }
 
 Status LogManager::discard(const TopicPartition& partition, Executor& worker) {
-  const std::size_t index = unusedFolder(partition);
+  const std::size_t index = unusedDirectory(partition);
   if (index == directories_.size()) return {};
   LogDirectory& directory = directories_[index];
   KLAMM_TRY_ASSIGN(const auto topic, storedTopicId(*options_.disk, directory.path + "/" + partition.toString()));
-  if (topic && deletedTopics_.contains(*topic)) return removeFolder(index, partition, worker);
+  if (topic && deletedTopics_.contains(*topic)) return removeDirectory(index, partition, worker);
   KLAMM_TRY_ASSIGN(const auto renamed, moveAway(directory, partition, kStray));
   if (renamed)
     options_.log.warn("{} is not assigned to this broker: its directory is kept as {}", partition.toString(), *renamed);
@@ -364,7 +365,7 @@ void LogManager::removeLeftovers(Executor& worker) {
   const auto paths = std::make_shared<const std::vector<std::string>>(std::exchange(leftovers_, {}));
   worker.run(
       [disk = options_.disk, paths]() -> Status {
-        // Sync the renames first, so that a power loss cannot restore a half-deleted folder under its old name.
+        // Sync the renames first, so that a power loss cannot restore a half-deleted directory under its old name.
         std::set<std::string> above;
         for (const std::string& path : *paths) above.insert(path.substr(0, path.rfind('/')));
         KLAMM_TRY(disk->sync(std::vector<std::string>(above.begin(), above.end())));

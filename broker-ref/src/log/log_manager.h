@@ -1,5 +1,5 @@
 #pragma once
-// The log directories of a broker: their locks, checkpoints and partition folders.
+// The log directories of a broker: their locks, checkpoints and partition directories.
 
 #include <klamm/record.h>
 
@@ -20,8 +20,8 @@
 #include "log/checkpoint.h"
 #include "log/directory_names.h"
 #include "log/disk.h"
-#include "work/executor.h"
 #include "log/partition_log.h"
+#include "work/executor.h"
 
 namespace klamm::broker::log {
 
@@ -41,7 +41,7 @@ struct LogDirectory {
   bool cleanShutdown = false;    ///< it had the clean shutdown marker when opened
   std::int64_t cleanEpoch = -1;  ///< the broker epoch in that marker
   bool powerLost = true;         ///< the machine may have rebooted since its last use
-  std::unique_ptr<FolderLock> lock = {};
+  std::unique_ptr<DirectoryLock> lock = {};
   std::map<TopicPartition, CheckpointedOffsets> partitions = {};  ///< those that have a directory here
 };
 
@@ -85,21 +85,21 @@ class LogManager {
   [[nodiscard]] Result<PartitionLog*> openLog(const TopicPartition& partition, const Uuid& topicId,
                                               const LogConfig& config, const Uuid& assigned = {});
   [[nodiscard]] PartitionLog* find(const TopicPartition& partition) noexcept;
-  /// Renames the partition's folder to its "-delete" name at once; the worker removes it.
+  /// Renames the partition's directory to its "-delete" name at once; the worker removes it.
   [[nodiscard]] Status remove(const TopicPartition& partition, Executor& worker);
-  /// Sets the topics known to be deleted, whose folders discard() may remove.
+  /// Sets the topics known to be deleted, whose directories discard() may remove.
   void setDeletedTopics(std::unordered_set<Uuid> topics) { deletedTopics_ = std::move(topics); }
-  /// Handles a folder that is not in the metadata or has the wrong topic id. Removes it if its topic was deleted.
+  /// Handles a directory that is not in the metadata or has the wrong topic id. Removes it if its topic was deleted.
   /// Otherwise renames it to "NAME.<uuid>-stray", as Apache Kafka does.
   [[nodiscard]] Status discard(const TopicPartition& partition, Executor& worker);
-  /// Returns open partitions that also have an earlier topic's folder in another directory, for discard().
+  /// Returns open partitions that also have an earlier topic's directory in another directory, for discard().
   [[nodiscard]] std::vector<TopicPartition> doubles() const;
-  /// Returns all partition folders, open or not. Startup checks them against the metadata.
-  [[nodiscard]] std::vector<TopicPartition> foldersOnDisk() const;
-  /// Returns the id of the directory that holds the partition. Prefers a folder with the right topic id, then the
-  /// assigned directory, or any if none is assigned. Ignores folders of an earlier topic with the same name.
-  [[nodiscard]] std::optional<Uuid> findFolder(const TopicPartition& partition, const Uuid& topicId,
-                                               const Uuid& assigned) const;
+  /// Returns all partition directories, open or not. Startup checks them against the metadata.
+  [[nodiscard]] std::vector<TopicPartition> partitionsOnDisk() const;
+  /// Returns the id of the directory that holds the partition. Prefers a directory with the right topic id, then the
+  /// assigned directory, or any if none is assigned. Ignores directories of an earlier topic with the same name.
+  [[nodiscard]] std::optional<Uuid> findDirectory(const TopicPartition& partition, const Uuid& topicId,
+                                                  const Uuid& assigned) const;
   [[nodiscard]] const std::vector<LogDirectory>& directories() const noexcept { return directories_; }
   [[nodiscard]] const LogDirectory& metadataDirectory() const noexcept { return directories_[metadataDirectory_]; }
   void setDirectoryId(const std::string& path, const Uuid& id);
@@ -143,7 +143,7 @@ class LogManager {
   explicit LogManager(const Options& options);
   [[nodiscard]] Status openDirectory(const std::string& path, bool holdsPartitions);
   [[nodiscard]] Status readCheckpoints(LogDirectory& directory);
-  /// Returns the index of the directory that holds the partition (see findFolder()), or the directory count if none
+  /// Returns the index of the directory that holds the partition (see findDirectory()), or the directory count if none
   /// does.
   [[nodiscard]] std::size_t holderOf(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) const;
   /// Returns the directory that already holds the partition, or else the assigned directory. Falls back to the emptiest
@@ -151,13 +151,13 @@ class LogManager {
   [[nodiscard]] Result<std::size_t> chooseDirectory(const TopicPartition& partition, const Uuid& topicId,
                                                     const Uuid& assigned) const;
   [[nodiscard]] Result<bool> mayBeSameTopic(const std::string& one, const std::string& other) const;
-  /// Returns the index of the first directory with an unused folder for this partition, or the directory count if there
-  /// is none.
-  [[nodiscard]] std::size_t unusedFolder(const TopicPartition& partition) const;
-  /// Renames the partition's folder out of the way. Returns nullopt if its directory is offline.
+  /// Returns the index of the first directory with an unused directory for this partition, or the directory count if
+  /// there is none.
+  [[nodiscard]] std::size_t unusedDirectory(const TopicPartition& partition) const;
+  /// Renames the partition's directory out of the way. Returns nullopt if its directory is offline.
   [[nodiscard]] Result<std::optional<std::string>> moveAway(LogDirectory& directory, const TopicPartition& partition,
                                                             const char* suffix);
-  [[nodiscard]] Status removeFolder(std::size_t directory, const TopicPartition& partition, Executor& worker);
+  [[nodiscard]] Status removeDirectory(std::size_t directory, const TopicPartition& partition, Executor& worker);
   [[nodiscard]] Checkpoints currentCheckpoints();
   void noteSaved(const Checkpoints& checkpoints);
   void dropHidden(const Checkpoints& checkpoints);
@@ -183,9 +183,9 @@ class LogManager {
   std::uint64_t checkpoints_ = 0;  ///< number of checkpoint sets built
   std::unordered_set<Uuid> deletedTopics_;
   std::map<std::string, OffsetCheckpoint> saved_;  ///< checkpoints by path, as they are on the disk
-  std::vector<std::string> leftovers_;             ///< "-delete" folders that wait to be removed
+  std::vector<std::string> leftovers_;             ///< "-delete" directories that wait to be removed
   bool flushing_ = false;
-  bool removing_ = false;  ///< the worker is removing leftover folders
+  bool removing_ = false;  ///< the worker is removing leftover directories
   bool closed_ = false;
 };
 

@@ -12,9 +12,9 @@
 namespace klamm::broker::log {
 namespace {
 
-/// Syncs all ancestors of a new folder. Ignores failures, since we did not create an ancestor that we cannot open.
-void syncFoldersAbove(Disk& disk, const std::string& folder) {
-  for (std::string path = folder; !path.empty() && path != "/";) {
+/// Syncs all ancestors of a new directory. Ignores failures, since we did not create an ancestor that we cannot open.
+void syncDirectoriesAbove(Disk& disk, const std::string& directory) {
+  for (std::string path = directory; !path.empty() && path != "/";) {
     path = std::filesystem::path(path).parent_path().string();
     (void)disk.sync({&path, 1});
   }
@@ -22,7 +22,7 @@ void syncFoldersAbove(Disk& disk, const std::string& folder) {
 
 }  // namespace
 
-std::string metaPropertiesPath(const std::string& folder) { return folder + "/meta.properties"; }
+std::string metaPropertiesPath(const std::string& directory) { return directory + "/meta.properties"; }
 
 Result<MetaProperties> parseMetaProperties(const std::string& text, const std::string& path) {
   const auto bad = [&path](std::string_view what) {
@@ -55,11 +55,11 @@ std::string formatMetaProperties(const MetaProperties& properties, std::int64_t 
                      properties.clusterId);
 }
 
-Status writeMetaProperties(Disk& disk, const std::string& folder, const MetaProperties& properties,
+Status writeMetaProperties(Disk& disk, const std::string& directory, const MetaProperties& properties,
                            std::int64_t nowMillis) {
-  syncFoldersAbove(disk, folder);
+  syncDirectoriesAbove(disk, directory);
   const std::string text = formatMetaProperties(properties, nowMillis);
-  return disk.replace(metaPropertiesPath(folder), asBytes(std::string_view(text)));
+  return disk.replace(metaPropertiesPath(directory), asBytes(std::string_view(text)));
 }
 
 }  // namespace klamm::broker::log

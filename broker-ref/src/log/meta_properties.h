@@ -24,11 +24,11 @@ struct MetaProperties {
   Uuid directoryId = {};
 };
 
-[[nodiscard]] std::string metaPropertiesPath(const std::string& folder);
+[[nodiscard]] std::string metaPropertiesPath(const std::string& directory);
 [[nodiscard]] Result<MetaProperties> parseMetaProperties(const std::string& text, const std::string& path);
 [[nodiscard]] std::string formatMetaProperties(const MetaProperties& properties, std::int64_t nowMillis);
-/// Writes the file and makes the folder's directory entry durable.
-[[nodiscard]] Status writeMetaProperties(Disk& disk, const std::string& folder, const MetaProperties& properties,
+/// Writes the file and makes the directory's directory entry durable.
+[[nodiscard]] Status writeMetaProperties(Disk& disk, const std::string& directory, const MetaProperties& properties,
                                          std::int64_t nowMillis);
 
 }  // namespace klamm::broker::log

@@ -17,13 +17,13 @@ using record::TimestampType;
 
 PartitionLog::PartitionLog(const OpenOptions& options)
     : disk_(*options.disk),
-      folder_(options.folder),
+      directory_(options.directory),
       name_(options.name),
       topicId_(options.topicId),
       config_(options.config),
       log_(options.log),
       epochs_(std::make_unique<LeaderEpochs>()),
-      producers_(std::make_unique<ProducerStates>(disk_, folder_)) {}
+      producers_(std::make_unique<ProducerStates>(disk_, directory_)) {}
 
 PartitionLog::~PartitionLog() = default;
 
@@ -204,7 +204,7 @@ Status PartitionLog::rollTo(std::int64_t baseOffset, std::int64_t nowMillis) {
   Segment& old = active();
   if (baseOffset == old.baseOffset()) return {};  // the active segment is empty
   auto segment =
-      std::make_unique<Segment>(disk_, folder_, baseOffset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
+      std::make_unique<Segment>(disk_, directory_, baseOffset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
   segment->setActive(true);
   KLAMM_TRY(segment->create(nowMillis));
   segments_.emplace(baseOffset, std::move(segment));
@@ -244,7 +244,7 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
 
 Executor::Job PartitionLog::syncCut() const {
   Segment& last = *segments_.rbegin()->second;
-  std::vector<std::string> changed{last.paths().front(), folder_};
+  std::vector<std::string> changed{last.paths().front(), directory_};
   if (last.aborted().hasFile()) changed.insert(changed.begin(), last.aborted().path());
   return [disk = &disk_, paths = std::move(changed), epochs = epochs_->text()]() -> Status {
     KLAMM_TRY(disk->sync(paths));
@@ -256,7 +256,7 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
   if (broken_) return fail(broken_);
   ++truncations_;
   auto segment =
-      std::make_unique<Segment>(disk_, folder_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
+      std::make_unique<Segment>(disk_, directory_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
   segment->setActive(true);
   Status replaced;
   while (replaced && !segments_.empty()) replaced = dropSegment(segments_.rbegin()->first);
@@ -419,13 +419,13 @@ std::optional<FlushJob> PartitionLog::prepareFlush(FlushScope scope) {
   const bool all = scope == FlushScope::All;
   FlushJob job{.disk = &disk_,
                .log = identity_,
-               .logFolder = folder_,
+               .logDirectory = directory_,
                .paths = producers_->unsynced(),
                .nameChanges = nameChanges_ > nameChangesSynced_ ? nameChanges_ : 0,
                .upTo = all ? logEndOffset_ : active().baseOffset(),
                .recordsUpTo = logEndOffset_,
                .truncations = truncations_};
-  if (job.nameChanges != 0) job.paths.push_back(folder_ + "/partition.metadata");
+  if (job.nameChanges != 0) job.paths.push_back(directory_ + "/partition.metadata");
   for (const auto& [base, segment] : segments_) {
     const bool isActive = segment.get() == &active();
     if (segment->isDurable() || (isActive && !(all && logEndOffset_ > recoveryPoint_))) continue;
@@ -446,7 +446,7 @@ std::optional<FlushJob> PartitionLog::prepareFlush(FlushScope scope) {
     job.heldPaths.push_back(paths.front());
     if (isActive && segment->aborted().hasFile()) {
       job.paths.push_back(segment->aborted().path());
-      job.paths.push_back(folder_);  // the file may be new
+      job.paths.push_back(directory_);  // the file may be new
     }
     if (isActive || !indexes) continue;
     job.paths.insert(job.paths.end(), paths.begin() + 1, paths.end());

@@ -1,5 +1,6 @@
 #pragma once
-// The durable log of one partition: segments in one folder, in Apache Kafka's layout (broker-ref/docs/log_format.md).
+// The durable log of one partition: segments in one directory, in Apache Kafka's layout
+// (broker-ref/docs/log_format.md).
 
 #include <cstdint>
 #include <functional>
@@ -15,7 +16,6 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "log/disk.h"
-#include "work/executor.h"
 #include "log/flush_job.h"
 #include "log/leader_epochs.h"
 #include "log/log_config.h"
@@ -23,6 +23,7 @@
 #include "log/segment.h"
 #include "log/validator.h"
 #include "record/batch.h"
+#include "work/executor.h"
 
 namespace klamm::broker::log {
 
@@ -69,9 +70,9 @@ class PartitionLog {
  public:
   struct OpenOptions {
     Disk* disk = nullptr;
-    std::string folder = {};  ///< ".../orders-0"; created if missing
-    std::string name = {};    ///< "orders-0", for messages
-    Uuid topicId = {};        ///< written to partition.metadata, unless it is zero
+    std::string directory = {};  ///< ".../orders-0"; created if missing
+    std::string name = {};       ///< "orders-0", for messages
+    Uuid topicId = {};           ///< written to partition.metadata, unless it is zero
     LogConfig config = {};
     std::int64_t logStartOffset = 0;  ///< from the checkpoint
     std::int64_t recoveryPoint = 0;   ///< from the checkpoint; segments from here on are checked after a kill
@@ -88,7 +89,7 @@ class PartitionLog {
   /// Opens or creates the log. After a crash, validates the records from the recovery point on. Truncates data left
   /// incomplete by an interrupted write or a power loss, and rebuilds damaged indexes, snapshots and checkpoints. Other
   /// damage fails with CorruptMessage and changes nothing. Also fails on disk errors, and with InconsistentTopicId if
-  /// the folder belongs to another topic.
+  /// the directory belongs to another topic.
   [[nodiscard]] static Result<std::unique_ptr<PartitionLog>> open(const OpenOptions& options);
   ~PartitionLog();
   PartitionLog(const PartitionLog&) = delete;
@@ -150,7 +151,7 @@ class PartitionLog {
   /// Returns the number of bytes appended since the log was opened.
   [[nodiscard]] std::uint64_t bytesAppended() const noexcept { return bytesAppended_; }
   [[nodiscard]] std::size_t segmentCount() const noexcept { return segments_.size(); }
-  [[nodiscard]] const std::string& folder() const noexcept { return folder_; }
+  [[nodiscard]] const std::string& directory() const noexcept { return directory_; }
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
   [[nodiscard]] Uuid topicId() const noexcept { return topicId_; }
 
@@ -173,8 +174,8 @@ class PartitionLog {
   /// closeFiles().
   [[nodiscard]] Result<std::optional<FlushJob>> prepareClose();
   void closeFiles();
-  /// Keeps pending flushes from writing to the folder. Call it before the folder is moved away.
-  void abandonFolder() { identity_->end(); }
+  /// Keeps pending flushes from writing to the directory. Call it before the directory is moved away.
+  void abandonDirectory() { identity_->end(); }
   /// Returns true if the first segments may have been lost. The checkpointed recovery point and log start offset are
   /// the only evidence, so they do not advance while this flag is set.
   [[nodiscard]] bool isStartInDoubt() const noexcept { return isStartInDoubt_; }
@@ -210,10 +211,10 @@ class PartitionLog {
   [[nodiscard]] Result<std::int64_t> offsetAt(Segments::iterator segment, std::uint64_t position);
   [[nodiscard]] Status dropSegment(std::int64_t baseOffset);
 
-  std::shared_ptr<FolderLease> identity_ = std::make_shared<FolderLease>();
+  std::shared_ptr<DirectoryLease> identity_ = std::make_shared<DirectoryLease>();
   bool isStartInDoubt_ = false;
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   std::string name_;
   Uuid topicId_;
   LogConfig config_;

@@ -205,7 +205,7 @@ std::int64_t ProducerStates::restore(std::int64_t from, std::int64_t offset) {
     snapshots_.pop_back();
   }
   // Sync the removals. A snapshot restored by a power loss would describe records that have been replaced.
-  if (snapshots_.size() < before) (void)disk_.sync({&folder_, 1});
+  if (snapshots_.size() < before) (void)disk_.sync({&directory_, 1});
   while (!snapshots_.empty() && snapshots_.back() >= from) {
     const std::int64_t at = snapshots_.back();
     const auto text = disk_.readText(snapshotPath(at));
@@ -274,15 +274,15 @@ Status ProducerStates::removeSnapshot(std::int64_t offset) {
   return disk_.remove(snapshotPath(offset));
 }
 
-void ProducerStates::listSnapshots(const std::vector<FolderEntry>& entries) {
+void ProducerStates::listSnapshots(const std::vector<DirectoryEntry>& entries) {
   snapshots_.clear();
-  for (const FolderEntry& entry : entries)
+  for (const DirectoryEntry& entry : entries)
     if (const auto offset = offsetOfFileName(entry.name, ".snapshot")) snapshots_.push_back(*offset);
   std::sort(snapshots_.begin(), snapshots_.end());
 }
 
 std::string ProducerStates::snapshotPath(std::int64_t offset) const {
-  return folder_ + "/" + segmentFileName(offset, ".snapshot");
+  return directory_ + "/" + segmentFileName(offset, ".snapshot");
 }
 
 std::vector<std::byte> ProducerStates::encodeSnapshot(

@@ -93,7 +93,7 @@ struct Verification {
 /// Threading: the log's thread.
 class ProducerStates {
  public:
-  ProducerStates(Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
+  ProducerStates(Disk& disk, std::string directory) : disk_(disk), directory_(std::move(directory)) {}
 
   /// Checks a client batch's epoch and sequence without changing any state.
   [[nodiscard]] SequenceVerdict check(const record::BatchHeader& batch) const;
@@ -138,8 +138,8 @@ class ProducerStates {
   void removeStraySnapshots(const std::vector<std::int64_t>& segmentBaseOffsets);
   [[nodiscard]] Status removeSnapshot(std::int64_t offset);
   [[nodiscard]] const std::vector<std::int64_t>& snapshotOffsets() const noexcept { return snapshots_; }
-  /// Finds the snapshot files among the folder's entries.
-  void listSnapshots(const std::vector<FolderEntry>& entries);
+  /// Finds the snapshot files among the directory's entries.
+  void listSnapshots(const std::vector<DirectoryEntry>& entries);
 
   [[nodiscard]] const std::unordered_map<std::int64_t, ProducerEntry>& all() const noexcept { return producers_; }
 
@@ -152,7 +152,7 @@ class ProducerStates {
   [[nodiscard]] std::string snapshotPath(std::int64_t offset) const;
 
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   std::unordered_map<std::int64_t, ProducerEntry> producers_;
   std::unordered_map<std::int64_t, Verification> verifications_;
   OpenTransactions transactions_;

@@ -27,9 +27,9 @@ std::optional<std::int64_t> offsetOfFileName(std::string_view name, std::string_
   return offset;
 }
 
-Segment::Segment(Disk& disk, std::string folder, std::int64_t baseOffset, std::uint32_t indexIntervalBytes)
+Segment::Segment(Disk& disk, std::string directory, std::int64_t baseOffset, std::uint32_t indexIntervalBytes)
     : disk_(disk),
-      folder_(std::move(folder)),
+      directory_(std::move(directory)),
       baseOffset_(baseOffset),
       indexIntervalBytes_(indexIntervalBytes),
       offsets_(disk, path(".index"), baseOffset),
@@ -37,7 +37,7 @@ Segment::Segment(Disk& disk, std::string folder, std::int64_t baseOffset, std::u
       aborted_(disk, path(".txnindex")) {}
 
 std::string Segment::path(std::string_view suffix) const {
-  return folder_ + "/" + segmentFileName(baseOffset_, suffix);
+  return directory_ + "/" + segmentFileName(baseOffset_, suffix);
 }
 
 Status Segment::create(std::int64_t nowMillis) {

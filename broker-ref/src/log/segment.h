@@ -60,7 +60,7 @@ void findRecord(const record::RecordBatchView& batch, std::int64_t& timestamp, s
 /// Threading: the log's thread.
 class Segment {
  public:
-  Segment(Disk& disk, std::string folder, std::int64_t baseOffset, std::uint32_t indexIntervalBytes);
+  Segment(Disk& disk, std::string directory, std::int64_t baseOffset, std::uint32_t indexIntervalBytes);
 
   /// Creates the empty file.
   [[nodiscard]] Status create(std::int64_t nowMillis);
@@ -153,7 +153,7 @@ class Segment {
   void loadFirstTimestamp();
 
   Disk& disk_;
-  std::string folder_;
+  std::string directory_;
   std::int64_t baseOffset_;
   std::uint32_t indexIntervalBytes_;
   std::uint64_t size_ = 0;

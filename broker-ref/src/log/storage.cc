@@ -16,60 +16,60 @@ namespace {
          name.ends_with("-checkpoint.tmp");
 }
 
-/// Reads meta.properties. Returns nullopt if the folder is absent or empty, or its formatting was interrupted.
-[[nodiscard]] Result<std::optional<MetaProperties>> readFolder(Disk& disk, const std::string& folder) {
-  KLAMM_TRY_ASSIGN(const bool hasProperties, disk.exists(metaPropertiesPath(folder)));
+/// Reads meta.properties. Returns nullopt if the directory is absent or empty, or its formatting was interrupted.
+[[nodiscard]] Result<std::optional<MetaProperties>> readDirectory(Disk& disk, const std::string& directory) {
+  KLAMM_TRY_ASSIGN(const bool hasProperties, disk.exists(metaPropertiesPath(directory)));
   std::string text;
   if (hasProperties) {
-    KLAMM_TRY_ASSIGN(text, disk.readText(metaPropertiesPath(folder)));
-    auto properties = parseMetaProperties(text, metaPropertiesPath(folder));
+    KLAMM_TRY_ASSIGN(text, disk.readText(metaPropertiesPath(directory)));
+    auto properties = parseMetaProperties(text, metaPropertiesPath(directory));
     if (properties) return properties;
     // A file without any property names no owner, so ignore it.
     if (text.find('=') != std::string::npos) return fail(properties.error());
   }
-  KLAMM_TRY_ASSIGN(const bool exists, disk.exists(folder));
+  KLAMM_TRY_ASSIGN(const bool exists, disk.exists(directory));
   if (!exists) return std::nullopt;
-  KLAMM_TRY_ASSIGN(const auto entries, disk.list(folder));
-  for (const FolderEntry& entry : entries) {
+  KLAMM_TRY_ASSIGN(const auto entries, disk.list(directory));
+  for (const DirectoryEntry& entry : entries) {
     if (isLeftByFirstStart(entry.name)) continue;
     if (!hasProperties)
       return fail(ErrorCode::InvalidConfig,
                   fmt::format("data directory {} contains {} but no meta.properties: it is not a Kafka data directory",
-                              folder, entry.name));
+                              directory, entry.name));
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("{} is empty, but the directory contains {}. Write these three lines to it: version=1, "
                             "node.id=<id of this node>, cluster.id=<22 characters, the same in every log directory>",
-                            metaPropertiesPath(folder), entry.name));
+                            metaPropertiesPath(directory), entry.name));
   }
   return std::nullopt;
 }
 
-[[nodiscard]] Status checkOwner(const std::string& folder, const MetaProperties& found, std::int32_t nodeId,
+[[nodiscard]] Status checkOwner(const std::string& directory, const MetaProperties& found, std::int32_t nodeId,
                                 const std::string& clusterId) {
   if (found.nodeId != nodeId) {
     return fail(
         ErrorCode::InvalidConfig,
         fmt::format("data directory {} belongs to node {}, not to node {}: set node.id or use another directory",
-                    folder, found.nodeId, nodeId));
+                    directory, found.nodeId, nodeId));
   }
   if (!clusterId.empty() && found.clusterId != clusterId) {
     return fail(ErrorCode::InconsistentClusterId,
-                fmt::format("data directory {} belongs to cluster {}, but the others belong to cluster {}", folder,
+                fmt::format("data directory {} belongs to cluster {}, but the others belong to cluster {}", directory,
                             found.clusterId, clusterId));
   }
   return {};
 }
 
-/// Reads meta.properties from every folder and checks that they agree.
+/// Reads meta.properties from every directory and checks that they agree.
 [[nodiscard]] Result<std::vector<std::optional<MetaProperties>>> readAll(Disk& disk,
-                                                                         const std::vector<std::string>& folders,
+                                                                         const std::vector<std::string>& directories,
                                                                          std::int32_t nodeId) {
   std::vector<std::optional<MetaProperties>> found;
   std::string clusterId;
-  for (const std::string& folder : folders) {
-    KLAMM_TRY_ASSIGN(auto properties, readFolder(disk, folder));
+  for (const std::string& directory : directories) {
+    KLAMM_TRY_ASSIGN(auto properties, readDirectory(disk, directory));
     if (properties) {
-      KLAMM_TRY(checkOwner(folder, *properties, nodeId, clusterId));
+      KLAMM_TRY(checkOwner(directory, *properties, nodeId, clusterId));
       clusterId = properties->clusterId;
     }
     found.push_back(std::move(properties));
@@ -79,31 +79,31 @@ namespace {
 
 }  // namespace
 
-Status checkStorage(Disk& disk, const std::vector<std::string>& folders, std::int32_t nodeId) {
-  KLAMM_TRY(readAll(disk, folders, nodeId));
+Status checkStorage(Disk& disk, const std::vector<std::string>& directories, std::int32_t nodeId) {
+  KLAMM_TRY(readAll(disk, directories, nodeId));
   return {};
 }
 
-Result<StorageIdentity> openStorage(Disk& disk, const std::vector<std::string>& folders, std::int32_t nodeId,
+Result<StorageIdentity> openStorage(Disk& disk, const std::vector<std::string>& directories, std::int32_t nodeId,
                                     Random& random, std::int64_t nowMillis, const std::string& clusterId) {
-  KLAMM_TRY_ASSIGN(const auto found, readAll(disk, folders, nodeId));
+  KLAMM_TRY_ASSIGN(const auto found, readAll(disk, directories, nodeId));
   StorageIdentity identity;
   for (const auto& properties : found) {
     if (properties) identity.clusterId = properties->clusterId;
   }
   if (!clusterId.empty() && !identity.clusterId.empty() && identity.clusterId != clusterId) {
     return fail(ErrorCode::InconsistentClusterId,
-                fmt::format("data directory {} belongs to cluster {}, not to cluster {}", folders.front(),
+                fmt::format("data directory {} belongs to cluster {}, not to cluster {}", directories.front(),
                             identity.clusterId, clusterId));
   }
   if (identity.clusterId.empty()) identity.clusterId = clusterId;
   identity.formatted = !found.front();
   if (identity.clusterId.empty()) identity.clusterId = Uuid::random(random).toString();
-  for (std::size_t i = 0; i < folders.size(); ++i) {
+  for (std::size_t i = 0; i < directories.size(); ++i) {
     MetaProperties properties = found[i].value_or(MetaProperties{identity.clusterId, nodeId, {}});
     if (!found[i] || properties.directoryId.isZero()) {
       properties.directoryId = Uuid::random(random);
-      KLAMM_TRY(writeMetaProperties(disk, folders[i], properties, nowMillis));
+      KLAMM_TRY(writeMetaProperties(disk, directories[i], properties, nowMillis));
     }
     identity.directoryIds.push_back(properties.directoryId);
   }

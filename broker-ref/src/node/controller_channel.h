@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "replication/peer_client.h"
 #include "raft/raft_driver.h"
+#include "replication/peer_client.h"
 
 namespace klamm::broker {
 

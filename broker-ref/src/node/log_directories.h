@@ -1,5 +1,5 @@
 #pragma once
-// Checks, locks and formats a node's folders at startup.
+// Checks, locks and formats a node's directories at startup.
 
 #include <memory>
 #include <string>
@@ -18,7 +18,7 @@ inline const TopicPartition kMetadataPartition{"__cluster_metadata", 0};
 /// Threading: the thread that starts the node.
 class LogDirectories {
  public:
-  /// A sole voter may begin a new cluster in empty folders.
+  /// A sole voter may begin a new cluster in empty directories.
   LogDirectories(const Node::Options& options, std::int32_t nodeId, bool isSoleVoter, DiskFailures& failures)
       : options_(options), nodeId_(nodeId), isSoleVoter_(isSoleVoter), failures_(failures) {}
 
@@ -29,8 +29,8 @@ class LogDirectories {
   log::StorageIdentity identity;
 
  private:
-  [[nodiscard]] Status open(std::vector<std::string> folders, const std::string& metadataPath);
-  [[nodiscard]] bool omitFailed(std::vector<std::string>& folders, const std::string& metadataPath);
+  [[nodiscard]] Status open(std::vector<std::string> directories, const std::string& metadataPath);
+  [[nodiscard]] bool omitFailed(std::vector<std::string>& directories, const std::string& metadataPath);
   [[nodiscard]] Status checkMetadataPlace() const;
 
   const Node::Options& options_;

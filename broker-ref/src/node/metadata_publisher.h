@@ -12,9 +12,9 @@
 #include "base/lifetime.h"
 #include "handlers/broker_context.h"
 #include "image/image_builder.h"
-#include "work/executor.h"
 #include "log/log_config.h"
 #include "node/partition_opener.h"
+#include "work/executor.h"
 
 namespace klamm::broker {
 

@@ -29,7 +29,7 @@ Status startMember(NodeParts& parts) {
   for (image::BrokerEndpoint& endpoint : parts.options.endpoints)
     if (endpoint.host.empty()) endpoint.host = parts.options.defaultHosts[endpoint.listener];
   parts.wire();
-  // A controller-only node has no partition folders to remove, so it need not track deleted topics.
+  // A controller-only node has no partition directories to remove, so it need not track deleted topics.
   if (!parts.quorum.isBroker) (void)parts.controller->takeDeletedTopics();
   KLAMM_TRY(parts.controller->join());
   if (parts.lifecycle) parts.lifecycle->start();

@@ -14,10 +14,10 @@
 #include "handlers/broker_context.h"
 #include "image/cluster_image.h"
 #include "log/disk.h"
-#include "work/executor.h"
 #include "net/loop.h"
 #include "net/transport.h"
 #include "raft/quorum_messages.h"
+#include "work/executor.h"
 
 namespace klamm::broker {
 
@@ -25,12 +25,12 @@ struct NodeParts;
 
 /// A broker, a controller, or both.
 ///
-///     sole voter and broker: start(): folders locked -> metadata replayed -> epoch + 1, registered
+///     sole voter and broker: start(): directories locked -> metadata replayed -> epoch + 1, registered
 ///         -> partitions opened
-///     any other node: start(): folders locked -> the loop runs: a leader is elected, metadata arrives, the broker
+///     any other node: start(): directories locked -> the loop runs: a leader is elected, metadata arrives, the broker
 ///                     registers -> live()
 ///     leave(): leadership handed over     close(): waiting requests answered
-///     closeLogs(): files closed, folders marked clean
+///     closeLogs(): files closed, directories marked clean
 ///
 /// All dependencies are injected, so tests can run whole nodes in virtual time on a failing disk.
 ///
@@ -59,7 +59,7 @@ class Node {
     std::shared_ptr<const net::TlsContext> tls = {};  ///< for connections to other nodes; null means plaintext
     std::string brokerListener = "PLAINTEXT";         ///< the listener used to reach other brokers
     std::shared_ptr<const net::TlsContext> brokerTls = {};
-    /// Used to format empty folders. If it is empty, only a standalone node formats them, with a new id.
+    /// Used to format empty directories. If it is empty, only a standalone node formats them, with a new id.
     std::string clusterId = {};
     /// Called once, on the loop, when a member of a cluster may serve clients.
     std::function<void()> live = {};
@@ -86,7 +86,7 @@ class Node {
   [[nodiscard]] raft::Leadership leadership() const noexcept;
   /// Answers all waiting requests. No request may arrive afterwards.
   void close();
-  /// Closes the logs and marks the folders clean. Fails when a file could not be written.
+  /// Closes the logs and marks the directories clean. Fails when a file could not be written.
   [[nodiscard]] Status closeLogs();
 
  private:

@@ -39,7 +39,7 @@ Status NodeParts::openMetadata() {
   const log::LogDirectory& directory = logs->metadataDirectory();
   raft::MetadataLog::Options how;
   how.disk = &options.disk;
-  how.folder = directory.path + "/" + kMetadataPartition.toString();
+  how.directory = directory.path + "/" + kMetadataPartition.toString();
   how.nodeId = nodeId;
   how.voters = quorum.voters;
   how.retentionBytes = options.config.number("metadata.max.retention.bytes");
@@ -55,12 +55,12 @@ Status NodeParts::openMetadata() {
   KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(how));
   logs->setMetadataLog(&metadata->partitionLog());
   if (quorum.isSoleVoter() && metadata->end().offset == 0 &&
-      logs->foldersOnDisk().size() > directory.partitions.count(kMetadataPartition)) {
+      logs->partitionsOnDisk().size() > directory.partitions.count(kMetadataPartition)) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
         fmt::format(
             "the metadata log in {} is empty, but partitions exist: restore it from a backup. Nothing was changed",
-            how.folder));
+            how.directory));
   }
   return {};
 }
@@ -104,8 +104,8 @@ controller::BrokerRegistration NodeParts::registration() const {
   registration.incarnation = incarnation;
   for (const log::LogDirectory& logDirectory : logs->directories())
     if (logDirectory.holdsPartitions) registration.logDirs.push_back(logDirectory.id);
-  registration.findFolder = [this](const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
-    return logs->findFolder(partition, topicId, assigned);
+  registration.findDirectory = [this](const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
+    return logs->findDirectory(partition, topicId, assigned);
   };
   registration.endpoints = options.endpoints;
   if (options.config.isSet("broker.rack")) registration.rack = std::string(options.config.text("broker.rack"));

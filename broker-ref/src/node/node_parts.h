@@ -12,7 +12,6 @@
 #include "log/storage.h"
 #include "node/auto_topic_creator.h"
 #include "node/broker_lifecycle.h"
-#include "replication/broker_watch.h"
 #include "node/controller_channel.h"
 #include "node/controller_lifecycle.h"
 #include "node/controller_proxy.h"
@@ -20,13 +19,14 @@
 #include "node/metadata_publisher.h"
 #include "node/node.h"
 #include "node/quorum_config.h"
-#include "replication/replication.h"
 #include "node/snapshot_scheduler.h"
 #include "node/startup_gate.h"
 #include "node/transaction_services.h"
 #include "raft/raft_driver.h"
 #include "replica/fetch_service.h"
 #include "replica/replica_manager.h"
+#include "replication/broker_watch.h"
+#include "replication/replication.h"
 
 namespace klamm::broker {
 

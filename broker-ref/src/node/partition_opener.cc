@@ -34,7 +34,7 @@ void PartitionOpener::openAll() {
     const log::LogConfig config = configOf(image, topic->name);
     for (std::size_t p = 0; p < topic->partitions.size(); ++p) apply(*topic, static_cast<std::int32_t>(p), config);
   }
-  // A partition that reuses a deleted topic's folder cannot open until that topic's checkpoint entries are removed.
+  // A partition that reuses a deleted topic's directory cannot open until that topic's checkpoint entries are removed.
   if (!offline_.empty() && context_.logs.saveCheckpointsNow()) retryOffline();
 }
 

@@ -11,8 +11,8 @@
 
 #include "base/lifetime.h"
 #include "handlers/broker_context.h"
-#include "work/executor.h"
 #include "log/log_config.h"
+#include "work/executor.h"
 
 namespace klamm::broker {
 

@@ -13,7 +13,7 @@ void StartupGate::openNow() {
   isLive_ = isPublishing_ = true;
 }
 
-/// Skips images from before this process registered. Such an image could be older than the partition folders, so a
+/// Skips images from before this process registered. Such an image could be older than the partition directories, so a
 /// long-deleted topic would replace a newer topic with the same name.
 void StartupGate::publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
                           MetadataPublisher::Done applied) {
@@ -38,7 +38,7 @@ void StartupGate::imageApplied(BrokerLifecycle& lifecycle) {
   if (!isLive_ && self != nullptr && !self->fenced && self->epoch == lifecycle.epoch()) becomeLive();
 }
 
-/// The broker has read the metadata up to its registration, so any folder that is still unknown belongs to no topic.
+/// The broker has read the metadata up to its registration, so any directory that is still unknown belongs to no topic.
 void StartupGate::becomeLive() {
   isLive_ = true;
   openPartitions();
@@ -46,7 +46,7 @@ void StartupGate::becomeLive() {
   if (options_.live) options_.live();
 }
 
-/// Opens the partitions in the current image. Sets aside folders that are unknown or belong only to other brokers.
+/// Opens the partitions in the current image. Sets aside directories that are unknown or belong only to other brokers.
 void StartupGate::openPartitions() {
   BrokerContext& context = options_.context;
   context.logs.setDeletedTopics(options_.controller.takeDeletedTopics());

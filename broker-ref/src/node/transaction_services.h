@@ -7,8 +7,8 @@
 
 #include "coordinator/transaction_coordinator.h"
 #include "handlers/broker_context.h"
-#include "replication/peer_client.h"
 #include "replica/transaction_gate.h"
+#include "replication/peer_client.h"
 #include "server/request_context.h"
 
 namespace klamm::broker {

@@ -15,12 +15,12 @@ namespace {
 constexpr std::int32_t kMaxBatchBytes = 64 * 1024 * 1024;
 constexpr auto kSyncRetryDelay = std::chrono::seconds(1);
 
-[[nodiscard]] std::string statePath(const std::string& folder) { return folder + "/quorum-state"; }
+[[nodiscard]] std::string statePath(const std::string& directory) { return directory + "/quorum-state"; }
 
 }  // namespace
 
 Result<std::unique_ptr<MetadataLog>> MetadataLog::open(const Options& options) {
-  KLAMM_TRY(options.disk->createFolder(options.folder));
+  KLAMM_TRY(options.disk->createDirectory(options.directory));
   std::unique_ptr<MetadataLog> log(new MetadataLog(options));
   KLAMM_TRY(log->findSnapshot());
   KLAMM_TRY(log->openSegments());
@@ -35,7 +35,7 @@ Result<std::unique_ptr<MetadataLog>> MetadataLog::open(const Options& options) {
 Status MetadataLog::openSegments() {
   log::PartitionLog::OpenOptions how;
   how.disk = options_.disk;
-  how.folder = options_.folder;
+  how.directory = options_.directory;
   how.name = "__cluster_metadata-0";
   how.topicId = kMetadataTopicId;
   how.config.segmentBytes = options_.segmentBytes;
@@ -53,8 +53,8 @@ Status MetadataLog::openSegments() {
   how.log = options_.log;
   KLAMM_TRY_ASSIGN(log_, log::PartitionLog::open(how));
   if (log_->logEndOffset() == 0) {
-    // Votes and records are not durable until the folder itself is.
-    const std::string above = options_.folder.substr(0, options_.folder.rfind('/'));
+    // Votes and records are not durable until the directory itself is.
+    const std::string above = options_.directory.substr(0, options_.directory.rfind('/'));
     KLAMM_TRY(options_.disk->sync({&above, 1}));
   }
   return {};
@@ -65,7 +65,7 @@ MetadataLog::~MetadataLog() { lifetime_.end(); }
 // --- quorum-state ----------------------------------------------------------------------------------------------------
 
 Result<ElectionState> MetadataLog::readState() {
-  const std::string path = statePath(options_.folder);
+  const std::string path = statePath(options_.directory);
   KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(path));
   if (!exists) return ElectionState{};
   KLAMM_TRY_ASSIGN(const std::string text, options_.disk->readText(path));
@@ -79,7 +79,7 @@ Result<ElectionState> MetadataLog::readState() {
 }
 
 Status MetadataLog::writeState(const ElectionState& state) {
-  return options_.disk->replace(statePath(options_.folder), asBytes(std::string_view(state.toJson())));
+  return options_.disk->replace(statePath(options_.directory), asBytes(std::string_view(state.toJson())));
 }
 
 // --- reading ---------------------------------------------------------------------------------------------------------
@@ -108,7 +108,7 @@ Status MetadataLog::forEachBatch(std::int64_t from, std::int64_t to,
     if (const Status crc = batch.checkCrc(); !crc || batch.header().baseOffset > next) {
       return fail(ErrorCode::KafkaStorageError,
                   fmt::format("the metadata log in {} is damaged at offset {}: {}. Nothing was changed",
-                              options_.folder, next, crc ? "records are missing" : crc.error().context()));
+                              options_.directory, next, crc ? "records are missing" : crc.error().context()));
     }
     next = batch.header().nextOffset();
     return visit(batch);
@@ -116,7 +116,7 @@ Status MetadataLog::forEachBatch(std::int64_t from, std::int64_t to,
   if (next == to) return {};
   return fail(
       ErrorCode::KafkaStorageError,
-      fmt::format("the metadata log in {} is damaged at offset {}. Nothing was changed", options_.folder, next));
+      fmt::format("the metadata log in {} is damaged at offset {}. Nothing was changed", options_.directory, next));
 }
 
 Result<Parts> MetadataLog::read(std::int64_t offset, std::size_t maxBytes) {

@@ -12,11 +12,11 @@
 #include "base/lifetime.h"
 #include "base/logging.h"
 #include "log/disk.h"
-#include "work/executor.h"
 #include "log/partition_log.h"
 #include "raft/election_state.h"
 #include "raft/quorum_core.h"
 #include "raft/snapshot.h"
+#include "work/executor.h"
 
 namespace klamm::broker::raft {
 
@@ -29,7 +29,7 @@ class MetadataLog final : public QuorumLog {
  public:
   struct Options {
     log::Disk* disk = nullptr;
-    std::string folder = {};  ///< ".../__cluster_metadata-0"
+    std::string directory = {};  ///< ".../__cluster_metadata-0"
     std::int32_t nodeId = -1;
     std::vector<Voter> voters = {};  ///< from controller.quorum.voters; used until the log has a voter set
     std::int32_t segmentBytes = 1 << 30;

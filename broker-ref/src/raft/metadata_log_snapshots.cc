@@ -19,9 +19,9 @@ constexpr const char* kTransferFile = "/00000000000000000000-0000000000.checkpoi
 
 Status MetadataLog::findSnapshot() {
   beginAt({}, {});
-  KLAMM_TRY_ASSIGN(const auto ends, listSnapshots(*options_.disk, options_.folder));
+  KLAMM_TRY_ASSIGN(const auto ends, listSnapshots(*options_.disk, options_.directory));
   for (const LogEnd& end : ends) {
-    const std::string path = snapshotPath(options_.folder, end);
+    const std::string path = snapshotPath(options_.directory, end);
     KLAMM_TRY_ASSIGN(auto snapshot, loadSnapshot(*options_.disk, path, end));
     if (!snapshot) {
       options_.log.warn("{} is damaged and will be ignored", path);
@@ -30,7 +30,7 @@ Status MetadataLog::findSnapshot() {
     beginAt(end, std::move(snapshot->voters));
     if (end.offset == 0) initialRecords_ = std::move(snapshot->records);
     // After a kill, the snapshot's directory entry may not be durable yet, and the log is about to depend on it.
-    return end.offset == 0 || options_.cleanShutdown ? Status() : options_.disk->sync({&options_.folder, 1});
+    return end.offset == 0 || options_.cleanShutdown ? Status() : options_.disk->sync({&options_.directory, 1});
   }
   return {};
 }
@@ -39,7 +39,7 @@ void MetadataLog::beginAt(const LogEnd& snapshot, VoterSet voters) {
   start_ = snapshot_ = snapshot;
   durableEnd_ = snapshot.offset;
   bytesSinceSnapshot_ = 0;
-  // A folder formatted to join a cluster has no voters, so that it cannot start its own quorum.
+  // A directory formatted to join a cluster has no voters, so that it cannot start its own quorum.
   if (voters.voters.empty()) voters = voters.isDynamic() ? VoterSet() : VoterSet{.voters = options_.voters};
   voters_ = VoterHistory(std::move(voters));
 }
@@ -51,7 +51,7 @@ Status MetadataLog::alignWithSnapshot() {
         ErrorCode::KafkaStorageError,
         fmt::format(
             "the metadata log in {} begins at offset {}, and there is no readable snapshot of the earlier records",
-            options_.folder, log_->logStartOffset()));
+            options_.directory, log_->logStartOffset()));
   }
   if (start_.offset == 0) return {};
   if (log_->logEndOffset() == start_.offset) {
@@ -65,7 +65,7 @@ Status MetadataLog::alignWithSnapshot() {
 
 Status MetadataLog::replayUpTo(std::int64_t end, const Visitor& visit) {
   if (snapshot_.offset > 0) {
-    const std::string path = snapshotPath(options_.folder, snapshot_);
+    const std::string path = snapshotPath(options_.directory, snapshot_);
     KLAMM_TRY_ASSIGN(const auto snapshot, loadSnapshot(*options_.disk, path, snapshot_));
     if (!snapshot) return fail(ErrorCode::KafkaStorageError, path + " is damaged");
     for (const Buffer& value : snapshot->records) KLAMM_TRY(visit(value, snapshot_.offset - 1, snapshot_.epoch));
@@ -79,7 +79,7 @@ void MetadataLog::takeSnapshot(std::int64_t end, std::function<Result<std::vecto
   if (end <= snapshot_.offset || std::exchange(isTakingSnapshot_, true)) return;
   bytesSinceSnapshot_ = 0;
   const LogEnd id{end, log_->leaderEpochs().epochOf(end - 1)};
-  std::function<Status()> write = [disk = options_.disk, path = snapshotPath(options_.folder, id),
+  std::function<Status()> write = [disk = options_.disk, path = snapshotPath(options_.directory, id),
                                    now = options_.clock->wallMillis(), snapshot = Snapshot{id, voters_.before(end)},
                                    records = std::move(records)]() mutable -> Status {
     KLAMM_TRY_ASSIGN(snapshot.records, records());
@@ -115,11 +115,11 @@ bool MetadataLog::isPastRetention() {
 }
 
 void MetadataLog::removeFilesBelow(std::int64_t offset) {
-  std::function<Status()> remove = [disk = options_.disk, folder = options_.folder, offset,
+  std::function<Status()> remove = [disk = options_.disk, directory = options_.directory, offset,
                                     paths = log_->takeDeletedFiles()]() mutable -> Status {
-    KLAMM_TRY_ASSIGN(const auto ends, listSnapshots(*disk, folder));
+    KLAMM_TRY_ASSIGN(const auto ends, listSnapshots(*disk, directory));
     for (const LogEnd& end : ends)
-      if (end.offset < offset) paths.push_back(snapshotPath(folder, end));
+      if (end.offset < offset) paths.push_back(snapshotPath(directory, end));
     for (const std::string& path : paths) KLAMM_TRY(disk->remove(path));
     return {};
   };
@@ -130,7 +130,7 @@ void MetadataLog::removeFilesBelow(std::int64_t offset) {
 
 Result<MetadataLog::SnapshotPiece> MetadataLog::readSnapshot(const LogEnd& snapshot, std::int64_t position,
                                                              std::size_t maxBytes) const {
-  const std::string path = snapshotPath(options_.folder, snapshot);
+  const std::string path = snapshotPath(options_.directory, snapshot);
   KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(path));
   if (!exists) return fail(ErrorCode::SnapshotNotFound, path);
   if (position == 0 && snapshot == snapshot_) {
@@ -147,19 +147,19 @@ Result<MetadataLog::SnapshotPiece> MetadataLog::readSnapshot(const LogEnd& snaps
 }
 
 Status MetadataLog::storeSnapshotPiece(std::int64_t position, BytesView bytes) const {
-  const std::string path = options_.folder + kTransferFile;
+  const std::string path = options_.directory + kTransferFile;
   KLAMM_TRY_ASSIGN(const auto file, options_.disk->open(path, log::OpenMode::Create));
   if (position == 0) KLAMM_TRY(file->truncate(0));
   return file->writeAt(static_cast<std::uint64_t>(position), {&bytes, 1});
 }
 
 Result<VoterSet> MetadataLog::completeSnapshot(const LogEnd& snapshot) const {
-  const std::string unfinished = options_.folder + kTransferFile;
+  const std::string unfinished = options_.directory + kTransferFile;
   KLAMM_TRY_ASSIGN(auto whole, loadSnapshot(*options_.disk, unfinished, snapshot));
   if (!whole) return fail(ErrorCode::CorruptMessage, "the leader's snapshot is damaged");
   KLAMM_TRY(options_.disk->sync({&unfinished, 1}));
-  KLAMM_TRY(options_.disk->rename(unfinished, snapshotPath(options_.folder, snapshot)));
-  KLAMM_TRY(options_.disk->sync({&options_.folder, 1}));
+  KLAMM_TRY(options_.disk->rename(unfinished, snapshotPath(options_.directory, snapshot)));
+  KLAMM_TRY(options_.disk->sync({&options_.directory, 1}));
   return std::move(whole->voters);
 }
 

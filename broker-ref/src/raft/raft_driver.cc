@@ -31,9 +31,10 @@ Result<std::unique_ptr<RaftDriver>> RaftDriver::open(const Options& options, Met
   std::vector<std::int32_t> voters = staticVoters(log);
   const bool areSame = std::is_permutation(voters.begin(), voters.end(), state.voters.begin(), state.voters.end());
   if (!state.voters.empty() && !voters.empty() && !areSame) {
-    return klamm::fail(ErrorCode::InvalidConfig,
-                       fmt::format("{} belongs to another quorum: its voters are {}, but this node's are {}",
-                                   log.partitionLog().folder(), fmt::join(state.voters, ","), fmt::join(voters, ",")));
+    return klamm::fail(
+        ErrorCode::InvalidConfig,
+        fmt::format("{} belongs to another quorum: its voters are {}, but this node's are {}",
+                    log.partitionLog().directory(), fmt::join(state.voters, ","), fmt::join(voters, ",")));
   }
   state.voters = std::move(voters);
   std::unique_ptr<RaftDriver> driver(new RaftDriver(options, log, state));

@@ -71,12 +71,12 @@ struct SnapshotText {
 
 }  // namespace
 
-std::string snapshotPath(const std::string& folder, const LogEnd& end) {
-  return fmt::format("{}/{:020}-{:010}.checkpoint", folder, end.offset, end.epoch);
+std::string snapshotPath(const std::string& directory, const LogEnd& end) {
+  return fmt::format("{}/{:020}-{:010}.checkpoint", directory, end.offset, end.epoch);
 }
 
-Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& folder) {
-  KLAMM_TRY_ASSIGN(const auto entries, disk.list(folder));
+Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& directory) {
+  KLAMM_TRY_ASSIGN(const auto entries, disk.list(directory));
   std::vector<LogEnd> ends;
   for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry)
     if (const auto end = nameOf(entry->name)) ends.push_back(*end);

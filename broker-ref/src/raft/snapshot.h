@@ -26,9 +26,9 @@ struct Snapshot {
   std::vector<Buffer> records = {};  ///< the values of its data records
 };
 
-[[nodiscard]] std::string snapshotPath(const std::string& folder, const LogEnd& end);
-/// Returns the ends of the snapshots in the folder, the newest first.
-[[nodiscard]] Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& folder);
+[[nodiscard]] std::string snapshotPath(const std::string& directory, const LogEnd& end);
+/// Returns the ends of the snapshots in the directory, the newest first.
+[[nodiscard]] Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& directory);
 /// Returns the content of the snapshot's file.
 [[nodiscard]] Result<std::string> encodeSnapshot(const Snapshot& snapshot, std::int64_t nowMillis);
 /// Reads a snapshot. Returns nullopt if the file is unfinished or damaged, and fails on a disk error.

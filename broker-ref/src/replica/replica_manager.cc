@@ -180,13 +180,13 @@ void ReplicaManager::takeOffline(const std::vector<TopicPartition>& partitions) 
 
 void ReplicaManager::discardStrays(const std::function<bool(const TopicPartition&)>& isKnown) {
   std::vector<TopicPartition> strays = logs_.doubles();
-  for (TopicPartition& partition : logs_.foldersOnDisk())
+  for (TopicPartition& partition : logs_.partitionsOnDisk())
     if (!isKnown(partition)) strays.push_back(std::move(partition));
   for (const TopicPartition& partition : strays) {
     if (auto discarded = logs_.discard(partition, worker_); !discarded)
       options_.log.warn("{}: {}", partition.toString(), discarded.error().context());
   }
-  if (housekeeping_ == 0) startHousekeeping();  // even without partitions, folders of deleted ones may remain
+  if (housekeeping_ == 0) startHousekeeping();  // even without partitions, directories of deleted ones may remain
 }
 
 Partition* ReplicaManager::find(const TopicPartition& partition) noexcept {

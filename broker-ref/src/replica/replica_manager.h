@@ -138,7 +138,7 @@ class ReplicaManager {
     std::int32_t brokerId = 0;
     std::size_t maxWaitingFetches = 100'000;
     Log log = {};
-    Slices* slices = nullptr;            ///< shared with other work on the loop; null: a private instance
+    Slices* slices = nullptr;     ///< shared with other work on the loop; null: a private instance
     Executor* compute = nullptr;  ///< for CPU-heavy work; null: the disk worker
   };
   ReplicaManager(const Options& options, log::LogManager& logs, Executor& worker, net::Loop& loop);
@@ -152,9 +152,9 @@ class ReplicaManager {
   [[nodiscard]] Status apply(const PartitionAssignment& assignment, const log::LogConfig& config);
   /// Applies new settings to all partitions of a topic.
   void setConfig(const std::string& topic, const log::LogConfig& config);
-  /// Removes a partition of a deleted topic: answers its waiting requests and deletes its folder.
+  /// Removes a partition of a deleted topic: answers its waiting requests and deletes its directory.
   [[nodiscard]] Status remove(const TopicPartition& partition);
-  /// Sets aside partition folders that are not in the metadata; see LogManager::discard().
+  /// Sets aside partition directories that are not in the metadata; see LogManager::discard().
   void discardStrays(const std::function<bool(const TopicPartition&)>& isKnown);
   /// Call when the disk of these partitions has failed. Their requests then get KAFKA_STORAGE_ERROR.
   void takeOffline(const std::vector<TopicPartition>& partitions);

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "controller/partition_change.h"
-#include "replication/isr_request.h"
 #include "replica/replica_manager.h"
+#include "replication/isr_request.h"
 
 namespace klamm::broker {
 namespace {

@@ -1,7 +1,7 @@
 #include "replication/isr_proposer.h"
 
-#include "replication/isr_request.h"
 #include "replica/replica_manager.h"
+#include "replication/isr_request.h"
 
 namespace klamm::broker {
 namespace {

@@ -25,14 +25,14 @@ constexpr int kFailuresUntilWarning = 12;
   return earliest + interval - earliest.time_since_epoch() % interval;
 }
 
-/// Syncs these folders and the last segment of each, all at once.
-[[nodiscard]] Status syncEnds(log::Disk& disk, const std::vector<std::string>& folders) {
-  std::vector<std::string> paths = folders;
-  for (const std::string& folder : folders) {
-    const auto entries = disk.list(folder).value_or(std::vector<log::FolderEntry>());  // its topic may be deleted
+/// Syncs these directories and the last segment of each, all at once.
+[[nodiscard]] Status syncEnds(log::Disk& disk, const std::vector<std::string>& directories) {
+  std::vector<std::string> paths = directories;
+  for (const std::string& directory : directories) {
+    const auto entries = disk.list(directory).value_or(std::vector<log::DirectoryEntry>());  // its topic may be deleted
     const auto last =
         std::find_if(entries.rbegin(), entries.rend(), [](const auto& one) { return one.name.ends_with(".log"); });
-    if (last != entries.rend()) paths.push_back(folder + "/" + last->name);
+    if (last != entries.rend()) paths.push_back(directory + "/" + last->name);
   }
   return disk.sync(paths);
 }
@@ -55,7 +55,7 @@ ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
       timer_(context_.loop, [this] { wake(); }) {}
 
 void ReplicaFetcher::add(const Partition& partition) {
-  if (wasEmptied(partition, context_.logs)) truncatedFolders_.push_back(partition.log().folder());
+  if (wasEmptied(partition, context_.logs)) truncatedDirectories_.push_back(partition.log().directory());
   const TimePoint start = nextRound(context_.loop.now(), partitions_.size());
   partitions_[{partition.topicId(), partition.topicPartition().partition}] = {.leaderEpoch = partition.leaderEpoch(),
                                                                               .notBefore = start};
@@ -123,7 +123,7 @@ bool ReplicaFetcher::addPartitions(Draft& draft) {
 void ReplicaFetcher::fetch() {
   timer_.cancel();
   kStates.move(state_, State::Fetching);
-  if (!truncatedFolders_.empty()) return syncTruncations();
+  if (!truncatedDirectories_.empty()) return syncTruncations();
   nextDue_ = TimePoint::max();
   const std::int32_t burstBytes = context_.replicas.followerThrottle().burstBytes();
   context_.slices.run(lifetime_.guard([this, draft = Draft{firstServed_, burstBytes}]() mutable {
@@ -134,7 +134,7 @@ void ReplicaFetcher::fetch() {
 }
 
 void ReplicaFetcher::send(protocol::FetchRequest request) {
-  if (!truncatedFolders_.empty()) return syncTruncations();  // an emptied log was added between two slices
+  if (!truncatedDirectories_.empty()) return syncTruncations();  // an emptied log was added between two slices
   timer_.cancel();
   kStates.move(state_, State::Idle);
   if (request.topics.empty()) {
@@ -213,7 +213,7 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
 }
 
 void ReplicaFetcher::noteTruncation(const log::PartitionLog& log, std::int64_t committed) {
-  truncatedFolders_.push_back(log.folder());
+  truncatedDirectories_.push_back(log.directory());
   context_.log.info("{}: truncated to offset {} to match broker {}", log.name(), log.logEndOffset(), leader_);
   if (log.logEndOffset() < committed)
     context_.log.warn("{}: the committed records from {} to {} are lost: broker {} was elected without them",
@@ -222,12 +222,12 @@ void ReplicaFetcher::noteTruncation(const log::PartitionLog& log, std::int64_t c
 
 /// Saves the checkpoints afterwards, because truncation may have lowered recovery points and log start offsets.
 void ReplicaFetcher::syncTruncations() {
-  if (truncatedFolders_.empty()) return fetch();
-  options_.worker.run(
-      [&disk = options_.disk, folders = std::exchange(truncatedFolders_, {})] { return syncEnds(disk, folders); },
-      lifetime_.guard([this](const Status&) {  // a failed sync takes its directory offline
-        context_.logs.saveCheckpoints(options_.worker, lifetime_.guard([this] { fetch(); }));
-      }));
+  if (truncatedDirectories_.empty()) return fetch();
+  options_.worker.run([&disk = options_.disk,
+                       directories = std::exchange(truncatedDirectories_, {})] { return syncEnds(disk, directories); },
+                      lifetime_.guard([this](const Status&) {  // a failed sync takes its directory offline
+                        context_.logs.saveCheckpoints(options_.worker, lifetime_.guard([this] { fetch(); }));
+                      }));
 }
 
 }  // namespace klamm::broker

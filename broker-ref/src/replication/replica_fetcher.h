@@ -9,9 +9,9 @@
 #include "base/lifetime.h"
 #include "base/state_table.h"
 #include "handlers/broker_context.h"
-#include "replication/peer_client.h"
 #include "replica/follower.h"
 #include "replica/replica_manager.h"
+#include "replication/peer_client.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
@@ -87,7 +87,7 @@ class ReplicaFetcher {
   /// The next Fetch starts after this partition. Only the first partition with records may get an oversized batch.
   Key firstServed_ = {};
   bool isServed_ = false;  ///< the current response has returned records for a partition
-  std::vector<std::string> truncatedFolders_;
+  std::vector<std::string> truncatedDirectories_;
   TimePoint nextDue_ = TimePoint::max();  ///< earliest time at which a skipped partition is due
   State state_ = State::Idle;
   bool mayPoll_ = true;

@@ -11,7 +11,8 @@ void reportBug(std::string_view description) noexcept {
   constexpr std::uint64_t kMaxLines = 20;
   static std::atomic<std::uint64_t> reports = 0;
   if (reports.fetch_add(1, std::memory_order_relaxed) < kMaxLines)
-    std::fprintf(stderr, "klamm: %.*s; please report this bug\n", static_cast<int>(description.size()), description.data());
+    std::fprintf(stderr, "klamm: %.*s; please report this bug\n", static_cast<int>(description.size()),
+                 description.data());
   if (std::getenv("KLAMM_STRICT_STATES") != nullptr) std::abort();
 }
 

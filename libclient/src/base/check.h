@@ -16,8 +16,8 @@ namespace klamm {
 
 /// Reports a bug if the condition is false. Outside tests the program continues, so the code that follows must not
 /// crash. Never use it to validate input: remote peers and files must get an error instead.
-#define KLAMM_CHECK(condition)                                                                               \
-  do {                                                                                                       \
-    if (!(condition)) [[unlikely]]                                                                           \
-      ::klamm::reportBug("check failed at " __FILE_NAME__ ":" KLAMM_CHECK_LINE(__LINE__) ": " #condition);   \
+#define KLAMM_CHECK(condition)                                                                             \
+  do {                                                                                                     \
+    if (!(condition)) [[unlikely]]                                                                         \
+      ::klamm::reportBug("check failed at " __FILE_NAME__ ":" KLAMM_CHECK_LINE(__LINE__) ": " #condition); \
   } while (false)

@@ -1,6 +1,6 @@
 #pragma once
 // Raw requests against one broker: an embedded one, or Apache Kafka (see support/fixtures/test_cluster.h). Every
-// expectation in this folder was observed on Apache Kafka 4.4.0, and is checked again whenever the tests run.
+// expectation in this directory was observed on Apache Kafka 4.4.0, and is checked again whenever the tests run.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -27,12 +27,12 @@ class Controller::Listener {
     const broker::config::BrokerConfig::Entries entries{
         {"listeners", "PLAINTEXT://localhost:0,CONTROLLER://localhost:0"},
         {"controller.listener.names", "CONTROLLER"},
-        {"log.dirs", folder_}};
+        {"log.dirs", directory_}};
     node_ = broker::Broker::start({.config = broker::config::BrokerConfig::make(entries).value()}).value();
   }
   ~Listener() {
     node_.reset();
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(directory_);
   }
   [[nodiscard]] std::string address() const {
     if (node_) return "127.0.0.1:" + std::to_string(node_->controllerAddress().port);
@@ -42,7 +42,7 @@ class Controller::Listener {
   }
 
  private:
-  const std::string folder_ = std::filesystem::temp_directory_path() / uniqueName("klamm-conformance");
+  const std::string directory_ = std::filesystem::temp_directory_path() / uniqueName("klamm-conformance");
   std::unique_ptr<broker::Broker> node_;
 };
 

@@ -35,22 +35,22 @@ void fill(Peer& kafka, const std::string& topic, Chance chance) {
 
 /// Returns the offset that Kafka's cleaner has reached, or -1 if it has not run.
 std::int64_t cleanedUpTo(const Peer& kafka, const std::string& topic) {
-  std::ifstream file(kafka.folder() + "/cleaner-offset-checkpoint");
+  std::ifstream file(kafka.directory() + "/cleaner-offset-checkpoint");
   for (std::string line; std::getline(file, line);)
     if (line.starts_with(topic + " 0 ")) return std::stoll(line.substr(topic.size() + 3));
   return -1;
 }
 
-std::int64_t activeSegment(const std::string& folder) {
+std::int64_t activeSegment(const std::string& directory) {
   std::int64_t last = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(folder))
+  for (const auto& entry : std::filesystem::directory_iterator(directory))
     if (entry.path().extension() == ".log") last = std::max<std::int64_t>(last, std::stoll(entry.path().stem()));
   return last;
 }
 
 void awaitCompaction(const Peer& kafka, const std::string& topic) {
   constexpr int kMaxTries = 3'000;
-  const std::int64_t end = activeSegment(kafka.folder() + "/" + topic + "-0");
+  const std::int64_t end = activeSegment(kafka.directory() + "/" + topic + "-0");
   for (int i = 0; i < kMaxTries; ++i) {
     if (cleanedUpTo(kafka, topic) >= end) return;
     ::usleep(10'000);
@@ -84,7 +84,7 @@ void makeCompactedLogs(Peer& ours, Peer& kafka) {
   ours.restart([&] {
     for (int i = 0; i < kCompactedLogs; ++i) {
       const std::string partition = "/" + compactedLog(i) + "-0";
-      copySegments(kafka.folder() + partition, ours.folder() + partition);
+      copySegments(kafka.directory() + partition, ours.directory() + partition);
     }
   });
   for (int i = 0; i < kCompactedLogs; ++i) awaitTopic(ours, compactedLog(i));

@@ -52,19 +52,19 @@ Broker findKafka(const std::string& home) {
   };
   return {.name = "Apache Kafka",
           .port = static_cast<std::uint16_t>(std::stoi(address.substr(colon + 1))),
-          .folder = home + "/data1",
+          .directory = home + "/data1",
           .kill = [control] { control("kill"); },
           .start = [control] { control("start"); }};
 }
 
 /// klamm-broker's data and log, removed at exit.
-struct Folder {
+struct Directory {
   const std::string path =
       (std::filesystem::temp_directory_path() / fmt::format("klamm-differential-{}", ::getpid())).string();
-  Folder() = default;
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
-  ~Folder() {
+  Directory() = default;
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
+  ~Directory() {
     std::error_code ignored;
     std::filesystem::remove_all(path, ignored);
     std::filesystem::remove(path + ".log", ignored);
@@ -137,13 +137,13 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
 }
 
 int compare(const Arguments& arguments) {
-  const Folder folder;
+  const Directory directory;
   klamm::test::BrokerProcess process(
-      {.program = arguments.broker, .folder = folder.path, .config = configOf(arguments)});
+      {.program = arguments.broker, .directory = directory.path, .config = configOf(arguments)});
   process.start();
   const Broker ours{.name = "klamm-broker",
                     .port = process.port(),
-                    .folder = folder.path,
+                    .directory = directory.path,
                     .kill = [&] { process.kill(); },
                     .start = [&] { process.start(); }};
   const Broker kafka = findKafka(arguments.kafkaHome);
@@ -174,7 +174,8 @@ int main(int argc, char** argv) {
   app.add_option("--most", arguments.most, "stop after this many differences of one kind (10)");
   app.add_option("--set", arguments.settings, "KEY=VALUE in klamm-broker's configuration, to see what it changes");
   app.add_option("--broker", arguments.broker, "path of klamm-broker");
-  app.add_option("--kafka-home", arguments.kafkaHome, "folder of a node that differential.py has started")->required();
+  app.add_option("--kafka-home", arguments.kafkaHome, "directory of a node that differential.py has started")
+      ->required();
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
   CLI11_PARSE(app, argc, argv);
   try {

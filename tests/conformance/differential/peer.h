@@ -25,9 +25,9 @@ using Json = nlohmann::ordered_json;
 struct Broker {
   std::string name = {};
   std::uint16_t port = 0;
-  std::string folder = {};           ///< where its logs are
+  std::string directory = {};        ///< where its logs are
   std::function<void()> kill = {};   ///< kills the broker, like kill -9
-  std::function<void()> start = {};  ///< restarts the broker with the same folder and port
+  std::function<void()> start = {};  ///< restarts the broker with the same directory and port
 };
 
 /// Steps send requests through send(), and the responses are compared with the other broker's. Steps store values that
@@ -38,7 +38,7 @@ class Peer {
   Peer(const Broker& broker, std::string prefix) : broker_(broker), prefix_(std::move(prefix)) {}
 
   [[nodiscard]] const std::string& broker() const noexcept { return broker_.name; }
-  [[nodiscard]] const std::string& folder() const noexcept { return broker_.folder; }
+  [[nodiscard]] const std::string& directory() const noexcept { return broker_.directory; }
   /// Turns a word such as "t1" into a topic or group name that is unique to this run.
   [[nodiscard]] std::string name(const std::string& word) const { return prefix_ + word; }
   [[nodiscard]] const std::string& prefix() const noexcept { return prefix_; }

@@ -1,9 +1,9 @@
 // Compares our record batches with those from Kafka's builder and log cleaner, and writes ours for Kafka to read.
 //
-//     golden_batches SEEDS OURS [FOLDER] < batches.txt    prints "read N batches of M kinds, wrote K, 0 differences"
+//     golden_batches SEEDS OURS [DIRECTORY] < batches.txt    prints "read N batches of M kinds, wrote K, 0 differences"
 //
 // The input comes from java/BatchPairs.java. Our batches go to the file OURS, which that class reads. Kafka's raw
-// batches go to FOLDER/batch, as seeds for the fuzz targets.
+// batches go to DIRECTORY/batch, as seeds for the fuzz targets.
 
 #include <filesystem>
 #include <fstream>
@@ -46,11 +46,12 @@ std::set<std::string> neededNames() {
 /// Threading: one thread.
 class Run {
  public:
-  Run(int seeds, const std::string& ours, const std::string& folder) : seeds_(seeds), ours_(ours), folder_(folder) {
-    if (folder.empty()) return;
-    folder_ /= "batch";
-    std::filesystem::remove_all(folder_);
-    std::filesystem::create_directories(folder_);
+  Run(int seeds, const std::string& ours, const std::string& directory)
+      : seeds_(seeds), ours_(ours), directory_(directory) {
+    if (directory.empty()) return;
+    directory_ /= "batch";
+    std::filesystem::remove_all(directory_);
+    std::filesystem::create_directories(directory_);
   }
 
   void line(const std::vector<std::string>& columns) {
@@ -106,13 +107,13 @@ class Run {
       ours_ << "batch\t" << own.name << "\t" << pair.seed << "\t-\t" << protocol::test::toHex(own.bytes) << "\t"
             << own.description.dump() << "\n";
     }
-    if (folder_.empty() || pair.bytes.size() > kLargestSeedFile) return;
-    std::ofstream(folder_ / (pair.name + "-" + std::to_string(pair.seed)), std::ios::binary) << pair.bytes.text();
+    if (directory_.empty() || pair.bytes.size() > kLargestSeedFile) return;
+    std::ofstream(directory_ / (pair.name + "-" + std::to_string(pair.seed)), std::ios::binary) << pair.bytes.text();
   }
 
   int seeds_;
   std::ofstream ours_;
-  std::filesystem::path folder_;
+  std::filesystem::path directory_;
   std::map<std::string, std::set<int>> seen_;
   std::size_t batches_ = 0;
   std::size_t made_ = 0;
@@ -126,7 +127,7 @@ class Run {
 int main(int argc, char** argv) {
   const std::vector<std::string> words(argv + 1, argv + argc);
   if (words.size() < 2) {
-    std::cerr << "usage: golden_batches SEEDS OURS [FOLDER] < BATCHES\n";
+    std::cerr << "usage: golden_batches SEEDS OURS [DIRECTORY] < BATCHES\n";
     return 2;
   }
   try {

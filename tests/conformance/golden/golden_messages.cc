@@ -1,9 +1,9 @@
 // Compares our messages with those that Kafka's classes write, and writes some for them to read.
 //
-//     golden_messages check SEEDS [FOLDER] < pairs.txt     prints "N pairs, M messages, 0 differences"
+//     golden_messages check SEEDS [DIRECTORY] < pairs.txt     prints "N pairs, M messages, 0 differences"
 //     golden_messages write SEEDS SEED > pairs.txt
 //
-// The line format is defined in java/MessagePairs.java. FOLDER is filled with small pairs as files for the fuzz
+// The line format is defined in java/MessagePairs.java. DIRECTORY is filled with small pairs as files for the fuzz
 // targets:
 //     request/     | header, which begins with api key int16 and version int16 | body |
 //     response/    | api key int16 | version int16 | header | body |
@@ -30,9 +30,9 @@ constexpr int kSeedFiles = 2;
 constexpr std::size_t kLargestSeedFile = 4096;
 
 /// Threading: one thread.
-class SeedFolder {
+class SeedDirectory {
  public:
-  explicit SeedFolder(std::filesystem::path root) : root_(std::move(root)) {
+  explicit SeedDirectory(std::filesystem::path root) : root_(std::move(root)) {
     if (root_.empty()) return;
     for (const char* kind : {"request", "response", "stored"}) {
       std::filesystem::remove_all(root_ / kind);
@@ -81,11 +81,11 @@ class Differences {
   std::size_t count_ = 0;
 };
 
-int check(int seeds, const std::filesystem::path& folder) {
+int check(int seeds, const std::filesystem::path& directory) {
   std::map<std::string, const MessageInfo*, std::less<>> messages;
   for (const MessageInfo* info : allMessages()) messages.emplace(golden::javaClassOf(*info), info);
   golden::Completeness completeness(seeds);
-  const SeedFolder files(folder);
+  const SeedDirectory files(directory);
   Differences differences;
   std::size_t pairs = 0;
   bool ended = false;
@@ -146,6 +146,6 @@ int main(int argc, char** argv) {
     std::cerr << "golden_messages: " << fault.what() << "\n";
     return 1;
   }
-  std::cerr << "usage: golden_messages check SEEDS [FOLDER] < PAIRS, or golden_messages write SEEDS SEED > PAIRS\n";
+  std::cerr << "usage: golden_messages check SEEDS [DIRECTORY] < PAIRS, or golden_messages write SEEDS SEED > PAIRS\n";
   return 2;
 }

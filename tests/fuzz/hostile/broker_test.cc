@@ -235,10 +235,10 @@ TEST_F(HostileClients, GetResponsesOrAreClosedForExtremeNumbers) {
   EXPECT_GT(sent, 300U);
 }
 
-/// Puts a malicious path in every string. No API may use it to create a file, inside or outside the data folder.
-TEST_F(HostileClients, CannotEscapeTheDataFolderThroughNames) {
-  const std::filesystem::path folder = broker_.dataFolder();
-  const std::filesystem::path outside = folder.parent_path() / (folder.filename().string() + "-outside");
+/// Puts a malicious path in every string. No API may use it to create a file, inside or outside the data directory.
+TEST_F(HostileClients, CannotEscapeTheDataDirectoryThroughNames) {
+  const std::filesystem::path directory = broker_.dataDirectory();
+  const std::filesystem::path outside = directory.parent_path() / (directory.filename().string() + "-outside");
   const std::string names[] = {"",
                                ".",
                                "..",
@@ -270,7 +270,7 @@ TEST_F(HostileClients, CannotEscapeTheDataFolderThroughNames) {
       "(__consumer_offsets|__transaction_state|__cluster_metadata)-[0-9]+(\\.[0-9a-f]+-delete)?|"
       "[a-z-]+(\\.properties|-checkpoint)|"
       "\\.[a-z_]+|abc-[0-9]+");
-  for (const auto& entry : std::filesystem::directory_iterator(folder)) {
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
     EXPECT_TRUE(std::regex_match(entry.path().filename().string(), kExpected)) << entry.path();
   }
 }

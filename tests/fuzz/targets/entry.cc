@@ -1,4 +1,4 @@
-// The entry point for libFuzzer. Without libFuzzer, main() replays files and folders.
+// The entry point for libFuzzer. Without libFuzzer, main() replays files and directories.
 
 #include "fuzz/targets/fuzz.h"
 

@@ -1,4 +1,4 @@
-// Writes seed inputs for the fuzz targets with our own encoders:  fuzz_make_seeds FOLDER
+// Writes seed inputs for the fuzz targets with our own encoders:  fuzz_make_seeds DIRECTORY
 // Running tests/conformance/golden adds better seeds, written by Kafka's own classes.
 
 #include <filesystem>
@@ -21,20 +21,20 @@ constexpr std::size_t kLargestSeed = 16384;
 /// Threading: one thread.
 class Seeds {
  public:
-  explicit Seeds(fs::path folder) : folder_(std::move(folder)) {}
+  explicit Seeds(fs::path directory) : directory_(std::move(directory)) {}
 
   void write(const std::string& target, const std::string& name, std::string_view content) {
     if (content.size() > kLargestSeed) return;
-    fs::create_directories(folder_ / target);
-    std::ofstream file(folder_ / target / name, std::ios::binary);
+    fs::create_directories(directory_ / target);
+    std::ofstream file(directory_ / target / name, std::ios::binary);
     file.write(content.data(), static_cast<std::streamsize>(content.size()));
-    if (!file.flush()) throw std::runtime_error("cannot write " + (folder_ / target / name).string());
+    if (!file.flush()) throw std::runtime_error("cannot write " + (directory_ / target / name).string());
     ++count_;
   }
   [[nodiscard]] std::size_t count() const noexcept { return count_; }
 
  private:
-  fs::path folder_;
+  fs::path directory_;
   std::size_t count_ = 0;
 };
 
@@ -127,15 +127,15 @@ void writeSegments(Seeds& seeds) {
   const std::string index = std::string("\0\0\0\4", 4) + std::string(2, '\0') + int16(static_cast<int>(first.size()));
   const std::string times = std::string("\0\0\1\x8b\xcf\xe5\x68\2", 8) + std::string("\0\0\0\2", 4);
   const std::string epochs = "0\n1\n0 0\n";
-  const auto folder = [&](int flags, const std::string& log, const std::string& later) {
+  const auto directory = [&](int flags, const std::string& log, const std::string& later) {
     return std::string(1, static_cast<char>(flags)) + int16(static_cast<int>(index.size())) +
            int16(static_cast<int>(times.size())) + int16(0) + int16(static_cast<int>(epochs.size())) +
            int16(static_cast<int>(later.size())) + int16(0) + index + times + epochs + later + log;
   };
   for (int flags = 0; flags < 16; ++flags) {
-    seeds.write("segment", "two-" + std::to_string(flags), folder(flags, first + second, third));
+    seeds.write("segment", "two-" + std::to_string(flags), directory(flags, first + second, third));
     seeds.write("segment", "torn-" + std::to_string(flags),
-                folder(flags, first + second.substr(0, second.size() - 7), third));
+                directory(flags, first + second.substr(0, second.size() - 7), third));
   }
   seeds.write("segment", "empty", std::string(13, '\0'));
 }
@@ -167,7 +167,7 @@ void writeTexts(Seeds& seeds) {
 
 int main(int count, char** words) {
   if (count != 2) {
-    std::cerr << "usage: fuzz_make_seeds FOLDER\n";
+    std::cerr << "usage: fuzz_make_seeds DIRECTORY\n";
     return 2;
   }
   Seeds seeds(words[1]);

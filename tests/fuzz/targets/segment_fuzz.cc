@@ -1,4 +1,4 @@
-// A partition folder with arbitrary contents:
+// A partition directory with arbitrary contents:
 //
 //     | flags byte | sizes of six files, uint16 each | the six files, concatenated; the last takes the rest |
 //       flags: 1 clean shutdown | 2 batch CRCs are corrected | 4 the recovery point is 5 | 8 the log start is 3
@@ -14,7 +14,7 @@ namespace {
 using namespace klamm;               // NOLINT(google-build-using-namespace)
 using namespace klamm::broker::log;  // NOLINT(google-build-using-namespace)
 
-constexpr const char* kFolder = "/d/t-0";
+constexpr const char* kDirectory = "/d/t-0";
 constexpr std::int64_t kSecondBase = 5;  ///< base offset of the second segment; see kFiles
 constexpr std::int64_t kNow = 1'700'000'000'000;
 constexpr Uuid kId{0x0123456789abcdefULL, 0xfedcba9876543210ULL};
@@ -24,7 +24,7 @@ constexpr std::string_view kFiles[] = {"00000000000000000000.index",    "0000000
 
 Result<std::unique_ptr<PartitionLog>> open(test::MemoryDisk& disk, unsigned flags) {
   return PartitionLog::open({.disk = &disk,
-                             .folder = kFolder,
+                             .directory = kDirectory,
                              .name = "t-0",
                              .topicId = kId,
                              .config = {.indexIntervalBytes = 100},
@@ -82,13 +82,13 @@ void klamm::fuzz::run(BytesView bytes) {
   for (std::size_t& size : sizes) size = input.uint16();
   sizes[std::size(kFiles) - 1] = bytes.size();
   test::MemoryDisk disk;
-  demand(disk.createFolder(kFolder).has_value(), "no folder");
+  demand(disk.createDirectory(kDirectory).has_value(), "no directory");
   for (std::size_t i = 0; i < std::size(kFiles); ++i) {
     const BytesView content = input.take(sizes[i]);
     const bool isLog = kFiles[i].ends_with(".log");
     if (content.empty() && !isLog) continue;
     const Buffer written = isLog && (flags & 2U) != 0 ? repaired(content) : Buffer::copyOf(content);
-    disk.put(std::string(kFolder) + "/" + std::string(kFiles[i]), written.text());
+    disk.put(std::string(kDirectory) + "/" + std::string(kFiles[i]), written.text());
   }
   auto log = open(disk, flags);
   if (!log) return demandTyped(log.error());

@@ -65,12 +65,12 @@ class ControllerVersions : public EveryVersionFixture {
   ControllerVersions() : EveryVersionFixture(kSentApis) {
     const config::BrokerConfig::Entries entries{{"listeners", "PLAINTEXT://localhost:0,CONTROLLER://localhost:0"},
                                                 {"controller.listener.names", "CONTROLLER"},
-                                                {"log.dirs", folder_}};
+                                                {"log.dirs", directory_}};
     node_ = Broker::start({.config = config::BrokerConfig::make(entries).value()}).value();
   }
   ~ControllerVersions() override {
     node_.reset();
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(directory_);
   }
   [[nodiscard]] std::uint16_t port() const override { return node_->controllerAddress().port; }
 
@@ -89,7 +89,7 @@ class ControllerVersions : public EveryVersionFixture {
   }
 
  private:
-  std::string folder_ = std::filesystem::temp_directory_path() / ("klamm-controller-" + std::to_string(::getpid()));
+  std::string directory_ = std::filesystem::temp_directory_path() / ("klamm-controller-" + std::to_string(::getpid()));
   std::unique_ptr<Broker> node_;
 };
 

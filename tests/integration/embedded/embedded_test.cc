@@ -28,9 +28,9 @@ class EmbeddedTest : public testing::Test {
  protected:
   EmbeddedTest() {
     std::string name = (std::filesystem::temp_directory_path() / "klamm-embedded-XXXXXX").string();
-    folder_ = ::mkdtemp(name.data());
+    directory_ = ::mkdtemp(name.data());
   }
-  ~EmbeddedTest() override { std::filesystem::remove_all(folder_); }
+  ~EmbeddedTest() override { std::filesystem::remove_all(directory_); }
 
   static Admin admin(const Embedded& broker) { return Admin(Config{{"bootstrap.servers", broker.bootstrapServers()}}); }
   static void createTopic(const Embedded& broker, const std::string& name, int partitions = 1) {
@@ -62,32 +62,32 @@ class EmbeddedTest : public testing::Test {
                        [&](const std::string& line) { return line.find(part) != std::string::npos; });
   }
 
-  std::string folder_;
+  std::string directory_;
   std::mutex mutex_;
   std::vector<std::string> lines_;
 };
 
-TEST_F(EmbeddedTest, PicksAFreePortAndRemovesItsTemporaryFolder) {
-  std::string folder;
+TEST_F(EmbeddedTest, PicksAFreePortAndRemovesItsTemporaryDirectory) {
+  std::string directory;
   {
     const Embedded broker = Embedded::start();
     EXPECT_TRUE(broker.isRunning());
     EXPECT_NE(broker.port(), 0);
     EXPECT_EQ(broker.bootstrapServers(), "127.0.0.1:" + std::to_string(broker.port()));
-    folder = broker.dataFolder();
-    EXPECT_TRUE(std::filesystem::exists(folder + "/meta.properties"));
+    directory = broker.dataDirectory();
+    EXPECT_TRUE(std::filesystem::exists(directory + "/meta.properties"));
   }
-  EXPECT_FALSE(std::filesystem::exists(folder));
+  EXPECT_FALSE(std::filesystem::exists(directory));
 }
 
 /// Number of fdatasync() calls in this process.
 std::atomic<int> syncs = 0;
 
-TEST_F(EmbeddedTest, SyncsPersistentFoldersButNotTemporaryOnes) {
+TEST_F(EmbeddedTest, SyncsPersistentDirectoriesButNotTemporaryOnes) {
   syncs = 0;
   (void)Embedded::start();
-  EXPECT_EQ(syncs, 0) << "a temporary folder should not be synced";
-  (void)Embedded::start({.config = {{"log.dirs", folder_}}});
+  EXPECT_EQ(syncs, 0) << "a temporary directory should not be synced";
+  (void)Embedded::start({.config = {{"log.dirs", directory_}}});
   EXPECT_GT(syncs, 0);
 }
 
@@ -109,7 +109,7 @@ TEST_F(EmbeddedTest, RunsTwoIndependentBrokersInOneProcess) {
 }
 
 TEST_F(EmbeddedTest, KeepsTopicsPortAndClusterIdAcrossStopAndKill) {
-  Embedded broker = Embedded::start({.dataFolder = folder_});
+  Embedded broker = Embedded::start({.dataDirectory = directory_});
   const auto port = broker.port();
   const auto cluster = admin(broker).describeCluster().get().clusterId;
   createTopic(broker, "orders", 3);
@@ -147,51 +147,54 @@ TEST_F(EmbeddedTest, AForkedChildDoesNotAffectItsParent) {
   int status = -1;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
   EXPECT_EQ(status, 0);
-  EXPECT_TRUE(std::filesystem::exists(broker->dataFolder()));
+  EXPECT_TRUE(std::filesystem::exists(broker->dataDirectory()));
   createTopic(*broker, "orders");
   EXPECT_EQ(client->listTopics().get().size(), 1U) << "the client's existing connection should still work";
   EXPECT_EQ(consumer->listTopics().size(), 1U);
   EXPECT_EQ(producer->send({.topic = "orders", .value = "v"}).get().offset, 0);
 }
 
-TEST_F(EmbeddedTest, RejectsAFolderThatIsInUse) {
-  const Embedded broker = Embedded::start({.dataFolder = folder_});
-  EXPECT_NE(refusal({.dataFolder = folder_}).find(folder_), std::string::npos);
+TEST_F(EmbeddedTest, RejectsADirectoryThatIsInUse) {
+  const Embedded broker = Embedded::start({.dataDirectory = directory_});
+  EXPECT_NE(refusal({.dataDirectory = directory_}).find(directory_), std::string::npos);
   EXPECT_EQ(topics(broker), std::set<std::string>());
 }
 
-TEST_F(EmbeddedTest, RejectsAFolderOfAnotherNodeAndLeavesItAlone) {
+TEST_F(EmbeddedTest, RejectsADirectoryOfAnotherNodeAndLeavesItAlone) {
   {
-    const Embedded broker = Embedded::start({.dataFolder = folder_});
+    const Embedded broker = Embedded::start({.dataDirectory = directory_});
   }
-  EXPECT_NE(refusal({.config = {{"node.id", "2"}}, .dataFolder = folder_}).find("belongs to node 1, not to node 2"),
-            std::string::npos);
-  EXPECT_EQ(refusal({.dataFolder = folder_}), "started");
+  EXPECT_NE(
+      refusal({.config = {{"node.id", "2"}}, .dataDirectory = directory_}).find("belongs to node 1, not to node 2"),
+      std::string::npos);
+  EXPECT_EQ(refusal({.dataDirectory = directory_}), "started");
 }
 
-TEST_F(EmbeddedTest, RejectsFoldersOfTwoClusters) {
+TEST_F(EmbeddedTest, RejectsDirectoriesOfTwoClusters) {
   {
-    const Embedded broker = Embedded::start({.dataFolder = folder_ + "/a"});
+    const Embedded broker = Embedded::start({.dataDirectory = directory_ + "/a"});
   }
   {
-    const Embedded broker = Embedded::start({.dataFolder = folder_ + "/b"});
+    const Embedded broker = Embedded::start({.dataDirectory = directory_ + "/b"});
   }
-  EXPECT_NE(refusal({.config = {{"log.dirs", folder_ + "/a," + folder_ + "/b"}}, .dataFolder = folder_ + "/a"})
-                .find("belongs to cluster"),
-            std::string::npos);
+  EXPECT_NE(
+      refusal({.config = {{"log.dirs", directory_ + "/a," + directory_ + "/b"}}, .dataDirectory = directory_ + "/a"})
+          .find("belongs to cluster"),
+      std::string::npos);
 }
 
-TEST_F(EmbeddedTest, RejectsAFolderWithUnrelatedFiles) {
-  std::ofstream(folder_ + "/letters.txt") << "dear all";
-  EXPECT_NE(refusal({.dataFolder = folder_}).find("it is not a Kafka data directory"), std::string::npos);
-  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(folder_), {}), 1) << "no files should be added";
+TEST_F(EmbeddedTest, RejectsADirectoryWithUnrelatedFiles) {
+  std::ofstream(directory_ + "/letters.txt") << "dear all";
+  EXPECT_NE(refusal({.dataDirectory = directory_}).find("it is not a Kafka data directory"), std::string::npos);
+  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(directory_), {}), 1) << "no files should be added";
 }
 
 TEST_F(EmbeddedTest, FailsOnAPortInUseWithoutCreatingFiles) {
   const Embedded broker = Embedded::start();
-  EXPECT_NE(refusal({.dataFolder = folder_, .port = broker.port()}).find("127.0.0.1:" + std::to_string(broker.port())),
-            std::string::npos);
-  EXPECT_TRUE(std::filesystem::is_empty(folder_));
+  EXPECT_NE(
+      refusal({.dataDirectory = directory_, .port = broker.port()}).find("127.0.0.1:" + std::to_string(broker.port())),
+      std::string::npos);
+  EXPECT_TRUE(std::filesystem::is_empty(directory_));
 }
 
 TEST_F(EmbeddedTest, RejectsBadSettingsAndWarnsAboutUnknownOnes) {
@@ -203,15 +206,15 @@ TEST_F(EmbeddedTest, RejectsBadSettingsAndWarnsAboutUnknownOnes) {
   EXPECT_TRUE(logged("did you mean num.partitions?"));
 }
 
-TEST_F(EmbeddedTest, SpreadsPartitionsOverSeveralFolders) {
-  const std::string folders = folder_ + "/a," + folder_ + "/b";
-  Embedded broker = Embedded::start({.config = {{"log.dirs", folders}}, .dataFolder = folder_ + "/a"});
+TEST_F(EmbeddedTest, SpreadsPartitionsOverSeveralDirectories) {
+  const std::string directories = directory_ + "/a," + directory_ + "/b";
+  Embedded broker = Embedded::start({.config = {{"log.dirs", directories}}, .dataDirectory = directory_ + "/a"});
   createTopic(broker, "orders", 4);
   int found = 0;
-  for (const char* folder : {"/a", "/b"}) {
+  for (const char* directory : {"/a", "/b"}) {
     for (int p = 0; p < 4; ++p)
-      found += std::filesystem::exists(folder_ + folder + "/orders-" + std::to_string(p)) ? 1 : 0;
-    EXPECT_TRUE(std::filesystem::exists(folder_ + folder + "/meta.properties"));
+      found += std::filesystem::exists(directory_ + directory + "/orders-" + std::to_string(p)) ? 1 : 0;
+    EXPECT_TRUE(std::filesystem::exists(directory_ + directory + "/meta.properties"));
   }
   EXPECT_EQ(found, 4);
   broker.kill();
@@ -236,15 +239,15 @@ TEST_F(EmbeddedTest, AStuckLogSinkDoesNotBlockTheBroker) {
   held.unlock();
 }
 
-TEST_F(EmbeddedTest, DeletesATopicWithItsFolder) {
-  const Embedded broker = Embedded::start({.dataFolder = folder_});
+TEST_F(EmbeddedTest, DeletesATopicWithItsDirectory) {
+  const Embedded broker = Embedded::start({.dataDirectory = directory_});
   createTopic(broker, "orders");
-  EXPECT_TRUE(std::filesystem::exists(folder_ + "/orders-0"));
+  EXPECT_TRUE(std::filesystem::exists(directory_ + "/orders-0"));
   admin(broker).deleteTopics({"orders"}).all.get();
-  EXPECT_FALSE(std::filesystem::exists(folder_ + "/orders-0"));
+  EXPECT_FALSE(std::filesystem::exists(directory_ + "/orders-0"));
   EXPECT_TRUE(topics(broker).empty());
   createTopic(broker, "orders", 2);
-  EXPECT_TRUE(std::filesystem::exists(folder_ + "/orders-1"));
+  EXPECT_TRUE(std::filesystem::exists(directory_ + "/orders-1"));
 }
 
 }  // namespace

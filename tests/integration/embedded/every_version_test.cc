@@ -213,11 +213,11 @@ TEST_F(EveryVersion, OfMetadata) {
     request.topics[0].partitions.emplace_back();
   });
   EXPECT_EQ(quorum.topics.at(0).partitions.at(0).leaderId, 1);
-  const auto folders = sendAll<DescribeLogDirsRequest>(
+  const auto directories = sendAll<DescribeLogDirsRequest>(
       [](DescribeLogDirsRequest& request, std::int16_t) { request.topics = std::nullopt; });
-  EXPECT_EQ(folders.results.at(0).logDir, broker->dataFolder());
+  EXPECT_EQ(directories.results.at(0).logDir, broker->dataDirectory());
   const auto moved = sendAll<AlterReplicaLogDirsRequest>([&](AlterReplicaLogDirsRequest& request, std::int16_t) {
-    request.dirs.emplace_back().path = broker->dataFolder();
+    request.dirs.emplace_back().path = broker->dataDirectory();
     request.dirs[0].topics.push_back({"t", {0}});
   });
   EXPECT_EQ(moved.results.at(0).partitions.at(0).errorCode, ErrorCode::None);

@@ -1,4 +1,4 @@
-// Restarts a cluster's broker with different folders or ports.
+// Restarts a cluster's broker with different directories or ports.
 
 #include <gtest/gtest.h>
 #include <klamm/admin.h>
@@ -23,13 +23,13 @@ class MemberStart : public testing::Test {
     controller_ = bind({{"process.roles", "controller"},
                         {"node.id", "100"},
                         {"listeners", "CONTROLLER://localhost:0"},
-                        {"log.dirs", folder_ + "/controller"}});
+                        {"log.dirs", directory_ + "/controller"}});
     voters_ = "100@127.0.0.1:" + std::to_string(controller_->controllerAddress().port);
     EXPECT_TRUE(controller_->run(voters_));
   }
   ~MemberStart() override {
     controller_.reset();
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(directory_);
   }
 
   [[nodiscard]] static std::unique_ptr<Broker> bind(Entries entries) {
@@ -39,12 +39,12 @@ class MemberStart : public testing::Test {
                          .clusterId = "AAAAAAAAAAAAAAAAAAAAAQ"})
         .value();
   }
-  [[nodiscard]] std::unique_ptr<Broker> startBroker(const std::string& folders, int id = 1) {
+  [[nodiscard]] std::unique_ptr<Broker> startBroker(const std::string& directories, int id = 1) {
     auto broker = bind({{"process.roles", "broker"},
                         {"node.id", std::to_string(id)},
                         {"listeners", "PLAINTEXT://localhost:0"},
-                        {"metadata.log.dir", folders.substr(0, folders.find(','))},
-                        {"log.dirs", folders}});
+                        {"metadata.log.dir", directories.substr(0, directories.find(','))},
+                        {"log.dirs", directories}});
     const Status running = broker->run(voters_);
     EXPECT_TRUE(running) << running.error().context();
     EXPECT_TRUE(running && broker->waitUntilLive(20s));
@@ -54,13 +54,13 @@ class MemberStart : public testing::Test {
     return "127.0.0.1:" + std::to_string(broker.address().port);
   }
 
-  std::string folder_ = std::filesystem::temp_directory_path() / ("klamm-member-" + std::to_string(::getpid()));
+  std::string directory_ = std::filesystem::temp_directory_path() / ("klamm-member-" + std::to_string(::getpid()));
   std::unique_ptr<Broker> controller_;
   std::string voters_;
 };
 
 TEST_F(MemberStart, ADirectoryThatWasMissingForOneStartKeepsItsRecords) {
-  const std::string a = folder_ + "/a", both = a + "," + folder_ + "/b";
+  const std::string a = directory_ + "/a", both = a + "," + directory_ + "/b";
   constexpr int kPartitions = 4;
   auto broker = startBroker(both);
   {
@@ -82,21 +82,21 @@ TEST_F(MemberStart, ADirectoryThatWasMissingForOneStartKeepsItsRecords) {
   }
 }
 
-TEST_F(MemberStart, RemovesTheFolderOfATopicRecreatedOnAnotherBroker) {
-  auto one = startBroker(folder_ + "/a");
-  const auto two = startBroker(folder_ + "/two", 2);
+TEST_F(MemberStart, RemovesTheDirectoryOfATopicRecreatedOnAnotherBroker) {
+  auto one = startBroker(directory_ + "/a");
+  const auto two = startBroker(directory_ + "/two", 2);
   Admin admin(Config{{"bootstrap.servers", bootstrap(*two)}});
   Admin(Config{{"bootstrap.servers", bootstrap(*one)}})
       .createTopics({{.name = "orders", .assignments = {{0, {1}}}}})
       .all.get();
   test::awaitMetadata(Config{{"bootstrap.servers", bootstrap(*two)}}, 2);
   ASSERT_TRUE(one->stop());
-  ASSERT_TRUE(std::filesystem::exists(folder_ + "/a/orders-0"));
+  ASSERT_TRUE(std::filesystem::exists(directory_ + "/a/orders-0"));
   admin.deleteTopics({"orders"}).all.get();
   admin.createTopics({{.name = "orders", .assignments = {{0, {2}}}}}).all.get();
-  one = startBroker(folder_ + "/a");
-  EXPECT_FALSE(std::filesystem::exists(folder_ + "/a/orders-0"));
-  EXPECT_TRUE(std::filesystem::exists(folder_ + "/two/orders-0"));
+  one = startBroker(directory_ + "/a");
+  EXPECT_FALSE(std::filesystem::exists(directory_ + "/a/orders-0"));
+  EXPECT_TRUE(std::filesystem::exists(directory_ + "/two/orders-0"));
 }
 
 }  // namespace

@@ -271,7 +271,7 @@ TEST_P(EveryWay, RejectsBadArguments) {
 
 TEST_F(FaultTest, OnlyStopMarksTheShutdownAsClean) {
   startCluster(1);
-  const std::string marker = embedded->dataFolder() + "/.kafka_cleanshutdown";
+  const std::string marker = embedded->dataDirectory() + "/.kafka_cleanshutdown";
   cluster().kill(1);
   EXPECT_FALSE(std::filesystem::exists(marker));
   cluster().restart(1);

@@ -1,7 +1,7 @@
 // Writes the tables of docs/config from the definitions that the programs themselves read.
 //
-//     klamm-config-tables FOLDER            writes them
-//     klamm-config-tables --check FOLDER    lists outdated tables and exits with 1 if there are any
+//     klamm-config-tables DIRECTORY            writes them
+//     klamm-config-tables --check DIRECTORY    lists outdated tables and exits with 1 if there are any
 
 #include <fmt/format.h>
 
@@ -125,16 +125,16 @@ std::string read(const std::filesystem::path& file) {
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   if (arguments.empty()) {
-    std::cerr << "usage: klamm-config-tables [--check] FOLDER\n";
+    std::cerr << "usage: klamm-config-tables [--check] DIRECTORY\n";
     return 2;
   }
-  const std::filesystem::path folder = arguments.back();
+  const std::filesystem::path directory = arguments.back();
   int differences = 0;
   for (const auto& [name, text] : allPages()) {
     if (arguments.front() != "--check") {
-      std::ofstream(folder / name, std::ios::binary) << text;
-    } else if (read(folder / name) != text) {
-      std::cerr << (folder / name).string() << " is out of date: run ./dev docs and commit\n";
+      std::ofstream(directory / name, std::ios::binary) << text;
+    } else if (read(directory / name) != text) {
+      std::cerr << (directory / name).string() << " is out of date: run ./dev docs and commit\n";
       ++differences;
     }
   }

@@ -135,7 +135,7 @@ Dumps indexEntries() {
 
 Dumps transactionIndex() {
   klamm::test::MemoryDisk disk;
-  EXPECT_TRUE(disk.createFolder("/log"));
+  EXPECT_TRUE(disk.createDirectory("/log"));
   log::TransactionIndex index(disk, "/log/0.txnindex");
   index.add({.producerId = 7, .firstOffset = 2, .lastOffset = 5, .lastStableOffset = 6});
   EXPECT_TRUE(index.save());

@@ -48,10 +48,10 @@ struct Cluster::Machine {
     mount("/more");
   }
   /// Puts an empty disk at this path.
-  void mount(const std::string& folder) {
+  void mount(const std::string& directory) {
     const std::string root = "/";
-    (void)disk.removeAll(folder);
-    (void)disk.createFolder(folder);
+    (void)disk.removeAll(directory);
+    (void)disk.createDirectory(directory);
     (void)disk.sync({&root, 1});
   }
   BrokerConfig config;

@@ -23,7 +23,7 @@ class Reassign : public Schedule {
     });
     cluster.pass(200ms);
   }
-  bool hasFolder(std::int32_t id) { return cluster.disk(id).exists("/data/orders-0").value(); }
+  bool hasDirectory(std::int32_t id) { return cluster.disk(id).exists("/data/orders-0").value(); }
 };
 
 TEST_F(Reassign, OldReplicasStayUntilTheNewOnesAreInSync) {
@@ -41,7 +41,7 @@ TEST_F(Reassign, OldReplicasStayUntilTheNewOnesAreInSync) {
   settle();
   EXPECT_EQ(state().replicas, (Ids{3, 2}));
   EXPECT_THAT(logOf(3), ElementsAre("moved"));
-  EXPECT_FALSE(hasFolder(1));
+  EXPECT_FALSE(hasDirectory(1));
 }
 
 TEST_F(Reassign, ARemovedReplicaComesBackInANewEpoch) {
@@ -49,7 +49,7 @@ TEST_F(Reassign, ARemovedReplicaComesBackInANewEpoch) {
   produce(1, "kept");
   EXPECT_EQ(reassign(Ids{1}), ErrorCode::None);
   EXPECT_EQ(state().leaderEpoch, 1);
-  EXPECT_FALSE(hasFolder(2));
+  EXPECT_FALSE(hasDirectory(2));
   EXPECT_EQ(reassign(Ids{2}), ErrorCode::None);
   settle();
   EXPECT_THAT(logOf(2), ElementsAre("kept"));
@@ -81,7 +81,7 @@ TEST_F(Reassign, CancellingRestoresTheOriginalReplicas) {
   EXPECT_EQ(reassign(std::nullopt), ErrorCode::None);
   EXPECT_EQ(state().replicas, Ids{1});
   EXPECT_EQ(state().isr, Ids{1});
-  EXPECT_FALSE(hasFolder(2));
+  EXPECT_FALSE(hasDirectory(2));
 }
 
 TEST_F(Reassign, CancellingNeverDeletesTheOnlyCompleteCopy) {
@@ -91,7 +91,7 @@ TEST_F(Reassign, CancellingNeverDeletesTheOnlyCompleteCopy) {
   awaitIsr({1, 2});
   stop(1);
   EXPECT_EQ(reassign(std::nullopt), ErrorCode::InvalidReplicaAssignment);
-  EXPECT_TRUE(hasFolder(2));
+  EXPECT_TRUE(hasDirectory(2));
 }
 
 TEST_F(Reassign, KeepsAnInSyncReplicaWhileATargetReplicaIsDown) {
@@ -164,7 +164,7 @@ TEST_F(TwoDirectories, AStaleReplicaInARecoveredDirectoryIsDiscarded) {
   ASSERT_TRUE(cluster.disk(2).exists("/more/orders-0").value());
   cluster.start(2);
   settle();
-  EXPECT_EQ(replica(2).log().folder(), "/data/orders-0");
+  EXPECT_EQ(replica(2).log().directory(), "/data/orders-0");
   EXPECT_FALSE(cluster.disk(2).exists("/more/orders-0").value());
 }
 

@@ -2,7 +2,6 @@
 
 #include <list>
 
-#include "replication/peer_client.h"
 #include "protocol/00_produce.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
@@ -12,6 +11,7 @@
 #include "protocol/26_end_txn.h"
 #include "protocol/28_txn_offset_commit.h"
 #include "record/batch_builder.h"
+#include "replication/peer_client.h"
 #include "sim/cluster/schedule.h"
 
 namespace klamm::cluster_sim {

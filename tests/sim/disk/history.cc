@@ -48,7 +48,7 @@ History historyOf(std::uint64_t seed) {
   const std::unique_ptr<Random> random = seededRandom(seed);
   History history{.seed = seed,
                   .directories = 1 + static_cast<int>(random->below(3)),
-                  .namesMetadataFolder = random->below(2) == 0};
+                  .namesMetadataDirectory = random->below(2) == 0};
   const Weights weights = weightsOf(*random);
   const std::uint64_t length = 10 + random->below(50);
   history.events.push_back({.act = Act::CreateTopic, .seed = random->next()});

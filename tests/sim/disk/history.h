@@ -49,8 +49,8 @@ struct Event {
 /// Threading: value type.
 struct History {
   std::uint64_t seed = 0;
-  int directories = 1;               ///< log.dirs
-  bool namesMetadataFolder = false;  ///< metadata.log.dir is set, so log.dirs may be reordered
+  int directories = 1;                  ///< log.dirs
+  bool namesMetadataDirectory = false;  ///< metadata.log.dir is set, so log.dirs may be reordered
   std::vector<Event> events = {};
 };
 

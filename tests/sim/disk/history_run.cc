@@ -20,7 +20,7 @@ constexpr Millis kRecovers{3'000};  ///< time to recover from a full disk; parti
 SimulatedBroker::Options brokerOptions(const History& history, const RunOptions& options) {
   SimulatedBroker::Options how{.seed = history.seed, .log = options.log};
   for (int i = 0; i < history.directories; ++i) how.directories.push_back(fmt::format("/data/d{}", i));
-  if (history.namesMetadataFolder) how.metadataDirectory = how.directories.front();
+  if (history.namesMetadataDirectory) how.metadataDirectory = how.directories.front();
   return how;
 }
 
@@ -108,11 +108,11 @@ void Run::wait(Random& random) {
 
 void Run::injectFault(const Event& event, Random& random) {
   const auto& directories = context_.broker.directories();
-  const std::string folder = directories[random.below(directories.size())];
+  const std::string directory = directories[random.below(directories.size())];
   const int after = static_cast<int>(random.below(random.below(2) == 0 ? 3 : 40));
   const auto fail = [&](test::DiskCall call, const char* name) {
-    context_.logEvent(fmt::format("after {} others a call that {} will fail in {}", after, name, folder));
-    context_.disk.failCall(call, folder, after);
+    context_.logEvent(fmt::format("after {} others a call that {} will fail in {}", after, name, directory));
+    context_.disk.failCall(call, directory, after);
   };
   switch (event.act) {
     case Act::FailRead:
@@ -124,7 +124,8 @@ void Run::injectFault(const Event& event, Random& random) {
     case Act::FailName:
       return fail(test::DiskCall::Name, "makes, renames or removes a file");
     case Act::SpoilSector:
-      if (context_.disk.spoilSector(folder)) context_.logEvent("a sector in " + folder + " cannot be read any more");
+      if (context_.disk.spoilSector(directory))
+        context_.logEvent("a sector in " + directory + " cannot be read any more");
       return;
     case Act::FillUp: {
       const std::uint64_t left = random.below(2) == 0 ? random.below(3'000) : 0;
@@ -293,7 +294,7 @@ void Run::startFailed(const Error& error, const std::vector<std::string>& before
 void Run::compareLeftovers() {
   for (const std::string& directory : context_.broker.directories()) {
     for (const std::string& name : context_.disk.names(directory)) {
-      // A power loss or failed call may destroy the record of a folder's owner. The broker then keeps the folder.
+      // A power loss or failed call may destroy the record of a directory's owner. The broker then keeps the directory.
       const bool mayBeStray =
           boot_ > 1 || context_.disk.permanentFailures() > 0 || context_.disk.transientFailures() > 0;
       if (name.ends_with("-delete") || (name.ends_with("-stray") && !mayBeStray))
@@ -308,7 +309,7 @@ void Run::compareRecoveryPoints() {
   const auto points = recoveryPoints();
   for (const std::string& directory : context_.broker.directories()) {
     for (const std::string& name : context_.disk.names(directory)) {
-      const auto partition = broker::log::partitionOfFolder(name);
+      const auto partition = broker::log::partitionOfDirectory(name);
       if (!partition || partition->topic == "__cluster_metadata") continue;
       std::int64_t active = 0;
       for (const std::string& file : context_.disk.names(directory + "/" + name))

@@ -9,12 +9,14 @@
 namespace klamm::disk_sim {
 namespace {
 
-constexpr const char* kFolder = "/data/d0";
+constexpr const char* kDirectory = "/data/d0";
 
 /// A broker with its own disk.
 class Machine {
  public:
-  explicit Machine(std::uint64_t seed) : disk(seed), broker(disk, {.seed = seed, .directories = {kFolder}}) { start(); }
+  explicit Machine(std::uint64_t seed) : disk(seed), broker(disk, {.seed = seed, .directories = {kDirectory}}) {
+    start();
+  }
   void start() {
     const Status started = broker.start(boot_);
     ASSERT_TRUE(started) << started.error().message();
@@ -134,7 +136,7 @@ TEST(PowerLoss, AfterACleanStopBringsNoDeletedRecordsBack) {
     ASSERT_TRUE(replicas().find(TopicPartition{"orders", 0})->log().roll(machine.broker.wallMillis()));
     ASSERT_TRUE(machine.broker.stop());
     machine.start();
-    // Nothing else may change a file name in this run, because a new segment would sync the folder.
+    // Nothing else may change a file name in this run, because a new segment would sync the directory.
     ASSERT_TRUE(replicas().deleteRecords({"orders", 0}, 90));
     ASSERT_TRUE(machine.broker.stop());
     machine.losePower();
@@ -166,7 +168,7 @@ TEST(Leftovers, OfTheLastDeletedTopicAreRemovedAfterAKill) {
   machine.kill();
   machine.start();
   machine.broker.pass(Millis(12'000));
-  for (const std::string& name : machine.disk.names(kFolder)) EXPECT_FALSE(name.ends_with("-delete")) << name;
+  for (const std::string& name : machine.disk.names(kDirectory)) EXPECT_FALSE(name.ends_with("-delete")) << name;
 }
 
 }  // namespace

@@ -8,9 +8,9 @@ using broker::raft::RaftDriver;
 void Replica::format(std::vector<Voter> voters) {
   const auto text = broker::raft::encodeSnapshot({.voters = {std::move(voters), broker::raft::kDynamicVoters}}, 0);
   const std::string data = "/data";
-  (void)disk_.createFolder(folder_);
+  (void)disk_.createDirectory(directory_);
   (void)disk_.sync({&data, 1});
-  (void)disk_.replace(broker::raft::snapshotPath(folder_, {}), asBytes(*text));
+  (void)disk_.replace(broker::raft::snapshotPath(directory_, {}), asBytes(*text));
 }
 
 bool Replica::start() {
@@ -19,7 +19,7 @@ bool Replica::start() {
   auto running = std::make_unique<Running>(*options_.events, process_, *options_.random);
   MetadataLog::Options how;
   how.disk = &disk_;
-  how.folder = folder_;
+  how.directory = directory_;
   how.voters = options_.voters;
   how.nodeId = options_.id;
   how.segmentBytes = 4096;
@@ -62,7 +62,7 @@ bool Replica::start() {
 }
 
 broker::raft::ElectionState Replica::storedState() const {
-  const auto text = disk_.peek(folder_ + "/quorum-state");
+  const auto text = disk_.peek(directory_ + "/quorum-state");
   if (!text) return {};
   return broker::raft::ElectionState::fromJson(*text).value_or(broker::raft::ElectionState{});
 }

@@ -31,9 +31,9 @@ class Replica {
     Log log = {};
   };
   explicit Replica(const Options& options)
-      : options_(options), disk_(options.random->next()), folder_("/data/__cluster_metadata-0") {
+      : options_(options), disk_(options.random->next()), directory_("/data/__cluster_metadata-0") {
     const std::string root = "/";
-    (void)disk_.createFolder("/data");
+    (void)disk_.createDirectory("/data");
     (void)disk_.sync({&root, 1});
   }
 
@@ -80,7 +80,7 @@ class Replica {
 
   Options options_;
   test::FaultyDisk disk_;
-  std::string folder_;
+  std::string directory_;
   std::shared_ptr<Process> process_;
   std::unique_ptr<Running> running_;
   bool hasLostPower_ = true;

@@ -17,7 +17,7 @@ enum class DiskFault : std::uint8_t {
   // skipped syncs
   FilesAreNotSynced,
   SegmentsAreNotSynced,  ///< the recovery point passes records that are not on the disk
-  FoldersAreNotSynced,
+  DirectoriesAreNotSynced,
   RenamesAreNotSynced,  ///< creations and removals are still synced
   ReplaceDoesNotSync,   ///< a file's new content is renamed into place before it is on the disk
   // files with the wrong content

@@ -7,9 +7,9 @@
 
 namespace klamm::test {
 
+using broker::log::DirectoryEntry;
+using broker::log::DirectoryLock;
 using broker::log::File;
-using broker::log::FolderEntry;
-using broker::log::FolderLock;
 using broker::log::OpenMode;
 
 namespace {
@@ -17,20 +17,22 @@ namespace {
 /// A pseudo error code: the process has ended, so nothing is reported.
 constexpr int kEnded = -1;
 
-std::string folderOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
+std::string directoryOf(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
-bool isBelow(const std::string& path, const std::string& folder) { return (path + "/").starts_with(folder + "/"); }
+bool isBelow(const std::string& path, const std::string& directory) {
+  return (path + "/").starts_with(directory + "/");
+}
 
 }  // namespace
 
 struct FaultyDisk::Node {
-  bool isFolder = false;
+  bool isDirectory = false;
   PagedFile file = {};
-  std::map<std::string, NodePtr> seen = {};    ///< a folder's visible entries
+  std::map<std::string, NodePtr> seen = {};    ///< a directory's visible entries
   std::map<std::string, NodePtr> stored = {};  ///< the entries that survive a power loss
 };
 
-struct FaultyDisk::HeldLock final : FolderLock {
+struct FaultyDisk::HeldLock final : DirectoryLock {
   HeldLock(std::shared_ptr<std::set<std::string>> all, std::string name)
       : locks(std::move(all)), path(std::move(name)) {}
   ~HeldLock() override { locks->erase(path); }
@@ -117,27 +119,27 @@ class FaultyDisk::OpenFile final : public File {
 };
 
 FaultyDisk::FaultyDisk(std::uint64_t seed, DiskFault fault)
-    : random_(seededRandom(seed)), fault_(fault), root_(std::make_shared<Node>(Node{.isFolder = true})) {}
+    : random_(seededRandom(seed)), fault_(fault), root_(std::make_shared<Node>(Node{.isDirectory = true})) {}
 
 FaultyDisk::~FaultyDisk() = default;
 
 // --- faults ----------------------------------------------------------------------------------------------------------
 
-void FaultyDisk::failCall(DiskCall call, std::string folder, int after) {
-  planned_.push_back({.call = call, .folder = std::move(folder), .after = after});
+void FaultyDisk::failCall(DiskCall call, std::string directory, int after) {
+  planned_.push_back({.call = call, .directory = std::move(directory), .after = after});
 }
 
 template <class Visit>
 void FaultyDisk::forEachFile(const NodePtr& node, const std::string& path, const Visit& visit) {
-  if (!node->isFolder) return visit(path, node);
+  if (!node->isDirectory) return visit(path, node);
   for (const auto& [name, child] : node->seen) forEachFile(child, path + "/" + name, visit);
 }
 
-bool FaultyDisk::spoilSector(const std::string& folder) {
+bool FaultyDisk::spoilSector(const std::string& directory) {
   std::vector<NodePtr> files;
-  const NodePtr start = find(folder);
+  const NodePtr start = find(directory);
   if (start == nullptr) return false;
-  forEachFile(start, folder, [&](const std::string&, const NodePtr& node) {
+  forEachFile(start, directory, [&](const std::string&, const NodePtr& node) {
     if (node->file.size() > 0) files.push_back(node);
   });
   if (files.empty()) return false;
@@ -157,7 +159,7 @@ int FaultyDisk::errorFor(DiskCall call, const std::string& path) {
   if (endAfter_ && *endAfter_ > 0 && call != DiskCall::Read) --*endAfter_;
   if (hasProcessEnded()) return kEnded;
   for (auto planned = planned_.begin(); planned != planned_.end(); ++planned) {
-    if (planned->call != call || !isBelow(path, planned->folder) || planned->after-- > 0) continue;
+    if (planned->call != call || !isBelow(path, planned->directory) || planned->after-- > 0) continue;
     planned_.erase(planned);
     return EIO;
   }
@@ -184,11 +186,11 @@ void FaultyDisk::restartProcess() {
   if (fault_ == DiskFault::MiddleSegmentsAreCut) cutMiddleSegments(root_);
 }
 
-void FaultyDisk::cutMiddleSegments(const NodePtr& folder) {
+void FaultyDisk::cutMiddleSegments(const NodePtr& directory) {
   constexpr std::uint64_t kCut = 100;
   NodePtr before;
-  for (const auto& [name, node] : folder->seen) {
-    if (node->isFolder) cutMiddleSegments(node);
+  for (const auto& [name, node] : directory->seen) {
+    if (node->isDirectory) cutMiddleSegments(node);
     if (!name.ends_with(".log")) continue;
     if (before != nullptr && before->file.size() > kCut) before->file.truncate(before->file.size() - kCut);
     before = node;
@@ -196,12 +198,12 @@ void FaultyDisk::cutMiddleSegments(const NodePtr& folder) {
 }
 
 void FaultyDisk::store(const NameChange& change) {
-  if (change.from.folder != nullptr) {
-    auto& names = change.from.folder->stored;
+  if (change.from.directory != nullptr) {
+    auto& names = change.from.directory->stored;
     const auto found = names.find(change.from.name);
     if (found != names.end() && found->second == change.node) names.erase(found);
   }
-  if (change.to.folder != nullptr) change.to.folder->stored[change.to.name] = change.node;
+  if (change.to.directory != nullptr) change.to.directory->stored[change.to.name] = change.node;
 }
 
 void FaultyDisk::storeSome(std::uint64_t percent) {
@@ -213,7 +215,7 @@ void FaultyDisk::storeSome(std::uint64_t percent) {
       return true;
     }
     for (const Place& place : {change.from, change.to})
-      if (place.folder != nullptr) waiting.insert(place);
+      if (place.directory != nullptr) waiting.insert(place);
     return false;
   });
 }
@@ -232,7 +234,7 @@ void FaultyDisk::losePower() {
   changes_.clear();
   const std::uint64_t percent = kShares[random_->below(std::size(kShares))];
   const auto restore = [&](const auto& self, const NodePtr& node) -> void {
-    if (!node->isFolder) return node->file.losePower(*random_, percent);
+    if (!node->isDirectory) return node->file.losePower(*random_, percent);
     node->seen = node->stored;
     for (const auto& [name, child] : node->seen) self(self, child);
   };
@@ -241,15 +243,15 @@ void FaultyDisk::losePower() {
 
 std::optional<std::string> FaultyDisk::peek(const std::string& path) const {
   const NodePtr node = find(path);
-  if (node == nullptr || node->isFolder) return std::nullopt;
+  if (node == nullptr || node->isDirectory) return std::nullopt;
   std::string text(node->file.size(), '\0');
   (void)node->file.read(0, std::as_writable_bytes(std::span(text)));
   return text;
 }
 
-std::vector<std::string> FaultyDisk::names(const std::string& folder) const {
+std::vector<std::string> FaultyDisk::names(const std::string& directory) const {
   std::vector<std::string> all;
-  if (const NodePtr node = find(folder))
+  if (const NodePtr node = find(directory))
     for (const auto& [name, child] : node->seen) all.push_back(name);
   return all;
 }
@@ -270,12 +272,12 @@ FaultyDisk::NodePtr FaultyDisk::find(std::string_view path) const {
 }
 
 FaultyDisk::Place FaultyDisk::placeOf(const std::string& path) const {
-  return {.folder = find(folderOf(path)), .name = path.substr(path.rfind('/') + 1)};
+  return {.directory = find(directoryOf(path)), .name = path.substr(path.rfind('/') + 1)};
 }
 
 void FaultyDisk::change(NameChange change) {
-  if (change.from.folder != nullptr) change.from.folder->seen.erase(change.from.name);
-  if (change.to.folder != nullptr) change.to.folder->seen[change.to.name] = change.node;
+  if (change.from.directory != nullptr) change.from.directory->seen.erase(change.from.name);
+  if (change.to.directory != nullptr) change.to.directory->seen[change.to.name] = change.node;
   changes_.push_back(std::move(change));
 }
 
@@ -287,7 +289,7 @@ Result<std::shared_ptr<File>> FaultyDisk::open(const std::string& path, OpenMode
   if (tooManyFiles_) return failed("cannot open", path, EMFILE);
   if (isNew) {
     const Place place = placeOf(path);
-    if (place.folder == nullptr) return failed("cannot open", path, ENOENT);
+    if (place.directory == nullptr) return failed("cannot open", path, ENOENT);
     if (space_ == 0) return failed("cannot open", path, ENOSPC);
     node = std::make_shared<Node>();
     change({.to = place, .node = node});
@@ -312,8 +314,8 @@ Status FaultyDisk::replace(const std::string& path, BytesView content) {
     if (fault_ != DiskFault::ReplaceDoesNotSync) KLAMM_TRY(file->sync());
   }
   KLAMM_TRY(rename(temporary, path));
-  const std::string folder = folderOf(path);
-  return sync({&folder, 1});
+  const std::string directory = directoryOf(path);
+  return sync({&directory, 1});
 }
 
 Status FaultyDisk::sync(std::span<const std::string> paths) {
@@ -325,12 +327,12 @@ Status FaultyDisk::syncOne(const std::string& path) {
   const NodePtr node = find(path);
   if (node == nullptr) return {};
   if (tooManyFiles_) return failed("cannot open", path, EMFILE);
-  if (!node->isFolder) return OpenFile(*this, path, node).sync();
+  if (!node->isDirectory) return OpenFile(*this, path, node).sync();
   if (const int reason = errorFor(DiskCall::Sync, path)) return failed("cannot sync", path, reason);
-  if (fault_ == DiskFault::FoldersAreNotSynced) return {};
+  if (fault_ == DiskFault::DirectoriesAreNotSynced) return {};
   std::erase_if(changes_, [&](const NameChange& change) {
-    if (change.from.folder != node && change.to.folder != node) return false;
-    if (fault_ == DiskFault::RenamesAreNotSynced && change.from.folder != nullptr && change.to.folder != nullptr)
+    if (change.from.directory != node && change.to.directory != node) return false;
+    if (fault_ == DiskFault::RenamesAreNotSynced && change.from.directory != nullptr && change.to.directory != nullptr)
       return false;
     store(change);
     return true;
@@ -357,7 +359,7 @@ Status FaultyDisk::remove(const std::string& path) {
 }
 
 void FaultyDisk::removeTree(const Place& place) {
-  const NodePtr node = place.folder->seen.at(place.name);
+  const NodePtr node = place.directory->seen.at(place.name);
   const auto children = node->seen;
   for (const auto& [name, child] : children) removeTree({node, name});
   if (endAfter_ && *endAfter_ > 0) --*endAfter_;
@@ -370,26 +372,26 @@ Status FaultyDisk::removeAll(const std::string& path) {
   return {};
 }
 
-Status FaultyDisk::createFolder(const std::string& path) {
+Status FaultyDisk::createDirectory(const std::string& path) {
   for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
-    const std::string folder = path.substr(0, end);
-    if (find(folder) == nullptr) {
-      if (const int reason = errorFor(DiskCall::Name, folder))
-        return failed("cannot create the directory", folder, reason);
-      if (space_ == 0) return failed("cannot create the directory", folder, ENOSPC);
-      change({.to = placeOf(folder), .node = std::make_shared<Node>(Node{.isFolder = true})});
+    const std::string directory = path.substr(0, end);
+    if (find(directory) == nullptr) {
+      if (const int reason = errorFor(DiskCall::Name, directory))
+        return failed("cannot create the directory", directory, reason);
+      if (space_ == 0) return failed("cannot create the directory", directory, ENOSPC);
+      change({.to = placeOf(directory), .node = std::make_shared<Node>(Node{.isDirectory = true})});
     }
     if (end == std::string::npos) return {};
   }
 }
 
-Result<std::vector<FolderEntry>> FaultyDisk::list(const std::string& path) {
+Result<std::vector<DirectoryEntry>> FaultyDisk::list(const std::string& path) {
   if (const int reason = errorFor(DiskCall::Read, path)) return failed("cannot list", path, reason);
-  const NodePtr folder = find(path);
-  if (folder == nullptr) return failed("cannot list", path, ENOENT);
-  std::vector<FolderEntry> entries;
-  for (const auto& [name, node] : folder->seen)
-    entries.push_back({.name = name, .isFolder = node->isFolder, .size = node->file.size()});
+  const NodePtr directory = find(path);
+  if (directory == nullptr) return failed("cannot list", path, ENOENT);
+  std::vector<DirectoryEntry> entries;
+  for (const auto& [name, node] : directory->seen)
+    entries.push_back({.name = name, .isDirectory = node->isDirectory, .size = node->file.size()});
   return entries;
 }
 
@@ -398,7 +400,7 @@ Result<bool> FaultyDisk::exists(const std::string& path) {
   return find(path) != nullptr;
 }
 
-Result<std::unique_ptr<FolderLock>> FaultyDisk::lock(const std::string& path) {
+Result<std::unique_ptr<DirectoryLock>> FaultyDisk::lock(const std::string& path) {
   KLAMM_TRY(open(path, OpenMode::Create));
   if (!locks_->insert(path).second)
     return fail(ErrorCode::KafkaStorageError, "'" + path + "' is locked: another broker is using this directory");

@@ -37,10 +37,10 @@ class FaultyDisk final : public broker::log::Disk {
   ~FaultyDisk() override;
 
   // --- faults ---
-  /// Lets `after` calls of this kind succeed within `folder`, then fails the next with EIO.
-  void failCall(DiskCall call, std::string folder, int after);
-  /// Makes one sector of a file in this folder tree unreadable. Returns false if there is no non-empty file.
-  bool spoilSector(const std::string& folder);
+  /// Lets `after` calls of this kind succeed within `directory`, then fails the next with EIO.
+  void failCall(DiskCall call, std::string directory, int after);
+  /// Makes one sector of a file in this directory tree unreadable. Returns false if there is no non-empty file.
+  bool spoilSector(const std::string& directory);
   /// After `left` more bytes, writes fail partway and no file can be created.
   void fillUp(std::uint64_t left) { space_ = left; }
   void refuseToOpen(bool refuse) { tooManyFiles_ = refuse; }
@@ -62,8 +62,8 @@ class FaultyDisk final : public broker::log::Disk {
   [[nodiscard]] bool hasLostPages() const { return lostPages_; }
   /// Returns a file's content, or nullopt if it does not exist. Bypasses faults.
   [[nodiscard]] std::optional<std::string> peek(const std::string& path) const;
-  /// Returns the names in a folder. Bypasses faults.
-  [[nodiscard]] std::vector<std::string> names(const std::string& folder) const;
+  /// Returns the names in a directory. Bypasses faults.
+  [[nodiscard]] std::vector<std::string> names(const std::string& directory) const;
 
   // --- Disk ---
   void watch(Watcher watcher) override { watcher_ = std::move(watcher); }
@@ -73,19 +73,19 @@ class FaultyDisk final : public broker::log::Disk {
   Status rename(const std::string& from, const std::string& to) override;
   Status remove(const std::string& path) override;
   Status removeAll(const std::string& path) override;
-  Status createFolder(const std::string& path) override;
-  Result<std::vector<broker::log::FolderEntry>> list(const std::string& path) override;
+  Status createDirectory(const std::string& path) override;
+  Result<std::vector<broker::log::DirectoryEntry>> list(const std::string& path) override;
   Result<bool> exists(const std::string& path) override;
-  Result<std::unique_ptr<broker::log::FolderLock>> lock(const std::string& path) override;
+  Result<std::unique_ptr<broker::log::DirectoryLock>> lock(const std::string& path) override;
 
  private:
   class OpenFile;
   struct HeldLock;
   struct Node;
   using NodePtr = std::shared_ptr<Node>;
-  /// A name in a folder.
+  /// A name in a directory.
   struct Place {
-    NodePtr folder = {};
+    NodePtr directory = {};
     std::string name = {};
     friend auto operator<=>(const Place&, const Place&) = default;
   };
@@ -97,7 +97,7 @@ class FaultyDisk final : public broker::log::Disk {
   };
   struct PlannedFailure {
     DiskCall call = DiskCall::Read;
-    std::string folder = {};
+    std::string directory = {};
     int after = 0;
   };
 
@@ -111,7 +111,7 @@ class FaultyDisk final : public broker::log::Disk {
   [[nodiscard]] Status syncOne(const std::string& path);
   static void store(const NameChange& change);
   void storeSome(std::uint64_t percent);
-  static void cutMiddleSegments(const NodePtr& folder);
+  static void cutMiddleSegments(const NodePtr& directory);
   template <class Visit>
   static void forEachFile(const NodePtr& node, const std::string& path, const Visit& visit);
 

@@ -7,9 +7,9 @@ namespace {
 
 using broker::log::OpenMode;
 
-/// Writes `text` to a new file, and optionally syncs the file and its folder.
-void put(FaultyDisk& disk, const std::string& path, std::string_view text, bool syncsFile, bool syncsFolder) {
-  ASSERT_TRUE(disk.createFolder("/d"));
+/// Writes `text` to a new file, and optionally syncs the file and its directory.
+void put(FaultyDisk& disk, const std::string& path, std::string_view text, bool syncsFile, bool syncsDirectory) {
+  ASSERT_TRUE(disk.createDirectory("/d"));
   const auto file = disk.open(path, OpenMode::Create);
   ASSERT_TRUE(file);
   const BytesView pieces[] = {asBytes(text)};
@@ -17,9 +17,9 @@ void put(FaultyDisk& disk, const std::string& path, std::string_view text, bool 
   if (syncsFile) {
     ASSERT_TRUE((*file)->sync());
   }
-  const std::string folders[] = {"/d", ""};
-  if (syncsFolder) {
-    ASSERT_TRUE(disk.sync(folders));
+  const std::string directories[] = {"/d", ""};
+  if (syncsDirectory) {
+    ASSERT_TRUE(disk.sync(directories));
   }
 }
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "work/executor.h"
 #include "net/loop.h"
+#include "work/executor.h"
 
 namespace klamm::test {
 

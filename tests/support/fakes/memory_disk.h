@@ -23,7 +23,7 @@ class MemoryDisk final : public broker::log::Disk {
   /// Makes a deep copy of the files, without the locks.
   MemoryDisk(const MemoryDisk& other) : Disk() {
     for (const auto& [path, bytes] : other.files_) files_[path] = std::make_shared<Bytes>(*bytes);
-    folders_ = other.folders_;
+    directories_ = other.directories_;
   }
   MemoryDisk& operator=(const MemoryDisk&) = delete;
 
@@ -78,9 +78,9 @@ class MemoryDisk final : public broker::log::Disk {
     return {};
   }
   Status rename(const std::string& from, const std::string& to) override {
-    if (folders_.contains(from)) {
-      folders_.erase(from);
-      folders_.insert(to);
+    if (directories_.contains(from)) {
+      directories_.erase(from);
+      directories_.insert(to);
       std::map<std::string, std::shared_ptr<Bytes>> moved;
       for (auto place = files_.begin(); place != files_.end();) {
         if (!place->first.starts_with(from + "/")) {
@@ -110,31 +110,31 @@ class MemoryDisk final : public broker::log::Disk {
       all.erase(first,
                 std::find_if(first, all.end(), [&](const auto& item) { return !nameOf(item).starts_with(prefix); }));
     };
-    folders_.erase(path);
-    eraseFrom(folders_, std::identity());
+    directories_.erase(path);
+    eraseFrom(directories_, std::identity());
     eraseFrom(files_, [](const auto& item) -> const std::string& { return item.first; });
     return {};
   }
-  Status createFolder(const std::string& path) override {
+  Status createDirectory(const std::string& path) override {
     for (std::size_t slash = path.find('/', 1); slash != std::string::npos; slash = path.find('/', slash + 1))
-      folders_.insert(path.substr(0, slash));
-    folders_.insert(path);
+      directories_.insert(path.substr(0, slash));
+    directories_.insert(path);
     return {};
   }
-  Result<std::vector<broker::log::FolderEntry>> list(const std::string& path) override {
-    if (!folders_.contains(path)) return missing(path);
+  Result<std::vector<broker::log::DirectoryEntry>> list(const std::string& path) override {
+    if (!directories_.contains(path)) return missing(path);
     const std::string prefix = path + "/";
     const auto isChild = [&](const std::string& name) { return name.find('/', prefix.size()) == std::string::npos; };
-    std::vector<broker::log::FolderEntry> entries;
-    for (auto at = folders_.lower_bound(prefix); at != folders_.end() && at->starts_with(prefix); ++at)
-      if (isChild(*at)) entries.push_back({.name = at->substr(prefix.size()), .isFolder = true});
+    std::vector<broker::log::DirectoryEntry> entries;
+    for (auto at = directories_.lower_bound(prefix); at != directories_.end() && at->starts_with(prefix); ++at)
+      if (isChild(*at)) entries.push_back({.name = at->substr(prefix.size()), .isDirectory = true});
     for (auto at = files_.lower_bound(prefix); at != files_.end() && at->first.starts_with(prefix); ++at)
       if (isChild(at->first)) entries.push_back({.name = at->first.substr(prefix.size()), .size = at->second->size()});
     std::sort(entries.begin(), entries.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
     return entries;
   }
-  Result<bool> exists(const std::string& path) override { return files_.contains(path) || folders_.contains(path); }
-  Result<std::unique_ptr<broker::log::FolderLock>> lock(const std::string& path) override {
+  Result<bool> exists(const std::string& path) override { return files_.contains(path) || directories_.contains(path); }
+  Result<std::unique_ptr<broker::log::DirectoryLock>> lock(const std::string& path) override {
     if (!locks_->insert(path).second)
       return fail(ErrorCode::KafkaStorageError, "'" + path + "' is locked: another broker is using this directory");
     files_.try_emplace(path, std::make_shared<Bytes>());
@@ -142,7 +142,7 @@ class MemoryDisk final : public broker::log::Disk {
   }
 
  private:
-  struct Held final : broker::log::FolderLock {
+  struct Held final : broker::log::DirectoryLock {
     Held(std::shared_ptr<std::set<std::string>> all, std::string name) : locks(std::move(all)), path(std::move(name)) {}
     ~Held() override { locks->erase(path); }
     std::shared_ptr<std::set<std::string>> locks;
@@ -203,7 +203,7 @@ class MemoryDisk final : public broker::log::Disk {
   }
 
   std::map<std::string, std::shared_ptr<Bytes>> files_;
-  std::set<std::string> folders_;
+  std::set<std::string> directories_;
   std::shared_ptr<std::set<std::string>> locks_ = std::make_shared<std::set<std::string>>();
   std::optional<std::uint64_t> space_;
   Watcher watcher_;

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/random.h"
-#include "work/executor.h"
 #include "net/loop.h"
+#include "work/executor.h"
 
 namespace klamm::disk_sim {
 

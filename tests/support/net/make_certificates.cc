@@ -1,6 +1,6 @@
 // Writes the certificates of certificates.h as PEM files, for tests in other languages.
 //
-// usage: klamm-test-certificates FOLDER
+// usage: klamm-test-certificates DIRECTORY
 // Writes ca.pem and stranger.pem; server.pem, client.pem and others as Kafka PEM key stores; and client-encrypted.pem,
 // whose key has the password "secret".
 
@@ -12,14 +12,14 @@
 
 int main(int argc, char** argv) {
   if (argc != 2) {
-    std::cerr << "usage: klamm-test-certificates FOLDER\n";
+    std::cerr << "usage: klamm-test-certificates DIRECTORY\n";
     return 2;
   }
-  const std::filesystem::path folder(argv[1]);
-  std::filesystem::create_directories(folder);
+  const std::filesystem::path directory(argv[1]);
+  std::filesystem::create_directories(directory);
   const klamm::test::Certificates all;
-  const auto write = [&folder](const char* name, const std::string& text) {
-    std::ofstream(folder / name, std::ios::binary) << text;
+  const auto write = [&directory](const char* name, const std::string& text) {
+    std::ofstream(directory / name, std::ios::binary) << text;
   };
   write("ca.pem", all.authority.certificate());
   write("stranger.pem", all.stranger.certificate());

@@ -45,7 +45,7 @@ std::vector<std::string> BrokerProcess::arguments() const {
   const std::string own = "127.0.0.1:" + std::to_string(port_);
   set("listeners", "PLAINTEXT://" + own);
   set("advertised.listeners", "PLAINTEXT://" + (options_.advertised.empty() ? own : options_.advertised));
-  set("log.dirs", options_.folder);
+  set("log.dirs", options_.directory);
   for (const auto& [key, value] : options_.config) set(key, value);
   return arguments;
 }
@@ -56,8 +56,8 @@ void BrokerProcess::start() {
   output_ = Descriptor(pipe[0]);
   Descriptor input(pipe[1]);
   Descriptor log;
-  if (!options_.folder.empty())
-    log = Descriptor(::open((options_.folder + ".log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+  if (!options_.directory.empty())
+    log = Descriptor(::open((options_.directory + ".log").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
   std::vector<std::string> texts = arguments();
   std::vector<char*> pointers;
   for (std::string& text : texts) pointers.push_back(text.data());
@@ -91,7 +91,7 @@ void BrokerProcess::waitReady() {
 }
 
 std::string BrokerProcess::lastLines() const {
-  std::ifstream file(options_.folder + ".log");
+  std::ifstream file(options_.directory + ".log");
   const std::string text{std::istreambuf_iterator<char>(file), {}};
   return text.size() > 2000 ? text.substr(text.size() - 2000) : text;
 }

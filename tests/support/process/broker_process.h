@@ -14,8 +14,8 @@
 namespace klamm::test {
 
 struct BrokerProcessOptions {
-  std::string program = {};  ///< path of klamm-broker
-  std::string folder = {};   ///< data folder; outlives the process. Log lines go to FOLDER.log
+  std::string program = {};    ///< path of klamm-broker
+  std::string directory = {};  ///< data directory; outlives the process. Log lines go to DIRECTORY.log
   /// The advertised address. If empty, the broker advertises its own port.
   std::string advertised = {};
   std::vector<std::pair<std::string, std::string>> config = {};

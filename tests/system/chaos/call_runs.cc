@@ -25,15 +25,15 @@ using test::FaultProxy;
 /// A broker behind a proxy. Its topic "calls" has two partitions and contains records. Threading: see CallWorld.
 class ProxiedBroker final : public CallWorld {
  public:
-  ProxiedBroker(const std::string& program, const std::string& folder)
+  ProxiedBroker(const std::string& program, const std::string& directory)
       : proxy_({}),
         broker_({.program = program,
-                 .folder = folder,
+                 .directory = directory,
                  .advertised = proxy_.address(),
                  .config = {{"group.min.session.timeout.ms", "1000"}, {"offsets.topic.num.partitions", "1"}}}) {
     proxy_.setUpstreamPort(broker_.port());
-    std::filesystem::remove_all(folder);  // left over from a failed run
-    std::filesystem::create_directories(folder);
+    std::filesystem::remove_all(directory);  // left over from a failed run
+    std::filesystem::create_directories(directory);
     broker_.start();
     Admin admin({{"bootstrap.servers", proxy_.address()}});
     admin.createTopics({{.name = "calls", .partitions = 2, .replicationFactor = 1}}).all.get();
@@ -137,7 +137,7 @@ void mutate(CallCase& one) {
 
 void work(const CallRunsOptions& options, int number, Board& board) {
   try {
-    ProxiedBroker world(options.brokerProgram, fmt::format("{}/calls-{}", options.folder, number));
+    ProxiedBroker world(options.brokerProgram, fmt::format("{}/calls-{}", options.directory, number));
     for (std::uint64_t n = board.nextCase(); n < options.runs; n = board.nextCase()) {
       CallCase one = caseOf(options.seed + n);
       if (options.mutants) mutate(one);
@@ -161,8 +161,8 @@ CallRunsReport runCalls(const CallRunsOptions& options) {
   const CallRunsReport report = board.report();
   if (report.bad > 0) return report;
   for (int number = 0; number < count; ++number) {
-    std::filesystem::remove_all(fmt::format("{}/calls-{}", options.folder, number));
-    std::filesystem::remove(fmt::format("{}/calls-{}.log", options.folder, number));
+    std::filesystem::remove_all(fmt::format("{}/calls-{}", options.directory, number));
+    std::filesystem::remove(fmt::format("{}/calls-{}.log", options.directory, number));
   }
   return report;
 }

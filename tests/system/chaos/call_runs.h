@@ -16,7 +16,7 @@ struct CallRunsOptions {
   int jobs = 6;            ///< may exceed the core count, because cases mostly wait
   bool mutants = false;    ///< interrupts every case and gives it a mutant to detect
   std::string brokerProgram = {};
-  std::string folder = {};
+  std::string directory = {};
   std::function<void(const std::string&)> say = {};  ///< prints one line of progress or failure
 };
 

@@ -24,7 +24,7 @@ using klamm::systemClock;
 
 struct Arguments {
   std::string broker = {};
-  std::string folder = {};
+  std::string directory = {};
   std::string bootstrap = "localhost:9092";
   std::int16_t replicationFactor = 3;
   std::uint64_t runs = 100;
@@ -66,8 +66,8 @@ int records(const Arguments& arguments) {
     const klamm::chaos::Watchdog watchdog(
         std::chrono::minutes(6),
         fmt::format("seed {} hangs; again: ./dev stress chaos-records --runs 1 --seed {}", seed, seed));
-    const std::string folder = fmt::format("{}/seed-{}", arguments.folder, seed);
-    const auto report = klamm::chaos::runRecords(plan, arguments.broker, folder);
+    const std::string directory = fmt::format("{}/seed-{}", arguments.directory, seed);
+    const auto report = klamm::chaos::runRecords(plan, arguments.broker, directory);
     say(
         fmt::format("[{}/{}] seed {}: {} sent, {} acknowledged, {} in the log; {} kills, {} cuts, {} resets, {} black "
                     "holes, {} refusals; {:.1f} s: {}",
@@ -82,7 +82,7 @@ int records(const Arguments& arguments) {
     bad.push_back(seed);
     reportProblems(report);
     say(fmt::format("    plan: {}\n    data and log: {}\n    again: ./dev stress chaos-records --runs 1 --seed {}",
-                    plan.toString(), folder, seed));
+                    plan.toString(), directory, seed));
   }
   say(fmt::format(
       "chaos-records: {} runs from seed {}, {} kills, {} cuts, {} resets, {} records acknowledged: {} runs with lost, "
@@ -108,8 +108,8 @@ void reportCounts(const klamm::chaos::RunReport& report) {
 int load(const Arguments& arguments) {
   auto plan = klamm::chaos::loadPlanOf(arguments.seed);
   plan.leaderAcksOnly = arguments.mutants;
-  std::filesystem::create_directories(arguments.folder);
-  klamm::chaos::RunLog log(plan, arguments.folder + "/clients.log");
+  std::filesystem::create_directories(arguments.directory);
+  klamm::chaos::RunLog log(plan, arguments.directory + "/clients.log");
   createTopic(plan, arguments.bootstrap, arguments.replicationFactor);
   klamm::chaos::Workload workload(log, arguments.bootstrap);
   for (std::string line; std::getline(std::cin, line);) {
@@ -144,7 +144,7 @@ int calls(const Arguments& arguments) {
                                               .jobs = arguments.jobs,
                                               .mutants = arguments.mutants,
                                               .brokerProgram = arguments.broker,
-                                              .folder = arguments.folder,
+                                              .directory = arguments.directory,
                                               .say = say});
   if (arguments.mutants) return reportMutants(report);
   say(fmt::format(
@@ -160,7 +160,7 @@ int calls(const Arguments& arguments) {
 int main(int argc, char** argv) {
   Arguments arguments;
   arguments.broker = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "klamm-broker").string();
-  arguments.folder = (std::filesystem::temp_directory_path() / fmt::format("klamm-chaos-{}", ::getpid())).string();
+  arguments.directory = (std::filesystem::temp_directory_path() / fmt::format("klamm-chaos-{}", ::getpid())).string();
   CLI::App app("Seeded faults against client and broker.", "klamm-chaos");
   app.require_subcommand(1);
   CLI::App* recordsMode = app.add_subcommand(
@@ -171,7 +171,7 @@ int main(int argc, char** argv) {
       app.add_subcommand("load", "Runs the clients and the checker on a running cluster until standard input ends.");
   for (CLI::App* mode : {recordsMode, callsMode, loadMode}) {
     mode->add_option("--seed", arguments.seed, "the first seed (1)");
-    mode->add_option("--folder", arguments.folder, "directory for data and logs; failed runs are kept there");
+    mode->add_option("--directory", arguments.directory, "directory for data and logs; failed runs are kept there");
     if (mode != loadMode) mode->add_option("--broker", arguments.broker, "path of klamm-broker");
   }
   recordsMode->add_option("--runs", arguments.runs, "number of runs (100)");
@@ -190,6 +190,6 @@ int main(int argc, char** argv) {
   if (loadMode->parsed()) return load(arguments);
   const int result = recordsMode->parsed() ? records(arguments) : calls(arguments);
   std::error_code ignored;
-  std::filesystem::remove(arguments.folder, ignored);  // only when it is empty
+  std::filesystem::remove(arguments.directory, ignored);  // only when it is empty
   return result;
 }

@@ -18,12 +18,12 @@ using test::FaultProxy;
 /// Threading: the thread that runs it.
 class Run {
  public:
-  Run(const RunPlan& plan, const std::string& program, const std::string& folder)
+  Run(const RunPlan& plan, const std::string& program, const std::string& directory)
       : plan_(plan),
-        log_(plan, folder + "-clients.log"),
+        log_(plan, directory + "-clients.log"),
         proxy_({.seed = plan.seed}),
         broker_({.program = program,
-                 .folder = folder,
+                 .directory = directory,
                  .advertised = proxy_.address(),
                  .config = {{"offsets.topic.num.partitions", "3"}, {"group.min.session.timeout.ms", "1000"}}}) {
     proxy_.setUpstreamPort(broker_.port());
@@ -95,8 +95,8 @@ class Run {
 
 }  // namespace
 
-RunReport runRecords(const RunPlan& plan, const std::string& brokerProgram, const std::string& folder) {
-  const std::string data = folder + "/data";
+RunReport runRecords(const RunPlan& plan, const std::string& brokerProgram, const std::string& directory) {
+  const std::string data = directory + "/data";
   std::filesystem::create_directories(data);
   RunReport report;
   try {
@@ -104,7 +104,7 @@ RunReport runRecords(const RunPlan& plan, const std::string& brokerProgram, cons
   } catch (const std::exception& error) {
     report.failures.push_back(error.what());
   }
-  if (report.isGood()) std::filesystem::remove_all(folder);
+  if (report.isGood()) std::filesystem::remove_all(directory);
   return report;
 }
 

@@ -24,14 +24,14 @@ struct RunReport {
   [[nodiscard]] bool isGood() const noexcept { return anomalies.empty() && failures.empty(); }
 };
 
-/// Runs a plan with `brokerProgram`. Creates `folder` for the data, and removes it if the run passes.
+/// Runs a plan with `brokerProgram`. Creates `directory` for the data, and removes it if the run passes.
 ///
-///     producers ---\                  /--- klamm-broker, killed with -9 and started on the same folder
+///     producers ---\                  /--- klamm-broker, killed with -9 and started on the same directory
 ///     a reader  ----+-- fault proxy --
 ///     a group   ---/
 ///
 /// Then the network heals, the producers close, and everything is read back and checked. The readers must also reach
 /// the end. Call it on a thread that outlives the run, because the broker dies with that thread.
-[[nodiscard]] RunReport runRecords(const RunPlan& plan, const std::string& brokerProgram, const std::string& folder);
+[[nodiscard]] RunReport runRecords(const RunPlan& plan, const std::string& brokerProgram, const std::string& directory);
 
 }  // namespace klamm::chaos

@@ -62,9 +62,9 @@ TEST(Properties, ReportsPathAndReasonForUnreadableFile) {
   ASSERT_FALSE(missing);
   EXPECT_EQ(missing.error().code(), ErrorCode::IoFailed);
   EXPECT_EQ(missing.error().context(), "cannot read /nowhere/klamm.properties: No such file or directory");
-  const auto folder = Properties::load("/");
-  ASSERT_FALSE(folder);
-  EXPECT_EQ(folder.error().context(), "cannot read /: Is a directory");
+  const auto directory = Properties::load("/");
+  ASSERT_FALSE(directory);
+  EXPECT_EQ(directory.error().context(), "cannot read /: Is a directory");
 }
 
 }  // namespace

@@ -48,15 +48,15 @@ class QuorumControllerTest : public testing::Test {
  protected:
   QuorumControllerTest() {
     std::string name = (std::filesystem::temp_directory_path() / "klamm-test-XXXXXX").string();
-    folder_ = ::mkdtemp(name.data());
+    directory_ = ::mkdtemp(name.data());
     open();
   }
-  ~QuorumControllerTest() override { std::filesystem::remove_all(folder_); }
+  ~QuorumControllerTest() override { std::filesystem::remove_all(directory_); }
 
   void open() {
     raft::MetadataLog::Options how;
     how.disk = &log::systemDisk();
-    how.folder = folder_ + "/__cluster_metadata-0";
+    how.directory = directory_ + "/__cluster_metadata-0";
     how.nodeId = 1;
     how.voters = {{.id = 1}};
     how.retentionBytes = 0;
@@ -107,7 +107,7 @@ class QuorumControllerTest : public testing::Test {
     });
   }
 
-  std::string folder_;
+  std::string directory_;
   TestClock clock_;
   TestWorker worker_;
   config::BrokerConfig config_;
@@ -339,11 +339,11 @@ TEST_F(QuorumControllerTest, StartsFromThePreviousSnapshotWhenTheNewestIsDamaged
     metadata_->takeSnapshot(controller_->imageEnd(), [this] { return image::recordsOf(*controller_->image()); });
     worker_.runAll();
   }
-  const std::string folder = metadata_->partitionLog().folder();
-  EXPECT_EQ(raft::listSnapshots(log::systemDisk(), folder)->size(), 2U);
+  const std::string directory = metadata_->partitionLog().directory();
+  EXPECT_EQ(raft::listSnapshots(log::systemDisk(), directory)->size(), 2U);
   EXPECT_GT(metadata_->partitionLog().firstSegmentOffset(), 0);
   reopen();  // forgets the epochs below the newest snapshot
-  std::filesystem::resize_file(raft::snapshotPath(folder, metadata_->snapshot()), 100);
+  std::filesystem::resize_file(raft::snapshotPath(directory, metadata_->snapshot()), 100);
   reopen();
   EXPECT_EQ(controller_->image()->topics().size(), 4U);
 }
@@ -354,7 +354,7 @@ TEST_F(QuorumControllerTest, RejectsTheStateOfAnotherQuorum) {
   metadata_.reset();
   raft::MetadataLog::Options how;
   how.disk = &log::systemDisk();
-  how.folder = folder_ + "/__cluster_metadata-0";
+  how.directory = directory_ + "/__cluster_metadata-0";
   how.voters = {{.id = 2}};
   how.clock = &clock_;
   how.worker = &worker_;

@@ -32,7 +32,8 @@ TEST(Recovery, ASegmentRolledAfterACleanRestartSurvivesAPowerLossOnceFlushed) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     klamm::test::FaultyDisk disk(seed);
     const auto open = [&](bool clean) {
-      return PartitionLog::open({.disk = &disk, .folder = kFolder, .name = "orders-0", .cleanShutdown = clean}).value();
+      return PartitionLog::open({.disk = &disk, .directory = kDirectory, .name = "orders-0", .cleanShutdown = clean})
+          .value();
     };
     auto log = open(false);
     ASSERT_FALSE(log->appendAsLeader(batchOf({}), {.leaderEpoch = 0, .nowMillis = kNow}).error);
@@ -40,7 +41,7 @@ TEST(Recovery, ASegmentRolledAfterACleanRestartSurvivesAPowerLossOnceFlushed) {
     const std::string above[] = {"/data", "/"};
     ASSERT_TRUE(disk.sync(above));
 
-    // The old segment is already durable, so the new file is the only reason to sync the folder.
+    // The old segment is already durable, so the new file is the only reason to sync the directory.
     log = open(true);
     ASSERT_TRUE(log->roll(kNow));
     ASSERT_FALSE(log->appendAsLeader(batchOf({}), {.leaderEpoch = 0, .nowMillis = kNow}).error);
@@ -55,7 +56,9 @@ TEST(Recovery, ASegmentRolledAfterACleanRestartSurvivesAPowerLossOnceFlushed) {
 void expectRewriteSurvives(std::int64_t cut, bool isFull, std::uint64_t seed) {
   SCOPED_TRACE(::testing::Message() << "cut at " << cut << ", full " << isFull << ", seed " << seed);
   klamm::test::FaultyDisk disk(seed);
-  const auto open = [&] { return PartitionLog::open({.disk = &disk, .folder = kFolder, .name = "orders-0"}).value(); };
+  const auto open = [&] {
+    return PartitionLog::open({.disk = &disk, .directory = kDirectory, .name = "orders-0"}).value();
+  };
   auto log = open();
   for (int offset = 0; offset < 6; ++offset) {
     ASSERT_TRUE(offset != 3 || log->roll(kNow));
@@ -99,14 +102,14 @@ TEST(Recovery, KeepsRecordsAppendedAfterAFailedSegmentRoll) {
 }
 
 TEST(Recovery, ALaterProducerSnapshotStaysRemovedWhenThePowerFailsAgain) {
-  const std::string snapshot = inFolder("00000000000000000050.snapshot");
+  const std::string snapshot = inDirectory("00000000000000000050.snapshot");
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     klamm::test::FaultyDisk disk(seed);
-    ASSERT_TRUE(disk.createFolder(kFolder));
+    ASSERT_TRUE(disk.createDirectory(kDirectory));
     ASSERT_TRUE(disk.replace(snapshot, {}));
     const std::string above[] = {"/data", "/"};
     ASSERT_TRUE(disk.sync(above));
-    ASSERT_TRUE(PartitionLog::open({.disk = &disk, .folder = kFolder, .name = "orders-0", .topicId = kTopicId}));
+    ASSERT_TRUE(PartitionLog::open({.disk = &disk, .directory = kDirectory, .name = "orders-0", .topicId = kTopicId}));
     disk.losePower();
     EXPECT_FALSE(disk.peek(snapshot)) << "seed " << seed;
   }
@@ -116,17 +119,17 @@ TEST(Recovery, ATruncatedTailAndLaterSegmentsStayRemovedWhenThePowerFailsAgain) 
   const Buffer batch = batchOf({.records = 5});
   const std::string whole(asText(batch.view()));
   const std::string torn = whole + whole.substr(0, 30);
-  const std::string later = inFolder("00000000000000000010.log");
+  const std::string later = inDirectory("00000000000000000010.log");
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     klamm::test::FaultyDisk disk(seed);
-    ASSERT_TRUE(disk.createFolder(kFolder));
-    ASSERT_TRUE(disk.replace(inFolder(kLog0), asBytes(torn)));
+    ASSERT_TRUE(disk.createDirectory(kDirectory));
+    ASSERT_TRUE(disk.replace(inDirectory(kLog0), asBytes(torn)));
     ASSERT_TRUE(disk.replace(later, {}));
     const std::string above[] = {"/data", "/"};
     ASSERT_TRUE(disk.sync(above));
-    ASSERT_TRUE(PartitionLog::open({.disk = &disk, .folder = kFolder, .name = "orders-0"}));
+    ASSERT_TRUE(PartitionLog::open({.disk = &disk, .directory = kDirectory, .name = "orders-0"}));
     disk.losePower();
-    EXPECT_EQ(disk.peek(inFolder(kLog0)), whole) << "seed " << seed;
+    EXPECT_EQ(disk.peek(inDirectory(kLog0)), whole) << "seed " << seed;
     EXPECT_FALSE(disk.peek(later)) << "seed " << seed;
   }
 }
@@ -136,7 +139,7 @@ TEST(Recovery, ATruncatedTailAndLaterSegmentsStayRemovedWhenThePowerFailsAgain) 
 bool findsNewestAfter(std::uint64_t seed, klamm::test::DiskFault fault) {
   constexpr int kBatches = 60;
   klamm::test::FaultyDisk disk(seed, fault);
-  PartitionLog::OpenOptions how{.disk = &disk, .folder = kFolder, .name = "orders-0", .topicId = kTopicId};
+  PartitionLog::OpenOptions how{.disk = &disk, .directory = kDirectory, .name = "orders-0", .topicId = kTopicId};
   how.config.indexIntervalBytes = 200;
   const auto append = [](PartitionLog& log, int batch) {
     return log.appendAsLeader(batchOf({.timestamp = kNow + 10 * batch}), {.leaderEpoch = 0, .nowMillis = kNow}).error;

@@ -86,15 +86,15 @@ TEST(Recovery, TruncatesALastBatchTornAtAnyByte) {
   const LogUnderTest log(disk);
   ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
   ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
-  const std::size_t whole = disk.bytes(inFolder(kLog0)).size();
+  const std::size_t whole = disk.bytes(inDirectory(kLog0)).size();
   const Buffer last = batchOf({.records = 3, .valueBytes = 10});
   ASSERT_FALSE(log.append(last).error);
   for (std::size_t kept = 0; kept < last.size(); ++kept) {
     MemoryDisk torn(disk);
-    torn.bytes(inFolder(kLog0)).resize(whole + kept);
+    torn.bytes(inDirectory(kLog0)).resize(whole + kept);
     const LogUnderTest again(torn);
     ASSERT_EQ(again->logEndOffset(), 10) << "torn after " << kept << " bytes";
-    ASSERT_EQ(torn.bytes(inFolder(kLog0)).size(), whole);
+    ASSERT_EQ(torn.bytes(inDirectory(kLog0)).size(), whole);
     ASSERT_EQ(again.append(last).baseOffset, 10);
   }
 }
@@ -108,7 +108,7 @@ TEST(Recovery, TruncatesTrailingZerosAndGarbage) {
     for (const std::size_t extra : {1U, 11U, 60U, 61U, 4096U, 100'000U}) {
       MemoryDisk torn(disk);
       for (std::size_t i = 0; i < extra; ++i)
-        torn.bytes(inFolder(kLog0)).push_back(zeros ? std::byte{0} : static_cast<std::byte>(random->next()));
+        torn.bytes(inDirectory(kLog0)).push_back(zeros ? std::byte{0} : static_cast<std::byte>(random->next()));
       const LogUnderTest again(torn);
       EXPECT_EQ(again->logEndOffset(), 5);
       EXPECT_THAT(again.records(), SizeIs(5));
@@ -121,10 +121,10 @@ TEST(Recovery, NeverServesABatchWithAFlippedBit) {
   const LogUnderTest log(disk);
   for (int i = 0; i < 4; ++i) ASSERT_FALSE(log.append(batchOf({.records = 2, .valueBytes = 8})).error);
   const std::vector<std::string> good = log.records();
-  const std::size_t bits = disk.bytes(inFolder(kLog0)).size() * 8;
+  const std::size_t bits = disk.bytes(inDirectory(kLog0)).size() * 8;
   for (std::size_t bit = 0; bit < bits; ++bit) {
     MemoryDisk damaged(disk);
-    damaged.flipBit(inFolder(kLog0), bit);
+    damaged.flipBit(inDirectory(kLog0), bit);
     const LogUnderTest again(damaged);
     ASSERT_NE(again.log, nullptr);
     const std::vector<std::string> served = again.records();
@@ -141,11 +141,11 @@ TEST(Recovery, ChecksOnlyTheDataPastTheRecoveryPoint) {
   fill(log);
   ASSERT_GT(log->segmentCount(), 2U);
   MemoryDisk killed(disk);
-  killed.flipBit(inFolder(kLog0), 8 * 100);
+  killed.flipBit(inDirectory(kLog0), 8 * 100);
   const LogUnderTest trusting(killed, smallSegments(), false, 90);
   EXPECT_EQ(trusting->logEndOffset(), 100);
   MemoryDisk killedToo(disk);
-  killedToo.flipBit(inFolder(kLog0), 8 * 100);
+  killedToo.flipBit(inDirectory(kLog0), 8 * 100);
   const LogUnderTest checking(killedToo, smallSegments(), false, 0);
   EXPECT_EQ(checking->logEndOffset(), 0) << "damage in the first batch should truncate the whole log";
   EXPECT_EQ(checking->segmentCount(), 1U);
@@ -175,7 +175,7 @@ TEST(Recovery, ChecksAllOfTheDataPastTheRecoveryPoint) {
     const auto [file, at] = placeOf(killed, offset);
     killed.flipBit(file, 8 * (at + 100));
     const auto opened = PartitionLog::open({.disk = &killed,
-                                            .folder = kFolder,
+                                            .directory = kDirectory,
                                             .name = "orders-0",
                                             .topicId = kTopicId,
                                             .config = smallSegments(),
@@ -212,10 +212,10 @@ TEST(Recovery, ADamagedIndexNeverLeadsToWrongRecords) {
     ASSERT_TRUE(log->close());
   }
   for (const char* name : {kIndex0, kTimeIndex0}) {
-    const std::size_t bits = disk.bytes(inFolder(name)).size() * 8;
+    const std::size_t bits = disk.bytes(inDirectory(name)).size() * 8;
     for (std::size_t bit = 0; bit < bits; ++bit) {
       MemoryDisk damaged(disk);
-      damaged.flipBit(inFolder(name), bit);
+      damaged.flipBit(inDirectory(name), bit);
       const LogUnderTest again(damaged, smallSegments(), true);
       for (int offset = 0; offset < 100; offset += 3) {
         const auto header = record::BatchHeader::parse(again.read(offset, 1));
@@ -224,9 +224,9 @@ TEST(Recovery, ADamagedIndexNeverLeadsToWrongRecords) {
         ASSERT_GE(header->lastOffset(), offset);
       }
     }
-    for (std::size_t size = 0; size < disk.bytes(inFolder(name)).size(); ++size) {
+    for (std::size_t size = 0; size < disk.bytes(inDirectory(name)).size(); ++size) {
       MemoryDisk cut(disk);
-      cut.bytes(inFolder(name)).resize(size);
+      cut.bytes(inDirectory(name)).resize(size);
       const LogUnderTest again(cut, smallSegments(), true);
       ASSERT_EQ(again.records(), again.records(0));
       ASSERT_THAT(again.records(), SizeIs(100));
@@ -241,11 +241,11 @@ TEST(Restart, AFlushCheckpointsAnEpochOnlyOnceItHasRecords) {
     const LogUnderTest log(disk, {});
     ASSERT_TRUE(log->startLeaderEpoch(3));
     ASSERT_TRUE(log->flush());
-    EXPECT_FALSE(disk.has(inFolder("leader-epoch-checkpoint"))) << "an epoch without records should not be written";
+    EXPECT_FALSE(disk.has(inDirectory("leader-epoch-checkpoint"))) << "an epoch without records should not be written";
     ASSERT_FALSE(log.append(batch, 3).error);
     ASSERT_TRUE(log->flush());
   }
-  EXPECT_EQ(disk.text(inFolder("leader-epoch-checkpoint")), "0\n1\n3 0\n");
+  EXPECT_EQ(disk.text(inDirectory("leader-epoch-checkpoint")), "0\n1\n3 0\n");
 }
 
 TEST(Recovery, DropsLeaderEpochsOutsideTheLog) {
@@ -255,7 +255,7 @@ TEST(Recovery, DropsLeaderEpochsOutsideTheLog) {
     for (const int epoch : {1, 2}) ASSERT_FALSE(log.append(batchOf({.records = 5}), epoch).error);
   }
   // The checkpoint reached the disk, but the records of epochs 3 and 4 did not.
-  ASSERT_TRUE(disk.replace(inFolder("leader-epoch-checkpoint"), asBytes("0\n4\n1 0\n2 5\n3 10\n4 15\n")));
+  ASSERT_TRUE(disk.replace(inDirectory("leader-epoch-checkpoint"), asBytes("0\n4\n1 0\n2 5\n3 10\n4 15\n")));
   constexpr std::int64_t kLogStartOffset = 7;
   const LogUnderTest again(disk, {}, false, 0, kLogStartOffset);
   EXPECT_EQ(again->leaderEpochs().text(), "0\n1\n2 7\n");
@@ -272,7 +272,7 @@ TEST(Recovery, ADamagedCheckpointOrSnapshotIsRebuiltFromTheRecords) {
   }
   for (const char* text : {"", "1\n", "0\n2\n0 0\n", "0\n1\n0 x\n", "0\n2\n5 3\n4 9\n", "\xff\xfe garbage"}) {
     MemoryDisk damaged(disk);
-    damaged.put(inFolder("leader-epoch-checkpoint"), text);
+    damaged.put(inDirectory("leader-epoch-checkpoint"), text);
     const LogUnderTest again(damaged, smallSegments(), true);
     EXPECT_EQ(describe(again), before) << text;
   }
@@ -327,7 +327,7 @@ TEST(Recovery, OpensACleanlyClosedLogDespiteADamagedBatchHeader) {
     ASSERT_TRUE(log->close());
   }
   constexpr std::size_t kMagic = 16;
-  disk.flipBit(inFolder(kLog0), 8 * kMagic);
+  disk.flipBit(inDirectory(kLog0), 8 * kMagic);
   const LogUnderTest again(disk, smallSegments(), true);
   ASSERT_NE(again.log, nullptr);
   EXPECT_EQ(again->logEndOffset(), 300);
@@ -371,14 +371,14 @@ TEST(Recovery, RemovesLeftoverFilesAndOrphanedIndexes) {
     ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
     ASSERT_TRUE(log->close());
   }
-  disk.put(inFolder("00000000000000000099.index"), "12345678");
-  disk.put(inFolder("00000000000000000000.log.deleted"), "x");
-  disk.put(inFolder("00000000000000000000.log.cleaned"), "x");
-  disk.put(inFolder("notes.txt"), "somebody's");
+  disk.put(inDirectory("00000000000000000099.index"), "12345678");
+  disk.put(inDirectory("00000000000000000000.log.deleted"), "x");
+  disk.put(inDirectory("00000000000000000000.log.cleaned"), "x");
+  disk.put(inDirectory("notes.txt"), "somebody's");
   const LogUnderTest again(disk, {}, true);
-  EXPECT_FALSE(disk.has(inFolder("00000000000000000099.index")));
-  EXPECT_FALSE(disk.has(inFolder("00000000000000000000.log.deleted")));
-  EXPECT_TRUE(disk.has(inFolder("notes.txt"))) << "unrelated files should be kept";
+  EXPECT_FALSE(disk.has(inDirectory("00000000000000000099.index")));
+  EXPECT_FALSE(disk.has(inDirectory("00000000000000000000.log.deleted")));
+  EXPECT_TRUE(disk.has(inDirectory("notes.txt"))) << "unrelated files should be kept";
   EXPECT_THAT(again.records(), SizeIs(5));
 }
 
@@ -390,41 +390,41 @@ TEST(Recovery, ASwapFileIsKeptWhenItIsTheOnlyCopy) {
     ASSERT_TRUE(log->close());
   }
   MemoryDisk only(disk);
-  ASSERT_TRUE(only.rename(inFolder(kLog0), inFolder(std::string(kLog0) + ".swap")));
+  ASSERT_TRUE(only.rename(inDirectory(kLog0), inDirectory(std::string(kLog0) + ".swap")));
   const LogUnderTest kept(only, {}, true);
   EXPECT_THAT(kept.records(), SizeIs(5));
-  disk.put(inFolder(std::string(kLog0) + ".swap"), "half a segment");
+  disk.put(inDirectory(std::string(kLog0) + ".swap"), "half a segment");
   const LogUnderTest original(disk, {}, true);
   EXPECT_THAT(original.records(), SizeIs(5));
-  EXPECT_FALSE(disk.has(inFolder(std::string(kLog0) + ".swap")));
+  EXPECT_FALSE(disk.has(inDirectory(std::string(kLog0) + ".swap")));
 }
 
-TEST(Recovery, AFolderOfAnotherTopicIdIsRejected) {
+TEST(Recovery, ADirectoryOfAnotherTopicIdIsRejected) {
   MemoryDisk disk;
   {
     const LogUnderTest log(disk);
   }
   const auto other = PartitionLog::open(
-      {.disk = &disk, .folder = kFolder, .name = "orders-0", .topicId = Uuid{1, 2}, .powerLost = true});
+      {.disk = &disk, .directory = kDirectory, .name = "orders-0", .topicId = Uuid{1, 2}, .powerLost = true});
   ASSERT_FALSE(other);
   EXPECT_EQ(other.error().code(), ErrorCode::InconsistentTopicId);
-  EXPECT_EQ(disk.text(inFolder("partition.metadata")), "version: 0\ntopic_id: " + kTopicId.toString());
+  EXPECT_EQ(disk.text(inDirectory("partition.metadata")), "version: 0\ntopic_id: " + kTopicId.toString());
 }
 
 TEST(Recovery, ANonEmptyLogWithoutATopicIdIsRejected) {
   MemoryDisk disk;
   {
     const LogUnderTest log(disk);
-    ASSERT_TRUE(disk.remove(inFolder("partition.metadata")));
+    ASSERT_TRUE(disk.remove(inDirectory("partition.metadata")));
     const LogUnderTest stillEmpty(disk);
     ASSERT_FALSE(stillEmpty.append(batchOf({.records = 5})).error);
   }
-  disk.put(inFolder("partition.metadata"), "");
+  disk.put(inDirectory("partition.metadata"), "");
   const auto other = PartitionLog::open(
-      {.disk = &disk, .folder = kFolder, .name = "orders-0", .topicId = Uuid{1, 2}, .powerLost = true});
+      {.disk = &disk, .directory = kDirectory, .name = "orders-0", .topicId = Uuid{1, 2}, .powerLost = true});
   ASSERT_FALSE(other);
   EXPECT_EQ(other.error().code(), ErrorCode::InconsistentTopicId);
-  EXPECT_GT(disk.bytes(inFolder(kLog0)).size(), 0U);
+  EXPECT_GT(disk.bytes(inDirectory(kLog0)).size(), 0U);
 }
 
 TEST(Recovery, AFlippedBitInTheTopicIdIsNotMistakenForAnotherTopic) {
@@ -433,10 +433,10 @@ TEST(Recovery, AFlippedBitInTheTopicIdIsNotMistakenForAnotherTopic) {
     const LogUnderTest log(disk);
     ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
   }
-  const std::string right = disk.text(inFolder("partition.metadata"));
+  const std::string right = disk.text(inDirectory("partition.metadata"));
   for (std::size_t bit = 0; bit < 8 * right.size(); ++bit) {
     MemoryDisk damaged(disk);
-    damaged.flipBit(inFolder("partition.metadata"), bit);
+    damaged.flipBit(inDirectory("partition.metadata"), bit);
     const LogUnderTest again(damaged, {}, false, 5);
     ASSERT_NE(again.log, nullptr) << bit;
     ASSERT_EQ(again->logEndOffset(), 5);
@@ -449,12 +449,12 @@ TEST(Recovery, ALogEndingBelowItsStartOffsetResumesAtTheStartOffsetAndKeepsItsRe
     const LogUnderTest log(disk);
     ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
   }
-  const auto records = disk.bytes(inFolder(kLog0));
+  const auto records = disk.bytes(inDirectory(kLog0));
   const LogUnderTest again(disk, {}, false, 0, 50);
   EXPECT_EQ(again->logStartOffset(), 50);
   EXPECT_EQ(again->logEndOffset(), 50);
   EXPECT_EQ(again.append(batchOf({})).baseOffset, 50);
-  EXPECT_EQ(disk.bytes(inFolder(kLog0)), records) << "the records should be kept, as the checkpoint may be wrong";
+  EXPECT_EQ(disk.bytes(inDirectory(kLog0)), records) << "the records should be kept, as the checkpoint may be wrong";
 }
 
 TEST(Recovery, IgnoresDamageInSegmentsBelowTheLogStartOffset) {
@@ -463,10 +463,10 @@ TEST(Recovery, IgnoresDamageInSegmentsBelowTheLogStartOffset) {
     const LogUnderTest log(disk, smallSegments());
     fill(log);
   }
-  auto& deleted = disk.bytes(inFolder(kLog0));
+  auto& deleted = disk.bytes(inDirectory(kLog0));
   std::fill(deleted.begin() + static_cast<std::ptrdiff_t>(deleted.size() / 2), deleted.end(), std::byte{0});
-  for (const char* lost : {kIndex0, kTimeIndex0}) ASSERT_TRUE(disk.remove(inFolder(lost)));
-  ASSERT_TRUE(disk.remove(inFolder("leader-epoch-checkpoint")));
+  for (const char* lost : {kIndex0, kTimeIndex0}) ASSERT_TRUE(disk.remove(inDirectory(lost)));
+  ASSERT_TRUE(disk.remove(inDirectory("leader-epoch-checkpoint")));
   const LogUnderTest log(disk, smallSegments(), false, 0, 60);
   ASSERT_TRUE(log->hasSegmentsBelow(60));
   for (const std::int64_t timestamp : {std::int64_t{0}, kNow + 20, kNow + 130}) {
@@ -487,7 +487,7 @@ TEST(Recovery, EmptyAndZeroedIndexesAreRebuilt) {
   for (const char* name : {kIndex0, kTimeIndex0}) {
     for (const bool zeroed : {false, true}) {
       MemoryDisk damaged(disk);
-      auto& bytes = damaged.bytes(inFolder(name));
+      auto& bytes = damaged.bytes(inDirectory(name));
       if (zeroed)
         std::fill(bytes.begin(), bytes.end(), std::byte{0});
       else
@@ -495,7 +495,7 @@ TEST(Recovery, EmptyAndZeroedIndexesAreRebuilt) {
       const LogUnderTest again(damaged, smallSegments(), true);
       EXPECT_EQ((*again->offsetForTimestamp(kNow + 12))->offset, 7) << name << zeroed;
       ASSERT_TRUE(again->close());
-      EXPECT_EQ(damaged.bytes(inFolder(name)), disk.bytes(inFolder(name))) << name << zeroed;
+      EXPECT_EQ(damaged.bytes(inDirectory(name)), disk.bytes(inDirectory(name))) << name << zeroed;
     }
   }
 }
@@ -510,8 +510,8 @@ TEST(Recovery, TheRecoveryPointAdvancesOnlyAfterRecoveredSegmentsAreFlushed) {
   const auto job = again->prepareFlush(FlushScope::RolledSegments);
   ASSERT_TRUE(job);
   // The segments may not have been synced before the crash.
-  EXPECT_THAT(job->heldPaths, testing::Contains(inFolder(kLog0)));
-  for (const char* name : {kIndex0, kTimeIndex0}) EXPECT_THAT(job->paths, testing::Contains(inFolder(name)));
+  EXPECT_THAT(job->heldPaths, testing::Contains(inDirectory(kLog0)));
+  for (const char* name : {kIndex0, kTimeIndex0}) EXPECT_THAT(job->paths, testing::Contains(inDirectory(name)));
   EXPECT_EQ(again->recoveryPoint(), 0);
   again->flushed(*job);
   EXPECT_GT(again->recoveryPoint(), 50);

@@ -77,7 +77,7 @@ TEST_F(LogManagerTest, ACleanStopWritesCheckpointsAndTheCleanShutdownMarker) {
   EXPECT_EQ(log->highWatermark(), 4);
 }
 
-TEST_F(LogManagerTest, ALateFlushDoesNotWriteIntoTheFolderOfARecreatedPartition) {
+TEST_F(LogManagerTest, ALateFlushDoesNotWriteIntoTheDirectoryOfARecreatedPartition) {
   MemoryDisk disk;
   auto manager = *open(disk);
   PartitionLog* log = *manager->openLog({"orders", 0}, kTopicId, {});
@@ -141,7 +141,7 @@ TEST_F(LogManagerTest, ShutdownIsNotCleanWhileALogStillNeedsRecovery) {
   EXPECT_FALSE(disk.has("/data/.kafka_cleanshutdown"));
 }
 
-TEST_F(LogManagerTest, RenamesADeletedPartitionsFolderBeforeRemovingIt) {
+TEST_F(LogManagerTest, RenamesADeletedPartitionsDirectoryBeforeRemovingIt) {
   MemoryDisk disk;
   auto manager = *open(disk);
   PartitionLog* log = *manager->openLog({"orders", 0}, kTopicId, {});
@@ -165,15 +165,15 @@ TEST_F(LogManagerTest, RenamesADeletedPartitionsFolderBeforeRemovingIt) {
   for (const auto& entry : after) EXPECT_FALSE(entry.name.ends_with("-delete"));
 }
 
-TEST_F(LogManagerTest, RemovesFoldersThatAKillLeftHalfDeleted) {
+TEST_F(LogManagerTest, RemovesDirectoriesThatAKillLeftHalfDeleted) {
   MemoryDisk disk;
-  ASSERT_TRUE(disk.createFolder("/data/orders-0.0123456789abcdef0123456789abcdef-delete"));
+  ASSERT_TRUE(disk.createDirectory("/data/orders-0.0123456789abcdef0123456789abcdef-delete"));
   auto manager = *open(disk);
   manager->housekeep(worker_);
   EXPECT_FALSE(*disk.exists("/data/orders-0.0123456789abcdef0123456789abcdef-delete"));
 }
 
-TEST_F(LogManagerTest, RetriesAFailedFolderRemoval) {
+TEST_F(LogManagerTest, RetriesAFailedDirectoryRemoval) {
   klamm::test::FaultyDisk disk(1);
   auto manager =
       *LogManager::open({.disk = &disk, .directories = {"/data"}, .clock = &clock_, .random = random_.get()});
@@ -190,10 +190,10 @@ TEST_F(LogManagerTest, RetriesAFailedFolderRemoval) {
   EXPECT_FALSE(isLeft());
 }
 
-TEST_F(LogManagerTest, KeepsUnrelatedFoldersWhoseNamesEndInDelete) {
+TEST_F(LogManagerTest, KeepsUnrelatedDirectoriesWhoseNamesEndInDelete) {
   MemoryDisk disk;
   for (const char* name : {"backup-do-not-delete", "orders-0.old-delete", "orders-0-delete"}) {
-    ASSERT_TRUE(disk.createFolder(std::string("/data/") + name));
+    ASSERT_TRUE(disk.createDirectory(std::string("/data/") + name));
     disk.put(std::string("/data/") + name + "/file", "precious");
   }
   auto manager = *open(disk);
@@ -296,7 +296,7 @@ TEST_F(LogManagerTest, DeletesSegmentsOnlyAfterTheLogStartOffsetIsCheckpointed) 
   EXPECT_EQ(disk.text("/data/log-start-offset-checkpoint"), "0\n1\norders 0 25\n");
 }
 
-TEST_F(LogManagerTest, RenamesTheFolderOfAnUnknownTopicAsStray) {
+TEST_F(LogManagerTest, RenamesTheDirectoryOfAnUnknownTopicAsStray) {
   MemoryDisk disk;
   const std::string longName(249, 'l');
   {
@@ -307,15 +307,15 @@ TEST_F(LogManagerTest, RenamesTheFolderOfAnUnknownTopicAsStray) {
   }
   auto manager = *open(disk);
   manager->setDeletedTopics({Uuid{7, 7}});
-  for (const TopicPartition& partition : manager->foldersOnDisk()) ASSERT_TRUE(manager->discard(partition, worker_));
-  std::vector<std::string> folders;
+  for (const TopicPartition& partition : manager->partitionsOnDisk()) ASSERT_TRUE(manager->discard(partition, worker_));
+  std::vector<std::string> directories;
   const auto entries = *disk.list("/data");
   for (const auto& entry : entries)
-    if (entry.isFolder) folders.push_back(entry.name);
-  ASSERT_EQ(folders.size(), 1U) << "the deleted topic's folder should be removed";
-  EXPECT_TRUE(folders[0].ends_with("-stray"));
-  EXPECT_LE(folders[0].size(), 255U);
-  EXPECT_TRUE(disk.has("/data/" + folders[0] + "/00000000000000000000.log"));
+    if (entry.isDirectory) directories.push_back(entry.name);
+  ASSERT_EQ(directories.size(), 1U) << "the deleted topic's directory should be removed";
+  EXPECT_TRUE(directories[0].ends_with("-stray"));
+  EXPECT_LE(directories[0].size(), 255U);
+  EXPECT_TRUE(disk.has("/data/" + directories[0] + "/00000000000000000000.log"));
 }
 
 TEST_F(LogManagerTest, OnlyTheFailedDirectoryGoesOffline) {
@@ -355,8 +355,8 @@ TEST_F(LogManagerTest, NeverCreatesAPartitionInTwoDirectories) {
   }
 }
 
-/// A partition's folder is set aside and its directory fails. Then the partition is recreated and the power fails.
-TEST_F(LogManagerTest, APowerLossAfterRecreatingAPartitionLeavesNoDuplicateFolder) {
+/// A partition's directory is set aside and its directory fails. Then the partition is recreated and the power fails.
+TEST_F(LogManagerTest, APowerLossAfterRecreatingAPartitionLeavesNoDuplicateDirectory) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     klamm::test::FaultyDisk disk(seed);
     const LogManager::Options options{
@@ -364,8 +364,8 @@ TEST_F(LogManagerTest, APowerLossAfterRecreatingAPartitionLeavesNoDuplicateFolde
     auto manager = *LogManager::open(options);
     ASSERT_TRUE(manager->openLog({"orders", 0}, kTopicId, {}));
     ASSERT_TRUE(manager->saveCheckpointsNow());
-    const std::string folders[] = {"/", "/a"};
-    ASSERT_TRUE(disk.sync(folders));
+    const std::string directories[] = {"/", "/a"};
+    ASSERT_TRUE(disk.sync(directories));
     InlineExecutor worker;
     worker.hold = true;
     ASSERT_TRUE(manager->discard({"orders", 0}, worker));
@@ -382,39 +382,39 @@ TEST_F(LogManagerTest, APowerLossAfterRecreatingAPartitionLeavesNoDuplicateFolde
 
 TEST_F(LogManagerTest, APartitionInTwoDirectoriesIsRejected) {
   MemoryDisk disk;
-  ASSERT_TRUE(disk.createFolder("/one/orders-0"));
-  ASSERT_TRUE(disk.createFolder("/two/orders-0"));
+  ASSERT_TRUE(disk.createDirectory("/one/orders-0"));
+  ASSERT_TRUE(disk.createDirectory("/two/orders-0"));
   {
-    const auto manager = *open(disk, {"/one", "/two"});  // a power loss may bring back a removed folder
+    const auto manager = *open(disk, {"/one", "/two"});  // a power loss may bring back a removed directory
     EXPECT_TRUE(manager->openLog({"orders", 0}, kTopicId, {}));
   }
-  for (const char* folder : {"/one", "/two"})
-    disk.put(std::string(folder) + "/orders-0/partition.metadata", "version: 0\ntopic_id: " + kTopicId.toString());
+  for (const char* directory : {"/one", "/two"})
+    disk.put(std::string(directory) + "/orders-0/partition.metadata", "version: 0\ntopic_id: " + kTopicId.toString());
   EXPECT_FALSE(open(disk, {"/one", "/two"}));
 }
 
-TEST_F(LogManagerTest, ARecreatedTopicDoesNotMatchTheOldTopicsFolder) {
+TEST_F(LogManagerTest, ARecreatedTopicDoesNotMatchTheOldTopicsDirectory) {
   MemoryDisk disk;
   const std::string file = "/one/orders-0/partition.metadata";
-  ASSERT_TRUE(disk.createFolder("/one/orders-0"));
+  ASSERT_TRUE(disk.createDirectory("/one/orders-0"));
   disk.put(file, "version: 0\ntopic_id: " + kTopicId.toString());
   const auto manager = *open(disk, {"/one", "/two"});
   manager->setDirectoryId("/one", {9, 1});
-  EXPECT_EQ(manager->findFolder({"orders", 0}, kTopicId, {}), (Uuid{9, 1}));
-  EXPECT_EQ(manager->findFolder({"orders", 0}, Uuid{5, 6}, {}), std::nullopt)
-      << "the new topic's folder may be in a missing directory";
+  EXPECT_EQ(manager->findDirectory({"orders", 0}, kTopicId, {}), (Uuid{9, 1}));
+  EXPECT_EQ(manager->findDirectory({"orders", 0}, Uuid{5, 6}, {}), std::nullopt)
+      << "the new topic's directory may be in a missing directory";
   std::string damaged = kTopicId.toString();
   damaged[3] = damaged[3] == 'x' ? 'y' : 'x';
   disk.put(file, "version: 0\ntopic_id: " + damaged);
-  EXPECT_EQ(manager->findFolder({"orders", 0}, kTopicId, {}), (Uuid{9, 1}));
+  EXPECT_EQ(manager->findDirectory({"orders", 0}, kTopicId, {}), (Uuid{9, 1}));
 }
 
-TEST(PartitionFolder, ParsesTopicAndPartitionFromTheName) {
-  EXPECT_EQ(partitionOfFolder("orders-0"), (TopicPartition{"orders", 0}));
-  EXPECT_EQ(partitionOfFolder("my-topic.x_y-12"), (TopicPartition{"my-topic.x_y", 12}));
+TEST(PartitionDirectory, ParsesTopicAndPartitionFromTheName) {
+  EXPECT_EQ(partitionOfDirectory("orders-0"), (TopicPartition{"orders", 0}));
+  EXPECT_EQ(partitionOfDirectory("my-topic.x_y-12"), (TopicPartition{"my-topic.x_y", 12}));
   for (const char* name :
        {"orders", "-1", "orders-", "orders-x", "orders-01", "orders-99999999999", "orders-0.abc-delete", "lost+found"})
-    EXPECT_FALSE(partitionOfFolder(name)) << name;
+    EXPECT_FALSE(partitionOfDirectory(name)) << name;
 }
 
 /// Devices whose file systems were synced since this set was last cleared.
@@ -422,50 +422,50 @@ std::set<dev_t> syncedDevices;
 
 TEST(SystemDisk, ABulkSyncCoversEveryFileSystemInvolved) {
   Disk& disk = systemDisk();
-  std::vector<std::string> folders;
+  std::vector<std::string> directories;
   std::set<dev_t> devices;
   for (const std::string& above : {testing::TempDir(), std::string("/dev/shm/")}) {
-    folders.push_back(above + "klamm_sync_" + std::to_string(systemRandom().next()));
-    if (!disk.createFolder(folders.back())) GTEST_SKIP() << "needs two writable file systems";
+    directories.push_back(above + "klamm_sync_" + std::to_string(systemRandom().next()));
+    if (!disk.createDirectory(directories.back())) GTEST_SKIP() << "needs two writable file systems";
     struct stat info{};
-    ASSERT_EQ(::stat(folders.back().c_str(), &info), 0);
+    ASSERT_EQ(::stat(directories.back().c_str(), &info), 0);
     devices.insert(info.st_dev);
   }
   std::vector<std::string> files;
   for (int i = 0; i < 100; ++i) {
-    files.push_back(folders[i < 60 ? 0 : 1] + "/" + std::to_string(i));
+    files.push_back(directories[i < 60 ? 0 : 1] + "/" + std::to_string(i));
     ASSERT_TRUE(disk.write(files.back(), asBytes("x")));
   }
   ASSERT_TRUE(disk.remove(files[0]));
   syncedDevices.clear();
   EXPECT_TRUE(disk.sync(files));
   EXPECT_EQ(syncedDevices, devices);
-  for (const std::string& folder : folders) ASSERT_TRUE(disk.removeAll(folder));
+  for (const std::string& directory : directories) ASSERT_TRUE(disk.removeAll(directory));
 }
 
-bool foldersCannotBeSynced = false;
+bool directoriesCannotBeSynced = false;
 
-TEST(SystemDisk, ToleratesFileSystemsThatCannotSyncFolders) {
-  const std::string folder = testing::TempDir() + "klamm_shared_" + std::to_string(systemRandom().next());
+TEST(SystemDisk, ToleratesFileSystemsThatCannotSyncDirectories) {
+  const std::string directory = testing::TempDir() + "klamm_shared_" + std::to_string(systemRandom().next());
   Disk& disk = systemDisk();
-  ASSERT_TRUE(disk.createFolder(folder));
-  foldersCannotBeSynced = true;
-  EXPECT_TRUE(disk.replace(folder + "/file", asBytes("x")));
-  foldersCannotBeSynced = false;
-  ASSERT_TRUE(disk.removeAll(folder));
+  ASSERT_TRUE(disk.createDirectory(directory));
+  directoriesCannotBeSynced = true;
+  EXPECT_TRUE(disk.replace(directory + "/file", asBytes("x")));
+  directoriesCannotBeSynced = false;
+  ASSERT_TRUE(disk.removeAll(directory));
 }
 
 TEST(SystemDisk, LocksWritesMapsAndLists) {
-  const std::string folder = testing::TempDir() + "klamm_disk_" + std::to_string(systemRandom().next());
+  const std::string directory = testing::TempDir() + "klamm_disk_" + std::to_string(systemRandom().next());
   Disk& disk = systemDisk();
-  ASSERT_TRUE(disk.createFolder(folder + "/a/b"));
-  auto held = disk.lock(folder + "/.lock");
+  ASSERT_TRUE(disk.createDirectory(directory + "/a/b"));
+  auto held = disk.lock(directory + "/.lock");
   ASSERT_TRUE(held);
-  EXPECT_FALSE(disk.lock(folder + "/.lock")) << "even this process should not get the lock twice";
+  EXPECT_FALSE(disk.lock(directory + "/.lock")) << "even this process should not get the lock twice";
   held->reset();
-  EXPECT_TRUE(disk.lock(folder + "/.lock"));
+  EXPECT_TRUE(disk.lock(directory + "/.lock"));
 
-  const std::string path = folder + "/a/file";
+  const std::string path = directory + "/a/file";
   EXPECT_FALSE(disk.open(path, OpenMode::Read));
   auto file = *disk.open(path, OpenMode::Create);
   std::vector<BytesView> pieces(200, asBytes("0123456789"));
@@ -477,27 +477,27 @@ TEST(SystemDisk, LocksWritesMapsAndLists) {
   ASSERT_TRUE(file->truncate(100'000));
   EXPECT_EQ(*file->size(), 100'000U);
   ASSERT_TRUE(file->sync());
-  ASSERT_TRUE(disk.replace(folder + "/a/text", asBytes("hello")));
-  EXPECT_EQ(*disk.readText(folder + "/a/text"), "hello");
-  const auto entries = *disk.list(folder + "/a");
+  ASSERT_TRUE(disk.replace(directory + "/a/text", asBytes("hello")));
+  EXPECT_EQ(*disk.readText(directory + "/a/text"), "hello");
+  const auto entries = *disk.list(directory + "/a");
   ASSERT_EQ(entries.size(), 3U);
-  EXPECT_TRUE(entries[0].isFolder);
+  EXPECT_TRUE(entries[0].isDirectory);
   EXPECT_EQ(entries[1].name, "file");
   EXPECT_EQ(entries[2].size, 5U);
-  ASSERT_TRUE(disk.rename(path, folder + "/a/other"));
-  ASSERT_TRUE(disk.remove(folder + "/a/other"));
-  ASSERT_TRUE(disk.remove(folder + "/a/other")) << "removing a missing file should succeed";
-  ASSERT_TRUE(disk.removeAll(folder));
-  EXPECT_FALSE(*disk.exists(folder));
+  ASSERT_TRUE(disk.rename(path, directory + "/a/other"));
+  ASSERT_TRUE(disk.remove(directory + "/a/other"));
+  ASSERT_TRUE(disk.remove(directory + "/a/other")) << "removing a missing file should succeed";
+  ASSERT_TRUE(disk.removeAll(directory));
+  EXPECT_FALSE(*disk.exists(directory));
 }
 
 }  // namespace
 }  // namespace klamm::broker::log
 
-/// Overrides the system's function to imitate a file system that cannot sync folders.
+/// Overrides the system's function to imitate a file system that cannot sync directories.
 extern "C" int fsync(int descriptor) {
   struct stat info{};
-  if (klamm::broker::log::foldersCannotBeSynced && ::fstat(descriptor, &info) == 0 && S_ISDIR(info.st_mode)) {
+  if (klamm::broker::log::directoriesCannotBeSynced && ::fstat(descriptor, &info) == 0 && S_ISDIR(info.st_mode)) {
     errno = EINVAL;
     return -1;
   }

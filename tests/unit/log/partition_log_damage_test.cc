@@ -20,7 +20,7 @@ TEST(Damage, DamageInTheMiddleOfTheLogIsTruncatedOnlyAfterAPowerLoss) {
     std::string last;
     for (const std::string& path : killed.paths())
       if (path.ends_with(".log")) last = path;
-    killed.flipBit(inLastSegment ? last : inFolder(kLog0), 8 * 100);
+    killed.flipBit(inLastSegment ? last : inDirectory(kLog0), 8 * 100);
     const auto before = killed.contents();
     const auto refused = openAfterKill(killed);
     ASSERT_FALSE(refused);
@@ -36,9 +36,9 @@ TEST(Damage, DamageToSyncedDataIsNotTreatedAsPowerLoss) {
   MemoryDisk disk;
   const LogUnderTest log(disk);
   for (int i = 0; i < 4; ++i) ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
-  disk.flipBit(inFolder(kLog0), 8 * 100);
+  disk.flipBit(inDirectory(kLog0), 8 * 100);
   const auto before = disk.contents();
-  PartitionLog::OpenOptions how{.disk = &disk, .folder = kFolder, .name = "orders-0", .topicId = kTopicId};
+  PartitionLog::OpenOptions how{.disk = &disk, .directory = kDirectory, .name = "orders-0", .topicId = kTopicId};
   how.recoveryPoint = 10;
   EXPECT_FALSE(PartitionLog::open(how));
   EXPECT_EQ(disk.contents(), before) << "no file should be changed";
@@ -53,10 +53,10 @@ TEST(Damage, RecordsAppendedAfterADamagedLastBatchAreReadable) {
     for (int i = 0; i < 4; ++i) ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
     ASSERT_TRUE(log->close());
   }
-  const std::size_t last = disk.bytes(inFolder(kLog0)).size() / 4 * 3;
+  const std::size_t last = disk.bytes(inDirectory(kLog0)).size() / 4 * 3;
   for (std::size_t bit = 8 * last; bit < 8 * (last + 61); ++bit) {
     MemoryDisk damaged(disk);
-    damaged.flipBit(inFolder(kLog0), bit);
+    damaged.flipBit(inDirectory(kLog0), bit);
     std::int64_t end = 0;
     {
       const LogUnderTest again(damaged, {}, true, 20);
@@ -73,12 +73,12 @@ TEST(Damage, ATornWriteIsTruncatedEvenWithoutAPowerLoss) {
   MemoryDisk disk;
   const LogUnderTest log(disk);
   ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
-  const std::size_t whole = disk.bytes(inFolder(kLog0)).size();
+  const std::size_t whole = disk.bytes(inDirectory(kLog0)).size();
   ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
   for (const bool isMetadata : {false, true}) {
     for (std::size_t kept = 1; kept < whole; ++kept) {
       MemoryDisk torn(disk);
-      torn.bytes(inFolder(kLog0)).resize(whole + kept);
+      torn.bytes(inDirectory(kLog0)).resize(whole + kept);
       const auto again = openAfterKill(torn, isMetadata);
       ASSERT_TRUE(again) << kept;
       ASSERT_EQ((*again)->logEndOffset(), 5);
@@ -90,7 +90,7 @@ TEST(Damage, ACompleteButDamagedMetadataBatchIsNeverTruncated) {
   MemoryDisk disk;
   const LogUnderTest log(disk);
   for (int i = 0; i < 2; ++i) ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
-  disk.flipBit(inFolder(kLog0), disk.bytes(inFolder(kLog0)).size() * 8 - 3);
+  disk.flipBit(inDirectory(kLog0), disk.bytes(inDirectory(kLog0)).size() * 8 - 3);
   const auto before = disk.contents();
   EXPECT_FALSE(openAfterKill(disk, true));
   EXPECT_EQ(disk.contents(), before);
@@ -106,7 +106,7 @@ TEST(Damage, AReadErrorIsNotDamage) {
   const auto before = disk.contents();
   disk.failReads(kLog0);
   EXPECT_FALSE(openAfterKill(disk));
-  EXPECT_THAT(failures, ElementsAre(inFolder(kLog0)));
+  EXPECT_THAT(failures, ElementsAre(inDirectory(kLog0)));
   disk.failReads("");
   EXPECT_EQ(disk.contents(), before);
   EXPECT_EQ((*openAfterKill(disk))->logEndOffset(), 100);

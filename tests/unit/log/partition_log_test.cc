@@ -113,8 +113,8 @@ TEST(PartitionLog, RollsBySizeAndReadsAcrossSegments) {
   const LogUnderTest log(disk, config);
   for (int i = 0; i < 10; ++i) ASSERT_FALSE(log.append(batch).error);
   EXPECT_EQ(log->segmentCount(), 4U);
-  EXPECT_TRUE(disk.has(inFolder("00000000000000000030.log")));
-  EXPECT_TRUE(disk.has(inFolder("00000000000000000090.log")));
+  EXPECT_TRUE(disk.has(inDirectory("00000000000000000030.log")));
+  EXPECT_TRUE(disk.has(inDirectory("00000000000000000090.log")));
   EXPECT_EQ(log.records().size(), 100U);
   EXPECT_EQ(firstOffset(log.read(29, 1)), 20);
   EXPECT_EQ(firstOffset(log.read(30, 1)), 30);
@@ -288,7 +288,7 @@ TEST(PartitionLog, DeletesWholeSegmentsBelowItsStartAndHidesTheRest) {
   EXPECT_EQ(firstOffset(log.read(35, 1)), 30);
   EXPECT_EQ((*log->offsetForTimestamp(0))->offset, 35);
   const auto deleted = log->takeDeletedFiles();
-  EXPECT_THAT(deleted, testing::Contains(inFolder("00000000000000000000.log.deleted")));
+  EXPECT_THAT(deleted, testing::Contains(inDirectory("00000000000000000000.log.deleted")));
 }
 
 TEST(PartitionLog, NeverDeletesRecordsAtOrAboveTheLogStartOffset) {
@@ -340,7 +340,7 @@ TEST(PartitionLog, ASegmentRolledOnAFullDiskStaysReadableAndIsFlushedLater) {
     ASSERT_FALSE(log.append(batch).error);
     ASSERT_TRUE(log->flush());
     EXPECT_EQ(log->recoveryPoint(), end + 10);
-    EXPECT_FALSE(disk.bytes(inFolder("00000000000000000000.index")).empty());
+    EXPECT_FALSE(disk.bytes(inDirectory("00000000000000000000.index")).empty());
   }
 }
 

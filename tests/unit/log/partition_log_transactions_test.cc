@@ -117,7 +117,7 @@ TEST_F(LogTransactions, AnAbortIsFoundFromAnEarlierSegment) {
   write(1);
   EXPECT_THAT(abortedAt(1), testing::ElementsAre(AbortedTransaction{1, 0, 4, 5}));
   EXPECT_THAT(abortedAt(5), testing::IsEmpty());
-  EXPECT_EQ(disk_.bytes(inFolder(segmentFileName(4, ".txnindex"))).size(), 34U);
+  EXPECT_EQ(disk_.bytes(inDirectory(segmentFileName(4, ".txnindex"))).size(), 34U);
 }
 
 TEST_F(LogTransactions, AV1MarkerInvalidatesAV2Verification) {
@@ -219,7 +219,7 @@ TEST_F(RandomLogTransactions, SurviveTruncationsRestartsAndLostIndexes) {
     act(*random);
     if (step % 3 == 0) compare();
     if (batches_.size() < 50) continue;
-    ASSERT_TRUE(disk_.removeAll(kFolder));
+    ASSERT_TRUE(disk_.removeAll(kDirectory));
     batches_.clear();
     synced_.clear();
     open();

@@ -146,7 +146,7 @@ TEST(ProducerState, RejectsATruncatedOrCorruptSnapshot) {
 
 TEST(ProducerState, RestoresFromTheNewestReadableSnapshot) {
   MemoryDisk disk;
-  ASSERT_TRUE(disk.createFolder("/data"));
+  ASSERT_TRUE(disk.createDirectory("/data"));
   ProducerStates states(disk, "/data");
   states.update(headerOf(1, 0, 0, 5, 0));
   ASSERT_TRUE(states.takeSnapshot());
@@ -162,7 +162,7 @@ TEST(ProducerState, RestoresFromTheNewestReadableSnapshot) {
 
 TEST(ProducerState, DiscardsSnapshotsPastTheLogEndOffset) {
   MemoryDisk disk;
-  ASSERT_TRUE(disk.createFolder("/data"));
+  ASSERT_TRUE(disk.createDirectory("/data"));
   ProducerStates states(disk, "/data");
   for (const std::int32_t sequence : {0, 5, 10}) {
     states.update(headerOf(1, 0, sequence, 5, sequence));

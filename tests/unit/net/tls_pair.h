@@ -1,5 +1,5 @@
 #pragma once
-// Two TLS engines that talk through memory, for the tests of this folder.
+// Two TLS engines that talk through memory, for the tests of this directory.
 
 #include <gtest/gtest.h>
 

@@ -30,7 +30,7 @@ class ControllerProxyTest : public ::testing::Test {
   ControllerProxyTest() {
     raft::MetadataLog::Options how;
     how.disk = &disk_;
-    how.folder = "/data/__cluster_metadata-0";
+    how.directory = "/data/__cluster_metadata-0";
     for (std::uint16_t id = 1; id <= 3; ++id) how.voters.push_back({.id = id, .listeners = {{"C", "localhost", id}}});
     how.clock = &loop_.clock();
     how.worker = &worker_;

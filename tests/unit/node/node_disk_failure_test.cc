@@ -113,7 +113,7 @@ TEST(NodeOnAFailingDisk, EachDirectoryThatFailsGoesOffline) {
     ASSERT_FALSE(node.produce(topic).error);
   }
   for (const std::string directory : {"/b", "/c"}) {
-    const std::string partition = foldersIn(disk, directory).front();
+    const std::string partition = directoriesIn(disk, directory).front();
     const std::string topic = partition.substr(0, partition.rfind('-'));
     disk.failReads(directory + "/" + partition + "/00000000000000000000.log");
     (void)node.offset(topic, 5);  // a look-up by time reads the file
@@ -151,7 +151,7 @@ TEST(NodeOnAFailingDisk, ATopicInAFailedDirectoryCanBeRecreatedAndTheOthersRecov
       ASSERT_EQ(node->create(topic), ErrorCode::None);
       ASSERT_FALSE(node->produce(topic).error);
     }
-    const std::vector<std::string> failed = foldersIn(disk, "/b");
+    const std::vector<std::string> failed = directoriesIn(disk, "/b");
     ASSERT_GE(failed.size(), 2U);
     const std::string topic = failed[0].substr(0, failed[0].size() - 2);
     disk.failReads(failsAtStart ? "/b/meta.properties" : "/b/" + failed[0] + "/00000000000000000000.log");
@@ -172,7 +172,7 @@ TEST(NodeOnAFailingDisk, ATopicInAFailedDirectoryCanBeRecreatedAndTheOthersRecov
     node = std::make_unique<Running>(disk, both);
     ASSERT_EQ(node->refused, "");
     for (const std::string& name : topics) EXPECT_EQ(node->end(name), name == topic ? 3 : 10) << name << failsAtStart;
-    EXPECT_EQ(foldersIn(disk, "/b").size(), failed.size() - 1) << "the deleted topic's folder should be gone";
+    EXPECT_EQ(directoriesIn(disk, "/b").size(), failed.size() - 1) << "the deleted topic's directory should be gone";
   }
 }
 

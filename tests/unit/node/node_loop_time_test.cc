@@ -8,13 +8,13 @@
 #include <utility>
 
 #include "handlers/handler.h"
-#include "work/executor.h"
 #include "node/node.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/decode_limits.h"
 #include "support/fakes/memory_disk.h"
 #include "support/fakes/virtual_loop.h"
 #include "support/fixtures/random_message.h"
+#include "work/executor.h"
 
 namespace klamm::broker {
 namespace {

@@ -30,10 +30,10 @@ TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsInAnotherDirectory) {
        {config::BrokerConfig::Entries{{"log.dirs", "/b,/a"}},
         config::BrokerConfig::Entries{{"log.dirs", "/a,/b"}, {"metadata.log.dir", "/meta"}},
         config::BrokerConfig::Entries{{"log.dirs", "/new,/a,/b"}}}) {
-    const auto before = foldersIn(disk, "/a");
+    const auto before = directoriesIn(disk, "/a");
     const Running refused(disk, settings);
     EXPECT_THAT(refused.refused, AllOf(HasSubstr("/a holds a metadata log"), HasSubstr("metadata.log.dir=/a")));
-    EXPECT_EQ(foldersIn(disk, "/a"), before);
+    EXPECT_EQ(directoriesIn(disk, "/a"), before);
   }
   const Running without(disk, {{"log.dirs", "/b"}});
   EXPECT_THAT(without.refused, HasSubstr("no metadata log for them"));
@@ -55,7 +55,7 @@ TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsDamaged) {
     }
     const std::string log = "/data/__cluster_metadata-0/00000000000000000000.log";
     const std::size_t bits = disk.bytes(log).size() * 8;
-    const auto folders = foldersIn(disk, "/data");
+    const auto directories = directoriesIn(disk, "/data");
     for (std::size_t bit = 8 * 21; bit < bits;
          bit += 997) {  // skips the first batch's header up to and including the CRC
       MemoryDisk damaged(disk);
@@ -63,7 +63,7 @@ TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsDamaged) {
       const Running refused(damaged);
       if (refused.refused.empty()) continue;  // the bit is in a field that no checksum covers: offset, length or epoch
       ASSERT_THAT(refused.refused, HasSubstr("damaged")) << bit;
-      ASSERT_EQ(foldersIn(damaged, "/data"), folders) << bit;
+      ASSERT_EQ(directoriesIn(damaged, "/data"), directories) << bit;
       damaged.flipBit(log, bit);
       Running again(damaged);
       ASSERT_EQ(again.end("orders"), 10) << bit << again.refused;
@@ -85,14 +85,14 @@ TEST(NodeStart, ADamagedMetadataLogIsRejectedOnEveryAttempt) {
       node.settle(std::chrono::seconds(6));  // the recovery points are written
       if (clean) node.stop();
     }
-    const auto folders = foldersIn(disk, "/data");
+    const auto directories = directoriesIn(disk, "/data");
     for (const char* boot : {"one", "two"}) {
       for (std::size_t bit = 0; bit < disk.bytes(log).size() * 8; bit += 13) {
         MemoryDisk damaged(disk);
         damaged.flipBit(log, bit);
         for (int attempt = 0; attempt < 3; ++attempt) {
           const Running node(damaged, {{"log.dirs", "/data"}}, boot);
-          ASSERT_EQ(foldersIn(damaged, "/data"), folders) << clean << boot << bit << node.refused;
+          ASSERT_EQ(directoriesIn(damaged, "/data"), directories) << clean << boot << bit << node.refused;
           if (node.refused.empty()) break;
         }
       }
@@ -113,12 +113,12 @@ TEST(NodeStart, PartitionsOfAMissingLogDirectoryAreNotRecreated) {
   }
   MemoryDisk without(disk);
   ASSERT_TRUE(without.removeAll("/b"));
-  const auto left = foldersIn(without, "/a");
+  const auto left = directoriesIn(without, "/a");
   for (int start = 0; start < 3; ++start) {
     Running node(without, start == 1 ? config::BrokerConfig::Entries{{"log.dirs", "/a"}} : both);
     ASSERT_EQ(node.refused, "");
     node.settle(std::chrono::seconds(6));
-    EXPECT_EQ(foldersIn(without, "/a"), left);
+    EXPECT_EQ(directoriesIn(without, "/a"), left);
     for (const char* topic : {"one", "two", "three", "four"})
       EXPECT_EQ(node.end(topic),
                 std::find(left.begin(), left.end(), std::string(topic) + "-0") != left.end() ? 10 : -56);
@@ -127,7 +127,7 @@ TEST(NodeStart, PartitionsOfAMissingLogDirectoryAreNotRecreated) {
 
 /// The metadata names the partition's directory. The partition counts as missing while the directory is absent, and as
 /// lost when it returns.
-TEST(NodeStart, APartitionWhoseFolderIsGoneIsServedAgainWhenItsDirectoryIsBack) {
+TEST(NodeStart, APartitionWhoseDirectoryIsGoneIsServedAgainWhenItsDirectoryIsBack) {
   const config::BrokerConfig::Entries all{{"log.dirs", "/a,/b,/c"}};
   const std::vector<std::string> topics{"one", "two", "three", "four"};
   MemoryDisk disk;
@@ -139,7 +139,7 @@ TEST(NodeStart, APartitionWhoseFolderIsGoneIsServedAgainWhenItsDirectoryIsBack) 
   for (const std::string& topic : topics) {
     if (disk.has("/a/" + topic + "-0/partition.metadata")) continue;
     elsewhere.push_back(topic);
-    for (const char* folder : {"/b/", "/c/"}) ASSERT_TRUE(disk.removeAll(folder + topic + "-0"));
+    for (const char* directory : {"/b/", "/c/"}) ASSERT_TRUE(disk.removeAll(directory + topic + "-0"));
   }
   ASSERT_GE(elsewhere.size(), 2U);
   for (int start = 0; start < 2; ++start) {
@@ -189,7 +189,7 @@ TEST(NodeStart, AFirstStartOnAFullDiskCanBeRetried) {
 TEST(NodeStart, RewritesAnEmptyMetaPropertiesOrExplainsHowToFixIt) {
   MemoryDisk disk;
   disk.put("/data/meta.properties", "");
-  ASSERT_TRUE(disk.createFolder("/data"));
+  ASSERT_TRUE(disk.createDirectory("/data"));
   {
     Running first(disk);
     ASSERT_EQ(first.refused, "");
@@ -227,10 +227,10 @@ TEST(NodeStart, ARecreatedTopicInheritsNothingFromTheDeletedOne) {
   EXPECT_EQ(again.end("orders"), 90);
 }
 
-TEST(NodeStart, RemovesADeletedTopicsLeftoverFolderSoTheNameCanBeReused) {
+TEST(NodeStart, RemovesADeletedTopicsLeftoverDirectorySoTheNameCanBeReused) {
   MemoryDisk disk;
   const std::string name(249, 'l');
-  const std::string folder = "/data/" + name + "-0";
+  const std::string directory = "/data/" + name + "-0";
   std::map<std::string, MemoryDisk::Bytes> left;
   {
     Running node(disk);
@@ -239,11 +239,11 @@ TEST(NodeStart, RemovesADeletedTopicsLeftoverFolderSoTheNameCanBeReused) {
     left = disk.contents();
     ASSERT_EQ(node.erase(name), ErrorCode::None);
   }
-  ASSERT_TRUE(disk.createFolder(folder));  // the crash came before the folder was renamed
+  ASSERT_TRUE(disk.createDirectory(directory));  // the crash came before the directory was renamed
   for (const auto& [path, bytes] : left)
-    if (path.starts_with(folder + "/")) disk.put(path, asText(bytes));
+    if (path.starts_with(directory + "/")) disk.put(path, asText(bytes));
   Running again(disk);
-  EXPECT_EQ(foldersIn(disk, "/data"), std::vector<std::string>{"__cluster_metadata-0"});
+  EXPECT_EQ(directoriesIn(disk, "/data"), std::vector<std::string>{"__cluster_metadata-0"});
   EXPECT_EQ(again.create(name), ErrorCode::None);
   EXPECT_EQ(again.produce(name).baseOffset, 0);
 }

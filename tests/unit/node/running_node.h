@@ -97,11 +97,11 @@ class Running {
   std::unique_ptr<Random> random_ = seededRandom(5);
 };
 
-inline std::vector<std::string> foldersIn(MemoryDisk& disk, const std::string& path) {
+inline std::vector<std::string> directoriesIn(MemoryDisk& disk, const std::string& path) {
   std::vector<std::string> names;
   const auto entries = *disk.list(path);
   for (const auto& entry : entries)
-    if (entry.isFolder) names.push_back(entry.name);
+    if (entry.isDirectory) names.push_back(entry.name);
   return names;
 }
 

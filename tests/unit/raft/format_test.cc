@@ -1,4 +1,4 @@
-// Checks that folders match those of kafka-storage format. system.quorum_tools runs Apache Kafka on them.
+// Checks that directories match those of kafka-storage format. system.quorum_tools runs Apache Kafka on them.
 
 #include "raft/format.h"
 
@@ -16,7 +16,7 @@ namespace {
 
 using klamm::test::MemoryDisk;
 
-constexpr const char* kFolder = "/data";
+constexpr const char* kDirectory = "/data";
 
 InitialMetadata metadataWithVoter() {
   InitialMetadata metadata;
@@ -62,31 +62,31 @@ TEST(InitialSnapshot, HasItsRecordsInKafkasOrder) {
   EXPECT_EQ(layoutOf(*initialSnapshot(metadata, 1000)), "0:3 1:rr 3:4 ");
 }
 
-TEST(FormatFolder, WritesAFolderThatCanBeReadBack) {
+TEST(FormatDirectory, WritesADirectoryThatCanBeReadBack) {
   MemoryDisk disk;
   const Uuid directory = *Uuid::parse("JEXY6aqzQY-32P5TStzaFg");
-  ASSERT_TRUE(formatFolder(disk, kFolder, {{"cluster", 5, directory}, metadataWithVoter()}, 1000));
-  const auto folders = readFolders(disk, {kFolder, "/other"}, "cluster", 5);
-  ASSERT_TRUE(folders);
-  EXPECT_EQ((*folders)[0].owner->directoryId, directory);
-  EXPECT_FALSE((*folders)[1].owner);
+  ASSERT_TRUE(formatDirectory(disk, kDirectory, {{"cluster", 5, directory}, metadataWithVoter()}, 1000));
+  const auto directories = readDirectories(disk, {kDirectory, "/other"}, "cluster", 5);
+  ASSERT_TRUE(directories);
+  EXPECT_EQ((*directories)[0].owner->directoryId, directory);
+  EXPECT_FALSE((*directories)[1].owner);
   const auto snapshot = loadSnapshot(disk, snapshotPath("/data/__cluster_metadata-0", {}), {});
   ASSERT_TRUE(snapshot && *snapshot);
   EXPECT_EQ(recordsIn(**snapshot), (std::vector<std::string>{"metadata.version=33", "group.version=1"}));
 }
 
-TEST(FormatFolder, WritesADataFolderWithoutMetadata) {
+TEST(FormatDirectory, WritesADataDirectoryWithoutMetadata) {
   MemoryDisk disk;
-  ASSERT_TRUE(formatFolder(disk, kFolder, {{"cluster", 5, {}}, {}}, 1000));
-  EXPECT_EQ(disk.list(kFolder)->size(), 1U);
+  ASSERT_TRUE(formatDirectory(disk, kDirectory, {{"cluster", 5, {}}, {}}, 1000));
+  EXPECT_EQ(disk.list(kDirectory)->size(), 1U);
 }
 
-TEST(ReadFolders, RejectsFoldersOfAnotherClusterOrNode) {
+TEST(ReadDirectories, RejectsDirectoriesOfAnotherClusterOrNode) {
   MemoryDisk disk;
-  ASSERT_TRUE(formatFolder(disk, kFolder, {{"cluster", 5, {}}, {}}, 1000));
-  EXPECT_EQ(readFolders(disk, {kFolder}, "other", 5).error().context(),
+  ASSERT_TRUE(formatDirectory(disk, kDirectory, {{"cluster", 5, {}}, {}}, 1000));
+  EXPECT_EQ(readDirectories(disk, {kDirectory}, "other", 5).error().context(),
             "Invalid cluster.id in: /data/meta.properties. Expected other, but read cluster");
-  EXPECT_EQ(readFolders(disk, {kFolder}, "cluster", 6).error().context(),
+  EXPECT_EQ(readDirectories(disk, {kDirectory}, "cluster", 6).error().context(),
             "Stored node id 5 doesn't match previous node id 6 in /data/meta.properties");
 }
 

@@ -17,7 +17,7 @@ using klamm::test::MemoryDisk;
 using klamm::test::VirtualLoop;
 using testing::ElementsAre;
 
-constexpr const char* kFolder = "/data/__cluster_metadata-0";
+constexpr const char* kDirectory = "/data/__cluster_metadata-0";
 constexpr LogEnd kSnapshot{10, 2};
 constexpr Millis kFetchTimeout{2000};
 
@@ -37,7 +37,7 @@ class SnapshotTransfer : public testing::Test, protected QuorumNetwork {
  protected:
   SnapshotTransfer() {
     log_ = MetadataLog::open({.disk = &disk_,
-                              .folder = kFolder,
+                              .directory = kDirectory,
                               .voters = {{.id = 1}, {.id = 2}, {.id = 3}},
                               .clock = &loop_.clock(),
                               .worker = &worker_})
@@ -133,7 +133,7 @@ TEST_F(SnapshotTransfer, TheSnapshotSurvivesARestart) {
   driver_.reset();
   log_.reset();
   log_ = MetadataLog::open({.disk = &disk_,
-                            .folder = kFolder,
+                            .directory = kDirectory,
                             .voters = {{.id = 1}, {.id = 2}, {.id = 3}},
                             .clock = &loop_.clock(),
                             .worker = &worker_})

@@ -20,9 +20,9 @@ using klamm::test::MemoryDisk;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-constexpr const char* kFolder = "/data/__cluster_metadata-0";
+constexpr const char* kDirectory = "/data/__cluster_metadata-0";
 
-std::string path(const char* file) { return std::string(kFolder) + "/" + file; }
+std::string path(const char* file) { return std::string(kDirectory) + "/" + file; }
 
 /// Returns a snapshot with a header, two records and a footer.
 std::string snapshotOf(const char* first, const char* second) {
@@ -39,13 +39,13 @@ std::string snapshotOf(const char* first, const char* second) {
 class MetadataAfterASnapshot : public testing::Test {
  protected:
   MetadataAfterASnapshot() {
-    EXPECT_TRUE(disk_.createFolder(kFolder));
+    EXPECT_TRUE(disk_.createDirectory(kDirectory));
     disk_.put(path("00000000000000000010.log"), "");
   }
   std::vector<std::string> replayed() {
     std::vector<std::string> values;
     auto log = MetadataLog::open({.disk = &disk_,
-                                  .folder = kFolder,
+                                  .directory = kDirectory,
                                   .voters = {{.id = 1}},
                                   .cleanShutdown = true,
                                   .clock = &clock_,

@@ -528,7 +528,7 @@ TEST_F(ReplicaManagerTest, AFlushCompletesOnlyWhenTheDataIsOnDisk) {
   EXPECT_EQ(manager_->find(kOrders)->log().recoveryPoint(), 2);
 }
 
-TEST_F(ReplicaManagerTest, SetsAsideFoldersThatAreNotInTheMetadata) {
+TEST_F(ReplicaManagerTest, SetsAsideDirectoriesThatAreNotInTheMetadata) {
   lead();
   start();
   manager_->discardStrays([](const TopicPartition& partition) { return partition.topic == "payments"; });

@@ -112,10 +112,10 @@ TEST(StorageLevels, DefaultToTheLevelsOfTheRelease) {
   EXPECT_TRUE(refused({"format", "-f", "kraft.version=0"}, true).starts_with("Cannot set kraft.version to 0 if"));
 }
 
-TEST(StorageFolders, ListEachConfiguredDirectoryOnce) {
-  EXPECT_EQ(foldersOf({{"log.dirs", "/b, /a"}, {"metadata.log.dir", "/a"}}), (Words{"/a", "/b"}));
-  EXPECT_EQ(foldersOf({{"log.dir", "/x"}}), (Words{"/x"}));
-  EXPECT_EQ(foldersOf({}), (Words{"/tmp/kafka-logs"}));
+TEST(StorageDirectories, ListEachConfiguredDirectoryOnce) {
+  EXPECT_EQ(directoriesOf({{"log.dirs", "/b, /a"}, {"metadata.log.dir", "/a"}}), (Words{"/a", "/b"}));
+  EXPECT_EQ(directoriesOf({{"log.dir", "/x"}}), (Words{"/x"}));
+  EXPECT_EQ(directoriesOf({}), (Words{"/tmp/kafka-logs"}));
 }
 
 }  // namespace

@@ -15,17 +15,17 @@ namespace {
 using record::test::fromHex;
 namespace golden = record::golden;
 
-/// A temporary folder with files.
-class Folder {
+/// A temporary directory with files.
+class Directory {
  public:
-  Folder() {
+  Directory() {
     std::string name = (std::filesystem::temp_directory_path() / "klamm-dump-XXXXXX").string();
     EXPECT_NE(mkdtemp(name.data()), nullptr);
     path_ = name;
   }
-  ~Folder() { std::filesystem::remove_all(path_); }
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
+  ~Directory() { std::filesystem::remove_all(path_); }
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
 
   std::filesystem::path write(const std::string& name, const std::vector<Buffer>& parts) const {
     std::ofstream file(path_ / name, std::ios::binary);
@@ -61,8 +61,8 @@ std::string dumped(const std::filesystem::path& path, const DumpOptions& dumpOpt
 
 // The expected lines are the output of Kafka's DumpLogSegments 4.3.1 for the same bytes.
 TEST(DumpLog, PrintsBatchesAndRecordsLikeKafka) {
-  Folder folder;
-  const auto path = folder.write("00000000000000000000.log", {fromHex(golden::kThree)});
+  Directory directory;
+  const auto path = directory.write("00000000000000000000.log", {fromHex(golden::kThree)});
   Findings findings;
   const std::string batch =
       "Log starting offset: 0\n"
@@ -86,9 +86,9 @@ TEST(DumpLog, PrintsBatchesAndRecordsLikeKafka) {
 }
 
 TEST(DumpLog, ShowsControlRecords) {
-  Folder folder;
-  const auto path = folder.write("00000000000000000077.log",
-                                 {fromHex(golden::kCommit), fromHex(golden::kAbort), fromHex(golden::kLeaderChange)});
+  Directory directory;
+  const auto path = directory.write(
+      "00000000000000000077.log", {fromHex(golden::kCommit), fromHex(golden::kAbort), fromHex(golden::kLeaderChange)});
   Findings findings;
   const std::string text = dumped(path, {.deep = true}, findings);
   EXPECT_NE(text.find("headerKeys: [] endTxnMarker: COMMIT coordinatorEpoch: 9\n"), std::string::npos);
@@ -101,17 +101,17 @@ TEST(DumpLog, ShowsControlRecords) {
 }
 
 TEST(DumpLog, ReportsTruncatedAndDamagedBatches) {
-  Folder folder;
+  Directory directory;
   const Buffer three = fromHex(golden::kThree);
   auto damaged = record::test::copyOf(three);
   damaged[90] ^= std::byte{1};
   Findings findings;
-  const auto cut = folder.write("00000000000000000000.log", {three, three.slice(0, 40)});
+  const auto cut = directory.write("00000000000000000000.log", {three, three.slice(0, 40)});
   EXPECT_NE(dumped(cut, {}, findings).find("Found 40 invalid bytes at the end of 00000000000000000000.log\n"),
             std::string::npos);
-  const auto bad = folder.write("00000000000000000001.log", {Buffer::adopt(std::move(damaged))});
+  const auto bad = directory.write("00000000000000000001.log", {Buffer::adopt(std::move(damaged))});
   EXPECT_NE(dumped(bad, {}, findings).find(" isvalid: false\n"), std::string::npos);
-  const auto zeros = folder.write("00000000000000000002.log", {Buffer::copyOf(std::string(100, '\0'))});
+  const auto zeros = directory.write("00000000000000000002.log", {Buffer::copyOf(std::string(100, '\0'))});
   EXPECT_NE(dumped(zeros, {}, findings)
                 .find("failed: Found record size 0 smaller than minimum record overhead (14) in file "),
             std::string::npos);
@@ -119,7 +119,7 @@ TEST(DumpLog, ReportsTruncatedAndDamagedBatches) {
 }
 
 TEST(DumpIndex, ChecksEntriesAgainstTheLog) {
-  Folder folder;
+  Directory directory;
   const Buffer forty = fromHex(golden::kFortyNone);
   const auto entry = [](std::int32_t offset, std::int32_t position) {
     std::vector<std::byte> bytes(8);
@@ -127,12 +127,12 @@ TEST(DumpIndex, ChecksEntriesAgainstTheLog) {
     storeBigEndian(bytes.data() + 4, position);
     return Buffer::adopt(std::move(bytes));
   };
-  folder.write("00000000000000000000.log", {forty});
+  directory.write("00000000000000000000.log", {forty});
   Findings findings;
-  const auto good = folder.write("00000000000000000000.index", {entry(39, 0), entry(0, 0)});
+  const auto good = directory.write("00000000000000000000.index", {entry(39, 0), entry(0, 0)});
   EXPECT_EQ(output([&](Output& out) { return dumpOffsetIndex(good, {}, findings, out); }), "offset: 39 position: 0\n");
   EXPECT_TRUE(findings.indexMismatches.empty());
-  const auto wrong = folder.write("00000000000000000000.index", {entry(38, 0)});
+  const auto wrong = directory.write("00000000000000000000.index", {entry(38, 0)});
   EXPECT_EQ(output([&](Output& out) { return dumpOffsetIndex(wrong, {.verifyOnly = true}, findings, out); }), "");
   ASSERT_EQ(findings.lines().size(), 2U);
   EXPECT_EQ(findings.lines()[0], "Mismatches in :" + wrong.string());

@@ -22,9 +22,9 @@ struct EmbeddedOptions {
   int brokers = 1;
   /// Kafka broker settings, such as {"num.partitions", "3"}. `listeners`, `log.dirs` and `node.id` are set for you.
   std::map<std::string, std::string> config = {};
-  /// Folder for the data. A cluster uses the subfolders "node-1", "node-2" and so on. If empty, a temporary folder is
-  /// created, and removed by the destructor.
-  std::string dataFolder = {};
+  /// Directory for the data. A cluster uses the subdirectories "node-1", "node-2" and so on. If empty, a temporary
+  /// directory is created, and removed by the destructor.
+  std::string dataDirectory = {};
   /// Port to listen on, on 127.0.0.1 and ::1. 0 picks a free port. Must be 0 for more than one node.
   std::uint16_t port = 0;
   /// Receives log lines, one at a time, on a separate thread. A slow sink never delays the broker: the oldest lines
@@ -60,8 +60,8 @@ class Embedded final : public Faults {
   [[nodiscard]] std::string bootstrapServers() const;
   /// Returns the port of the first node.
   [[nodiscard]] std::uint16_t port() const noexcept;
-  /// Returns the folder that holds the data.
-  [[nodiscard]] const std::string& dataFolder() const noexcept;
+  /// Returns the directory that holds the data.
+  [[nodiscard]] const std::string& dataDirectory() const noexcept;
   /// Returns the URL of the fault endpoint, or an empty string if EmbeddedOptions::faultPort is not set.
   [[nodiscard]] std::string faultUrl() const;
   /// Returns false if any node was stopped or killed, or has shut down because its disk failed.
@@ -73,8 +73,8 @@ class Embedded final : public Faults {
   void stop();
   /// Kills all nodes without flushing or closing their logs, simulating a crash.
   void kill();
-  /// Heals all faults, stops the running nodes, and starts all nodes on their old ports and folders. Throws as start()
-  /// does.
+  /// Heals all faults, stops the running nodes, and starts all nodes on their old ports and directories. Throws as
+  /// start() does.
   void restart();
   using Faults::kill;
   using Faults::restart;

@@ -49,7 +49,7 @@ class Faults {
   void kill(int node);
   /// Moves a node's leaderships away, then shuts it down cleanly. Does nothing if the node is not running.
   void stop(int node);
-  /// Starts a node on its old ports and folder, stopping it first if it is running. Returns true when it serves
+  /// Starts a node on its old ports and directory, stopping it first if it is running. Returns true when it serves
   /// clients. Returns false after `timeout`, for example without a quorum; the node then keeps trying.
   bool restart(int node, std::chrono::milliseconds timeout = kTimeout);
   /// Freezes a node, as SIGSTOP does. Its connections stay open. Does nothing if the node is not running.
