@@ -2,7 +2,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/manual_main.cc)
 if(NOT KLAMM_BUILD_BROKER)
-  list(FILTER sources EXCLUDE REGEX /tools/storage/[^/]*$)  # formats folders with the broker's code
+  list(FILTER sources EXCLUDE REGEX /tools/storage/[^/]*$)  # formats directories with the broker's code
 endif()
 add_library(klamm_tools STATIC ${sources})
 klamm_compile_settings(klamm_tools)

@@ -250,8 +250,7 @@ int main(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    const bool asked = error.get_exit_code() == 0;
-    if (asked) return app.exit(error);
+    if (error.get_exit_code() == 0) return app.exit(error);  // --help or --version
     std::cerr << "klamm-broker: " << error.what() << " (see --help)" << std::endl;
     return 1;
   }

@@ -45,14 +45,14 @@ void printApiVersions(Admin& admin) {
   std::vector<Node> nodes = admin.describeCluster().get().nodes;
   std::sort(nodes.begin(), nodes.end(), [](const Node& a, const Node& b) { return a.id < b.id; });
   for (const Node& node : nodes) {
-    std::string answer;
+    std::string versions;
     try {
-      answer = apiVersionsText(admin.describeFeatures({.nodeId = node.id}).get().apiVersions);
+      versions = apiVersionsText(admin.describeFeatures({.nodeId = node.id}).get().apiVersions);
     } catch (const KafkaException& error) {
-      answer = "ERROR: " + reasonOf(error);
+      versions = "ERROR: " + reasonOf(error);
     }
     print(fmt::format("{}:{} (id: {} rack: {} isFenced: {}) -> {}\n", node.host, node.port, node.id,
-                      node.rack.value_or("null"), node.isFenced, answer));
+                      node.rack.value_or("null"), node.isFenced, versions));
   }
 }
 

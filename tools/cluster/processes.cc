@@ -105,7 +105,7 @@ struct Processes::Process {
     return true;
   }
 
-  void askToStop() {
+  void requestStop() {
     isStopping = pid != 0;
     signal(SIGCONT);
     signal(SIGTERM);
@@ -134,7 +134,7 @@ Processes::Processes(const std::vector<ClusterNode>& nodes, std::string clusterI
 }
 
 Processes::~Processes() {
-  for (Process& process : processes_) process.askToStop();
+  for (Process& process : processes_) process.requestStop();
   const TimePoint deadline = signalDeadline();
   for (Process& process : processes_) process.awaitStop(deadline);
 }
@@ -178,7 +178,7 @@ Status Processes::start(Slot node) {
 Status Processes::stop(Slot node) {
   {
     const MutexLock lock(mutex_);
-    processes_[node - 1].askToStop();
+    processes_[node - 1].requestStop();
   }
   for (const TimePoint deadline = signalDeadline();; std::this_thread::sleep_for(broker::faults::kPollInterval)) {
     const MutexLock lock(mutex_);

@@ -56,8 +56,8 @@ constexpr Millis kWatchInterval{100};
 
 namespace faults = broker::faults;
 
-std::atomic<bool> stopAsked = false;
-void onSignal(int) { stopAsked = true; }
+std::atomic<bool> stopRequested = false;
+void onSignal(int) { stopRequested = true; }
 
 template <class T>
 T orThrow(Result<T> result) {
@@ -204,7 +204,7 @@ void printBootstrap(const std::string& servers) {
 bool startAll(Processes& processes, std::size_t count) {
   for (faults::Slot slot = 1; slot <= count; ++slot) orThrow(processes.start(slot));
   while (processes.count(faults::NodeState::Serving) < count) {
-    if (stopAsked || processes.count(faults::NodeState::Stopped) != 0) return false;
+    if (stopRequested || processes.count(faults::NodeState::Stopped) != 0) return false;
     std::this_thread::sleep_for(faults::kPollInterval);
   }
   return true;
@@ -213,10 +213,10 @@ bool startAll(Processes& processes, std::size_t count) {
 /// Runs until a signal arrives or the last node ends. Returns 1 if any node exited on its own.
 int runPlain(const std::vector<ClusterNode>& nodes) {
   Processes processes(nodes, prepareDirectories(nodes), -1);
-  if (!startAll(processes, nodes.size())) return stopAsked ? 0 : 1;
+  if (!startAll(processes, nodes.size())) return stopRequested ? 0 : 1;
   printBootstrap(processes.bootstrapServers());
   std::size_t ended = 0;
-  while (!stopAsked && ended < nodes.size()) {
+  while (!stopRequested && ended < nodes.size()) {
     std::this_thread::sleep_for(kWatchInterval);
     ended = processes.count(faults::NodeState::Stopped);
   }
@@ -236,9 +236,9 @@ int runWithFaults(const std::vector<ClusterNode>& nodes, const Arguments& argume
   if (file) orThrow(faults::parseScenario(scenario, *shared.board));
 
   Processes processes(nodes, prepareDirectories(nodes), shared.descriptor);
-  if (!startAll(processes, nodes.size())) return stopAsked ? 0 : 1;
+  if (!startAll(processes, nodes.size())) return stopRequested ? 0 : 1;
   const std::string servers = processes.bootstrapServers();
-  faults::Injector injector(*shared.board, processes, stopAsked);
+  faults::Injector injector(*shared.board, processes, stopRequested);
   const auto endpoint =
       port ? orThrow(faults::HttpEndpoint::open(injector, static_cast<std::uint16_t>(*port))) : nullptr;
   if (endpoint) print("faults " + endpoint->url() + "\n");
@@ -246,9 +246,9 @@ int runWithFaults(const std::vector<ClusterNode>& nodes, const Arguments& argume
   if (file) {
     const auto output = injector.run(scenario);
     if (output) print(*output + "scenario done\n");
-    if (!output && !stopAsked.exchange(true)) throw ToolError(output.error().context());
+    if (!output && !stopRequested.exchange(true)) throw ToolError(output.error().context());
   }
-  while (!stopAsked) {
+  while (!stopRequested) {
     std::this_thread::sleep_for(kWatchInterval);
     (void)processes.count(faults::NodeState::Stopped);  // reports the nodes that have ended
   }
@@ -299,19 +299,19 @@ int startCluster(const std::vector<std::string>& words, const std::string& calle
   if (arguments->has("config")) {
     std::vector<std::string> files = arguments->all("config");
     files.insert(files.end(), arguments->words().begin(), arguments->words().end());
-    arguments->refuse("config", std::array<std::string_view, 2>{"nodes", "data"});
+    arguments->rejectTogether("config", std::array<std::string_view, 2>{"nodes", "data"});
     return run(givenFiles(files), *arguments);
   }
   if (!arguments->words().empty()) throw UsageError("unknown argument: " + arguments->words().front());
-  const auto asked = arguments->int32("nodes");
-  const int count = asked.value_or(3);
+  const auto requested = arguments->int32("nodes");
+  const int count = requested.value_or(3);
   if (count < 1 || count > kMaxNodes) throw UsageError(fmt::format("--nodes must be 1 to {}", kMaxNodes));
   if (const auto data = arguments->text("data")) {
     if (data->find_first_of(",\\") != std::string::npos)
       throw UsageError("--data: the path must not contain a comma or a backslash");
     std::filesystem::create_directories(*data);
     const int existing = nodesIn(*data);
-    if (existing != 0 && asked && *asked != existing)
+    if (existing != 0 && requested && *requested != existing)
       throw ToolError(
           fmt::format("{} holds a cluster of {} nodes: omit --nodes, or use another directory", *data, existing));
     return run(makeFiles(*data, existing != 0 ? existing : count), *arguments);

@@ -54,7 +54,7 @@ const Option& resolve(const Command& command, const std::string& name) {
     throw UsageError(sentence);
   }
   for (const RetiredOption& retired : command.retired)
-    if (retired.name == name) throw UsageError(std::string(retired.answer));
+    if (retired.name == name) throw UsageError(std::string(retired.message));
   std::vector<std::string_view> names;
   for (const Option* option : options) names.push_back(option->name);
   const std::string_view guess = nearest(name, names);
@@ -150,7 +150,7 @@ std::string Arguments::required(std::string_view option) const {
   return *value;
 }
 
-void Arguments::refuse(std::string_view option, std::span<const std::string_view> others) const {
+void Arguments::rejectTogether(std::string_view option, std::span<const std::string_view> others) const {
   if (!has(option)) return;
   for (const std::string_view other : others)
     if (has(other))

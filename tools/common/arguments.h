@@ -49,7 +49,7 @@ struct Verb {
 /// An option of older Kafka versions that people still type, and the message for it.
 struct RetiredOption {
   std::string_view name;
-  std::string_view answer;
+  std::string_view message;
 };
 
 /// A command's options and help text. Threading: immutable.
@@ -79,7 +79,7 @@ class Arguments {
   /// Throws UsageError if the option is missing.
   [[nodiscard]] std::string required(std::string_view option) const;
   /// Throws UsageError if `option` was given together with any of `others`.
-  void refuse(std::string_view option, std::span<const std::string_view> others) const;
+  void rejectTogether(std::string_view option, std::span<const std::string_view> others) const;
   /// Returns the positional arguments.
   [[nodiscard]] const std::vector<std::string>& words() const noexcept { return words_; }
 

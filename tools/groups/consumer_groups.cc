@@ -79,7 +79,7 @@ constexpr std::string_view kTypes[] = {"Consumer", "Classic", "Share", "Streams"
 
 void rejectCombination(const Arguments& arguments, std::string_view option,
                        std::initializer_list<std::string_view> others) {
-  arguments.refuse(option, {others.begin(), others.size()});
+  arguments.rejectTogether(option, {others.begin(), others.size()});
 }
 
 void checkCombinations(const Arguments& arguments) {

@@ -18,7 +18,7 @@ constexpr Option kLogDirsOptions[] = {
     kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
     {"describe", Takes::Nothing, "", "Print the log directories and their replicas as JSON. Required."},
-    {"broker-list", Takes::Value, "ID,...", "Ask only these brokers."},
+    {"broker-list", Takes::Value, "ID,...", "Query only these brokers."},
     {"topic-list", Takes::Value, "NAME,...", "Show only the replicas of these topics."},
 };
 
@@ -29,7 +29,7 @@ constexpr Command kLogDirsCommand = {
     "  klamm log-dirs --bootstrap-server localhost:9092 --describe --broker-list 1 --topic-list orders\n",
     kLogDirsOptions};
 
-std::vector<std::int32_t> brokersToAsk(Admin& admin, const std::vector<std::int32_t>& listed) {
+std::vector<std::int32_t> brokersToQuery(Admin& admin, const std::vector<std::int32_t>& listed) {
   const auto live = liveBrokers(admin);
   if (listed.empty()) return {live.begin(), live.end()};
   std::set<std::int32_t> unknown;
@@ -50,7 +50,7 @@ int runLogDirs(const Call& call) {
   Admin admin(adminConfig(*arguments, "klamm-log-dirs"));
   if (!arguments->has("describe")) throw UsageError("Missing required argument \"[describe]\"");
   const auto topics = splitList(arguments->textOr("topic-list", ""));
-  const auto result = admin.describeLogDirs(brokersToAsk(admin, idsOf(*arguments, "broker-list", "broker")));
+  const auto result = admin.describeLogDirs(brokersToQuery(admin, idsOf(*arguments, "broker-list", "broker")));
   print("Querying brokers for log directories information\n");
   LogDirsByBroker logDirs;
   for (const auto& [broker, described] : result.values) logDirs[broker] = described.get();

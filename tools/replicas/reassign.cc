@@ -77,7 +77,7 @@ ReassignmentPlan rollbackPlan(Admin& admin, const Assignment& current) {
   return plan;
 }
 
-/// Returns a line for each partition that the controller refused.
+/// Returns a line for each partition that the controller rejected.
 std::vector<std::string> submit(Admin& admin, const Targets& targets, const AdminOptions& options = {}) {
   std::vector<std::string> failures;
   const auto result = admin.alterPartitionReassignments(targets, options);

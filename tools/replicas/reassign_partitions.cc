@@ -34,7 +34,7 @@ constexpr Option kReassignPartitionsOptions[] = {
     {"replica-alter-log-dirs-throttle", Takes::Value, "BYTES",
      "With --execute: the bytes per second that each broker copies between its log directories."},
     {"disallow-replication-factor-change", Takes::Nothing, "",
-     "With --execute: refuse moves that change the number of replicas."},
+     "With --execute: reject moves that change the number of replicas."},
     {"timeout", Takes::Value, "MS", "How long to wait for moves between log directories to start. Default: 10000."},
     {"preserve-throttles", Takes::Nothing, "", "With --verify or --cancel: keep the throttles."},
 };

@@ -21,19 +21,18 @@ constexpr std::string_view kDefaultDirectory = "/tmp/kafka-logs";
 
 /// Parses "id@host:port:directory". An IPv6 address is in brackets.
 Voter parseVoter(const std::string& text, const std::string& listener) {
-  const auto refuse = [](std::string_view what) { return ToolError(std::string(what)); };
   const std::size_t at = text.find('@');
-  if (at == std::string::npos) throw refuse("No @ found in dynamic voter string.");
+  if (at == std::string::npos) throw ToolError("No @ found in dynamic voter string.");
   const auto id = parseDecimal<std::int32_t>(text.substr(0, at));
-  if (!id || *id < 0) throw refuse("Failed to parse node id in dynamic voter string.");
+  if (!id || *id < 0) throw ToolError("Failed to parse node id in dynamic voter string.");
   const std::size_t end = text.rfind(':');
   const std::size_t colon = end == std::string::npos || end == 0 ? end : text.rfind(':', end - 1);
   if (colon == std::string::npos || colon <= at + 1)
-    throw refuse("A dynamic voter is of the form id@host:port:directory, not " + text);
+    throw ToolError("A dynamic voter is of the form id@host:port:directory, not " + text);
   const auto endpoint = parseEndpoint(text.substr(at + 1, end - at - 1));
-  if (!endpoint) throw refuse("Failed to parse port in dynamic voter string.");
+  if (!endpoint) throw ToolError("Failed to parse port in dynamic voter string.");
   const auto directory = Uuid::parse(text.substr(end + 1));
-  if (!directory) throw refuse("Failed to parse directory ID in dynamic voter string.");
+  if (!directory) throw ToolError("Failed to parse directory ID in dynamic voter string.");
   Voter voter;
   voter.voterId = *id;
   voter.voterDirectoryId = *directory;

@@ -34,7 +34,7 @@ constexpr Option kStorageOptions[] = {
      "format: the voters of a new cluster, the same on all of them.", 'I'},
 };
 
-constexpr RetiredOption kRefused[] = {
+constexpr RetiredOption kUnsupported[] = {
     {"add-scram", "--add-scram is not supported: Klamm's broker has no SASL yet"},
     {"S", "--add-scram is not supported: Klamm's broker has no SASL yet"},
 };
@@ -57,7 +57,7 @@ constexpr Command kStorageCommand = {
     "  klamm storage format --config server.properties --cluster-id MkU3OEVBNTcwNTJENDM2Qg --standalone\n"
     "  klamm storage info --config server.properties\n",
     kStorageOptions,
-    kRefused,
+    kUnsupported,
     false,
     kStorageVerbs};
 

@@ -51,7 +51,7 @@ constexpr Option kTopicsOptions[] = {
 constexpr RetiredOption kTopicsRetired[] = {
     {"zookeeper", "--zookeeper was removed together with ZooKeeper: use --bootstrap-server HOST:PORT"},
     {"broker-list", "--broker-list was replaced: use --bootstrap-server HOST:PORT"},
-    {"force", "--force was removed: the tool never asks for confirmation"},
+    {"force", "--force was removed: the tool never prompts for confirmation"},
     {"disable-rack-aware", "--disable-rack-aware was removed: use --replica-assignment"},
 };
 
@@ -91,7 +91,7 @@ void checkCombinations(const Arguments& arguments) {
     std::vector<std::string_view> others;
     for (const std::string_view action : kTopicsActions)
       if (std::find(actions.begin(), actions.end(), action) == actions.end()) others.push_back(action);
-    arguments.refuse(option, others);
+    arguments.rejectTogether(option, others);
   };
   only("config", {"create"});
   only("partitions", {"create", "alter"});
@@ -106,7 +106,7 @@ void checkCombinations(const Arguments& arguments) {
   for (const std::string_view filter :
        {"under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions", "at-min-isr-partitions"}) {
     only(filter, {"describe"});
-    arguments.refuse(filter, overrides);
+    arguments.rejectTogether(filter, overrides);
   }
   if (arguments.has("create"))
     for (const std::string_view number : {"partitions", "replication-factor"})

@@ -175,12 +175,12 @@ int runVerifiableConsumer(const Call& call) {
   } catch (const KafkaException& error) {
     reportError(error.what());
   }
-  const bool asked = stop.stopped() != 0;
-  if (asked) events.shutdownRequested();
+  const bool wasStopped = stop.stopped() != 0;
+  if (wasStopped) events.shutdownRequested();
   static_cast<void>(closeConsumer(consumer, stop));  // as in Kafka's tool, only signals affect the exit code
   events.shutdownComplete();
-  if (!asked) events.shutdownRequested();
-  return asked ? stop.exitCode() : 0;
+  if (!wasStopped) events.shutdownRequested();
+  return wasStopped ? stop.exitCode() : 0;
 }
 
 }  // namespace klamm::tools

@@ -150,10 +150,10 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
 
 [[nodiscard]] Result<image::ConfigMap> applyChanges(
     const ControlContext& context, const image::ConfigResource& resource,
-    const protocol::IncrementalAlterConfigsRequest::AlterConfigsResource& asked) {
+    const protocol::IncrementalAlterConfigsRequest::AlterConfigsResource& requested) {
   image::ConfigMap after = context.image.configs(resource);
   std::set<std::string> seen;
-  for (const auto& change : asked.configs) {
+  for (const auto& change : requested.configs) {
     if (!seen.insert(change.name).second) return fail(ErrorCode::InvalidRequest, "Error due to duplicate config keys");
     const auto op = static_cast<AlterOp>(change.configOperation);
     if (op == AlterOp::Delete) {
@@ -170,8 +170,9 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
       else
         after.insert_or_assign(change.name, std::move(list));
     } else {
-      return fail(ErrorCode::InvalidRequest, fmt::format("Unknown operation type {} in request {}",
-                                                         static_cast<int>(change.configOperation), asked.resourceName));
+      return fail(ErrorCode::InvalidRequest,
+                  fmt::format("Unknown operation type {} in request {}", static_cast<int>(change.configOperation),
+                              requested.resourceName));
     }
   }
   return after;
@@ -195,25 +196,29 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
 }
 
 [[nodiscard]] Status alter(const ControlContext& context,
-                           const protocol::IncrementalAlterConfigsRequest::AlterConfigsResource& asked,
+                           const protocol::IncrementalAlterConfigsRequest::AlterConfigsResource& requested,
                            RecordList& records) {
-  const image::ConfigResource resource{static_cast<image::ConfigResourceType>(asked.resourceType), asked.resourceName};
+  const image::ConfigResource resource{static_cast<image::ConfigResourceType>(requested.resourceType),
+                                       requested.resourceName};
   KLAMM_TRY(checkResource(context, resource));
-  if (asked.configs.size() > kMaxConfigs) return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
+  if (requested.configs.size() > kMaxConfigs)
+    return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
   const image::ConfigMap& before = context.image.configs(resource);
-  KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(context, resource, asked));
+  KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(context, resource, requested));
   KLAMM_TRY(checkAll(resource, before, after));
   KLAMM_TRY(keepElrValid(context, resource, after, records));
   return addDifference(resource, before, after, records);
 }
 
 [[nodiscard]] Status alter(const ControlContext& context,
-                           const protocol::AlterConfigsRequest::AlterConfigsResource& asked, RecordList& records) {
-  const image::ConfigResource resource{static_cast<image::ConfigResourceType>(asked.resourceType), asked.resourceName};
+                           const protocol::AlterConfigsRequest::AlterConfigsResource& requested, RecordList& records) {
+  const image::ConfigResource resource{static_cast<image::ConfigResourceType>(requested.resourceType),
+                                       requested.resourceName};
   KLAMM_TRY(checkResource(context, resource));
-  if (asked.configs.size() > kMaxConfigs) return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
+  if (requested.configs.size() > kMaxConfigs)
+    return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
   image::ConfigMap after;
-  for (const auto& config : asked.configs) {
+  for (const auto& config : requested.configs) {
     if (!config.value) return fail(ErrorCode::InvalidRequest, "Null value not supported for : " + config.name);
     after.insert_or_assign(config.name, *config.value);
   }
@@ -252,8 +257,8 @@ Status checkTopicConfigsTogether(const image::ConfigMap& own) {
 template <class Request>
 bool ConfigChange<Request>::step() {
   if (next_ == request_.resources.size()) return false;
-  const auto& asked = request_.resources[next_++];
-  int& named = named_[{asked.resourceType, asked.resourceName}];
+  const auto& requested = request_.resources[next_++];
+  int& named = named_[{requested.resourceType, requested.resourceName}];
   if (!counted_) {
     ++named;
     if (next_ < request_.resources.size()) return true;
@@ -263,10 +268,10 @@ bool ConfigChange<Request>::step() {
   }
   RecordList records;
   const Status status = named > 1 ? fail(ErrorCode::InvalidRequest, "Each resource must appear at most once.")
-                                  : alter(context_, asked, records);
+                                  : alter(context_, requested, records);
   auto& result = outcome.response.responses.emplace_back();
-  result.resourceType = asked.resourceType;
-  result.resourceName = asked.resourceName;
+  result.resourceType = requested.resourceType;
+  result.resourceName = requested.resourceName;
   setError(result, status ? Error() : status.error());
   if (status && !request_.validateOnly) outcome.records.add(std::move(records));
   return next_ < request_.resources.size();

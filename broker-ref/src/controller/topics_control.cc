@@ -180,7 +180,7 @@ bool TopicCreation::step() {
 
 void TopicCreation::create(const Request::CreatableTopic& topic) {
   const int named = names_.take(topic.name);
-  if (named == NameCounts::kAnswered) return;
+  if (named == NameCounts::kHandled) return;
   CreateResult result;
   result.name = topic.name;
   RecordList records;
@@ -203,12 +203,13 @@ namespace {
 using DeleteRequest = protocol::DeleteTopicsRequest;
 using DeleteResult = protocol::DeleteTopicsResponse::DeletableTopicResult;
 
-[[nodiscard]] Status deleteOne(const ControlContext& context, const DeleteRequest::DeleteTopicState& asked,
+[[nodiscard]] Status deleteOne(const ControlContext& context, const DeleteRequest::DeleteTopicState& requested,
                                std::set<Uuid>& gone, RecordList& records, DeleteResult& result) {
-  const bool byId = !asked.topicId.isZero();
-  if (asked.name && byId) return fail(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id.");
-  if (!asked.name && !byId) return fail(ErrorCode::InvalidRequest, "Neither topic name nor id were specified.");
-  const image::TopicImage* topic = byId ? context.image.topic(asked.topicId) : context.image.topic(*asked.name);
+  const bool byId = !requested.topicId.isZero();
+  if (requested.name && byId)
+    return fail(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id.");
+  if (!requested.name && !byId) return fail(ErrorCode::InvalidRequest, "Neither topic name nor id were specified.");
+  const image::TopicImage* topic = byId ? context.image.topic(requested.topicId) : context.image.topic(*requested.name);
   if (topic == nullptr) {
     return byId ? fail(ErrorCode::UnknownTopicId, "This server does not host this topic ID.")
                 : fail(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.");
@@ -249,29 +250,29 @@ namespace {
 using GrowRequest = protocol::CreatePartitionsRequest;
 
 [[nodiscard]] Result<Replicas> replicasToAdd(const ControlContext& context,
-                                             const GrowRequest::CreatePartitionsTopic& asked,
+                                             const GrowRequest::CreatePartitionsTopic& requested,
                                              const image::TopicImage& topic) {
   const auto present = static_cast<std::int32_t>(topic.partitions.size());
-  if (asked.count == present)
+  if (requested.count == present)
     return fail(ErrorCode::InvalidPartitions, fmt::format("Topic already has {} partition(s).", present));
-  if (asked.count < present) {
+  if (requested.count < present) {
     return fail(ErrorCode::InvalidPartitions,
                 fmt::format("The topic {} currently has {} partition(s); {} would not be an increase.", topic.name,
-                            present, asked.count));
+                            present, requested.count));
   }
-  const std::int32_t additional = asked.count - present;
+  const std::int32_t additional = requested.count - present;
   if (additional > kMaxPartitionsPerRequest)
     return fail(ErrorCode::PolicyViolation, "Excessively large number of partitions per request.");
   const std::size_t factor = topic.partitions.front().replicas.size();
-  if (!asked.assignments)
+  if (!requested.assignments)
     return placeReplicas(context.image, additional, static_cast<std::int16_t>(factor), context.random.next());
-  if (asked.assignments->size() != static_cast<std::size_t>(additional)) {
+  if (requested.assignments->size() != static_cast<std::size_t>(additional)) {
     return fail(ErrorCode::InvalidReplicaAssignment,
                 fmt::format("Attempted to add {} additional partition(s), but only {} assignment(s) were specified.",
-                            additional, asked.assignments->size()));
+                            additional, requested.assignments->size()));
   }
   Replicas replicas;
-  for (const auto& assignment : *asked.assignments) {
+  for (const auto& assignment : *requested.assignments) {
     KLAMM_TRY(checkReplicas(context.image, assignment.brokerIds));
     if (assignment.brokerIds.size() != factor) {
       return fail(ErrorCode::InvalidReplicaAssignment,
@@ -285,15 +286,15 @@ using GrowRequest = protocol::CreatePartitionsRequest;
   return replicas;
 }
 
-[[nodiscard]] Status growOne(const ControlContext& context, const GrowRequest::CreatePartitionsTopic& asked,
+[[nodiscard]] Status growOne(const ControlContext& context, const GrowRequest::CreatePartitionsTopic& requested,
                              DirectoryChooser& directories, RecordList& records) {
-  const image::TopicImage* topic = context.image.topic(asked.name);
+  const image::TopicImage* topic = context.image.topic(requested.name);
   if (topic == nullptr)
     return fail(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.");
   if (image::isInternalTopic(topic->name))
     return fail(ErrorCode::InvalidRequest,
                 fmt::format("Cannot add partitions to {}: coordinators would lose their stored state.", topic->name));
-  KLAMM_TRY_ASSIGN(const Replicas replicas, replicasToAdd(context, asked, *topic));
+  KLAMM_TRY_ASSIGN(const Replicas replicas, replicasToAdd(context, requested, *topic));
   const auto first = static_cast<std::int32_t>(topic->partitions.size());
   for (std::size_t p = 0; p < replicas.size(); ++p) {
     KLAMM_TRY(records.add(
@@ -314,7 +315,7 @@ bool PartitionCreation::step() {
     if (counted_) next_ = 0;
     return true;
   }
-  if (const int named = names_.take(topic.name); named != NameCounts::kAnswered) {
+  if (const int named = names_.take(topic.name); named != NameCounts::kHandled) {
     auto& result = outcome.response.results.emplace_back();
     result.name = topic.name;
     RecordList records;

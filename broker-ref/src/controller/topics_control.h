@@ -20,10 +20,10 @@ inline constexpr std::int64_t kMaxPartitionsPerRequest = 10'000;
 /// Counts how often a request lists each topic.
 class NameCounts {
  public:
-  static constexpr int kAnswered = -1;
+  static constexpr int kHandled = -1;
   void add(std::string_view name) { ++counts_[name]; }
-  /// Returns the count on the first call for a name, and kAnswered afterwards.
-  int take(std::string_view name) { return std::exchange(counts_[name], kAnswered); }
+  /// Returns the count on the first call for a name, and kHandled afterwards.
+  int take(std::string_view name) { return std::exchange(counts_[name], kHandled); }
 
  private:
   std::map<std::string_view, int> counts_;

@@ -82,11 +82,11 @@ class OutlineReader final : public protocol::ConstVisitor {
   bool hasList_ = false;
 };
 
-/// Writes the struct of the response that corresponds to `asked`.
+/// Writes the struct of the response that corresponds to `requested`.
 class ErrorWriter final : public protocol::Visitor {
  public:
-  ErrorWriter(const Outline& asked, std::int16_t version, ErrorCode error)
-      : asked_(asked), version_(version), error_(error) {}
+  ErrorWriter(const Outline& requested, std::int16_t version, ErrorCode error)
+      : requested_(requested), version_(version), error_(error) {}
 
   /// Returns whether the error was stored in `value` or in a struct nested in it.
   bool write(protocol::MutableStruct value, bool prefersEntries) {
@@ -102,27 +102,27 @@ class ErrorWriter final : public protocol::Visitor {
   std::int64_t number(const Field& field, protocol::NumberKind, std::int64_t current) override {
     if (!carries(field)) return current;
     if (isErrorCode(field) && takesError_) return static_cast<std::int64_t>(error_);
-    if (field.name == "resourceType") return asked_.resourceType;
-    if (field.name == "producerId" && !takesError_) return asked_.producerId;
-    if (isPartition(field)) return asked_.partition;
+    if (field.name == "resourceType") return requested_.resourceType;
+    if (field.name == "producerId" && !takesError_) return requested_.producerId;
+    if (isPartition(field)) return requested_.partition;
     return isMinusOneOnError(field) ? -1 : current;
   }
   void uuid(const Field& field, Uuid& value) override {
-    if (carries(field) && field.name == "topicId") value = asked_.topicId;
+    if (carries(field) && field.name == "topicId") value = requested_.topicId;
   }
   void text(const Field& field, std::string& value) override {
-    if (carries(field) && isName(field)) value = asked_.name.value_or("");
+    if (carries(field) && isName(field)) value = requested_.name.value_or("");
   }
   void nullableText(const Field& field, std::optional<std::string>& value) override {
     if (!carries(field)) return;
     if (field.nullable.contains(version_)) value.reset();
-    if (isName(field) && asked_.name) value = asked_.name;
+    if (isName(field) && requested_.name) value = requested_.name;
   }
   Presence array(const Field& field, protocol::MutableArray list, bool) override {
     if (takesError_ || !carries(field) || field.name == "brokers") return Presence::Absent;
-    list.assign(asked_.entries.size());
-    for (std::size_t i = 0; i < asked_.entries.size(); ++i) {
-      ErrorWriter entry(asked_.entries[i], version_, error_);
+    list.assign(requested_.entries.size());
+    for (std::size_t i = 0; i < requested_.entries.size(); ++i) {
+      ErrorWriter entry(requested_.entries[i], version_, error_);
       list.visit(i, entry);
       isStored_ |= entry.isStored_;
     }
@@ -138,7 +138,7 @@ class ErrorWriter final : public protocol::Visitor {
   void bytes(const Field&, Buffer&) override {}
   void nullableBytes(const Field&, std::optional<Buffer>&) override {}
 
-  const Outline& asked_;
+  const Outline& requested_;
   std::int16_t version_;
   ErrorCode error_;
   bool takesError_ = false;
@@ -154,16 +154,16 @@ bool concernsWholeRequest(ErrorCode error) noexcept {
 
 bool fillErrorResponse(protocol::ConstMessage request, protocol::MutableMessage response, std::int16_t version,
                        ErrorCode error) {
-  Outline asked = OutlineReader::read({request.object, request.info->ops}, version);
+  Outline requested = OutlineReader::read({request.object, request.info->ops}, version);
   const auto api = static_cast<protocol::ApiKey>(request.info->key);
   if (api == protocol::ApiKey::AlterReplicaLogDirs) {  // only the request groups its topics by directory
-    for (const Outline& directory : std::exchange(asked.entries, {}))
-      asked.entries.insert(asked.entries.end(), directory.entries.begin(), directory.entries.end());
+    for (const Outline& directory : std::exchange(requested.entries, {}))
+      requested.entries.insert(requested.entries.end(), directory.entries.begin(), directory.entries.end());
   }
   const bool prefersEntries = (api == protocol::ApiKey::Fetch || api == protocol::ApiKey::Metadata ||
                                api == protocol::ApiKey::AddPartitionsToTxn) &&
-                              !asked.entries.empty() && !concernsWholeRequest(error);
-  return ErrorWriter(asked, version, error).write({response.object, response.info->ops}, prefersEntries);
+                              !requested.entries.empty() && !concernsWholeRequest(error);
+  return ErrorWriter(requested, version, error).write({response.object, response.info->ops}, prefersEntries);
 }
 
 }  // namespace klamm::broker::faults

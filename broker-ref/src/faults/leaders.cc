@@ -51,11 +51,11 @@ struct Peer {
   (void)loop->schedule(deadline, [&loop] { loop->stop(); });
   loop->run();
   if (!receiver->response.empty()) return receiver->response;
-  return fail(ErrorCode::NetworkException, broker.address.toString() + " does not answer a plaintext request");
+  return fail(ErrorCode::NetworkException, broker.address.toString() + " does not respond to a plaintext request");
 }
 
 template <class Request>
-[[nodiscard]] Result<typename Request::Response> ask(const Peer& broker, const Request& request) {
+[[nodiscard]] Result<typename Request::Response> sendRequest(const Peer& broker, const Request& request) {
   const std::int16_t version = protocol::apiInfo(Request::kApiKey).stableVersions.last;
   KLAMM_TRY_ASSIGN(Parts frame, protocol::encodeRequest(request, version, 0, std::string(kInjectorClientId)));
   KLAMM_TRY_ASSIGN(const Buffer received, roundTrip(broker, std::move(frame)));
@@ -69,7 +69,7 @@ template <class Request>
 [[nodiscard]] Result<Partition> describe(const Peer& broker, const Command& command) {
   protocol::MetadataRequest request{.allowAutoTopicCreation = false};
   request.topics.emplace().push_back({.name = command.topic});
-  KLAMM_TRY_ASSIGN(const auto response, ask(broker, request));
+  KLAMM_TRY_ASSIGN(const auto response, sendRequest(broker, request));
   for (const auto& topic : response.topics)
     for (const Partition& partition : topic.partitions)
       if (partition.partitionIndex == command.partition) return partition;
@@ -80,18 +80,18 @@ template <class Request>
                                      const std::vector<std::int32_t>& replicas) {
   protocol::ListPartitionReassignmentsRequest list{.timeoutMs = kRequestTimeoutMs};
   list.topics.emplace().push_back({command.topic, {command.partition}});
-  KLAMM_TRY_ASSIGN(const auto ongoing, ask(broker, list));
+  KLAMM_TRY_ASSIGN(const auto ongoing, sendRequest(broker, list));
   if (!ongoing.topics.empty()) return notReady(command, "is being reassigned");
   protocol::AlterPartitionReassignmentsRequest alter{.timeoutMs = kRequestTimeoutMs};
   alter.topics.push_back({command.topic, {{command.partition, replicas}}});
-  KLAMM_TRY(ask(broker, alter));
+  KLAMM_TRY(sendRequest(broker, alter));
   return {};
 }
 
 [[nodiscard]] Status electPreferredLeader(const Peer& broker, const Command& command) {
   protocol::ElectLeadersRequest request{.timeoutMs = kRequestTimeoutMs};
   request.topicPartitions.emplace().push_back({command.topic, {command.partition}});
-  KLAMM_TRY(ask(broker, request));
+  KLAMM_TRY(sendRequest(broker, request));
   return {};
 }
 

@@ -85,7 +85,7 @@ TEST(Arguments, ReportsMissingAndConflictingOptions) {
   EXPECT_THROW(static_cast<void>(arguments.required("topic")), UsageError);
   const std::string_view others[] = {"state"};
   try {
-    arguments.refuse("list", others);
+    arguments.rejectTogether("list", others);
     FAIL();
   } catch (const UsageError& error) {
     EXPECT_STREQ(error.what(), "Option \"[list]\" can't be used with option \"[state]\"");
