@@ -10,7 +10,7 @@ namespace {
 template <class Part>
 class Gather {
  public:
-  Gather(std::size_t parts, Answer<std::vector<Part>> answer) : missing_(parts), answer_(std::move(answer)) {
+  Gather(std::size_t parts, Respond<std::vector<Part>> respond) : missing_(parts), respond_(std::move(respond)) {
     parts_.reserve(parts);
   }
 
@@ -18,13 +18,13 @@ class Gather {
   void set(std::size_t index, Part part) {
     if (index >= parts_.size()) parts_.resize(index + 1);  // grow gradually; constructing all at once is too slow
     parts_[index] = std::move(part);
-    if (--missing_ == 0) answer_(std::move(parts_));
+    if (--missing_ == 0) respond_(std::move(parts_));
   }
 
  private:
   std::vector<Part> parts_;
   std::size_t missing_;
-  Answer<std::vector<Part>> answer_;
+  Respond<std::vector<Part>> respond_;
 };
 
 /// Returns the names of deleted or recreated topics. Both images list their topics in name order, and an unchanged
@@ -44,9 +44,9 @@ std::vector<std::string> deletedTopics(const image::ClusterImage& before, const 
 }
 
 template <class Response>
-void answerError(Answer<Response>& answer, Response response, ErrorCode error) {
+void respondWithError(Respond<Response>& respond, Response response, ErrorCode error) {
   setFailure(response, error);
-  answer(std::move(response));
+  respond(std::move(response));
 }
 
 }  // namespace
@@ -68,7 +68,7 @@ void GroupCoordinator::onTopics(std::shared_ptr<const image::ClusterImage> image
 }
 
 void GroupCoordinator::join(const RequestInfo& info, protocol::JoinGroupRequest request,
-                            Answer<protocol::JoinGroupResponse> answer) {
+                            Respond<protocol::JoinGroupResponse> respond) {
   Runtime* shard = nullptr;
   ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
   const Millis session(request.sessionTimeoutMs);
@@ -77,48 +77,49 @@ void GroupCoordinator::join(const RequestInfo& info, protocol::JoinGroupRequest 
   if (error == ErrorCode::None && request.protocols.size() > config_.maxProtocols)
     error = ErrorCode::InconsistentGroupProtocol;
   if (error != ErrorCode::None) {
-    protocol::JoinGroupResponse refused;
-    refused.memberId = request.memberId;
-    return answerError(answer, std::move(refused), error);
+    protocol::JoinGroupResponse rejected;
+    rejected.memberId = request.memberId;
+    return respondWithError(respond, std::move(rejected), error);
   }
   host_.run(*shard, [&](GroupShard& groups, Moment now) {
-    return groups.join(info, std::move(request), std::move(answer), now);
+    return groups.join(info, std::move(request), std::move(respond), now);
   });
 }
 
-void GroupCoordinator::sync(protocol::SyncGroupRequest request, Answer<protocol::SyncGroupResponse> answer) {
+void GroupCoordinator::sync(protocol::SyncGroupRequest request, Respond<protocol::SyncGroupResponse> respond) {
   Runtime* shard = nullptr;
   ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
   if (error == ErrorCode::None && request.assignments.size() > config_.maxNamedMembers)
     error = ErrorCode::InvalidRequest;
-  if (error != ErrorCode::None) return answerError(answer, {}, error);
-  host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.sync(request, std::move(answer), now); });
+  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.sync(request, std::move(respond), now); });
 }
 
 void GroupCoordinator::heartbeat(const protocol::HeartbeatRequest& request,
-                                 Answer<protocol::HeartbeatResponse> answer) {
+                                 Respond<protocol::HeartbeatResponse> respond) {
   Runtime* shard = nullptr;
   const ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
   // While the shard is loading, report success so that the members keep consuming.
-  if (error == ErrorCode::CoordinatorLoadInProgress) return answer({});
-  if (error != ErrorCode::None) return answerError(answer, {}, error);
-  host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.heartbeat(request, std::move(answer), now); });
+  if (error == ErrorCode::CoordinatorLoadInProgress) return respond({});
+  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.heartbeat(request, std::move(respond), now); });
 }
 
-void GroupCoordinator::leave(const protocol::LeaveGroupRequest& request, Answer<protocol::LeaveGroupResponse> answer) {
+void GroupCoordinator::leave(const protocol::LeaveGroupRequest& request,
+                             Respond<protocol::LeaveGroupResponse> respond) {
   Runtime* shard = nullptr;
   ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
   if (error == ErrorCode::None && request.members.size() > config_.maxNamedMembers) error = ErrorCode::InvalidRequest;
-  if (error != ErrorCode::None) return answerError(answer, {}, error);
-  host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.leave(request, std::move(answer), now); });
+  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.leave(request, std::move(respond), now); });
 }
 
 void GroupCoordinator::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
-                                     Answer<protocol::OffsetCommitResponse> answer) {
+                                     Respond<protocol::OffsetCommitResponse> respond) {
   Runtime* shard = nullptr;
   // The empty group id is allowed here, for consumers that only store offsets.
   if (const ErrorCode error = host_.find(request.groupId, shard); error != ErrorCode::None) {
-    protocol::OffsetCommitResponse refused;
+    protocol::OffsetCommitResponse rejected;
     for (const auto& topic : request.topics) {
       protocol::OffsetCommitResponse::OffsetCommitResponseTopic reported;
       reported.name = topic.name;
@@ -127,13 +128,13 @@ void GroupCoordinator::commitOffsets(const RequestInfo& info, const protocol::Of
         reported.partitions.emplace_back();
         reported.partitions.back().partitionIndex = partition.partitionIndex;
       }
-      refused.topics.push_back(std::move(reported));
+      rejected.topics.push_back(std::move(reported));
     }
-    return answerError(answer, std::move(refused), error);
+    return respondWithError(respond, std::move(rejected), error);
   }
   const std::size_t maxBytes = host_.writer().maxBatchBytes(shard->partition());
   host_.run(*shard, [&](GroupShard& groups, Moment now) {
-    return groups.commitOffsets(info, request, std::move(answer), now, maxBytes);
+    return groups.commitOffsets(info, request, std::move(respond), now, maxBytes);
   });
 }
 
@@ -142,65 +143,66 @@ const std::string& idOf(const std::string& group) { return group; }
 const std::string& idOf(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& group) { return group.groupId; }
 }  // namespace
 
-template <class Part, class Group, class Ask>
-void GroupCoordinator::askEach(std::vector<Group> groups, Answer<std::vector<Part>> answer, Ask ask) {
-  if (groups.empty()) return answer({});
-  struct Asking {
+template <class Part, class Group, class Query>
+void GroupCoordinator::queryEach(std::vector<Group> groups, Respond<std::vector<Part>> respond, Query query) {
+  if (groups.empty()) return respond({});
+  struct Queries {
     std::vector<Group> groups;
-    Ask ask;
+    Query query;
     Gather<Part> gather;
     std::size_t next = 0;
   };
   const std::size_t count = groups.size();
-  const auto asking = std::make_shared<Asking>(
-      Asking{.groups = std::move(groups), .ask = std::move(ask), .gather = Gather<Part>(count, std::move(answer))});
-  host_.runInSlices([this, asking] {
-    const std::size_t i = asking->next++;
-    const Group& group = asking->groups[i];
-    Answer<Part> part = [asking, i](Part response) { asking->gather.set(i, std::move(response)); };
+  const auto queries = std::make_shared<Queries>(Queries{
+      .groups = std::move(groups), .query = std::move(query), .gather = Gather<Part>(count, std::move(respond))});
+  host_.runInSlices([this, queries] {
+    const std::size_t i = queries->next++;
+    const Group& group = queries->groups[i];
+    Respond<Part> part = [queries, i](Part response) { queries->gather.set(i, std::move(response)); };
     Runtime* shard = nullptr;
     if (const ErrorCode error = host_.find(idOf(group), shard); error != ErrorCode::None) {
-      Part refused;
-      refused.groupId = idOf(group);
-      answerError(part, std::move(refused), error);
+      Part rejected;
+      rejected.groupId = idOf(group);
+      respondWithError(part, std::move(rejected), error);
     } else {
       host_.run(*shard,
-                [&](GroupShard& shardGroups, Moment) { return asking->ask(shardGroups, group, std::move(part)); });
+                [&](GroupShard& shardGroups, Moment) { return queries->query(shardGroups, group, std::move(part)); });
     }
-    return asking->next < asking->groups.size();
+    return queries->next < queries->groups.size();
   });
 }
 
-void GroupCoordinator::fetchOffsets(std::vector<protocol::OffsetFetchRequest::OffsetFetchRequestGroup> groups,
-                                    Answer<std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>> answer,
-                                    bool requireStable) {
+void GroupCoordinator::fetchOffsets(
+    std::vector<protocol::OffsetFetchRequest::OffsetFetchRequestGroup> groups,
+    Respond<std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>> respond, bool requireStable) {
   using Part = protocol::OffsetFetchResponse::OffsetFetchResponseGroup;
-  askEach<Part>(std::move(groups), std::move(answer),
-                [requireStable](GroupShard& shard, const auto& group, Answer<Part> part) {
-                  return shard.fetchOffsets(group, std::move(part), requireStable);
-                });
+  queryEach<Part>(std::move(groups), std::move(respond),
+                  [requireStable](GroupShard& shard, const auto& group, Respond<Part> part) {
+                    return shard.fetchOffsets(group, std::move(part), requireStable);
+                  });
 }
 
 void GroupCoordinator::deleteOffsets(const protocol::OffsetDeleteRequest& request,
-                                     Answer<protocol::OffsetDeleteResponse> answer) {
+                                     Respond<protocol::OffsetDeleteResponse> respond) {
   Runtime* shard = nullptr;
   const ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
-  if (error != ErrorCode::None) return answerError(answer, {}, error);
-  host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.deleteOffsets(request, std::move(answer)); });
+  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.deleteOffsets(request, std::move(respond)); });
 }
 
 void GroupCoordinator::describe(const RequestInfo& info, std::vector<std::string> groups,
-                                Answer<std::vector<protocol::DescribeGroupsResponse::DescribedGroup>> answer) {
+                                Respond<std::vector<protocol::DescribeGroupsResponse::DescribedGroup>> respond) {
   using Part = protocol::DescribeGroupsResponse::DescribedGroup;
-  askEach<Part>(std::move(groups), std::move(answer), [info](GroupShard& shard, const auto& group, Answer<Part> part) {
-    return shard.describe(info, group, std::move(part));
-  });
+  queryEach<Part>(std::move(groups), std::move(respond),
+                  [info](GroupShard& shard, const auto& group, Respond<Part> part) {
+                    return shard.describe(info, group, std::move(part));
+                  });
 }
 
 /// The state of a ListGroups request, which scans the shards a few thousand groups at a time.
 struct GroupCoordinator::Listing {
   GroupFilter filter;
-  Answer<protocol::ListGroupsResponse> answer;
+  Respond<protocol::ListGroupsResponse> respond;
   protocol::ListGroupsResponse whole = {};
   std::size_t missing = 1;  ///< outstanding parts, plus one while the scan is running
   std::size_t seat = 0;
@@ -211,12 +213,13 @@ struct GroupCoordinator::Listing {
     std::move(part.groups.begin(), part.groups.end(), std::back_inserter(whole.groups));
     if (--missing > 0) return;
     if (whole.errorCode != ErrorCode::None) whole.groups.clear();
-    answer(std::move(whole));
+    respond(std::move(whole));
   }
 };
 
-void GroupCoordinator::list(const protocol::ListGroupsRequest& request, Answer<protocol::ListGroupsResponse> answer) {
-  const auto listing = std::make_shared<Listing>(Listing{.filter = GroupFilter(request), .answer = std::move(answer)});
+void GroupCoordinator::list(const protocol::ListGroupsRequest& request, Respond<protocol::ListGroupsResponse> respond) {
+  const auto listing =
+      std::make_shared<Listing>(Listing{.filter = GroupFilter(request), .respond = std::move(respond)});
   host_.runInSlices([this, listing] { return listMore(listing); });
 }
 
@@ -228,11 +231,11 @@ bool GroupCoordinator::listMore(const std::shared_ptr<Listing>& listing) {
   const auto& seat = host_.seats()[listing->seat];
   if (seat.led) {
     ++listing->missing;
-    Answer<protocol::ListGroupsResponse> part = [listing](protocol::ListGroupsResponse response) {
+    Respond<protocol::ListGroupsResponse> part = [listing](protocol::ListGroupsResponse response) {
       listing->add(std::move(response));
     };
     if (const ErrorCode error = seat.runtime->availability(); error != ErrorCode::None) {
-      answerError(part, {}, error);
+      respondWithError(part, {}, error);
       listing->from.clear();
     } else {
       host_.run(*seat.runtime, [&](GroupShard& groups, Moment) {
@@ -244,10 +247,11 @@ bool GroupCoordinator::listMore(const std::shared_ptr<Listing>& listing) {
   return true;
 }
 
-void GroupCoordinator::deleteGroups(std::vector<std::string> groups,
-                                    Answer<std::vector<protocol::DeleteGroupsResponse::DeletableGroupResult>> answer) {
+void GroupCoordinator::deleteGroups(
+    std::vector<std::string> groups,
+    Respond<std::vector<protocol::DeleteGroupsResponse::DeletableGroupResult>> respond) {
   using Part = protocol::DeleteGroupsResponse::DeletableGroupResult;
-  askEach<Part>(std::move(groups), std::move(answer), [](GroupShard& shard, const auto& group, Answer<Part> part) {
+  queryEach<Part>(std::move(groups), std::move(respond), [](GroupShard& shard, const auto& group, Respond<Part> part) {
     return shard.deleteGroup(group, std::move(part));
   });
 }

@@ -42,23 +42,23 @@ class GroupCoordinator {
   /// Fails all parked requests at shutdown.
   void close() { host_.close(); }
 
-  void join(const RequestInfo& info, protocol::JoinGroupRequest request, Answer<protocol::JoinGroupResponse> answer);
-  void sync(protocol::SyncGroupRequest request, Answer<protocol::SyncGroupResponse> answer);
-  void heartbeat(const protocol::HeartbeatRequest& request, Answer<protocol::HeartbeatResponse> answer);
-  void leave(const protocol::LeaveGroupRequest& request, Answer<protocol::LeaveGroupResponse> answer);
+  void join(const RequestInfo& info, protocol::JoinGroupRequest request, Respond<protocol::JoinGroupResponse> respond);
+  void sync(protocol::SyncGroupRequest request, Respond<protocol::SyncGroupResponse> respond);
+  void heartbeat(const protocol::HeartbeatRequest& request, Respond<protocol::HeartbeatResponse> respond);
+  void leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond);
   /// Every topic must exist and have its name and id set.
   void commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
-                     Answer<protocol::OffsetCommitResponse> answer);
+                     Respond<protocol::OffsetCommitResponse> respond);
   /// Takes a list of groups, as in v8 and later. Topics are identified by name.
   void fetchOffsets(std::vector<protocol::OffsetFetchRequest::OffsetFetchRequestGroup> groups,
-                    Answer<std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>> answer,
+                    Respond<std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>> respond,
                     bool requireStable = false);
-  void deleteOffsets(const protocol::OffsetDeleteRequest& request, Answer<protocol::OffsetDeleteResponse> answer);
+  void deleteOffsets(const protocol::OffsetDeleteRequest& request, Respond<protocol::OffsetDeleteResponse> respond);
   void describe(const RequestInfo& info, std::vector<std::string> groups,
-                Answer<std::vector<protocol::DescribeGroupsResponse::DescribedGroup>> answer);
-  void list(const protocol::ListGroupsRequest& request, Answer<protocol::ListGroupsResponse> answer);
+                Respond<std::vector<protocol::DescribeGroupsResponse::DescribedGroup>> respond);
+  void list(const protocol::ListGroupsRequest& request, Respond<protocol::ListGroupsResponse> respond);
   void deleteGroups(std::vector<std::string> groups,
-                    Answer<std::vector<protocol::DeleteGroupsResponse::DeletableGroupResult>> answer);
+                    Respond<std::vector<protocol::DeleteGroupsResponse::DeletableGroupResult>> respond);
 
   /// Returns the current number of groups on this broker.
   [[nodiscard]] std::size_t groupCount() const noexcept;
@@ -66,9 +66,9 @@ class GroupCoordinator {
  private:
   using Runtime = ShardRuntime<GroupShard>;
 
-  /// Queries each group's shard. `answer` receives the results in the order of `groups`.
-  template <class Part, class Group, class Ask>
-  void askEach(std::vector<Group> groups, Answer<std::vector<Part>> answer, Ask ask);
+  /// Queries each group's shard. `respond` receives the results in the order of `groups`.
+  template <class Part, class Group, class Query>
+  void queryEach(std::vector<Group> groups, Respond<std::vector<Part>> respond, Query query);
   struct Listing;
   [[nodiscard]] bool listMore(const std::shared_ptr<Listing>& listing);
 

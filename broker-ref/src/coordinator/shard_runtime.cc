@@ -13,7 +13,7 @@ constexpr std::size_t kLoadDecompressLimit = 256 * 1024 * 1024;
 /// Caps offsets.load.buffer.size at a few thousand records, to keep the loop responsive.
 constexpr std::size_t kLoadPerTurn = 256 * 1024;
 /// Minimum interval between a shard's log lines about rejected writes.
-constexpr Millis kRefusalLines{10'000};
+constexpr Millis kRejectionLines{10'000};
 
 }  // namespace
 
@@ -91,7 +91,7 @@ void ShardRuntime<Shard>::drainTimers(Moment now) {
 template <class Shard>
 void ShardRuntime<Shard>::perform(Step step, Moment now) {
   Status written = appendAll(step, now);
-  if (!written) noteRefusal(step, written.error(), now);
+  if (!written) noteRejection(step, written.error(), now);
   const ErrorCode error = written ? ErrorCode::None : coordinatorError(written.error().code());
   for (PendingReply& reply : step.replies) {
     if (error == ErrorCode::None && committed_ < appended_) {
@@ -103,22 +103,22 @@ void ShardRuntime<Shard>::perform(Step step, Moment now) {
   if (written)
     for (Effect& effect : step.effects) effects_.emplace_back(appended_, std::move(effect));
   releaseEffects();
-  if (!written && step.ifRefused && state_ == State::Active) {
+  if (!written && step.ifRejected && state_ == State::Active) {
     Step next;
-    step.ifRefused(next, now);
+    step.ifRejected(next, now);
     perform(std::move(next), now);
   }
 }
 
 template <class Shard>
-void ShardRuntime<Shard>::noteRefusal(const Step& step, const Error& error, Moment now) {
+void ShardRuntime<Shard>::noteRejection(const Step& step, const Error& error, Moment now) {
   // Rate-limit the log: a full disk rejects every commit, and clients can send any number of oversized ones.
-  ++refusals_;
-  if (now.at < nextRefusalLogAt_) return;
+  ++rejections_;
+  if (now.at < nextRejectionLogAt_) return;
   log_.warn("{}-{}: {} records were rejected: {} ({} rejected writes since this was last logged)", Shard::kTopic,
-            partition_, step.records.size(), error.message(), refusals_);
-  nextRefusalLogAt_ = now.at + kRefusalLines;
-  refusals_ = 0;
+            partition_, step.records.size(), error.message(), rejections_);
+  nextRejectionLogAt_ = now.at + kRejectionLines;
+  rejections_ = 0;
 }
 
 template <class Shard>

@@ -106,7 +106,7 @@ class ShardRuntime final : private CommitListener {
   void failParked(TimePoint until, ErrorCode error);
   void deliver(PendingReply reply, ErrorCode error);
   void flush();
-  void noteRefusal(const Step& step, const Error& error, Moment now);
+  void noteRejection(const Step& step, const Error& error, Moment now);
   void noteLoadFailure(const Error& error);
   [[nodiscard]] Status replayBatch(const record::RecordBatchView& batch);
   [[nodiscard]] bool finishLoading();
@@ -122,8 +122,8 @@ class ShardRuntime final : private CommitListener {
   std::int64_t loadOffset_ = 0;
   std::uint64_t loadedRecords_ = 0;
   Step loaded_;                                             ///< the result of loading, accumulated across load() calls
-  TimePoint nextRefusalLogAt_ = {};                         ///< when the next refused write may be logged
-  std::uint64_t refusals_ = 0;                              ///< rejected writes since the last log line
+  TimePoint nextRejectionLogAt_ = {};                       ///< when the next rejected write may be logged
+  std::uint64_t rejections_ = 0;                            ///< rejected writes since the last log line
   ErrorCode loadFailure_ = {};                              ///< why the last load failed, or None
   std::int64_t appended_ = 0;                               ///< end of the log, as far as this shard has written it
   std::int64_t committed_ = 0;                              ///< last known high watermark

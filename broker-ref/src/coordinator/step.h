@@ -7,8 +7,8 @@
 #include <variant>
 #include <vector>
 
-#include "coordinator/answer.h"
 #include "coordinator/moment.h"
+#include "coordinator/respond.h"
 
 namespace klamm::broker::coordinator {
 
@@ -29,7 +29,7 @@ struct BatchProducer {
 ///
 ///     handler(request) -> Step{records, replies}
 ///         append accepted:  replay(records), replies parked until committed
-///         append refused:   replies get the error, then ifRefused
+///         append rejected:   replies get the error, then ifRejected
 ///
 /// Threading: the shard's thread.
 template <class RecordType, class EffectType = std::monostate>
@@ -44,11 +44,11 @@ struct BasicStep {
   std::vector<PendingReply> replies = {};
   std::vector<Effect> effects = {};  ///< carried out once the records are committed, however long that takes
   /// Undoes the handler's direct changes to the shard. May produce more records and replies.
-  std::function<void(BasicStep& next, Moment now)> ifRefused = {};
+  std::function<void(BasicStep& next, Moment now)> ifRejected = {};
 
   template <class Response>
-  void reply(Answer<Response> answer, Response response) {
-    if (answer) replies.emplace_back(std::move(answer), std::move(response));
+  void reply(Respond<Response> respond, Response response) {
+    if (respond) replies.emplace_back(std::move(respond), std::move(response));
   }
 };
 

@@ -44,13 +44,13 @@ void TransactionCoordinator::orderMarkers(Runtime& runtime, MarkerOrder order) {
 }
 
 template <class Response, class Handler>
-void TransactionCoordinator::ask(const std::string& id, Answer<Response> answer, Handler handler) {
+void TransactionCoordinator::runOnShard(const std::string& id, Respond<Response> respond, Handler handler) {
   Runtime* runtime = nullptr;
   const ErrorCode error = id.empty() ? ErrorCode::InvalidRequest : host_.find(id, runtime);
-  if (error != ErrorCode::None) return answer({error});
+  if (error != ErrorCode::None) return respond({error});
   host_.run(*runtime, [&](TransactionShard& shard, Moment now) {
     TransactionShard::Step step;
-    step.reply(std::move(answer), handler(shard, now, step));
+    step.reply(std::move(respond), handler(shard, now, step));
     return step;
   });
 }
@@ -58,28 +58,28 @@ void TransactionCoordinator::ask(const std::string& id, Answer<Response> answer,
 void TransactionCoordinator::initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Done done) {
   if (!caller.transactionalId.empty() && (timeoutMs <= 0 || Millis(timeoutMs) > config_.maxTimeout))
     return done({ErrorCode::InvalidTransactionTimeout});
-  ask(caller.transactionalId, std::move(done),
-      [&](auto& shard, Moment now, auto& step) { return shard.initProducer(caller, timeoutMs, now, step); });
+  runOnShard(caller.transactionalId, std::move(done),
+             [&](auto& shard, Moment now, auto& step) { return shard.initProducer(caller, timeoutMs, now, step); });
 }
 
 void TransactionCoordinator::addPartitions(const TransactionCaller& caller, const PartitionSet& partitions, Done done) {
-  ask(caller.transactionalId, std::move(done),
-      [&](auto& shard, Moment now, auto& step) { return shard.addPartitions(caller, partitions, now, step); });
+  runOnShard(caller.transactionalId, std::move(done),
+             [&](auto& shard, Moment now, auto& step) { return shard.addPartitions(caller, partitions, now, step); });
 }
 
 void TransactionCoordinator::verifyPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
                                               Done done) {
-  ask(caller.transactionalId, std::move(done),
-      [&](auto& shard, Moment, auto&) { return shard.verifyPartitions(caller, partitions); });
+  runOnShard(caller.transactionalId, std::move(done),
+             [&](auto& shard, Moment, auto&) { return shard.verifyPartitions(caller, partitions); });
 }
 
 void TransactionCoordinator::endTransaction(const TransactionCaller& caller, bool isCommit, Done done) {
-  ask(caller.transactionalId, std::move(done),
-      [&](auto& shard, Moment now, auto& step) { return shard.endTransaction(caller, isCommit, now, step); });
+  runOnShard(caller.transactionalId, std::move(done),
+             [&](auto& shard, Moment now, auto& step) { return shard.endTransaction(caller, isCommit, now, step); });
 }
 
-void TransactionCoordinator::describe(const std::string& id, Answer<TransactionList> answer) {
-  ask(id, std::move(answer), [&](auto& shard, Moment, auto&) -> TransactionList {
+void TransactionCoordinator::describe(const std::string& id, Respond<TransactionList> respond) {
+  runOnShard(id, std::move(respond), [&](auto& shard, Moment, auto&) -> TransactionList {
     const Transaction* found = shard.find(id);
     if (found == nullptr) return {ErrorCode::TransactionalIdNotFound};
     return {.transactions = {{id, *found}}};
@@ -89,17 +89,17 @@ void TransactionCoordinator::describe(const std::string& id, Answer<TransactionL
 /// A ListTransactions request, which scans the shards one page at a time.
 struct TransactionCoordinator::Listing {
   TransactionShard::Filter filter;
-  Answer<TransactionList> answer;
+  Respond<TransactionList> respond;
   TransactionList whole = {};
   std::size_t seat = 0;
   std::string from = {};
 };
 
-void TransactionCoordinator::list(TransactionShard::Filter filter, Answer<TransactionList> answer) {
-  const auto listing = std::make_shared<Listing>(Listing{std::move(filter), std::move(answer)});
+void TransactionCoordinator::list(TransactionShard::Filter filter, Respond<TransactionList> respond) {
+  const auto listing = std::make_shared<Listing>(Listing{std::move(filter), std::move(respond)});
   host_.runInSlices([this, listing] {
     if (listMore(*listing)) return true;
-    listing->answer(std::move(listing->whole));
+    listing->respond(std::move(listing->whole));
     return false;
   });
 }

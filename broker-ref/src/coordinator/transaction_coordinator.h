@@ -19,7 +19,7 @@ inline constexpr std::string_view kTransactionsTopic = TransactionShard::kTopic;
 /// operations. Each request gets one response, once all the state that it read is committed. Threading: the loop.
 class TransactionCoordinator {
  public:
-  using Done = Answer<TransactionResult>;
+  using Done = Respond<TransactionResult>;
 
   TransactionCoordinator(std::int32_t brokerId, TransactionConfig config, std::unique_ptr<PartitionWriter> writer,
                          TransactionPeers& peers, net::Loop& loop, Random& random, const Log& log);
@@ -33,16 +33,16 @@ class TransactionCoordinator {
   void addPartitions(const TransactionCaller& caller, const PartitionSet& partitions, Done done);
   void verifyPartitions(const TransactionCaller& caller, const PartitionSet& partitions, Done done);
   void endTransaction(const TransactionCaller& caller, bool isCommit, Done done);
-  /// Answers with one transaction or an error.
-  void describe(const std::string& id, Answer<TransactionList> answer);
-  void list(TransactionShard::Filter filter, Answer<TransactionList> answer);
+  /// Responds with one transaction or an error.
+  void describe(const std::string& id, Respond<TransactionList> respond);
+  void list(TransactionShard::Filter filter, Respond<TransactionList> respond);
 
  private:
   using Runtime = ShardRuntime<TransactionShard>;
   struct Listing;
 
   template <class Response, class Handler>
-  void ask(const std::string& id, Answer<Response> answer, Handler handler);
+  void runOnShard(const std::string& id, Respond<Response> respond, Handler handler);
   void orderMarkers(Runtime& runtime, MarkerOrder order);
   [[nodiscard]] bool listMore(Listing& listing);
 

@@ -54,8 +54,8 @@ void addBrokers(const Dispatch& dispatch, protocol::MetadataResponse& response) 
 /// An empty frame means that the request gets no response.
 void respond(const Dispatch& dispatch, const Result<Parts>& frame) {
   if (!frame) return dispatch.target->close(frame.error());
-  if (frame->empty()) return dispatch.target->answerNothing();
-  dispatch.target->answerFrame(*frame);
+  if (frame->empty()) return dispatch.target->skipResponse();
+  dispatch.target->sendFrame(*frame);
 }
 
 [[nodiscard]] bool isIncrementalFetch(const Dispatch& dispatch) {
@@ -71,11 +71,11 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
   Capture(Dispatch dispatch, Callback callback)
       : dispatch_(std::move(dispatch)), loop_(dispatch_.broker.loop), callback_(std::move(callback)) {}
 
-  void answer(protocol::ConstMessage body, std::int16_t version) override {
+  void respond(protocol::ConstMessage body, std::int16_t version) override {
     frame_ = protocol::encodeResponseFrame(dispatch_.request.api, body, version, dispatch_.request.correlationId);
     deliver();
   }
-  void answerNothing() override { deliver(); }
+  void skipResponse() override { deliver(); }
   void close(Error reason) override { dispatch_.target->close(std::move(reason)); }
   void whenClientEnds(InlineFunction<void(), 64> ended) override { dispatch_.target->whenClientEnds(std::move(ended)); }
 

@@ -3,9 +3,9 @@
 // * acks=0 gets no response. An error closes the connection, which is the only way to notify such a producer
 // * Only Kafka's own administration client may write to internal topics
 // * A transaction's first batch in a partition passes the TransactionGate
-// * records = null is INVALID_RECORD (Apache Kafka never answers it)
+// * records = null is INVALID_RECORD (Apache Kafka never responds to it)
 // Version notes:
-// * v3-6: zstd is refused (UNSUPPORTED_COMPRESSION_TYPE)
+// * v3-6: zstd is rejected (UNSUPPORTED_COMPRESSION_TYPE)
 // * v8: record errors and message
 // * v10: NOT_LEADER_OR_FOLLOWER includes the current leader
 // * v11: TRANSACTION_ABORTABLE; v12: transactions v2, in which the broker adds the partition (KIP-890)
@@ -75,7 +75,7 @@ struct Pending {
       for (const auto& partition : topic.partitionResponses)
         if (partition.errorCode != ErrorCode::None)
           return reply.close({partition.errorCode, "produce with acks=0 to '" + topic.name + "'"});
-    reply.answerNothing();
+    reply.skipResponse();
   }
 };
 
@@ -105,7 +105,7 @@ Result<record::RecordBatchView> parseBatch(const Context& context, const Request
 }
 
 /// Translates the TransactionGate's error into one that a producer using this version understands.
-log::AppendResult refusalByGate(ErrorCode error, std::int16_t version) {
+log::AppendResult rejectionByGate(ErrorCode error, std::int16_t version) {
   if (error == ErrorCode::TransactionAbortable && version < kFirstWithAbortable)
     return {.error = Error(ErrorCode::InvalidTxnState, "the partition was not added to the transaction"),
             .hasClientMessage = true};
@@ -153,13 +153,13 @@ class Appending {
   }
 
  private:
-  void begin(const Request::TopicProduceData& asked) {
+  void begin(const Request::TopicProduceData& requested) {
     auto& out = pending_->response.responses.emplace_back();
-    out.name = asked.name;
-    out.topicId = asked.topicId;
+    out.name = requested.name;
+    out.topicId = requested.topicId;
     const bool byId = protocol::versions::produce_request::topic_data::kTopicId.contains(pending_->context.version());
-    topic_ = byId ? pending_->image->topic(asked.topicId) : pending_->image->topic(asked.name);
-    refused_ = validateTopic(pending_->context, topic_, byId);
+    topic_ = byId ? pending_->image->topic(requested.topicId) : pending_->image->topic(requested.name);
+    rejected_ = validateTopic(pending_->context, topic_, byId);
   }
 
   void append(const Request::PartitionProduceData& data) {
@@ -168,11 +168,11 @@ class Appending {
                       topic_ != nullptr ? std::string_view(topic_->name) : ""};
     partitions.emplace_back().index = data.index;
     ++pending_->open;
-    ErrorCode refused = refused_;
-    if (refused == ErrorCode::None &&
+    ErrorCode rejected = rejected_;
+    if (rejected == ErrorCode::None &&
         (data.index < 0 || static_cast<std::size_t>(data.index) >= topic_->partitions.size()))
-      refused = ErrorCode::UnknownTopicOrPartition;
-    if (refused != ErrorCode::None) return write({.error = Error(refused)});
+      rejected = ErrorCode::UnknownTopicOrPartition;
+    if (rejected != ErrorCode::None) return write({.error = Error(rejected)});
     const auto batch = parseBatch(pending_->context, request_, data.records);
     if (!batch) return write({.error = batch.error()});
     // Older clients send only a name, which refers to whichever topic has that name now.
@@ -195,7 +195,7 @@ class Appending {
     pending_->context.broker.transactionGate.admit(
         {*request_.transactionalId, header.producerId, header.producerEpoch, version >= kTransactionsV2}, where,
         header.baseSequence, [write, where, batch, params, version](ErrorCode error, std::uint64_t guard) mutable {
-          if (error != ErrorCode::None) return write(refusalByGate(error, version));
+          if (error != ErrorCode::None) return write(rejectionByGate(error, version));
           params.guard = guard;
           write.append(where, batch, params);
         });
@@ -205,7 +205,7 @@ class Appending {
   Request request_;
   TopicCursor cursor_;
   const image::TopicImage* topic_ = nullptr;
-  ErrorCode refused_ = ErrorCode::None;
+  ErrorCode rejected_ = ErrorCode::None;
   bool isAppended_ = true;  ///< no batch is still waiting for the worker or the gate
 };
 

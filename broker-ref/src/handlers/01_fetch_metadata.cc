@@ -29,14 +29,14 @@ protocol::FetchResponse responseForVersion(std::int16_t version, const raft::Fet
 struct FetchMetadata {
   using Request = protocol::FetchRequest;
   static void handle(Context& context, const Request& request, Reply<Request::Response> reply) {
-    if (isRefused(context, request, reply)) return;
+    if (isRejected(context, request, reply)) return;
     const auto maxBytes = static_cast<std::size_t>(std::clamp(request.maxBytes, 0, raft::kFetchMaxBytes));
     const std::chrono::milliseconds wait(std::clamp(request.maxWaitMs, 0, kMaxMillis));
     const auto toWire = [version = context.version()](const auto& response) {
       return responseForVersion(version, response);
     };
     context.broker.raft.serve(*raft::fromWire(request), maxBytes, wait,
-                              answerWith(context, std::move(reply), kLeaderAddress, toWire));
+                              respondWith(context, std::move(reply), kLeaderAddress, toWire));
   }
 };
 

@@ -32,7 +32,7 @@ class ListOffsets {
 
   ListOffsets(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
 
-  /// Counts how often each partition is listed, then answers one partition per step.
+  /// Counts how often each partition is listed, then lists one partition per step.
   bool step() {
     if (!counted_) {
       counted_ = !counting_.step(
@@ -40,13 +40,13 @@ class ListOffsets {
           [this](const auto& topic, const auto& partition) { ++named_[{topic.name, partition.partitionIndex}]; });
       return !request_.topics.empty();
     }
-    return answering_.step(
+    return listing_.step(
         request_.topics, &Topic::partitions,
         [this](const Topic& topic) {
           response.topics.emplace_back().name = topic.name;
           isAllowed_ = context_.request.allows(Operation::Describe, ResourceType::Topic, topic.name);
         },
-        [this](const Topic& topic, const Partition& asked) { answer(topic, asked); });
+        [this](const Topic& topic, const Partition& requested) { addPartition(topic, requested); });
   }
 
   /// Returns whether any batch is too large to decompress on the loop.
@@ -69,32 +69,32 @@ class ListOffsets {
     record::RecordBatchView batch = {};
   };
 
-  void answer(const Topic& topic, const Partition& asked) {
-    constexpr int kAnswered = -1;
-    int& named = named_[{topic.name, asked.partitionIndex}];
-    if (named == kAnswered) return;
-    const bool isDuplicate = std::exchange(named, kAnswered) > 1;
+  void addPartition(const Topic& topic, const Partition& requested) {
+    constexpr int kListed = -1;
+    int& named = named_[{topic.name, requested.partitionIndex}];
+    if (named == kListed) return;
+    const bool isDuplicate = std::exchange(named, kListed) > 1;
     auto& out = response.topics.back().partitions.emplace_back();
-    out.partitionIndex = asked.partitionIndex;
+    out.partitionIndex = requested.partitionIndex;
     if (!isAllowed_)
       out.errorCode = ErrorCode::TopicAuthorizationFailed;
     else if (isDuplicate)
       out.errorCode = ErrorCode::InvalidRequest;
-    else if (context_.version() < protocol::firstListOffsetsVersion(asked.timestamp).value_or(INT16_MAX))
+    else if (context_.version() < protocol::firstListOffsetsVersion(requested.timestamp).value_or(INT16_MAX))
       out.errorCode = ErrorCode::UnsupportedVersion;
     else
-      list(topic.name, asked, out);
+      list(topic.name, requested, out);
   }
 
-  void list(const std::string& topic, const Partition& asked, Response::ListOffsetsPartitionResponse& out) {
+  void list(const std::string& topic, const Partition& requested, Response::ListOffsetsPartitionResponse& out) {
     constexpr std::int32_t kConsumer = -1;
     std::optional<IsolationLevel> isolation;  // a replica sees the log's end
     if (request_.replicaId == kConsumer)
       isolation = request_.isolationLevel == 1 ? IsolationLevel::ReadCommitted : IsolationLevel::ReadUncommitted;
     const auto epoch =
-        asked.currentLeaderEpoch < 0 ? std::nullopt : std::optional<std::int32_t>(asked.currentLeaderEpoch);
-    const auto found = context_.broker.replicas.listOffset({topic, asked.partitionIndex}, asked.timestamp, isolation,
-                                                           epoch, request_.replicaId == kDebuggingConsumer);
+        requested.currentLeaderEpoch < 0 ? std::nullopt : std::optional<std::int32_t>(requested.currentLeaderEpoch);
+    const auto found = context_.broker.replicas.listOffset({topic, requested.partitionIndex}, requested.timestamp,
+                                                           isolation, epoch, request_.replicaId == kDebuggingConsumer);
     if (!found) {
       out.errorCode = errorForVersion(Request::kApiKey, context_.version(), found.error().code());
       return;
@@ -110,8 +110,9 @@ class ListOffsets {
   Context context_;
   Request request_;
   TopicCursor counting_;
-  TopicCursor answering_;
-  std::map<std::pair<std::string_view, std::int32_t>, int> named_;  ///< occurrences of each unanswered partition
+  TopicCursor listing_;
+  std::map<std::pair<std::string_view, std::int32_t>, int>
+      named_;  ///< occurrences of each partition that is not listed yet
   bool counted_ = false;
   bool isAllowed_ = false;
   std::vector<Unopened> unopened_;

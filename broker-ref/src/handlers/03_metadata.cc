@@ -3,7 +3,7 @@
 //   requests all topics
 // * Creates a missing topic if both client and broker allow it, and waits for it. Kafka instead returns
 //   UNKNOWN_TOPIC_OR_PARTITION and lets the client retry
-// * A topic that is named twice is answered once
+// * A topic that is named twice is listed once
 // * controllerId is this broker. Kafka also returns an arbitrary live broker
 // Version notes:
 // * v4: allowAutoTopicCreation; before, it was always allowed
@@ -33,7 +33,7 @@ class Call {
  public:
   using Request = protocol::MetadataRequest;
   using Response = protocol::MetadataResponse;
-  using Asked = Request::MetadataRequestTopic;
+  using Requested = Request::MetadataRequestTopic;
   using Topic = Response::MetadataResponseTopic;
 
   Call(const Context& context, Request request, Reply<Response> reply)
@@ -77,19 +77,22 @@ class Call {
   }
 
   [[nodiscard]] bool mayCreate() const {
-    const bool asks = !protocol::versions::metadata_request::kAllowAutoTopicCreation.contains(context_.version()) ||
-                      request_.allowAutoTopicCreation;
-    return asks && !wantsAll() && context_.broker.config.flag("auto.create.topics.enable");
+    const bool isAllowed =
+        !protocol::versions::metadata_request::kAllowAutoTopicCreation.contains(context_.version()) ||
+        request_.allowAutoTopicCreation;
+    return isAllowed && !wantsAll() && context_.broker.config.flag("auto.create.topics.enable");
   }
 
-  void findMissing(const Asked& asked) {
+  void findMissing(const Requested& requested) {
     if (static_cast<std::int64_t>(missing_.size()) >= maxMissing_) return;
-    if (!asked.name || !asked.topicId.isZero() || context_.broker.image->topic(*asked.name) != nullptr) return;
+    if (!requested.name || !requested.topicId.isZero() || context_.broker.image->topic(*requested.name) != nullptr)
+      return;
     const server::RequestContext& requester = context_.request;
     const bool allowed = requester.allows(server::Operation::Create, server::ResourceType::Cluster, kClusterName) ||
-                         requester.allows(server::Operation::Create, server::ResourceType::Topic, *asked.name);
-    if (allowed && mayDescribe(*asked.name) && context_.broker.topicCreator.check(*asked.name) == ErrorCode::None)
-      missing_.push_back(*asked.name);
+                         requester.allows(server::Operation::Create, server::ResourceType::Topic, *requested.name);
+    if (allowed && mayDescribe(*requested.name) &&
+        context_.broker.topicCreator.check(*requested.name) == ErrorCode::None)
+      missing_.push_back(*requested.name);
   }
 
   [[nodiscard]] bool mayDescribe(std::string_view topic) const {
@@ -131,29 +134,30 @@ class Call {
     return described_ != nullptr || next_ < count;
   }
 
-  void refuse(const Asked& asked, ErrorCode error) {
-    Topic& refused = response_.topics.emplace_back();
-    refused.errorCode = error;
-    refused.name = asked.name;
-    refused.topicId = asked.topicId;
-    refused.isInternal = asked.name && image::isInternalTopic(*asked.name);
+  void reject(const Requested& requested, ErrorCode error) {
+    Topic& rejected = response_.topics.emplace_back();
+    rejected.errorCode = error;
+    rejected.name = requested.name;
+    rejected.topicId = requested.topicId;
+    rejected.isInternal = requested.name && image::isInternalTopic(*requested.name);
   }
 
-  void find(const Asked& asked) {
-    const bool byId = !asked.topicId.isZero();
-    const std::string_view name = byId || !asked.name ? std::string_view() : std::string_view(*asked.name);
-    if (!answered_.emplace(asked.topicId, name).second) return;
-    if ((byId || !asked.name) && context_.version() < kTopicsById) return refuse(asked, ErrorCode::InvalidRequest);
-    const image::TopicImage* topic = byId ? image_->topic(asked.topicId) : image_->topic(name);
+  void find(const Requested& requested) {
+    const bool byId = !requested.topicId.isZero();
+    const std::string_view name = byId || !requested.name ? std::string_view() : std::string_view(*requested.name);
+    if (!listed_.emplace(requested.topicId, name).second) return;
+    if ((byId || !requested.name) && context_.version() < kTopicsById)
+      return reject(requested, ErrorCode::InvalidRequest);
+    const image::TopicImage* topic = byId ? image_->topic(requested.topicId) : image_->topic(name);
     if (byId) {
       if (topic != nullptr && mayDescribe(topic->name)) return describe(*topic);
-      return refuse(asked, ErrorCode::UnknownTopicId);
+      return reject(requested, ErrorCode::UnknownTopicId);
     }
-    if (!asked.name) return refuse(asked, ErrorCode::InvalidTopicException);
-    if (!mayDescribe(*asked.name)) return refuse(asked, ErrorCode::TopicAuthorizationFailed);
+    if (!requested.name) return reject(requested, ErrorCode::InvalidTopicException);
+    if (!mayDescribe(*requested.name)) return reject(requested, ErrorCode::TopicAuthorizationFailed);
     if (topic != nullptr) return describe(*topic);
-    const ErrorCode bad = context_.broker.topicCreator.check(*asked.name);
-    refuse(asked, bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition);
+    const ErrorCode bad = context_.broker.topicCreator.check(*requested.name);
+    reject(requested, bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition);
   }
 
   void describe(const image::TopicImage& image) {
@@ -196,7 +200,7 @@ class Call {
   std::shared_ptr<const image::ClusterImage> image_;
   std::int64_t maxMissing_;  ///< maximum topics to auto-create, derived from the partition limit of CreateTopics
   std::vector<std::string> missing_;
-  std::set<std::pair<Uuid, std::string_view>> answered_;  ///< by id, or by name with an id of zero
+  std::set<std::pair<Uuid, std::string_view>> listed_;  ///< by id, or by name with an id of zero
   std::size_t next_ = 0;
   const image::TopicImage* described_ = nullptr;  ///< the current topic, while it has partitions left to add
   Response response_;

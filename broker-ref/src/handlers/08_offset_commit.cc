@@ -1,7 +1,7 @@
 // OffsetCommit: v2-10
 // * Stores a group's offsets, from a member of the current generation or, if the group is empty, from a non-member
 //   (generation -1)
-// * Unknown partitions are rejected without asking the coordinator, and are listed first within their topic
+// * Unknown partitions are rejected without involving the coordinator, and are listed first within their topic
 // Version notes:
 // * v2-4: the request has its own retention time
 // * v6: leader epochs; v7: group instance id (KIP-345)

@@ -1,7 +1,7 @@
 // OffsetFetch: v1-10
 // * Returns committed offsets, or -1 where there is none. Unknown groups and partitions are not errors
 // * requireStable (v7) returns UNSTABLE_OFFSET_COMMIT for offsets in an open transaction
-// * A duplicate group is answered once, and so is a duplicate partition that has an offset
+// * A duplicate group is listed once, and so is a duplicate partition that has an offset
 // Version notes:
 // * v2: null topics selects all topics with offsets; a group error is at the top level instead of in each partition
 // * v5: leader epochs
@@ -27,8 +27,8 @@ using protocol::OffsetFetchResponse;
 using Groups = std::vector<OffsetFetchResponse::OffsetFetchResponseGroup>;
 
 /// Returns a response topic with `error` in each partition.
-OffsetFetchResponse::OffsetFetchResponseTopics refused(const OffsetFetchRequest::OffsetFetchRequestTopics& topic,
-                                                       ErrorCode error) {
+OffsetFetchResponse::OffsetFetchResponseTopics rejected(const OffsetFetchRequest::OffsetFetchRequestTopics& topic,
+                                                        ErrorCode error) {
   OffsetFetchResponse::OffsetFetchResponseTopics reported;
   reported.name = topic.name;
   reported.topicId = topic.topicId;
@@ -44,10 +44,10 @@ OffsetFetchResponse::OffsetFetchResponseTopics refused(const OffsetFetchRequest:
 
 /// Converts a group to the old response layout, which has a single group at the top level.
 OffsetFetchResponse single(OffsetFetchResponse::OffsetFetchResponseGroup group,
-                           const std::vector<OffsetFetchRequest::OffsetFetchRequestTopics>& asked,
+                           const std::vector<OffsetFetchRequest::OffsetFetchRequestTopics>& requested,
                            std::int16_t version) {
   if (version < protocol::versions::offset_fetch_response::kErrorCode.first && group.errorCode != ErrorCode::None) {
-    for (const auto& topic : asked) group.topics.push_back(refused(topic, group.errorCode));
+    for (const auto& topic : requested) group.topics.push_back(rejected(topic, group.errorCode));
   }
   OffsetFetchResponse response;
   response.errorCode = group.errorCode;
@@ -69,7 +69,7 @@ OffsetFetchResponse single(OffsetFetchResponse::OffsetFetchResponseGroup group,
 }
 
 /// A response in progress. The coordinator is queried in parts. Threading: the loop; finish() any thread.
-struct Asked {
+struct PendingFetch {
   struct Part {
     std::size_t group = 0;        ///< index in the response
     bool continuesTopic = false;  ///< its first topic continues the previous part's last topic
@@ -84,12 +84,12 @@ struct Asked {
 
   /// Puts the coordinator's results first, followed by the rejected topics.
   void finish(Groups reported) {
-    std::vector<std::vector<OffsetFetchResponse::OffsetFetchResponseTopics>> refusedTopics;
-    refusedTopics.reserve(groups.size());
-    for (auto& group : groups) refusedTopics.push_back(std::exchange(group.topics, {}));
+    std::vector<std::vector<OffsetFetchResponse::OffsetFetchResponseTopics>> rejectedTopics;
+    rejectedTopics.reserve(groups.size());
+    for (auto& group : groups) rejectedTopics.push_back(std::exchange(group.topics, {}));
     for (std::size_t i = 0; i < reported.size(); ++i) add(parts[i], std::move(reported[i]));
     for (std::size_t i = 0; i < groups.size(); ++i)
-      std::move(refusedTopics[i].begin(), refusedTopics[i].end(), std::back_inserter(groups[i].topics));
+      std::move(rejectedTopics[i].begin(), rejectedTopics[i].end(), std::back_inserter(groups[i].topics));
     if (!protocol::versions::offset_fetch_request::kGroups.contains(version))
       return reply(single(std::move(groups.front()), named, version));
     OffsetFetchResponse response;
@@ -128,7 +128,8 @@ class Fetching {
       : context_(context),
         requireStable_(request.requireStable),
         groups_(std::move(request.groups)),
-        asked_(std::make_shared<Asked>(Asked{std::move(reply), context.version(), context.broker.image})) {
+        pending_(
+            std::make_shared<PendingFetch>(PendingFetch{std::move(reply), context.version(), context.broker.image})) {
     if (protocol::versions::offset_fetch_request::kGroups.contains(context.version())) return;
     groups_.emplace_back().groupId = std::move(request.groupId);
     groups_.back().topics.reset();
@@ -144,11 +145,11 @@ class Fetching {
         [this](const Group& group) { begin(group); }, [this](const Group& group, Topic& topic) { add(group, topic); });
     if (!more) {
       if (context_.version() < protocol::versions::offset_fetch_response::kErrorCode.first && groups_.front().topics)
-        asked_->named = *std::move(groups_.front().topics);
+        pending_->named = *std::move(groups_.front().topics);
       context_.broker.groups.fetchOffsets(
           std::move(parts_),
-          [asked = asked_, &compute = context_.broker.compute](Groups reported) {
-            finish(asked, compute, std::move(reported));
+          [pending = pending_, &compute = context_.broker.compute](Groups reported) {
+            finish(pending, compute, std::move(reported));
           },
           requireStable_);
     }
@@ -163,12 +164,12 @@ class Fetching {
   static constexpr std::size_t kPartitionsPerPart = 5000;
 
   /// Merging many parts is slow, so the compute worker does it.
-  static void finish(const std::shared_ptr<Asked>& asked, Executor& compute, Groups reported) {
+  static void finish(const std::shared_ptr<PendingFetch>& pending, Executor& compute, Groups reported) {
     constexpr std::size_t kPartsInPlace = 4;
-    if (reported.size() <= kPartsInPlace) return asked->finish(std::move(reported));
+    if (reported.size() <= kPartsInPlace) return pending->finish(std::move(reported));
     compute.run(
-        [asked, reported = std::move(reported)]() mutable -> Status {
-          asked->finish(std::move(reported));
+        [pending, reported = std::move(reported)]() mutable -> Status {
+          pending->finish(std::move(reported));
           return {};
         },
         [](const Status&) {});
@@ -182,11 +183,11 @@ class Fetching {
   }
 
   void begin(const Group& group) {
-    OffsetFetchResponse::OffsetFetchResponseGroup& answer = asked_->groups.emplace_back();
-    answer.groupId = group.groupId;
+    OffsetFetchResponse::OffsetFetchResponseGroup& out = pending_->groups.emplace_back();
+    out.groupId = group.groupId;
     isDenied_ = !mayDescribe(context_, group.groupId);
     if (isDenied_)
-      answer.errorCode = ErrorCode::GroupAuthorizationFailed;
+      out.errorCode = ErrorCode::GroupAuthorizationFailed;
     else
       beginPart(group, false);
   }
@@ -195,20 +196,20 @@ class Fetching {
     Group& part = parts_.emplace_back();
     part.groupId = group.groupId;
     part.topics = group.topics ? std::optional(Topics()) : std::nullopt;
-    asked_->parts.push_back({.group = asked_->groups.size() - 1, .continuesTopic = continuesTopic});
+    pending_->parts.push_back({.group = pending_->groups.size() - 1, .continuesTopic = continuesTopic});
     room_ = kPartitionsPerPart;
   }
 
   void add(const Group& group, Topic& topic) {
     if (isDenied_) return;
-    auto& answer = asked_->groups.back();
+    auto& out = pending_->groups.back();
     if (protocol::versions::offset_fetch_request::groups::topics::kTopicId.contains(context_.version())) {
-      const image::TopicImage* found = asked_->image->topic(topic.topicId);
-      if (found == nullptr) return answer.topics.push_back(refused(topic, ErrorCode::UnknownTopicId));
+      const image::TopicImage* found = pending_->image->topic(topic.topicId);
+      if (found == nullptr) return out.topics.push_back(rejected(topic, ErrorCode::UnknownTopicId));
       topic.name = found->name;
     }
     if (!context_.request.allows(server::Operation::Describe, server::ResourceType::Topic, topic.name))
-      return answer.topics.push_back(refused(topic, ErrorCode::TopicAuthorizationFailed));
+      return out.topics.push_back(rejected(topic, ErrorCode::TopicAuthorizationFailed));
     const std::vector<std::int32_t>& indexes = topic.partitionIndexes;
     std::size_t from = 0;
     do {
@@ -230,7 +231,7 @@ class Fetching {
   std::vector<OffsetFetchRequest::OffsetFetchRequestTopic> oldTopics_;
   std::size_t renewed_ = 0;  ///< number of oldTopics_ converted so far
   Topics none_;              ///< empty list for a group that requests all topics
-  std::shared_ptr<Asked> asked_;
+  std::shared_ptr<PendingFetch> pending_;
   TopicCursor cursor_;  ///< iterates over groups and their topics
   bool isDenied_ = false;
   std::vector<Group> parts_;

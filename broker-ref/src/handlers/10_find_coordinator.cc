@@ -2,7 +2,7 @@
 // * Returns a group's coordinator: the leader of its partition of __consumer_offsets. Creates that topic if needed and
 //   waits for it, whereas Kafka returns COORDINATOR_NOT_AVAILABLE in the meantime
 // * Does the same for a transactional id, using __transaction_state
-// * Share groups: refused as malformed, as Kafka does with keys that it cannot read
+// * Share groups: rejected as malformed, as Kafka does with keys that it cannot read
 // Version notes:
 // * v1: key type, error message
 // * v4: several keys, each with its own outcome (KIP-699)
@@ -74,33 +74,33 @@ struct FindCoordinator {
     response.coordinators.clear();
   }
 
-  static Coordinator refuse(const std::string& key, ErrorCode error, std::string message) {
-    Coordinator refused;
-    refused.key = key;
-    refused.nodeId = -1;
-    refused.port = -1;
-    refused.errorCode = error;
-    refused.errorMessage = std::move(message);
-    return refused;
+  static Coordinator reject(const std::string& key, ErrorCode error, std::string message) {
+    Coordinator rejected;
+    rejected.key = key;
+    rejected.nodeId = -1;
+    rejected.port = -1;
+    rejected.errorCode = error;
+    rejected.errorMessage = std::move(message);
+    return rejected;
   }
 
   static Coordinator find(BrokerContext& broker, const server::RequestContext& requester, std::int8_t keyType,
                           const std::string& key) {
     if (!isServed(keyType))
-      return refuse(key, ErrorCode::InvalidRequest, "This broker coordinates only groups and transactions.");
+      return reject(key, ErrorCode::InvalidRequest, "This broker coordinates only groups and transactions.");
     const auto resource = keyType == kGroup ? server::ResourceType::Group : server::ResourceType::TransactionalId;
     if (!requester.allows(server::Operation::Describe, resource, key)) {
       const ErrorCode denied =
           keyType == kGroup ? ErrorCode::GroupAuthorizationFailed : ErrorCode::TransactionalIdAuthorizationFailed;
-      return refuse(key, denied, std::string(errorSentence(denied)));
+      return reject(key, denied, std::string(errorSentence(denied)));
     }
     const image::TopicImage* topic = broker.image->topic(topicOf(keyType));
     if (topic == nullptr || topic->partitions.empty())
-      return refuse(key, ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
+      return reject(key, ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
     const std::int32_t partition = coordinator::shardOf(key, static_cast<std::int32_t>(topic->partitions.size()));
     const std::int32_t leader = topic->partitions[static_cast<std::size_t>(partition)].leader;
     const auto endpoint = endpointOf(broker, leader, requester);
-    if (!endpoint) return refuse(key, ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
+    if (!endpoint) return reject(key, ErrorCode::CoordinatorNotAvailable, "The coordinator is not available.");
     Coordinator found;
     found.key = key;
     found.nodeId = leader;

@@ -22,9 +22,9 @@ struct JoinGroup {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     if (!mayRead(context, request.groupId)) {
-      Response refused;
-      refused.errorCode = ErrorCode::GroupAuthorizationFailed;
-      return reply(fit(std::move(refused), context.version()));
+      Response rejected;
+      rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
+      return reply(fit(std::move(rejected), context.version()));
     }
     if (!protocol::versions::join_group_request::kRebalanceTimeoutMs.contains(context.version()))
       request.rebalanceTimeoutMs = request.sessionTimeoutMs;

@@ -16,9 +16,9 @@ struct Heartbeat {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     if (!mayRead(context, request.groupId)) {
-      Response refused;
-      refused.errorCode = ErrorCode::GroupAuthorizationFailed;
-      return reply(refused);
+      Response rejected;
+      rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
+      return reply(rejected);
     }
     context.broker.groups.heartbeat(request,
                                     [reply = std::move(reply)](Response response) mutable { reply(response); });

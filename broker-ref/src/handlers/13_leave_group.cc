@@ -19,9 +19,9 @@ struct LeaveGroup {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     if (!mayRead(context, request.groupId)) {
-      Response refused;
-      refused.errorCode = ErrorCode::GroupAuthorizationFailed;
-      return reply(refused);
+      Response rejected;
+      rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
+      return reply(rejected);
     }
     const std::int16_t version = context.version();
     if (!protocol::versions::leave_group_request::kMembers.contains(version)) {

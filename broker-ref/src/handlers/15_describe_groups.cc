@@ -1,8 +1,8 @@
 // DescribeGroups: v0-6
 // * Returns each group's state, protocol and members. Includes member metadata only while the group is Stable
-// * A group that is named twice is answered once
+// * A group that is named twice is listed once
 // Version notes:
-// * v3: authorised operations, when asked for
+// * v3: authorised operations, on request
 // * v4: group instance ids (KIP-345)
 // * v6: a missing group is GROUP_ID_NOT_FOUND (KIP-1043); earlier versions report it as Dead
 

@@ -12,9 +12,9 @@ struct SaslHandshake {
   using Request = protocol::SaslHandshakeRequest;
 
   static Request::Response handle(Context&, const Request&) {
-    Request::Response refused;
-    refused.errorCode = ErrorCode::IllegalSaslState;
-    return refused;
+    Request::Response rejected;
+    rejected.errorCode = ErrorCode::IllegalSaslState;
+    return rejected;
   }
 };
 

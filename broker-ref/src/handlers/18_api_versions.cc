@@ -1,6 +1,6 @@
 // ApiVersions: v0-5
 // * Returns the supported APIs and features. The list comes from the handler table.
-// * An unsupported version never gets here: the connection answers it with error 35 in a v0 body (KIP-511).
+// * An unsupported version never gets here: the connection responds with error 35 in a v0 body (KIP-511).
 // Version notes:
 // * v3: the client's software name and version; a bad one is InvalidRequest (42)
 // * v4: supported features with a minimum of 0 are listed as well
@@ -22,9 +22,9 @@ struct ApiVersions {
 
   static Request::Response handle(Context& context, const Request& request) {
     if (const ErrorCode error = check(context, request); error != ErrorCode::None) {
-      Request::Response refused;
-      refused.errorCode = error;
-      return refused;
+      Request::Response rejected;
+      rejected.errorCode = error;
+      return rejected;
     }
     const bool isController = context.broker.quorum != nullptr;
     auto response = server::apiVersions(isController ? controllerTable() : handlerTable(), *context.broker.image,

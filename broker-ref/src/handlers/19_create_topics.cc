@@ -21,7 +21,7 @@ struct CreateTopics {
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const bool everywhere =
         context.request.allows(server::Operation::Create, server::ResourceType::Cluster, kClusterName);
-    auto refused = takeRefused(
+    auto rejected = takeRejected(
         request.topics,
         [&](const auto& topic) { return everywhere || mayAlterTopic(context, server::Operation::Create, topic.name); },
         [](const auto& topic) {
@@ -32,8 +32,8 @@ struct CreateTopics {
           return result;
         });
     context.broker.controller.createTopics(
-        std::move(request), [reply = std::move(reply), refused = std::move(refused)](Response response) mutable {
-          append(response.topics, std::move(refused));
+        std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+          append(response.topics, std::move(rejected));
           reply(std::move(response));
         });
   }

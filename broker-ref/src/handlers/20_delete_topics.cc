@@ -24,10 +24,10 @@ struct DeleteTopics {
       for (std::string& name : request.topicNames) request.topics.push_back({.name = std::move(name)});
       request.topicNames.clear();
     }
-    auto refused = takeRefused(request.topics, [&](const Topic& topic) { return mayDelete(context, topic); }, refuse);
+    auto rejected = takeRejected(request.topics, [&](const Topic& topic) { return mayDelete(context, topic); }, reject);
     context.broker.controller.deleteTopics(
-        std::move(request), [reply = std::move(reply), refused = std::move(refused)](Response response) mutable {
-          append(response.responses, std::move(refused));
+        std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+          append(response.responses, std::move(rejected));
           reply(std::move(response));
         });
   }
@@ -40,7 +40,7 @@ struct DeleteTopics {
            mayAlterTopic(context, server::Operation::Delete, known->name);  // The controller rejects an unknown id.
   }
 
-  static Response::DeletableTopicResult refuse(const Topic& topic) {
+  static Response::DeletableTopicResult reject(const Topic& topic) {
     Response::DeletableTopicResult result;
     result.name = topic.name;
     result.topicId = topic.topicId;

@@ -39,14 +39,16 @@ class DeleteRecords : public std::enable_shared_from_this<DeleteRecords> {
         request_.topics, &Request::DeleteRecordsTopic::partitions,
         [this](const auto& topic) {
           response_.topics.emplace_back().name = topic.name;
-          refused_ = judge(topic.name);
-          compacted_ = refused_ == ErrorCode::None && isOnlyCompacted(topic.name);
+          rejected_ = judge(topic.name);
+          compacted_ = rejected_ == ErrorCode::None && isOnlyCompacted(topic.name);
         },
-        [this](const auto& topic, const auto& asked) { deleteFrom({topic.name, asked.partitionIndex}, asked.offset); });
+        [this](const auto& topic, const auto& requested) {
+          deleteFrom({topic.name, requested.partitionIndex}, requested.offset);
+        });
   }
 
   [[nodiscard]] Result<std::int64_t> deleteOnLeader(const TopicPartition& partition, std::int64_t offset) const {
-    if (refused_ != ErrorCode::None) return fail(refused_);
+    if (rejected_ != ErrorCode::None) return fail(rejected_);
     if (compacted_ && context_.broker.replicas.find(partition) != nullptr) return fail(ErrorCode::PolicyViolation);
     return context_.broker.replicas.deleteRecords(partition, offset);
   }
@@ -89,7 +91,7 @@ class DeleteRecords : public std::enable_shared_from_this<DeleteRecords> {
   Response response_;
   std::size_t unfinished_ = 1;  ///< waiting partitions, plus one for the walk through the request
   TopicCursor cursor_;
-  ErrorCode refused_ = ErrorCode::None;
+  ErrorCode rejected_ = ErrorCode::None;
   bool compacted_ = false;
 };
 

@@ -25,7 +25,7 @@ struct InitProducerId {
     Request request;
     Reply<Response> reply;
 
-    void answer(const coordinator::TransactionResult& result) {
+    void respond(const coordinator::TransactionResult& result) {
       Response response;
       response.errorCode = fencingError(result.error, context.version() >= kInitKnowsFenced);
       response.producerId = result.producer.id;
@@ -37,17 +37,17 @@ struct InitProducerId {
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const auto call = std::make_shared<Call>(Call{context, std::move(request), std::move(reply)});
     if (const ErrorCode error = validate(context, call->request); error != ErrorCode::None)
-      return call->answer({error});
+      return call->respond({error});
     if (!call->request.transactionalId) return takeId(call);
-    // Ask the coordinator first. A known transactional id already has a producer id, so it does not have to wait for a
+    // Try the coordinator first. A known transactional id already has a producer id, so it does not have to wait for a
     // block of ids from the controller.
-    askCoordinator(*call, [call](const coordinator::TransactionResult& result) {
+    callCoordinator(*call, [call](const coordinator::TransactionResult& result) {
       if (result.error == ErrorCode::CoordinatorLoadInProgress) return takeId(call);
-      call->answer(result);
+      call->respond(result);
     });
   }
 
-  static void askCoordinator(const Call& call, coordinator::TransactionCoordinator::Done done) {
+  static void callCoordinator(const Call& call, coordinator::TransactionCoordinator::Done done) {
     const Request& request = call.request;
     call.context.broker.transactions.initProducer(
         {*request.transactionalId, {request.producerId, request.producerEpoch}}, request.transactionTimeoutMs,
@@ -61,10 +61,10 @@ struct InitProducerId {
   }
 
   static void proceed(const std::shared_ptr<Call>& call, const Result<std::int64_t>& id) {
-    if (!id) return call->answer({ErrorCode::CoordinatorLoadInProgress});  // makes the client retry
-    if (!call->request.transactionalId) return call->answer({.producer = {*id, 0}});
+    if (!id) return call->respond({ErrorCode::CoordinatorLoadInProgress});  // makes the client retry
+    if (!call->request.transactionalId) return call->respond({.producer = {*id, 0}});
     call->context.broker.replicas.producerIds().giveBack(*id);  // for the coordinator to take
-    askCoordinator(*call, [call](const coordinator::TransactionResult& result) { call->answer(result); });
+    callCoordinator(*call, [call](const coordinator::TransactionResult& result) { call->respond(result); });
   }
 
   static ErrorCode validate(const Context& context, const Request& request) {

@@ -28,22 +28,23 @@ class OffsetForLeaderEpoch {
           response.topics.emplace_back().topic = topic.topic;
           isAllowed_ = context_.request.allows(Operation::Describe, ResourceType::Topic, topic.topic);
         },
-        [this](const auto& topic, const auto& asked) { answer(topic.topic, asked); });
+        [this](const auto& topic, const auto& requested) { findEnd(topic.topic, requested); });
   }
 
   Response response;
 
  private:
-  void answer(const std::string& topic, const Request::OffsetForLeaderPartition& asked) {
+  void findEnd(const std::string& topic, const Request::OffsetForLeaderPartition& requested) {
     auto& out = response.topics.back().partitions.emplace_back();
-    out.partition = asked.partition;
+    out.partition = requested.partition;
     if (!isAllowed_) {
       out.errorCode = ErrorCode::TopicAuthorizationFailed;
       return;
     }
     const auto current =
-        asked.currentLeaderEpoch < 0 ? std::nullopt : std::optional<std::int32_t>(asked.currentLeaderEpoch);
-    const auto end = context_.broker.replicas.epochEndOffset({topic, asked.partition}, current, asked.leaderEpoch);
+        requested.currentLeaderEpoch < 0 ? std::nullopt : std::optional<std::int32_t>(requested.currentLeaderEpoch);
+    const auto end =
+        context_.broker.replicas.epochEndOffset({topic, requested.partition}, current, requested.leaderEpoch);
     if (!end) {
       out.errorCode = end.error().code();
       return;

@@ -35,10 +35,10 @@ constexpr std::int16_t kAddPartitionsKnowsFenced = 2;
 class Adding {
  public:
   Adding(const Context& context, AddPartitionsToTxnRequest request,
-         coordinator::Answer<AddPartitionsToTxnResponse> answer)
+         coordinator::Respond<AddPartitionsToTxnResponse> respond)
       : context_(context),
         request_(std::move(request)),
-        collected_(Collected<AddPartitionsToTxnResponse>::make(std::move(answer))) {}
+        collected_(Collected<AddPartitionsToTxnResponse>::make(std::move(respond))) {}
 
   bool operator()() {
     if (next_ == request_.transactions.size()) {
@@ -140,8 +140,8 @@ struct AddPartitionsToTxn {
 }  // namespace
 
 void serveLocally(const Context& context, AddPartitionsToTxnRequest request,
-                  coordinator::Answer<AddPartitionsToTxnResponse> answer) {
-  context.broker.slices.run(Adding(context, std::move(request), std::move(answer)));
+                  coordinator::Respond<AddPartitionsToTxnResponse> respond) {
+  context.broker.slices.run(Adding(context, std::move(request), std::move(respond)));
 }
 
 KLAMM_HANDLER(AddPartitionsToTxn)

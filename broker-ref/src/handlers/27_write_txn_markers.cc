@@ -23,10 +23,10 @@ constexpr Millis kReplicationTimeout{2'000};
 /// Appends one marker per step.
 class Marking {
  public:
-  Marking(const Context& context, WriteTxnMarkersRequest request, coordinator::Answer<WriteTxnMarkersResponse> answer)
+  Marking(const Context& context, WriteTxnMarkersRequest request, coordinator::Respond<WriteTxnMarkersResponse> respond)
       : broker_(context.broker),
         request_(std::move(request)),
-        collected_(Collected<WriteTxnMarkersResponse>::make(std::move(answer))),
+        collected_(Collected<WriteTxnMarkersResponse>::make(std::move(respond))),
         isAllowed_(isFromBroker(context) ||
                    context.request.allows(server::Operation::Alter, server::ResourceType::Cluster, "kafka-cluster")) {}
 
@@ -90,8 +90,8 @@ struct WriteTxnMarkers {
 }  // namespace
 
 void serveLocally(const Context& context, WriteTxnMarkersRequest request,
-                  coordinator::Answer<WriteTxnMarkersResponse> answer) {
-  context.broker.slices.run(Marking(context, std::move(request), std::move(answer)));
+                  coordinator::Respond<WriteTxnMarkersResponse> respond) {
+  context.broker.slices.run(Marking(context, std::move(request), std::move(respond)));
 }
 
 KLAMM_HANDLER(WriteTxnMarkers)

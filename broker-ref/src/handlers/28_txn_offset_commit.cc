@@ -20,7 +20,7 @@ constexpr std::int16_t kFirstWithLoading = 2;
 constexpr std::int16_t kFirstWithAbortable = 4;
 constexpr std::int16_t kTransactionsV2 = 5;
 
-[[nodiscard]] ErrorCode refusalFor(ErrorCode error, std::int16_t version) {
+[[nodiscard]] ErrorCode rejectionFor(ErrorCode error, std::int16_t version) {
   if (error == ErrorCode::TransactionAbortable && version < kFirstWithAbortable) return ErrorCode::InvalidTxnState;
   // Older clients do not retry these errors, so map them to errors that they do retry.
   if (error == ErrorCode::ConcurrentTransactions && version < kTransactionsV2)
@@ -42,7 +42,7 @@ struct TxnOffsetCommit {
       const CommitTerms terms{
           .byId = protocol::versions::txn_offset_commit_request::topics::kTopicId.contains(context.version()),
           .producer = {request.producerId, request.producerEpoch, guard},
-          .refusal = refusalFor(error, context.version())};
+          .rejection = rejectionFor(error, context.version())};
       context.broker.slices.run(Committing<Request>(context, std::move(request), terms, std::move(reply)));
     }
   };

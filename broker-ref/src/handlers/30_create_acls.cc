@@ -1,5 +1,5 @@
 // CreateAcls: v1-3
-// * There is no authorizer yet: each ACL is refused with SECURITY_DISABLED, as in Kafka without an authorizer
+// * There is no authorizer yet: each ACL is rejected with SECURITY_DISABLED, as in Kafka without an authorizer
 
 #include "protocol/30_create_acls.h"
 

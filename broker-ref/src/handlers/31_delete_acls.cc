@@ -1,5 +1,5 @@
 // DeleteAcls: v1-3
-// * There is no authorizer yet: each filter is refused with SECURITY_DISABLED, as in Kafka without an authorizer
+// * There is no authorizer yet: each filter is rejected with SECURITY_DISABLED, as in Kafka without an authorizer
 
 #include "protocol/31_delete_acls.h"
 

@@ -1,7 +1,7 @@
 // DescribeConfigs: v1-4
 // * Returns the keys of topics and of this broker, each with its effective value, source, type and documentation
 // * A broker resource without a name stands for the dynamic defaults of all brokers
-// * Repeated requests for all keys of a resource are answered once
+// * Repeated requests for all keys of a resource are listed once
 // * Loggers, client metrics and groups have no settings here: InvalidRequest
 // Version notes:
 // * v3: types, and documentation on request
@@ -24,7 +24,7 @@ class DescribeConfigs {
  public:
   using Request = protocol::DescribeConfigsRequest;
   using Response = protocol::DescribeConfigsResponse;
-  using Asked = Request::DescribeConfigsResource;
+  using Requested = Request::DescribeConfigsResource;
   using Described = Response::DescribeConfigsResult;
 
   DescribeConfigs(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
@@ -32,9 +32,9 @@ class DescribeConfigs {
   /// Describes one resource, or collects some of its requested keys.
   bool step() {
     if (next_ == request_.resources.size()) return false;
-    const Asked& asked = request_.resources[next_];
-    if (noteWantedKeys(asked)) return true;
-    if (!isRepeated(asked)) response.results.push_back(describe(context_, asked));
+    const Requested& requested = request_.resources[next_];
+    if (noteWantedKeys(requested)) return true;
+    if (!isRepeated(requested)) response.results.push_back(describe(context_, requested));
     wanted_.clear();
     nextKey_ = 0;
     return ++next_ < request_.resources.size();
@@ -44,10 +44,10 @@ class DescribeConfigs {
 
  private:
   /// Returns true if keys remain. Stores only known keys, however many the request lists.
-  bool noteWantedKeys(const Asked& asked) {
+  bool noteWantedKeys(const Requested& requested) {
     constexpr std::size_t kKeysPerStep = 200;
-    if (!asked.configurationKeys) return false;
-    const auto& keys = *asked.configurationKeys;
+    if (!requested.configurationKeys) return false;
+    const auto& keys = *requested.configurationKeys;
     for (const std::size_t end = std::min(keys.size(), nextKey_ + kKeysPerStep); nextKey_ < end; ++nextKey_) {
       const std::string& key = keys[nextKey_];
       for (const config::ConfigRow* row :
@@ -58,43 +58,43 @@ class DescribeConfigs {
   }
 
   /// Repeats are dropped because ten request bytes can produce a hundred thousand response bytes.
-  bool isRepeated(const Asked& asked) {
-    const bool wantsAll = !asked.configurationKeys || asked.configurationKeys->empty();
-    return wantsAll && !whole_.emplace(asked.resourceType, asked.resourceName).second;
+  bool isRepeated(const Requested& requested) {
+    const bool wantsAll = !requested.configurationKeys || requested.configurationKeys->empty();
+    return wantsAll && !whole_.emplace(requested.resourceType, requested.resourceName).second;
   }
 
-  Described describe(const Context& context, const Asked& asked) const {
+  Described describe(const Context& context, const Requested& requested) const {
     Described described;
-    described.resourceType = asked.resourceType;
-    described.resourceName = asked.resourceName;
-    const auto configs = find(context, asked);
+    described.resourceType = requested.resourceType;
+    described.resourceName = requested.resourceName;
+    const auto configs = find(context, requested);
     if (!configs) {
       described.errorCode = configs.error().code();
       described.errorMessage = configs.error().context();
       return described;
     }
-    const bool isTopic = asked.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Topic);
+    const bool isTopic = requested.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Topic);
     for (const controller::EffectiveConfig& config : *configs) {
-      if (isWanted(asked, config.row->name)) described.configs.push_back(show(request_, config, !isTopic));
+      if (isWanted(requested, config.row->name)) described.configs.push_back(show(request_, config, !isTopic));
     }
     return described;
   }
 
-  [[nodiscard]] bool isWanted(const Asked& asked, std::string_view name) const {
-    return !asked.configurationKeys || asked.configurationKeys->empty() || wanted_.contains(name);
+  [[nodiscard]] bool isWanted(const Requested& requested, std::string_view name) const {
+    return !requested.configurationKeys || requested.configurationKeys->empty() || wanted_.contains(name);
   }
 
-  static Result<std::vector<controller::EffectiveConfig>> find(const Context& context, const Asked& asked) {
+  static Result<std::vector<controller::EffectiveConfig>> find(const Context& context, const Requested& requested) {
     const controller::ConfigView view(context.broker.config, *context.broker.image, context.broker.nodeId);
-    switch (static_cast<image::ConfigResourceType>(asked.resourceType)) {
+    switch (static_cast<image::ConfigResourceType>(requested.resourceType)) {
       case image::ConfigResourceType::Topic:
-        return findTopic(context, view, asked.resourceName);
+        return findTopic(context, view, requested.resourceName);
       case image::ConfigResourceType::Broker:
-        return findBroker(context, view, asked.resourceName);
+        return findBroker(context, view, requested.resourceName);
       default:
         return fail(ErrorCode::InvalidRequest,
                     "This broker can describe topic and broker configurations, but not resource type " +
-                        std::to_string(asked.resourceType) + ".");
+                        std::to_string(requested.resourceType) + ".");
     }
   }
 

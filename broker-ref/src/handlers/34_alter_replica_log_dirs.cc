@@ -1,6 +1,6 @@
 // AlterReplicaLogDirs: v1-2
-// * Confirms that a replica is in the given directory. The rollback plans of kafka-reassign-partitions need that
-// * Replicas cannot move between directories yet: such a request gets INVALID_REPLICA_ASSIGNMENT
+// * Confirms that a replica is in the given log directory. The rollback plans of kafka-reassign-partitions need that
+// * Replicas cannot move between log directories yet: such a request gets INVALID_REPLICA_ASSIGNMENT
 
 #include "protocol/34_alter_replica_log_dirs.h"
 
@@ -27,12 +27,12 @@ class AlterReplicaLogDirs {
 
   bool step() {
     if (next_ == request_.dirs.size()) return false;
-    const auto& asked = request_.dirs[next_];
+    const auto& requested = request_.dirs[next_];
     const bool hasMore = cursor_.step(
-        asked.topics, &Request::AlterReplicaLogDirTopic::partitions,
+        requested.topics, &Request::AlterReplicaLogDirTopic::partitions,
         [&](const auto& topic) { response.results.emplace_back().topicName = topic.name; },
         [&](const auto& topic, std::int32_t index) {
-          response.results.back().partitions.push_back({index, check({topic.name, index}, asked.path)});
+          response.results.back().partitions.push_back({index, check({topic.name, index}, requested.path)});
         });
     if (!hasMore) {
       ++next_;

@@ -1,8 +1,8 @@
 // DescribeLogDirs: v1-5
 // * Returns each log directory's disk space and partition sizes. A null topic list selects all partitions
-// * Replicas cannot move between directories yet, so there are no future replicas
+// * Replicas cannot move between log directories yet, so there are no future replicas
 // Version notes:
-// * v3: top-level error; v4: total and usable bytes; v5: cordoned directories (there are none)
+// * v3: top-level error; v4: total and usable bytes; v5: cordoned log directories (there are none)
 
 #include "protocol/35_describe_log_dirs.h"
 

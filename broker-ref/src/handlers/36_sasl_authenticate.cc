@@ -12,10 +12,10 @@ struct SaslAuthenticate {
   using Request = protocol::SaslAuthenticateRequest;
 
   static Request::Response handle(Context&, const Request&) {
-    Request::Response refused;
-    refused.errorCode = ErrorCode::IllegalSaslState;
-    refused.errorMessage = "SaslAuthenticate request received after successful authentication";
-    return refused;
+    Request::Response rejected;
+    rejected.errorCode = ErrorCode::IllegalSaslState;
+    rejected.errorMessage = "SaslAuthenticate request received after successful authentication";
+    return rejected;
   }
 };
 

@@ -13,7 +13,7 @@ struct CreatePartitions {
   using Response = protocol::CreatePartitionsResponse;
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    auto refused = takeRefused(
+    auto rejected = takeRejected(
         request.topics, [&](const auto& topic) { return mayAlterTopic(context, server::Operation::Alter, topic.name); },
         [](const auto& topic) {
           Response::CreatePartitionsTopicResult result;
@@ -22,8 +22,8 @@ struct CreatePartitions {
           return result;
         });
     context.broker.controller.createPartitions(
-        std::move(request), [reply = std::move(reply), refused = std::move(refused)](Response response) mutable {
-          append(response.results, std::move(refused));
+        std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+          append(response.results, std::move(rejected));
           reply(std::move(response));
         });
   }

@@ -1,6 +1,6 @@
 // DeleteGroups: v0-3
 // * Deletes empty groups and their offsets. A group with members gets NON_EMPTY_GROUP
-// * A group that is named twice is answered once
+// * A group that is named twice is listed once
 // Version notes:
 // * v3: an error message, which Kafka sets only when a streams group gets GROUP_DELETION_FAILED
 

@@ -16,18 +16,19 @@ struct ElectLeaders {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const bool isOld = !protocol::versions::elect_leaders_response::kErrorCode.contains(context.version());
-    auto answer = [reply = std::move(reply), isOld,
-                   asked = isOld ? request.topicPartitions.value_or(Topics()) : Topics()](Response response) mutable {
-      reply(isOld && response.errorCode != ErrorCode::None ? refuseEach(asked, response.errorCode)
+    auto respond = [reply = std::move(reply), isOld,
+                    requested =
+                        isOld ? request.topicPartitions.value_or(Topics()) : Topics()](Response response) mutable {
+      reply(isOld && response.errorCode != ErrorCode::None ? rejectEach(requested, response.errorCode)
                                                            : std::move(response));
     };
-    Response refused;
-    refused.errorCode = checkClusterChange(context, request);
-    if (refused.errorCode != ErrorCode::None) return answer(std::move(refused));
-    context.broker.controller.electLeaders(std::move(request), std::move(answer));
+    Response rejected;
+    rejected.errorCode = checkClusterChange(context, request);
+    if (rejected.errorCode != ErrorCode::None) return respond(std::move(rejected));
+    context.broker.controller.electLeaders(std::move(request), std::move(respond));
   }
 
-  static Response refuseEach(const Topics& topics, ErrorCode error) {
+  static Response rejectEach(const Topics& topics, ErrorCode error) {
     Response response;
     for (const auto& topic : topics) {
       auto& result = response.replicaElectionResults.emplace_back();

@@ -14,17 +14,17 @@ struct AlterPartitionReassignments {
   using Response = Request::Response;
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    auto answer = [reply = std::move(reply), asked = request.topics](Response response) mutable {
-      if (response.errorCode != ErrorCode::None) refuseEach(asked, response);
+    auto respond = [reply = std::move(reply), requested = request.topics](Response response) mutable {
+      if (response.errorCode != ErrorCode::None) rejectEach(requested, response);
       reply(std::move(response));
     };
     const ErrorCode error = checkClusterChange(context, request);
     if (error != ErrorCode::None)
-      return answer({.errorCode = error, .errorMessage = std::string(errorSentence(error))});
-    context.broker.controller.alterPartitionReassignments(std::move(request), std::move(answer));
+      return respond({.errorCode = error, .errorMessage = std::string(errorSentence(error))});
+    context.broker.controller.alterPartitionReassignments(std::move(request), std::move(respond));
   }
 
-  static void refuseEach(const std::vector<Request::ReassignableTopic>& topics, Response& response) {
+  static void rejectEach(const std::vector<Request::ReassignableTopic>& topics, Response& response) {
     response.responses.clear();
     for (const auto& topic : topics) {
       response.responses.push_back({topic.name});

@@ -1,6 +1,6 @@
 // ListPartitionReassignments: v0
 // * Lists the reassignments in progress, for the given partitions or for all partitions
-// * The controller answers, because a broker with stale metadata would report a new reassignment as finished
+// * The controller responds, because a broker with stale metadata would report a new reassignment as finished
 
 #include "handlers/cluster_view.h"
 

@@ -18,7 +18,7 @@ using protocol::OffsetDeleteResponse;
 /// Number of partitions that the coordinator handles before it yields to other requests.
 constexpr std::size_t kDeletionsPerBatch = 5000;
 
-/// Holds the response until the coordinator has answered every batch.
+/// Holds the response until the coordinator has responded to every batch.
 struct PendingDeletion {
   Reply<OffsetDeleteResponse> reply;
   OffsetDeleteResponse response = {};
@@ -46,7 +46,7 @@ class Deleting {
   Deleting(const Context& context, OffsetDeleteRequest request, Reply<OffsetDeleteResponse> reply)
       : context_(context),
         request_(std::move(request)),
-        asked_(std::make_shared<PendingDeletion>(PendingDeletion{std::move(reply)})) {}
+        pending_(std::make_shared<PendingDeletion>(PendingDeletion{std::move(reply)})) {}
 
   bool operator()() {
     const bool more = cursor_.step(
@@ -55,8 +55,8 @@ class Deleting {
         [this](const auto& topic, const auto& partition) { sort(topic.name, partition); });
     if (!more) {
       // Even without partitions, check that the group exists.
-      if (count_ > 0 || !hasAsked_) remove();
-      asked_->finishOne();
+      if (count_ > 0 || !hasSent_) remove();
+      pending_->finishOne();
     }
     return more;
   }
@@ -64,7 +64,7 @@ class Deleting {
  private:
   void begin(const OffsetDeleteRequest::OffsetDeleteRequestTopic& topic) {
     isAllowed_ = mayReadTopic(context_, topic.name);
-    asked_->response.topics.emplace_back().name = topic.name;
+    pending_->response.topics.emplace_back().name = topic.name;
     isNamed_ = false;
   }
 
@@ -72,24 +72,24 @@ class Deleting {
     if (isAllowed_ && context_.broker.image->partition(topic, partition.partitionIndex) != nullptr) {
       if (!std::exchange(isNamed_, true)) {
         known_.topics.emplace_back().name = topic;
-        places_.push_back(asked_->response.topics.size() - 1);
+        places_.push_back(pending_->response.topics.size() - 1);
       }
       known_.topics.back().partitions.push_back(partition);
       if (++count_ == kDeletionsPerBatch) remove();
       return;
     }
-    auto& out = asked_->response.topics.back().partitions.emplace_back();
+    auto& out = pending_->response.topics.back().partitions.emplace_back();
     out.partitionIndex = partition.partitionIndex;
     out.errorCode = isAllowed_ ? ErrorCode::UnknownTopicOrPartition : ErrorCode::TopicAuthorizationFailed;
   }
 
   void remove() {
-    hasAsked_ = true;
+    hasSent_ = true;
     known_.groupId = request_.groupId;
-    ++asked_->open;
+    ++pending_->open;
     context_.broker.groups.deleteOffsets(
-        known_, [asked = asked_, places = std::exchange(places_, {})](const OffsetDeleteResponse& outcome) {
-          asked->take(outcome, places);
+        known_, [pending = pending_, places = std::exchange(places_, {})](const OffsetDeleteResponse& outcome) {
+          pending->take(outcome, places);
         });
     known_ = {};
     count_ = 0;
@@ -98,14 +98,14 @@ class Deleting {
 
   Context context_;
   OffsetDeleteRequest request_;
-  std::shared_ptr<PendingDeletion> asked_;
+  std::shared_ptr<PendingDeletion> pending_;
   TopicCursor cursor_;
   bool isAllowed_ = false;
   bool isNamed_ = false;             ///< the current topic is already in the next batch
   OffsetDeleteRequest known_;        ///< the next batch
   std::vector<std::size_t> places_;  ///< response index of each topic in that batch
   std::size_t count_ = 0;            ///< number of partitions in the next batch
-  bool hasAsked_ = false;            ///< the coordinator has been asked, so the group gets checked
+  bool hasSent_ = false;             ///< the coordinator has had a batch, so the group gets checked
 };
 
 struct OffsetDelete {
@@ -113,9 +113,9 @@ struct OffsetDelete {
 
   static void handle(Context& context, OffsetDeleteRequest request, Reply<OffsetDeleteResponse> reply) {
     if (!mayDelete(context, request.groupId)) {
-      OffsetDeleteResponse refused;
-      refused.errorCode = ErrorCode::GroupAuthorizationFailed;
-      return reply(refused);
+      OffsetDeleteResponse rejected;
+      rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
+      return reply(rejected);
     }
     context.broker.slices.run(Deleting(context, std::move(request), std::move(reply)));
   }

@@ -1,5 +1,5 @@
 // Vote: v0-2, on controllers
-// * A candidate for the metadata quorum's next epoch asks for this voter's vote
+// * A candidate for the metadata quorum's next epoch requests this voter's vote
 // Version notes:
 // * v2: pre-votes, which change nothing (KIP-996)
 

@@ -87,9 +87,9 @@ struct DescribeQuorum {
   using Request = protocol::DescribeQuorumRequest;
   static void handle(Context& context, DescribeQuorumRequest request, Reply<DescribeQuorumResponse> reply) {
     if (!context.request.allows(server::Operation::Describe, server::ResourceType::Cluster, kClusterName)) {
-      DescribeQuorumResponse refused;
-      refused.errorCode = ErrorCode::ClusterAuthorizationFailed;
-      return reply(std::move(refused));
+      DescribeQuorumResponse rejected;
+      rejected.errorCode = ErrorCode::ClusterAuthorizationFailed;
+      return reply(std::move(rejected));
     }
     auto held = std::make_unique<std::pair<std::shared_ptr<DescribeQuorumRequest>, Reply<DescribeQuorumResponse>>>(
         std::make_shared<DescribeQuorumRequest>(std::move(request)), std::move(reply));

@@ -11,11 +11,11 @@ namespace {
 struct FetchSnapshot {
   using Request = protocol::FetchSnapshotRequest;
   static void handle(Context& context, const Request& request, Reply<Request::Response> reply) {
-    if (isRefused(context, request, reply)) return;
+    if (isRejected(context, request, reply)) return;
     const auto maxBytes = static_cast<std::size_t>(std::clamp(request.maxBytes, 0, raft::kFetchMaxBytes));
-    const raft::SnapshotRequest asked = *raft::fromWire(request);
-    const auto toWire = [asked](const auto& response) { return raft::toWire(asked, response); };
-    context.broker.raft.serve(asked, maxBytes, answerWith(context, std::move(reply), 1, toWire));
+    const raft::SnapshotRequest requested = *raft::fromWire(request);
+    const auto toWire = [requested](const auto& response) { return raft::toWire(requested, response); };
+    context.broker.raft.serve(requested, maxBytes, respondWith(context, std::move(reply), 1, toWire));
   }
 };
 

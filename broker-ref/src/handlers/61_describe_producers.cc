@@ -1,5 +1,5 @@
 // DescribeProducers: v0
-// * Lists the producers that a replica knows, with the start of their open transactions. Followers answer too
+// * Lists the producers that a replica knows, with the start of their open transactions. Followers respond too
 // * If a partition has producers, repeated entries for it are ignored
 
 #include "protocol/61_describe_producers.h"

@@ -11,9 +11,9 @@ struct BrokerRegistration {
   using Request = protocol::BrokerRegistrationRequest;
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
     if (request.clusterId != context.broker.clusterId) {
-      Request::Response refused;
-      refused.errorCode = ErrorCode::InconsistentClusterId;
-      return reply(std::move(refused));
+      Request::Response rejected;
+      rejected.errorCode = ErrorCode::InconsistentClusterId;
+      return reply(std::move(rejected));
     }
     context.broker.quorum->registerBroker(std::move(request), std::move(reply));
   }

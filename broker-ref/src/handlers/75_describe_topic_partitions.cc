@@ -38,7 +38,7 @@ class DescribeTopicPartitions {
     if (isInvalid_ || first_ < 0) return rejectNext();
     if (request_.topics.empty()) {
       if (next_ >= image_->topics().size()) return false;
-      return answer(image_->topics()[next_++]->name);
+      return addTopic(image_->topics()[next_++]->name);
     }
     if (next_ < request_.topics.size()) {
       const std::string& name = request_.topics[next_++].name;
@@ -47,7 +47,7 @@ class DescribeTopicPartitions {
       return true;
     }
     if (names_.empty()) return false;
-    return answer(names_.extract(names_.begin()).value());
+    return addTopic(names_.extract(names_.begin()).value());
   }
 
   Response response;
@@ -61,12 +61,12 @@ class DescribeTopicPartitions {
   }
 
   /// Returns false if the page is full.
-  bool answer(std::string_view name) {
+  bool addTopic(std::string_view name) {
     if (!context_.request.allows(server::Operation::Describe, server::ResourceType::Topic, name)) return true;
     const std::int32_t first = name == from_ ? first_ : 0;
     const image::TopicImage* topic = image_->topic(name);
     if (topic == nullptr) {
-      response.topics.push_back(refuse(context_, std::string(name)));
+      response.topics.push_back(reject(context_, std::string(name)));
       return true;
     }
     const auto count = static_cast<std::int32_t>(topic->partitions.size());
@@ -78,7 +78,7 @@ class DescribeTopicPartitions {
     return false;
   }
 
-  static Topic refuse(const Context& context, const std::string& name) {
+  static Topic reject(const Context& context, const std::string& name) {
     Topic topic;
     const ErrorCode bad = context.broker.topicCreator.check(name);
     topic.errorCode = bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition;
@@ -118,7 +118,7 @@ class DescribeTopicPartitions {
   std::int32_t first_ = 0;            ///< the cursor's partition
   std::size_t next_ = 0;              ///< index into the request, or into the image if all topics are requested
   bool isInvalid_ = false;            ///< the cursor's topic was not requested
-  std::set<std::string_view> names_;  ///< requested topics that are not answered yet
+  std::set<std::string_view> names_;  ///< requested topics that are not described yet
 };
 
 }  // namespace

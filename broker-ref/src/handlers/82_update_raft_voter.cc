@@ -12,7 +12,7 @@ namespace {
 struct UpdateRaftVoter {
   using Request = protocol::UpdateRaftVoterRequest;
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
-    auto answer = [context, reply = std::move(reply)](Request::Response response) mutable {
+    auto respond = [context, reply = std::move(reply)](Request::Response response) mutable {
       if (response.errorCode == ErrorCode::NotController) response.errorCode = ErrorCode::NotLeaderOrFollower;
       const raft::Leadership known = context.broker.raft.leadership();
       response.currentLeader = {known.leaderId, known.epoch};
@@ -20,10 +20,10 @@ struct UpdateRaftVoter {
         response.currentLeader = {known.leaderId, known.epoch, address->host, address->port};
       reply(std::move(response));
     };
-    Request::Response refused;
-    refused.errorCode = checkClusterChange(context, request);
-    if (refused.errorCode != ErrorCode::None) return answer(std::move(refused));
-    context.broker.controller.updateRaftVoter(std::move(request), std::move(answer));
+    Request::Response rejected;
+    rejected.errorCode = checkClusterChange(context, request);
+    if (rejected.errorCode != ErrorCode::None) return respond(std::move(rejected));
+    context.broker.controller.updateRaftVoter(std::move(request), std::move(respond));
   }
 };
 

@@ -79,7 +79,7 @@ struct BrokerContext {
 
   /// Returns a broker's advertised address for this listener, or nullopt.
   [[nodiscard]] std::optional<net::Endpoint> addressOf(std::int32_t broker, std::string_view listener) const;
-  /// Asks the controller for the next block of ProducerIds.
+  /// Requests the next block of ProducerIds from the controller.
   void requestProducerIds();
 };
 

@@ -5,18 +5,18 @@
 #include <memory>
 #include <utility>
 
-#include "coordinator/answer.h"
+#include "coordinator/respond.h"
 
 namespace klamm::broker::handlers {
 
 /// A response whose entries are filled by callbacks. It is sent after the last one. Threading: the loop.
 template <class Response>
 struct Collected {
-  coordinator::Answer<Response> send;
+  coordinator::Respond<Response> send;
   Response response = {};
   std::size_t open = 1;  ///< pending callbacks, plus one while iterating over the request
 
-  [[nodiscard]] static std::shared_ptr<Collected> make(coordinator::Answer<Response> send) {
+  [[nodiscard]] static std::shared_ptr<Collected> make(coordinator::Respond<Response> send) {
     return std::make_shared<Collected>(Collected{std::move(send)});
   }
   void finishOne() {

@@ -10,12 +10,12 @@
 
 namespace klamm::broker::handlers {
 
-/// Removes unauthorized entries from a request, and returns the result of `refuse` for each.
-template <class Entry, class Allowed, class Refuse>
-[[nodiscard]] auto takeRefused(std::vector<Entry>& entries, Allowed allowed, Refuse refuse) {
-  std::vector<decltype(refuse(entries.front()))> results;
+/// Removes unauthorized entries from a request, and returns the result of `reject` for each.
+template <class Entry, class Allowed, class Reject>
+[[nodiscard]] auto takeRejected(std::vector<Entry>& entries, Allowed allowed, Reject reject) {
+  std::vector<decltype(reject(entries.front()))> results;
   const auto kept = std::stable_partition(entries.begin(), entries.end(), allowed);
-  for (auto entry = kept; entry != entries.end(); ++entry) results.push_back(refuse(*entry));
+  for (auto entry = kept; entry != entries.end(); ++entry) results.push_back(reject(*entry));
   entries.erase(kept, entries.end());
   return results;
 }
@@ -48,7 +48,7 @@ void append(std::vector<Result>& to, std::vector<Result>&& more) {
 template <class Request, class Pass>
 void alterConfigs(const Context& context, Request request, Reply<typename Request::Response> reply, Pass pass) {
   using Response = typename Request::Response;
-  auto refused = takeRefused(
+  auto rejected = takeRejected(
       request.resources,
       [&](const auto& resource) { return !checkConfigChange(context, resource.resourceType, resource.resourceName); },
       [&](const auto& resource) {
@@ -60,8 +60,8 @@ void alterConfigs(const Context& context, Request request, Reply<typename Reques
         result.resourceName = resource.resourceName;
         return result;
       });
-  pass(std::move(request), [reply = std::move(reply), refused = std::move(refused)](Response response) mutable {
-    append(response.responses, std::move(refused));
+  pass(std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+    append(response.responses, std::move(rejected));
     reply(std::move(response));
   });
 }
@@ -84,10 +84,10 @@ struct ClusterChange {
   using Response = typename Request::Response;
   static void handle(Context& context, Request request, Reply<Response> reply) {
     if (const ErrorCode error = checkClusterChange(context, request); error != ErrorCode::None) {
-      Response refused;
-      refused.errorCode = error;
-      refused.errorMessage = std::string(errorSentence(error));
-      return reply(std::move(refused));
+      Response rejected;
+      rejected.errorCode = error;
+      rejected.errorMessage = std::string(errorSentence(error));
+      return reply(std::move(rejected));
     }
     (context.broker.controller.*kMethod)(std::move(request), [reply = std::move(reply)](Response response) mutable {
       if (response.errorCode == ErrorCode::NotController) response.errorCode = kNotLeading;

@@ -34,8 +34,8 @@
 
 namespace klamm::broker::handlers {
 
-/// The broker and the current request. The request lives until it is answered and the handler has returned. Copy the
-/// Context to respond later. Threading: the loop that serves the connection.
+/// The broker and the current request. The request lives until its response is sent and the handler has returned. Copy
+/// the Context to respond later. Threading: the loop that serves the connection.
 struct Context {
   BrokerContext& broker;
   const server::RequestContext& request;
@@ -51,10 +51,10 @@ class Reply {
   Reply(server::ResponseSlot slot, std::int16_t version, Executor* encoder = nullptr) noexcept
       : slot_(std::move(slot)), version_(version), encoder_(encoder) {}
 
-  void operator()(const Response& response) { slot_.answer(response, version_); }
+  void operator()(const Response& response) { slot_.respond(response, version_); }
   /// Passes the response to the encoder, if any, because a large request has a large response.
   void operator()(Response&& response) {
-    if (encoder_ == nullptr) return slot_.answer(response, version_);
+    if (encoder_ == nullptr) return slot_.respond(response, version_);
     struct Large {
       server::ResponseSlot slot;
       Response response;
@@ -63,15 +63,15 @@ class Reply {
     const auto large = std::make_shared<Large>(Large{std::move(slot_), std::move(response), version_});
     encoder_->run(
         [large]() -> Status {
-          large->slot.answer(large->response, large->version);
+          large->slot.respond(large->response, large->version);
           large->response = {};
           return {};
         },
         [](const Status&) {});
   }
   /// Only for Produce with acks=0.
-  void answerNothing() { slot_.answerNothing(); }
-  /// Closes the connection, as Kafka does when it cannot answer a request.
+  void skipResponse() { slot_.skipResponse(); }
+  /// Closes the connection, as Kafka does when it cannot respond to a request.
   void close(Error reason) { slot_.close(std::move(reason)); }
   /// See ResponseTarget.
   void whenClientEnds(InlineFunction<void(), 64> ended) { slot_.whenClientEnds(std::move(ended)); }

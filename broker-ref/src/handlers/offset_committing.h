@@ -19,7 +19,7 @@ struct CommitTerms {
   bool byId = false;
   std::int64_t retentionMs = -1;
   coordinator::BatchProducer producer = {};
-  ErrorCode refusal = ErrorCode::None;  ///< the error to report for partitions that exist
+  ErrorCode rejection = ErrorCode::None;  ///< the error to report for partitions that exist
 };
 
 /// Rejects the partitions that cannot be committed, one per step, and passes the rest to the coordinator.
@@ -35,7 +35,7 @@ class Committing {
         request_(std::move(request)),
         terms_(terms),
         image_(context.broker.image),
-        asked_(Collected<Response>::make(std::move(reply))),
+        collected_(Collected<Response>::make(std::move(reply))),
         isGroupAllowed_(mayRead(context, request_.groupId)) {}
 
   bool operator()() {
@@ -44,7 +44,7 @@ class Committing {
         [this](auto&, auto& partition) { this->sort(partition); });
     if (!more) {
       commit();
-      asked_->finishOne();
+      collected_->finishOne();
       destroyOnWorker(context_.broker.compute, request_, request_.topics);
     }
     return more;
@@ -56,7 +56,7 @@ class Committing {
     dropEmptyTopic();
     const bool byId = terms_.byId;
     found_ = byId ? image_->topic(topic.topicId) : image_->topic(topic.name);
-    auto& topics = asked_->response.topics;
+    auto& topics = collected_->response.topics;
     if (topics.empty()) topics.reserve(request_.topics.size());
     auto& out = topics.emplace_back();
     out.name = topic.name;
@@ -70,16 +70,16 @@ class Committing {
       error_ = ErrorCode::TopicAuthorizationFailed;
     else if (found_ == nullptr)
       error_ = ErrorCode::UnknownTopicOrPartition;
-    ask();
+    addToBatch();
   }
 
   /// Adds the current topic to the next batch.
-  void ask() {
-    const auto& out = asked_->response.topics.back();
+  void addToBatch() {
+    const auto& out = collected_->response.topics.back();
     auto& known = known_.emplace_back();
     known.name = found_ != nullptr ? found_->name : out.name;
     known.topicId = found_ != nullptr ? found_->id : out.topicId;
-    places_.push_back(asked_->response.topics.size() - 1);
+    places_.push_back(collected_->response.topics.size() - 1);
   }
 
   void dropEmptyTopic() {
@@ -91,16 +91,16 @@ class Committing {
   void sort(auto& partition) {
     const std::int32_t index = partition.partitionIndex;
     const bool exists = found_ != nullptr && index >= 0 && static_cast<std::size_t>(index) < found_->partitions.size();
-    if (error_ == ErrorCode::None && exists && terms_.refusal == ErrorCode::None) {
+    if (error_ == ErrorCode::None && exists && terms_.rejection == ErrorCode::None) {
       known_.back().partitions.push_back(
           {index, partition.committedOffset, partition.committedLeaderEpoch, std::move(partition.committedMetadata)});
       if (++count_ < kPartitionsPerBatch) return;
       commit();
-      return ask();
+      return addToBatch();
     }
-    auto& out = asked_->response.topics.back().partitions.emplace_back();
+    auto& out = collected_->response.topics.back().partitions.emplace_back();
     out.partitionIndex = index;
-    out.errorCode = error_ != ErrorCode::None ? error_ : exists ? terms_.refusal : ErrorCode::UnknownTopicOrPartition;
+    out.errorCode = error_ != ErrorCode::None ? error_ : exists ? terms_.rejection : ErrorCode::UnknownTopicOrPartition;
   }
 
   void commit() {
@@ -116,15 +116,15 @@ class Committing {
     batch.topics = std::exchange(known_, {});
     coordinator::RequestInfo info = requestInfo(context_);
     info.producer = terms_.producer;
-    ++asked_->open;
+    ++collected_->open;
     context_.broker.groups.commitOffsets(
-        info, batch, [asked = asked_, places = std::exchange(places_, {})](const Batch::Response& outcome) {
+        info, batch, [collected = collected_, places = std::exchange(places_, {})](const Batch::Response& outcome) {
           // The coordinator responds in request order.
           for (std::size_t i = 0; i < outcome.topics.size(); ++i) {
-            auto& to = asked->response.topics[places[i]].partitions;
+            auto& to = collected->response.topics[places[i]].partitions;
             for (const auto& one : outcome.topics[i].partitions) to.push_back({one.partitionIndex, one.errorCode});
           }
-          asked->finishOne();
+          collected->finishOne();
         });
   }
 
@@ -132,7 +132,7 @@ class Committing {
   Request request_;
   CommitTerms terms_;
   std::shared_ptr<const image::ClusterImage> image_;  ///< pinned, because a topic may be deleted between steps
-  std::shared_ptr<Collected<Response>> asked_;
+  std::shared_ptr<Collected<Response>> collected_;
   bool isGroupAllowed_;
   TopicCursor cursor_;
   const image::TopicImage* found_ = nullptr;  ///< the current topic

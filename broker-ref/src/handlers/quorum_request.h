@@ -13,7 +13,8 @@ namespace klamm::broker::handlers {
 
 /// Rejects a request for another cluster or for a partition other than the metadata log. Returns true if it did.
 template <class Request>
-[[nodiscard]] bool isRefused(const Context& context, const Request& request, Reply<typename Request::Response>& reply) {
+[[nodiscard]] bool isRejected(const Context& context, const Request& request,
+                              Reply<typename Request::Response>& reply) {
   typename Request::Response response;
   if (request.clusterId && *request.clusterId != context.broker.clusterId)
     response.errorCode = ErrorCode::InconsistentClusterId;
@@ -27,8 +28,8 @@ template <class Request>
 /// Returns a function that sends a response in wire format. In version `firstWithAddress` and later, it adds the
 /// leader's address.
 template <class Response, class ToWire>
-[[nodiscard]] auto answerWith(const Context& context, Reply<Response> reply, std::int16_t firstWithAddress,
-                              ToWire toWire) {
+[[nodiscard]] auto respondWith(const Context& context, Reply<Response> reply, std::int16_t firstWithAddress,
+                               ToWire toWire) {
   return [context, held = std::make_shared<Reply<Response>>(std::move(reply)), firstWithAddress,
           toWire](const auto& response) {
     Response wire = toWire(response);
@@ -44,14 +45,14 @@ template <class Response, class ToWire>
 template <class Request, class ToWire>
 void serveQuorum(const Context& context, const Request& request, Reply<typename Request::Response> reply,
                  ToWire toWire) {
-  if (isRefused(context, request, reply)) return;
-  const auto asked = *raft::fromWire(request);
+  if (isRejected(context, request, reply)) return;
+  const auto requested = *raft::fromWire(request);
   if constexpr (requires { request.leaderEndpoints; }) {
     std::vector<raft::VoterListener> listeners;
     raft::copyListeners(request.leaderEndpoints, listeners);
-    context.broker.raft.noteLeaderAddress(asked.leadership, std::move(listeners));
+    context.broker.raft.noteLeaderAddress(requested.leadership, std::move(listeners));
   }
-  context.broker.raft.serve(asked, answerWith(context, std::move(reply), 1, toWire));
+  context.broker.raft.serve(requested, respondWith(context, std::move(reply), 1, toWire));
 }
 
 }  // namespace klamm::broker::handlers

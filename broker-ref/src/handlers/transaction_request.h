@@ -31,8 +31,8 @@ namespace klamm::broker::handlers {
 
 /// Serve the requests that this broker addresses to itself, without a socket.
 void serveLocally(const Context& context, protocol::AddPartitionsToTxnRequest request,
-                  coordinator::Answer<protocol::AddPartitionsToTxnResponse> answer);
+                  coordinator::Respond<protocol::AddPartitionsToTxnResponse> respond);
 void serveLocally(const Context& context, protocol::WriteTxnMarkersRequest request,
-                  coordinator::Answer<protocol::WriteTxnMarkersResponse> answer);
+                  coordinator::Respond<protocol::WriteTxnMarkersResponse> respond);
 
 }  // namespace klamm::broker::handlers

@@ -43,19 +43,19 @@ class ClientConnection::Target final : public FrameTarget {
 
   [[nodiscard]] const RequestContext& context() const noexcept { return context_; }
 
-  void answer(protocol::ConstMessage body, std::int16_t version) override {
+  void respond(protocol::ConstMessage body, std::int16_t version) override {
     auto frame = protocol::encodeResponseFrame(context_.api, body, version, context_.correlationId);
     if (!frame) return close(frame.error());
-    answerFrame(*std::move(frame));
+    sendFrame(*std::move(frame));
   }
 
-  void answerFrame(Parts frame) override {
+  void sendFrame(Parts frame) override {
     logRequest("");
     finish(std::move(frame));
   }
 
-  void answerNothing() override {
-    logRequest(" unanswered");
+  void skipResponse() override {
+    logRequest(" no response");
     finish({});
   }
 
@@ -188,7 +188,7 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
                                   fmt::format("request with unsupported API key {}", request.header.requestApiKey)));
   }
   if (!request.api->stableVersions.contains(request.version())) {
-    if (request.api->key == protocol::ApiKey::ApiVersions) return answerUnknownApiVersions(connection, request);
+    if (request.api->key == protocol::ApiKey::ApiVersions) return rejectApiVersions(connection, request);
     return connection.close(Error(ErrorCode::UnsupportedVersion, fmt::format("{} request with unsupported version {}",
                                                                              request.api->name, request.version())));
   }
@@ -207,7 +207,7 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
 }
 
 /// KIP-511: tells a newer client which versions it may use.
-void ClientConnection::answerUnknownApiVersions(net::Connection& connection, const protocol::RequestFrame& request) {
+void ClientConnection::rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request) {
   const auto frame =
       protocol::encodeResponse(unsupportedApiVersions(server_->handlers_), 0, request.header.correlationId);
   if (!frame) return connection.close(frame.error());

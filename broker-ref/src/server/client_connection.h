@@ -21,7 +21,7 @@ class Server;
 ///
 ///     onFrame --> header --> known, served, version supported? --no--> close (ApiVersions: error 35 in a v0 body)
 ///                                |
-///                               yes --> handler --> answered now, or later by its ResponseTarget --> next frame
+///                               yes --> handler --> a response now, or later from its ResponseTarget --> next frame
 ///
 /// Only Produce requests overlap: while one waits for the followers, the next ones are appended, so that a single fetch
 /// carries them all. Responses keep their order, and any other request waits until all are sent.
@@ -54,11 +54,11 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
 
   void serveFrame(net::Connection& connection, const Buffer& frame);
   void serveRequest(net::Connection& connection, protocol::RequestFrame request);
-  void answerUnknownApiVersions(net::Connection& connection, const protocol::RequestFrame& request);
+  void rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request);
   void noteSoftware(const protocol::RequestFrame& request);
   [[nodiscard]] RequestContext contextOf(const net::Connection& connection,
                                          const protocol::RequestFrame& request) const;
-  /// Resumes reading after the current request is answered.
+  /// Resumes reading after the response to the current request.
   void requestDone();
   void sendQueuedSoon();
   void sendQueued();
@@ -75,7 +75,7 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   TimePoint opened_;
   std::string softwareName_;
   std::string softwareVersion_;
-  bool busy_ = false;    ///< a request waits for its answer
+  bool busy_ = false;    ///< a request waits for its response
   bool paused_ = false;  ///< reading is paused for a pending request, for unread responses, or for fairness
   bool turnEnded_ = false;
   int servedInTurn_ = 0;
@@ -83,7 +83,7 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   TimePoint received_ = {};                 ///< when the current request arrived
   InlineFunction<void(), 64> clientEnded_;  ///< the current request's whenClientEnds() callback
   bool serving_ = false;                    ///< inside a handler's call
-  std::list<std::optional<Parts>> queued_;  ///< answers of overlapping requests; nullopt until each is ready
+  std::list<std::optional<Parts>> queued_;  ///< responses to overlapping requests; nullopt until each is ready
   bool isSendPosted_ = false;
   Buffer deferred_;  ///< a request that waits until queued_ is empty
 };

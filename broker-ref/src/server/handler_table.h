@@ -1,5 +1,5 @@
 #pragma once
-// The table of served APIs, used both to dispatch requests and to answer ApiVersions.
+// The table of served APIs, used both to dispatch requests and to build the ApiVersions response.
 
 #include <cstdint>
 #include <memory>
@@ -18,14 +18,14 @@ struct BrokerContext;
 
 namespace klamm::broker::server {
 
-/// Receives the response to one request. Exactly one of answer(), answerNothing() and close() is called.
+/// Receives the response to one request. Exactly one of respond(), skipResponse() and close() is called.
 /// Threading: any thread; the connection's loop does the work.
 class ResponseTarget {
  public:
   virtual ~ResponseTarget() = default;
-  virtual void answer(protocol::ConstMessage body, std::int16_t version) = 0;
+  virtual void respond(protocol::ConstMessage body, std::int16_t version) = 0;
   /// Completes a request that has no response (Produce with acks=0), so that the next one can be served.
-  virtual void answerNothing() = 0;
+  virtual void skipResponse() = 0;
   virtual void close(Error reason) = 0;
   /// Calls `ended` at most once if the client closes its side before the response. A waiting handler should then
   /// respond with what it has, which a half-closed client can still read. Threading: the loop.
@@ -51,11 +51,11 @@ class ResponseSlot {
   ~ResponseSlot() { drop(); }
 
   template <class Response>
-  void answer(const Response& response, std::int16_t version) {
-    if (const auto target = std::move(target_)) target->answer(protocol::asMessage(response), version);
+  void respond(const Response& response, std::int16_t version) {
+    if (const auto target = std::move(target_)) target->respond(protocol::asMessage(response), version);
   }
-  void answerNothing() {
-    if (const auto target = std::move(target_)) target->answerNothing();
+  void skipResponse() {
+    if (const auto target = std::move(target_)) target->skipResponse();
   }
   void close(Error reason) {
     if (const auto target = std::move(target_)) target->close(std::move(reason));

@@ -11,7 +11,7 @@ namespace klamm::broker::server {
 /// A response target that also accepts a response that is already encoded. Threading: any thread.
 class FrameTarget : public ResponseTarget {
  public:
-  virtual void answerFrame(Parts frame) = 0;
+  virtual void sendFrame(Parts frame) = 0;
 };
 
 /// A request that is ready for its handler. Threading: the loop.

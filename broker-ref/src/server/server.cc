@@ -108,10 +108,10 @@ Result<std::unique_ptr<net::Listener>> Server::listenAt(const ListenerConfig& li
 std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig& listener,
                                                            const std::shared_ptr<net::Connection>& connection) {
   const std::string& ip = connection->remote().host;
-  const std::string refused = closed_ ? "the broker is shutting down" : counts_.admit(ip);
-  if (!refused.empty()) {
+  const std::string rejected = closed_ ? "the broker is shutting down" : counts_.admit(ip);
+  if (!rejected.empty()) {
     const ServedClient served(ip);
-    log_.warn("refused connection from {} on listener {}: {}", ip, listener.name, refused);
+    log_.warn("rejected connection from {} on listener {}: {}", ip, listener.name, rejected);
     return nullptr;
   }
   auto client = std::make_shared<ClientConnection>(*this, listener.name, listener.protocol, connection);

@@ -33,7 +33,7 @@ using FetchedGroup = protocol::OffsetFetchResponse::OffsetFetchResponseGroup;
 template <class Response>
 class Call {
  public:
-  [[nodiscard]] Answer<Response> callback() {
+  [[nodiscard]] Respond<Response> callback() {
     return [state = state_](Response response) {
       EXPECT_FALSE(state->has_value()) << "got a second response";
       *state = std::move(response);

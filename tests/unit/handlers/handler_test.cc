@@ -12,11 +12,11 @@ namespace {
 /// Records the outcome of one request.
 class NotedTarget final : public server::ResponseTarget {
  public:
-  void answer(protocol::ConstMessage, std::int16_t version) override {
+  void respond(protocol::ConstMessage, std::int16_t version) override {
     ++responses_;
     version_ = version;
   }
-  void answerNothing() override { ++nothings_; }
+  void skipResponse() override { ++nothings_; }
   void close(Error reason) override {
     ++closes_;
     reason_ = std::move(reason);

@@ -138,11 +138,11 @@ class Crowd final : public protocol::Visitor {
 
 class ResponseCounter final : public server::ResponseTarget {
  public:
-  void answer(protocol::ConstMessage body, std::int16_t version) override {
+  void respond(protocol::ConstMessage body, std::int16_t version) override {
     bytes = protocol::test::encodeAny(body, version)->size();
     ++responses;
   }
-  void answerNothing() override { ++responses; }
+  void skipResponse() override { ++responses; }
   void close(Error reason) override { closed = std::move(reason); }
   std::size_t bytes = 0;
   int responses = 0;

@@ -20,11 +20,11 @@ using klamm::test::VirtualLoop;
 template <class Response>
 class Kept final : public server::ResponseTarget {
  public:
-  void answer(protocol::ConstMessage body, std::int16_t) override {
+  void respond(protocol::ConstMessage body, std::int16_t) override {
     response = *static_cast<const Response*>(body.object);
     ++responses;
   }
-  void answerNothing() override { ++responses; }
+  void skipResponse() override { ++responses; }
   void close(Error reason) override { closed = std::move(reason); }
   void whenClientEnds(InlineFunction<void(), 64> callback) override { ended = std::move(callback); }
   server::RequestContext request = {};

@@ -25,7 +25,7 @@ Status park(BrokerContext&, const RequestContext&, const Buffer&, ResponseSlot& 
 }
 Status respondAtOnce(BrokerContext&, const RequestContext& request, const Buffer&, ResponseSlot& slot) {
   ++served;
-  slot.answer(protocol::ApiVersionsResponse{}, request.apiVersion);
+  slot.respond(protocol::ApiVersionsResponse{}, request.apiVersion);
   return {};
 }
 Status refuseBody(BrokerContext&, const RequestContext&, const Buffer&, ResponseSlot&) {
@@ -76,7 +76,7 @@ class ServerTest : public testing::Test {
   void respond() {
     ResponseSlot slot = std::move(parked.front());
     parked.erase(parked.begin());
-    slot.answer(protocol::HeartbeatResponse{}, 0);
+    slot.respond(protocol::HeartbeatResponse{}, 0);
     loop_.runPosted();
   }
 
@@ -113,12 +113,12 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
     parked[i].admitNextProduce();
     loop_.runPosted();
   }
-  parked.at(2).answer(protocol::HeartbeatResponse{}, 0);
+  parked.at(2).respond(protocol::HeartbeatResponse{}, 0);
   loop_.runPosted();
   EXPECT_TRUE(connection->sent_.empty());
   respond();
   EXPECT_EQ(served, 3);
-  parked.front().answerNothing();
+  parked.front().skipResponse();
   loop_.runPosted();
   std::vector<std::int32_t> order;
   for (const Parts& sent : connection->sent_) order.push_back(correlationOf(sent));

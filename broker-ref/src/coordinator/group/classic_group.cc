@@ -108,10 +108,10 @@ MemberTerms ClassicGroup::setTerms(ClassicMember& member, MemberTerms terms) {
   return before;
 }
 
-Answer<protocol::JoinGroupResponse> ClassicGroup::exchangeJoin(ClassicMember& member,
-                                                               Answer<protocol::JoinGroupResponse> next) {
+Respond<protocol::JoinGroupResponse> ClassicGroup::exchangeJoin(ClassicMember& member,
+                                                                Respond<protocol::JoinGroupResponse> next) {
   awaitingJoin_ -= member.isAwaitingJoin() ? 1 : 0;
-  Answer<protocol::JoinGroupResponse> before = std::exchange(member.awaitingJoin_, std::move(next));
+  Respond<protocol::JoinGroupResponse> before = std::exchange(member.awaitingJoin_, std::move(next));
   awaitingJoin_ += member.isAwaitingJoin() ? 1 : 0;
   return before;
 }

@@ -96,8 +96,8 @@ class ClassicGroup {
   /// Replaces the member's terms and returns the old ones.
   MemberTerms setTerms(ClassicMember& member, MemberTerms terms);
   /// Replaces the member's parked JoinGroup and returns the previous one. Either may be null.
-  [[nodiscard]] Answer<protocol::JoinGroupResponse> exchangeJoin(ClassicMember& member,
-                                                                 Answer<protocol::JoinGroupResponse> next);
+  [[nodiscard]] Respond<protocol::JoinGroupResponse> exchangeJoin(ClassicMember& member,
+                                                                  Respond<protocol::JoinGroupResponse> next);
   [[nodiscard]] std::size_t awaitingJoinCount() const noexcept { return awaitingJoin_; }
   /// Returns the total size of all members' protocol names and metadata.
   [[nodiscard]] std::size_t protocolBytes() const noexcept { return protocolBytes_; }

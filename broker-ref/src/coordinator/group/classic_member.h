@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "coordinator/answer.h"
+#include "coordinator/respond.h"
 #include "protocol/11_join_group.h"
 #include "protocol/14_sync_group.h"
 
@@ -33,7 +33,7 @@ struct MemberTerms {
 class ClassicMember {
  public:
   ClassicMember() = default;
-  ClassicMember(MemberTerms terms, Answer<protocol::JoinGroupResponse> awaitingJoin)
+  ClassicMember(MemberTerms terms, Respond<protocol::JoinGroupResponse> awaitingJoin)
       : terms_(std::move(terms)), awaitingJoin_(std::move(awaitingJoin)) {}
 
   std::string memberId = {};
@@ -43,7 +43,7 @@ class ClassicMember {
   std::string protocolType = {};
   Buffer assignment = {};
   bool isNew = false;  ///< has not been through a rebalance: it sends no heartbeats yet
-  Answer<protocol::SyncGroupResponse> awaitingSync = {};  ///< the SyncGroup that waits for the leader's assignment
+  Respond<protocol::SyncGroupResponse> awaitingSync = {};  ///< the SyncGroup that waits for the leader's assignment
 
   [[nodiscard]] const MemberTerms& terms() const noexcept { return terms_; }
   [[nodiscard]] bool isStatic() const noexcept { return groupInstanceId.has_value(); }
@@ -66,7 +66,7 @@ class ClassicMember {
  private:
   friend class ClassicGroup;
   MemberTerms terms_ = {};
-  Answer<protocol::JoinGroupResponse> awaitingJoin_ = {};  ///< the JoinGroup that waits for the joining phase to end
+  Respond<protocol::JoinGroupResponse> awaitingJoin_ = {};  ///< the JoinGroup that waits for the joining phase to end
 };
 
 }  // namespace klamm::broker::coordinator

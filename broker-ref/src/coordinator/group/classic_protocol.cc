@@ -138,18 +138,18 @@ void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, Step& step) 
   log_.info("group {}: generation {}, {} members, {}", shown(group.groupId()), group.generation(),
             group.members().size(), groupStateName(group.state()));
   if (group.isIn(GroupState::Empty)) return storeEmptyGeneration(group, step);
-  answerJoined(group, now, step);
+  respondToJoins(group, now, step);
 }
 
 void ClassicProtocol::storeEmptyGeneration(ClassicGroup& group, Step& step) {
   step.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
   // No request waits for this record, but without it a restart would restore the old members.
-  step.ifRefused = [this, &group](Step&, Moment now) {
+  step.ifRejected = [this, &group](Step&, Moment now) {
     timers_.schedule(storeTimer(group), now.at + kStoreRetryDelay);
   };
 }
 
-void ClassicProtocol::answerJoined(ClassicGroup& group, Moment now, Step& step) {
+void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, Step& step) {
   for (auto& [id, member] : group.members()) {
     step.reply(group.exchangeJoin(member, nullptr), joinedResponse(group, id, group.isLeader(id)));
     member.isNew = false;
@@ -162,13 +162,13 @@ void ClassicProtocol::answerJoined(ClassicGroup& group, Moment now, Step& step) 
 // --- assignment ------------------------------------------------------------------------------------------------------
 
 void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
-                           Answer<protocol::SyncGroupResponse> answer, Moment now, Step& step) {
+                           Respond<protocol::SyncGroupResponse> respond, Moment now, Step& step) {
   if (const ErrorCode error = validateSync(group, request); error != ErrorCode::None) {
-    return step.reply(std::move(answer), syncError(error));
+    return step.reply(std::move(respond), syncError(error));
   }
   if (!group.isIn(GroupState::CompletingRebalance) && !group.isIn(GroupState::Stable)) {
     const bool preparing = group.isIn(GroupState::PreparingRebalance);
-    return step.reply(std::move(answer),
+    return step.reply(std::move(respond),
                       syncError(preparing ? ErrorCode::RebalanceInProgress : ErrorCode::UnknownMemberId));
   }
   ClassicMember& member = group.member(request.memberId);
@@ -176,11 +176,11 @@ void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest
   if (group.pendingSync().empty()) timers_.cancel(syncTimer(group));
   if (group.isIn(GroupState::Stable)) {
     scheduleSession(group, request.memberId, member.terms().sessionTimeout, now);
-    return step.reply(std::move(answer), syncedResponse(group, member.assignment));
+    return step.reply(std::move(respond), syncedResponse(group, member.assignment));
   }
   // If the request was resent on another connection, fail the earlier one.
   step.reply(std::move(member.awaitingSync), syncError(ErrorCode::RebalanceInProgress));
-  member.awaitingSync = std::move(answer);
+  member.awaitingSync = std::move(respond);
   if (group.isLeader(request.memberId)) storeAssignment(group, request, now, step);
 }
 
@@ -197,7 +197,7 @@ void ClassicProtocol::storeAssignment(ClassicGroup& group, const protocol::SyncG
     member.awaitingSync = nullptr;
     scheduleSession(group, id, member.terms().sessionTimeout, now);
   }
-  step.ifRefused = [this, &group](Step& next, Moment later) {
+  step.ifRejected = [this, &group](Step& next, Moment later) {
     for (auto& [id, member] : group.members()) member.assignment = {};
     prepareRebalance(group, "the assignment could not be stored", later, next);
   };

@@ -30,9 +30,9 @@ class ClassicProtocol {
 
   /// Handles a JoinGroup for an existing or just-created group.
   void join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
-            Answer<protocol::JoinGroupResponse> answer, Moment now, Step& step);
-  void sync(ClassicGroup& group, const protocol::SyncGroupRequest& request, Answer<protocol::SyncGroupResponse> answer,
-            Moment now, Step& step);
+            Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step);
+  void sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
+            Respond<protocol::SyncGroupResponse> respond, Moment now, Step& step);
   [[nodiscard]] ErrorCode heartbeat(ClassicGroup& group, const protocol::HeartbeatRequest& request, Moment now);
   [[nodiscard]] protocol::LeaveGroupResponse leave(ClassicGroup& group, const protocol::LeaveGroupRequest& request,
                                                    Moment now, Step& step);
@@ -56,11 +56,11 @@ class ClassicProtocol {
     const RequestInfo& info;
     protocol::JoinGroupRequest request;
     MemberTerms terms;
-    Answer<protocol::JoinGroupResponse> answer;
+    Respond<protocol::JoinGroupResponse> respond;
     Moment now;
     Step& step;
 
-    void refuse(ErrorCode error, std::string memberId);
+    void reject(ErrorCode error, std::string memberId);
   };
 
   // join.cc: joining
@@ -72,7 +72,7 @@ class ClassicProtocol {
   void replaceStaticMember(ClassicGroup& group, const std::string& newMemberId, JoinCall& call);
   void storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberTerms oldTerms,
                          const std::optional<std::string>& oldLeader, JoinCall& call, const std::string& newMemberId);
-  void answerCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call);
+  void respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call);
 
   // classic_protocol.cc: the phases of a rebalance
   void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
@@ -80,7 +80,7 @@ class ClassicProtocol {
   void completeJoinIfAllJoined(ClassicGroup& group, Moment now, Step& step);
   void completeJoin(ClassicGroup& group, Moment now, Step& step);
   void storeEmptyGeneration(ClassicGroup& group, Step& step);
-  void answerJoined(ClassicGroup& group, Moment now, Step& step);
+  void respondToJoins(ClassicGroup& group, Moment now, Step& step);
   void continueInitialWait(ClassicGroup& group, Moment now, Step& step);
   void failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, Step& step);
   void storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now, Step& step);

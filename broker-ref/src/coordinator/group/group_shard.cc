@@ -13,30 +13,30 @@ ClassicGroup* GroupShard::find(const std::string& groupId) {
 }
 
 Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest request,
-                      Answer<protocol::JoinGroupResponse> answer, Moment now) {
+                      Respond<protocol::JoinGroupResponse> respond, Moment now) {
   Step step;
   const std::string groupId = request.groupId;
   ClassicGroup* group = find(groupId);
   const bool isNewGroup = group == nullptr;
   if (isNewGroup) {
-    protocol::JoinGroupResponse refused;
-    refused.memberId = request.memberId;
+    protocol::JoinGroupResponse rejected;
+    rejected.memberId = request.memberId;
     // Only a new member may create a group. If the request has a member id, its group no longer exists.
     if (!request.memberId.empty())
-      refused.errorCode = ErrorCode::UnknownMemberId;
+      rejected.errorCode = ErrorCode::UnknownMemberId;
     else if (groups_.size() >= config_.maxGroups)
-      refused.errorCode = ErrorCode::CoordinatorNotAvailable;
-    if (refused.errorCode != ErrorCode::None) {
-      step.reply(std::move(answer), std::move(refused));
+      rejected.errorCode = ErrorCode::CoordinatorNotAvailable;
+    if (rejected.errorCode != ErrorCode::None) {
+      step.reply(std::move(respond), std::move(rejected));
       return step;
     }
     group = &groups_.try_emplace(groupId, groupId).first->second;
     step.records.emplace_back(newGroupRecord(groupId, now));
-    step.ifRefused = [this, groupId](Step& next, Moment) {
+    step.ifRejected = [this, groupId](Step& next, Moment) {
       dropGroup(groupId, ErrorCode::CoordinatorNotAvailable, next);
     };
   }
-  protocol_.join(*group, info, std::move(request), std::move(answer), now, step);
+  protocol_.join(*group, info, std::move(request), std::move(respond), now, step);
   return step;
 }
 
@@ -53,30 +53,30 @@ void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, Step& st
   groups_.erase(it);
 }
 
-Step GroupShard::sync(const protocol::SyncGroupRequest& request, Answer<protocol::SyncGroupResponse> answer,
+Step GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
                       Moment now) {
   Step step;
   if (ClassicGroup* group = find(request.groupId)) {
-    protocol_.sync(*group, request, std::move(answer), now, step);
+    protocol_.sync(*group, request, std::move(respond), now, step);
   } else {
     protocol::SyncGroupResponse response;
     response.errorCode = ErrorCode::UnknownMemberId;
-    step.reply(std::move(answer), std::move(response));
+    step.reply(std::move(respond), std::move(response));
   }
   return step;
 }
 
-Step GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Answer<protocol::HeartbeatResponse> answer,
+Step GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Respond<protocol::HeartbeatResponse> respond,
                            Moment now) {
   Step step;
   ClassicGroup* group = find(request.groupId);
   protocol::HeartbeatResponse response;
   response.errorCode = group == nullptr ? ErrorCode::UnknownMemberId : protocol_.heartbeat(*group, request, now);
-  step.reply(std::move(answer), std::move(response));
+  step.reply(std::move(respond), std::move(response));
   return step;
 }
 
-Step GroupShard::leave(const protocol::LeaveGroupRequest& request, Answer<protocol::LeaveGroupResponse> answer,
+Step GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond,
                        Moment now) {
   Step step;
   protocol::LeaveGroupResponse response;
@@ -91,7 +91,7 @@ Step GroupShard::leave(const protocol::LeaveGroupRequest& request, Answer<protoc
       response.members.push_back(std::move(unknown));
     }
   }
-  step.reply(std::move(answer), std::move(response));
+  step.reply(std::move(respond), std::move(response));
   return step;
 }
 

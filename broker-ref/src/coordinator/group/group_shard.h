@@ -39,30 +39,30 @@ class GroupShard {
   // --- requests ------------------------------------------------------------------------------------------------------
 
   [[nodiscard]] Step join(const RequestInfo& info, protocol::JoinGroupRequest request,
-                          Answer<protocol::JoinGroupResponse> answer, Moment now);
-  [[nodiscard]] Step sync(const protocol::SyncGroupRequest& request, Answer<protocol::SyncGroupResponse> answer,
+                          Respond<protocol::JoinGroupResponse> respond, Moment now);
+  [[nodiscard]] Step sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
                           Moment now);
-  [[nodiscard]] Step heartbeat(const protocol::HeartbeatRequest& request, Answer<protocol::HeartbeatResponse> answer,
+  [[nodiscard]] Step heartbeat(const protocol::HeartbeatRequest& request, Respond<protocol::HeartbeatResponse> respond,
                                Moment now);
-  [[nodiscard]] Step leave(const protocol::LeaveGroupRequest& request, Answer<protocol::LeaveGroupResponse> answer,
+  [[nodiscard]] Step leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond,
                            Moment now);
   /// Every topic must exist and have its name and id set. The offsets must fit in one batch of `maxBytes`.
   [[nodiscard]] Step commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
-                                   Answer<protocol::OffsetCommitResponse> answer, Moment now,
+                                   Respond<protocol::OffsetCommitResponse> respond, Moment now,
                                    std::size_t maxBytes = std::numeric_limits<std::size_t>::max());
   /// Topics are identified by name. A null list selects all of the group's offsets. With `requireStable`, a
   /// partition whose offset is part of an open transaction gets UNSTABLE_OFFSET_COMMIT.
   [[nodiscard]] Step fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
-                                  Answer<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> answer,
+                                  Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
                                   bool requireStable = false);
   [[nodiscard]] Step deleteOffsets(const protocol::OffsetDeleteRequest& request,
-                                   Answer<protocol::OffsetDeleteResponse> answer);
+                                   Respond<protocol::OffsetDeleteResponse> respond);
   [[nodiscard]] Step describe(const RequestInfo& info, const std::string& groupId,
-                              Answer<protocol::DescribeGroupsResponse::DescribedGroup> answer);
+                              Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond);
   /// Lists one page of matching groups, starting at id `from`. Sets `from` to the next id, or clears it at the end.
-  [[nodiscard]] Step list(const GroupFilter& filter, std::string& from, Answer<protocol::ListGroupsResponse> answer);
+  [[nodiscard]] Step list(const GroupFilter& filter, std::string& from, Respond<protocol::ListGroupsResponse> respond);
   [[nodiscard]] Step deleteGroup(const std::string& groupId,
-                                 Answer<protocol::DeleteGroupsResponse::DeletableGroupResult> answer);
+                                 Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond);
 
   // --- other events --------------------------------------------------------------------------------------------------
 
@@ -93,7 +93,7 @@ class GroupShard {
   [[nodiscard]] ClassicGroup* find(const std::string& groupId);
   /// Returns the first record of a new group.
   [[nodiscard]] static GroupRecord newGroupRecord(const std::string& groupId, Moment now);
-  /// Undoes the creation of a group whose first record was refused.
+  /// Undoes the creation of a group whose first record was rejected.
   void dropGroup(const std::string& groupId, ErrorCode error, Step& step);
   [[nodiscard]] ErrorCode validateOffsetDelete(const std::string& groupId);
   [[nodiscard]] ErrorCode validateGroupDelete(const std::string& groupId);

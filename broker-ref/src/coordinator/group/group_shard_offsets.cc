@@ -76,15 +76,15 @@ ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::Of
 }
 
 Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
-                               Answer<protocol::OffsetCommitResponse> answer, Moment now, std::size_t maxBytes) {
+                               Respond<protocol::OffsetCommitResponse> respond, Moment now, std::size_t maxBytes) {
   Step step{.producer = info.producer};
   const bool isPlain = info.producer.id < 0;
-  ErrorCode refused = validateCommit(info, request);
+  ErrorCode rejected = validateCommit(info, request);
   ClassicGroup* group = find(request.groupId);
-  if (refused == ErrorCode::None && group != nullptr && isPlain) protocol_.keepSession(*group, request.memberId, now);
+  if (rejected == ErrorCode::None && group != nullptr && isPlain) protocol_.keepSession(*group, request.memberId, now);
 
-  if (refused == ErrorCode::None && minimumBytes(request) > maxBytes)
-    refused = coordinatorError(ErrorCode::MessageTooLarge);
+  if (rejected == ErrorCode::None && minimumBytes(request) > maxBytes)
+    rejected = coordinatorError(ErrorCode::MessageTooLarge);
 
   protocol::OffsetCommitResponse response;
   response.topics.reserve(request.topics.size());
@@ -97,7 +97,7 @@ Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCo
                            static_cast<std::size_t>(config_.offsetMetadataMaxSize);
       protocol::OffsetCommitResponse::OffsetCommitResponsePartition outcome;
       outcome.partitionIndex = partition.partitionIndex;
-      outcome.errorCode = refused == ErrorCode::None && tooLong ? ErrorCode::OffsetMetadataTooLarge : refused;
+      outcome.errorCode = rejected == ErrorCode::None && tooLong ? ErrorCode::OffsetMetadataTooLarge : rejected;
       reported.partitions.push_back(outcome);
       if (outcome.errorCode != ErrorCode::None) continue;
       OffsetAndMetadata offset{.offset = partition.committedOffset,
@@ -122,14 +122,14 @@ Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCo
     }
     response.topics.push_back(std::move(reported));
   }
-  step.reply(std::move(answer), std::move(response));
+  step.reply(std::move(respond), std::move(response));
   return step;
 }
 
 // --- fetch -----------------------------------------------------------------------------------------------------------
 
 Step GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
-                              Answer<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> answer,
+                              Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
                               bool requireStable) {
   Step step;
   protocol::OffsetFetchResponse::OffsetFetchResponseGroup response;
@@ -164,7 +164,7 @@ Step GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchReq
     }
   }
   if (requireStable && pending_.has(request.groupId)) hideUnstable(pending_, response);
-  step.reply(std::move(answer), std::move(response));
+  step.reply(std::move(respond), std::move(response));
   return step;
 }
 
@@ -178,7 +178,7 @@ ErrorCode GroupShard::validateOffsetDelete(const std::string& groupId) {
 }
 
 Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
-                               Answer<protocol::OffsetDeleteResponse> answer) {
+                               Respond<protocol::OffsetDeleteResponse> respond) {
   Step step;
   protocol::OffsetDeleteResponse response;
   response.errorCode = validateOffsetDelete(request.groupId);
@@ -203,7 +203,7 @@ Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
       response.topics.push_back(std::move(reported));
     }
   }
-  step.reply(std::move(answer), std::move(response));
+  step.reply(std::move(respond), std::move(response));
   return step;
 }
 
@@ -214,7 +214,7 @@ ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
 }
 
 Step GroupShard::deleteGroup(const std::string& groupId,
-                             Answer<protocol::DeleteGroupsResponse::DeletableGroupResult> answer) {
+                             Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond) {
   Step step;
   protocol::DeleteGroupsResponse::DeletableGroupResult result;
   result.groupId = groupId;
@@ -225,14 +225,14 @@ Step GroupShard::deleteGroup(const std::string& groupId,
     pending_.collectTombstones(groupId, step.records);
     step.records.emplace_back(GroupRecord{.group = groupId});
   }
-  step.reply(std::move(answer), std::move(result));
+  step.reply(std::move(respond), std::move(result));
   return step;
 }
 
 // --- describe and list -----------------------------------------------------------------------------------------------
 
 Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
-                          Answer<protocol::DescribeGroupsResponse::DescribedGroup> answer) {
+                          Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond) {
   Step step;
   protocol::DescribeGroupsResponse::DescribedGroup described;
   described.groupId = groupId;
@@ -243,7 +243,7 @@ Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
       described.errorCode = ErrorCode::GroupIdNotFound;
       described.errorMessage = "Group " + groupId + " not found.";
     }
-    step.reply(std::move(answer), std::move(described));
+    step.reply(std::move(respond), std::move(described));
     return step;
   }
   const bool isStable = group->isIn(GroupState::Stable);
@@ -259,11 +259,11 @@ Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
     reported.memberAssignment = member.assignment;
     described.members.push_back(std::move(reported));
   }
-  step.reply(std::move(answer), std::move(described));
+  step.reply(std::move(respond), std::move(described));
   return step;
 }
 
-Step GroupShard::list(const GroupFilter& filter, std::string& from, Answer<protocol::ListGroupsResponse> answer) {
+Step GroupShard::list(const GroupFilter& filter, std::string& from, Respond<protocol::ListGroupsResponse> respond) {
   Step step;
   protocol::ListGroupsResponse response;
   const bool done = visitGroups(from, [&](const ClassicGroup& group) {
@@ -277,7 +277,7 @@ Step GroupShard::list(const GroupFilter& filter, std::string& from, Answer<proto
     return std::size_t{0};
   });
   if (done) from.clear();
-  step.reply(std::move(answer), std::move(response));
+  step.reply(std::move(respond), std::move(response));
   return step;
 }
 

@@ -78,7 +78,7 @@ void GroupShard::forgetTopics(Moment now, Step& step) {
   if (!done) timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at + kNextTurn);
   if (!step.records.empty()) {
     log_.info("offsets of deleted topics: {} tombstones", step.records.size());
-    step.ifRefused = [this, before = topics_](Step&, Moment later) {
+    step.ifRejected = [this, before = topics_](Step&, Moment later) {
       topics_ = before;
       forgottenUpTo_.clear();
       timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, later.at + kTombstoneRetryDelay);

@@ -34,11 +34,11 @@ std::string joinReason(const protocol::JoinGroupRequest& request, std::size_t ma
 
 }  // namespace
 
-void ClassicProtocol::JoinCall::refuse(ErrorCode error, std::string memberId) {
+void ClassicProtocol::JoinCall::reject(ErrorCode error, std::string memberId) {
   protocol::JoinGroupResponse response;
   response.errorCode = error;
   response.memberId = std::move(memberId);
-  step.reply(std::move(answer), std::move(response));
+  step.reply(std::move(respond), std::move(response));
 }
 
 bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call) const {
@@ -63,18 +63,18 @@ bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call
 }
 
 void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
-                           Answer<protocol::JoinGroupResponse> answer, Moment now, Step& step) {
+                           Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step) {
   MemberTerms terms = termsOf(request);
   JoinCall call{.info = info,
                 .request = std::move(request),
                 .terms = std::move(terms),
-                .answer = std::move(answer),
+                .respond = std::move(respond),
                 .now = now,
                 .step = step};
   if (!hasRoomFor(group, call)) {
     const bool wasMember = group.hasMember(call.request.memberId);
     removeMember(group, call.request.memberId, step);
-    call.refuse(ErrorCode::GroupMaxSizeReached, "");
+    call.reject(ErrorCode::GroupMaxSizeReached, "");
     continueAfterLeave(group, wasMember, "a member's metadata is too large for the group", now, step);
   } else if (call.request.memberId.empty()) {
     joinAsNew(group, call);
@@ -84,9 +84,9 @@ void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protoco
 }
 
 void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
-  if (group.isIn(GroupState::Dead)) return call.refuse(ErrorCode::CoordinatorNotAvailable, "");
+  if (group.isIn(GroupState::Dead)) return call.reject(ErrorCode::CoordinatorNotAvailable, "");
   if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
-    return call.refuse(ErrorCode::InconsistentGroupProtocol, "");
+    return call.reject(ErrorCode::InconsistentGroupProtocol, "");
   }
   const std::string memberId = ClassicGroup::newMemberId(call.info.clientId, call.request.groupInstanceId, random_);
   if (call.request.groupInstanceId) {
@@ -95,25 +95,25 @@ void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
     return addMember(group, memberId, call);
   }
   if (call.info.version < kKnownIdRequired) return addMember(group, memberId, call);
-  if (group.pendingJoin().size() >= config_.maxPendingMembers) return call.refuse(ErrorCode::GroupMaxSizeReached, "");
+  if (group.pendingJoin().size() >= config_.maxPendingMembers) return call.reject(ErrorCode::GroupMaxSizeReached, "");
   group.addPendingJoin(memberId);
   scheduleSession(group, memberId, call.terms.sessionTimeout, call.now);
-  call.refuse(ErrorCode::MemberIdRequired, memberId);
+  call.reject(ErrorCode::MemberIdRequired, memberId);
 }
 
 void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
   const std::string memberId = call.request.memberId;
-  if (group.isIn(GroupState::Dead)) return call.refuse(ErrorCode::CoordinatorNotAvailable, memberId);
+  if (group.isIn(GroupState::Dead)) return call.reject(ErrorCode::CoordinatorNotAvailable, memberId);
   if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
-    return call.refuse(ErrorCode::InconsistentGroupProtocol, memberId);
+    return call.reject(ErrorCode::InconsistentGroupProtocol, memberId);
   }
   if (group.pendingJoin().contains(memberId)) {
     // Only dynamic members get a pending member id (KIP-394), so a static member must not join with one.
-    if (call.request.groupInstanceId) return call.refuse(ErrorCode::UnknownServerError, "");
+    if (call.request.groupInstanceId) return call.reject(ErrorCode::UnknownServerError, "");
     return addMember(group, memberId, call);
   }
   if (const ErrorCode error = group.validateMember(memberId, call.request.groupInstanceId); error != ErrorCode::None) {
-    return call.refuse(error, memberId);
+    return call.reject(error, memberId);
   }
   ClassicMember& member = group.member(memberId);
   const bool sameProtocols = member.terms().protocols == call.terms.protocols;
@@ -122,26 +122,26 @@ void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
       return updateMember(group, member, call);
     case GroupState::CompletingRebalance:
       // If the metadata is unchanged, the member probably missed the first response, so send it again.
-      if (sameProtocols) return answerCurrentGeneration(group, member, call);
+      if (sameProtocols) return respondWithCurrentGeneration(group, member, call);
       return updateMember(group, member, call);
     case GroupState::Stable:
       // A JoinGroup from the leader always starts a rebalance. The leader may have seen a change, such as new
       // partitions, that does not affect its subscription.
       if (group.isLeader(memberId) || !sameProtocols) return updateMember(group, member, call);
-      return answerCurrentGeneration(group, member, call);
+      return respondWithCurrentGeneration(group, member, call);
     case GroupState::Empty:
     case GroupState::Dead:
-      return call.refuse(ErrorCode::UnknownMemberId, memberId);
+      return call.reject(ErrorCode::UnknownMemberId, memberId);
   }
 }
 
-void ClassicProtocol::answerCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call) {
+void ClassicProtocol::respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call) {
   const bool withMembers = group.isIn(GroupState::CompletingRebalance) && group.isLeader(member.memberId);
-  call.step.reply(std::move(call.answer), joinedResponse(group, member.memberId, withMembers));
+  call.step.reply(std::move(call.respond), joinedResponse(group, member.memberId, withMembers));
 }
 
 void ClassicProtocol::addMember(ClassicGroup& group, const std::string& memberId, JoinCall& call) {
-  ClassicMember member(std::move(call.terms), std::move(call.answer));
+  ClassicMember member(std::move(call.terms), std::move(call.respond));
   member.memberId = memberId;
   member.groupInstanceId = call.request.groupInstanceId;
   member.clientId = call.info.clientId;
@@ -161,7 +161,7 @@ void ClassicProtocol::updateMember(ClassicGroup& group, ClassicMember& member, J
   protocol::JoinGroupResponse superseded;
   superseded.errorCode = ErrorCode::RebalanceInProgress;
   superseded.memberId = member.memberId;
-  call.step.reply(group.exchangeJoin(member, std::move(call.answer)), std::move(superseded));
+  call.step.reply(group.exchangeJoin(member, std::move(call.respond)), std::move(superseded));
   (void)group.setTerms(member, std::move(call.terms));
   rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, member.memberId, "rejoins"), call.now,
                           call.step);
@@ -188,7 +188,7 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
   if (group.isIn(GroupState::Stable) && group.protocolName() == group.selectProtocol()) {
     return storeStaticMember(group, oldMemberId, std::move(oldTerms), oldLeader, call, newMemberId);
   }
-  (void)group.exchangeJoin(member, std::move(call.answer));
+  (void)group.exchangeJoin(member, std::move(call.respond));
   const std::string reason =
       joinReason(call.request, config_.maxLoggedBytes, newMemberId, "replaces " + shown(oldMemberId));
   // If the join phase has ended, the leader knows only the old id and would assign partitions to it, so rebalance.
@@ -207,10 +207,10 @@ void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& 
   // other members never receive.
   if (!canSkip) response.leader = oldLeader.value_or("");
   call.step.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
-  call.step.reply(std::move(call.answer), std::move(response));
+  call.step.reply(std::move(call.respond), std::move(response));
   log_.info("group {}: static member {} is now {}, generation {} is unchanged", shown(group.groupId()),
             shown(oldMemberId), shown(newMemberId), group.generation());
-  call.step.ifRefused = [this, &group, oldMemberId, newMemberId, oldTerms](Step&, Moment later) {
+  call.step.ifRejected = [this, &group, oldMemberId, newMemberId, oldTerms](Step&, Moment later) {
     group.replaceStatic(newMemberId, oldMemberId);
     ClassicMember& member = group.member(oldMemberId);
     (void)group.setTerms(member, oldTerms);

@@ -202,7 +202,7 @@ void TransactionShard::store(const std::string& id, Transaction next, State stat
   const std::int16_t version = config_.featureLevel > 0 || next.isV2 ? 1 : 0;
   step.records.push_back({id, std::move(next), version});
   // If the write is rejected, the transaction is unchanged, and the timer retries it.
-  step.ifRefused = [this, id](Step&, Moment later) { timers_.schedule(timerOf(id), later.at + kRetryDelay); };
+  step.ifRejected = [this, id](Step&, Moment later) { timers_.schedule(timerOf(id), later.at + kRetryDelay); };
 }
 
 // --- time ------------------------------------------------------------------------------------------------------------
@@ -238,7 +238,7 @@ std::optional<TransactionShard::Step> TransactionShard::onTimer(Moment now) {
     step.records.push_back({id});
   else if (fence(id, *current, now, step) == ErrorCode::None)
     log_.info("aborting the transaction of '{}': it timed out after {} ms", shortened(id), current->timeoutMs);
-  step.ifRefused = [this, id](Step&, Moment later) { schedule(id, *find(id), later); };
+  step.ifRejected = [this, id](Step&, Moment later) { schedule(id, *find(id), later); };
   return step;
 }
 

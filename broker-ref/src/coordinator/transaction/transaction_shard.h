@@ -58,7 +58,7 @@ struct MarkerOrder {
   Transaction transaction = {};
 };
 
-/// A transaction is decided once its Prepare record commits. Only then does the coordinator answer the producer and
+/// A transaction is decided once its Prepare record commits. Only then does the coordinator respond to the producer and
 /// send the markers. A coordinator that loads a Prepare record resends the markers.
 ///
 ///     EndTxn -> PrepareCommit -> committed -> response, MarkerOrder -> onMarkersWritten -> CompleteCommit

@@ -15,15 +15,15 @@ namespace klamm::broker::coordinator {
 
 /// Sends the response of one request; called exactly once. Threading: called on the loop of the shard.
 template <class Response>
-using Answer = InlineFunction<void(Response)>;
+using Respond = InlineFunction<void(Response)>;
 
 /// A response that is sent once all records it may depend on are committed. If they fail to commit,
 /// `setFailure(Response&, ErrorCode)` (responses.h) turns it into an error. Threading: the shard's thread.
 class PendingReply {
  public:
   template <class Response>
-  PendingReply(Answer<Response> answer, Response response)
-      : held_(makeDerived<Sendable, Held<Response>>(std::move(answer), std::move(response))) {}
+  PendingReply(Respond<Response> respond, Response response)
+      : held_(makeDerived<Sendable, Held<Response>>(std::move(respond), std::move(response))) {}
 
   /// Sends the response, unchanged if `error` is None. Call it once.
   void send(ErrorCode error) { held_->send(error); }
@@ -35,12 +35,12 @@ class PendingReply {
   };
   template <class Response>
   struct Held final : Sendable {
-    Held(Answer<Response> answer, Response response) : answer_(std::move(answer)), response_(std::move(response)) {}
+    Held(Respond<Response> respond, Response response) : respond_(std::move(respond)), response_(std::move(response)) {}
     void send(ErrorCode error) override {
       if (error != ErrorCode::None) setFailure(response_, error);
-      answer_(std::move(response_));
+      respond_(std::move(response_));
     }
-    Answer<Response> answer_;
+    Respond<Response> respond_;
     Response response_;
   };
   std::unique_ptr<Sendable> held_;
