@@ -93,7 +93,7 @@ struct Responder {
     for (const log::AbortedTransaction& one : from.aborted)
       out.abortedTransactions->push_back({one.producerId, one.firstOffset});
     // As in Kafka, the list is present for read_committed and for partitions that were not read, and null otherwise.
-    if (from.wanted.refusal == ErrorCode::None && (!readCommitted || from.error != ErrorCode::None))
+    if (from.wanted.rejection == ErrorCode::None && (!readCommitted || from.error != ErrorCode::None))
       out.abortedTransactions.reset();
     if (from.divergingEpoch) {
       out.divergingEpoch.epoch = from.divergingEpoch->epoch;

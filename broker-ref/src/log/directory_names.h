@@ -1,5 +1,5 @@
 #pragma once
-// Directory names in a log directory, and the clean shutdown marker.
+// The names of partition directories in a log directory, and the clean shutdown marker.
 
 #include <klamm/record.h>
 

@@ -181,7 +181,7 @@ class SystemDisk final : public Disk {
       // file timestamps need not be synced
       const bool isFile = ::fstat(descriptor, &info) == 0 && S_ISREG(info.st_mode);
       if ((isFile ? ::fdatasync(descriptor) : ::fsync(descriptor)) == 0) continue;
-      // Some file systems, such as VM shared directories, cannot sync a directory.
+      // Some file systems, such as those that a VM shares with its host, cannot sync a directory.
       if (isFile || errno != EINVAL) return watch_->failed("cannot sync", path, errno, false);
     }
     return {};

@@ -27,7 +27,7 @@ struct MetaProperties {
 [[nodiscard]] std::string metaPropertiesPath(const std::string& directory);
 [[nodiscard]] Result<MetaProperties> parseMetaProperties(const std::string& text, const std::string& path);
 [[nodiscard]] std::string formatMetaProperties(const MetaProperties& properties, std::int64_t nowMillis);
-/// Writes the file and makes the directory's directory entry durable.
+/// Writes the file and makes the log directory's entry in its parent durable.
 [[nodiscard]] Status writeMetaProperties(Disk& disk, const std::string& directory, const MetaProperties& properties,
                                          std::int64_t nowMillis);
 

@@ -37,7 +37,7 @@ Result<std::unique_ptr<PartitionLog>> PartitionLog::open(const OpenOptions& opti
 
 AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std::int64_t nowMillis) {
   AppendResult result{.logStartOffset = logStartOffset_};
-  const auto refuse = [&](Error error) {
+  const auto reject = [&](Error error) {
     result.error = std::move(error);
     return result;
   };
@@ -46,9 +46,9 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
     bytes += batch.bytes.size();
     result.maxTimestamp = std::max(result.maxTimestamp, batch.header.maxTimestamp);
   }
-  if (broken_) return refuse(broken_);
+  if (broken_) return reject(broken_);
   const std::int64_t last = batches.back().header.lastOffset();
-  if (auto rolled = rollIfNeeded(bytes, result.maxTimestamp, last, nowMillis); !rolled) return refuse(rolled.error());
+  if (auto rolled = rollIfNeeded(bytes, result.maxTimestamp, last, nowMillis); !rolled) return reject(rolled.error());
 
   pieces_.clear();
   places_.clear();
@@ -66,7 +66,7 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
       broken_ =
           Error(ErrorCode::KafkaStorageError, name_ + " is offline after a failed write: " + written.error().context());
     log_.error("{}: append failed: {}", name_, written.error().context());
-    return refuse(written.error());
+    return reject(written.error());
   }
   for (const StampedBatch& batch : batches) noteStored(batch);
   (void)active().aborted().save();  // a flush retries it, and holds back the recovery point until it succeeds

@@ -82,7 +82,7 @@ struct Verification {
 /// All producers of one log.
 ///
 ///     sequence of producer 7, epoch 0:   stored [0..9] [10..14] [15..19]
-///     batch [20..24]  -> appended                batch [10..14] -> duplicate, answered with its original offset
+///     batch [20..24]  -> appended                batch [10..14] -> duplicate, acknowledged with its original offset
 ///     batch [21..25]  -> OutOfOrderSequenceNumber   epoch 1, [0..3] -> appended, epoch 0 is fenced from now on
 ///     2147483647 is followed by 0
 ///

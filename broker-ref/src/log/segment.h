@@ -115,7 +115,7 @@ class Segment {
   [[nodiscard]] Status rebuildIndexes();
   [[nodiscard]] Result<std::uint64_t> truncateTo(std::int64_t offset);
 
-  /// The limits that make shouldRoll() ask for a new segment.
+  /// The limits that make shouldRoll() call for a new segment.
   struct RollRules {
     std::uint64_t segmentBytes = 0;
     std::int64_t segmentMs = 0;  ///< segment.ms minus the jitter

@@ -59,8 +59,8 @@ void QuorumCore::changeTo(Role role, const ElectionState& state) {
   }
   kRoles.move(role_, role);
   granted_.clear();
-  refused_.clear();
-  asked_.clear();
+  rejected_.clear();
+  awaited_.clear();
   gone_.clear();
   progress_.clear();
   retries_ = 0;
@@ -92,14 +92,14 @@ void QuorumCore::becomeProspective(TimePoint now) {
   changeTo(Role::Prospective, state_);
   if (isVoter()) granted_.insert(options_.self.id);
   deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
-  askForVotes(now);
+  requestVotes(now);
 }
 
 void QuorumCore::becomeCandidate(TimePoint now) {
   changeTo(Role::Candidate, {.leaderEpoch = epoch() + 1, .voted = options_.self, .voters = state_.voters});
   if (isVoter()) granted_.insert(options_.self.id);
   deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
-  askForVotes(now);
+  requestVotes(now);
 }
 
 void QuorumCore::becomeLeader(TimePoint now) {
@@ -151,7 +151,7 @@ void QuorumCore::start(TimePoint now) {
     becomeProspective(now);
   } else {
     becomeUnattached(epoch(), now);
-    askForLeader(now);
+    searchForLeader(now);
   }
 }
 
@@ -160,7 +160,7 @@ void QuorumCore::tick(TimePoint now) {
     case Role::Unattached:
     case Role::Resigned:
       if (now >= deadline_ && isElectable()) return becomeProspective(now);
-      if (now >= retryAt_ && !isElectable()) askForLeader(now);
+      if (now >= retryAt_ && !isElectable()) searchForLeader(now);
       return;
     case Role::Prospective:
       if (now >= deadline_) {
@@ -170,11 +170,11 @@ void QuorumCore::tick(TimePoint now) {
           return becomeFollower({state_.leaderId, epoch()}, now);
         return becomeProspective(now);
       }
-      if (now >= retryAt_) askForVotes(now);
+      if (now >= retryAt_) requestVotes(now);
       return;
     case Role::Candidate:
       if (now >= deadline_) return becomeProspective(now);
-      if (now >= retryAt_) askForVotes(now);
+      if (now >= retryAt_) requestVotes(now);
       return;
     case Role::Leader:
       if (!isElectable()) return becomeResigned(now);
@@ -220,18 +220,18 @@ bool QuorumCore::mayGrant(const VoteRequest& request) const {
 }
 
 VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
-  const auto refused = [this](ErrorCode error) { return VoteResponse{.error = error, .known = leadership()}; };
-  if (request.epoch < epoch()) return refused(ErrorCode::FencedLeaderEpoch);
+  const auto rejected = [this](ErrorCode error) { return VoteResponse{.error = error, .known = leadership()}; };
+  if (request.epoch < epoch()) return rejected(ErrorCode::FencedLeaderEpoch);
   // The address may now belong to a different node or disk than the intended voter.
   if (!ReplicaKey{request.voterId < 0 ? options_.self.id : request.voterId, request.voterDirectory}.matches(
           options_.self))
-    return refused(ErrorCode::InvalidVoterKey);
+    return rejected(ErrorCode::InvalidVoterKey);
   if (request.epoch > epoch()) becomeUnattached(request.epoch, now);
   if (!mayGrant(request)) {
     // Our log is newer than the candidate's, so start our own election soon.
     if (role_ == Role::Unattached && request.end < log_.end() && isElectable())
       deadline_ = std::min(deadline_, now + randomUpTo(options_.retryBackoff * 2));
-    return refused(ErrorCode::None);
+    return rejected(ErrorCode::None);
   }
   if (request.isPreVote) {
     // If two nodes request pre-votes from each other at the same time, one of them waits, to avoid a split vote.
@@ -246,11 +246,11 @@ VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
   return {.known = leadership(), .isGranted = true};
 }
 
-void QuorumCore::askForVotes(TimePoint now) {
+void QuorumCore::requestVotes(TimePoint now) {
   const bool isPreVote = role_ == Role::Prospective;
   for (const Voter& voter : log_.voters()) {
-    const bool hasAnswered = granted_.contains(voter.id) || (!isPreVote && refused_.contains(voter.id));
-    if (voter.id == options_.self.id || hasAnswered || !asked_.insert(voter.id).second) continue;
+    const bool hasResponded = granted_.contains(voter.id) || (!isPreVote && rejected_.contains(voter.id));
+    if (voter.id == options_.self.id || hasResponded || !awaited_.insert(voter.id).second) continue;
     actions_.emplace_back(Send{voter.id, VoteRequest{.epoch = epoch(),
                                                      .candidate = options_.self,
                                                      .voterDirectory = voter.directory,
@@ -269,17 +269,18 @@ void QuorumCore::countVotes(TimePoint now) {
     retryAt_ = std::min(retryAt_, yieldsUntil_);
   }
   // After losing, wait a random time to avoid repeating the split vote.
-  const bool isLost = role_ == Role::Candidate && !isMajority(log_.voters().size() - refused_.size() - gone_.size());
+  const bool isLost = role_ == Role::Candidate && !isMajority(log_.voters().size() - rejected_.size() - gone_.size());
   if (isLost) deadline_ = std::min(deadline_, now + randomUpTo(options_.retryBackoff * 4));
 }
 
-void QuorumCore::onAnswer(std::int32_t from, const VoteRequest& request, const VoteResponse& response, TimePoint now) {
+void QuorumCore::onResponse(std::int32_t from, const VoteRequest& request, const VoteResponse& response,
+                            TimePoint now) {
   if (!response.isGranted && follows(response.known, now)) return;
-  const Role asked = request.isPreVote ? Role::Prospective : Role::Candidate;
-  if (role_ != asked || request.epoch != epoch()) return;
-  asked_.erase(from);
+  const Role sender = request.isPreVote ? Role::Prospective : Role::Candidate;
+  if (role_ != sender || request.epoch != epoch()) return;
+  awaited_.erase(from);
   gone_.erase(from);
-  (response.isGranted ? granted_ : refused_).insert(from);
+  (response.isGranted ? granted_ : rejected_).insert(from);
   countVotes(now);
 }
 
@@ -310,22 +311,22 @@ EpochResponse QuorumCore::onEndEpoch(const EndEpochRequest& request, TimePoint n
   return {ErrorCode::None, leadership()};
 }
 
-void QuorumCore::onAnswer(std::int32_t, const EpochResponse& response, TimePoint now) {
+void QuorumCore::onResponse(std::int32_t, const EpochResponse& response, TimePoint now) {
   (void)follows(response.known, now);
 }
 
-void QuorumCore::onNoAnswer(std::int32_t from, const Request& request, bool isRefused, TimePoint now) {
+void QuorumCore::onNoResponse(std::int32_t from, const Request& request, bool isRefused, TimePoint now) {
   if (const auto* vote = std::get_if<VoteRequest>(&request)) {
-    const Role asked = vote->isPreVote ? Role::Prospective : Role::Candidate;
-    if (role_ != asked || vote->epoch != epoch()) return;
-    asked_.erase(from);
-    if (isRefused && !refused_.contains(from) && gone_.insert(from).second) countVotes(now);
+    const Role sender = vote->isPreVote ? Role::Prospective : Role::Candidate;
+    if (role_ != sender || vote->epoch != epoch()) return;
+    awaited_.erase(from);
+    if (isRefused && !rejected_.contains(from) && gone_.insert(from).second) countVotes(now);
     return;
   }
   const auto* fetch = std::get_if<FetchRequest>(&request);
   const auto* piece = std::get_if<SnapshotRequest>(&request);
-  const std::int32_t asked = fetch != nullptr ? fetch->epoch : piece != nullptr ? piece->epoch : -1;
-  if (role_ != Role::Follower || asked != epoch() || from != state_.leaderId) return;
+  const std::int32_t sentIn = fetch != nullptr ? fetch->epoch : piece != nullptr ? piece->epoch : -1;
+  if (role_ != Role::Follower || sentIn != epoch() || from != state_.leaderId) return;
   if (piece != nullptr ? *piece != awaitedPiece_ : !isFetching_) return;
   isFetching_ = false;
   awaitedPiece_.reset();

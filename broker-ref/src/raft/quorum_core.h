@@ -97,7 +97,7 @@ struct ReplicaProgress {
 ///     Unattached, Prospective, Candidate, Leader, Resigned -> Follower     it learned of a leader
 ///     Prospective, Candidate, Leader, Follower, Resigned   -> Unattached   it voted, or its epoch or leader ended
 ///
-/// An observer (a non-voter) is always Unattached or Follower, and asks the voters for the leader. A node that has
+/// An observer (a non-voter) is always Unattached or Follower, and finds the leader through the voters. A node that has
 /// voted or led in an epoch never votes for another node in it, even after a restart.
 ///
 /// Any call may queue actions. Take and perform them before the next call. Time must never go backwards.
@@ -144,19 +144,19 @@ class QuorumCore {
   /// Handles a FetchSnapshot. If there is no error, the caller adds the bytes.
   [[nodiscard]] SnapshotResponse onSnapshotRequest(const SnapshotRequest& request, TimePoint now);
   /// Returns true if this is the next piece of the snapshot that is being loaded. The caller stores it.
-  [[nodiscard]] bool onAnswer(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
-                              TimePoint now);
-  void onAnswer(std::int32_t from, const VoteRequest& request, const VoteResponse& response, TimePoint now);
-  void onAnswer(std::int32_t from, const EpochResponse& response, TimePoint now);
-  void onAnswer(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now);
+  [[nodiscard]] bool onResponse(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
+                                TimePoint now);
+  void onResponse(std::int32_t from, const VoteRequest& request, const VoteResponse& response, TimePoint now);
+  void onResponse(std::int32_t from, const EpochResponse& response, TimePoint now);
+  void onResponse(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now);
   /// Handles a request that got no response. `isRefused` means that the connection was refused, so the node is down.
-  void onNoAnswer(std::int32_t from, const Request& request, bool isRefused, TimePoint now);
+  void onNoResponse(std::int32_t from, const Request& request, bool isRefused, TimePoint now);
   /// Call after an append, truncation, sync or snapshot load.
   void onLogChanged(TimePoint now);
   /// Call after the leader appends a new voter set.
   void onVotersAppended(TimePoint now);
   /// Call if the leader's records do not continue the local log.
-  void onRecordsRefused(TimePoint now);
+  void onRecordsRejected(TimePoint now);
   /// Resigns as leader: at a clean stop, or when the log cannot be written.
   void resign(TimePoint now);
 
@@ -208,7 +208,7 @@ class QuorumCore {
   [[nodiscard]] ReplicaProgress* track(const ReplicaKey& replica, TimePoint now);
   [[nodiscard]] bool follows(const Leadership& known, TimePoint now);
   [[nodiscard]] bool mayGrant(const VoteRequest& request) const;
-  void askForVotes(TimePoint now);
+  void requestVotes(TimePoint now);
   void countVotes(TimePoint now);
   [[nodiscard]] Duration backoff() const;
   [[nodiscard]] bool isMajority(std::size_t count) const;
@@ -217,7 +217,7 @@ class QuorumCore {
   }
 
   void fetch();
-  void askForLeader(TimePoint now);
+  void searchForLeader(TimePoint now);
   void discoverLeader();
   void announce(TimePoint now);
   [[nodiscard]] bool hasMajorityOfFetches(TimePoint now) const;
@@ -240,14 +240,14 @@ class QuorumCore {
 
   // Prospective and Candidate
   std::set<std::int32_t> granted_ = {};
-  std::set<std::int32_t> refused_ = {};
-  std::set<std::int32_t> asked_ = {};  ///< voters that have not answered yet
-  std::set<std::int32_t> gone_ = {};   ///< voters that refused the connection
-  TimePoint yieldsUntil_ = {};         ///< defer to an equally good candidate that asked first
+  std::set<std::int32_t> rejected_ = {};
+  std::set<std::int32_t> awaited_ = {};  ///< voters that have not responded yet
+  std::set<std::int32_t> gone_ = {};     ///< voters that refused the connection
+  TimePoint yieldsUntil_ = {};           ///< defer to an equally good candidate that started first
 
   // Follower and observer
-  bool hasFetched_ = false;                           ///< the leader of this epoch has answered
-  bool isFetching_ = false;                           ///< a Fetch has no answer yet
+  bool hasFetched_ = false;                           ///< the leader of this epoch has responded
+  bool isFetching_ = false;                           ///< a Fetch has no response yet
   std::optional<SnapshotRequest> awaitedPiece_ = {};  ///< set while a snapshot is being fetched
   std::int64_t leaderHighWatermark_ = 0;              ///< may be ahead of the log
 

@@ -66,9 +66,9 @@ bool QuorumCore::hasMajorityOfFetches(TimePoint now) const {
   return isMajority(count) || log_.voters().empty();
 }
 
-ErrorCode QuorumCore::checkLeadership(std::int32_t asked) const {
-  if (asked < epoch()) return ErrorCode::FencedLeaderEpoch;
-  if (asked > epoch()) return ErrorCode::UnknownLeaderEpoch;
+ErrorCode QuorumCore::checkLeadership(std::int32_t requested) const {
+  if (requested < epoch()) return ErrorCode::FencedLeaderEpoch;
+  if (requested > epoch()) return ErrorCode::UnknownLeaderEpoch;
   return role_ == Role::Leader ? ErrorCode::None : ErrorCode::NotLeaderOrFollower;
 }
 
@@ -160,8 +160,8 @@ void QuorumCore::fetch() {
   actions_.emplace_back(Send{state_.leaderId, FetchRequest{options_.self, epoch(), log_.end(), highWatermark_}});
 }
 
-/// Asks a voter for the leader. Used by replicas that receive no announcements.
-void QuorumCore::askForLeader(TimePoint now) {
+/// Fetches from a voter to find the leader. Used by replicas that receive no announcements.
+void QuorumCore::searchForLeader(TimePoint now) {
   retryAt_ = now + backoff();
   ++retries_;
   discoverLeader();
@@ -177,7 +177,7 @@ void QuorumCore::discoverLeader() {
   actions_.emplace_back(Send{peers[random_.below(peers.size())], FetchRequest{options_.self, epoch(), log_.end(), -1}});
 }
 
-void QuorumCore::onAnswer(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now) {
+void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now) {
   if (follows(response.known, now)) return;
   if (role_ != Role::Follower || request.epoch != epoch() || from != state_.leaderId || !isFetching_) return;
   isFetching_ = false;
@@ -190,7 +190,7 @@ void QuorumCore::onAnswer(std::int32_t from, const FetchRequest& request, FetchR
   hasFetched_ = true;
   deadline_ = now + options_.fetchTimeout;
   if (response.snapshot) {
-    if (response.snapshot->offset <= highWatermark_) return onRecordsRefused(now);
+    if (response.snapshot->offset <= highWatermark_) return onRecordsRejected(now);
     retryAt_ = kNever;
     awaitedPiece_ = {options_.self, epoch(), *response.snapshot, 0};
     actions_.emplace_back(Send{from, *awaitedPiece_});
@@ -218,13 +218,13 @@ void QuorumCore::onAnswer(std::int32_t from, const FetchRequest& request, FetchR
   fetch();
 }
 
-bool QuorumCore::onAnswer(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
-                          TimePoint now) {
+bool QuorumCore::onResponse(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
+                            TimePoint now) {
   if (follows(response.known, now)) return false;
   if (request != awaitedPiece_) return false;
   awaitedPiece_.reset();
   if (response.error != ErrorCode::None || response.position != request.position || response.bytes.empty()) {
-    onRecordsRefused(now);  // the next Fetch shows whether there is a newer snapshot
+    onRecordsRejected(now);  // the next Fetch shows whether there is a newer snapshot
     return false;
   }
   deadline_ = now + options_.fetchTimeout;
@@ -236,7 +236,7 @@ bool QuorumCore::onAnswer(std::int32_t from, const SnapshotRequest& request, con
   return true;
 }
 
-void QuorumCore::onRecordsRefused(TimePoint now) {
+void QuorumCore::onRecordsRejected(TimePoint now) {
   if (role_ != Role::Follower) return;
   retryAt_ = now + backoff();
   ++retries_;

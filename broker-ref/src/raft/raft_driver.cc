@@ -163,7 +163,7 @@ bool RaftDriver::takeStep() {
     event();
     return true;
   }
-  return answerFetches();
+  return respondToFetches();
 }
 
 void RaftDriver::perform(const Persist& persist) {
@@ -183,7 +183,7 @@ void RaftDriver::perform(const AppendFetched& fetched) {
   if (const Status done = log_.appendFetched(fetched.records, fetched.epoch); !done) {
     if (done.error().code() != ErrorCode::CorruptMessage) return fail(done.error());
     options_.log.warn("metadata log: {}", done.error().context());
-    return core_.onRecordsRefused(options_.loop->now());
+    return core_.onRecordsRejected(options_.loop->now());
   }
   log_.sync();
   core_.onLogChanged(options_.loop->now());
@@ -254,31 +254,31 @@ void RaftDriver::perform(const Send& action) {
   if (options_.network == nullptr) return;
   options_.network->send(
       action.to, action.request,
-      lifetime_.guard([this, to = action.to, request = action.request](QuorumNetwork::Answer answer) {
-        receive(to, request, std::move(answer));
+      lifetime_.guard([this, to = action.to, request = action.request](QuorumNetwork::Outcome outcome) {
+        receive(to, request, std::move(outcome));
       }));
 }
 
-void RaftDriver::receive(std::int32_t from, const Request& request, QuorumNetwork::Answer answer) {
-  handle([this, from, request, answer = std::move(answer)]() mutable {
+void RaftDriver::receive(std::int32_t from, const Request& request, QuorumNetwork::Outcome outcome) {
+  handle([this, from, request, outcome = std::move(outcome)]() mutable {
     const TimePoint now = options_.loop->now();
     std::visit(Overloaded{[&](const QuorumNetwork::Silence& silence) {
-                            core_.onNoAnswer(from, request, silence.isRefused, now);
+                            core_.onNoResponse(from, request, silence.isRefused, now);
                           },
                           [&](const VoteResponse& response) {
-                            if (const auto* asked = std::get_if<VoteRequest>(&request))
-                              core_.onAnswer(from, *asked, response, now);
+                            if (const auto* sent = std::get_if<VoteRequest>(&request))
+                              core_.onResponse(from, *sent, response, now);
                           },
-                          [&](const EpochResponse& response) { core_.onAnswer(from, response, now); },
+                          [&](const EpochResponse& response) { core_.onResponse(from, response, now); },
                           [&](FetchResponse& response) {
-                            if (const auto* asked = std::get_if<FetchRequest>(&request))
-                              core_.onAnswer(from, *asked, std::move(response), now);
+                            if (const auto* sent = std::get_if<FetchRequest>(&request))
+                              core_.onResponse(from, *sent, std::move(response), now);
                           },
                           [&](const SnapshotResponse& response) {
-                            if (const auto* asked = std::get_if<SnapshotRequest>(&request))
-                              takeSnapshot(from, *asked, response);
+                            if (const auto* sent = std::get_if<SnapshotRequest>(&request))
+                              takeSnapshot(from, *sent, response);
                           }},
-               answer);
+               outcome);
   });
 }
 
@@ -303,7 +303,7 @@ void RaftDriver::serve(const EndEpochRequest& request, Done<EpochResponse> done)
 void RaftDriver::serve(const FetchRequest& request, std::size_t maxBytes, Duration wait, Done<FetchResponse> done) {
   handle([this, request, maxBytes, wait, done = std::move(done)] {
     WaitingFetch fetch{request, maxBytes, options_.loop->now(), options_.loop->now() + wait, done};
-    if (!answer(fetch)) fetches_.push_back(std::move(fetch));
+    if (!respond(fetch)) fetches_.push_back(std::move(fetch));
   });
 }
 
@@ -324,7 +324,7 @@ void RaftDriver::serve(const SnapshotRequest& request, std::size_t maxBytes, Don
   });
 }
 
-bool RaftDriver::answer(WaitingFetch& fetch) {
+bool RaftDriver::respond(WaitingFetch& fetch) {
   FetchResponse response = core_.onFetch(fetch.request, fetch.arrived);
   const bool isOther = response.error != ErrorCode::None || response.snapshot || response.diverging;
   if (!isOther && log_.end().offset > fetch.request.end.offset) {
@@ -341,19 +341,19 @@ bool RaftDriver::answer(WaitingFetch& fetch) {
   return true;
 }
 
-/// Rechecks the parked fetches. Returns true if any was answered.
-bool RaftDriver::answerFetches() {
+/// Rechecks the parked fetches. Returns true if any got its response.
+bool RaftDriver::respondToFetches() {
   const auto kept =
-      std::remove_if(fetches_.begin(), fetches_.end(), [this](WaitingFetch& fetch) { return answer(fetch); });
-  const bool hasAnswered = kept != fetches_.end();
+      std::remove_if(fetches_.begin(), fetches_.end(), [this](WaitingFetch& fetch) { return respond(fetch); });
+  const bool hasResponded = kept != fetches_.end();
   fetches_.erase(kept, fetches_.end());
-  return hasAnswered;
+  return hasResponded;
 }
 
 // --- snapshots -------------------------------------------------------------------------------------------------------
 
 void RaftDriver::takeSnapshot(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response) {
-  if (!core_.onAnswer(from, request, response, options_.loop->now())) return;
+  if (!core_.onResponse(from, request, response, options_.loop->now())) return;
   if (request.position == 0)
     options_.log.info("metadata log: node {} is sending a snapshot up to offset {}", from, request.snapshot.offset);
   if (const Status stored = log_.storeSnapshotPiece(response.position, response.bytes); !stored)
@@ -367,7 +367,7 @@ void RaftDriver::completeSnapshot(const LogEnd& snapshot) {
   steps_.emplace_front(Event([this, snapshot, voters] {
     if (!*voters) {
       options_.log.warn("metadata log: {}", voters->error().context());
-      return core_.onRecordsRefused(options_.loop->now());
+      return core_.onRecordsRejected(options_.loop->now());
     }
     if (const Status begun = log_.startAfter(snapshot, **voters); !begun) return fail(begun.error());
     steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));

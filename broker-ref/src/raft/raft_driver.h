@@ -27,8 +27,8 @@ class QuorumNetwork {
   struct Silence {
     bool isRefused = false;
   };
-  using Answer = std::variant<Silence, VoteResponse, EpochResponse, FetchResponse, SnapshotResponse>;
-  using Done = std::function<void(Answer)>;
+  using Outcome = std::variant<Silence, VoteResponse, EpochResponse, FetchResponse, SnapshotResponse>;
+  using Done = std::function<void(Outcome)>;
   virtual ~QuorumNetwork() = default;
   /// Calls `done` once, on the loop, within a bounded time and never synchronously.
   virtual void send(std::int32_t to, const Request& request, Done done) = 0;
@@ -72,7 +72,7 @@ class RaftDriver {
   [[nodiscard]] Result<std::int64_t> append(const VoterSet& voters);
   /// Syncs the log on this thread. For use during startup.
   [[nodiscard]] Status syncNow();
-  /// Resigns as leader and answers the waiting requests.
+  /// Resigns as leader and responds to the waiting requests.
   void close();
 
   // --- requests of other replicas ------------------------------------------------------------------------------------
@@ -126,11 +126,11 @@ class RaftDriver {
   void perform(const LeaderChanged& changed);
   void perform(const Broken& broken);
   void waitForDisk(Executor::Job job);
-  void receive(std::int32_t from, const Request& request, QuorumNetwork::Answer answer);
+  void receive(std::int32_t from, const Request& request, QuorumNetwork::Outcome outcome);
   void takeSnapshot(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response);
   void completeSnapshot(const LogEnd& snapshot);
-  [[nodiscard]] bool answerFetches();
-  [[nodiscard]] bool answer(WaitingFetch& fetch);
+  [[nodiscard]] bool respondToFetches();
+  [[nodiscard]] bool respond(WaitingFetch& fetch);
   void logChanged(const Status& status);
   void fail(const Error& error);
   void schedule();
@@ -140,7 +140,7 @@ class RaftDriver {
   QuorumCore core_;
   Listener listener_;
   std::deque<Event> events_;  ///< waiting for the disk
-  std::deque<Step> steps_;    ///< actions and answers, in their order
+  std::deque<Step> steps_;    ///< actions and responses, in their order
   std::vector<WaitingFetch> fetches_;
   Voter notedLeader_;
   std::int32_t notedEpoch_ = -1;

@@ -18,18 +18,18 @@ DelayedFetch::DelayedFetch(ReplicaManager& manager, Purgatory::Id id, const Fetc
       deadline_(params.maxWait <= Millis(0) ? TimePoint::min() : manager.loop_.now() + params.maxWait),
       done_(std::move(done)) {
   partitions_.reserve(wanted.size());
-  for (FetchPartition& one : wanted) partitions_.push_back({.error = one.refusal, .wanted = std::move(one)});
+  for (FetchPartition& one : wanted) partitions_.push_back({.error = one.rejection, .wanted = std::move(one)});
 }
 
 bool DelayedFetch::readNext() {
   if (next_ == 0) {
     budget_ = static_cast<std::uint64_t>(std::max(0, params_.maxBytes));
     bytes_ = totalAppended_ = arrived_ = 0;
-    mustAnswer_ = isLimited_ = isUncommitted_ = false;
+    mustRespond_ = isLimited_ = isUncommitted_ = false;
   }
   if (next_ == partitions_.size()) return false;
   FetchedPartition& partition = partitions_[next_++];
-  if (partition.wanted.refusal != ErrorCode::None) return next_ < partitions_.size();
+  if (partition.wanted.rejection != ErrorCode::None) return next_ < partitions_.size();
   hasReadable_ = true;
   // The first batch found is returned in full, regardless of the limits (KIP-74). Otherwise a consumer with a small
   // limit would never get past a large batch.
@@ -38,7 +38,7 @@ bool DelayedFetch::readNext() {
   budget_ -= std::min(budget_, size);
   bytes_ += size;
   totalAppended_ += found.totalAppended;
-  mustAnswer_ |= found.error != ErrorCode::None || found.divergingEpoch.has_value() || found.isUrgent;
+  mustRespond_ |= found.error != ErrorCode::None || found.divergingEpoch.has_value() || found.isUrgent;
   isLimited_ |= found.isLimited;
   isUncommitted_ |= found.isUncommitted;
   found.wanted = std::move(partition.wanted);
@@ -51,18 +51,18 @@ void DelayedFetch::readAll() {
   }
 }
 
-bool DelayedFetch::answerIfEnough() {
+bool DelayedFetch::respondIfEnough() {
   isFirstRead_ = false;
   const auto enough = static_cast<std::uint64_t>(std::max(0, params_.minBytes));
-  const bool waitingHelps = hasReadable_ && !mustAnswer_ && !(isLimited_ && bytes_ > 0);
-  const bool answers = !waitingHelps || bytes_ >= enough || deadline_ <= manager_.loop_.now();
+  const bool waitingHelps = hasReadable_ && !mustRespond_ && !(isLimited_ && bytes_ > 0);
+  const bool responds = !waitingHelps || bytes_ >= enough || deadline_ <= manager_.loop_.now();
   next_ = 0;
-  if (answers) {
+  if (responds) {
     done_(std::exchange(partitions_, {}));
   } else if (bytes_ > 0) {
     for (FetchedPartition& partition : partitions_) partition.records = {};  // they hold files open
   }
-  return answers;
+  return responds;
 }
 
 bool DelayedFetch::mayBeEnough() const noexcept {
@@ -75,7 +75,7 @@ bool DelayedFetch::tryComplete() {
   isRereading_ = partitions_.size() > kReadInPlace;
   if (isRereading_) return true;
   readAll();
-  return answerIfEnough();
+  return respondIfEnough();
 }
 
 void DelayedFetch::expire() {
@@ -83,7 +83,7 @@ void DelayedFetch::expire() {
   isRereading_ = partitions_.size() > kReadInPlace;
   if (isRereading_) return;
   readAll();
-  (void)answerIfEnough();
+  (void)respondIfEnough();
 }
 
 void DelayedFetch::left(std::unique_ptr<DelayedOperation> self) {
@@ -97,7 +97,7 @@ std::vector<Purgatory::Key> DelayedFetch::keys() {
   std::uint64_t totalAppended = 0;
   for (const FetchedPartition& one : partitions_) {
     const Partition* partition = manager_.find(one.wanted.partition);
-    if (partition == nullptr || one.wanted.refusal != ErrorCode::None) continue;
+    if (partition == nullptr || one.wanted.rejection != ErrorCode::None) continue;
     keys.push_back(partition);
     totalAppended += partition->log().bytesAppended();
   }

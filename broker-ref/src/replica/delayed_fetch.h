@@ -13,7 +13,7 @@ namespace klamm::broker {
 /// they could be enough. A fetch with minBytes 1 is thus read twice: the first read finds nothing, the second returns
 /// the data.
 ///
-///     ReplicaManager::read(): readNext() ... readNext() --> answerIfEnough() --no--> purgatory --> tryComplete()
+///     ReplicaManager::read(): readNext() ... readNext() --> respondIfEnough() --no--> purgatory --> tryComplete()
 ///
 /// A fetch of many partitions leaves the purgatory to be read again in slices. Threading: the ReplicaManager's loop.
 class DelayedFetch final : public DelayedOperation {
@@ -26,7 +26,7 @@ class DelayedFetch final : public DelayedOperation {
   /// Reads the next partition. Returns false if it was the last one.
   bool readNext();
   /// Call after the last partition. Responds and returns true if there is enough data, an error or a timeout.
-  bool answerIfEnough();
+  bool respondIfEnough();
   /// Returns the partitions to watch. Bytes appended since they were read count as arrived.
   [[nodiscard]] std::vector<Purgatory::Key> keys();
   /// Returns whether another read could find enough.
@@ -55,7 +55,7 @@ class DelayedFetch final : public DelayedOperation {
   std::uint64_t budget_ = 0;
   std::uint64_t bytes_ = 0;
   std::uint64_t totalAppended_ = 0;  ///< total bytes ever appended to the partitions, as of the read
-  bool mustAnswer_ = false;          ///< the read hit an error or a diverging epoch
+  bool mustRespond_ = false;         ///< the read hit an error or a diverging epoch
   bool isLimited_ = false;
   bool isUncommitted_ = false;  ///< a partition's high watermark was below its end
 

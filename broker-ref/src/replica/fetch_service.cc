@@ -29,11 +29,11 @@ namespace fields = protocol::versions::fetch_request::topics;
                         .logStartOffset = partition.logStartOffset,
                         .highWatermark = partition.highWatermark};
   if (topic == nullptr && byId)
-    wanted.refusal = ErrorCode::UnknownTopicId;
+    wanted.rejection = ErrorCode::UnknownTopicId;
   else if (!call.mayRead(wanted.partition.topic))
-    wanted.refusal = ErrorCode::TopicAuthorizationFailed;
+    wanted.rejection = ErrorCode::TopicAuthorizationFailed;
   else if (topic == nullptr || key.partition < 0 || key.partition >= std::ssize(topic->partitions))
-    wanted.refusal = ErrorCode::UnknownTopicOrPartition;
+    wanted.rejection = ErrorCode::UnknownTopicOrPartition;
   return wanted;
 }
 
@@ -72,8 +72,8 @@ void FetchService::read(const std::shared_ptr<Running>& running) {
 }
 
 FetchResult FetchService::finish(FetchContext& session, std::vector<FetchedPartition> partitions) {
-  const FetchAnswer answer = sessions_.finish(session, loop_.now());
-  if (answer.error != ErrorCode::None) return {answer};
+  const SessionOutcome result = sessions_.finish(session, loop_.now());
+  if (result.error != ErrorCode::None) return {result};
   std::erase_if(partitions, [&](const FetchedPartition& one) {
     const TopicPartition& name = one.wanted.partition;
     return !sessions_.report(session, {one.wanted.topicId, session.usesTopicIds ? "" : name.topic, name.partition},
@@ -84,7 +84,7 @@ FetchResult FetchService::finish(FetchContext& session, std::vector<FetchedParti
                               .diverging = one.divergingEpoch.has_value(),
                               .redirects = one.preferredReadReplica >= 0});
   });
-  return {answer, std::move(partitions)};
+  return {result, std::move(partitions)};
 }
 
 }  // namespace klamm::broker

@@ -24,7 +24,7 @@ struct FetchCall {
 };
 
 struct FetchResult {
-  FetchAnswer session = {};
+  SessionOutcome session = {};
   std::vector<FetchedPartition> partitions = {};  ///< the partitions in the response, in order
 };
 

@@ -38,14 +38,14 @@ std::vector<SessionPartition> partitionsOf(const protocol::FetchRequest& request
   std::vector<SessionPartition> partitions;
   partitions.reserve(partitionsIn(request));
   for (const auto& topic : request.topics) {
-    for (const auto& asked : topic.partitions) {
-      partitions.push_back({.key = keyOf(topic.topicId, topic.topic, asked.partition, usesTopicIds),
-                            .fetchOffset = asked.fetchOffset,
-                            .maxBytes = asked.partitionMaxBytes,
-                            .currentLeaderEpoch = asked.currentLeaderEpoch,
-                            .lastFetchedEpoch = asked.lastFetchedEpoch,
-                            .logStartOffset = asked.logStartOffset,
-                            .highWatermark = asked.highWatermark});
+    for (const auto& requested : topic.partitions) {
+      partitions.push_back({.key = keyOf(topic.topicId, topic.topic, requested.partition, usesTopicIds),
+                            .fetchOffset = requested.fetchOffset,
+                            .maxBytes = requested.partitionMaxBytes,
+                            .currentLeaderEpoch = requested.currentLeaderEpoch,
+                            .lastFetchedEpoch = requested.lastFetchedEpoch,
+                            .logStartOffset = requested.logStartOffset,
+                            .highWatermark = requested.highWatermark});
     }
   }
   return partitions;
@@ -71,15 +71,15 @@ std::vector<SessionPartition> withoutRepeats(std::vector<SessionPartition> parti
 }
 
 /// Returns whether the response must include the partition, given the last values sent.
-bool hasChanged(const SessionPartition& cached, const SessionAnswer& answer) noexcept {
-  return answer.hasRecords || answer.failed || answer.diverging || answer.redirects ||
-         cached.sentHighWatermark != answer.highWatermark || cached.sentLogStartOffset != answer.logStartOffset;
+bool hasChanged(const SessionPartition& cached, const PartitionOutcome& result) noexcept {
+  return result.hasRecords || result.failed || result.diverging || result.redirects ||
+         cached.sentHighWatermark != result.highWatermark || cached.sentLogStartOffset != result.logStartOffset;
 }
 
-void remember(SessionPartition& cached, const SessionAnswer& answer) noexcept {
+void remember(SessionPartition& cached, const PartitionOutcome& result) noexcept {
   // After an error, include the partition in the next response even if its offsets are unchanged.
-  cached.sentHighWatermark = answer.failed ? -1 : answer.highWatermark;
-  cached.sentLogStartOffset = answer.logStartOffset;
+  cached.sentHighWatermark = result.failed ? -1 : result.highWatermark;
+  cached.sentLogStartOffset = result.logStartOffset;
 }
 
 }  // namespace
@@ -127,20 +127,20 @@ FetchContext FetchSessions::begin(const protocol::FetchRequest& request, bool us
 
 FetchContext FetchSessions::beginIncremental(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now) {
   FetchContext context{.usesTopicIds = usesTopicIds};
-  const auto refuse = [&](ErrorCode error) {
+  const auto reject = [&](ErrorCode error) {
     context.kind = FetchContext::Kind::Failed;
     context.error = error;
     return context;
   };
   const auto found = sessions_.find(request.sessionId);
-  if (found == sessions_.end()) return refuse(ErrorCode::FetchSessionIdNotFound);
+  if (found == sessions_.end()) return reject(ErrorCode::FetchSessionIdNotFound);
   Session& session = *found->second;
-  if (session.epoch != request.sessionEpoch) return refuse(ErrorCode::InvalidFetchSessionEpoch);
-  if (session.usesTopicIds != usesTopicIds) return refuse(ErrorCode::FetchSessionTopicIdError);
+  if (session.epoch != request.sessionEpoch) return reject(ErrorCode::InvalidFetchSessionEpoch);
+  if (session.usesTopicIds != usesTopicIds) return reject(ErrorCode::FetchSessionTopicIdError);
   if (session.order.size() + partitionsIn(request) >
       2 * kMaxSessionPartitions) {  // doubled because the request may repeat every partition in the session
     sessions_.erase(found);
-    return refuse(ErrorCode::FetchSessionIdNotFound);  // the client starts over and gets no session
+    return reject(ErrorCode::FetchSessionIdNotFound);  // the client starts over and gets no session
   }
   for (const SessionPartition& partition : partitionsOf(request, usesTopicIds)) session.put(partition);
   for (const auto& topic : request.forgottenTopicsData)
@@ -161,7 +161,7 @@ FetchContext FetchSessions::beginIncremental(const protocol::FetchRequest& reque
   return context;
 }
 
-FetchAnswer FetchSessions::finish(FetchContext& context, TimePoint now) {
+SessionOutcome FetchSessions::finish(FetchContext& context, TimePoint now) {
   if (context.kind == FetchContext::Kind::Full) context.sessionId = create(context, now);
   if (context.kind == FetchContext::Kind::Incremental) {
     // A fetch on another connection may have used or closed the session while this one waited.
@@ -172,15 +172,16 @@ FetchAnswer FetchSessions::finish(FetchContext& context, TimePoint now) {
   return {context.error, context.sessionId};
 }
 
-bool FetchSessions::report(const FetchContext& context, const SessionPartitionKey& key, const SessionAnswer& answer) {
+bool FetchSessions::report(const FetchContext& context, const SessionPartitionKey& key,
+                           const PartitionOutcome& result) {
   if (context.sessionId == kNoSession) return true;
   Session& session = *sessions_.at(context.sessionId);
   const auto held = session.byKey.find(key);
   if (held == session.byKey.end()) return true;
   const bool isFull = context.kind == FetchContext::Kind::Full;
-  const bool isIncluded = isFull || hasChanged(*held->second, answer);
-  remember(*held->second, answer);
-  if (answer.hasRecords && !isFull) session.order.splice(session.order.end(), session.order, held->second);
+  const bool isIncluded = isFull || hasChanged(*held->second, result);
+  remember(*held->second, result);
+  if (result.hasRecords && !isFull) session.order.splice(session.order.end(), session.order, held->second);
   return isIncluded;
 }
 

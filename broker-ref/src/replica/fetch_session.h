@@ -45,7 +45,7 @@ struct SessionPartition {
 };
 
 /// The parts of a read result that decide whether the response includes the partition.
-struct SessionAnswer {
+struct PartitionOutcome {
   std::int64_t highWatermark = -1;
   std::int64_t logStartOffset = -1;
   bool hasRecords = false;
@@ -66,7 +66,7 @@ struct FetchContext {
 };
 
 /// The session fields of a response.
-struct FetchAnswer {
+struct SessionOutcome {
   ErrorCode error = ErrorCode::None;
   std::int32_t sessionId = 0;
 };
@@ -98,9 +98,10 @@ class FetchSessions {
   [[nodiscard]] FetchContext begin(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now);
   /// Creates a session for a full fetch, or validates the session of an incremental fetch. On success, call report()
   /// for each partition before any other call.
-  [[nodiscard]] FetchAnswer finish(FetchContext& context, TimePoint now);
+  [[nodiscard]] SessionOutcome finish(FetchContext& context, TimePoint now);
   /// Remembers a partition's result, and returns whether the response must include it.
-  [[nodiscard]] bool report(const FetchContext& context, const SessionPartitionKey& key, const SessionAnswer& answer);
+  [[nodiscard]] bool report(const FetchContext& context, const SessionPartitionKey& key,
+                            const PartitionOutcome& result);
 
   [[nodiscard]] std::size_t size() const noexcept { return sessions_.size(); }
   [[nodiscard]] std::size_t partitionCount() const noexcept;

@@ -57,25 +57,25 @@ FollowerPosition positionOf(log::PartitionLog& log, std::int32_t partition, std:
 }
 
 Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool hasMatched,
-                        const protocol::FetchResponse::PartitionData& answer, std::int64_t nowMillis) {
-  const bool isOutOfRange = answer.errorCode == ErrorCode::OffsetOutOfRange && answer.logStartOffset >= 0;
-  if (isOutOfRange && (isEmpty(log) || log.logEndOffset() < answer.logStartOffset))
-    return startAt(log, answer.logStartOffset);
-  if (answer.errorCode != ErrorCode::None) return fail(answer.errorCode);
+                        const protocol::FetchResponse::PartitionData& response, std::int64_t nowMillis) {
+  const bool isOutOfRange = response.errorCode == ErrorCode::OffsetOutOfRange && response.logStartOffset >= 0;
+  if (isOutOfRange && (isEmpty(log) || log.logEndOffset() < response.logStartOffset))
+    return startAt(log, response.logStartOffset);
+  if (response.errorCode != ErrorCode::None) return fail(response.errorCode);
   // The leader has forgotten the epochs below its log start, so the logs may have diverged at any earlier offset. Start
   // over from the leader's log start.
-  if (answer.divergingEpoch.epoch >= 0 && answer.logStartOffset > 0 &&
-      answer.divergingEpoch.endOffset <= answer.logStartOffset)
-    return startAt(log, answer.logStartOffset);
-  if (answer.divergingEpoch.epoch >= 0)
-    return truncate(log, answer.divergingEpoch.epoch, answer.divergingEpoch.endOffset);
+  if (response.divergingEpoch.epoch >= 0 && response.logStartOffset > 0 &&
+      response.divergingEpoch.endOffset <= response.logStartOffset)
+    return startAt(log, response.logStartOffset);
+  if (response.divergingEpoch.epoch >= 0)
+    return truncate(log, response.divergingEpoch.epoch, response.divergingEpoch.endOffset);
   // If our log ends exactly at the leader's log start, the leader cannot check it for divergence. Our producer state
   // may be wrong, so start over.
-  if (!hasMatched && !isEmpty(log) && log.logEndOffset() == answer.logStartOffset && lastEpoch(log) < leaderEpoch)
-    return startAt(log, answer.logStartOffset);
+  if (!hasMatched && !isEmpty(log) && log.logEndOffset() == response.logStartOffset && lastEpoch(log) < leaderEpoch)
+    return startAt(log, response.logStartOffset);
   Followed result = Followed::Appended;
-  if (answer.records && !answer.records->empty()) {
-    const Buffer batches = answer.records->buffer();
+  if (response.records && !response.records->empty()) {
+    const Buffer batches = response.records->buffer();
     KLAMM_TRY(checkEpochs(batches, lastEpoch(log), leaderEpoch));
     KLAMM_TRY_ASSIGN(const auto first, record::BatchHeader::parse(batches));
     // DeleteRecords may have moved the leader's log start into the middle of a batch.
@@ -85,8 +85,8 @@ Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool h
     if (const log::AppendResult appended = log.appendAsFollower(batches, nowMillis); appended.error)
       return fail(appended.error);
   }
-  const std::int64_t committed = log.setHighWatermark(std::max(answer.highWatermark, log.highWatermark()));
-  KLAMM_TRY(log.advanceLogStartOffset(std::min(answer.logStartOffset, committed)));
+  const std::int64_t committed = log.setHighWatermark(std::max(response.highWatermark, log.highWatermark()));
+  KLAMM_TRY(log.advanceLogStartOffset(std::min(response.logStartOffset, committed)));
   return result;
 }
 

@@ -22,6 +22,6 @@ enum class Followed : std::uint8_t {
 /// the high watermark only as far as the log is known to match the leader's. Fails with the leader's or the log's
 /// error. `hasMatched` is true once a call in this leader epoch has returned Appended.
 [[nodiscard]] Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool hasMatched,
-                                      const protocol::FetchResponse::PartitionData& answer, std::int64_t nowMillis);
+                                      const protocol::FetchResponse::PartitionData& response, std::int64_t nowMillis);
 
 }  // namespace klamm::broker

@@ -81,7 +81,7 @@ bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration
   return true;
 }
 
-void InSyncReplicas::onRefused() { proposal_ = committed(); }
+void InSyncReplicas::onRejected() { proposal_ = committed(); }
 
 void InSyncReplicas::onUnchanged() {
   proposal_.reset();

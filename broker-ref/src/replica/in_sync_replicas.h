@@ -44,7 +44,7 @@ inline constexpr StateTable<FollowerState, 4> kFollowerStates(
 /// Decides how far the high watermark may go, and which in-sync replicas (ISR) to propose to the controller.
 ///
 ///     committed --a follower lags or has caught up--> proposed --new partition epoch in the metadata--> committed
-///                                                        +--refused--> the committed ISR is proposed again
+///                                                        +--rejected--> the committed ISR is proposed again
 ///
 /// The controller may have accepted a proposal whose response was lost, or may still accept a delayed copy. So the high
 /// watermark waits for the committed and the proposed replicas until the partition epoch changes.
@@ -66,7 +66,7 @@ class InSyncReplicas {
   /// Proposes to drop the followers that have lagged for longer than `maxLag`. Returns false if there are none.
   [[nodiscard]] bool dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag);
   /// Call when the controller rejects the proposal.
-  void onRefused();
+  void onRejected();
   /// Call when the controller accepts a proposal that changes nothing, so there is no new partition epoch.
   void onUnchanged();
 

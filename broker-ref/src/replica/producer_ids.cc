@@ -4,7 +4,7 @@
 
 namespace klamm::broker {
 
-void ProducerIds::take(const Ask& ask, Taken done) {
+void ProducerIds::take(const RequestBlock& requestBlock, Taken done) {
   if (next_ < end_) {
     done(next_++);
     return;
@@ -14,17 +14,17 @@ void ProducerIds::take(const Ask& ask, Taken done) {
     return;
   }
   waiting_.push_back(std::move(done));
-  if (!std::exchange(asked_, true)) ask();
+  if (!std::exchange(isRequested_, true)) requestBlock();
 }
 
-std::optional<std::int64_t> ProducerIds::tryTake(const Ask& ask) {
+std::optional<std::int64_t> ProducerIds::tryTake(const RequestBlock& requestBlock) {
   if (next_ < end_) return next_++;
-  if (!std::exchange(asked_, true)) ask();
+  if (!std::exchange(isRequested_, true)) requestBlock();
   return std::nullopt;
 }
 
-void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const Ask& ask) {
-  asked_ = false;
+void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const RequestBlock& requestBlock) {
+  isRequested_ = false;
   next_ = first;
   end_ = first + count;
   while (!waiting_.empty() && next_ < end_) {
@@ -32,11 +32,11 @@ void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const Ask
     waiting_.pop_front();
     done(next_++);
   }
-  if (!waiting_.empty() && !std::exchange(asked_, true)) ask();
+  if (!waiting_.empty() && !std::exchange(isRequested_, true)) requestBlock();
 }
 
-void ProducerIds::blockRefused(const Error& error) {
-  asked_ = false;
+void ProducerIds::blockRejected(const Error& error) {
+  isRequested_ = false;
   for (Taken& done : std::exchange(waiting_, {})) done(fail(error));
 }
 

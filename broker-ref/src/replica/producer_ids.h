@@ -14,32 +14,32 @@ namespace klamm::broker {
 /// Takes ids from the current block and requests another when it runs out. A block is committed before it is used, so
 /// no id is ever issued twice. A crash loses the rest of the block.
 ///
-///     block [1000, 2000):  1000 1001 ... 1999 | take() asks for a block, waits | [2000, 3000): 2000 ...
+///     block [1000, 2000):  1000 1001 ... 1999 | take() requests a block, waits | [2000, 3000): 2000 ...
 ///
 /// Threading: the loop.
 class ProducerIds {
  public:
   using Taken = InlineFunction<void(Result<std::int64_t>), 64>;
-  /// Requests a block from the controller. blockArrived() or blockRefused() follows, possibly before it returns.
-  using Ask = std::function<void()>;
+  /// Requests a block from the controller. blockArrived() or blockRejected() follows, possibly before it returns.
+  using RequestBlock = std::function<void()>;
 
   /// Calls `done` with an id, immediately or when the next block arrives.
-  void take(const Ask& ask, Taken done);
+  void take(const RequestBlock& requestBlock, Taken done);
   /// Returns an id if the current block has one. Otherwise requests the next block.
-  [[nodiscard]] std::optional<std::int64_t> tryTake(const Ask& ask);
+  [[nodiscard]] std::optional<std::int64_t> tryTake(const RequestBlock& requestBlock);
   /// Puts an unused id back. Has no effect if another one has been taken since.
   void giveBack(std::int64_t id) noexcept {
     if (id == next_ - 1) next_ = id;
   }
-  void blockArrived(std::int64_t first, std::int32_t count, const Ask& ask);
-  void blockRefused(const Error& error);
+  void blockArrived(std::int64_t first, std::int32_t count, const RequestBlock& requestBlock);
+  void blockRejected(const Error& error);
   [[nodiscard]] std::size_t waiting() const noexcept { return waiting_.size(); }
 
  private:
   static constexpr std::size_t kMaxBacklog = 10'000;
   std::int64_t next_ = 0;
   std::int64_t end_ = 0;
-  bool asked_ = false;
+  bool isRequested_ = false;
   std::deque<Taken> waiting_;
 };
 

@@ -26,17 +26,17 @@ struct ReplicaManager::WaitingAppend final : DelayedOperation {
         found != nullptr ? found->isCommitted(result.lastOffset + 1)
                          : Result<bool>(fail(failed ? ErrorCode::KafkaStorageError : ErrorCode::NotLeaderOrFollower));
     if (committed && !*committed) return false;
-    if (!committed) refuse(committed.error());
+    if (!committed) reject(committed.error());
     done(std::move(result));
     return true;
   }
   void expire() override {
     if (tryComplete()) return;
-    refuse({ErrorCode::RequestTimedOut,
+    reject({ErrorCode::RequestTimedOut,
             fmt::format("{}: timed out waiting for the in-sync replicas", partition.toString())});
     done(std::move(result));
   }
-  void refuse(Error error) {
+  void reject(Error error) {
     result.error = std::move(error);
     result.baseOffset = result.lastOffset = -1;
   }
@@ -186,7 +186,7 @@ void ReplicaManager::discardStrays(const std::function<bool(const TopicPartition
     if (auto discarded = logs_.discard(partition, worker_); !discarded)
       options_.log.warn("{}: {}", partition.toString(), discarded.error().context());
   }
-  if (housekeeping_ == 0) startHousekeeping();  // even without partitions, directories of deleted ones may remain
+  if (housekeeping_ == 0) startHousekeeping();  // even without partitions, the directories of deleted ones may remain
 }
 
 Partition* ReplicaManager::find(const TopicPartition& partition) noexcept {

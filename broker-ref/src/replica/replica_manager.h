@@ -61,7 +61,7 @@ struct FetchPartition {
   std::optional<std::int32_t> lastFetchedEpoch = {};
   std::int64_t logStartOffset = -1;                ///< sent only by followers
   std::int64_t highWatermark = kAnyHighWatermark;  ///< sent only by followers (KIP-1166)
-  ErrorCode refusal = ErrorCode::None;             ///< if set, the partition is not read and does not end the wait
+  ErrorCode rejection = ErrorCode::None;           ///< if set, the partition is not read and does not end the wait
 };
 
 struct FetchParams {
@@ -152,7 +152,7 @@ class ReplicaManager {
   [[nodiscard]] Status apply(const PartitionAssignment& assignment, const log::LogConfig& config);
   /// Applies new settings to all partitions of a topic.
   void setConfig(const std::string& topic, const log::LogConfig& config);
-  /// Removes a partition of a deleted topic: answers its waiting requests and deletes its directory.
+  /// Removes a partition of a deleted topic: completes its waiting requests and deletes its directory.
   [[nodiscard]] Status remove(const TopicPartition& partition);
   /// Sets aside partition directories that are not in the metadata; see LogManager::discard().
   void discardStrays(const std::function<bool(const TopicPartition&)>& isKnown);
@@ -179,18 +179,18 @@ class ReplicaManager {
   bool dropLaggingFollowers(Duration maxLag, TopicPartition& cursor);
   /// Wakes the consumers of a follower whose log or high watermark has advanced.
   void onFollowed(Partition& partition, std::uint64_t bytes) { progressed(partition, bytes); }
-  /// Asks to remove the replica from the ISR if its disk caused the write failure.
+  /// Requests the replica's removal from the ISR if its disk caused the write failure.
   void onWriteFailed(const Partition& partition, const Error& error);
   [[nodiscard]] ReplicationThrottle& leaderThrottle() noexcept { return leaderThrottle_; }
   [[nodiscard]] ReplicationThrottle& followerThrottle() noexcept { return followerThrottle_; }
 
   // --- requests ------------------------------------------------------------------------------------------------------
-  /// Appends to a partition that this broker leads; answers when `requiredAcks` replicas have it, or the time is up.
+  /// Appends to a partition that this broker leads; responds when `requiredAcks` replicas have it, or the time is up.
   /// Returns false if the worker has to check the batch first; a later append could then overtake it.
   bool append(const TopicPartition& partition, const Buffer& batches, const AppendParams& params, AppendCallback done);
   /// Reads, waiting up to maxWait for minBytes. Errors are returned immediately.
   Purgatory::Id fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done);
-  /// Answers a waiting fetch now with whatever is available.
+  /// Completes a waiting fetch now with whatever is available.
   void endWait(Purgatory::Id fetch);
   /// Implements ListOffsets for one partition. Takes a timestamp or a special negative value. The offset is -1 if
   /// nothing is found.
@@ -201,13 +201,13 @@ class ReplicaManager {
                                                       std::optional<std::int32_t> currentLeaderEpoch,
                                                       std::int32_t leaderEpoch);
   [[nodiscard]] Result<std::int64_t> deleteRecords(const TopicPartition& partition, std::int64_t offset);
-  /// Answers when every in-sync replica has deleted the records below `offset`, or with an error if that fails.
+  /// Responds when every in-sync replica has deleted the records below `offset`, or with an error if that fails.
   void awaitLowWatermark(const TopicPartition& partition, std::int64_t offset, Millis timeout,
                          InlineFunction<void(ErrorCode), 64> done);
 
   /// Syncs all appended data on the worker, then calls `done`.
   void flush(const TopicPartition& partition, InlineFunction<void(Status), 64> done);
-  /// Answers all waiting requests and stops using the partitions. The LogManager closes the logs.
+  /// Completes all waiting requests and stops using the partitions. The LogManager closes the logs.
   void close();
 
  private:
@@ -220,7 +220,7 @@ class ReplicaManager {
               log::BatchValidation* checked, AppendCallback done);
   /// Validates an expensive batch on the worker, then appends it.
   void appendLater(Partition& partition, const Buffer& batches, const AppendParams& params, AppendCallback done);
-  /// Reads all partitions of the fetch, then answers it or lets it wait.
+  /// Reads all partitions of the fetch, then responds or lets it wait.
   void read(std::unique_ptr<DelayedFetch> fetch);
   void settle(std::unique_ptr<DelayedFetch> fetch);
 
@@ -242,7 +242,7 @@ class ReplicaManager {
   void progressed(Partition& partition, std::uint64_t bytes = 0);
   void expireAll(const Partition& partition);
   [[nodiscard]] Status open(const PartitionAssignment& assignment, const log::LogConfig& config);
-  /// Forgets a partition and answers its waiting requests.
+  /// Forgets a partition and completes its waiting requests.
   void drop(const TopicPartition& partition);
   void schedule();
   void startHousekeeping();

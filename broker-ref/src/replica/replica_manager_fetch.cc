@@ -8,7 +8,7 @@
 namespace klamm::broker {
 namespace {
 
-[[nodiscard]] FetchedPartition refused(ErrorCode code) { return {.error = code}; }
+[[nodiscard]] FetchedPartition rejected(ErrorCode code) { return {.error = code}; }
 
 [[nodiscard]] bool matchesLog(const FetchedPartition& read) {
   return read.error == ErrorCode::None && !read.divergingEpoch;
@@ -41,7 +41,7 @@ void ReplicaManager::read(std::unique_ptr<DelayedFetch> fetch) { slices_.run(Rea
 
 void ReplicaManager::settle(std::unique_ptr<DelayedFetch> fetch) {
   if (!reading_.empty()) reading_.erase(fetch->id());
-  if (!fetch->answerIfEnough()) {
+  if (!fetch->respondIfEnough()) {
     std::vector<Purgatory::Key> keys = fetch->keys();
     const Purgatory::Id id = fetch->id();
     const TimePoint deadline = fetch->deadline();
@@ -61,15 +61,15 @@ void ReplicaManager::endWait(Purgatory::Id fetch) {
 FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchPartition& wanted, std::uint64_t budget,
                                          bool minOneMessage, bool isFirstRead) {
   Partition* partition = find(wanted.partition);
-  if (partition == nullptr) return refused(whyMissing(wanted.partition));
+  if (partition == nullptr) return rejected(whyMissing(wanted.partition));
   if (!wanted.topicId.isZero() && wanted.topicId != partition->topicId())
-    return refused(ErrorCode::InconsistentTopicId);
+    return rejected(ErrorCode::InconsistentTopicId);
   const ErrorCode error = partition->checkLeader(wanted.currentLeaderEpoch);
   const bool acceptsFollower =
       params.replicaId == kDebuggingConsumer || (params.acceptsFollower && partition->isInSync(options_.brokerId));
-  if (error != ErrorCode::None && !(error == ErrorCode::NotLeaderOrFollower && acceptsFollower)) return refused(error);
+  if (error != ErrorCode::None && !(error == ErrorCode::NotLeaderOrFollower && acceptsFollower)) return rejected(error);
   if (params.replicaId < 0) return readForConsumer(*partition, params, wanted, budget, minOneMessage);
-  if (!partition->isFollower(params.replicaId)) return refused(ErrorCode::NotLeaderOrFollower);
+  if (!partition->isFollower(params.replicaId)) return rejected(ErrorCode::NotLeaderOrFollower);
   FetchedPartition result = readForFollower(*partition, params.replicaId, wanted, budget, minOneMessage);
   if (isFirstRead && matchesLog(result)) noteFollower(*partition, params, wanted);
   return result;
@@ -85,7 +85,7 @@ FetchedPartition ReplicaManager::readLog(Partition& partition, const FetchPartit
                           .totalAppended = log.bytesAppended()};
   if (wanted.lastFetchedEpoch) {
     const log::EpochEntry end = log.leaderEpochs().endOffsetFor(*wanted.lastFetchedEpoch, log.logEndOffset());
-    if (end.epoch < 0) return refused(ErrorCode::OffsetOutOfRange);
+    if (end.epoch < 0) return rejected(ErrorCode::OffsetOutOfRange);
     if (end.epoch < *wanted.lastFetchedEpoch || end.startOffset < wanted.fetchOffset) {
       result.divergingEpoch = DivergingEpoch{end.epoch, end.startOffset};
       return result;
@@ -96,7 +96,7 @@ FetchedPartition ReplicaManager::readLog(Partition& partition, const FetchPartit
   if (!read) {
     if (read.error().code() != ErrorCode::OffsetOutOfRange)
       options_.log.error("{}: fetch at {}: {}", log.name(), wanted.fetchOffset, read.error().context());
-    return refused(read.error().code());
+    return rejected(read.error().code());
   }
   result.records = std::move(read->records);
   result.aborted = std::move(read->aborted);
@@ -134,7 +134,7 @@ FetchedPartition ReplicaManager::readForConsumer(Partition& partition, const Fet
   // A follower that lacks the offset may simply be lagging. It therefore makes the consumer reset its position only if
   // the offset is below the log start.
   const bool isCertain = partition.isLeader() || wanted.fetchOffset < partition.logStartOffset();
-  if (!matchesLog(result)) return isCertain ? result : refused(ErrorCode::NotLeaderOrFollower);
+  if (!matchesLog(result)) return isCertain ? result : rejected(ErrorCode::NotLeaderOrFollower);
   result.preferredReadReplica = nearer;
   result.isUrgent = nearer >= 0;
   return result;

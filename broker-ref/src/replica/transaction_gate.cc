@@ -82,7 +82,7 @@ void TransactionGate::send(std::int32_t coordinator, Inquiries inquiries) {
       for (const auto& result : response->resultsByTransaction)
         if (auto found = sent->extract(result.transactionalId)) settle(std::move(found.mapped()), result);
     }
-    for (auto& [id, unanswered] : *sent) failAll(unanswered, ErrorCode::CoordinatorNotAvailable);
+    for (auto& [id, remaining] : *sent) failAll(remaining, ErrorCode::CoordinatorNotAvailable);
     if (!waiting_.empty()) dispatcher_.post();
   });
 }

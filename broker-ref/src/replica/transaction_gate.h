@@ -1,5 +1,5 @@
 #pragma once
-// Asks the transaction coordinator before a producer's first write to a partition (KIP-890).
+// Checks with the transaction coordinator before a producer's first write to a partition (KIP-890).
 
 #include <cstdint>
 #include <functional>

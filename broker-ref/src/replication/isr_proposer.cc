@@ -48,7 +48,7 @@ void IsrProposer::onAnswer(const PartitionEpochs& sent, const protocol::AlterPar
       const auto asked = sent.find({topic.topicId, result.partitionIndex});
       if (partition == nullptr || asked == sent.end() || asked->second != partition->assignment().partitionEpoch)
         continue;
-      if (result.errorCode == ErrorCode::IneligibleReplica) partition->inSync().onRefused();
+      if (result.errorCode == ErrorCode::IneligibleReplica) partition->inSync().onRejected();
       if (result.errorCode == ErrorCode::None && result.partitionEpoch == asked->second)
         partition->inSync().onUnchanged();
     }

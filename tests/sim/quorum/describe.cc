@@ -21,7 +21,7 @@ std::string describe(const Request& request) {
   return fmt::format("fetch after {} of epoch {}, in epoch {}", fetch.end.offset, fetch.end.epoch, fetch.epoch);
 }
 
-std::string describe(const QuorumNetwork::Answer& response) {
+std::string describe(const QuorumNetwork::Outcome& response) {
   const auto knows = [](const Leadership& known) {
     return fmt::format("epoch {}, leader {}", known.epoch, known.leaderId);
   };

@@ -8,6 +8,6 @@
 namespace klamm::quorum_sim {
 
 [[nodiscard]] std::string describe(const broker::raft::Request& request);
-[[nodiscard]] std::string describe(const broker::raft::QuorumNetwork::Answer& response);
+[[nodiscard]] std::string describe(const broker::raft::QuorumNetwork::Outcome& response);
 
 }  // namespace klamm::quorum_sim

@@ -35,7 +35,7 @@ void Invariants::sends(Replica& node, const Request& request) {
     voted(node, node.id(), vote->epoch);
 }
 
-void Invariants::receives(Replica& node, const QuorumNetwork::Answer& response) {
+void Invariants::receives(Replica& node, const QuorumNetwork::Outcome& response) {
   if (std::holds_alternative<broker::raft::SnapshotResponse>(response)) of(node).fetchedFrom.reset();
   const auto* fetched = std::get_if<broker::raft::FetchResponse>(&response);
   if (fetched != nullptr && (!fetched->records.empty() || fetched->diverging)) of(node).fetchedFrom.reset();

@@ -28,7 +28,7 @@ class Invariants {
   /// Called when the process has died during a write.
   void mayEndAnywhere(Replica& node) { of(node).fetchedFrom.reset(); }
   /// Called when a response reaches the node.
-  void receives(Replica& node, const QuorumNetwork::Answer& response);
+  void receives(Replica& node, const QuorumNetwork::Outcome& response);
   void sends(Replica& node, const Request& request);
   void responds(Replica& node, const Leadership& known);
   void votes(Replica& node, const VoteRequest& request);

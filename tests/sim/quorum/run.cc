@@ -330,15 +330,15 @@ class Quorum {
     for (const Part& part : parts.list()) bytes += asText(std::get<Buffer>(part).view());
     return Buffer::copyOf(asBytes(bytes));
   }
-  void finishLater(const std::shared_ptr<Call>& call, QuorumNetwork::Answer response) {
+  void finishLater(const std::shared_ptr<Call>& call, QuorumNetwork::Outcome response) {
     events_.add(
         events_.now() + delay(),
-        [this, call, response = std::make_shared<QuorumNetwork::Answer>(std::move(response))] {
+        [this, call, response = std::make_shared<QuorumNetwork::Outcome>(std::move(response))] {
           finish(call, std::move(*response));
         },
         call->sender);
   }
-  void finish(const std::shared_ptr<Call>& call, QuorumNetwork::Answer response) {
+  void finish(const std::shared_ptr<Call>& call, QuorumNetwork::Outcome response) {
     const auto done = std::exchange(call->done, nullptr);
     if (!done) return;
     if (trace_.isKept()) logEvent(fmt::format("  {} to {}: {}", call->to, call->from, describe(response)));

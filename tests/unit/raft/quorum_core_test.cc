@@ -55,8 +55,8 @@ class QuorumCoreTest : public testing::Test, protected QuorumLog {
   /// Makes this node the leader of `epoch`, with node 2's votes.
   void lead(std::int32_t epoch) {
     core->start(now);
-    core->onAnswer(2, vote(1, epoch - 1, true), {.isGranted = true}, now);
-    core->onAnswer(2, vote(1, epoch), {.isGranted = true}, now);
+    core->onResponse(2, vote(1, epoch - 1, true), {.isGranted = true}, now);
+    core->onResponse(2, vote(1, epoch), {.isGranted = true}, now);
     ASSERT_TRUE(core->isLeader());
     (void)core->takeActions();
   }
@@ -110,7 +110,7 @@ TEST_F(QuorumCoreTest, RejectsPreVotesWhileTheLeaderIsAlive) {
   restart({.leaderId = 2, .leaderEpoch = 4, .voters = {1, 2, 3}});
   core->start(now);
   const auto sent = take<Send>();
-  core->onAnswer(2, std::get<FetchRequest>(sent.at(0).request), {.known = {2, 4}, .highWatermark = 0}, now);
+  core->onResponse(2, std::get<FetchRequest>(sent.at(0).request), {.known = {2, 4}, .highWatermark = 0}, now);
   EXPECT_FALSE(core->onVote(vote(3, 4, true), now).isGranted) << "should reject a pre-vote while the leader is alive";
   EXPECT_EQ(core->epoch(), 4);
   EXPECT_TRUE(take<Persist>().empty()) << "a pre-vote should not write to disk";
@@ -141,11 +141,11 @@ TEST_F(QuorumCoreTest, ANewLeaderReportsNoHighWatermarkUntilItCommitsInItsEpoch)
   restart({.leaderId = 2, .leaderEpoch = 1, .voters = {1, 2, 3}});
   core->start(now);
   const auto sent = std::get<FetchRequest>(take<Send>().at(0).request);
-  core->onAnswer(2, sent, {.known = {2, 1}, .highWatermark = 30},
-                 now);  // the leader then commits all 40 records and dies
-  core->onNoAnswer(2, std::get<FetchRequest>(take<Send>().at(0).request), true, now);
-  core->onAnswer(3, vote(1, 1, true), {.isGranted = true}, now);
-  core->onAnswer(3, vote(1, 2), {.isGranted = true}, now);
+  core->onResponse(2, sent, {.known = {2, 1}, .highWatermark = 30},
+                   now);  // the leader then commits all 40 records and dies
+  core->onNoResponse(2, std::get<FetchRequest>(take<Send>().at(0).request), true, now);
+  core->onResponse(3, vote(1, 1, true), {.isGranted = true}, now);
+  core->onResponse(3, vote(1, 2), {.isGranted = true}, now);
   ASSERT_TRUE(core->isLeader());
   EXPECT_EQ(fetch(3, 40, 1).highWatermark, -1) << "a starting node would mistake stale metadata for current";
   grow(41, 2);
@@ -176,7 +176,7 @@ TEST_F(QuorumCoreTest, ElectionsAndCommitsNeedAMajorityForEveryQuorumSize) {
     for (const bool isPreVote : {true, false}) {
       for (int id = 2; id <= majority; ++id) {
         ASSERT_EQ(core->role(), isPreVote ? Role::Prospective : Role::Candidate);
-        core->onAnswer(id, vote(1, core->epoch(), isPreVote), {.isGranted = true}, now);
+        core->onResponse(id, vote(1, core->epoch(), isPreVote), {.isGranted = true}, now);
       }
     }
     ASSERT_TRUE(core->isLeader());
@@ -219,7 +219,7 @@ TEST_F(QuorumCoreTest, IgnoresALateFetchResponseFromAnEarlierLeader) {
   const auto sent = std::get<FetchRequest>(take<Send>().back().request);
   (void)core->onBeginEpoch({.leadership = {3, 5}}, now);
   (void)core->takeActions();
-  core->onAnswer(2, sent, {.known = {2, 4}, .highWatermark = 7, .records = Buffer::copyOf(asBytes("late"))}, now);
+  core->onResponse(2, sent, {.known = {2, 4}, .highWatermark = 7, .records = Buffer::copyOf(asBytes("late"))}, now);
   EXPECT_TRUE(take<AppendFetched>().empty());
 }
 
@@ -229,7 +229,7 @@ TEST_F(QuorumCoreTest, TruncatesToTheEndOffsetOfTheDivergingEpoch) {
   core->start(now);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
   const auto sent = std::get<FetchRequest>(take<Send>().back().request);
-  core->onAnswer(2, sent, {.known = {2, 4}, .diverging = LogEnd{80, 2}}, now);
+  core->onResponse(2, sent, {.known = {2, 4}, .diverging = LogEnd{80, 2}}, now);
   const auto cuts = take<Truncate>();
   ASSERT_EQ(cuts.size(), 1U);
   EXPECT_EQ(cuts[0].offset, 80);
@@ -239,27 +239,27 @@ TEST_F(QuorumCoreTest, ARefusedConnectionToTheLeaderStartsAnElection) {
   core->start(now);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
   const auto sent = take<Send>().back();
-  core->onNoAnswer(2, sent.request, true, now);
+  core->onNoResponse(2, sent.request, true, now);
   EXPECT_EQ(core->role(), Role::Prospective);
   EXPECT_EQ(take<Send>().size(), 2U);
-  core->onAnswer(3, vote(1, 4, true), {.known = {-1, 4}, .isGranted = true}, now);
-  core->onAnswer(3, vote(1, 5), {.known = {-1, 5}, .isGranted = true}, now);
+  core->onResponse(3, vote(1, 4, true), {.known = {-1, 4}, .isGranted = true}, now);
+  core->onResponse(3, vote(1, 5), {.known = {-1, 5}, .isGranted = true}, now);
   EXPECT_TRUE(core->isLeader()) << "should be elected without waiting for a timeout";
 }
 
 TEST_F(QuorumCoreTest, RetriesASplitVoteQuicklyWhenTheThirdVoterIsDown) {
   core->start(now);
-  core->onAnswer(2, vote(1, 0, true), {.isGranted = true}, now);
+  core->onResponse(2, vote(1, 0, true), {.isGranted = true}, now);
   ASSERT_EQ(core->role(), Role::Candidate);
   for (const bool isGoneFirst : {true, false}) {
-    if (isGoneFirst) core->onNoAnswer(3, vote(1, core->epoch()), true, now);
-    core->onAnswer(2, vote(1, core->epoch()), {.known = {-1, core->epoch()}}, now);
-    if (!isGoneFirst) core->onNoAnswer(3, vote(1, core->epoch()), true, now);
+    if (isGoneFirst) core->onNoResponse(3, vote(1, core->epoch()), true, now);
+    core->onResponse(2, vote(1, core->epoch()), {.known = {-1, core->epoch()}}, now);
+    if (!isGoneFirst) core->onNoResponse(3, vote(1, core->epoch()), true, now);
     EXPECT_LE(core->nextTick(), now + 100ms);
     now += 100ms;
     core->tick(now);
     EXPECT_EQ(core->role(), Role::Prospective);
-    core->onAnswer(2, vote(1, core->epoch(), true), {.known = {-1, core->epoch()}, .isGranted = true}, now);
+    core->onResponse(2, vote(1, core->epoch(), true), {.known = {-1, core->epoch()}, .isGranted = true}, now);
     ASSERT_EQ(core->role(), Role::Candidate);
   }
 }
@@ -269,7 +269,7 @@ TEST_F(QuorumCoreTest, AfterMutualPreVotesOneNodeWaitsForTheOthersVoteRequest) {
   setVoters({{.id = 0}, {.id = 1}, {.id = 2}});
   core->start(now);
   EXPECT_TRUE(core->onVote(vote(0, 0, true), now).isGranted);
-  core->onAnswer(0, vote(1, 0, true), {.isGranted = true}, now);
+  core->onResponse(0, vote(1, 0, true), {.isGranted = true}, now);
   now += 150ms;
   core->tick(now);
   EXPECT_EQ(core->role(), Role::Prospective);

@@ -63,7 +63,7 @@ class SnapshotTransfer : public testing::Test, protected QuorumNetwork {
   [[nodiscard]] const R* last() const {
     return requests_.empty() ? nullptr : std::get_if<R>(&requests_.back().first);
   }
-  void respond(Answer response) {
+  void respond(Outcome response) {
     const Done done = requests_.back().second;
     done(std::move(response));
   }

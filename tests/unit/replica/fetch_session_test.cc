@@ -27,10 +27,10 @@ protocol::FetchRequest request(std::int32_t id, std::int32_t epoch,
 
 class FetchSessionTest : public testing::Test {
  protected:
-  struct Finished : FetchAnswer {
+  struct Finished : SessionOutcome {
     std::vector<bool> included = {};
   };
-  Finished finish(FetchContext context, const std::vector<SessionAnswer>& responses, TimePoint now) {
+  Finished finish(FetchContext context, const std::vector<PartitionOutcome>& responses, TimePoint now) {
     Finished result{sessions_.finish(context, now)};
     for (std::size_t i = 0; i < responses.size() && result.error == ErrorCode::None; ++i)
       result.included.push_back(sessions_.report(context, context.partitions[i].key, responses[i]));
@@ -40,7 +40,7 @@ class FetchSessionTest : public testing::Test {
   std::int32_t open(const std::vector<std::pair<std::int32_t, std::int64_t>>& partitions, int seconds = 0) {
     const FetchContext context = sessions_.begin(request(0, 0, partitions), false, at(seconds));
     EXPECT_EQ(context.kind, Kind::Full);
-    return finish(context, std::vector<SessionAnswer>(context.partitions.size(), quiet_), at(seconds)).sessionId;
+    return finish(context, std::vector<PartitionOutcome>(context.partitions.size(), quiet_), at(seconds)).sessionId;
   }
   static std::vector<std::int32_t> numbers(const FetchContext& context) {
     std::vector<std::int32_t> all;
@@ -49,7 +49,7 @@ class FetchSessionTest : public testing::Test {
   }
   std::unique_ptr<Random> random_ = seededRandom(7);
   FetchSessions sessions_{3, *random_};
-  SessionAnswer quiet_{.highWatermark = 10, .logStartOffset = 0};
+  PartitionOutcome quiet_{.highWatermark = 10, .logStartOffset = 0};
 };
 
 TEST_F(FetchSessionTest, AnIncrementalFetchReadsAllAndReportsOnlyWhatChanged) {
@@ -58,7 +58,7 @@ TEST_F(FetchSessionTest, AnIncrementalFetchReadsAllAndReportsOnlyWhatChanged) {
   FetchContext context = sessions_.begin(request(id, 1, {}), false, at(1));
   EXPECT_EQ(context.kind, Kind::Incremental);
   EXPECT_THAT(numbers(context), ElementsAre(0, 1, 2));
-  SessionAnswer records = quiet_;
+  PartitionOutcome records = quiet_;
   records.hasRecords = true;
   records.highWatermark = 20;
   Finished response = finish(context, {quiet_, records, quiet_}, at(1));
@@ -111,11 +111,11 @@ TEST_F(FetchSessionTest, APartitionListedAndForgottenInOneRequestIsReadOnceMore)
 TEST_F(FetchSessionTest, IncludesPartitionsWithANewHighWatermarkLogStartOffsetOrError) {
   const std::int32_t id = open({{0, 10}, {1, 10}, {2, 10}, {3, 10}});
   FetchContext context = sessions_.begin(request(id, 1, {}), false, at(1));
-  SessionAnswer moved = quiet_;
+  PartitionOutcome moved = quiet_;
   moved.highWatermark = 11;
-  SessionAnswer trimmed = quiet_;
+  PartitionOutcome trimmed = quiet_;
   trimmed.logStartOffset = 3;
-  SessionAnswer failed{.failed = true};
+  PartitionOutcome failed{.failed = true};
   EXPECT_THAT(finish(context, {moved, trimmed, failed, quiet_}, at(1)).included, ElementsAre(true, true, true, false));
   context = sessions_.begin(request(id, 2, {}), false, at(2));
   EXPECT_THAT(finish(context, {moved, trimmed, quiet_, quiet_}, at(2)).included, ElementsAre(false, false, true, false))

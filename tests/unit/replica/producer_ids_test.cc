@@ -42,7 +42,7 @@ TEST_F(ProducerIdsTest, RequestsAnotherBlockWhenOneIsTooSmallForAllWaiters) {
 TEST_F(ProducerIdsTest, AnErrorFailsAllWaitersAndTheNextCallerRetries) {
   take();
   take();
-  ids_.blockRefused(ErrorCode::NotController);
+  ids_.blockRejected(ErrorCode::NotController);
   EXPECT_THAT(given_, ElementsAre(-1, -1));
   take();
   EXPECT_EQ(requests_, 2);
