@@ -25,7 +25,7 @@ void BrokerContext::requestProducerIds() {
     ProducerIds& ids = replicas.producerIds();
     if (block.errorCode != ErrorCode::None || block.producerIdLen <= 0) {
       const ErrorCode code = block.errorCode != ErrorCode::None ? block.errorCode : ErrorCode::UnknownServerError;
-      return ids.blockRejectd({code, "the controller returned no producer ids"});
+      return ids.blockRejected({code, "the controller returned no producer ids"});
     }
     ids.blockArrived(block.producerIdStart, block.producerIdLen, [this] { requestProducerIds(); });
   });
