@@ -83,7 +83,7 @@ target_link_libraries(unit_client PRIVATE klamm_producer klamm_consumer klamm_ad
 if(KLAMM_BUILD_TOOLS)
   klamm_unit_tests(tools klamm_tools klamm_record klamm_protocol)
   if(KLAMM_BUILD_BROKER)
-    klamm_unit_tests(storage klamm_tools klamm_raft)
+    klamm_unit_tests(storage klamm_tools klamm_config klamm_raft)
   endif()
 endif()
 if(KLAMM_BUILD_BROKER)

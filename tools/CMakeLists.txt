@@ -3,6 +3,8 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/manual_main.cc)
 if(NOT KLAMM_BUILD_BROKER)
   list(FILTER sources EXCLUDE REGEX /tools/storage/[^/]*$)  # formats directories with the broker's code
+  file(GLOB reader CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/broker-ref/src/config/*.cc)  # reads server.properties
+  list(APPEND sources ${reader})
 endif()
 add_library(klamm_tools STATIC ${sources})
 klamm_compile_settings(klamm_tools)
@@ -13,9 +15,9 @@ target_link_libraries(klamm_tools PUBLIC klamm klamm_base PRIVATE klamm_record k
 
 if(KLAMM_BUILD_BROKER)
   target_compile_definitions(klamm_tools PRIVATE KLAMM_WITH_BROKER)
-  target_link_libraries(klamm_tools PRIVATE klamm_raft klamm_faults)
+  target_link_libraries(klamm_tools PRIVATE klamm_config klamm_raft klamm_faults)
 else()
-  target_include_directories(klamm_tools PRIVATE ${PROJECT_SOURCE_DIR}/broker-ref/src)  # for the interface in faults/nodes.h
+  target_include_directories(klamm_tools PRIVATE ${PROJECT_SOURCE_DIR}/broker-ref/src)  # for config/ and the interface in faults/nodes.h
 endif()
 
 add_executable(klamm-cli main.cc)

@@ -3,11 +3,10 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <chrono>
 
 #include "base/process.h"
-#include "base/text.h"
+#include "config/node_config.h"
 #include "faults/decorators.h"
 #include "handlers/handler.h"
 #include "node/node.h"
@@ -21,31 +20,12 @@ namespace {
 constexpr auto kCloseConnections = std::chrono::seconds(1);
 constexpr auto kDrainCheck = std::chrono::milliseconds(2);
 
-[[nodiscard]] Result<std::map<std::string, std::uint64_t>> connectionOverrides(std::string_view text) {
-  std::map<std::string, std::uint64_t> overrides;
-  for (const std::string& entry : splitList(text)) {
-    const std::size_t colon = entry.rfind(':');
-    std::uint64_t count = 0;
-    const char* end = entry.data() + entry.size();
-    const bool parsed = colon != std::string::npos &&
-                        std::from_chars(entry.data() + colon + 1, end, count) == std::from_chars_result{end, {}};
-    if (!parsed) {
-      return fail(ErrorCode::InvalidConfig,
-                  fmt::format("Invalid value {} for configuration max.connections.per.ip.overrides: entries must have "
-                              "the form ADDRESS:COUNT",
-                              entry));
-    }
-    overrides.insert_or_assign(entry.substr(0, colon), count);
-  }
-  return overrides;
-}
-
 [[nodiscard]] Result<server::Server::Options> serverOptions(const config::BrokerConfig& config) {
   server::Server::Options options;
   options.limits = server::ConnectionLimits::from(config);
   options.counts.total = static_cast<std::uint64_t>(config.number("max.connections"));
   options.counts.perIp = static_cast<std::uint64_t>(config.number("max.connections.per.ip"));
-  KLAMM_TRY_ASSIGN(options.counts.perIpOverrides, connectionOverrides(config.text("max.connections.per.ip.overrides")));
+  KLAMM_TRY_ASSIGN(options.counts.perIpOverrides, config::connectionOverridesOf(config));
   options.socket.sendBuffer =
       config.isSet("socket.send.buffer.bytes") ? static_cast<int>(config.number("socket.send.buffer.bytes")) : -1;
   options.socket.receiveBuffer =
@@ -80,7 +60,7 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
     const std::string host = needsHosts || hasOneAddress ? advertisedHost(listener.hosts.front()) : std::string();
     image::BrokerEndpoint endpoint{listener.name, host, port, static_cast<std::int16_t>(listener.protocol)};
     if (listener.advertised) {
-      endpoint.host = listener.advertised->host;
+      if (!listener.advertised->host.empty()) endpoint.host = listener.advertised->host;
       if (listener.advertised->port != 0) endpoint.port = listener.advertised->port;
     }
     endpoints.push_back(std::move(endpoint));
@@ -193,18 +173,17 @@ Result<std::unique_ptr<Broker>> Broker::bind(BrokerOptions options) {
 
 Status Broker::open() {
   // Set both keys, so that DescribeConfigs reports the id in use however it was configured.
-  KLAMM_TRY_ASSIGN(const std::int32_t id, Node::idOf(options_.config));
+  KLAMM_TRY_ASSIGN(const std::int32_t id, config::nodeIdOf(options_.config));
   options_.config.set("node.id", std::to_string(id));
   options_.config.set("broker.id", std::to_string(id));
   parts_ = std::make_unique<Parts>(options_);
   Parts& parts = *parts_;
-  const auto roles = options_.config.list("process.roles");
-  if (roles != std::vector<std::string>{"controller"}) {
+  if (config::isBroker(options_.config)) {
     KLAMM_TRY_ASSIGN(auto listeners, server::listenersOf(options_.config));
     KLAMM_TRY_ASSIGN(parts.server, parts.bind(std::move(listeners), handlers::handlerTable(), parts.context));
     address_ = reachable(*parts.server->boundAddress(parts.server->listeners().front().name));
   }
-  if (roles != std::vector<std::string>{"broker"}) {
+  if (config::isController(options_.config)) {
     KLAMM_TRY_ASSIGN(auto listeners, server::controllerListenersOf(options_.config));
     KLAMM_TRY_ASSIGN(parts.controllerServer,
                      parts.bind(std::move(listeners), handlers::controllerTable(), parts.controllerContext));
@@ -222,8 +201,7 @@ Status Broker::run(const std::string& voters) {
   std::map<std::string, std::string> hosts;
   for (const auto& endpoint : endpointsOf(parts.server.get(), true)) hosts[endpoint.listener] = endpoint.host;
   KLAMM_TRY_ASSIGN(auto tls, server::tlsToControllers(options_.config));
-  const std::string listener = server::interBrokerListener(
-      options_.config, parts.server ? parts.server->listeners() : std::vector<server::ListenerConfig>());
+  const std::string listener = config::interBrokerListenerOf(options_.config);
   const bool hasPeers = options_.config.isSet("controller.listener.names");
   KLAMM_TRY_ASSIGN(auto brokerTls, server::tlsTo(options_.config, hasPeers ? listener : std::string()));
   KLAMM_TRY_ASSIGN(parts.node, Node::start({.config = options_.config,

@@ -16,6 +16,7 @@
 #include "base/logging.h"
 #include "base/process.h"
 #include "broker.h"
+#include "config/file_check.h"
 #include "faults/http.h"
 #include "faults/injector.h"
 #include "log/disk.h"
@@ -46,7 +47,8 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   Log log;
   std::string directory;
   bool temporary = false;
-  std::string clusterId;  ///< empty for a standalone node
+  bool hasWarned = false;  ///< about the settings, which are the same for every node and restart
+  std::string clusterId;   ///< empty for a standalone node
   std::optional<faults::Board> board;
   Mutex mutex;  ///< guards `nodes`
   std::vector<Node> nodes;
@@ -215,9 +217,10 @@ Status Embedded::State::bind(Node& node) {
   for (const auto& [key, value] : options.config)
     entries.emplace_back(key, key == "listeners" ? withPort(value, node.port) : value);
   std::vector<std::string> warnings;
-  auto config = config::BrokerConfig::make(entries, &warnings);
+  auto config = config::makeChecked(entries, warnings);
   if (!config) return fail(config.error());
-  for (const std::string& warning : warnings) log.warn("{}", warning);
+  if (!std::exchange(hasWarned, true))
+    for (const std::string& warning : warnings) log.warn("{}", warning);
   const bool isKept = !temporary || options.config.contains("log.dirs") || options.config.contains("metadata.log.dir");
   auto bound = Broker::bind({.config = *std::move(config),
                              .log = log,
@@ -296,11 +299,12 @@ Embedded& Embedded::operator=(Embedded&&) noexcept = default;
 
 Embedded Embedded::start(EmbeddedOptions options) {
   constexpr int kMaxBrokers = 9;
-  const bool hasOnePort = options.port != 0 || options.config.contains("listeners");
+  const bool hasOnePort =
+      options.port != 0 || options.config.contains("listeners") || options.config.contains("controller.quorum.voters");
   if (options.brokers < 1 || options.brokers > kMaxBrokers || (options.brokers > 1 && hasOnePort)) {
     throwError(Error(ErrorCode::InvalidConfig,
                      hasOnePort && options.brokers > 1
-                         ? "port and listeners cannot be set for more than one broker"
+                         ? "port, listeners and controller.quorum.voters cannot be set for more than one broker"
                          : fmt::format("cannot start a cluster of {} brokers: brokers must be 1 to {}", options.brokers,
                                        kMaxBrokers)));
   }

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include <ctime>
 #include <filesystem>
 #include <iostream>
+#include <memory>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -25,12 +27,14 @@
 #include "base/clock.h"
 #include "base/properties.h"
 #include "broker.h"
+#include "config/file_check.h"
+#include "config/node_config.h"
 #include "log/disk.h"
 #include "net/wakeup.h"
-#include "server/listener_config.h"
 
 namespace {
 
+namespace config = klamm::broker::config;
 using klamm::broker::Broker;
 using klamm::broker::BrokerOptions;
 using klamm::broker::config::BrokerConfig;
@@ -99,8 +103,25 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
   });
 }
 
+/// Replaces the listeners with one on the loopback address, and drops the keys that refer to the old ones.
+[[nodiscard]] klamm::Status listenOn(std::uint16_t port, BrokerConfig::Entries& entries,
+                                     std::vector<std::string>& warnings) {
+  KLAMM_TRY_ASSIGN(const auto before, BrokerConfig::make(entries));
+  KLAMM_TRY(config::allListenersOf(before));  // reports malformed listeners even though they are replaced
+  std::vector<std::string_view> dropped;
+  for (const std::string_view key :
+       {"listeners", "advertised.listeners", "inter.broker.listener.name", "security.inter.broker.protocol"})
+    if (std::erase_if(entries, [key](const auto& entry) { return entry.first == key; }) > 0) dropped.push_back(key);
+  if (!dropped.empty()) warnings.push_back(fmt::format("--port replaces these settings: {}", fmt::join(dropped, ", ")));
+  entries.emplace_back("listeners", fmt::format("PLAINTEXT://localhost:{}", port));
+  if (before.isSet("listener.security.protocol.map"))  // an entry of the user comes later and wins
+    entries.emplace_back("listener.security.protocol.map",
+                         fmt::format("PLAINTEXT:PLAINTEXT,{}", before.text("listener.security.protocol.map")));
+  return {};
+}
+
 /// Merges the file, then --override, then --port and --data. Later entries win.
-[[nodiscard]] klamm::Result<BrokerConfig::Entries> entriesOf(const Arguments& arguments) {
+[[nodiscard]] klamm::Result<BrokerConfig> configOf(const Arguments& arguments, const klamm::Log& log) {
   BrokerConfig::Entries entries;
   if (!arguments.properties.empty()) {
     KLAMM_TRY_ASSIGN(const auto properties, klamm::Properties::load(arguments.properties));
@@ -113,21 +134,15 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     }
     entries.emplace_back(text.substr(0, equals), text.substr(equals + 1));
   }
-  if (arguments.port) {
-    // Report malformed listeners even though --port replaces them.
-    KLAMM_TRY_ASSIGN(const auto before, BrokerConfig::make(entries));
-    KLAMM_TRY(klamm::broker::server::checkListeners(before));
-    const auto given = [](const auto& entry) {
-      return entry.first == "listeners" || entry.first == "advertised.listeners";
-    };
-    entries.erase(std::remove_if(entries.begin(), entries.end(), given), entries.end());
-    entries.emplace_back("listeners", fmt::format("PLAINTEXT://localhost:{}", *arguments.port));
-  }
+  std::vector<std::string> warnings;
+  if (arguments.port) KLAMM_TRY(listenOn(*arguments.port, entries, warnings));
   if (!arguments.data.empty()) {
     entries.emplace_back("log.dirs", arguments.data);
     entries.emplace_back("metadata.log.dir", "");
   }
-  return entries;
+  KLAMM_TRY_ASSIGN(auto checked, config::makeChecked(entries, warnings));
+  for (const std::string& warning : warnings) log.warn("{}", warning);
+  return checked;
 }
 
 /// Opens /dev/null for each closed standard descriptor. Otherwise a log file could take it and receive our messages.
@@ -171,14 +186,26 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   show("");
 }
 
+/// Binds the listeners. If a port is in use, the error says how to choose another.
+[[nodiscard]] klamm::Result<std::unique_ptr<Broker>> bindBroker(BrokerOptions options, const Arguments& arguments) {
+  // --port would drop the configured listeners, and with them TLS and the connection to the other nodes.
+  const bool hasListeners = options.config.isSet("listeners") && !arguments.port;
+  auto bound = Broker::bind(std::move(options));
+  if (bound || bound.error().context().find(std::strerror(EADDRINUSE)) == std::string::npos) return bound;
+  return klamm::fail(
+      bound.error().code(),
+      fmt::format("{}; another broker may be running (as a service: systemctl status klamm-broker). {}",
+                  bound.error().context(),
+                  hasListeners ? "Stop it, or change the port in listeners" : "--port 0 picks a free port"));
+}
+
 [[nodiscard]] klamm::Status serve(const Arguments& arguments, klamm::broker::AsyncLog& lines) {
   const klamm::Log log = logTo(lines);
-  KLAMM_TRY_ASSIGN(auto entries, entriesOf(arguments));
-  std::vector<std::string> warnings;
-  KLAMM_TRY_ASSIGN(auto config, BrokerConfig::make(entries, &warnings));
-  for (const std::string& warning : warnings) log.warn("{}", warning);
+  KLAMM_TRY_ASSIGN(auto config, configOf(arguments, log));
   TemporaryDirectory temporary;
-  const bool durable = config.isSet("log.dirs") || config.isSet("log.dir");
+  // A cluster member cannot format a new directory without the cluster's id, so it uses Kafka's default directory.
+  const bool durable =
+      config::namesDirectory(config) || (config::namesOtherNodes(config) && arguments.clusterId.empty());
   if (!durable) {
     KLAMM_TRY(temporary.make());
     config.set("log.dirs", temporary.path());
@@ -204,7 +231,7 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   if (arguments.faultSlot != 0) {
     KLAMM_TRY_ASSIGN(options.faults, klamm::broker::faults::attachToInheritedBoard(arguments.faultSlot));
   }
-  KLAMM_TRY_ASSIGN(const auto broker, Broker::bind(std::move(options)));
+  KLAMM_TRY_ASSIGN(const auto broker, bindBroker(std::move(options), arguments));
   KLAMM_TRY(broker->run());
   bool isStopping = false;
   while (!isStopping && !broker->waitUntilLive(std::chrono::milliseconds(100))) isStopping = stop.consume();
@@ -219,13 +246,6 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   KLAMM_TRY(broker->stop());
   if (failed) return klamm::fail(*failed);
   return {};
-}
-
-/// Returns a hint for first-time users, or an empty string.
-std::string adviceFor(const klamm::Error& error) {
-  if (error.context().find(std::strerror(EADDRINUSE)) == std::string::npos) return {};
-  return "; another broker may be running (as a service: systemctl status klamm-broker), and --port 0 picks a free "
-         "port";
 }
 
 }  // namespace
@@ -259,8 +279,7 @@ int main(int argc, char** argv) {
   if (const klamm::Status served = serve(arguments, lines); !served) {
     const klamm::Error& error = served.error();
     lines.write(klamm::LogLevel::Error,
-                fmt::format("klamm-broker: {}{}", error.context().empty() ? error.message() : error.context(),
-                            adviceFor(error)));
+                fmt::format("klamm-broker: {}", error.context().empty() ? error.message() : error.context()));
     return 1;
   }
   return 0;

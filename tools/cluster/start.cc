@@ -1,8 +1,6 @@
 #include "cluster/start.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,20 +9,17 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 #include <memory>
 #include <optional>
 #include <thread>
 #include <utility>
 
-#include "base/random.h"
-#include "base/uuid.h"
+#include "cluster/directories.h"
 #include "cluster/processes.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "faults/http.h"
 #include "faults/injector.h"
-#include "net/transport.h"
 #include "server_config/server_config.h"
 
 namespace klamm::tools {
@@ -58,137 +53,6 @@ namespace faults = broker::faults;
 
 std::atomic<bool> stopRequested = false;
 void onSignal(int) { stopRequested = true; }
-
-template <class T>
-T orThrow(Result<T> result) {
-  if (!result) throw ToolError(result.error().context());
-  if constexpr (!std::is_void_v<T>) return *std::move(result);
-}
-
-/// Returns ports that are currently free.
-std::vector<int> freePorts(int count) {
-  const auto loop = net::makeLoop();
-  const auto transport = net::makeTransport(*loop, {});
-  std::vector<std::unique_ptr<net::Listener>> listeners;  // kept open so that the ports are distinct
-  std::vector<int> ports;
-  for (int i = 0; i < count; ++i) {
-    auto listener = transport->listen({"127.0.0.1", 0}, {}, [](const auto&) { return nullptr; });
-    if (!listener) throw ToolError("there is no free port: " + listener.error().context());
-    ports.push_back((*listener)->local().port);
-    listeners.push_back(*std::move(listener));
-  }
-  return ports;
-}
-
-/// Returns the number of nodes in the directory, or 0 if it has none yet.
-int nodesIn(const std::filesystem::path& directory) {
-  int count = 0;
-  while (std::filesystem::exists(directory / fmt::format("node-{}.properties", count + 1))) ++count;
-  return count;
-}
-
-/// Reuses existing files, so that a restarted cluster keeps its addresses.
-std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count) {
-  std::vector<ClusterNode> nodes;
-  for (int id = 1; id <= count; ++id)
-    nodes.push_back({.id = id,
-                     .file = (directory / fmt::format("node-{}.properties", id)).string(),
-                     .data = (directory / fmt::format("node-{}", id)).string()});
-  const auto exists = [](const ClusterNode& node) { return std::filesystem::exists(node.file); };
-  if (std::all_of(nodes.begin(), nodes.end(), exists)) return nodes;
-  if (const auto missing = std::find_if_not(nodes.begin(), nodes.end(), exists);
-      std::any_of(nodes.begin(), nodes.end(), exists))
-    throw ToolError(missing->file + " is missing, but the directory contains a cluster");
-  const std::vector<int> ports = freePorts(2 * count);
-  std::string voters;
-  for (int i = 0; i < count; ++i)
-    voters += fmt::format("{}{}@127.0.0.1:{}", i == 0 ? "" : ",", i + 1, ports[static_cast<std::size_t>(2 * i)]);
-  for (int i = 0; i < count; ++i) {
-    std::ofstream file(nodes[static_cast<std::size_t>(i)].file);
-    file << fmt::format(
-        "process.roles=broker,controller\nnode.id={}\ncontroller.quorum.voters={}\n"
-        "listeners=PLAINTEXT://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n"
-        "log.dirs={}\n",
-        i + 1, voters, ports[static_cast<std::size_t>(2 * i + 1)], ports[static_cast<std::size_t>(2 * i)],
-        std::filesystem::absolute(directory / fmt::format("node-{}", i + 1)).string());
-    if (!file.flush()) throw ToolError("cannot write " + nodes[static_cast<std::size_t>(i)].file);
-  }
-  return nodes;
-}
-
-std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files) {
-  std::vector<ClusterNode> nodes;
-  for (const std::string& file : files) {
-    const PropertyMap properties = readPropertiesFile(file);
-    const auto id = valueOf(properties, "node.id");
-    if (!id) throw ToolError(file + " has no node.id");
-    nodes.push_back({.id = std::atoi(id->c_str()), .file = file});
-    nodes.back().isBroker = !valueOf(properties, "process.roles") || hasRole(properties, "broker");
-  }
-  return nodes;
-}
-
-/// Returns the cluster id that the nodes were formatted with. Throws if a controller is unformatted while other nodes
-/// are formatted, because that controller may have lost its votes.
-std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
-  std::optional<std::string> id;
-  const ClusterNode* empty = nullptr;
-  for (const ClusterNode& node : nodes) {
-    const PropertyMap properties = readPropertiesFile(node.file);
-    const std::filesystem::path directory = node.data.empty() ? metadataDirectory(properties) : node.data;
-    const std::filesystem::path file = directory / "meta.properties";
-    if (std::filesystem::exists(file))
-      id = valueOf(readPropertiesFile(file.string()), "cluster.id");
-    else if (hasRole(properties, "controller"))
-      empty = &node;
-  }
-  if (!id || empty == nullptr) return id;
-  throw ToolError(
-      fmt::format("the directory of controller {} is not formatted, but those of other nodes are. If the cluster has "
-                  "never run, empty all of them. Otherwise run 'klamm storage format --cluster-id {} --config {}'",
-                  empty->id, *id, empty->file));
-}
-
-/// Runs another command of this program, with its output on stderr.
-void runTool(std::vector<std::string> words) {
-  std::vector<char*> pointers;
-  for (std::string& word : words) pointers.push_back(word.data());
-  pointers.push_back(nullptr);
-  const pid_t process = ::fork();
-  if (process == 0) {
-    ::dup2(2, 1);
-    ::execv("/proc/self/exe", pointers.data());
-    ::_exit(127);
-  }
-  int status = 0;
-  if (process < 0 || ::waitpid(process, &status, 0) != process || status != 0)
-    throw ToolError(fmt::format("'{}' has failed", fmt::join(words, " ")));
-}
-
-/// Returns the id of a new cluster. If the controllers' files list no voters, they are formatted as the initial voters
-/// of a dynamic quorum.
-std::string formatCluster(const std::vector<ClusterNode>& nodes) {
-  const std::string clusterId = Uuid::random(systemRandom()).toString();
-  std::vector<std::string> files;
-  std::vector<std::string> voters;
-  for (const ClusterNode& node : nodes) {
-    const PropertyMap properties = readPropertiesFile(node.file);
-    if (!hasRole(properties, "controller") || valueOf(properties, "controller.quorum.voters")) continue;
-    const RaftVoterEndpoint own = controllerEndpoints(properties).front();
-    const net::Endpoint address{own.host, static_cast<std::uint16_t>(own.port)};
-    voters.push_back(fmt::format("{}@{}:{}", node.id, address.toString(), Uuid::random(systemRandom()).toString()));
-    files.push_back(node.file);
-  }
-  for (const std::string& file : files)
-    runTool({"klamm", "storage", "format", "--cluster-id=" + clusterId, "--config=" + file,
-             fmt::format("--initial-controllers={}", fmt::join(voters, ","))});
-  return clusterId;
-}
-
-std::string prepareDirectories(const std::vector<ClusterNode>& nodes) {
-  const auto formatted = clusterIdOf(nodes);
-  return formatted ? *formatted : formatCluster(nodes);
-}
 
 /// Prints one line for scripts and, on a terminal, a command to try next.
 void printBootstrap(const std::string& servers) {
@@ -310,6 +174,7 @@ int startCluster(const std::vector<std::string>& words, const std::string& calle
     if (data->find_first_of(",\\") != std::string::npos)
       throw UsageError("--data: the path must not contain a comma or a backslash");
     std::filesystem::create_directories(*data);
+    const ClusterLock lock(*data);
     const int existing = nodesIn(*data);
     if (existing != 0 && requested && *requested != existing)
       throw ToolError(

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "server_config/server_config.h"
+#include <algorithm>
 
 namespace klamm::tools {
 namespace {
@@ -25,8 +25,11 @@ std::string plain(std::string_view text) {
 }
 
 std::string heading(std::string_view page) {
+  std::string title(page);
+  std::transform(title.begin(), title.end(), title.begin(),
+                 [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
   return fmt::format(".\\\" Generated from the tool's option table.\n.TH {} 1 \"\" \"Klamm {}\" \"Klamm\"\n",
-                     plain(upper(std::string(page))), KLAMM_VERSION);
+                     plain(title), KLAMM_VERSION);
 }
 
 /// Marks lines as preformatted.

@@ -6,7 +6,6 @@
 #include <chrono>
 #include <filesystem>
 
-#include "base/text.h"
 #include "base/uuid.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
@@ -90,22 +89,17 @@ Controller controllerOf(const PropertyMap& properties) {
   const auto fail = [&](std::string_view what) {
     throw ToolError(fmt::format("{} configuration file.{}", what, hint));
   };
-  Controller controller;
-  const std::string id = valueOf(properties, "node.id").value_or("");
-  if (id.empty()) fail("node.id not found in");
-  const auto number = parseDecimal<std::int32_t>(id);
-  if (!number) throw ToolError("For input string: \"" + id + "\"");
-  controller.id = *number;
-  if (controller.id < 0) fail("node.id was negative in");
-  if (!hasRole(properties, "controller")) fail("process.roles did not contain 'controller' in");
-  const std::string directory = metadataDirectory(properties);
-  if (directory.empty()) throw ToolError(fmt::format("Neither metadata.log.dir nor log.dirs were found.{}", hint));
+  const config::BrokerConfig node = serverConfigOf(properties);
+  if (!node.isSet("node.id") && !node.isSet("broker.id")) fail("node.id not found in");
+  if (!config::isController(node)) fail("process.roles did not contain 'controller' in");
+  Controller controller{.id = orThrow(config::nodeIdOf(node))};
+  const std::string directory = config::metadataDirectoryOf(node);
   const std::string file = directory + "/meta.properties";
   if (!std::filesystem::exists(file)) throw ToolError("Unable to read meta.properties from " + directory);
   const auto stored = valueOf(readPropertiesFile(file), "directory.id");
   if (!stored) throw ToolError("No directory id found in " + directory);
   controller.directoryId = *stored;
-  controller.endpoints = controllerEndpoints(properties);
+  controller.endpoints = controllerEndpoints(node);
   return controller;
 }
 

@@ -17,8 +17,6 @@ using Voter = protocol::VotersRecord::Voter;
 using protocol::kKRaftVersionFeature;
 using protocol::kMetadataVersionFeature;
 
-constexpr std::string_view kDefaultDirectory = "/tmp/kafka-logs";
-
 /// Parses "id@host:port:directory". An IPv6 address is in brackets.
 Voter parseVoter(const std::string& text, const std::string& listener) {
   const std::size_t at = text.find('@');
@@ -97,29 +95,32 @@ protocol::VotersRecord parseVoters(const std::string& text, const std::string& l
   return voters;
 }
 
-QuorumPlan planQuorum(const Arguments& arguments, const PropertyMap& node, std::int32_t nodeId, const Uuid& directory) {
+QuorumPlan planQuorum(const Arguments& arguments, const config::BrokerConfig& node, const Uuid& directory) {
   const bool standalone = arguments.has("standalone");
   const auto initial = arguments.text("initial-controllers");
   const bool none = arguments.has("no-initial-controllers");
-  const bool isController = hasRole(node, "controller");
-  const bool isStatic = valueOf(node, "controller.quorum.voters").has_value();
+  const bool isController = config::isController(node);
+  const bool isStatic = !node.list("controller.quorum.voters").empty();
+  const bool isSingleNode = orThrow(config::controllerListenersOf(node)).empty();
   if (isStatic && (standalone || initial))
     throw ToolError(
         "You cannot specify controller.quorum.voters and format the node with --initial-controllers or --standalone. "
         "If you want to use dynamic quorum, please remove controller.quorum.voters and specify "
         "controller.quorum.bootstrap.servers instead.");
   if (standalone && !isController) throw ToolError("You can only use --standalone on a controller.");
-  if (isController && !isStatic && !standalone && !initial && !none)
+  if (isController && !isStatic && !isSingleNode && !standalone && !initial && !none)
     throw ToolError(
         "Because controller.quorum.voters is not set on this controller, you must specify one of the following: "
         "--standalone, --initial-controllers, or --no-initial-controllers.");
   QuorumPlan plan;
-  plan.isDynamic = !isStatic && (standalone || initial || none);
+  plan.isDynamic = !isStatic && (standalone || initial || (none && !(isController && isSingleNode)));
   if (initial) {
-    const auto names = splitList(valueOf(node, "controller.listener.names").value_or(""));
-    plan.voters = parseVoters(*initial, names.empty() ? "" : upper(names.front()));
+    const auto names = config::controllerListenerNamesOf(node);
+    if (names.empty()) throw ToolError("--initial-controllers needs controller.listener.names in the node's file.");
+    plan.voters = parseVoters(*initial, names.front());
   }
   if (standalone) {
+    const std::int32_t nodeId = orThrow(config::nodeIdOf(node));
     const RaftVoterEndpoint endpoint = controllerEndpoints(node).front();
     const std::string host = endpoint.host.find(':') == std::string::npos ? endpoint.host : "[" + endpoint.host + "]";
     plan.voters =
@@ -154,12 +155,9 @@ std::map<std::string, std::int16_t, std::less<>> planLevels(const Arguments& arg
   return levels;
 }
 
-std::vector<std::string> directoriesOf(const PropertyMap& node) {
-  std::set<std::string> directories;
-  const std::string data =
-      valueOf(node, "log.dirs").value_or(valueOf(node, "log.dir").value_or(std::string(kDefaultDirectory)));
-  for (std::string& directory : splitList(data)) directories.insert(std::move(directory));
-  if (const auto directory = valueOf(node, "metadata.log.dir")) directories.insert(*directory);
+std::vector<std::string> directoriesOf(const config::BrokerConfig& node) {
+  std::set<std::string> directories{config::metadataDirectoryOf(node)};
+  for (const std::string& directory : config::logDirectoriesOf(node)) directories.insert(directory);
   return {directories.begin(), directories.end()};
 }
 

@@ -21,13 +21,13 @@ struct QuorumPlan {
   std::optional<protocol::VotersRecord> voters = {};  ///< --standalone, --initial-controllers
 };
 /// Throws ToolError if the options do not match the node. A standalone controller gets the id `directory`.
-[[nodiscard]] QuorumPlan planQuorum(const Arguments& arguments, const PropertyMap& node, std::int32_t nodeId,
+[[nodiscard]] QuorumPlan planQuorum(const Arguments& arguments, const config::BrokerConfig& node,
                                     const Uuid& directory);
 
 /// Returns the level of every feature. Throws ToolError for unknown or incompatible levels.
 [[nodiscard]] std::map<std::string, std::int16_t, std::less<>> planLevels(const Arguments& arguments, bool isDynamic);
 
 /// Returns the node's directories, sorted and without duplicates.
-[[nodiscard]] std::vector<std::string> directoriesOf(const PropertyMap& node);
+[[nodiscard]] std::vector<std::string> directoriesOf(const config::BrokerConfig& node);
 
 }  // namespace klamm::tools

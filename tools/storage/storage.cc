@@ -6,9 +6,10 @@
 #include <filesystem>
 
 #include "base/random.h"
-#include "base/text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
+#include "config/file_check.h"
+#include "config/ignored_keys.h"
 #include "features/levels.h"
 #include "protocol/features.h"
 #include "raft/format.h"
@@ -66,22 +67,23 @@ std::int64_t nowMillis() {
       .count();
 }
 
-/// Reads the node's file and checks the keys that Kafka's tool requires.
-PropertyMap readNode(const Arguments& arguments) {
+/// Reads the node's file, and rejects the mistakes that klamm-broker rejects.
+config::BrokerConfig readNode(const Arguments& arguments) {
   const auto file = arguments.text("config");
   if (!file) throw UsageError("argument --config/-c is required");
-  PropertyMap node = readPropertiesFile(*file);
-  for (const std::string_view key : {"node.id", "process.roles", "controller.listener.names"})
-    if (!valueOf(node, key))
-      throw ToolError(fmt::format("Missing required configuration \"{}\" which has no default value.", key));
+  config::BrokerConfig node = serverConfigOf(readPropertiesFile(*file));
+  std::vector<std::string> warnings;  // the broker logs them
+  orThrow(config::checkConsistency(node, warnings));
   return node;
 }
 
-std::int32_t nodeIdOf(const PropertyMap& node) {
-  const std::string text = *valueOf(node, "node.id");
-  const std::int32_t id = parseDecimal<std::int32_t>(text).value_or(-1);
-  if (id < 0) throw ToolError("Invalid value " + text + " for configuration node.id");
-  return id;
+/// These are only warnings, because the directories may be meant for Apache Kafka.
+void warnAboutTheBroker(const config::BrokerConfig& node) {
+  if (const Status secure = config::checkSecurity(node); !secure)
+    say("warning: klamm-broker will not start with this file: " + secure.error().context());
+  if (!config::namesDirectory(node) && !config::namesOtherNodes(node))
+    say("warning: klamm-broker uses a temporary directory unless you set log.dirs=" +
+        config::metadataDirectoryOf(node));
 }
 
 /// Describes the initial metadata in the format of Kafka's tool.
@@ -95,12 +97,6 @@ std::string metadataText(const raft::InitialMetadata& metadata) {
       metadata.levels.find(protocol::kMetadataVersionFeature)->second);
 }
 
-template <class T>
-T orThrow(Result<T> result) {
-  if (!result) throw ToolError(result.error().context());
-  return *std::move(result);
-}
-
 void format(const Arguments& arguments) {
   if (!arguments.has("cluster-id")) throw UsageError("argument --cluster-id/-t is required");
   const std::string_view quorums[] = {"standalone", "no-initial-controllers", "initial-controllers"};
@@ -108,14 +104,15 @@ void format(const Arguments& arguments) {
     for (const std::string_view other : quorums)
       if (option < other && arguments.has(option) && arguments.has(other))
         throw UsageError(fmt::format("argument --{}: not allowed with argument --{}", other, option));
-  const PropertyMap node = readNode(arguments);
-  const std::int32_t nodeId = nodeIdOf(node);
+  const config::BrokerConfig node = readNode(arguments);
+  warnAboutTheBroker(node);
+  const std::int32_t nodeId = orThrow(config::nodeIdOf(node));
   const std::string clusterId = arguments.required("cluster-id");
-  const QuorumPlan quorum = planQuorum(arguments, node, nodeId, Uuid::random(systemRandom()));
+  const QuorumPlan quorum = planQuorum(arguments, node, Uuid::random(systemRandom()));
   const raft::InitialMetadata metadata{planLevels(arguments, quorum.isDynamic), quorum.voters};
 
   const std::vector<std::string> paths = directoriesOf(node);
-  const std::string metadataPath = metadataDirectory(node).empty() ? paths.front() : metadataDirectory(node);
+  const std::string metadataPath = config::metadataDirectoryOf(node);
   const auto directories = orThrow(raft::readDirectories(log::systemDisk(), paths, clusterId, nodeId));
   std::vector<std::string> empty;
   for (const raft::NodeDirectory& directory : directories) {
@@ -134,7 +131,7 @@ void format(const Arguments& arguments) {
     std::string_view kind = "data directory";
     if (path == metadataPath) {
       kind = quorum.voters ? "dynamic metadata directory" : "metadata directory";
-      if (hasRole(node, "controller")) how.metadata = metadata;
+      if (config::isController(node)) how.metadata = metadata;
       if (quorum.voters)
         for (const auto& voter : quorum.voters->voters)
           if (voter.voterId == nodeId) {

@@ -21,10 +21,9 @@ class BrokerConfig {
  public:
   using Entries = std::vector<std::pair<std::string, std::string>>;
 
-  /// Validates every entry; the last entry for a key wins. Fails with InvalidConfiguration at the first invalid value,
-  /// naming the key, value and range. Skips unknown keys and reports them in `warnings` with the closest known name.
-  /// Also warns about Java-only keys and keys for listeners that do not exist.
-  [[nodiscard]] static Result<BrokerConfig> make(const Entries& entries, std::vector<std::string>* warnings = nullptr);
+  /// Validates each value by itself; the last entry for a key wins. Fails with InvalidConfig at the first invalid
+  /// value, naming the key, value and range. A node starts with makeChecked() (file_check.h), which checks more.
+  [[nodiscard]] static Result<BrokerConfig> make(const Entries& entries);
 
   /// Returns an INT, LONG or SHORT value. A key that is not in the table does not compile.
   [[nodiscard]] std::int64_t number(BrokerKey key) const;
@@ -34,16 +33,23 @@ class BrokerConfig {
   [[nodiscard]] std::string_view text(BrokerKey key) const;
   [[nodiscard]] std::vector<std::string> list(BrokerKey key) const;
   [[nodiscard]] bool isSet(BrokerKey key) const;
+  /// Returns true if `key` is set to `value`, however either is spelled.
+  [[nodiscard]] bool contains(std::string_view key, std::string_view value) const;
   /// Returns the value of "listener.name.<listener>.<key>", if set. It overrides `key` for this listener.
   [[nodiscard]] std::optional<std::string_view> listenerOverride(std::string_view listener, std::string_view key) const;
-  /// Returns the entries from the file and the command line.
-  [[nodiscard]] const std::map<std::string, std::string, std::less<>>& given() const noexcept { return given_; }
+  /// Returns the entries from the file and the command line, including unknown keys. Listener names are in lower case.
+  [[nodiscard]] const std::map<std::string, std::string, std::less<>>& entries() const noexcept { return entries_; }
   void set(BrokerKey key, std::string value);
 
  private:
-  std::map<std::string, std::string, std::less<>> given_;
-  std::map<std::string, std::string, std::less<>>
-      listenerOverrides_;  ///< Indexed by the full key, with the listener name in lower case.
+  std::map<std::string, std::string, std::less<>> entries_;
 };
+
+/// The parts of "listener.name.<listener>.<key>".
+struct ScopedKey {
+  std::string listener = {};  ///< in lower case; empty if the key has no such prefix
+  std::string_view key = {};
+};
+[[nodiscard]] ScopedKey scopeOf(std::string_view key);
 
 }  // namespace klamm::broker::config

@@ -20,8 +20,11 @@ using klamm::plainValue;
 
 /// What Klamm does with a key.
 enum class Acts : std::uint8_t {
-  Yes,     ///< implemented
-  NotYet,  ///< accepted, stored and described, but has no effect yet
+  Yes,        ///< implemented
+  FileOnly,   ///< implemented, but a dynamic value has no effect
+  NotYet,     ///< accepted, stored and described, but has no effect yet; the log says so
+  NotNeeded,  ///< tunes a part of Kafka that Klamm does not have, such as a thread pool; no warning
+  Rejected,   ///< would protect the cluster but does not work yet, so only the default is accepted
 };
 
 /// How a broker key may change at run time.

@@ -1,17 +1,20 @@
 #include "controller/configs_control.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
 #include <set>
 
 #include "base/text.h"
+#include "config/ignored_keys.h"
 #include "config/throttle_rates.h"
 #include "controller/effective_config.h"
 #include "controller/partition_change.h"
 #include "image/features.h"
 #include "protocol/records/config_record.h"
+#include "work/shortened.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -29,6 +32,12 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
 
 [[nodiscard]] Status checkBrokerConfig(const image::ConfigResource& resource, std::string_view name,
                                        std::string_view value) {
+  if (config::isSecurityKey(name)) {
+    return fail(ErrorCode::InvalidRequest,
+                fmt::format("Cannot update these configs dynamically: [{}]. This broker reads security settings only "
+                            "from its properties file.",
+                            shortened(name)));
+  }
   const config::ConfigRow* row = config::findBrokerRow(name);
   if (row == nullptr) row = config::findThrottleRate(name);
   if (row == nullptr) return {};  // Kafka accepts unknown keys here; they may belong to a plugin
@@ -195,8 +204,20 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
   return clearElr(context.image, resource.name, records);
 }
 
-[[nodiscard]] Status alter(const ControlContext& context,
-                           const protocol::IncrementalAlterConfigsRequest::AlterConfigsResource& requested,
+/// AlterConfigs replaces all settings of the resource.
+[[nodiscard]] Result<image::ConfigMap> applyChanges(
+    const ControlContext&, const image::ConfigResource&,
+    const protocol::AlterConfigsRequest::AlterConfigsResource& requested) {
+  image::ConfigMap after;
+  for (const auto& config : requested.configs) {
+    if (!config.value) return fail(ErrorCode::InvalidRequest, "Null value not supported for : " + config.name);
+    after.insert_or_assign(config.name, *config.value);
+  }
+  return after;
+}
+
+template <class Resource>
+[[nodiscard]] Status alter(const ControlContext& context, const Resource& requested, bool validateOnly,
                            RecordList& records) {
   const image::ConfigResource resource{static_cast<image::ConfigResourceType>(requested.resourceType),
                                        requested.resourceName};
@@ -207,26 +228,19 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
   KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(context, resource, requested));
   KLAMM_TRY(checkAll(resource, before, after));
   KLAMM_TRY(keepElrValid(context, resource, after, records));
-  return addDifference(resource, before, after, records);
+  KLAMM_TRY(addDifference(resource, before, after, records));
+  if (!validateOnly) warnAboutIgnoredConfigs(context.log, resource, before, after);
+  return {};
 }
 
-[[nodiscard]] Status alter(const ControlContext& context,
-                           const protocol::AlterConfigsRequest::AlterConfigsResource& requested, RecordList& records) {
-  const image::ConfigResource resource{static_cast<image::ConfigResourceType>(requested.resourceType),
-                                       requested.resourceName};
-  KLAMM_TRY(checkResource(context, resource));
-  if (requested.configs.size() > kMaxConfigs)
-    return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
-  image::ConfigMap after;
-  for (const auto& config : requested.configs) {
-    if (!config.value) return fail(ErrorCode::InvalidRequest, "Null value not supported for : " + config.name);
-    after.insert_or_assign(config.name, *config.value);
-  }
-  const image::ConfigMap& before = context.image.configs(resource);
-  KLAMM_TRY(checkAll(resource, before, after));
-  KLAMM_TRY(keepElrValid(context, resource, after, records));
-  return addDifference(resource, before, after, records);
+/// No setting of a group or of client metrics has an effect yet. Only Apache Kafka stores them.
+[[nodiscard]] bool isIgnored(const image::ConfigResource& resource, std::string_view key) {
+  if (resource.type == image::ConfigResourceType::Topic) return config::isIgnoredTopicKey(key);
+  return resource.type != image::ConfigResourceType::Broker || config::isIgnoredDynamicKey(key);
 }
+
+/// Limits a line of the log, because clients choose the keys.
+constexpr std::size_t kMaxListLength = 800;
 
 }  // namespace
 
@@ -254,6 +268,51 @@ Status checkTopicConfigsTogether(const image::ConfigMap& own) {
   return {};
 }
 
+void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resource, const image::ConfigMap& before,
+                             const image::ConfigMap& after) {
+  const bool isTopic = resource.type == image::ConfigResourceType::Topic;
+  std::vector<std::string> ignored;
+  for (const auto& [key, value] : after) {
+    const auto old = before.find(key);
+    if (!isIgnored(resource, key) || (old != before.end() && old->second == value)) continue;
+    ignored.push_back(isTopic ? key + "=" + shortened(value) : shortened(key));  // a plugin's value may be a secret
+  }
+  if (ignored.empty()) return;
+  const std::string list = shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength);
+  if (isTopic) return log.warn("topic {}: these settings have no effect yet: {}", resource.name, list);
+  log.warn("{}: these settings have no effect when they are set dynamically: {}",
+           resource.name.empty() ? "all brokers" : "broker " + shortened(resource.name), list);
+}
+
+void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) {
+  std::set<std::string_view> ignored;
+  for (const auto& [resource, configs] : image.allConfigs()) {
+    if (resource.type == image::ConfigResourceType::Topic && image::isInternalTopic(resource.name)) continue;
+    for (const auto& [key, value] : *configs)
+      if (isIgnored(resource, key)) ignored.insert(key);
+  }
+  if (!ignored.empty())
+    log.warn("these settings in the cluster's metadata have no effect: {}",
+             shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength));
+  // Apache Kafka ignores ACLs too, unless authorizer.class.name is set. That key stops this broker.
+  if (!image.foreignRecords().empty())
+    log.warn("the cluster's metadata holds ACLs, quotas or credentials: they are kept, but not enforced");
+}
+
+Status checkStoredSecurity(const image::ClusterImage& image, const config::BrokerConfig& file, std::int32_t nodeId) {
+  image::ConfigMap stored = image.configs({image::ConfigResourceType::Broker, std::to_string(nodeId)});
+  const image::ConfigMap& defaults = image.configs({image::ConfigResourceType::Broker, ""});
+  stored.insert(defaults.begin(), defaults.end());
+  for (const auto& [key, value] : stored) {
+    if (!config::isSecurityKey(key) || file.contains(key, value)) continue;
+    return fail(ErrorCode::InvalidConfig,
+                fmt::format("the cluster's metadata sets {} for node {}, but this broker reads security settings only "
+                            "from its properties file: set the same value there",
+                            shortened(key), nodeId));
+  }
+  return {};
+}
+
 template <class Request>
 bool ConfigChange<Request>::step() {
   if (next_ == request_.resources.size()) return false;
@@ -268,7 +327,7 @@ bool ConfigChange<Request>::step() {
   }
   RecordList records;
   const Status status = named > 1 ? fail(ErrorCode::InvalidRequest, "Each resource must appear at most once.")
-                                  : alter(context_, requested, records);
+                                  : alter(context_, requested, request_.validateOnly, records);
   auto& result = outcome.response.responses.emplace_back();
   result.resourceType = requested.resourceType;
   result.resourceName = requested.resourceName;

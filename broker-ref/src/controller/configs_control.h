@@ -19,6 +19,16 @@ inline constexpr std::size_t kMaxConfigs = 10'000;
 /// Checks rules that span several keys, such as the consistency of message.timestamp.*.
 [[nodiscard]] Status checkTopicConfigsTogether(const image::ConfigMap& own);
 
+/// Logs one line with the new or changed settings of a resource that have no effect, if there are any.
+void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resource, const image::ConfigMap& before,
+                             const image::ConfigMap& after);
+
+/// Logs what the metadata holds that has no effect: settings, and Apache Kafka's ACLs, quotas and credentials.
+void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image);
+/// Fails if Apache Kafka has stored a security setting for this node that differs from the node's file.
+[[nodiscard]] Status checkStoredSecurity(const image::ClusterImage& image, const config::BrokerConfig& file,
+                                         std::int32_t nodeId);
+
 /// Implements IncrementalAlterConfigs (set, delete, append, subtract) and AlterConfigs (replace all keys). Each
 /// resource changes atomically. If a resource is listed twice, both entries are rejected.
 template <class RequestType>

@@ -43,7 +43,7 @@ void ConfigView::addBrokerPlaces(std::string_view key, std::string_view as, std:
   };
   add(image_.configs({image::ConfigResourceType::Broker, std::to_string(brokerId_)}), ConfigSource::DynamicBroker);
   add(image_.configs({image::ConfigResourceType::Broker, ""}), ConfigSource::DynamicDefaultBroker);
-  add(file_.given(), ConfigSource::StaticBroker);
+  add(file_.entries(), ConfigSource::StaticBroker);
 }
 
 EffectiveConfig ConfigView::topicConfig(const config::ConfigRow& row, const image::ConfigMap& own) const {

@@ -13,7 +13,6 @@
 #include "protocol/records/partition_record.h"
 #include "protocol/records/remove_topic_record.h"
 #include "protocol/records/topic_record.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -145,17 +144,6 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
   return {};
 }
 
-void warnAboutIgnoredConfigs(const ControlContext& context, const CreateRequest::CreatableTopic& topic) {
-  if (image::isInternalTopic(topic.name)) return;  // the broker chose these settings itself
-  for (const auto& config : topic.configs) {
-    const config::ConfigRow* row = config::findTopicRow(config.name);
-    if (row != nullptr && row->acts == config::Acts::NotYet) {
-      context.log.warn("topic {}: {}={} is accepted but has no effect yet", topic.name, config.name,
-                       shortened(config.value.value_or("")));
-    }
-  }
-}
-
 [[nodiscard]] std::int64_t requestedPartitions(const ControlContext& context,
                                                const CreateRequest::CreatableTopic& topic) {
   if (!topic.assignments.empty()) return static_cast<std::int64_t>(topic.assignments.size());
@@ -195,7 +183,10 @@ void TopicCreation::create(const Request::CreatableTopic& topic) {
   outcome.response.topics.push_back(std::move(result));
   if (!status || request_.validateOnly) return;
   outcome.records.add(std::move(records));
-  warnAboutIgnoredConfigs(context_, topic);
+  if (image::isInternalTopic(topic.name)) return;  // the broker chose these settings itself
+  image::ConfigMap own;
+  for (const auto& config : topic.configs) own.insert_or_assign(config.name, config.value.value_or(""));
+  warnAboutIgnoredConfigs(context_.log, {image::ConfigResourceType::Topic, topic.name}, {}, own);
 }
 
 namespace {

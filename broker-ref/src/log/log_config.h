@@ -20,7 +20,6 @@ struct LogConfig {
   record::TimestampType messageTimestampType = record::TimestampType::CreateTime;
   std::int64_t messageTimestampBeforeMaxMs = std::numeric_limits<std::int64_t>::max();
   std::int64_t messageTimestampAfterMaxMs = 3'600'000;
-  std::int64_t flushMessages = std::numeric_limits<std::int64_t>::max();
   std::int32_t minInSyncReplicas = 1;
   bool compact = false;  ///< cleanup.policy includes "compact", so records need a key
   std::int64_t producerIdExpirationMs = 86'400'000;

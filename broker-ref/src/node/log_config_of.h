@@ -22,7 +22,6 @@ namespace klamm::broker {
                                     : record::TimestampType::CreateTime;
   config.messageTimestampBeforeMaxMs = number("message.timestamp.before.max.ms");
   config.messageTimestampAfterMaxMs = number("message.timestamp.after.max.ms");
-  config.flushMessages = number("flush.messages");
   config.minInSyncReplicas = static_cast<std::int32_t>(number("min.insync.replicas"));
   config.compact = view.topicText("cleanup.policy", own).find("compact") != std::string::npos;
   config.producerIdExpirationMs = producerIdExpirationMs;

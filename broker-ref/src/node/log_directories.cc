@@ -4,28 +4,14 @@
 
 #include <algorithm>
 
+#include "config/node_config.h"
+
 namespace klamm::broker {
-namespace {
-
-[[nodiscard]] std::string withoutSlash(std::string directory) {
-  while (directory.size() > 1 && directory.back() == '/') directory.pop_back();
-  return directory;
-}
-
-[[nodiscard]] std::vector<std::string> directoriesOf(const config::BrokerConfig& config) {
-  std::vector<std::string> directories = config.list("log.dirs");
-  if (directories.empty()) directories = config.list("log.dir");
-  for (std::string& directory : directories) directory = withoutSlash(std::move(directory));
-  return directories;
-}
-
-}  // namespace
 
 /// As in Apache Kafka, a log directory with a failing disk is skipped, and its partitions are offline.
 Status LogDirectories::open() {
-  std::vector<std::string> directories = directoriesOf(options_.config);
-  std::string metadataPath = withoutSlash(std::string(options_.config.text("metadata.log.dir")));
-  if (metadataPath.empty()) metadataPath = directories.front();
+  std::vector<std::string> directories = config::logDirectoriesOf(options_.config);
+  const std::string metadataPath = config::metadataDirectoryOf(options_.config);
   for (;;) {
     const Status opened = open(directories, metadataPath);
     if (opened || !omitFailed(directories, metadataPath)) return opened;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "controller/configs_control.h"
 #include "node/node_parts.h"
 
 namespace klamm::broker {
@@ -16,6 +17,7 @@ Result<bool> isAlone(NodeParts& parts) {
 
 Status startAlone(NodeParts& parts) {
   KLAMM_TRY(parts.controller->start(parts.registration()));
+  KLAMM_TRY(controller::checkStoredSecurity(*parts.controller->image(), parts.options.config, parts.nodeId));
   parts.wire();
   parts.startup->openNow();
   if (parts.lifecycle) parts.lifecycle->resume(parts.controller->brokerEpoch());
@@ -41,11 +43,6 @@ Status startMember(NodeParts& parts) {
 Node::Node(std::unique_ptr<NodeParts> parts) : parts_(std::move(parts)) {}
 
 Node::~Node() = default;
-
-Result<std::int32_t> Node::idOf(const config::BrokerConfig& config) {
-  if (config.isSet("node.id")) return static_cast<std::int32_t>(config.number("node.id"));
-  return config.isSet("broker.id") ? static_cast<std::int32_t>(config.number("broker.id")) : 1;
-}
 
 Result<std::unique_ptr<Node>> Node::start(Options options) {
   if (options.quorumWorker == nullptr) options.quorumWorker = &options.worker;

@@ -72,9 +72,6 @@ class Node {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  /// Returns node.id, or broker.id for old configuration files.
-  [[nodiscard]] static Result<std::int32_t> idOf(const config::BrokerConfig& config);
-
   /// Returns true once this node's broker may serve clients.
   [[nodiscard]] bool isLive() const noexcept;
   [[nodiscard]] BrokerContext& context() noexcept;

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "config/node_config.h"
+#include "controller/configs_control.h"
 #include "coordinator/replica_partition_writer.h"
 #include "image/features.h"
 #include "node/log_directories.h"
@@ -24,7 +26,7 @@ NodeParts::~NodeParts() {
 }
 
 Status NodeParts::open() {
-  KLAMM_TRY_ASSIGN(nodeId, Node::idOf(options.config));
+  KLAMM_TRY_ASSIGN(nodeId, config::nodeIdOf(options.config));
   KLAMM_TRY_ASSIGN(quorum, QuorumConfig::read(options.config, nodeId, options.controllerEndpoints));
   LogDirectories directories(options, nodeId, quorum.isSoleVoter(), *failures);
   KLAMM_TRY(directories.open());
@@ -148,6 +150,11 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
   if (brokerWatch && delta.brokersChanged) brokerWatch->wake();
+  if ((startup->isLive() || !quorum.isBroker) &&
+      delta.changedConfigs.contains({image::ConfigResourceType::Broker, std::to_string(nodeId)})) {
+    const Status secure = controller::checkStoredSecurity(*image, options.config, nodeId);
+    if (!secure) options.log.error("{}", secure.error().context());
+  }
   startup->publish(std::move(image), std::move(delta), std::move(applied));
 }
 
@@ -189,6 +196,10 @@ void NodeParts::wire() {
       StartupGate::Options{*context, *controller, *publisher, options.random, incarnation, options.live});
   if (channel) wirePeers();
   publisher->onApplied([this] {
+    if (!startup->isLive()) {
+      const Status secure = controller::checkStoredSecurity(*context->image, options.config, nodeId);
+      if (!secure) return fail(secure.error());
+    }
     if (proxy) proxy->imageChanged();
     if (lifecycle) startup->imageApplied(*lifecycle);
   });

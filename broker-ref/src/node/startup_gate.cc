@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "controller/configs_control.h"
 #include "log/log_manager.h"
 #include "node/log_directories.h"
 #include "replica/replica_manager.h"
@@ -51,6 +52,7 @@ void StartupGate::openPartitions() {
   BrokerContext& context = options_.context;
   context.logs.setDeletedTopics(options_.controller.takeDeletedTopics());
   const image::ClusterImage& image = *context.image;
+  controller::warnAboutIgnoredMetadata(context.log, image);
   options_.publisher.openAll();
   context.replicas.discardStrays([&image, self = context.nodeId](const TopicPartition& partition) {
     if (partition == kMetadataPartition) return true;

@@ -1,5 +1,5 @@
 #pragma once
-// Parses `listeners`, `advertised.listeners` and the protocol map.
+// Turns the configured listeners into addresses to bind and TLS contexts.
 
 #include <cstdint>
 #include <memory>
@@ -21,12 +21,10 @@ struct ListenerConfig {
   SecurityProtocol protocol = SecurityProtocol::Plaintext;
   std::vector<std::string> hosts = {};  ///< addresses to bind, all with the same port
   std::uint16_t port = 0;
-  std::optional<net::Endpoint> advertised = {};     ///< if absent, the address that the client connected to
+  std::optional<net::Endpoint> advertised = {};     ///< without a host: the one that the client connected to
   std::shared_ptr<const net::TlsContext> tls = {};  ///< for SSL: certificate, key and client authentication
 };
 
-/// Checks only the syntax of `listeners` and `advertised.listeners`.
-[[nodiscard]] Status checkListeners(const config::BrokerConfig& config);
 /// Returns the listeners for clients and brokers: those not in controller.listener.names. An empty host binds all
 /// addresses. "localhost", or no `listeners` setting, binds 127.0.0.1 and ::1. "listener.name.<lowercase name>.ssl.*"
 /// overrides "ssl.*". Fails if a listener is malformed or unmapped, uses SASL or has an unreadable key store.
@@ -35,9 +33,6 @@ struct ListenerConfig {
 [[nodiscard]] Result<std::vector<ListenerConfig>> controllerListenersOf(const config::BrokerConfig& config);
 /// Returns the TLS context for connecting to controllers, from the first controller listener. Null for plaintext.
 [[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsToControllers(const config::BrokerConfig& config);
-/// Returns the name of the listener that brokers use among themselves. `own` holds this node's client listeners.
-[[nodiscard]] std::string interBrokerListener(const config::BrokerConfig& config,
-                                              const std::vector<ListenerConfig>& own);
 /// Returns the TLS context for connecting to this listener on other nodes, or null for plaintext.
 [[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsTo(const config::BrokerConfig& config,
                                                                    const std::string& listener);

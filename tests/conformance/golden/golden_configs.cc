@@ -1,6 +1,7 @@
 // Compares our configuration keys with Kafka's.
 //
 //     golden_configs < configs.txt       prints each difference as a line, then "N keys, M values, K differences"
+//     golden_configs FILE...             prints "accepted", "warned" or "rejected" for each server.properties
 //
 // The input comes from java/ConfigRows.java. test_configs.py decides whether a difference is intended.
 
@@ -12,8 +13,10 @@
 #include <optional>
 #include <set>
 
+#include "base/properties.h"
 #include "client/config_table.h"
 #include "config/config_table.h"
+#include "config/file_check.h"
 #include "conformance/golden/columns.h"
 
 namespace {
@@ -153,9 +156,21 @@ class Comparison {
   bool ended_ = false;
 };
 
+std::string verdictOn(const std::string& file) {
+  const auto properties = Properties::load(file).value();
+  broker::config::BrokerConfig::Entries entries;
+  for (const auto& entry : properties.entries()) entries.emplace_back(entry.key, entry.value);
+  std::vector<std::string> warnings;
+  const auto config = broker::config::makeChecked(entries, warnings);
+  if (!config) return "rejected\t" + config.error().context();
+  return warnings.empty() ? "accepted" : "warned\t" + warnings.front();
+}
+
 }  // namespace
 
-int main() {
+int main(int argc, char** argv) {
+  for (int i = 1; i < argc; ++i) std::cout << verdictOn(argv[i]) << "\n";
+  if (argc > 1) return 0;
   Comparison comparison;
   for (std::string line; std::getline(std::cin, line);) comparison.line(golden::columnsOf(line));
   return comparison.finish();

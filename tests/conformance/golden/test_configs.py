@@ -3,12 +3,43 @@
 
 Covers names, types, defaults, accepted values, importance, update modes and topic synonyms. config_differences.txt
 lists the deliberate differences. Any other difference fails the test, and so does a stale line.
+server_files.txt lists whole files, to compare the rules that span several keys.
 """
+import pathlib
+import re
 import subprocess
+import tempfile
 
 import golden
 
 DIFFERENCES = golden.HERE / "config_differences.txt"
+COMBINED = {
+    "process.roles": "broker,controller",
+    "node.id": "1",
+    "controller.quorum.voters": "1@127.0.0.1:9093,2@127.0.0.2:9093",
+    "controller.listener.names": "CONTROLLER",
+    "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
+    "log.dirs": "/data",
+}
+BASE_FILES = {
+    "combined": COMBINED,
+    "broker": COMBINED | {"process.roles": "broker", "node.id": "3", "listeners": "PLAINTEXT://:9092"},
+    "controller": COMBINED | {"process.roles": "controller", "listeners": "CONTROLLER://:9093"},
+    "two": COMBINED
+    | {
+        "listeners": "A://:9092,B://:9094,CONTROLLER://:9093",
+        "listener.security.protocol.map": "A:PLAINTEXT,B:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    },
+}
+
+
+def server_file(line):
+    """Returns the text of the file that a line of server_files.txt describes."""
+    base, *changes = line.removeprefix("! ").split(" | ")
+    settings = dict(BASE_FILES[base])
+    for key, equals, value in (change.partition("=") for change in changes):
+        settings[key] = value if equals else None
+    return "".join(f"{key}={value}\n" for key, value in settings.items() if value is not None)
 
 
 def accepted():
@@ -35,6 +66,23 @@ class Configs(golden.KafkaAgrees):
         self.assertEqual(sorted(found - known.keys()), [], "not in config_differences.txt")
         self.assertEqual(sorted(known.keys() - found), [], "in config_differences.txt, but no longer a difference")
         print(f"{summary}, each with its reason")
+
+    def test_server_files_are_accepted_and_rejected_as_in_kafka(self):
+        text = (golden.HERE / "server_files.txt").read_text(encoding="utf-8")
+        lines = [line for line in text.splitlines() if line and not line.startswith("#")]
+        with tempfile.TemporaryDirectory() as directory:
+            files = [pathlib.Path(directory) / str(number) for number in range(len(lines))]
+            for file, line in zip(files, lines):
+                file.write_text(server_file(line))
+            theirs = re.findall(r"^file\t(.*)", self.pipe(self.java("check-files", *files)), re.M)  # Kafka logs too
+            ours = self.pipe(self.ours("golden_configs", *files)).splitlines()
+        self.assertEqual(ours[:3], ["accepted"] * 3, "the base files must cause no warning")
+        wrong = []
+        for line, kafka, klamm in zip(lines, theirs, ours, strict=True):
+            differs = klamm.startswith("rejected") if kafka == "accepted" else klamm == "accepted"
+            if differs != line.startswith("!"):
+                wrong.append(f"{line}\n    Kafka: {kafka}\n    Klamm: {klamm}")
+        self.assertFalse(wrong, "\n" + "\n".join(wrong))
 
     def test_an_undocumented_difference_and_a_missing_key_are_detected(self):
         lines = self.pipe(self.java("write-configs")).splitlines()

@@ -5,7 +5,7 @@
 
 #include "base/properties.h"
 #include "client/client_config.h"
-#include "config/broker_config.h"
+#include "config/file_check.h"
 #include "consumer/settings.h"
 #include "fuzz/targets/fuzz.h"
 #include "producer/settings.h"
@@ -70,5 +70,5 @@ void klamm::fuzz::run(BytesView input) {
   if (const auto client = client::clientSettings(config, ClientKind::Admin, "fuzz"); !client)
     demandTyped(client.error());
   std::vector<std::string> warnings;
-  if (const auto broker = broker::config::BrokerConfig::make(entries, &warnings); !broker) demandTyped(broker.error());
+  if (const auto broker = broker::config::makeChecked(entries, warnings); !broker) demandTyped(broker.error());
 }

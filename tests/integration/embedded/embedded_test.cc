@@ -202,6 +202,7 @@ TEST_F(EmbeddedTest, RejectsBadSettingsAndWarnsAboutUnknownOnes) {
             std::string::npos);
   EXPECT_NE(refusal({.config = {{"controller.quorum.voters", "a:1,b:1"}}}).find("controller.quorum.voters"),
             std::string::npos);
+  EXPECT_NE(refusal({.config = {{"authorizer.class.name", "a.B"}}}).find("is not supported"), std::string::npos);
   const Embedded broker = Embedded::start({.config = {{"num.partitons", "3"}}, .log = lines()});
   EXPECT_TRUE(logged("did you mean num.partitions?"));
 }

@@ -4,6 +4,7 @@ import http.client
 import os
 import pathlib
 import re
+import shlex
 import socket
 import subprocess
 import tempfile
@@ -15,12 +16,12 @@ SYNTAX = re.findall(r'^KLAMM_COMMAND\(\w+, "(.*?)"', (ROOT / "broker-ref/src/fau
 
 
 class ClusterTool(unittest.TestCase):
-    def start(self, *options, scenario=None):
+    def start(self, *options, scenario=None, nodes=("-n", "1")):
         if scenario is not None:
             file = self.enterContext(tempfile.NamedTemporaryFile("w"))
             print(scenario, file=file, flush=True)
             options += ("--scenario", file.name)
-        command = ["timeout", "--foreground", "-k", "10", "60", BIN / "klamm", "cluster", "start", "-n", "1", *options]
+        command = ["timeout", "--foreground", "-k", "10", "60", BIN / "klamm", "cluster", "start", *nodes, *options]
         self.tool = self.enterContext(
             subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         )
@@ -73,6 +74,34 @@ class ClusterTool(unittest.TestCase):
             self.assertIn(message, errors)
             self.assertEqual(output, "")
             self.assertNotEqual(self.tool.returncode, 0)
+
+    def rejection(self, *options):
+        done = subprocess.run([BIN / "klamm", "cluster", "start", *options], capture_output=True, text=True, timeout=60)
+        self.assertEqual((done.returncode, done.stdout), (1, ""), done.stderr)
+        return done.stderr
+
+    def test_each_error_about_a_directory_names_its_cause_and_its_advice_works(self):
+        data = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        file = data / "node-1.properties"
+        self.start("--data", data)
+        self.printed("bootstrap")
+        self.assertIn(f"a cluster is already running in {data}", self.rejection("--data", data))
+        self.assertIn("node 1 is already running", self.rejection("--config", file))
+        self.tool.terminate()
+        self.tool.wait(20)
+        self.assertIn("omit --nodes", self.rejection("--data", data, "-n", "2"))
+
+        second = data / "node-2.properties"
+        second.write_text(f"broker.id=2\nlog.dirs={data}/moved\nauthorizer.class.name=a.B\n")
+        self.assertIn(f"{second}: authorizer.class.name=a.B is not supported", self.rejection("--data", data))
+        second.write_text(f"broker.id=2\nlog.dirs={data}/moved\nlisteners=PLAINTEXT://localhost:0\n")
+        advice = re.search(r"set (\S+) in its file and run 'klamm (.*)'", self.rejection("--data", data))
+        second.write_text(second.read_text() + advice[1])
+        subprocess.run([BIN / "klamm", *shlex.split(advice[2])], check=True, capture_output=True, timeout=60)
+        self.start("--data", data, nodes=())
+        self.printed("bootstrap")
+        self.tool.terminate()
+        self.assertEqual(self.tool.wait(20), 0)
 
     def test_the_endpoint_survives_bad_requests(self):
         self.start("--fault-port", "0")

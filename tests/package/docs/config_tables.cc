@@ -21,7 +21,6 @@
 namespace {
 
 using namespace klamm;
-using broker::config::Acts;
 using broker::config::Update;
 
 std::string typeName(ConfigType type) { return lowerCase(configTypeName(type)); }
@@ -69,15 +68,21 @@ std::string clientPage(const std::string& what, ClientKind kind, const std::stri
   return text;
 }
 
-std::string actsText(const broker::config::ConfigRow& key) { return key.acts == Acts::Yes ? "yes" : "not yet"; }
+std::string actsText(const broker::config::ConfigRow& key) {
+  static constexpr const char* kActs[] = {"yes", "at startup", "not yet", "not needed", "rejected"};
+  return kActs[static_cast<std::size_t>(key.acts)];
+}
 
 std::string brokerPage() {
   static constexpr const char* kUpdates[] = {"read-only", "per broker", "cluster-wide"};
   std::string text =
       page("Configuration of the broker",
            "The broker accepts Kafka 4.4's keys. Set them in `server.properties`, with `--override KEY=VALUE` or in\n"
-           "`EmbeddedOptions::config`. A key marked \"not yet\" is validated and reported to clients but has no effect "
-           "yet.\n"
+           "`EmbeddedOptions::config`. The effect column has these values besides \"yes\":\n\n"
+           "- at startup: a value that is set while the broker runs has no effect, or is rejected for a security key.\n"
+           "- not yet: the key is validated and reported to clients, and the log says that it has no effect.\n"
+           "- not needed: the key tunes a part of Kafka that Klamm does not have.\n"
+           "- rejected: the key would protect the cluster, so any value but the default stops the start.\n\n"
            "The change column says whether and how a key can be updated while the broker runs.") +
       head({"key", "type", "default", "allowed", "effect", "change", "meaning"});
   for (const auto& key : broker::config::brokerRows()) {

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 from klammtest import harness
-from klammtest.broker import KlammBroker
+from klammtest.broker import KlammBroker, overrides
 from klammtest.harness import SystemTest
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import BIN, klamm, run
@@ -220,7 +220,15 @@ class CommandLineTest(SystemTest):
 
     def test_a_port_in_use(self):
         with KlammBroker().start() as broker:
-            self.broker("--port", broker.port, message=str(broker.port))
+            self.broker("--port", broker.port, message=f"{broker.port}.*--port 0")
+            self.broker(
+                "--override", f"listeners=PLAINTEXT://{broker.bootstrap}", message="change the port in listeners"
+            )
+
+    def test_port_replaces_named_listeners(self):
+        settings = {"listeners": "A://:1", "listener.security.protocol.map": "A:SSL", "inter.broker.listener.name": "A"}
+        with KlammBroker(*overrides(settings)).start() as broker:
+            self.assertIn("--port replaces these settings: listeners, inter.broker.listener.name", broker.log_text())
 
     def test_a_folder_that_is_in_use_or_belongs_to_another_node(self):
         with KlammBroker().start() as broker:

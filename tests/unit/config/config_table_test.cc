@@ -7,7 +7,7 @@
 namespace klamm::broker::config {
 namespace {
 
-std::string refusal(const ConfigRow* row, std::string_view value) {
+std::string rejection(const ConfigRow* row, std::string_view value) {
   const Status status = checkValue(*row, value);
   return status ? "" : status.error().context();
 }
@@ -37,26 +37,26 @@ TEST(ConfigTable, EveryTopicSynonymIsAKnownBrokerKey) {
 }
 
 TEST(ConfigTable, UsesKafkasErrorMessages) {
-  EXPECT_EQ(refusal(findTopicRow("segment.bytes"), "zero"),
+  EXPECT_EQ(rejection(findTopicRow("segment.bytes"), "zero"),
             "Invalid value zero for configuration segment.bytes: Not a number of type INT");
-  EXPECT_EQ(refusal(findTopicRow("segment.bytes"), "1"),
+  EXPECT_EQ(rejection(findTopicRow("segment.bytes"), "1"),
             "Invalid value 1 for configuration segment.bytes: Value must be at least 1048576");
-  EXPECT_EQ(refusal(findTopicRow("min.cleanable.dirty.ratio"), "1.5"),
+  EXPECT_EQ(rejection(findTopicRow("min.cleanable.dirty.ratio"), "1.5"),
             "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Value must be no more than 1");
-  EXPECT_EQ(refusal(findTopicRow("compression.type"), "lzma"),
+  EXPECT_EQ(rejection(findTopicRow("compression.type"), "lzma"),
             "Invalid value lzma for configuration compression.type: String must be one of: uncompressed, zstd, lz4, "
             "snappy, gzip, producer");
-  EXPECT_EQ(refusal(findTopicRow("cleanup.policy"), "delete,shred"),
+  EXPECT_EQ(rejection(findTopicRow("cleanup.policy"), "delete,shred"),
             "Invalid value shred for configuration cleanup.policy: String must be one of: compact, delete");
-  EXPECT_EQ(refusal(findTopicRow("compression.gzip.level"), "0"),
+  EXPECT_EQ(rejection(findTopicRow("compression.gzip.level"), "0"),
             "Invalid value 0 for configuration compression.gzip.level: Value must be between 1 and 9 or equal to -1");
-  EXPECT_EQ(refusal(findTopicRow("preallocate"), "yes"),
+  EXPECT_EQ(rejection(findTopicRow("preallocate"), "yes"),
             "Invalid value yes for configuration preallocate: Expected value to be either true or false");
 }
 
 TEST(ConfigTable, AcceptedValuesAreTrimmed) {
   const std::string number = " \t+2000000\n";
-  EXPECT_EQ(refusal(findTopicRow("segment.bytes"), number), "");
+  EXPECT_EQ(rejection(findTopicRow("segment.bytes"), number), "");
   EXPECT_EQ(plainValue(*findTopicRow("segment.bytes"), number), "2000000");
   EXPECT_EQ(plainValue(*findTopicRow("preallocate"), " TRUE"), "true");
   EXPECT_EQ(plainValue(*findTopicRow("message.timestamp.type"), " LogAppendTime "), "LogAppendTime");
@@ -66,7 +66,7 @@ TEST(ConfigTable, AcceptedValuesAreTrimmed) {
 }
 
 TEST(ConfigTable, DropsDuplicateListEntries) {
-  EXPECT_EQ(refusal(findTopicRow("cleanup.policy"), "delete, delete"), "");
+  EXPECT_EQ(rejection(findTopicRow("cleanup.policy"), "delete, delete"), "");
   EXPECT_EQ(plainValue(*findTopicRow("cleanup.policy"), "delete,compact, delete"), "delete,compact");
   EXPECT_EQ(plainValue(*findTopicRow("leader.replication.throttled.replicas"), "0:1,0:1"), "0:1,0:1")
       << "Kafka keeps duplicates in this list";
@@ -76,31 +76,31 @@ TEST(ConfigTable, DropsDuplicateListEntries) {
 }
 
 TEST(ConfigTable, RejectsEmptyListEntries) {
-  EXPECT_EQ(refusal(findBrokerRow("log.dirs"), "/a,,/b"), "Configuration 'log.dirs' values must not be empty.");
-  EXPECT_EQ(refusal(findBrokerRow("log.dirs"), "/a,"), "Configuration 'log.dirs' values must not be empty.");
-  EXPECT_EQ(refusal(findBrokerRow("log.dirs"), " "),
+  EXPECT_EQ(rejection(findBrokerRow("log.dirs"), "/a,,/b"), "Configuration 'log.dirs' values must not be empty.");
+  EXPECT_EQ(rejection(findBrokerRow("log.dirs"), "/a,"), "Configuration 'log.dirs' values must not be empty.");
+  EXPECT_EQ(rejection(findBrokerRow("log.dirs"), " "),
             "Configuration 'log.dirs' must not be empty. Valid values include: any non-empty value");
-  EXPECT_EQ(refusal(findBrokerRow("process.roles"), ""),
+  EXPECT_EQ(rejection(findBrokerRow("process.roles"), ""),
             "Configuration 'process.roles' must not be empty. Valid values include: [broker, controller]");
-  EXPECT_EQ(refusal(findBrokerRow("metric.reporters"), ""), "") << "this list may be empty";
-  EXPECT_EQ(refusal(findTopicRow("leader.replication.throttled.replicas"), "0:1,0:1"), "");
-  EXPECT_EQ(refusal(findBrokerRow("remote.log.storage.manager.class.name"), ""),
+  EXPECT_EQ(rejection(findBrokerRow("metric.reporters"), ""), "") << "this list may be empty";
+  EXPECT_EQ(rejection(findTopicRow("leader.replication.throttled.replicas"), "0:1,0:1"), "");
+  EXPECT_EQ(rejection(findBrokerRow("remote.log.storage.manager.class.name"), ""),
             "Invalid value  for configuration remote.log.storage.manager.class.name: String must be non-empty");
 }
 
 TEST(ConfigTable, AcceptsWhatKafkaAccepts) {
-  EXPECT_EQ(refusal(findTopicRow("preallocate"), " TRUE "), "");
-  EXPECT_EQ(refusal(findTopicRow("segment.bytes"), " 1048576 "), "");
-  EXPECT_EQ(refusal(findTopicRow("leader.replication.throttled.replicas"), "0:1, 1:2"), "");
-  EXPECT_EQ(refusal(findTopicRow("leader.replication.throttled.replicas"), "*"), "");
-  EXPECT_NE(refusal(findTopicRow("leader.replication.throttled.replicas"), "x"), "");
-  EXPECT_NE(refusal(findTopicRow("leader.replication.throttled.replicas"), "-1:1"), "");
-  EXPECT_EQ(refusal(findTopicRow("cleanup.policy"), "delete, compact"), "");
-  EXPECT_EQ(refusal(findTopicRow("compression.gzip.level"), "-1"), "");
-  EXPECT_NE(refusal(findTopicRow("compression.gzip.level"), "0"), "");
-  EXPECT_EQ(refusal(findTopicRow("retention.ms"), "-1"), "");
-  EXPECT_NE(refusal(findTopicRow("segment.bytes"), "99999999999"), "") << "the value does not fit in an INT";
-  EXPECT_NE(refusal(findTopicRow("segment.bytes"), ""), "");
+  EXPECT_EQ(rejection(findTopicRow("preallocate"), " TRUE "), "");
+  EXPECT_EQ(rejection(findTopicRow("segment.bytes"), " 1048576 "), "");
+  EXPECT_EQ(rejection(findTopicRow("leader.replication.throttled.replicas"), "0:1, 1:2"), "");
+  EXPECT_EQ(rejection(findTopicRow("leader.replication.throttled.replicas"), "*"), "");
+  EXPECT_NE(rejection(findTopicRow("leader.replication.throttled.replicas"), "x"), "");
+  EXPECT_NE(rejection(findTopicRow("leader.replication.throttled.replicas"), "-1:1"), "");
+  EXPECT_EQ(rejection(findTopicRow("cleanup.policy"), "delete, compact"), "");
+  EXPECT_EQ(rejection(findTopicRow("compression.gzip.level"), "-1"), "");
+  EXPECT_NE(rejection(findTopicRow("compression.gzip.level"), "0"), "");
+  EXPECT_EQ(rejection(findTopicRow("retention.ms"), "-1"), "");
+  EXPECT_NE(rejection(findTopicRow("segment.bytes"), "99999999999"), "") << "the value does not fit in an INT";
+  EXPECT_NE(rejection(findTopicRow("segment.bytes"), ""), "");
 }
 
 TEST(ConfigTable, SuggestsTheNearestName) {
@@ -112,7 +112,7 @@ TEST(ConfigTable, SuggestsTheNearestName) {
 
 TEST(BrokerConfig, ReturnsConfiguredValuesAndDefaults) {
   const auto config =
-      BrokerConfig::make({{"num.partitions", "3"}, {"num.partitions", "5"}, {"auto.create.topics.enable", "False"}});
+      BrokerConfig::make({{"num.partitions", "many"}, {"num.partitions", "5"}, {"auto.create.topics.enable", "False"}});
   ASSERT_TRUE(config);
   EXPECT_EQ(config->number("num.partitions"), 5) << "the later entry should win";
   EXPECT_FALSE(config->flag("auto.create.topics.enable"));
@@ -126,33 +126,6 @@ TEST(BrokerConfig, InvalidValueErrorNamesKeyValueAndRange) {
   const auto config = BrokerConfig::make({{"num.partitions", "0"}});
   ASSERT_FALSE(config);
   EXPECT_EQ(config.error().context(), "num.partitions=0 is invalid: the value must be an integer, 1 or more");
-}
-
-TEST(BrokerConfig, WarnsAboutUnknownKeysWithTheNearestName) {
-  std::vector<std::string> warnings;
-  const auto config = BrokerConfig::make(
-      {{"num.partitoins", "3"}, {"zzz", "1"}, {"listener.name.plaintext.max.connections", "4"}}, &warnings);
-  ASSERT_TRUE(config);
-  EXPECT_EQ(warnings, (std::vector<std::string>{
-                          "unknown configuration key num.partitoins is ignored; did you mean num.partitions?",
-                          "unknown configuration key zzz is ignored"}));
-}
-
-TEST(BrokerConfig, WarnsAboutKeysThatHaveNoEffect) {
-  std::vector<std::string> warnings;
-  const auto config = BrokerConfig::make({{"listener.name.outsied.ssl.client.auth", "required"},
-                                          {"listener.name.Outside.ssl.client.auth", "required"},
-                                          {"listener.name.controller.max.connections", "4"},
-                                          {"listeners", "INSIDE://:1,OUTSIDE://:2"},
-                                          {"controller.listener.names", "CONTROLLER"},
-                                          {"ssl.provider", "SunJSSE"}},
-                                         &warnings);
-  ASSERT_TRUE(config);
-  EXPECT_EQ(warnings,
-            (std::vector<std::string>{
-                "configuration key ssl.provider is ignored: Klamm uses OpenSSL, not Java's security providers",
-                "configuration key listener.name.outsied.ssl.client.auth is ignored: no listener has the name outsied "
-                "(see listeners)"}));
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 
 #include "controller/effective_config.h"
 #include "controller/topics_control.h"
+#include "protocol/records/access_control_entry_record.h"
+#include "protocol/records/config_record.h"
 #include "support/fixtures/slowdown.h"
 #include "unit/controller/cluster_fixture.h"
 
@@ -47,6 +49,51 @@ TEST_F(ConfigsControl, SetsAndDeletes) {
   EXPECT_EQ(effective("segment.ms").source(), ConfigSource::Topic);
   ASSERT_EQ(alterTopic(kDelete, "segment.ms", std::nullopt), ErrorCode::None);
   EXPECT_EQ(effective("segment.ms").source(), ConfigSource::Default);
+}
+
+TEST_F(ConfigsControl, NamesEachChangeThatHasNoEffectOnce) {
+  for (const char* key : {"flush.messages", "flush.messages", "segment.ms"})
+    ASSERT_EQ(alterTopic(kSet, key, "1"), ErrorCode::None);
+  for (const char* key : {"max.connections", "plugin.secret", "num.io.threads", "log.roll.ms"})
+    ASSERT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kSet, key, "7"), ErrorCode::None);
+  warnAboutIgnoredMetadata(log_, *image_);
+  EXPECT_EQ(warnings_, (std::vector<std::string>{
+                           "topic t: these settings have no effect yet: flush.messages=1",
+                           "broker 1: these settings have no effect when they are set dynamically: max.connections",
+                           "broker 1: these settings have no effect when they are set dynamically: plugin.secret",
+                           "these settings in the cluster's metadata have no effect: flush.messages, max.connections, "
+                           "plugin.secret"}));
+}
+
+TEST_F(ConfigsControl, RejectsDynamicSecuritySettings) {
+  for (const char* key : {"listener.name.ssl.ssl.client.auth", "ssl.keystore.location", "listeners",
+                          "listener.name.a.plain.sasl.jaas.config", "principal.builder.class"}) {
+    EXPECT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kSet, key, "required"), ErrorCode::InvalidRequest) << key;
+    EXPECT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kDelete, key, {}), ErrorCode::None) << key;
+  }
+}
+
+TEST_F(ConfigsControl, ASecuritySettingThatKafkaStoredMustAlsoBeInTheFile) {
+  const std::string key = "listener.name.ssl.ssl.client.auth";
+  RecordList records;
+  ASSERT_TRUE(
+      records.add(protocol::ConfigRecord{.resourceType = 4, .resourceName = "1", .name = key, .value = "required"}, 0));
+  apply(records);
+  const auto check = [&](const std::string& value, std::int32_t node) {
+    return checkStoredSecurity(*image_, config::BrokerConfig::make({{key, value}}).value(), node).has_value();
+  };
+  EXPECT_FALSE(check("none", 1));
+  EXPECT_TRUE(check("required", 1));
+  EXPECT_TRUE(check("none", 2));
+}
+
+TEST_F(ConfigsControl, SaysThatKafkasAclsAreNotEnforced) {
+  RecordList records;
+  ASSERT_TRUE(records.add(protocol::AccessControlEntryRecord(), 0));
+  apply(records);
+  warnAboutIgnoredMetadata(log_, *image_);
+  ASSERT_EQ(warnings_.size(), 1U);
+  EXPECT_TRUE(warnings_[0].ends_with("not enforced"));
 }
 
 TEST_F(ConfigsControl, ValuesAreTrimmed) {

@@ -2,16 +2,19 @@
 
 #include <gtest/gtest.h>
 
+#include "config/file_check.h"
 #include "support/net/certificates.h"
 
 namespace klamm::broker::server {
 namespace {
 
 Result<std::vector<ListenerConfig>> listeners(const config::BrokerConfig::Entries& entries) {
-  return listenersOf(config::BrokerConfig::make(entries).value());
+  std::vector<std::string> warnings;
+  KLAMM_TRY_ASSIGN(const auto checked, config::makeChecked(entries, warnings));
+  return listenersOf(checked);
 }
 
-std::string refusal(const config::BrokerConfig::Entries& entries) {
+std::string rejection(const config::BrokerConfig::Entries& entries) {
   const auto result = listeners(entries);
   return result ? "accepted" : result.error().context();
 }
@@ -39,10 +42,11 @@ TEST(ListenerConfig, AcceptsTheConfigOfACombinedNode) {
 TEST(ListenerConfig, AcceptsSeveralListenersWithAProtocolMap) {
   const auto result = listeners({{"listeners", "INSIDE://:9092, outside://[::1]:9093"},
                                  {"listener.security.protocol.map", "INSIDE:PLAINTEXT,OUTSIDE:plaintext"},
-                                 {"advertised.listeners", "OUTSIDE://broker.example.org:443"}});
+                                 {"advertised.listeners", "OUTSIDE://broker.example.org:443,INSIDE://:19092"}});
   ASSERT_TRUE(result);
   ASSERT_EQ(result->size(), 2U);
   EXPECT_EQ((*result)[0].hosts, (std::vector<std::string>{"0.0.0.0", "::"}));
+  EXPECT_EQ((*result)[0].advertised, (net::Endpoint{"", 19092}));
   EXPECT_EQ((*result)[1].name, "OUTSIDE");
   EXPECT_EQ((*result)[1].hosts, std::vector<std::string>{"::1"});
   EXPECT_EQ((*result)[1].advertised->host, "broker.example.org");
@@ -52,18 +56,18 @@ TEST(ListenerConfig, RejectsMalformedInputWithASpecificError) {
   for (const char* value :
        {"9092", "PLAINTEXT:9092", "PLAINTEXT://host", "PLAINTEXT://host:port", "PLAINTEXT://host:70000", "://host:1"}) {
     EXPECT_NE(
-        refusal({{"listeners", value}}).find("Invalid value " + std::string(value) + " for configuration listeners"),
+        rejection({{"listeners", value}}).find("Invalid value " + std::string(value) + " for configuration listeners"),
         std::string::npos)
         << value;
   }
-  EXPECT_NE(refusal({{"listener.security.protocol.map", "PLAINTEXT"}}).find("listener.security.protocol.map"),
+  EXPECT_NE(rejection({{"listener.security.protocol.map", "PLAINTEXT"}}).find("listener.security.protocol.map"),
             std::string::npos);
-  EXPECT_NE(refusal({{"listeners", "OTHER://:1"}}).find("no entry in listener.security.protocol.map"),
+  EXPECT_NE(rejection({{"listeners", "OTHER://:1"}}).find("no entry in listener.security.protocol.map"),
             std::string::npos);
-  EXPECT_NE(refusal({{"listeners", "PLAINTEXT://:1,PLAINTEXT://:2"}}).find("appears twice"), std::string::npos);
-  EXPECT_NE(refusal({{"listeners", "SASL_SSL://:1"}}).find("uses SASL"), std::string::npos);
-  EXPECT_NE(refusal({{"advertised.listeners", "PLAINTEXT://0.0.0.0:1"}}).find("nonroutable"), std::string::npos);
-  EXPECT_NE(refusal({{"controller.listener.names", "PLAINTEXT"}}).find("no listener for clients"), std::string::npos);
+  EXPECT_NE(rejection({{"listeners", "PLAINTEXT://:1,PLAINTEXT://:2"}}).find("appears twice"), std::string::npos);
+  EXPECT_NE(rejection({{"listeners", "SASL_SSL://:1"}}).find("uses SASL"), std::string::npos);
+  EXPECT_NE(rejection({{"advertised.listeners", "PLAINTEXT://0.0.0.0:1"}}).find("nonroutable"), std::string::npos);
+  EXPECT_NE(rejection({{"controller.listener.names", "PLAINTEXT"}}).find("no listener for clients"), std::string::npos);
 }
 
 TEST(ListenerConfig, PerListenerTlsSettingsOverrideTheCommonOnes) {
@@ -83,32 +87,21 @@ TEST(ListenerConfig, PerListenerTlsSettingsOverrideTheCommonOnes) {
   EXPECT_EQ((*result)[2].tls, nullptr);
   auto broken = common;
   broken.emplace_back("listener.name.inside.ssl.keystore.type", "JKS");
-  EXPECT_EQ(refusal(broken).rfind("listener INSIDE: ", 0), 0U) << refusal(broken);
-  auto mapped = common;
-  mapped.emplace_back("ssl.principal.mapping.rules", "RULE:^CN=(.*?),.*$/$1/,DEFAULT");
-  EXPECT_NE(refusal(mapped).find("for configuration ssl.principal.mapping.rules: only DEFAULT is supported"),
-            std::string::npos)
-      << refusal(mapped);
-  mapped.back().second = "DEFAULT";
-  EXPECT_EQ(refusal(mapped), "accepted");
-  auto made = common;
-  made.emplace_back("listener.name.outside.ssl.engine.factory.class", "org.example.Factory");
-  EXPECT_EQ(refusal(made).rfind("listener OUTSIDE: ssl.engine.factory.class=org.example.Factory", 0), 0U)
-      << refusal(made);
-  EXPECT_NE(refusal({{"listeners", "SSL://:1"}}).find("listener SSL: a TLS listener needs a certificate"),
+  EXPECT_EQ(rejection(broken).rfind("listener INSIDE: ", 0), 0U) << rejection(broken);
+  EXPECT_NE(rejection({{"listeners", "SSL://:1"}}).find("listener SSL: a TLS listener needs a certificate"),
             std::string::npos);
 }
 
 TEST(ListenerConfig, RequiresTheInterBrokerListenerToExist) {
-  EXPECT_EQ(refusal({{"inter.broker.listener.name", "PLAINTEXT"}}), "accepted");
-  EXPECT_EQ(refusal({{"security.inter.broker.protocol", "PLAINTEXT"}}), "accepted");
-  EXPECT_NE(refusal({{"inter.broker.listener.name", "INSIDE"}})
+  EXPECT_EQ(rejection({{"inter.broker.listener.name", "PLAINTEXT"}}), "accepted");
+  EXPECT_EQ(rejection({{"security.inter.broker.protocol", "PLAINTEXT"}}), "accepted");
+  EXPECT_NE(rejection({{"inter.broker.listener.name", "INSIDE"}})
                 .find("Invalid value INSIDE for configuration inter.broker.listener.name"),
             std::string::npos);
-  EXPECT_NE(refusal({{"security.inter.broker.protocol", "SSL"}})
+  EXPECT_NE(rejection({{"security.inter.broker.protocol", "SSL"}})
                 .find("Invalid value SSL for configuration security.inter.broker.protocol"),
             std::string::npos);
-  EXPECT_NE(refusal({{"inter.broker.listener.name", "PLAINTEXT"}, {"security.inter.broker.protocol", "PLAINTEXT"}})
+  EXPECT_NE(rejection({{"inter.broker.listener.name", "PLAINTEXT"}, {"security.inter.broker.protocol", "PLAINTEXT"}})
                 .find("both set"),
             std::string::npos);
 }

@@ -19,7 +19,7 @@ std::string complaint(Action action) {
   } catch (const std::exception& error) {
     return error.what();
   }
-  return "nothing was refused";
+  return "nothing was rejected";
 }
 
 PropertyMap controller() {
@@ -59,7 +59,7 @@ TEST(StorageVoters, AreParsedAndSortedById) {
 TEST(StorageQuorum, DependsOnTheOptionsAndTheNodeConfig) {
   const Uuid directory = *Uuid::parse("JEXY6aqzQY-32P5TStzaFg");
   const auto plan = [&](const Words& words, const PropertyMap& node) {
-    return planQuorum(parse(words), node, 5, directory);
+    return planQuorum(parse(words), serverConfigOf(node), directory);
   };
   const QuorumPlan alone = plan({"format", "-s"}, controller());
   EXPECT_TRUE(alone.isDynamic);
@@ -83,6 +83,7 @@ TEST(StorageQuorum, DependsOnTheOptionsAndTheNodeConfig) {
   EXPECT_TRUE(complaint([&] {
                 return plan({"format"}, controller());
               }).starts_with("Because controller.quorum.voters is not set"));
+  EXPECT_FALSE(plan({"format"}, {}).isDynamic) << "a node without a controller listener needs no option";
   PropertyMap broker = controller();
   broker["process.roles"] = "broker";
   EXPECT_FALSE(plan({"format"}, broker).isDynamic);
@@ -97,25 +98,25 @@ TEST(StorageLevels, DefaultToTheLevelsOfTheRelease) {
   EXPECT_EQ(levels({"format"}, true).at("kraft.version"), 1);
   EXPECT_EQ(levels({"format", "-r", "4.0", "-f", "group.version=0"}).at("group.version"), 0);
   EXPECT_EQ(levels({"format", "-f", "metadata.version=25"}).at("share.version"), 0);
-  const auto refused = [&](const Words& words, bool isDynamic = false) {
+  const auto rejected = [&](const Words& words, bool isDynamic = false) {
     return complaint([&] { return levels(words, isDynamic); });
   };
-  EXPECT_TRUE(refused({"format", "-r", "4.5-IV0"}).ends_with("4.4-IV1, 4.4-IV2"));
-  EXPECT_TRUE(refused({"format", "-f", "foo=1"})
+  EXPECT_TRUE(rejected({"format", "-r", "4.5-IV0"}).ends_with("4.4-IV1, 4.4-IV2"));
+  EXPECT_TRUE(rejected({"format", "-f", "foo=1"})
                   .ends_with("are: eligible.leader.replicas.version, group.version, "
                              "kraft.version, share.version, streams.version, "
                              "transaction.version"));
-  EXPECT_EQ(refused({"format", "-r", "3.8", "-f", "eligible.leader.replicas.version=1"}),
+  EXPECT_EQ(rejected({"format", "-r", "3.8", "-f", "eligible.leader.replicas.version=1"}),
             "eligible.leader.replicas.version could not be set to 1 because it depends on metadata.version level 23");
-  EXPECT_EQ(refused({"format", "-f", "group.version=9"}), "No feature:group.version with feature level 9");
-  EXPECT_TRUE(refused({"format", "-f", "kraft.version=1"}).starts_with("Cannot set kraft.version to 1 unless"));
-  EXPECT_TRUE(refused({"format", "-f", "kraft.version=0"}, true).starts_with("Cannot set kraft.version to 0 if"));
+  EXPECT_EQ(rejected({"format", "-f", "group.version=9"}), "No feature:group.version with feature level 9");
+  EXPECT_TRUE(rejected({"format", "-f", "kraft.version=1"}).starts_with("Cannot set kraft.version to 1 unless"));
+  EXPECT_TRUE(rejected({"format", "-f", "kraft.version=0"}, true).starts_with("Cannot set kraft.version to 0 if"));
 }
 
 TEST(StorageDirectories, ListEachConfiguredDirectoryOnce) {
-  EXPECT_EQ(directoriesOf({{"log.dirs", "/b, /a"}, {"metadata.log.dir", "/a"}}), (Words{"/a", "/b"}));
-  EXPECT_EQ(directoriesOf({{"log.dir", "/x"}}), (Words{"/x"}));
-  EXPECT_EQ(directoriesOf({}), (Words{"/tmp/kafka-logs"}));
+  EXPECT_EQ(directoriesOf(serverConfigOf({{"log.dirs", "/b, /a/"}, {"metadata.log.dir", "/a"}})), (Words{"/a", "/b"}));
+  EXPECT_EQ(directoriesOf(serverConfigOf({{"log.dir", "/x"}})), (Words{"/x"}));
+  EXPECT_EQ(directoriesOf(serverConfigOf({})), (Words{"/tmp/kafka-logs"}));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@ import java.io.File;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import org.apache.kafka.server.EvictionRows;
 
 /**
@@ -14,6 +15,7 @@ import org.apache.kafka.server.EvictionRows;
  *     java -cp CLASSES:'LIBS/*' Golden write-batches SEEDS SEED > batches.txt
  *     java -cp CLASSES:'LIBS/*' Golden read-batches < batches.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-configs > configs.txt
+ *     java -cp CLASSES:'LIBS/*' Golden check-files FILE... > verdicts.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-errors > errors.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-evictions SEQUENCES SEED > evictions.txt
  * </pre>
@@ -33,6 +35,7 @@ public final class Golden {
             case "write-batches" -> BatchPairs.write(out, Integer.parseInt(args[1]), Long.parseLong(args[2]));
             case "read-batches" -> differences = BatchPairs.read(in, out);
             case "write-configs" -> ConfigRows.write(out);
+            case "check-files" -> ServerFiles.write(out, List.of(args).subList(1, args.length));
             case "write-errors" -> ErrorRows.write(out);
             case "write-evictions" -> EvictionRows.write(out, Integer.parseInt(args[1]), Long.parseLong(args[2]));
             default -> throw new IllegalArgumentException(args[0]);

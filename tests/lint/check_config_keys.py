@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+"""Checks the `acts` column of the broker's config.def against the code. The broker's warnings depend on that column.
+
+A key has an effect if the code names it, or if it is the synonym of a topic key that has one. A dynamic value has an
+effect only through such a synonym, or if the code looks up the key's row to read it from the metadata.
+"""
+import pathlib
+import re
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SOURCES = ROOT / "broker-ref" / "src"
+ROW = re.compile(r'^KLAMM_(BROKER|TOPIC)\("([^"]+)".*?, (Yes|FileOnly|NotYet|NotNeeded|Rejected), "?([\w.]*)"?,', re.M)
+# These files only validate or describe the keys that they name.
+NOT_READERS = {"file_check.cc", "ignored_keys.cc", "configs_control.cc", "effective_config.cc"}
+# The code builds these names from parts, or converts their unit in effective_config.cc.
+READ_INDIRECTLY = {
+    "follower.replication.throttled.replicas",
+    "leader.replication.throttled.replicas",
+    "log.roll.hours",
+    "log.roll.jitter.hours",
+    "ssl.keystore.type",
+    "ssl.truststore.type",
+}
+NAMED_WITHOUT_EFFECT = {
+    "cleanup.policy",  # requires keys and limits DeleteRecords, but nothing is deleted or compacted
+    "compression.type",  # only set on internal topics
+    "sasl.server.max.receive.size",  # no listener can use SASL
+}
+
+
+def main():
+    paths = [*SOURCES.rglob("*"), ROOT / "libclient" / "src" / "net" / "tls" / "settings.cc"]
+    code = "".join(path.read_text() for path in paths if path.suffix in (".h", ".cc") and path.name not in NOT_READERS)
+    table = (SOURCES / "config" / "config.def").read_text()
+    rows = ROW.findall(table)
+    assert len(rows) == table.count("\nKLAMM_"), "a row was not understood"
+    read = (set(re.findall(r'"([a-z][\w.]+)"', code)) | READ_INDIRECTLY) - NAMED_WITHOUT_EFFECT
+    dynamic = {synonym for kind, name, _, synonym in rows if kind == "TOPIC" and name in read}
+    dynamic |= set(re.findall(r'findBrokerRow\("([^"]+)"\)', code))
+    problems = []
+    for kind, name, acts, update in rows:
+        expected = ["NotYet", "NotNeeded", "Rejected"]
+        if kind == "BROKER" and name in dynamic:
+            expected = ["Yes"]
+        elif name in read:
+            expected = ["Yes" if kind == "TOPIC" or update == "ReadOnly" else "FileOnly"]
+        if acts not in expected:
+            problems.append(f"config.def: {name} is marked {acts}, but the code suggests {' or '.join(expected)}")
+    print("\n".join([*problems, f"configuration keys: {len(rows)} rows, {len(problems)} problems"]))
+    sys.exit(1 if problems else 0)
+
+
+if __name__ == "__main__":
+    main()

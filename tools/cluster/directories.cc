@@ -1,0 +1,204 @@
+#include "cluster/directories.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <sys/file.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <fstream>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/random.h"
+#include "base/uuid.h"
+#include "config/file_check.h"
+#include "net/transport.h"
+#include "server_config/server_config.h"
+
+namespace klamm::tools {
+namespace {
+
+/// Returns ports that are currently free.
+std::vector<int> freePorts(int count) {
+  const auto loop = net::makeLoop();
+  const auto transport = net::makeTransport(*loop, {});
+  std::vector<std::unique_ptr<net::Listener>> listeners;  // kept open so that the ports are distinct
+  std::vector<int> ports;
+  for (int i = 0; i < count; ++i) {
+    auto listener = transport->listen({"127.0.0.1", 0}, {}, [](const auto&) { return nullptr; });
+    if (!listener) throw ToolError("there is no free port: " + listener.error().context());
+    ports.push_back((*listener)->local().port);
+    listeners.push_back(*std::move(listener));
+  }
+  return ports;
+}
+
+/// Reads a node's file, and rejects it if klamm-broker would.
+config::BrokerConfig readClusterFile(const std::string& file) {
+  const PropertyMap properties = readPropertiesFile(file);
+  std::vector<std::string> warnings;  // the node logs them
+  auto checked = config::makeChecked(config::BrokerConfig::Entries(properties.begin(), properties.end()), warnings);
+  if (!checked) throw ToolError(file + ": " + checked.error().context());
+  return *std::move(checked);
+}
+
+/// Returns the directory of the node's metadata log, or nullopt if the node will use a temporary one.
+std::optional<std::filesystem::path> homeOf(const ClusterNode& node, const config::BrokerConfig& settings) {
+  if (!node.data.empty()) return node.data;
+  if (config::namesDirectory(settings)) return config::metadataDirectoryOf(settings);
+  return std::nullopt;
+}
+
+/// Returns true if a broker holds the lock of a log directory. Does not take the lock.
+bool isInUse(const std::filesystem::path& directory) {
+  const int descriptor = ::open((directory / ".lock").c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return false;
+  struct flock whole{};
+  whole.l_type = F_WRLCK;
+  whole.l_whence = SEEK_SET;
+  const bool isLocked = ::fcntl(descriptor, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
+  ::close(descriptor);
+  return isLocked;
+}
+
+ToolError unformatted(const ClusterNode& node, const std::string& clusterId) {
+  std::error_code ignored;
+  const auto named =
+      std::filesystem::weakly_canonical(config::metadataDirectoryOf(readClusterFile(node.file)), ignored);
+  const auto used = node.data.empty() ? named : std::filesystem::weakly_canonical(node.data, ignored);
+  return ToolError(fmt::format(
+      "the directory of controller {} is not formatted, but those of other nodes are. If the cluster has never run, "
+      "empty all of them. Otherwise {}run 'klamm storage format --cluster-id={} --config {} --no-initial-controllers "
+      "--ignore-formatted'",
+      node.id, used == named ? std::string() : fmt::format("set log.dirs={} in its file and ", used.string()),
+      clusterId, node.file));
+}
+
+/// Returns the cluster id that the nodes were formatted with. Throws if a node is running. Also throws if a controller
+/// is unformatted while other nodes are formatted, because that controller may have lost its votes.
+std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
+  std::optional<std::string> id;
+  const ClusterNode* empty = nullptr;
+  for (const ClusterNode& node : nodes) {
+    const config::BrokerConfig settings = readClusterFile(node.file);
+    const auto home = homeOf(node, settings);
+    if (home && isInUse(*home))
+      throw ToolError(fmt::format("node {} is already running in {}: stop it first", node.id, home->string()));
+    if (home && std::filesystem::exists(*home / "meta.properties"))
+      id = valueOf(readPropertiesFile((*home / "meta.properties").string()), "cluster.id");
+    else if (home && config::isController(settings))
+      empty = &node;
+  }
+  if (id && empty != nullptr) throw unformatted(*empty, *id);
+  return id;
+}
+
+/// Runs another command of this program, with its output on stderr.
+void runTool(std::vector<std::string> words) {
+  std::vector<char*> pointers;
+  for (std::string& word : words) pointers.push_back(word.data());
+  pointers.push_back(nullptr);
+  const pid_t process = ::fork();
+  if (process == 0) {
+    ::dup2(2, 1);
+    ::execv("/proc/self/exe", pointers.data());
+    ::_exit(127);
+  }
+  int status = 0;
+  if (process < 0 || ::waitpid(process, &status, 0) != process || status != 0)
+    throw ToolError(fmt::format("'{}' has failed", fmt::join(words, " ")));
+}
+
+/// Returns the id of a new cluster. If the controllers' files list no voters, they are formatted as the initial voters
+/// of a dynamic quorum.
+std::string formatCluster(const std::vector<ClusterNode>& nodes) {
+  const std::string clusterId = Uuid::random(systemRandom()).toString();
+  std::vector<std::string> files;
+  std::vector<std::string> voters;
+  for (const ClusterNode& node : nodes) {
+    const config::BrokerConfig settings = readClusterFile(node.file);
+    const bool hasListener = !orThrow(config::controllerListenersOf(settings)).empty();
+    if (!hasListener || !settings.list("controller.quorum.voters").empty()) continue;
+    if (!config::namesDirectory(settings))
+      throw ToolError(node.file + ": a controller of a dynamic quorum needs log.dirs");
+    const RaftVoterEndpoint own = controllerEndpoints(settings).front();
+    const net::Endpoint address{own.host, static_cast<std::uint16_t>(own.port)};
+    voters.push_back(fmt::format("{}@{}:{}", node.id, address.toString(), Uuid::random(systemRandom()).toString()));
+    files.push_back(node.file);
+  }
+  for (const std::string& file : files)
+    runTool({"klamm", "storage", "format", "--cluster-id=" + clusterId, "--config=" + file,
+             fmt::format("--initial-controllers={}", fmt::join(voters, ","))});
+  return clusterId;
+}
+
+}  // namespace
+
+ClusterLock::ClusterLock(const std::string& directory) : descriptor_(::open(directory.c_str(), O_RDONLY | O_CLOEXEC)) {
+  // Other failures leave the protection to the nodes' own locks.
+  if (::flock(descriptor_, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) return;
+  ::close(descriptor_);
+  throw ToolError(
+      fmt::format("a cluster is already running in {}: stop it first, or use another directory", directory));
+}
+
+ClusterLock::~ClusterLock() { ::close(descriptor_); }
+
+int nodesIn(const std::filesystem::path& directory) {
+  int count = 0;
+  while (std::filesystem::exists(directory / fmt::format("node-{}.properties", count + 1))) ++count;
+  return count;
+}
+
+std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count) {
+  std::vector<ClusterNode> nodes;
+  for (int id = 1; id <= count; ++id)
+    nodes.push_back({.id = id,
+                     .file = (directory / fmt::format("node-{}.properties", id)).string(),
+                     .data = (directory / fmt::format("node-{}", id)).string()});
+  const auto exists = [](const ClusterNode& node) { return std::filesystem::exists(node.file); };
+  if (std::all_of(nodes.begin(), nodes.end(), exists)) return nodes;
+  if (const auto missing = std::find_if_not(nodes.begin(), nodes.end(), exists);
+      std::any_of(nodes.begin(), nodes.end(), exists))
+    throw ToolError(missing->file + " is missing, but the directory contains a cluster");
+  const std::vector<int> ports = freePorts(2 * count);
+  std::string voters;
+  for (int i = 0; i < count; ++i)
+    voters += fmt::format("{}{}@127.0.0.1:{}", i == 0 ? "" : ",", i + 1, ports[static_cast<std::size_t>(2 * i)]);
+  for (int i = 0; i < count; ++i) {
+    std::ofstream file(nodes[static_cast<std::size_t>(i)].file);
+    file << fmt::format(
+        "process.roles=broker,controller\nnode.id={}\ncontroller.quorum.voters={}\n"
+        "listeners=PLAINTEXT://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n"
+        "log.dirs={}\n",
+        i + 1, voters, ports[static_cast<std::size_t>(2 * i + 1)], ports[static_cast<std::size_t>(2 * i)],
+        std::filesystem::absolute(directory / fmt::format("node-{}", i + 1)).string());
+    if (!file.flush()) throw ToolError("cannot write " + nodes[static_cast<std::size_t>(i)].file);
+  }
+  return nodes;
+}
+
+std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files) {
+  std::vector<ClusterNode> nodes;
+  std::set<int> ids;
+  for (const std::string& file : files) {
+    const config::BrokerConfig settings = readClusterFile(file);
+    const int id = orThrow(config::nodeIdOf(settings));
+    if (!ids.insert(id).second) throw ToolError(fmt::format("{}: another file has node.id {} too", file, id));
+    nodes.push_back({.id = id, .file = file, .isBroker = config::isBroker(settings)});
+  }
+  return nodes;
+}
+
+std::string prepareDirectories(const std::vector<ClusterNode>& nodes) {
+  const auto formatted = clusterIdOf(nodes);
+  return formatted ? *formatted : formatCluster(nodes);
+}
+
+}  // namespace klamm::tools

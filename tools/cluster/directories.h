@@ -1,0 +1,32 @@
+#pragma once
+// The files and data directories of a local cluster. All functions throw ToolError.
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "cluster/processes.h"
+
+namespace klamm::tools {
+
+/// Keeps a second `klamm cluster start` out of a directory, even while none of its nodes is running.
+class ClusterLock {
+ public:
+  explicit ClusterLock(const std::string& directory);
+  ~ClusterLock();
+  ClusterLock(const ClusterLock&) = delete;
+  ClusterLock& operator=(const ClusterLock&) = delete;
+
+ private:
+  int descriptor_;
+};
+
+/// Returns the number of nodes in the directory, or 0 if it has none yet.
+[[nodiscard]] int nodesIn(const std::filesystem::path& directory);
+/// Writes a file for each node. Reuses existing files, so that a restarted cluster keeps its addresses.
+[[nodiscard]] std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count);
+[[nodiscard]] std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files);
+/// Checks that the nodes can start, and returns the cluster's id. Formats the controllers of a new dynamic quorum.
+[[nodiscard]] std::string prepareDirectories(const std::vector<ClusterNode>& nodes);
+
+}  // namespace klamm::tools
