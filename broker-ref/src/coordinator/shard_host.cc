@@ -1,5 +1,6 @@
 #include "coordinator/shard_host.h"
 
+#include "base/check.h"
 #include "coordinator/group/group_shard.h"
 #include "coordinator/transaction/transaction_shard.h"
 
@@ -56,10 +57,7 @@ ShardHost<Shard>::ShardHost(std::int32_t brokerId, const typename Shard::Config&
       prepare_(std::move(prepare)) {}
 
 template <class Shard>
-ShardHost<Shard>::~ShardHost() {
-  lifetime_.end();
-  if (timer_ != 0) loop_.cancel(timer_);
-}
+ShardHost<Shard>::~ShardHost() = default;
 
 template <class Shard>
 void ShardHost<Shard>::close() {
@@ -67,13 +65,23 @@ void ShardHost<Shard>::close() {
     seat.led = false;
     seat.runtime->resign();
   }
-  if (timer_ != 0) loop_.cancel(timer_);
-  timer_ = 0;
+  timers_.cancelTimer();
+}
+
+template <class Shard>
+bool ShardHost<Shard>::isObsoleteIn(const image::ClusterImage& image) const {
+  return !seats_.empty() && image.topic(topicId_) == nullptr;
 }
 
 template <class Shard>
 void ShardHost<Shard>::onImage(const image::ClusterImage& image) {
+  if (isObsoleteIn(image)) {
+    for (Seat& seat : seats_) seat.runtime->resign();
+    seats_.clear();
+  }
   if (const image::TopicImage* topic = image.topic(Shard::kTopic)) {
+    topicId_ = topic->id;
+    KLAMM_CHECK(seats_.size() <= topic->partitions.size());
     for (std::size_t i = seats_.size(); i < topic->partitions.size(); ++i) {
       seats_.push_back({.runtime = std::make_unique<Runtime>(static_cast<std::int32_t>(i), *writer_, config_,
                                                              loop_.clock(), random_, log_)});
@@ -87,9 +95,6 @@ void ShardHost<Shard>::onImage(const image::ClusterImage& image) {
       else
         seat.runtime->elect();
     }
-  } else {
-    for (Seat& seat : seats_) seat.runtime->resign();
-    seats_.clear();
   }
   loadNext();
 }
@@ -102,12 +107,7 @@ void ShardHost<Shard>::loadNext() {
     if (seat.runtime->state() != Runtime::State::Loading) continue;
     const bool isLong = seat.runtime->load();
     if (!isLong && loop_.now() < end) continue;
-    if (!loadPosted_) {
-      loadPosted_ = loop_.post(lifetime_.guard([this] {
-        loadPosted_ = false;
-        loadNext();
-      }));
-    }
+    loader_.post();
     break;
   }
   arm();  // loaded shards need their timers while others are still loading
@@ -117,10 +117,7 @@ void ShardHost<Shard>::loadNext() {
 
 template <class Shard>
 void ShardHost<Shard>::armFor(std::optional<TimePoint> due) {
-  if (!due || (timer_ != 0 && armedFor_ <= *due)) return;
-  if (timer_ != 0) loop_.cancel(timer_);
-  armedFor_ = *due;
-  timer_ = loop_.schedule(*due, [this] { onTimer(); });
+  if (due) timers_.runBy(*due);
 }
 
 template <class Shard>
@@ -136,7 +133,6 @@ void ShardHost<Shard>::arm() {
 
 template <class Shard>
 void ShardHost<Shard>::onTimer() {
-  timer_ = 0;
   const TimePoint now = loop_.now();
   const std::size_t first = firstServed_;
   for (std::size_t i = 0; i < seats_.size() && loop_.now() < now + kTurn; ++i) {

@@ -12,6 +12,7 @@
 #include "coordinator/shard_runtime.h"
 #include "image/cluster_image.h"
 #include "net/loop.h"
+#include "work/deferred.h"
 
 namespace klamm::broker::coordinator {
 
@@ -38,6 +39,8 @@ class ShardHost {
 
   /// Loads and unloads shards to match leadership. Call it after the ReplicaManager has applied the same image.
   void onImage(const image::ClusterImage& image);
+  /// Returns true if the shards belong to a topic that was deleted, and perhaps created again. onImage() destroys them.
+  [[nodiscard]] bool isObsoleteIn(const image::ClusterImage& image) const;
   /// Fails all parked requests at shutdown.
   void close();
 
@@ -74,11 +77,11 @@ class ShardHost {
   Random& random_;
   Log log_;
   std::function<void(Runtime&)> prepare_;
+  Uuid topicId_;  ///< of the topic that the seats belong to
   std::vector<Seat> seats_;
   std::size_t firstServed_ = 0;  ///< rotates the seat that onTimer starts with, for fairness
-  net::TimerId timer_ = 0;
-  TimePoint armedFor_ = {};
-  bool loadPosted_ = false;
+  Deferred timers_{loop_, [this] { onTimer(); }};
+  Deferred loader_{loop_, [this] { loadNext(); }};
   Lifetime lifetime_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/check.h"
 #include "image/features.h"
 
 namespace klamm::broker::coordinator {
@@ -18,11 +19,17 @@ TransactionCoordinator::TransactionCoordinator(std::int32_t brokerId, Transactio
 
 void TransactionCoordinator::onImage(const image::ClusterImage& image) {
   config_.featureLevel = image.featureLevel(image::kTransactionVersion);
-  epochs_.clear();
-  if (const image::TopicImage* topic = image.topic(kTransactionsTopic))
-    for (const image::PartitionImage& partition : topic->partitions) epochs_.push_back(partition.leaderEpoch);
-  else
+  if (host_.isObsoleteIn(image)) {
     markers_.close();  // the host destroys the runtimes that the orders refer to
+    epochs_.clear();
+  }
+  if (const image::TopicImage* topic = image.topic(kTransactionsTopic)) {
+    epochs_.resize(topic->partitions.size(), -1);
+    for (std::size_t i = 0; i < epochs_.size(); ++i) {
+      KLAMM_CHECK(topic->partitions[i].leaderEpoch >= epochs_[i]);
+      epochs_[i] = topic->partitions[i].leaderEpoch;
+    }
+  }
   host_.onImage(image);
   markers_.wake();
 }

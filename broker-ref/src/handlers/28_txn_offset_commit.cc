@@ -39,6 +39,8 @@ struct TxnOffsetCommit {
     Reply<Request::Response> reply;
 
     void commit(ErrorCode error, std::uint64_t guard) {
+      // The gate lets any epoch pass if verification is turned off.
+      if (error == ErrorCode::None && request.producerEpoch < 0) error = ErrorCode::InvalidProducerEpoch;
       const CommitTerms terms{
           .byId = protocol::versions::txn_offset_commit_request::topics::kTopicId.contains(context.version()),
           .producer = {request.producerId, request.producerEpoch, guard},

@@ -23,7 +23,9 @@ void BrokerContext::requestProducerIds() {
   if (const auto* self = image->broker(nodeId)) request.brokerEpoch = self->epoch;
   controller.allocateProducerIds(std::move(request), [this](const protocol::AllocateProducerIdsResponse& block) {
     ProducerIds& ids = replicas.producerIds();
-    if (block.errorCode != ErrorCode::None || block.producerIdLen <= 0) {
+    const bool isValid = block.producerIdStart >= 0 && block.producerIdLen > 0 &&
+                         block.producerIdStart <= INT64_MAX - block.producerIdLen;
+    if (block.errorCode != ErrorCode::None || !isValid) {
       const ErrorCode code = block.errorCode != ErrorCode::None ? block.errorCode : ErrorCode::UnknownServerError;
       return ids.blockRejected({code, "the controller returned no producer ids"});
     }

@@ -100,6 +100,15 @@ class Coordinator : public ::testing::Test {
   TestTopics topics_;
 };
 
+TEST_F(Coordinator, StartsOverIfOneImageReplacesTheOffsetsTopic) {
+  lead();
+  topics_.remove(100);
+  topics_.add(std::string(kOffsetsTopic), 101, 3);
+  publish();
+  for (std::int32_t partition = 0; partition < kPartitions; ++partition)
+    EXPECT_EQ(commit(groupOn(partition)), ErrorCode::None) << partition;
+}
+
 TEST_F(Coordinator, ReturnsNotCoordinatorWithoutTheOffsetsTopic) {
   publish();
   EXPECT_EQ(heartbeat("g"), ErrorCode::NotCoordinator);

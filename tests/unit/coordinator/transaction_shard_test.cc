@@ -99,6 +99,25 @@ TEST_F(TransactionShardTest, ARetriedEndTxnIsRecognizedAfterFailoverEvenAtTheMax
   }
 }
 
+TEST_F(TransactionShardTest, ANegativeProducerIdCannotReviveAFencedProducer) {
+  const ProducerIdentity fenced = init()->producer;
+  init();
+  EXPECT_EQ(init({-5, fenced.epoch})->error, ErrorCode::ProducerFenced);
+  EXPECT_EQ(init(fenced)->error, ErrorCode::ProducerFenced);
+}
+
+TEST_F(TransactionShardTest, AbortingAtTheLargestStoredEpochDoesNotOverflow) {
+  for (const std::int16_t level : {std::int16_t{1}, std::int16_t{2}}) {
+    config_.featureLevel = level;
+    runtime_.shard().replay(
+        {"t", Transaction{.producer = {7, INT16_MAX}, .timeoutMs = 60'000, .state = TransactionState::Ongoing}});
+    EXPECT_EQ(init()->error, ErrorCode::ConcurrentTransactions);
+    EXPECT_EQ(orders_.back().producer, (ProducerIdentity{7, INT16_MAX}));
+    markersWritten();
+    EXPECT_GE(init()->producer.id, 100);
+  }
+}
+
 TEST_F(TransactionShardTest, MarkersWaitForTheCommitEvenIfTheReplyDoesNot) {
   const ProducerIdentity producer = begin();
   writer_.autoCommit = false;

@@ -197,7 +197,8 @@ void ClassicGroup::transitionTo(GroupState next, Moment now) {
 }
 
 void ClassicGroup::beginGeneration(Moment now) {
-  ++generation_;
+  // A negative generation stands for a client that is not a member.
+  generation_ = generation_ < 0 || generation_ == INT32_MAX ? 1 : generation_ + 1;
   pendingSync_.clear();
   protocolName_ = selectProtocol();
   computeSubscribedTopics();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "work/shortened.h"
 
 namespace klamm::broker::coordinator {
@@ -17,6 +18,11 @@ constexpr Millis kRetryDelay{250};
 constexpr std::size_t kBytesToEnd = 32;
 
 [[nodiscard]] TimerKey timerOf(const std::string& id) { return {TimerKey::Kind::Transaction, id}; }
+
+/// Saturates, because a record that another broker wrote may have any epoch.
+[[nodiscard]] std::int16_t epochAfter(std::int16_t epoch) noexcept {
+  return epoch == INT16_MAX ? epoch : static_cast<std::int16_t>(epoch + 1);
+}
 
 /// Returns true if the caller still has the producer id and epoch of the transaction that last ended, as a retry would.
 [[nodiscard]] bool repeatsEnd(const TransactionCaller& caller, const Transaction& current) {
@@ -61,11 +67,12 @@ TransactionResult TransactionShard::initProducer(const TransactionCaller& caller
     return renew({caller.transactionalId}, {.timeoutMs = timeoutMs}, now, step);
   }
   if (current->isPrepared()) return {ErrorCode::ConcurrentTransactions};
-  const bool isOwner = caller.producer.id < 0 || caller.producer == current->producer;
+  const bool isNew = caller.producer == ProducerIdentity();
+  const bool isOwner = isNew || caller.producer == current->producer;
   if (current->state == State::Ongoing) {
     if (!isOwner) return {ErrorCode::ProducerFenced};
     Transaction next = *current;
-    next.isTakenOver = caller.producer.id < 0;
+    next.isTakenOver = isNew;
     const ErrorCode error = fence(caller.transactionalId, std::move(next), now, step);
     return {error == ErrorCode::None ? ErrorCode::ConcurrentTransactions : error};
   }
@@ -163,7 +170,7 @@ ErrorCode TransactionShard::fence(const std::string& id, Transaction next, Momen
   next.isV2 = next.isV2 || config_.featureLevel >= 2;
   if (!next.isV2) {  // prepare() raises the epoch in v2
     next.previousEpoch = -1;
-    ++next.producer.epoch;
+    next.producer.epoch = epochAfter(next.producer.epoch);
   }
   return prepare(id, std::move(next), false, now, step).error;
 }
@@ -174,7 +181,7 @@ TransactionResult TransactionShard::prepare(const std::string& id, Transaction n
     next.nextProducerId = config_.newProducerId().value_or(-1);
     if (next.nextProducerId < 0) return {ErrorCode::CoordinatorLoadInProgress};
   }
-  if (next.isV2) next.previousEpoch = next.producer.epoch++;
+  if (next.isV2) next.previousEpoch = std::exchange(next.producer.epoch, epochAfter(next.producer.epoch));
   const ProducerIdentity successor = next.successor();
   store(id, std::move(next), isCommit ? State::PrepareCommit : State::PrepareAbort, now, step);
   step.effects.push_back({id, *step.records.back().value});
@@ -195,6 +202,10 @@ TransactionShard::Step TransactionShard::onMarkersWritten(const std::string& id,
 }
 
 void TransactionShard::store(const std::string& id, Transaction next, State state, Moment now, Step& step) {
+  const Transaction* current = find(id);
+  KLAMM_CHECK(current == nullptr || current->producer.id != next.producer.id ||
+              current->producer.epoch <= next.producer.epoch);
+  KLAMM_CHECK(state != State::Ongoing || next.producer.epoch <= kLastProducerEpoch);
   kTransactionStates.move(next.state, state);
   next.updateMillis = now.wallMillis;
   if (state == State::Empty || state == State::Ongoing) next.isTakenOver = false;
