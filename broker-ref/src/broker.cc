@@ -122,6 +122,10 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
                                                             const server::HandlerTable& table, BrokerContext*& broker) {
   if (listeners.empty()) return std::unique_ptr<server::Server>();
   KLAMM_TRY_ASSIGN(auto how, serverOptions(options.config));
+  if (&broker == &controllerContext)
+    how.counts = {};  // limits for clients must not lock out the cluster's nodes
+  else if (options.config.isSet("controller.listener.names"))
+    how.peerListener = server::interBrokerListener(options.config, listeners);
   how.listeners = std::move(listeners);
   if (options.logRequests) how.requests = options.log;
   how.hook = hook.get();
@@ -225,14 +229,17 @@ Status Broker::run(const std::string& voters) {
                                             .live = [this] { setLive(); }}));
   parts.context = &parts.node->context();
   parts.controllerContext = &parts.node->controllerContext();
-  if (parts.controllerServer) parts.controllerServer->start();
+  if (parts.controllerServer) KLAMM_TRY(parts.controllerServer->start());
   if (parts.node->isLive() || !parts.server) setLive();
   thread_ = startThread([parts = parts_.get()] { parts->loop->run(); });
   return {};
 }
 
 void Broker::setLive() {
-  if (parts_->server) parts_->server->start();
+  if (const Status started = parts_->server ? parts_->server->start() : Status(); !started) {
+    parts_->log.error("stopping the broker: {}", started.error().context());
+    return fail(started.error());
+  }
   const MutexLock lock(mutex_);
   isLive_ = true;
   changed_.notifyAll();

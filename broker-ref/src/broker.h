@@ -37,7 +37,7 @@ struct BrokerOptions {
 
 /// Runs one node, standalone or in a cluster, on its own thread.
 ///
-///     bind():  listening; nothing is served yet, and nothing was changed on the disk
+///     bind():  the ports are reserved but refuse connections, and nothing was changed on the disk
 ///     run():   directories locked -> metadata replayed -> ... (see node/node.h)
 ///     stop():  leadership handed over -> listeners closed -> waiting requests answered -> connections closed
 ///              -> logs closed and marked clean

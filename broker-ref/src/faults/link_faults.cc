@@ -184,6 +184,7 @@ class FaultyTransport final : public net::Transport {
   }
   Result<std::unique_ptr<net::Listener>> listen(const net::Endpoint& at, const net::ListenOptions& options,
                                                 net::AcceptHandler accept) override {
+    if (!accept) return real_->listen(at, options, {});
     return real_->listen(at, options, [this, accept](const std::shared_ptr<net::Connection>& socket) {
       return std::make_shared<Link>(socket, loop(), node_)->offerTo(accept);
     });

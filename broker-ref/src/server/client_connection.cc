@@ -21,6 +21,8 @@ constexpr auto kTimePerTurn = std::chrono::milliseconds(3);
 /// Maximum size of an ApiVersions request that is parsed for the client's software name and version.
 constexpr std::size_t kMaxApiVersionsBytes = std::size_t{64} * 1024;
 constexpr std::size_t kMaxOverlapping = 16;
+/// Time for a connection beyond the limits to send its first request.
+constexpr auto kTimeToIdentify = std::chrono::seconds(2);
 
 [[nodiscard]] bool isProduce(const Buffer& frame) {
   return frame.size() >= 2 &&
@@ -171,13 +173,19 @@ void ClientConnection::continueReading() {
 void ClientConnection::onDrained(net::Connection&) { continueReading(); }
 
 /// A client that has only closed its sending side still gets the responses to its Produce requests.
-void ClientConnection::onPeerEnded(net::Connection&) {
-  if (!queued_.empty()) hold();
+void ClientConnection::onPeerEnded(net::Connection& connection) {
+  if (queued_.empty()) return;
+  paused_ = true;
+  connection.pauseReading();
 }
 
 void ClientConnection::serveFrame(net::Connection& connection, const Buffer& frame) {
   auto request = protocol::parseRequest(frame);
   if (!request) return connection.close(request.error());
+  if (awaitsBroker_) {
+    if (!server_->admitPeer(*this, request->header.clientId.value_or(""))) return closeAsExcess();
+    awaitsBroker_ = false;
+  }
   serveRequest(connection, *std::move(request));
 }
 
@@ -282,6 +290,7 @@ void ClientConnection::onClosed(net::Connection&, const Error& reason) {
 void ClientConnection::checkIdle(TimePoint now) {
   const auto connection = connection_.lock();
   if (connection == nullptr || server_ == nullptr) return;
+  if (awaitsBroker_ && now - opened_ >= kTimeToIdentify) return closeAsExcess();
   if ((busy_ || !queued_.empty()) && !connection->hasPeerEnded()) return;
   if (auto ended = std::exchange(clientEnded_, {})) return ended();
   const ConnectionLimits& limits = server_->options_.limits;
@@ -299,11 +308,14 @@ void ClientConnection::shutDown(TimePoint deadline) {
     connection->closeWhenSent(Error(ErrorCode::Cancelled, "the broker is shutting down"), deadline);
 }
 
-void ClientConnection::hold() {
-  paused_ = true;
-  if (const auto connection = connection_.lock()) connection->pauseReading();
+void ClientConnection::requireBroker(std::string excess) {
+  excess_ = std::move(excess);
+  awaitsBroker_ = true;
+  if (const auto connection = connection_.lock()) connection->setMaxFrame(kMaxApiVersionsBytes);
 }
 
-void ClientConnection::release() { requestDone(); }
+void ClientConnection::closeAsExcess() {
+  if (const auto connection = connection_.lock()) connection->close(Error(ErrorCode::PolicyViolation, excess_));
+}
 
 }  // namespace klamm::broker::server

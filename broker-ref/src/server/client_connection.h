@@ -42,9 +42,10 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   void checkIdle(TimePoint now);
   /// Stops serving requests. Queued responses may be sent until `deadline`.
   void shutDown(TimePoint deadline);
-  /// Holds back requests until the server starts.
-  void hold();
-  void release();
+  /// Marks a connection beyond the limit that `excess` names. It is closed unless a broker soon sends a request on it.
+  void requireBroker(std::string excess);
+  void closeAsExcess();
+  [[nodiscard]] bool isCounted() const noexcept { return excess_.empty(); }
 
   std::uint64_t number = 0;  ///< its key in the server
 
@@ -73,6 +74,8 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   SecurityProtocol protocol_;
   Stage stage_ = Stage::Negotiating;
   TimePoint opened_;
+  std::string excess_;  ///< the limit that this connection exceeds, if any
+  bool awaitsBroker_ = false;
   std::string softwareName_;
   std::string softwareVersion_;
   bool busy_ = false;    ///< a request waits for its response

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "server/client_connection.h"
 
@@ -12,14 +13,26 @@ namespace {
 constexpr int kPortTries = 20;
 /// Connections to check per sweep step before yielding to requests.
 constexpr std::size_t kSweepBatchSize = 500;
+/// Bounds on the connections beyond the limits, because any client can claim to be a broker.
+constexpr std::size_t kMaxUnidentified = 64;
+constexpr std::size_t kMaxExtraPeers = 256;
 
 /// These addresses may be missing if IPv6 is disabled. The listener's other addresses are then enough.
 [[nodiscard]] bool isLoopback6(const std::string& host) noexcept { return host == "::1" || host == "::"; }
 
+/// Klamm's brokers send "node-ID". The fetchers and coordinators of Apache Kafka send "broker-ID-PURPOSE".
+[[nodiscard]] bool isBrokerClientId(std::string_view id) noexcept {
+  const std::size_t number = id.find('-') + 1;
+  const std::size_t end = std::min(id.find_first_not_of("0123456789", number), id.size());
+  if (end == number) return false;
+  return end == id.size() ? id.starts_with("node-") : id.starts_with("broker-") && id[end] == '-';
+}
+
 }  // namespace
 
-std::string ConnectionCounts::admit(const std::string& ip) {
-  if (total_ >= limits_.total) return fmt::format("the broker has reached max.connections={}", limits_.total);
+std::string ConnectionCounts::admit(const std::string& ip, bool ignoresTotal) {
+  if (!ignoresTotal && total_ >= limits_.total)
+    return fmt::format("the broker has reached max.connections={}", limits_.total);
   const auto special = limits_.perIpOverrides.find(ip);
   const std::uint64_t limit = special == limits_.perIpOverrides.end() ? limits_.perIp : special->second;
   std::uint64_t& count = perIp_[ip];
@@ -46,7 +59,8 @@ Server::Server(net::Transport& transport, const HandlerTable& handlers, BrokerCo
       broker_(broker),
       options_(std::move(options)),
       log_(std::move(log)),
-      counts_(options_.counts) {}
+      counts_(options_.counts),
+      sweepTimer_(transport.loop(), [this] { sweepIdle(); }) {}
 
 Server::~Server() {
   lifetime_.end();
@@ -54,7 +68,6 @@ Server::~Server() {
   for (auto& [number, connection] : connections_) {
     if (const auto alive = connection.lock()) alive->shutDown(transport_.loop().now());
   }
-  if (sweep_ != 0) transport_.loop().cancel(sweep_);
 }
 
 Status Server::bind() {
@@ -70,7 +83,7 @@ Status Server::bindOne(ListenerConfig& listener) {
     std::uint16_t port = listener.port;
     Status status;
     for (const std::string& host : listener.hosts) {
-      auto socket = listenAt(listener, {host, port});
+      auto socket = transport_.listen({host, port}, {}, {});  // without a handler, this only reserves the port
       if (!socket) {
         const bool inUse = socket.error().context().find("in use") != std::string::npos;
         if (!inUse && isLoopback6(host) && !bound.empty()) {
@@ -81,7 +94,7 @@ Status Server::bindOne(ListenerConfig& listener) {
         break;
       }
       port = (*socket)->local().port;
-      bound.push_back({listener.name, *std::move(socket)});
+      bound.push_back({&listener, *std::move(socket)});
     }
     if (status) {
       listener.port = port;
@@ -92,45 +105,72 @@ Status Server::bindOne(ListenerConfig& listener) {
   }
 }
 
-Result<std::unique_ptr<net::Listener>> Server::listenAt(const ListenerConfig& listener, const net::Endpoint& at) {
+Status Server::start() {
+  if (std::exchange(started_, true)) return {};
+  for (Bound& bound : bound_) {
+    if (Status listening = listen(bound); !listening) {
+      bound_.clear();
+      return listening;
+    }
+  }
+  return {};
+}
+
+/// Replaces a reserved port with a listening socket.
+Status Server::listen(Bound& bound) {
+  const ListenerConfig& listener = *bound.listener;
   net::ListenOptions options;
   options.backlog = options_.backlog;
   options.connection.socket = options_.socket;
   options.connection.maxFrame = limitsOf(Stage::Negotiating, listener.protocol, options_.limits).maxFrame;
   options.connection.tls = listener.tls;
   options.connection.tlsHandshakeTimeout = options_.limits.authentication;
-  const ListenerConfig* config = &listener;  // options_.listeners does not change any more
-  return transport_.listen(at, options, [this, config](const std::shared_ptr<net::Connection>& connection) {
-    return acceptFrom(*config, connection);
-  });
+  const net::Endpoint address = bound.socket->local();
+  bound.socket.reset();
+  const auto accept = [this, &listener](const auto& connection) { return acceptFrom(listener, connection); };
+  KLAMM_TRY_ASSIGN(bound.socket, transport_.listen(address, options, accept));
+  return {};
 }
 
 std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig& listener,
                                                            const std::shared_ptr<net::Connection>& connection) {
   const std::string& ip = connection->remote().host;
-  const std::string rejected = closed_ ? "the broker is shutting down" : counts_.admit(ip);
-  if (!rejected.empty()) {
+  const bool isForPeers = listener.name == options_.peerListener;
+  std::string excess = counts_.admit(ip, isForPeers && options_.listeners.size() > 1);
+  if (!excess.empty() && !isForPeers) {
     const ServedClient served(ip);
-    log_.warn("rejected connection from {} on listener {}: {}", ip, listener.name, rejected);
+    log_.warn("rejected connection from {} on listener {}: {}", ip, listener.name, excess);
     return nullptr;
   }
   auto client = std::make_shared<ClientConnection>(*this, listener.name, listener.protocol, connection);
-  if (!started_) client->hold();
   client->number = ++accepted_;
   connections_.emplace(client->number, client);
-  if (sweep_ == 0 && sweeping_.empty()) scheduleSweep();
+  if (!excess.empty()) awaitIdentity(*client, std::move(excess));
+  if (!sweepTimer_.isSet() && sweeping_.empty()) scheduleSweep();
   return client;
 }
 
-void Server::start() {
-  started_ = true;
-  for (auto& [number, connection] : connections_) {
-    if (const auto alive = connection.lock()) alive->release();
-  }
+/// Brokers send a request at once, so the connection that has been silent the longest gives way to a new one.
+void Server::awaitIdentity(ClientConnection& connection, std::string excess) {
+  connection.requireBroker(std::move(excess));
+  unidentified_.insert(connection.number);
+  if (unidentified_.size() <= kMaxUnidentified) return;
+  const auto oldest = connections_.find(unidentified_.extract(unidentified_.begin()).value());
+  if (oldest == connections_.end()) return;
+  if (const auto silent = oldest->second.lock()) silent->closeAsExcess();
+}
+
+bool Server::admitPeer(const ClientConnection& connection, std::string_view clientId) {
+  if (!isBrokerClientId(clientId) || extraPeers_.size() >= kMaxExtraPeers) return false;
+  unidentified_.erase(connection.number);
+  extraPeers_.insert(connection.number);
+  return true;
 }
 
 void Server::forget(ClientConnection& connection, const std::string& ip) {
-  counts_.leave(ip);
+  if (connection.isCounted()) counts_.leave(ip);
+  unidentified_.erase(connection.number);
+  extraPeers_.erase(connection.number);
   connections_.erase(connection.number);
 }
 
@@ -138,11 +178,10 @@ void Server::forget(ClientConnection& connection, const std::string& ip) {
 void Server::scheduleSweep() {
   const Duration period =
       std::clamp<Duration>(options_.limits.idle / 4, std::chrono::milliseconds(100), std::chrono::seconds(5));
-  sweep_ = transport_.loop().schedule(transport_.loop().now() + period, [this] { sweepIdle(); });
+  sweepTimer_.setAfter(period);
 }
 
 void Server::sweepIdle() {
-  sweep_ = 0;
   sweeping_.reserve(connections_.size());
   for (auto& [number, connection] : connections_) sweeping_.push_back(connection);
   continueSweep();
@@ -163,7 +202,7 @@ void Server::continueSweep() {
 
 const net::Endpoint* Server::boundAddress(std::string_view listener) const {
   for (const Bound& bound : bound_) {
-    if (bound.listener == listener) return &bound.socket->local();
+    if (bound.listener->name == listener) return &bound.socket->local();
   }
   return nullptr;
 }
@@ -173,7 +212,6 @@ bool Server::isDrained() const {
 }
 
 void Server::close(TimePoint deadline) {
-  closed_ = true;
   sweeping_.clear();
   bound_.clear();
   auto connections = std::move(connections_);
@@ -182,8 +220,7 @@ void Server::close(TimePoint deadline) {
     if (const auto alive = connection.lock()) alive->shutDown(deadline);
     closing_.push_back(std::move(connection));
   }
-  if (sweep_ != 0) transport_.loop().cancel(sweep_);
-  sweep_ = 0;
+  sweepTimer_.cancel();
 }
 
 }  // namespace klamm::broker::server

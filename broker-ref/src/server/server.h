@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "server/line_limiter.h"
 #include "server/listener_config.h"
 #include "server/stage.h"
+#include "work/timer.h"
 
 namespace klamm::broker::server {
 
@@ -31,7 +33,7 @@ class ConnectionCounts {
   };
   explicit ConnectionCounts(Limits limits) : limits_(std::move(limits)) {}
   /// Counts a new connection and returns an empty string, or returns the reason to reject it.
-  [[nodiscard]] std::string admit(const std::string& ip);
+  [[nodiscard]] std::string admit(const std::string& ip, bool ignoresTotal = false);
   void leave(const std::string& ip);
   [[nodiscard]] std::uint64_t total() const noexcept { return total_; }
 
@@ -46,6 +48,10 @@ class ConnectionCounts {
 /// Each connection's requests are served one at a time. Reading pauses while a request is pending, which applies
 /// backpressure. Connections that are idle, violate the protocol or exceed a limit are closed and logged.
 ///
+/// Clients cannot lock other brokers out of the peer listener. A connection beyond the limits stays open there until
+/// its first request, and is served if that carries a broker's client id. If the peer listener is not the only one,
+/// max.connections does not apply to it at all, as in Kafka.
+///
 /// Threading: the loop. Responses may come from any thread.
 class Server {
  public:
@@ -53,6 +59,7 @@ class Server {
     std::vector<ListenerConfig> listeners = {};
     ConnectionLimits limits = {};
     ConnectionCounts::Limits counts = {};
+    std::string peerListener = {};  ///< the listener that other brokers connect to, if any
     net::SocketOptions socket = {};
     int backlog = 50;
     Log requests = {};            ///< one line per request
@@ -64,10 +71,11 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  /// Binds every listener. Connections wait until start(). If a port is in use, the error names it.
+  /// Reserves the port of every listener. Connections are refused until start(), so that clients try another broker. If
+  /// a port is in use, the error names it.
   [[nodiscard]] Status bind();
-  /// Starts serving requests, including those that arrived earlier.
-  void start();
+  /// Starts accepting connections. Later calls do nothing.
+  [[nodiscard]] Status start();
   /// Returns the listener's first bound address, with the actual port if 0 was configured.
   [[nodiscard]] const net::Endpoint* boundAddress(std::string_view listener) const;
   [[nodiscard]] const std::vector<ListenerConfig>& listeners() const noexcept { return options_.listeners; }
@@ -81,14 +89,16 @@ class Server {
  private:
   friend class ClientConnection;
   struct Bound {
-    std::string listener = {};
+    const ListenerConfig* listener = nullptr;  ///< in options_
     std::unique_ptr<net::Listener> socket = {};
   };
   [[nodiscard]] Status bindOne(ListenerConfig& listener);
-  [[nodiscard]] Result<std::unique_ptr<net::Listener>> listenAt(const ListenerConfig& listener,
-                                                                const net::Endpoint& at);
+  [[nodiscard]] Status listen(Bound& bound);
   [[nodiscard]] std::shared_ptr<net::ConnectionHandler> acceptFrom(const ListenerConfig& listener,
                                                                    const std::shared_ptr<net::Connection>& connection);
+  void awaitIdentity(ClientConnection& connection, std::string excess);
+  /// Returns whether a connection beyond the limits may be served, given the client id of its first request.
+  [[nodiscard]] bool admitPeer(const ClientConnection& connection, std::string_view clientId);
   void forget(ClientConnection& connection, const std::string& ip);
   void sweepIdle();
   void continueSweep();
@@ -103,11 +113,13 @@ class Server {
   std::vector<Bound> bound_;
   std::map<std::uint64_t, std::weak_ptr<ClientConnection>> connections_;  ///< in the order of their arrival
   std::uint64_t accepted_ = 0;
+  // The numbers of the connections beyond the limits, which counts_ does not include.
+  std::set<std::uint64_t> unidentified_;
+  std::set<std::uint64_t> extraPeers_;
   std::vector<std::weak_ptr<ClientConnection>> closing_;
   std::vector<std::weak_ptr<ClientConnection>> sweeping_;  ///< connections left to check in the current sweep
-  net::TimerId sweep_ = 0;
+  Timer sweepTimer_;
   bool started_ = false;
-  bool closed_ = false;
   Lifetime lifetime_;
 };
 

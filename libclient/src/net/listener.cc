@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <optional>
 #include <utility>
 
 namespace klamm::net {
@@ -15,7 +16,28 @@ namespace {
 constexpr int kAcceptsPerTurn = 32;
 constexpr auto kRest = std::chrono::milliseconds(100);
 
-Result<int> listenOn(const SocketAddress& address, int backlog) {
+void allowReuse(int socket, bool isAllowed) {
+  const int value = isAllowed ? 1 : 0;
+  (void)::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &value, sizeof(value));
+}
+
+/// Linux lets sockets that do not listen share a port if they allow reuse when they bind. So this allows reuse only if
+/// the port is taken, perhaps just by the closed connections of an earlier process.
+bool bindExclusively(int socket, const SocketAddress& address) {
+  if (::bind(socket, address.get(), address.length) == 0) return true;
+  allowReuse(socket, true);
+  if (::bind(socket, address.get(), address.length) != 0) return false;
+  allowReuse(socket, false);
+  return true;
+}
+
+bool bindAndListen(int socket, const SocketAddress& address, int backlog) {
+  allowReuse(socket, true);
+  return ::bind(socket, address.get(), address.length) == 0 && ::listen(socket, backlog) == 0;
+}
+
+/// Without a backlog, the socket is only bound.
+Result<int> openSocket(const SocketAddress& address, std::optional<int> backlog) {
   const auto why = [&address](const char* what) {
     return fail(ErrorCode::IoFailed,
                 fmt::format("cannot {} {}: {}", what, address.toEndpoint().toString(), std::strerror(errno)));
@@ -23,15 +45,29 @@ Result<int> listenOn(const SocketAddress& address, int backlog) {
   const int socket = ::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (socket < 0) return why("create a socket for");
   const int on = 1;
-  (void)::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   if (address.family() == AF_INET6) (void)::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
-  if (::bind(socket, address.get(), address.length) != 0 || ::listen(socket, backlog) != 0) {
+  if (!(backlog ? bindAndListen(socket, address, *backlog) : bindExclusively(socket, address))) {
     const auto error = why("listen on");
     ::close(socket);
     return error;
   }
   return socket;
 }
+
+/// Keeps a port from other sockets. The kernel refuses connections to it.
+class ReservedPort final : public Listener {
+ public:
+  explicit ReservedPort(int socket) : socket_(socket), local_(SocketAddress::localOf(socket).toEndpoint()) {}
+  ~ReservedPort() override {
+    allowReuse(socket_, true);  // frees the port even if a forked child holds the descriptor
+    ::close(socket_);
+  }
+  [[nodiscard]] const Endpoint& local() const override { return local_; }
+
+ private:
+  const int socket_;
+  const Endpoint local_;
+};
 
 bool isShortage(int error) { return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM; }
 
@@ -44,7 +80,9 @@ Result<std::unique_ptr<Listener>> SocketListener::open(SocketTransport& transpor
   if (addresses.empty()) {  // a host name in `listeners`; resolved once, at startup
     KLAMM_TRY_ASSIGN(addresses, systemLookUp(host, at.port));
   }
-  KLAMM_TRY_ASSIGN(const int socket, listenOn(addresses.front(), options.backlog));
+  KLAMM_TRY_ASSIGN(const int socket,
+                   openSocket(addresses.front(), accept ? std::optional(options.backlog) : std::nullopt));
+  if (!accept) return Result<std::unique_ptr<Listener>>(std::make_unique<ReservedPort>(socket));
   auto listener = std::make_unique<SocketListener>(transport, socket, options, std::move(accept));
   KLAMM_TRY_ASSIGN(listener->watcher_, Watcher::watch(transport.asioLoop(), socket, *listener));
   listener->watcher_->wantRead();

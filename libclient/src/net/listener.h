@@ -13,6 +13,7 @@ namespace klamm::net {
 /// the kernel's backlog meanwhile. Threading: see Listener.
 class SocketListener final : public Listener, public WatchTarget {
  public:
+  /// Implements Transport::listen. With an empty `accept`, the result only reserves the port: connections are refused.
   [[nodiscard]] static Result<std::unique_ptr<Listener>> open(SocketTransport& transport, const Endpoint& at,
                                                               const ListenOptions& options, AcceptHandler accept);
   SocketListener(SocketTransport& transport, int socket, const ListenOptions& options, AcceptHandler accept);

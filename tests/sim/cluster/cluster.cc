@@ -114,7 +114,7 @@ void Cluster::start(std::int32_t id) {
   options.failed = [this](const Error&) { trace.reportViolation("a node failed without a disk fault"); };
   options.transport = run.transport.get();
   options.clusterId = "klammTestKafkaCluster0";
-  options.live = [&run] { run.brokerServer->start(); };
+  options.live = [&run] { (void)run.brokerServer->start(); };
   auto started = broker::Node::start(std::move(options));
   if (!started) {
     trace.logEvent(started.error().context());
@@ -124,7 +124,7 @@ void Cluster::start(std::int32_t id) {
   run.node = *std::move(started);
   run.context = &run.node->context();
   run.controllerContext = &run.node->controllerContext();
-  if (run.controllerServer) run.controllerServer->start();
+  if (run.controllerServer) (void)run.controllerServer->start();
 }
 
 void Cluster::end(std::int32_t id) {

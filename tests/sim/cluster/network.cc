@@ -119,7 +119,7 @@ class Network::NodeTransport final : public net::Transport {
   }
   Result<std::unique_ptr<net::Listener>> listen(const net::Endpoint& at, const net::ListenOptions&,
                                                 net::AcceptHandler accept) override {
-    network_.ports_[at.port] = {std::move(accept), process_};
+    if (accept) network_.ports_[at.port] = {std::move(accept), process_};
     return std::make_unique<Listening>(network_, at);
   }
 

@@ -94,6 +94,7 @@ class AcceptingTransport final : public net::Transport {
   }
   /// Connects a client to the most recently bound listener. Returns null if it is refused.
   std::shared_ptr<AcceptedConnection> connectFrom(const std::string& ip) {
+    if (!accept_) return nullptr;
     auto connection = std::make_shared<AcceptedConnection>(loop_, ip);
     connection->handler_ = accept_(connection);
     if (connection->handler_ == nullptr) return nullptr;

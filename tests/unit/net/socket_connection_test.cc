@@ -15,6 +15,7 @@
 #include <thread>
 
 #include "loopback.h"
+#include "net/address.h"
 #include "support/fixtures/state_chart.h"
 #include "support/net/socket.h"
 
@@ -507,6 +508,33 @@ TEST(Listener, RecoversAfterRunningOutOfDescriptors) {
 
 TEST(ConnectionPhases, MatchTheChart) {
   EXPECT_TRUE(klamm::test::chartMatches(SocketConnection::kPhases, "libclient/src/net/socket_connection.h"));
+}
+
+TEST(ReservedPort, RefusesConnectionsAndOtherSocketsUntilItIsReleased) {
+  const auto loop = makeLoop();
+  const auto transport = makeTransport(*loop, {});
+  const auto accept = [](const std::shared_ptr<Connection>&) { return nullptr; };
+  Endpoint at{"127.0.0.1", 0};
+  for (int round = 0; round < 2; ++round) {  // in the second round, a closed connection still uses the port
+    auto reserved = transport->listen(at, {}, {});
+    ASSERT_TRUE(reserved) << reserved.error().message();
+    at = (*reserved)->local();
+    EXPECT_FALSE(transport->listen(at, {}, {}));
+    EXPECT_FALSE(transport->listen(at, {}, accept));
+    const SocketAddress address = numericAddress(at.host, at.port).front();
+    const int refused = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    EXPECT_EQ(::connect(refused, address.get(), address.length) == 0 ? 0 : errno, ECONNREFUSED);
+    ::close(refused);
+    reserved->reset();
+    const auto listener = transport->listen(at, {}, [&](const std::shared_ptr<Connection>&) {
+      (void)loop->post([&] { loop->stop(); });
+      return nullptr;
+    });
+    ASSERT_TRUE(listener) << listener.error().message();
+    if (round > 0) break;
+    const Socket client = connectRaw(at);
+    loop->run();
+  }
 }
 
 }  // namespace

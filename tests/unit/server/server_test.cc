@@ -14,7 +14,7 @@ namespace {
 
 using protocol::ApiKey;
 
-/// Requests that the test answers later.
+/// Requests that the test responds to later.
 std::vector<ResponseSlot> parked;
 int served = 0;
 
@@ -28,13 +28,13 @@ Status respondAtOnce(BrokerContext&, const RequestContext& request, const Buffer
   slot.respond(protocol::ApiVersionsResponse{}, request.apiVersion);
   return {};
 }
-Status refuseBody(BrokerContext&, const RequestContext&, const Buffer&, ResponseSlot&) {
+Status rejectBody(BrokerContext&, const RequestContext&, const Buffer&, ResponseSlot&) {
   return fail(ErrorCode::InvalidRequest, "LeaveGroupRequest v0: groupId: byte 4: the frame ends");
 }
 
 constexpr HandlerEntry kProduce{ApiKey::Produce, &park};
 constexpr HandlerEntry kHeartbeat{ApiKey::Heartbeat, &park};
-constexpr HandlerEntry kLeave{ApiKey::LeaveGroup, &refuseBody};
+constexpr HandlerEntry kLeave{ApiKey::LeaveGroup, &rejectBody};
 constexpr HandlerEntry kApiVersions{ApiKey::ApiVersions, &respondAtOnce};
 constexpr const HandlerEntry* kEntries[] = {&kProduce, &kHeartbeat, &kLeave, &kApiVersions};
 
@@ -50,7 +50,7 @@ class ServerTest : public testing::Test {
     if (!server_) {
       server_ = std::make_unique<Server>(transport_, HandlerTable{kEntries}, context_, options_, log_);
       EXPECT_TRUE(server_->bind());
-      server_->start();
+      EXPECT_TRUE(server_->start());
     }
     return *server_;
   }
@@ -70,6 +70,22 @@ class ServerTest : public testing::Test {
     return Buffer::adopt(std::move(bytes));
   }
   static Buffer heartbeat(std::int32_t correlation) { return frame(ApiKey::Heartbeat, 0, correlation); }
+  static Buffer apiVersionsFrom(std::string_view clientId) {
+    const Buffer anonymous = frame(ApiKey::ApiVersions, 0, 1);
+    std::vector<std::byte> bytes(anonymous.data(), anonymous.data() + anonymous.size() - 2);
+    bytes.insert(bytes.end(), {std::byte{0}, static_cast<std::byte>(clientId.size())});
+    for (const char c : clientId) bytes.push_back(static_cast<std::byte>(c));
+    return Buffer::adopt(std::move(bytes));
+  }
+  /// Returns whether a new connection gets a response.
+  bool isServed(std::string_view clientId, const std::string& ip = "10.0.0.1") {
+    const auto connection = client(ip);
+    if (connection == nullptr) return false;
+    connection->receive(apiVersionsFrom(clientId));
+    loop_.runPosted();
+    kept_.push_back(connection);
+    return !connection->closed_ && connection->sent_.size() == 1;
+  }
   static std::int32_t correlationOf(const Parts& sent) {
     return loadBigEndian<std::int32_t>(std::get<Buffer>(sent.list().front()).data() + 4);
   }
@@ -89,13 +105,14 @@ class ServerTest : public testing::Test {
   // The handlers in this test never use the broker.
   alignas(8) std::byte nothing_[8] = {};
   BrokerContext* context_ = reinterpret_cast<BrokerContext*>(nothing_);
+  std::vector<std::shared_ptr<test::AcceptedConnection>> kept_;
   std::unique_ptr<Server> server_;
 };
 
 TEST_F(ServerTest, ServesTheRequestsOfAConnectionOneByOneInOrder) {
   const auto connection = client();
   for (int i = 1; i <= 3; ++i) connection->receive(heartbeat(i));
-  EXPECT_EQ(served, 1) << "the second request should wait until the first is answered";
+  EXPECT_EQ(served, 1) << "the second request should wait for the first response";
   EXPECT_TRUE(connection->paused_);
   for (int i = 1; i <= 3; ++i) respond();
   ASSERT_EQ(connection->sent_.size(), 3U);
@@ -299,6 +316,39 @@ TEST_F(ServerTest, LimitsConnectionsInTotalAndPerAddress) {
   EXPECT_NE(lines_.back().find("max.connections=4"), std::string::npos);
 }
 
+TEST_F(ServerTest, MaxConnectionsDoesNotApplyToASeparatePeerListener) {
+  options_.listeners.push_back({"INSIDE", SecurityProtocol::Plaintext, {"127.0.0.1"}, 0, std::nullopt});
+  options_.peerListener = "INSIDE";
+  options_.counts = {0, 1};
+  EXPECT_TRUE(isServed("anyone"));
+  EXPECT_FALSE(isServed("anyone")) << "the limit per address should still apply";
+  EXPECT_TRUE(isServed("node-2"));
+}
+
+TEST_F(ServerTest, ClientsCannotLockBrokersOutOfASharedListener) {
+  options_.peerListener = "PLAINTEXT";
+  options_.counts = {1};
+  EXPECT_TRUE(isServed("app"));
+  std::vector<std::shared_ptr<test::AcceptedConnection>> silent;
+  for (int i = 0; i < 100; ++i) silent.push_back(client("10.0.0.2"));
+  EXPECT_TRUE(silent.front()->closed_) << "the number of unidentified connections should be bounded";
+  for (const char* id : {"", "app", "node-", "node-app", "node-2-app", "broker-2", "7"})
+    EXPECT_FALSE(isServed(id)) << id;
+  EXPECT_NE(lines_.back().find("max.connections=1"), std::string::npos);
+  EXPECT_TRUE(isServed("broker-3-fetcher-0"));
+  EXPECT_TRUE(isServed("node-2"));
+  loop_.jump(std::chrono::seconds(6));
+  loop_.runPosted();
+  EXPECT_EQ(server().connectionCount(), 3U) << "only the silent connections should be closed";
+
+  kept_.back()->close(Error(ErrorCode::NetworkException, "gone"));
+  loop_.runPosted();
+  EXPECT_FALSE(isServed("app")) << "the broker's connection had no slot to free";
+  int impostors = 0;
+  while (impostors < 1000 && isServed("node-9")) ++impostors;
+  EXPECT_LT(impostors, 1000);
+}
+
 TEST_F(ServerTest, ReportsTheNumberOfSuppressedLogLines) {
   for (int i = 0; i < 100; ++i) {
     client()->receive(Buffer());
@@ -335,15 +385,14 @@ TEST_F(ServerTest, ClientsBeyondTheTrackingLimitShareOneLogQuota) {
   EXPECT_EQ(lines_.back(), "of the broker");
 }
 
-TEST_F(ServerTest, HoldsRequestsBackUntilItStarts) {
+TEST_F(ServerTest, RefusesConnectionsUntilItStarts) {
   server_ = std::make_unique<Server>(transport_, HandlerTable{kEntries}, context_, options_, log_);
   ASSERT_TRUE(server_->bind());
-  const auto connection = transport_.connectFrom("10.0.0.1");
-  connection->receive(frame(ApiKey::ApiVersions, 0, 1));
-  EXPECT_EQ(served, 0);
-  server_->start();
-  loop_.runPosted();
-  EXPECT_EQ(connection->sent_.size(), 1U);
+  const net::Endpoint address = *server_->boundAddress("PLAINTEXT");
+  EXPECT_EQ(client(), nullptr);
+  ASSERT_TRUE(server_->start());
+  EXPECT_EQ(*server_->boundAddress("PLAINTEXT"), address);
+  EXPECT_NE(client(), nullptr);
 }
 
 TEST_F(ServerTest, ChoosesOnePortForAllAddressesOfAListener) {
