@@ -125,7 +125,7 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
   if (&broker == &controllerContext)
     how.counts = {};  // limits for clients must not lock out the cluster's nodes
   else if (options.config.isSet("controller.listener.names"))
-    how.peerListener = server::interBrokerListener(options.config, listeners);
+    how.peerListener = config::interBrokerListenerOf(options.config);
   how.listeners = std::move(listeners);
   if (options.logRequests) how.requests = options.log;
   how.hook = hook.get();

@@ -213,6 +213,9 @@ Status Embedded::State::bind(Node& node) {
                {"controller.listener.names", "CONTROLLER"},
                {"log.dirs", node.directory},
                {"node.id", std::to_string(node.id)}};
+    if (nodes.size() == 2)  // the defaults are meant for three brokers
+      entries.insert(entries.end(),
+                     {{"offsets.topic.replication.factor", "2"}, {"transaction.state.log.replication.factor", "2"}});
   }
   for (const auto& [key, value] : options.config)
     entries.emplace_back(key, key == "listeners" ? withPort(value, node.port) : value);

@@ -179,6 +179,12 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int c
         "log.dirs={}\n",
         i + 1, voters, ports[static_cast<std::size_t>(2 * i + 1)], ports[static_cast<std::size_t>(2 * i)],
         std::filesystem::absolute(directory / fmt::format("node-{}", i + 1)).string());
+    if (count < 3) {  // the defaults are meant for three brokers
+      file << fmt::format(
+          "offsets.topic.replication.factor={0}\ntransaction.state.log.replication.factor={0}\n"
+          "transaction.state.log.min.isr={0}\n",
+          count);
+    }
     if (!file.flush()) throw ToolError("cannot write " + nodes[static_cast<std::size_t>(i)].file);
   }
   return nodes;

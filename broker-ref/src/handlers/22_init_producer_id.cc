@@ -1,7 +1,7 @@
 // InitProducerId: v0-5
 // * Gives an idempotent producer an unused id with epoch 0
 // * With a transactional id, fences the earlier producers and aborts their open transaction
-// * Waits for a block of ids, whereas Kafka returns COORDINATOR_LOAD_IN_PROGRESS in the meantime
+// * Waits up to a second for a block of ids. Then it returns COORDINATOR_LOAD_IN_PROGRESS, as Kafka does at once
 // Version notes:
 // * v3: the producer's previous id and epoch (KIP-360); one without the other is INVALID_REQUEST
 // * v4: PRODUCER_FENCED
@@ -10,6 +10,7 @@
 
 #include "handlers/transaction_request.h"
 #include "replica/replica_manager.h"
+#include "work/timer.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -21,9 +22,13 @@ struct InitProducerId {
   using Response = protocol::InitProducerIdResponse;
 
   struct Call {
+    Call(const Context& from, Request sent, Reply<Response> to)
+        : context(from), request(std::move(sent)), reply(std::move(to)) {}
+
     Context context;
     Request request;
     Reply<Response> reply;
+    std::optional<Timer> timeout = {};  ///< set while the call waits for the controller
 
     void respond(const coordinator::TransactionResult& result) {
       Response response;
@@ -35,7 +40,7 @@ struct InitProducerId {
   };
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    const auto call = std::make_shared<Call>(Call{context, std::move(request), std::move(reply)});
+    const auto call = std::make_shared<Call>(context, std::move(request), std::move(reply));
     if (const ErrorCode error = validate(context, call->request); error != ErrorCode::None)
       return call->respond({error});
     if (!call->request.transactionalId) return takeId(call);
@@ -56,11 +61,18 @@ struct InitProducerId {
 
   static void takeId(const std::shared_ptr<Call>& call) {
     BrokerContext& broker = call->context.broker;
+    call->timeout.emplace(broker.loop, [self = call.get()] { self->respond({ErrorCode::CoordinatorLoadInProgress}); });
+    call->timeout->setAfter(kMaxConvenienceWait);
     broker.replicas.producerIds().take([&broker] { broker.requestProducerIds(); },
                                        [call](const Result<std::int64_t>& id) { proceed(call, id); });
   }
 
   static void proceed(const std::shared_ptr<Call>& call, const Result<std::int64_t>& id) {
+    call->timeout->cancel();
+    if (!call->reply.pending()) {  // it has timed out
+      if (id) call->context.broker.replicas.producerIds().giveBack(*id);
+      return;
+    }
     if (!id) return call->respond({ErrorCode::CoordinatorLoadInProgress});  // makes the client retry
     if (!call->request.transactionalId) return call->respond({.producer = {*id, 0}});
     call->context.broker.replicas.producerIds().giveBack(*id);  // for the coordinator to take

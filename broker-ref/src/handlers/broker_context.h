@@ -38,13 +38,18 @@ namespace log {
 class LogManager;
 }  // namespace log
 
+/// How long a request waits for the controller if the wait only saves the client a retry. The wait delays every later
+/// request on the connection, and those may not need a controller.
+inline constexpr Millis kMaxConvenienceWait{1000};
+
 /// Creates topics implicitly: for auto.create.topics.enable, and internal topics. Concurrent requests for the same
 /// topic share one creation. Threading: the loop.
 class TopicCreator {
  public:
   virtual ~TopicCreator() = default;
   /// Starts creating the topics and returns immediately. Skips topics that exist or are being created. Internal topics
-  /// (__consumer_offsets) get Kafka's settings. Calls `done`, if set, once each topic is in the image or has failed.
+  /// (__consumer_offsets) get Kafka's settings. Calls `done`, if set, once each topic is in the image, has failed,
+  /// or has been in progress for kMaxConvenienceWait. The creation then goes on.
   virtual void create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done) = 0;
   /// Returns why a topic with this name cannot be created, or None.
   [[nodiscard]] virtual ErrorCode check(std::string_view topic) const = 0;

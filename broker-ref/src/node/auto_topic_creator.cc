@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 
 #include "controller/control.h"
 #include "controller/topics_control.h"
@@ -10,12 +11,45 @@
 namespace klamm::broker {
 namespace {
 
-using Topic = protocol::CreateTopicsRequest::CreatableTopic;
+/// Clients retry a failed creation every few milliseconds.
+constexpr Millis kFailureLogInterval{10'000};
 
-void configure(Topic& topic, std::string_view name, std::string value) {
+/// The settings of an internal topic, and the broker keys that hold them.
+struct InternalTopic {
+  std::string_view name;
+  std::string_view policy;
+  std::string_view compression;
+  config::BrokerKey partitions;
+  config::BrokerKey replicas;
+  config::BrokerKey segmentBytes;
+  std::optional<config::BrokerKey> minIsr = {};
+};
+
+constexpr InternalTopic kInternalTopics[] = {
+    {"__consumer_offsets", "compact", "producer", "offsets.topic.num.partitions", "offsets.topic.replication.factor",
+     "offsets.topic.segment.bytes"},
+    {"__transaction_state", "compact", "uncompressed", "transaction.state.log.num.partitions",
+     "transaction.state.log.replication.factor", "transaction.state.log.segment.bytes",
+     config::BrokerKey("transaction.state.log.min.isr")},
+    {"__share_group_state", "delete", "producer", "share.coordinator.state.topic.num.partitions",
+     "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.segment.bytes",
+     config::BrokerKey("share.coordinator.state.topic.min.isr")},
+};
+
+[[nodiscard]] const InternalTopic* findInternalTopic(std::string_view name) {
+  for (const InternalTopic& topic : kInternalTopics)
+    if (topic.name == name) return &topic;
+  return nullptr;
+}
+
+[[nodiscard]] std::int16_t replicationFactorOf(std::int64_t replicas) {
+  return static_cast<std::int16_t>(std::clamp<std::int64_t>(replicas, INT16_MIN, INT16_MAX));
+}
+
+void configure(protocol::CreateTopicsRequest::CreatableTopic& topic, std::string_view name, std::string_view value) {
   auto& config = topic.configs.emplace_back();
   config.name = name;
-  config.value = std::move(value);
+  config.value = std::string(value);
 }
 
 /// Returns the expected number of brokers. Counts voters that have never started, which may be brokers too. Otherwise
@@ -31,8 +65,9 @@ void configure(Topic& topic, std::string_view name, std::string value) {
 }  // namespace
 
 AutoTopicCreator::~AutoTopicCreator() {
-  for (auto& [topic, waiters] : inProgress_) {
-    for (const auto& waiter : waiters) waiter->done = {};
+  for (auto& [topic, creation] : inProgress_) {
+    creation->timeout.cancel();
+    for (const auto& waiter : std::exchange(creation->waiters, {})) waiter->done = {};
   }
 }
 
@@ -41,76 +76,87 @@ ErrorCode AutoTopicCreator::check(std::string_view topic) const {
   return context_->image->collidingTopic(topic) == nullptr ? ErrorCode::None : ErrorCode::InvalidTopicException;
 }
 
-Topic AutoTopicCreator::settingsOf(const std::string& name) const {
+/// Returns the cap for default replication factors.
+std::int64_t AutoTopicCreator::attainableReplicas() const {
+  const bool isStandalone = quorum_.isController && quorum_.ownListeners.empty();
+  return isStandalone ? 1 : std::max<std::int64_t>(expectedBrokers(*context_), 2);
+}
+
+AutoTopicCreator::Topic AutoTopicCreator::settingsOf(const std::string& name) const {
   const config::BrokerConfig& config = context_->config;
   Topic topic;
   topic.name = name;
-  topic.numPartitions = -1;
-  topic.replicationFactor = -1;
-  const std::int64_t brokers = expectedBrokers(*context_);
-  const auto internal = [&](std::int64_t partitions, std::int64_t replicas, std::string_view policy,
-                            std::string_view compression, std::string_view segment) {
-    topic.numPartitions = static_cast<std::int32_t>(partitions);
-    topic.replicationFactor = static_cast<std::int16_t>(std::min(replicas, brokers));
-    configure(topic, "cleanup.policy", std::string(policy));
-    configure(topic, "compression.type", std::string(compression));
-    configure(topic, "segment.bytes", std::string(segment));
-  };
-  if (name == "__consumer_offsets") {
-    internal(config.number("offsets.topic.num.partitions"), config.number("offsets.topic.replication.factor"),
-             "compact", "producer", config.text("offsets.topic.segment.bytes"));
-  } else if (name == "__transaction_state") {
-    internal(config.number("transaction.state.log.num.partitions"),
-             config.number("transaction.state.log.replication.factor"), "compact", "uncompressed",
-             config.text("transaction.state.log.segment.bytes"));
-    configure(topic, "min.insync.replicas",
-              std::to_string(std::min(config.number("transaction.state.log.min.isr"), brokers)));
-    configure(topic, "unclean.leader.election.enable", "false");
-  } else if (name == "__share_group_state") {
-    internal(config.number("share.coordinator.state.topic.num.partitions"),
-             config.number("share.coordinator.state.topic.replication.factor"), "delete", "producer",
-             config.text("share.coordinator.state.topic.segment.bytes"));
-    configure(topic, "min.insync.replicas",
-              std::to_string(std::min(config.number("share.coordinator.state.topic.min.isr"), brokers)));
+  const InternalTopic* internal = findInternalTopic(name);
+  if (internal == nullptr) {  // with -1, the controller uses its own settings
+    const auto ifSet = [&config](config::BrokerKey key) { return config.isSet(key) ? config.number(key) : -1; };
+    topic.numPartitions = static_cast<std::int32_t>(ifSet("num.partitions"));
+    topic.replicationFactor = replicationFactorOf(ifSet("default.replication.factor"));
+    return topic;
   }
+  std::int64_t cap = attainableReplicas();
+  // Fewer replicas would lower the minimum too, because a partition never requires more than it has.
+  if (internal->minIsr && config.isSet(*internal->minIsr)) cap = std::max(cap, config.number(*internal->minIsr));
+  const auto capped = [&](config::BrokerKey key) {
+    return config.isSet(key) ? config.number(key) : std::min(config.number(key), cap);
+  };
+  topic.numPartitions = static_cast<std::int32_t>(config.number(internal->partitions));
+  topic.replicationFactor = replicationFactorOf(capped(internal->replicas));
+  configure(topic, "cleanup.policy", internal->policy);
+  configure(topic, "compression.type", internal->compression);
+  configure(topic, "segment.bytes", config.text(internal->segmentBytes));
+  if (internal->minIsr) configure(topic, "min.insync.replicas", std::to_string(capped(*internal->minIsr)));
+  if (name == "__transaction_state") configure(topic, "unclean.leader.election.enable", "false");
   return topic;
 }
 
 void AutoTopicCreator::create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done) {
   const auto waiter = std::make_shared<Waiter>();
   waiter->done = std::move(done);
-  std::vector<Topic> missing;
-  for (const std::string& name : topics) {
-    if (context_->image->topic(name) != nullptr) continue;
-    auto& waiting = inProgress_[name];
-    waiting.push_back(waiter);
-    if (waiting.size() == 1) missing.push_back(settingsOf(name));
-  }
   // Send as few requests as the controller's partition limit allows, because each one builds a new image.
   const auto perTopic = std::max<std::int64_t>(1, context_->config.number("num.partitions"));
-  const auto limit =
-      static_cast<std::size_t>(std::max<std::int64_t>(1, controller::kMaxPartitionsPerRequest / 2 / perTopic));
-  for (std::size_t at = 0; at < missing.size(); at += limit) {
-    const auto first = missing.begin() + static_cast<std::ptrdiff_t>(at);
-    const auto end = first + static_cast<std::ptrdiff_t>(std::min(limit, missing.size() - at));
-    request({std::make_move_iterator(first), std::make_move_iterator(end)});
+  const auto limit = std::max<std::int64_t>(1, controller::kMaxPartitionsPerRequest / 2 / perTopic);
+  std::vector<std::shared_ptr<Creation>> started;
+  for (const std::string& name : topics) {
+    if (context_->image->topic(name) != nullptr) continue;
+    std::shared_ptr<Creation>& creation = inProgress_[name];
+    if (creation == nullptr) {
+      if (started.empty() || std::ssize(started.back()->topics) == limit)
+        started.emplace_back(std::make_shared<Creation>(context_->loop))->timeout.setAfter(kMaxConvenienceWait);
+      creation = started.back();
+      creation->topics.push_back(name);
+    }
+    auto& waiters = creation->waiters;
+    if (creation->timeout.isSet() && (waiters.empty() || waiters.back() != waiter)) waiters.push_back(waiter);
   }
+  for (const auto& creation : started) request(creation);
 }
 
-void AutoTopicCreator::request(std::vector<Topic> topics) {
+void AutoTopicCreator::request(const std::shared_ptr<Creation>& creation) {
   protocol::CreateTopicsRequest request;
-  request.topics = std::move(topics);
+  for (const std::string& name : creation->topics) request.topics.push_back(settingsOf(name));
   request.timeoutMs = static_cast<std::int32_t>(context_->config.number("request.timeout.ms"));
-  context_->controller.createTopics(std::move(request), [this](const protocol::CreateTopicsResponse& response) {
-    for (const auto& result : response.topics) {
-      if (result.errorCode != ErrorCode::None && result.errorCode != ErrorCode::TopicAlreadyExists) {
-        context_->log.warn("topic {} could not be created automatically: {}", result.name,
-                           result.errorMessage.value_or(""));
-      }
-      const auto finished = inProgress_.extract(
-          result.name);  // Destroying this entry runs any callback that was waiting only for this topic.
-    }
-  });
+  const auto finish = [this, creation = creation](const protocol::CreateTopicsResponse& response) {
+    for (const auto& result : response.topics)
+      if (result.errorCode != ErrorCode::None && result.errorCode != ErrorCode::TopicAlreadyExists) logFailure(result);
+    for (const std::string& name : creation->topics) inProgress_.erase(name);
+    creation->timeout.cancel();
+    creation->release();
+  };
+  context_->controller.createTopics(std::move(request), lifetime_.guard(finish));
+}
+
+void AutoTopicCreator::logFailure(const protocol::CreateTopicsResponse::CreatableTopicResult& result) {
+  const InternalTopic* internal = findInternalTopic(result.name);
+  TimePoint& next = nextLogAt_.try_emplace(internal == nullptr ? "" : internal->name, TimePoint::min()).first->second;
+  if (context_->loop.now() < next) return;
+  next = context_->loop.now() + kFailureLogInterval;
+  const std::string reason = result.errorMessage.value_or(std::string(errorSentence(result.errorCode)));
+  if (result.errorCode != ErrorCode::InvalidReplicationFactor)
+    return context_->log.warn("topic {} could not be created automatically: {}", result.name, reason);
+  context_->log.warn(
+      "topic {} could not be created automatically: {} Start more brokers, or set {}={} and restart this broker",
+      result.name, reason, internal == nullptr ? "default.replication.factor" : internal->replicas.row().name,
+      std::max<std::size_t>(1, context_->image->liveBrokers().size()));
 }
 
 }  // namespace klamm::broker

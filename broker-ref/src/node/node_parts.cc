@@ -13,7 +13,7 @@
 namespace klamm::broker {
 
 NodeParts::NodeParts(Node::Options given)
-    : options(std::move(given)), slices(options.loop), topicCreator(contextPointer) {
+    : options(std::move(given)), slices(options.loop), topicCreator(contextPointer, quorum) {
   const auto take = lifetime.guard([this] { takeFailures(); });
   options.disk.watch([this, failures = failures, take](const std::string& path, const Error& error) {
     if (failures->add({path, error})) (void)options.loop.post(take);

@@ -42,7 +42,9 @@ class NodeRequests : public testing::Test {
     request_.local = {"10.0.0.7", 9092};
     start();
   }
-  ~NodeRequests() override { node_->close(); }
+  ~NodeRequests() override {
+    if (node_) node_->close();
+  }
 
   void start() {
     auto started = Node::start({.config = config_,
