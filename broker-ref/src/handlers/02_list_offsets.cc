@@ -17,7 +17,6 @@
 #include "protocol/field_versions.h"
 #include "protocol/special_timestamps.h"
 #include "replica/replica_manager.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -25,97 +24,83 @@ namespace {
 using server::Operation;
 using server::ResourceType;
 
-class ListOffsets {
- public:
+struct ListOffsets {
   using Request = protocol::ListOffsetsRequest;
   using Response = protocol::ListOffsetsResponse;
+  using Requested = Request::ListOffsetsPartition;
+  using Listed = Response::ListOffsetsPartitionResponse;
 
-  ListOffsets(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
-
-  /// Counts how often each partition is listed, then lists one partition per step.
-  bool step() {
-    if (!counted_) {
-      counted_ = !counting_.step(
-          request_.topics, &Topic::partitions, [](const auto&) {},
-          [this](const auto& topic, const auto& partition) { ++named_[{topic.name, partition.partitionIndex}]; });
-      return !request_.topics.empty();
-    }
-    return listing_.step(
-        request_.topics, &Topic::partitions,
-        [this](const Topic& topic) {
-          response.topics.emplace_back().name = topic.name;
-          isAllowed_ = context_.request.allows(Operation::Describe, ResourceType::Topic, topic.name);
-        },
-        [this](const Topic& topic, const Partition& requested) { addPartition(topic, requested); });
-  }
-
-  /// Returns whether any batch is too large to decompress on the loop.
-  [[nodiscard]] bool isHeavy() const noexcept { return !unopened_.empty(); }
-  void finish() {
-    for (const Unopened& one : unopened_) {
-      auto& out = response.topics[one.topic].partitions[one.partition];
-      log::findRecord(one.batch, out.timestamp, out.offset);
-    }
-  }
-
-  Response response;
-
- private:
-  using Topic = Request::ListOffsetsTopic;
-  using Partition = Request::ListOffsetsPartition;
+  /// A batch that is too large to decompress on the loop, and its place in the response.
   struct Unopened {
     std::size_t topic = 0;
     std::size_t partition = 0;
     record::RecordBatchView batch = {};
   };
 
-  void addPartition(const Topic& topic, const Partition& requested) {
-    constexpr int kListed = -1;
-    int& named = named_[{topic.name, requested.partitionIndex}];
-    if (named == kListed) return;
-    const bool isDuplicate = std::exchange(named, kListed) > 1;
-    auto& out = response.topics.back().partitions.emplace_back();
-    out.partitionIndex = requested.partitionIndex;
-    if (!isAllowed_)
-      out.errorCode = ErrorCode::TopicAuthorizationFailed;
-    else if (isDuplicate)
-      out.errorCode = ErrorCode::InvalidRequest;
-    else if (context_.version() < protocol::firstListOffsetsVersion(requested.timestamp).value_or(INT16_MAX))
-      out.errorCode = ErrorCode::UnsupportedVersion;
-    else
-      list(topic.name, requested, out);
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    std::map<std::pair<std::string_view, std::int32_t>, int> occurrences;
+    for (const auto& topic : request.topics) {
+      for (const Requested& requested : topic.partitions) {
+        ++occurrences[{topic.name, requested.partitionIndex}];
+        co_yield {};
+      }
+    }
+    Response response;
+    std::vector<Unopened> unopened;
+    for (const auto& topic : request.topics) {
+      auto& out = response.topics.emplace_back();
+      out.name = topic.name;
+      const bool isAllowed = context.request.allows(Operation::Describe, ResourceType::Topic, topic.name);
+      for (const Requested& requested : topic.partitions) {
+        co_yield {};
+        const int count = std::exchange(occurrences[{topic.name, requested.partitionIndex}], 0);
+        if (count == 0) continue;  // listed already
+        Listed& listed = out.partitions.emplace_back();
+        listed.partitionIndex = requested.partitionIndex;
+        listed.errorCode = isAllowed ? validate(context, requested, count) : ErrorCode::TopicAuthorizationFailed;
+        if (listed.errorCode != ErrorCode::None) continue;
+        if (const auto batch = list(context, request, topic.name, requested, listed))
+          unopened.push_back({response.topics.size() - 1, out.partitions.size() - 1, *batch});
+      }
+      co_yield {};
+    }
+    co_yield Steps::finishOn(context.broker.compute, !unopened.empty());
+    for (const Unopened& one : unopened) {
+      Listed& listed = response.topics[one.topic].partitions[one.partition];
+      log::findRecord(one.batch, listed.timestamp, listed.offset);
+    }
+    reply(response);
   }
 
-  void list(const std::string& topic, const Partition& requested, Response::ListOffsetsPartitionResponse& out) {
+  [[nodiscard]] static ErrorCode validate(const Context& context, const Requested& requested, int occurrences) {
+    if (occurrences > 1) return ErrorCode::InvalidRequest;
+    const bool isKnown =
+        context.version() >= protocol::firstListOffsetsVersion(requested.timestamp).value_or(INT16_MAX);
+    return isKnown ? ErrorCode::None : ErrorCode::UnsupportedVersion;
+  }
+
+  /// Fills in `out`. Returns the batch that still has to be searched for the record, if any.
+  static std::optional<record::RecordBatchView> list(const Context& context, const Request& request,
+                                                     const std::string& topic, const Requested& requested,
+                                                     Listed& out) {
     constexpr std::int32_t kConsumer = -1;
     std::optional<IsolationLevel> isolation;  // a replica sees the log's end
-    if (request_.replicaId == kConsumer)
-      isolation = request_.isolationLevel == 1 ? IsolationLevel::ReadCommitted : IsolationLevel::ReadUncommitted;
+    if (request.replicaId == kConsumer)
+      isolation = request.isolationLevel == 1 ? IsolationLevel::ReadCommitted : IsolationLevel::ReadUncommitted;
     const auto epoch =
         requested.currentLeaderEpoch < 0 ? std::nullopt : std::optional<std::int32_t>(requested.currentLeaderEpoch);
-    const auto found = context_.broker.replicas.listOffset({topic, requested.partitionIndex}, requested.timestamp,
-                                                           isolation, epoch, request_.replicaId == kDebuggingConsumer);
+    const auto found = context.broker.replicas.listOffset({topic, requested.partitionIndex}, requested.timestamp,
+                                                          isolation, epoch, request.replicaId == kDebuggingConsumer);
     if (!found) {
-      out.errorCode = errorForVersion(Request::kApiKey, context_.version(), found.error().code());
-      return;
+      out.errorCode = errorForVersion(Request::kApiKey, context.version(), found.error().code());
+      return std::nullopt;
     }
     out.timestamp = found->timestamp;
     out.offset = found->offset;
-    if (protocol::versions::list_offsets_response::topics::partitions::kLeaderEpoch.contains(context_.version()))
+    if (protocol::versions::list_offsets_response::topics::partitions::kLeaderEpoch.contains(context.version()))
       out.leaderEpoch = found->leaderEpoch;
-    if (found->unopened)
-      unopened_.push_back({response.topics.size() - 1, response.topics.back().partitions.size() - 1, *found->unopened});
+    return found->unopened;
   }
-
-  Context context_;
-  Request request_;
-  TopicCursor counting_;
-  TopicCursor listing_;
-  std::map<std::pair<std::string_view, std::int32_t>, int>
-      named_;  ///< occurrences of each partition that is not listed yet
-  bool counted_ = false;
-  bool isAllowed_ = false;
-  std::vector<Unopened> unopened_;
 };
 
 }  // namespace

@@ -1,8 +1,8 @@
 // Metadata: v0-13
 // * Returns the brokers and the requested topics with their partitions and leaders. Null, or an empty list in v0,
 //   requests all topics
-// * Creates a missing topic if both client and broker allow it, and waits for it. Kafka instead returns
-//   UNKNOWN_TOPIC_OR_PARTITION and lets the client retry
+// * Creates a missing topic if both client and broker allow it, and waits for it for up to a second. Then it returns
+//   UNKNOWN_TOPIC_OR_PARTITION and lets the client retry, as Kafka does at once
 // * A topic that is named twice is listed once
 // * controllerId is this broker. Kafka also returns an arbitrary live broker
 // Version notes:
@@ -28,189 +28,165 @@ namespace {
 /// The first version that allows lookups by topic ID. v10 and v11 have the field, but Kafka rejects such lookups.
 constexpr std::int16_t kTopicsById = 12;
 
-/// Processes a request one topic at a time: first creates the missing topics, then describes all of them.
-class Call {
- public:
+struct Metadata {
   using Request = protocol::MetadataRequest;
   using Response = protocol::MetadataResponse;
   using Requested = Request::MetadataRequestTopic;
   using Topic = Response::MetadataResponseTopic;
 
-  Call(const Context& context, Request request, Reply<Response> reply)
-      : context_(context),
-        request_(std::move(request)),
-        reply_(std::move(reply)),
-        maxMissing_(controller::kMaxPartitionsPerRequest /
-                    std::max<std::int64_t>(1, context.broker.config.number("num.partitions"))) {}
-
-  static void run(const std::shared_ptr<Call>& call) {
-    if (!call->mayCreate()) return describeAll(call);
-    call->context_.broker.slices.run([call] {
-      if (call->next_ < call->request_.topics->size()) call->findMissing((*call->request_.topics)[call->next_++]);
-      if (call->next_ < call->request_.topics->size()) return true;
-      if (call->missing_.empty())
-        describeAll(call);
-      else
-        call->context_.broker.topicCreator.create(call->missing_, [call] { describeAll(call); });
-      return false;
-    });
-  }
-
- private:
-  /// Number of partitions to describe per step.
   static constexpr std::size_t kPartitionsPerStep = 200;
 
-  static void describeAll(const std::shared_ptr<Call>& call) {
-    call->image_ = call->context_.broker.image;
-    call->next_ = 0;
-    call->describeCluster();
-    call->context_.broker.slices.run([call] {
-      if (call->describeNext()) return true;
-      call->reply_(std::move(call->response_));
-      return false;
-    });
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    const bool creates = mayCreate(context, request);
+    return (creates ? createMissing : describe)(context, std::move(request), std::move(reply));
   }
 
-  [[nodiscard]] bool wantsAll() const {
-    const bool emptyMeansAll = !protocol::versions::metadata_request::kTopicsNullable.contains(context_.version());
-    return !request_.topics || (emptyMeansAll && request_.topics->empty());
-  }
-
-  [[nodiscard]] bool mayCreate() const {
-    const bool isAllowed =
-        !protocol::versions::metadata_request::kAllowAutoTopicCreation.contains(context_.version()) ||
-        request_.allowAutoTopicCreation;
-    return isAllowed && !wantsAll() && context_.broker.config.flag("auto.create.topics.enable");
-  }
-
-  void findMissing(const Requested& requested) {
-    if (static_cast<std::int64_t>(missing_.size()) >= maxMissing_) return;
-    if (!requested.name || !requested.topicId.isZero() || context_.broker.image->topic(*requested.name) != nullptr)
-      return;
-    const server::RequestContext& requester = context_.request;
-    const bool allowed = requester.allows(server::Operation::Create, server::ResourceType::Cluster, kClusterName) ||
-                         requester.allows(server::Operation::Create, server::ResourceType::Topic, *requested.name);
-    if (allowed && mayDescribe(*requested.name) &&
-        context_.broker.topicCreator.check(*requested.name) == ErrorCode::None)
-      missing_.push_back(*requested.name);
-  }
-
-  [[nodiscard]] bool mayDescribe(std::string_view topic) const {
-    return context_.request.allows(server::Operation::Describe, server::ResourceType::Topic, topic);
-  }
-
-  void describeCluster() {
-    for (const std::int32_t id : image_->liveBrokers()) {
-      const auto endpoint = endpointOf(context_.broker, id, context_.request);
-      if (!endpoint) continue;
-      Response::MetadataResponseBroker broker;
-      broker.nodeId = id;
-      broker.host = endpoint->host;
-      broker.port = endpoint->port;
-      broker.rack = image_->broker(id)->rack;
-      response_.brokers.push_back(std::move(broker));
+  static Steps createMissing(Context context, Request request, Reply<Response> reply) {
+    BrokerContext& broker = context.broker;
+    const std::int64_t limit =
+        controller::kMaxPartitionsPerRequest / std::max<std::int64_t>(1, broker.config.number("num.partitions"));
+    std::vector<std::string> missing;
+    for (const Requested& requested : *request.topics) {
+      if (std::ssize(missing) >= limit) break;
+      if (isCreatable(context, requested)) missing.push_back(*requested.name);
+      co_yield {};
     }
-    response_.clusterId = context_.broker.clusterId;
-    response_.controllerId = context_.broker.nodeId;
-    if (request_.includeClusterAuthorizedOperations) {
-      response_.clusterAuthorizedOperations =
-          authorizedOperations(context_.request, server::ResourceType::Cluster, kClusterName);
-    }
+    Steps rest = describe(context, std::move(request), std::move(reply));
+    broker.topicCreator.create(missing,
+                               [&broker, steps = std::move(rest)]() mutable { broker.slices.run(std::move(steps)); });
   }
 
-  /// Describes more partitions of the current topic, or starts the next topic. Returns false when done.
-  bool describeNext() {
-    if (described_ != nullptr) {
-      addPartitions();
-    } else if (wantsAll()) {
-      if (next_ < image_->topics().size()) {
-        const image::TopicImage& topic = *image_->topics()[next_++];
-        if (mayDescribe(topic.name)) describe(topic);
+  static Steps describe(Context context, Request request, Reply<Response> reply) {
+    const auto image = context.broker.image;
+    Response response = describeCluster(context, request);
+    const bool isAll = wantsAll(context, request);
+    std::set<std::pair<Uuid, std::string_view>> listed;
+    for (std::size_t i = 0; i < (isAll ? image->topics().size() : request.topics->size()); ++i) {
+      co_yield {};
+      const image::TopicImage* topic = nullptr;
+      if (isAll) {
+        if (mayDescribe(context, image->topics()[i]->name)) topic = image->topics()[i].get();
+      } else if (const Requested& requested = (*request.topics)[i]; listed.insert(keyOf(requested)).second) {
+        const auto found = find(context, *image, requested);
+        if (found)
+          topic = *found;
+        else
+          response.topics.push_back(reject(requested, found.error().code()));
       }
-    } else if (next_ < request_.topics->size()) {
-      find((*request_.topics)[next_++]);
+      if (topic == nullptr) continue;
+      Topic& out = response.topics.emplace_back(describeTopic(context, request, *topic));
+      for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+        describePartition(context, *image, *topic, index, out.partitions.emplace_back());
+        if ((index + 1) % kPartitionsPerStep == 0) co_yield {};
+      }
     }
-    const std::size_t count = wantsAll() ? image_->topics().size() : request_.topics->size();
-    return described_ != nullptr || next_ < count;
+    reply(std::move(response));
   }
 
-  void reject(const Requested& requested, ErrorCode error) {
-    Topic& rejected = response_.topics.emplace_back();
+  [[nodiscard]] static bool wantsAll(const Context& context, const Request& request) {
+    const bool emptyMeansAll = !protocol::versions::metadata_request::kTopicsNullable.contains(context.version());
+    return !request.topics || (emptyMeansAll && request.topics->empty());
+  }
+
+  [[nodiscard]] static bool mayCreate(const Context& context, const Request& request) {
+    const bool isAllowed = !protocol::versions::metadata_request::kAllowAutoTopicCreation.contains(context.version()) ||
+                           request.allowAutoTopicCreation;
+    return isAllowed && !wantsAll(context, request) && context.broker.config.flag("auto.create.topics.enable");
+  }
+
+  [[nodiscard]] static bool mayDescribe(const Context& context, std::string_view topic) {
+    return context.request.allows(server::Operation::Describe, server::ResourceType::Topic, topic);
+  }
+
+  [[nodiscard]] static bool isCreatable(const Context& context, const Requested& requested) {
+    if (!requested.name || !requested.topicId.isZero()) return false;
+    const std::string& name = *requested.name;
+    if (context.broker.image->topic(name) != nullptr) return false;
+    const bool isAllowed =
+        context.request.allows(server::Operation::Create, server::ResourceType::Cluster, kClusterName) ||
+        context.request.allows(server::Operation::Create, server::ResourceType::Topic, name);
+    return isAllowed && mayDescribe(context, name) && context.broker.topicCreator.check(name) == ErrorCode::None;
+  }
+
+  /// Identifies a requested topic by its id, or by its name if the id is zero.
+  [[nodiscard]] static std::pair<Uuid, std::string_view> keyOf(const Requested& requested) {
+    const bool byName = requested.topicId.isZero() && requested.name;
+    return {requested.topicId, byName ? std::string_view(*requested.name) : std::string_view()};
+  }
+
+  [[nodiscard]] static Result<const image::TopicImage*> find(const Context& context, const image::ClusterImage& image,
+                                                             const Requested& requested) {
+    const bool byId = !requested.topicId.isZero();
+    if ((byId || !requested.name) && context.version() < kTopicsById) return fail(ErrorCode::InvalidRequest);
+    if (byId) {
+      const image::TopicImage* topic = image.topic(requested.topicId);
+      if (topic == nullptr || !mayDescribe(context, topic->name)) return fail(ErrorCode::UnknownTopicId);
+      return topic;
+    }
+    if (!requested.name) return fail(ErrorCode::InvalidTopicException);
+    if (!mayDescribe(context, *requested.name)) return fail(ErrorCode::TopicAuthorizationFailed);
+    if (const image::TopicImage* topic = image.topic(*requested.name)) return topic;
+    const ErrorCode bad = context.broker.topicCreator.check(*requested.name);
+    return fail(bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition);
+  }
+
+  [[nodiscard]] static Topic reject(const Requested& requested, ErrorCode error) {
+    Topic rejected;
     rejected.errorCode = error;
     rejected.name = requested.name;
     rejected.topicId = requested.topicId;
     rejected.isInternal = requested.name && image::isInternalTopic(*requested.name);
+    return rejected;
   }
 
-  void find(const Requested& requested) {
-    const bool byId = !requested.topicId.isZero();
-    const std::string_view name = byId || !requested.name ? std::string_view() : std::string_view(*requested.name);
-    if (!listed_.emplace(requested.topicId, name).second) return;
-    if ((byId || !requested.name) && context_.version() < kTopicsById)
-      return reject(requested, ErrorCode::InvalidRequest);
-    const image::TopicImage* topic = byId ? image_->topic(requested.topicId) : image_->topic(name);
-    if (byId) {
-      if (topic != nullptr && mayDescribe(topic->name)) return describe(*topic);
-      return reject(requested, ErrorCode::UnknownTopicId);
+  [[nodiscard]] static Response describeCluster(const Context& context, const Request& request) {
+    Response response;
+    for (const std::int32_t id : context.broker.image->liveBrokers()) {
+      const auto endpoint = endpointOf(context.broker, id, context.request);
+      if (!endpoint) continue;
+      Response::MetadataResponseBroker& broker = response.brokers.emplace_back();
+      broker.nodeId = id;
+      broker.host = endpoint->host;
+      broker.port = endpoint->port;
+      broker.rack = context.broker.image->broker(id)->rack;
     }
-    if (!requested.name) return reject(requested, ErrorCode::InvalidTopicException);
-    if (!mayDescribe(*requested.name)) return reject(requested, ErrorCode::TopicAuthorizationFailed);
-    if (topic != nullptr) return describe(*topic);
-    const ErrorCode bad = context_.broker.topicCreator.check(*requested.name);
-    reject(requested, bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition);
-  }
-
-  void describe(const image::TopicImage& image) {
-    Topic& topic = response_.topics.emplace_back();
-    topic.name = image.name;
-    topic.topicId = image.id;
-    topic.isInternal = image::isInternalTopic(image.name);
-    if (request_.includeTopicAuthorizedOperations) {
-      topic.topicAuthorizedOperations = authorizedOperations(context_.request, server::ResourceType::Topic, image.name);
+    response.clusterId = context.broker.clusterId;
+    response.controllerId = context.broker.nodeId;
+    if (request.includeClusterAuthorizedOperations) {
+      response.clusterAuthorizedOperations =
+          authorizedOperations(context.request, server::ResourceType::Cluster, kClusterName);
     }
-    topic.partitions.reserve(image.partitions.size());
-    described_ = &image;
-    addPartitions();
+    return response;
   }
 
-  void addPartitions() {
-    auto& partitions = response_.topics.back().partitions;
-    const std::size_t end = std::min(described_->partitions.size(), partitions.size() + kPartitionsPerStep);
-    for (std::size_t index = partitions.size(); index < end; ++index) {
-      const image::PartitionImage& known = described_->partitions[index];
-      Response::MetadataResponsePartition& partition = partitions.emplace_back();
-      partition.errorCode = known.leader < 0 ? ErrorCode::LeaderNotAvailable : ErrorCode::None;
-      partition.partitionIndex = static_cast<std::int32_t>(index);
-      partition.leaderId = known.leader;
-      if (image_->broker(known.leader) != nullptr && !endpointOf(context_.broker, known.leader, context_.request)) {
-        partition.errorCode = errorForVersion(Request::kApiKey, context_.version(), ErrorCode::ListenerNotFound);
-        partition.leaderId = -1;
-      }
-      partition.leaderEpoch = known.leaderEpoch;
-      partition.replicaNodes = known.replicas;
-      partition.isrNodes = known.isr;
-      partition.offlineReplicas = offlineReplicas(*image_, known);
+  /// Returns the topic without its partitions.
+  [[nodiscard]] static Topic describeTopic(const Context& context, const Request& request,
+                                           const image::TopicImage& known) {
+    Topic topic;
+    topic.name = known.name;
+    topic.topicId = known.id;
+    topic.isInternal = image::isInternalTopic(known.name);
+    if (request.includeTopicAuthorizedOperations)
+      topic.topicAuthorizedOperations = authorizedOperations(context.request, server::ResourceType::Topic, known.name);
+    topic.partitions.reserve(known.partitions.size());
+    return topic;
+  }
+
+  static void describePartition(const Context& context, const image::ClusterImage& image,
+                                const image::TopicImage& topic, std::size_t index,
+                                Response::MetadataResponsePartition& out) {
+    const image::PartitionImage& known = topic.partitions[index];
+    out.errorCode = known.leader < 0 ? ErrorCode::LeaderNotAvailable : ErrorCode::None;
+    out.partitionIndex = static_cast<std::int32_t>(index);
+    out.leaderId = known.leader;
+    if (image.broker(known.leader) != nullptr && !endpointOf(context.broker, known.leader, context.request)) {
+      out.errorCode = errorForVersion(Request::kApiKey, context.version(), ErrorCode::ListenerNotFound);
+      out.leaderId = -1;
     }
-    if (end == described_->partitions.size()) described_ = nullptr;
-  }
-
-  Context context_;
-  Request request_;
-  Reply<Response> reply_;
-  std::shared_ptr<const image::ClusterImage> image_;
-  std::int64_t maxMissing_;  ///< maximum topics to auto-create, derived from the partition limit of CreateTopics
-  std::vector<std::string> missing_;
-  std::set<std::pair<Uuid, std::string_view>> listed_;  ///< by id, or by name with an id of zero
-  std::size_t next_ = 0;
-  const image::TopicImage* described_ = nullptr;  ///< the current topic, while it has partitions left to add
-  Response response_;
-};
-
-struct Metadata {
-  using Request = protocol::MetadataRequest;
-
-  static void handle(Context& context, Request request, Reply<Request::Response> reply) {
-    Call::run(std::make_shared<Call>(context, std::move(request), std::move(reply)));
+    out.leaderEpoch = known.leaderEpoch;
+    out.replicaNodes = known.replicas;
+    out.isrNodes = known.isr;
+    out.offlineReplicas = offlineReplicas(image, known);
   }
 };
 

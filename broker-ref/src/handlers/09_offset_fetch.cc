@@ -17,7 +17,6 @@
 
 #include "handlers/group_request.h"
 #include "protocol/field_versions.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -121,131 +120,113 @@ struct PendingFetch {
   }
 };
 
-/// Resolves the topics of all groups, one per step, and filters out those that must be rejected.
-class Fetching {
- public:
-  Fetching(const Context& context, OffsetFetchRequest request, Reply<OffsetFetchResponse> reply)
-      : context_(context),
-        requireStable_(request.requireStable),
-        groups_(std::move(request.groups)),
-        pending_(
-            std::make_shared<PendingFetch>(PendingFetch{std::move(reply), context.version(), context.broker.image})) {
-    if (protocol::versions::offset_fetch_request::kGroups.contains(context.version())) return;
-    groups_.emplace_back().groupId = std::move(request.groupId);
-    groups_.back().topics.reset();
-    if (!request.topics) return;
-    oldTopics_ = *std::move(request.topics);
-    groups_.back().topics.emplace().reserve(oldTopics_.size());
-  }
-
-  bool operator()() {
-    if (renewed_ < oldTopics_.size()) return renew(oldTopics_[renewed_++]), true;
-    const bool more = cursor_.step(
-        groups_, [this](Group& group) -> Topics& { return group.topics ? *group.topics : none_; },
-        [this](const Group& group) { begin(group); }, [this](const Group& group, Topic& topic) { add(group, topic); });
-    if (!more) {
-      if (context_.version() < protocol::versions::offset_fetch_response::kErrorCode.first && groups_.front().topics)
-        pending_->named = *std::move(groups_.front().topics);
-      context_.broker.groups.fetchOffsets(
-          std::move(parts_),
-          [pending = pending_, &compute = context_.broker.compute](Groups reported) {
-            finish(pending, compute, std::move(reported));
-          },
-          requireStable_);
-    }
-    return more;
-  }
-
- private:
-  using Group = OffsetFetchRequest::OffsetFetchRequestGroup;
-  using Topic = OffsetFetchRequest::OffsetFetchRequestTopics;
-  using Topics = std::vector<Topic>;
-  /// Number of partitions that the coordinator looks up before it yields to other requests.
-  static constexpr std::size_t kPartitionsPerPart = 5000;
-
-  /// Merging many parts is slow, so the compute worker does it.
-  static void finish(const std::shared_ptr<PendingFetch>& pending, Executor& compute, Groups reported) {
-    constexpr std::size_t kPartsInPlace = 4;
-    if (reported.size() <= kPartsInPlace) return pending->finish(std::move(reported));
-    compute.run(
-        [pending, reported = std::move(reported)]() mutable -> Status {
-          pending->finish(std::move(reported));
-          return {};
-        },
-        [](const Status&) {});
-  }
-
-  /// Converts a topic from the old single-group layout to the new one.
-  void renew(OffsetFetchRequest::OffsetFetchRequestTopic& topic) {
-    Topic& renewed = groups_.front().topics->emplace_back();
-    renewed.name = std::move(topic.name);
-    renewed.partitionIndexes = std::move(topic.partitionIndexes);
-  }
-
-  void begin(const Group& group) {
-    OffsetFetchResponse::OffsetFetchResponseGroup& out = pending_->groups.emplace_back();
-    out.groupId = group.groupId;
-    isDenied_ = !mayDescribe(context_, group.groupId);
-    if (isDenied_)
-      out.errorCode = ErrorCode::GroupAuthorizationFailed;
-    else
-      beginPart(group, false);
-  }
-
-  void beginPart(const Group& group, bool continuesTopic) {
-    Group& part = parts_.emplace_back();
-    part.groupId = group.groupId;
-    part.topics = group.topics ? std::optional(Topics()) : std::nullopt;
-    pending_->parts.push_back({.group = pending_->groups.size() - 1, .continuesTopic = continuesTopic});
-    room_ = kPartitionsPerPart;
-  }
-
-  void add(const Group& group, Topic& topic) {
-    if (isDenied_) return;
-    auto& out = pending_->groups.back();
-    if (protocol::versions::offset_fetch_request::groups::topics::kTopicId.contains(context_.version())) {
-      const image::TopicImage* found = pending_->image->topic(topic.topicId);
-      if (found == nullptr) return out.topics.push_back(rejected(topic, ErrorCode::UnknownTopicId));
-      topic.name = found->name;
-    }
-    if (!context_.request.allows(server::Operation::Describe, server::ResourceType::Topic, topic.name))
-      return out.topics.push_back(rejected(topic, ErrorCode::TopicAuthorizationFailed));
-    const std::vector<std::int32_t>& indexes = topic.partitionIndexes;
-    std::size_t from = 0;
-    do {
-      if (room_ == 0) beginPart(group, from > 0);
-      const std::size_t count = std::min(indexes.size() - from, room_);
-      Topic& piece = parts_.back().topics->emplace_back();
-      piece.name = topic.name;
-      piece.topicId = topic.topicId;
-      const auto first = indexes.begin() + static_cast<std::ptrdiff_t>(from);
-      piece.partitionIndexes.assign(first, first + static_cast<std::ptrdiff_t>(count));
-      from += count;
-      room_ -= std::max<std::size_t>(count, 1);
-    } while (from < indexes.size());
-  }
-
-  Context context_;
-  bool requireStable_;
-  std::vector<Group> groups_;
-  std::vector<OffsetFetchRequest::OffsetFetchRequestTopic> oldTopics_;
-  std::size_t renewed_ = 0;  ///< number of oldTopics_ converted so far
-  Topics none_;              ///< empty list for a group that requests all topics
-  std::shared_ptr<PendingFetch> pending_;
-  TopicCursor cursor_;  ///< iterates over groups and their topics
-  bool isDenied_ = false;
-  std::vector<Group> parts_;
-  std::size_t room_ = 0;  ///< partitions that still fit in the last part
-};
-
 struct OffsetFetch {
   using Request = protocol::OffsetFetchRequest;
+  using Group = Request::OffsetFetchRequestGroup;
+  using Topic = Request::OffsetFetchRequestTopics;
 
-  static void prepare(OffsetFetchRequest& request) {
-    dropRepeated(request.groups, &OffsetFetchRequest::OffsetFetchRequestGroup::groupId);
+  /// Splits the request into parts, between which the coordinator yields to other requests.
+  struct Splitter {
+    static constexpr std::size_t kPartitionsPerPart = 5000;
+    PendingFetch& pending;
+    std::vector<Group> parts = {};
+    std::size_t room = 0;  ///< partitions that still fit in the last part
+
+    void beginPart(const Group& group, bool continuesTopic) {
+      Group& part = parts.emplace_back();
+      part.groupId = group.groupId;
+      part.topics = group.topics ? std::optional(std::vector<Topic>()) : std::nullopt;
+      pending.parts.push_back({.group = pending.groups.size() - 1, .continuesTopic = continuesTopic});
+      room = kPartitionsPerPart;
+    }
+
+    void add(const Group& group, const Topic& topic) {
+      const std::vector<std::int32_t>& indexes = topic.partitionIndexes;
+      std::size_t from = 0;
+      do {
+        if (room == 0) beginPart(group, from > 0);
+        const std::size_t count = std::min(indexes.size() - from, room);
+        Topic& piece = parts.back().topics->emplace_back();
+        piece.name = topic.name;
+        piece.topicId = topic.topicId;
+        const auto first = indexes.begin() + static_cast<std::ptrdiff_t>(from);
+        piece.partitionIndexes.assign(first, first + static_cast<std::ptrdiff_t>(count));
+        from += count;
+        room -= std::max<std::size_t>(count, 1);
+      } while (from < indexes.size());
+    }
+  };
+
+  static void prepare(Request& request) { dropRepeated(request.groups, &Group::groupId); }
+
+  /// Converts the single group of old versions to the layout of new ones.
+  static void makeBatched(Request& request) {
+    Group& group = request.groups.emplace_back();
+    group.groupId = std::move(request.groupId);
+    group.topics.reset();
+    if (request.topics) group.topics.emplace().reserve(request.topics->size());
   }
-  static void handle(Context& context, OffsetFetchRequest request, Reply<OffsetFetchResponse> reply) {
-    context.broker.slices.run(Fetching(context, std::move(request), std::move(reply)));
+
+  static Steps handle(Context context, Request request, Reply<OffsetFetchResponse> reply) {
+    const auto pending =
+        std::make_shared<PendingFetch>(PendingFetch{std::move(reply), context.version(), context.broker.image});
+    if (!protocol::versions::offset_fetch_request::kGroups.contains(context.version())) {
+      makeBatched(request);
+      for (std::size_t i = 0; request.topics && i < request.topics->size(); ++i) {
+        Topic& topic = request.groups.front().topics->emplace_back();
+        topic.name = std::move((*request.topics)[i].name);
+        topic.partitionIndexes = std::move((*request.topics)[i].partitionIndexes);
+        co_yield {};
+      }
+    }
+    Splitter splitter{*pending};
+    for (Group& group : request.groups) {
+      co_yield {};
+      auto& out = pending->groups.emplace_back();
+      out.groupId = group.groupId;
+      if (!mayDescribe(context, group.groupId)) {
+        out.errorCode = ErrorCode::GroupAuthorizationFailed;
+        continue;
+      }
+      splitter.beginPart(group, false);
+      if (!group.topics) continue;
+      for (Topic& topic : *group.topics) {
+        if (const ErrorCode error = resolve(context, *pending->image, topic); error != ErrorCode::None)
+          out.topics.push_back(rejected(topic, error));
+        else
+          splitter.add(group, topic);
+        co_yield {};
+      }
+    }
+    if (context.version() < protocol::versions::offset_fetch_response::kErrorCode.first && request.topics)
+      pending->named = *std::move(request.groups.front().topics);
+    fetch(context.broker, std::move(splitter.parts), request.requireStable, pending);
+  }
+
+  /// Looks up the name of a topic that is requested by id. Returns why the topic is rejected, or None.
+  [[nodiscard]] static ErrorCode resolve(const Context& context, const image::ClusterImage& image, Topic& topic) {
+    if (protocol::versions::offset_fetch_request::groups::topics::kTopicId.contains(context.version())) {
+      const image::TopicImage* found = image.topic(topic.topicId);
+      if (found == nullptr) return ErrorCode::UnknownTopicId;
+      topic.name = found->name;
+    }
+    const bool isAllowed = context.request.allows(server::Operation::Describe, server::ResourceType::Topic, topic.name);
+    return isAllowed ? ErrorCode::None : ErrorCode::TopicAuthorizationFailed;
+  }
+
+  static void fetch(BrokerContext& broker, std::vector<Group> parts, bool requireStable,
+                    const std::shared_ptr<PendingFetch>& pending) {
+    auto merge = [pending, &compute = broker.compute](Groups reported) {
+      constexpr std::size_t kPartsInPlace = 4;  // merging more is slow, so the compute worker does it
+      if (reported.size() <= kPartsInPlace) return pending->finish(std::move(reported));
+      compute.run(
+          [pending, reported = std::move(reported)]() mutable -> Status {
+            pending->finish(std::move(reported));
+            return {};
+          },
+          [](const Status&) {});
+    };
+    broker.groups.fetchOffsets(std::move(parts), std::move(merge), requireStable);
   }
 };
 

@@ -1,6 +1,6 @@
 // FindCoordinator: v0-6
 // * Returns a group's coordinator: the leader of its partition of __consumer_offsets. Creates that topic if needed and
-//   waits for it, whereas Kafka returns COORDINATOR_NOT_AVAILABLE in the meantime
+//   waits for it for up to a second. Then it returns COORDINATOR_NOT_AVAILABLE, as Kafka does at once
 // * Does the same for a transactional id, using __transaction_state
 // * Share groups: rejected as malformed, as Kafka does with keys that it cannot read
 // Version notes:
@@ -34,34 +34,25 @@ struct FindCoordinator {
       request.coordinatorKeys = {std::move(request.key)};
     const std::string_view topic = topicOf(request.keyType);
     const bool topicMissing = isServed(request.keyType) && context.broker.image->topic(topic) == nullptr;
-    Finding finding{context, std::move(request), std::move(reply)};
-    if (!topicMissing) return context.broker.slices.run(std::move(finding));
-    const auto held = std::make_shared<Finding>(std::move(finding));
+    Steps steps = findAll(context, std::move(request), std::move(reply));
+    Slices& slices = context.broker.slices;
+    if (!topicMissing) return slices.run(std::move(steps));
     context.broker.topicCreator.create({std::string(topic)},
-                                       [held] { held->context.broker.slices.run(std::move(*held)); });
+                                       [&slices, steps = std::move(steps)]() mutable { slices.run(std::move(steps)); });
   }
 
  private:
-  /// Looks up one key per step.
-  struct Finding {
-    Context context;
-    Request request;
-    Reply<Response> reply;
-    Response response = {};
-    std::size_t next = 0;
-
-    bool operator()() {
-      const auto& keys = request.coordinatorKeys;
-      if (next == 0) response.coordinators.reserve(keys.size());
-      if (next < keys.size())
-        response.coordinators.push_back(find(context.broker, context.request, request.keyType, keys[next++]));
-      if (next < keys.size()) return true;
-      if (!protocol::versions::find_coordinator_request::kCoordinatorKeys.contains(context.version()))
-        useOldForm(response);
-      reply(std::move(response));
-      return false;
+  static Steps findAll(Context context, Request request, Reply<Response> reply) {
+    Response response;
+    response.coordinators.reserve(request.coordinatorKeys.size());
+    for (const std::string& key : request.coordinatorKeys) {
+      response.coordinators.push_back(find(context.broker, context.request, request.keyType, key));
+      co_yield {};
     }
-  };
+    if (!protocol::versions::find_coordinator_request::kCoordinatorKeys.contains(context.version()))
+      useOldForm(response);
+    reply(std::move(response));
+  }
 
   static void useOldForm(Response& response) {
     Coordinator& only = response.coordinators.front();

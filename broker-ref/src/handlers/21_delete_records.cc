@@ -7,9 +7,9 @@
 #include "protocol/21_delete_records.h"
 
 #include "controller/effective_config.h"
+#include "handlers/collected.h"
 #include "handlers/handler.h"
 #include "replica/replica_manager.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -17,82 +17,62 @@ namespace {
 using server::Operation;
 using server::ResourceType;
 
-class DeleteRecords : public std::enable_shared_from_this<DeleteRecords> {
- public:
+struct DeleteRecords {
   using Request = protocol::DeleteRecordsRequest;
   using Response = protocol::DeleteRecordsResponse;
 
-  DeleteRecords(const Context& context, Request request, Reply<Response> reply)
-      : context_(context), request_(std::move(request)), reply_(std::move(reply)) {}
-
-  static void handle(Context& context, Request request, Reply<Response> reply) {
-    context.broker.slices.run([call = std::make_shared<DeleteRecords>(context, std::move(request), std::move(reply))] {
-      if (call->step()) return true;
-      call->countDown();
-      return false;
-    });
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    ReplicaManager& replicas = context.broker.replicas;
+    const auto collected = Collected<Response>::make(std::move(reply));
+    for (const auto& topic : request.topics) {
+      auto& out = collected->response.topics.emplace_back();
+      out.name = topic.name;
+      const ErrorCode error = validate(context, topic.name);
+      const bool isCompacted = error == ErrorCode::None && isOnlyCompacted(context.broker, topic.name);
+      for (const auto& requested : topic.partitions) {
+        co_yield {};
+        const TopicPartition partition{topic.name, requested.partitionIndex};
+        auto& result = out.partitions.emplace_back();
+        result.partitionIndex = partition.partition;
+        result.lowWatermark = -1;
+        result.errorCode = isCompacted && replicas.find(partition) != nullptr ? ErrorCode::PolicyViolation : error;
+        if (result.errorCode == ErrorCode::None)
+          deleteFrom(replicas, partition, requested.offset, Millis(request.timeoutMs), collected);
+      }
+      co_yield {};
+    }
+    collected->finishOne();
   }
 
- private:
-  bool step() {
-    return cursor_.step(
-        request_.topics, &Request::DeleteRecordsTopic::partitions,
-        [this](const auto& topic) {
-          response_.topics.emplace_back().name = topic.name;
-          rejected_ = judge(topic.name);
-          compacted_ = rejected_ == ErrorCode::None && isOnlyCompacted(topic.name);
-        },
-        [this](const auto& topic, const auto& requested) {
-          deleteFrom({topic.name, requested.partitionIndex}, requested.offset);
-        });
+  /// Reports the outcome in the response's last partition.
+  static void deleteFrom(ReplicaManager& replicas, const TopicPartition& partition, std::int64_t offset, Millis timeout,
+                         const std::shared_ptr<Collected<Response>>& collected) {
+    const auto start = replicas.deleteRecords(partition, offset);
+    const auto& topics = collected->response.topics;
+    ++collected->open;
+    const auto done = [collected = collected, topic = topics.size() - 1, index = topics.back().partitions.size() - 1,
+                       lowWatermark = start.value_or(-1)](ErrorCode error) {
+      auto& result = collected->response.topics[topic].partitions[index];
+      result.errorCode = error;
+      if (error == ErrorCode::None) result.lowWatermark = lowWatermark;
+      collected->finishOne();
+    };
+    if (!start) return done(start.error().code());
+    replicas.awaitLowWatermark(partition, *start, timeout, done);
   }
 
-  [[nodiscard]] Result<std::int64_t> deleteOnLeader(const TopicPartition& partition, std::int64_t offset) const {
-    if (rejected_ != ErrorCode::None) return fail(rejected_);
-    if (compacted_ && context_.broker.replicas.find(partition) != nullptr) return fail(ErrorCode::PolicyViolation);
-    return context_.broker.replicas.deleteRecords(partition, offset);
-  }
-
-  void deleteFrom(const TopicPartition& partition, std::int64_t offset) {
-    const auto start = deleteOnLeader(partition, offset);
-    auto& results = response_.topics.back().partitions;
-    results.push_back({partition.partition, start.value_or(-1), start ? ErrorCode::None : start.error().code()});
-    if (!start) return;
-    ++unfinished_;
-    context_.broker.replicas.awaitLowWatermark(
-        partition, *start, Millis(request_.timeoutMs),
-        [self = shared_from_this(), topic = response_.topics.size() - 1, index = results.size() - 1](ErrorCode error) {
-          auto& result = self->response_.topics[topic].partitions[index];
-          result.errorCode = error;
-          if (error != ErrorCode::None) result.lowWatermark = -1;
-          self->countDown();
-        });
-  }
-
-  void countDown() {
-    if (--unfinished_ == 0) reply_(std::move(response_));
-  }
-
-  [[nodiscard]] ErrorCode judge(const std::string& topic) const {
-    if (!context_.request.allows(Operation::Delete, ResourceType::Topic, topic))
+  [[nodiscard]] static ErrorCode validate(const Context& context, const std::string& topic) {
+    if (!context.request.allows(Operation::Delete, ResourceType::Topic, topic))
       return ErrorCode::TopicAuthorizationFailed;
-    if (context_.broker.image->topic(topic) == nullptr) return ErrorCode::UnknownTopicOrPartition;
+    if (context.broker.image->topic(topic) == nullptr) return ErrorCode::UnknownTopicOrPartition;
     return image::isInternalTopic(topic) ? ErrorCode::InvalidTopicException : ErrorCode::None;
   }
-  [[nodiscard]] bool isOnlyCompacted(const std::string& topic) const {
-    const controller::ConfigView view(context_.broker.config, *context_.broker.image, context_.broker.nodeId);
-    const std::string policy = view.topicText("cleanup.policy", context_.broker.image->topicConfigs(topic));
+
+  [[nodiscard]] static bool isOnlyCompacted(const BrokerContext& broker, const std::string& topic) {
+    const controller::ConfigView view(broker.config, *broker.image, broker.nodeId);
+    const std::string policy = view.topicText("cleanup.policy", broker.image->topicConfigs(topic));
     return policy.find("compact") != std::string::npos && policy.find("delete") == std::string::npos;
   }
-
-  Context context_;
-  Request request_;
-  Reply<Response> reply_;
-  Response response_;
-  std::size_t unfinished_ = 1;  ///< waiting partitions, plus one for the walk through the request
-  TopicCursor cursor_;
-  ErrorCode rejected_ = ErrorCode::None;
-  bool compacted_ = false;
 };
 
 }  // namespace

@@ -6,7 +6,6 @@
 
 #include "handlers/handler.h"
 #include "replica/replica_manager.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -14,49 +13,39 @@ namespace {
 using server::Operation;
 using server::ResourceType;
 
-class OffsetForLeaderEpoch {
- public:
+struct OffsetForLeaderEpoch {
   using Request = protocol::OffsetForLeaderEpochRequest;
   using Response = protocol::OffsetForLeaderEpochResponse;
 
-  OffsetForLeaderEpoch(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
-
-  bool step() {
-    return cursor_.step(
-        request_.topics, &Request::OffsetForLeaderTopic::partitions,
-        [this](const auto& topic) {
-          response.topics.emplace_back().topic = topic.topic;
-          isAllowed_ = context_.request.allows(Operation::Describe, ResourceType::Topic, topic.topic);
-        },
-        [this](const auto& topic, const auto& requested) { findEnd(topic.topic, requested); });
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    Response response;
+    for (const auto& topic : request.topics) {
+      auto& out = response.topics.emplace_back();
+      out.topic = topic.topic;
+      const bool isAllowed = context.request.allows(Operation::Describe, ResourceType::Topic, topic.topic);
+      for (const auto& requested : topic.partitions) {
+        auto& result = out.partitions.emplace_back();
+        result.partition = requested.partition;
+        result.errorCode = isAllowed ? findEnd(context.broker.replicas, topic.topic, requested, result)
+                                     : ErrorCode::TopicAuthorizationFailed;
+        co_yield {};
+      }
+      co_yield {};
+    }
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(response);
   }
 
-  Response response;
-
- private:
-  void findEnd(const std::string& topic, const Request::OffsetForLeaderPartition& requested) {
-    auto& out = response.topics.back().partitions.emplace_back();
-    out.partition = requested.partition;
-    if (!isAllowed_) {
-      out.errorCode = ErrorCode::TopicAuthorizationFailed;
-      return;
-    }
+  static ErrorCode findEnd(ReplicaManager& replicas, const std::string& topic,
+                           const Request::OffsetForLeaderPartition& requested, Response::EpochEndOffset& out) {
     const auto current =
         requested.currentLeaderEpoch < 0 ? std::nullopt : std::optional<std::int32_t>(requested.currentLeaderEpoch);
-    const auto end =
-        context_.broker.replicas.epochEndOffset({topic, requested.partition}, current, requested.leaderEpoch);
-    if (!end) {
-      out.errorCode = end.error().code();
-      return;
-    }
+    const auto end = replicas.epochEndOffset({topic, requested.partition}, current, requested.leaderEpoch);
+    if (!end) return end.error().code();
     out.leaderEpoch = end->leaderEpoch;
     out.endOffset = end->endOffset;
+    return ErrorCode::None;
   }
-
-  Context context_;
-  Request request_;
-  TopicCursor cursor_;
-  bool isAllowed_ = false;
 };
 
 }  // namespace

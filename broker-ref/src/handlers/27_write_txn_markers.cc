@@ -9,7 +9,6 @@
 #include "handlers/destroy_on_worker.h"
 #include "handlers/transaction_request.h"
 #include "replica/replica_manager.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -20,70 +19,62 @@ using protocol::WriteTxnMarkersResponse;
 /// Short, because the coordinator's other markers for this broker wait for the response.
 constexpr Millis kReplicationTimeout{2'000};
 
-/// Appends one marker per step.
-class Marking {
- public:
-  Marking(const Context& context, WriteTxnMarkersRequest request, coordinator::Respond<WriteTxnMarkersResponse> respond)
-      : broker_(context.broker),
-        request_(std::move(request)),
-        collected_(Collected<WriteTxnMarkersResponse>::make(std::move(respond))),
-        isAllowed_(isFromBroker(context) ||
-                   context.request.allows(server::Operation::Alter, server::ResourceType::Cluster, "kafka-cluster")) {}
+struct WriteTxnMarkers {
+  using Request = protocol::WriteTxnMarkersRequest;
+  using Response = protocol::WriteTxnMarkersResponse;
 
-  bool operator()() {
-    if (next_ == request_.markers.size()) {
-      collected_->finishOne();
-      destroyOnWorker(broker_.compute, request_, request_.markers);
-      return false;
-    }
-    const auto& marker = request_.markers[next_];
-    auto& results = collected_->response.markers;
-    if (results.size() == next_) results.emplace_back().producerId = marker.producerId;
-    const bool more = cursor_.step(
-        marker.topics, &WriteTxnMarkersRequest::WritableTxnMarkerTopic::partitionIndexes,
-        [&](const auto& topic) { results.back().topics.emplace_back().name = topic.name; },
-        [&](const auto& topic, std::int32_t index) { append(marker, {topic.name, index}); });
-    if (!more) {
-      ++next_;
-      cursor_ = {};
-    }
-    return true;
+  static void handle(Context& context, Request request, Reply<Response> reply) {
+    serveLocally(context, std::move(request), std::move(reply));
   }
 
- private:
-  void append(const WriteTxnMarkersRequest::WritableTxnMarker& wanted, const TopicPartition& partition) {
-    auto& topics = collected_->response.markers.back().topics;
-    auto& partitions = topics.back().partitions;
-    partitions.emplace_back().partitionIndex = partition.partition;
-    ++collected_->open;
-    const auto done = [collected = collected_, m = next_, t = topics.size() - 1,
-                       p = partitions.size() - 1](const log::AppendResult& result) {
+  static Steps appendAll(Context context, Request request, std::shared_ptr<Collected<Response>> collected) {
+    const bool isAllowed =
+        isFromBroker(context) ||
+        context.request.allows(server::Operation::Alter, server::ResourceType::Cluster, "kafka-cluster");
+    for (const auto& marker : request.markers) {
+      auto& result = collected->response.markers.emplace_back();
+      result.producerId = marker.producerId;
+      const ErrorCode error = isAllowed ? validate(marker) : ErrorCode::ClusterAuthorizationFailed;
+      for (const auto& topic : marker.topics) {
+        auto& out = result.topics.emplace_back();
+        out.name = topic.name;
+        for (const std::int32_t index : topic.partitionIndexes) {
+          out.partitions.emplace_back().partitionIndex = index;
+          out.partitions.back().errorCode = error;
+          if (error == ErrorCode::None) append(context.broker, marker, {topic.name, index}, collected);
+          co_yield {};
+        }
+        co_yield {};
+      }
+      co_yield {};
+    }
+    collected->finishOne();
+    destroyOnWorker(context.broker.compute, request, request.markers);
+  }
+
+  /// The partition compares both epochs with those that it has seen.
+  [[nodiscard]] static ErrorCode validate(const Request::WritableTxnMarker& marker) {
+    if (marker.producerId < 0 || marker.producerEpoch < 0) return ErrorCode::InvalidRequest;
+    return marker.coordinatorEpoch < -1 ? ErrorCode::TransactionCoordinatorFenced : ErrorCode::None;
+  }
+
+  /// Reports the outcome in the response's last partition.
+  static void append(BrokerContext& broker, const Request::WritableTxnMarker& wanted, const TopicPartition& partition,
+                     const std::shared_ptr<Collected<Response>>& collected) {
+    const auto& markers = collected->response.markers;
+    const auto& topics = markers.back().topics;
+    ++collected->open;
+    const auto done = [collected = collected, m = markers.size() - 1, t = topics.size() - 1,
+                       p = topics.back().partitions.size() - 1](const log::AppendResult& result) {
       collected->response.markers[m].topics[t].partitions[p].errorCode = result.error.code();
       collected->finishOne();
     };
-    if (!isAllowed_) return done({Error(ErrorCode::ClusterAuthorizationFailed)});
-    if (wanted.producerId < 0 || wanted.producerEpoch < 0) return done({Error(ErrorCode::InvalidRequest)});
     const log::TransactionMarker marker{wanted.producerId, wanted.producerEpoch, wanted.transactionResult,
                                         wanted.coordinatorEpoch};
     const AppendParams params{.timeout = kReplicationTimeout,
                               .origin = log::AppendOrigin::Coordinator,
                               .isV2Marker = wanted.transactionVersion >= 2};
-    broker_.replicas.append(partition, marker.toBatch(broker_.clock.wallMillis()), params, done);
-  }
-
-  BrokerContext& broker_;
-  WriteTxnMarkersRequest request_;
-  std::shared_ptr<Collected<WriteTxnMarkersResponse>> collected_;
-  bool isAllowed_;
-  std::size_t next_ = 0;
-  TopicCursor cursor_;
-};
-
-struct WriteTxnMarkers {
-  using Request = protocol::WriteTxnMarkersRequest;
-
-  static void handle(Context& context, WriteTxnMarkersRequest request, Reply<WriteTxnMarkersResponse> reply) {
-    serveLocally(context, std::move(request), std::move(reply));
+    broker.replicas.append(partition, marker.toBatch(broker.clock.wallMillis()), params, done);
   }
 };
 
@@ -91,7 +82,8 @@ struct WriteTxnMarkers {
 
 void serveLocally(const Context& context, WriteTxnMarkersRequest request,
                   coordinator::Respond<WriteTxnMarkersResponse> respond) {
-  context.broker.slices.run(Marking(context, std::move(request), std::move(respond)));
+  context.broker.slices.run(WriteTxnMarkers::appendAll(context, std::move(request),
+                                                       Collected<WriteTxnMarkersResponse>::make(std::move(respond))));
 }
 
 KLAMM_HANDLER(WriteTxnMarkers)

@@ -8,25 +8,21 @@
 namespace klamm::broker::handlers {
 namespace {
 
-class CreateAcls {
- public:
+struct CreateAcls {
   using Request = protocol::CreateAclsRequest;
   using Response = protocol::CreateAclsResponse;
 
-  CreateAcls(const Context&, const Request& request) : left_(request.creations.size()) {}
-
-  bool step() {
-    if (left_ == 0) return false;
-    auto& result = response.results.emplace_back();
-    result.errorCode = ErrorCode::SecurityDisabled;
-    result.errorMessage = "No Authorizer is configured.";
-    return --left_ > 0;
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    Response response;
+    while (response.results.size() < request.creations.size()) {
+      auto& result = response.results.emplace_back();
+      result.errorCode = ErrorCode::SecurityDisabled;
+      result.errorMessage = "No Authorizer is configured.";
+      co_yield {};
+    }
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(response);
   }
-
-  Response response;
-
- private:
-  std::size_t left_;
 };
 
 }  // namespace

@@ -8,7 +8,6 @@
 
 #include "protocol/32_describe_configs.h"
 
-#include <algorithm>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -20,50 +19,46 @@
 namespace klamm::broker::handlers {
 namespace {
 
-class DescribeConfigs {
- public:
+struct DescribeConfigs {
   using Request = protocol::DescribeConfigsRequest;
   using Response = protocol::DescribeConfigsResponse;
   using Requested = Request::DescribeConfigsResource;
   using Described = Response::DescribeConfigsResult;
+  using Keys = std::set<std::string_view>;
 
-  DescribeConfigs(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
-
-  /// Describes one resource, or collects some of its requested keys.
-  bool step() {
-    if (next_ == request_.resources.size()) return false;
-    const Requested& requested = request_.resources[next_];
-    if (noteWantedKeys(requested)) return true;
-    if (!isRepeated(requested)) response.results.push_back(describe(context_, requested));
-    wanted_.clear();
-    nextKey_ = 0;
-    return ++next_ < request_.resources.size();
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    Response response;
+    std::set<std::pair<std::int8_t, std::string_view>> describedInFull;
+    for (const Requested& requested : request.resources) {
+      co_yield {};
+      if (!requested.configurationKeys || requested.configurationKeys->empty()) {
+        // Repeats are dropped because ten request bytes can produce a hundred thousand response bytes.
+        if (describedInFull.emplace(requested.resourceType, requested.resourceName).second)
+          response.results.push_back(describe(context, request, requested, nullptr));
+        continue;
+      }
+      Keys wanted;
+      for (const std::string& key : *requested.configurationKeys) {
+        addIfKnown(key, wanted);
+        co_yield {};
+      }
+      response.results.push_back(describe(context, request, requested, &wanted));
+    }
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(response);
   }
-
-  Response response;
 
  private:
-  /// Returns true if keys remain. Stores only known keys, however many the request lists.
-  bool noteWantedKeys(const Requested& requested) {
-    constexpr std::size_t kKeysPerStep = 200;
-    if (!requested.configurationKeys) return false;
-    const auto& keys = *requested.configurationKeys;
-    for (const std::size_t end = std::min(keys.size(), nextKey_ + kKeysPerStep); nextKey_ < end; ++nextKey_) {
-      const std::string& key = keys[nextKey_];
-      for (const config::ConfigRow* row :
-           {config::findTopicRow(key), config::findBrokerRow(key), config::findThrottleRate(key)})
-        if (row != nullptr) wanted_.insert(row->name);
-    }
-    return nextKey_ < keys.size();
+  /// Stores only known keys, however many the request lists.
+  static void addIfKnown(const std::string& key, Keys& keys) {
+    for (const config::ConfigRow* row :
+         {config::findTopicRow(key), config::findBrokerRow(key), config::findThrottleRate(key)})
+      if (row != nullptr) keys.insert(row->name);
   }
 
-  /// Repeats are dropped because ten request bytes can produce a hundred thousand response bytes.
-  bool isRepeated(const Requested& requested) {
-    const bool wantsAll = !requested.configurationKeys || requested.configurationKeys->empty();
-    return wantsAll && !whole_.emplace(requested.resourceType, requested.resourceName).second;
-  }
-
-  Described describe(const Context& context, const Requested& requested) const {
+  /// A null `wanted` selects all keys.
+  static Described describe(const Context& context, const Request& request, const Requested& requested,
+                            const Keys* wanted) {
     Described described;
     described.resourceType = requested.resourceType;
     described.resourceName = requested.resourceName;
@@ -75,13 +70,10 @@ class DescribeConfigs {
     }
     const bool isTopic = requested.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Topic);
     for (const controller::EffectiveConfig& config : *configs) {
-      if (isWanted(requested, config.row->name)) described.configs.push_back(show(request_, config, !isTopic));
+      if (wanted == nullptr || wanted->contains(config.row->name))
+        described.configs.push_back(show(request, config, !isTopic));
     }
     return described;
-  }
-
-  [[nodiscard]] bool isWanted(const Requested& requested, std::string_view name) const {
-    return !requested.configurationKeys || requested.configurationKeys->empty() || wanted_.contains(name);
   }
 
   static Result<std::vector<controller::EffectiveConfig>> find(const Context& context, const Requested& requested) {
@@ -160,13 +152,6 @@ class DescribeConfigs {
     }
     return shown;
   }
-
-  Context context_;
-  Request request_;
-  std::size_t next_ = 0;
-  std::size_t nextKey_ = 0;
-  std::set<std::string_view> wanted_;                         ///< requested keys of the current resource
-  std::set<std::pair<std::int8_t, std::string_view>> whole_;  ///< resources already described in full
 };
 
 }  // namespace

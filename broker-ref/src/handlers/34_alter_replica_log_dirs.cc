@@ -10,60 +10,50 @@
 
 #include "handlers/cluster_view.h"
 #include "handlers/log_dir_path.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
 
-class AlterReplicaLogDirs {
- public:
+struct AlterReplicaLogDirs {
   using Request = protocol::AlterReplicaLogDirsRequest;
   using Response = Request::Response;
 
-  AlterReplicaLogDirs(const Context& context, Request request) : context_(context), request_(std::move(request)) {
-    for (const log::LogDirectory& directory : context_.broker.logs.directories())
-      if (directory.holdsPartitions) directories_[absolutePathOf(directory)] = &directory;
-  }
-
-  bool step() {
-    if (next_ == request_.dirs.size()) return false;
-    const auto& requested = request_.dirs[next_];
-    const bool hasMore = cursor_.step(
-        requested.topics, &Request::AlterReplicaLogDirTopic::partitions,
-        [&](const auto& topic) { response.results.emplace_back().topicName = topic.name; },
-        [&](const auto& topic, std::int32_t index) {
-          response.results.back().partitions.push_back({index, check({topic.name, index}, requested.path)});
-        });
-    if (!hasMore) {
-      ++next_;
-      cursor_ = {};
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    std::map<std::string, const log::LogDirectory*> byPath;
+    for (const log::LogDirectory& directory : context.broker.logs.directories())
+      if (directory.holdsPartitions) byPath[absolutePathOf(directory)] = &directory;
+    Response response;
+    for (const auto& requested : request.dirs) {
+      const log::LogDirectory* target = byPath.contains(requested.path) ? byPath.at(requested.path) : nullptr;
+      for (const auto& topic : requested.topics) {
+        auto& out = response.results.emplace_back();
+        out.topicName = topic.name;
+        for (const std::int32_t index : topic.partitions) {
+          out.partitions.push_back({index, check(context, {topic.name, index}, target)});
+          co_yield {};
+        }
+        co_yield {};
+      }
+      co_yield {};
     }
-    return true;
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(response);
   }
 
-  Response response;
-
- private:
-  [[nodiscard]] ErrorCode check(const TopicPartition& partition, const std::string& path) const {
-    if (!context_.request.allows(server::Operation::Alter, server::ResourceType::Cluster, kClusterName))
+  [[nodiscard]] static ErrorCode check(const Context& context, const TopicPartition& partition,
+                                       const log::LogDirectory* target) {
+    if (!context.request.allows(server::Operation::Alter, server::ResourceType::Cluster, kClusterName))
       return ErrorCode::ClusterAuthorizationFailed;
-    const auto target = directories_.find(path);
-    if (target == directories_.end()) return ErrorCode::LogDirNotFound;
-    if (!target->second->online) return ErrorCode::KafkaStorageError;
-    if (const log::LogDirectory* current = context_.broker.logs.directoryOf(partition)) {
+    if (target == nullptr) return ErrorCode::LogDirNotFound;
+    if (!target->online) return ErrorCode::KafkaStorageError;
+    if (const log::LogDirectory* current = context.broker.logs.directoryOf(partition)) {
       if (!current->online) return ErrorCode::KafkaStorageError;
-      return current == target->second ? ErrorCode::None : ErrorCode::InvalidReplicaAssignment;
+      return current == target ? ErrorCode::None : ErrorCode::InvalidReplicaAssignment;
     }
-    const auto* topic = context_.broker.image->topic(partition.topic);
+    const auto* topic = context.broker.image->topic(partition.topic);
     const bool exists = topic != nullptr && static_cast<std::size_t>(partition.partition) < topic->partitions.size();
     return exists ? ErrorCode::ReplicaNotAvailable : ErrorCode::UnknownTopicOrPartition;
   }
-
-  Context context_;
-  Request request_;
-  std::map<std::string, const log::LogDirectory*> directories_;
-  std::size_t next_ = 0;
-  TopicCursor cursor_;
 };
 
 }  // namespace

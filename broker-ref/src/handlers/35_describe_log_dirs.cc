@@ -15,47 +15,43 @@
 #include "handlers/cluster_view.h"
 #include "handlers/log_dir_path.h"
 #include "replica/replica_manager.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
 
-class DescribeLogDirs {
- public:
+struct DescribeLogDirs {
   using Request = protocol::DescribeLogDirsRequest;
   using Response = protocol::DescribeLogDirsResponse;
   using DirectoryResult = Response::DescribeLogDirsResult;
 
-  DescribeLogDirs(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
-
-  /// Collects the requested partitions, then visits all partitions in name order.
-  bool step() {
-    if (response.results.empty()) {
-      if (!context_.request.allows(server::Operation::Describe, server::ResourceType::Cluster, kClusterName)) {
-        response.errorCode = ErrorCode::ClusterAuthorizationFailed;
-        return false;
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    Response response;
+    if (!context.request.allows(server::Operation::Describe, server::ResourceType::Cluster, kClusterName)) {
+      response.errorCode = ErrorCode::ClusterAuthorizationFailed;
+      co_return reply(response);
+    }
+    for (const log::LogDirectory& directory : context.broker.logs.directories())
+      if (directory.holdsPartitions) describe(directory, response);  // a separate metadata.log.dir comes last
+    std::set<std::pair<std::string_view, std::int32_t>> wanted;
+    if (request.topics) {
+      for (const auto& topic : *request.topics) {
+        for (const std::int32_t index : topic.partitions) {
+          wanted.emplace(topic.topic, index);
+          co_yield {};
+        }
       }
-      for (const log::LogDirectory& directory : context_.broker.logs.directories())
-        if (directory.holdsPartitions) describe(directory);  // a separate metadata.log.dir comes last
-      return true;
     }
-    if (request_.topics && !isNoted_) {
-      isNoted_ = !noting_.step(
-          *request_.topics, &Request::DescribableLogDirTopic::partitions, [](const auto&) {},
-          [this](const auto& topic, std::int32_t partition) { wanted_.emplace(topic.topic, partition); });
-      return true;
+    TopicPartition last;
+    while (const Partition* partition = context.broker.replicas.after(last)) {
+      last = partition->topicPartition();
+      if (!request.topics || wanted.contains({last.topic, last.partition})) describe(context, *partition, response);
+      co_yield {};
     }
-    const Partition* partition = context_.broker.replicas.after(last_);
-    if (partition == nullptr) return false;
-    last_ = partition->topicPartition();
-    if (!request_.topics || wanted_.contains({last_.topic, last_.partition})) describe(*partition);
-    return true;
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(response);
   }
 
-  Response response;
-
- private:
-  void describe(const log::LogDirectory& directory) {
+  static void describe(const log::LogDirectory& directory, Response& response) {
     DirectoryResult& result = response.results.emplace_back();
     result.logDir = absolutePathOf(directory);
     if (!directory.online) {
@@ -69,25 +65,18 @@ class DescribeLogDirs {
     result.usableBytes = static_cast<std::int64_t>(space.available);
   }
 
-  void describe(const Partition& partition) {
-    const log::LogDirectory* directory = context_.broker.logs.directoryOf(last_);
+  static void describe(const Context& context, const Partition& partition, Response& response) {
+    const TopicPartition& name = partition.topicPartition();
+    const log::LogDirectory* directory = context.broker.logs.directoryOf(name);
     if (directory == nullptr || !directory->online || !directory->holdsPartitions) return;
-    const auto index = static_cast<std::size_t>(directory - context_.broker.logs.directories().data());
+    const auto index = static_cast<std::size_t>(directory - context.broker.logs.directories().data());
     DirectoryResult& result = response.results[index];
-    if (result.topics.empty() || result.topics.back().name != last_.topic)
-      result.topics.push_back({last_.topic, {}, {}});
+    if (result.topics.empty() || result.topics.back().name != name.topic) result.topics.push_back({name.topic, {}, {}});
     Response::DescribeLogDirsPartition& described = result.topics.back().partitions.emplace_back();
-    described.partitionIndex = last_.partition;
+    described.partitionIndex = name.partition;
     described.partitionSize = static_cast<std::int64_t>(partition.log().sizeInBytes());
     described.offsetLag = std::max<std::int64_t>(0, partition.highWatermark() - partition.logEndOffset());
   }
-
-  Context context_;
-  Request request_;
-  TopicCursor noting_;
-  bool isNoted_ = false;
-  std::set<std::pair<std::string_view, std::int32_t>> wanted_;
-  TopicPartition last_ = {};
 };
 
 }  // namespace

@@ -9,7 +9,6 @@
 
 #include "handlers/cluster_view.h"
 #include "protocol/field_versions.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -47,57 +46,45 @@ DescribeQuorumResponse::PartitionData unknown(std::int32_t partition) {
   return data;
 }
 
-/// Builds the response one partition at a time, because a request may list a hundred thousand.
-class Description {
- public:
-  Description(Context context, std::shared_ptr<DescribeQuorumRequest> request, Reply<DescribeQuorumResponse> reply,
-              const controller::QuorumDescription& quorum)
-      : request_(std::move(request)), reply_(std::move(reply)), metadata_(partitionOf(quorum)) {
-    response_.errorMessage = std::nullopt;
-    if (protocol::versions::describe_quorum_response::kNodes.contains(context.version())) {
-      response_.nodes = quorum.nodes;
-      return;
-    }
-    for (auto& voter : metadata_.currentVoters) voter.replicaDirectoryId = {};
-    for (auto& observer : metadata_.observers) observer.replicaDirectoryId = {};
-  }
-
-  bool step() {
-    const bool more = cursor_.step(
-        request_->topics, &DescribeQuorumRequest::TopicData::partitions,
-        [this](const auto& topic) { response_.topics.emplace_back().topicName = topic.topicName; },
-        [this](const auto& topic, const auto& partition) {
-          const bool isKnown = topic.topicName == "__cluster_metadata" && partition.partitionIndex == 0;
-          response_.topics.back().partitions.push_back(isKnown ? metadata_ : unknown(partition.partitionIndex));
-        });
-    if (more) return true;
-    reply_(std::move(response_));
-    return false;
-  }
-
- private:
-  std::shared_ptr<DescribeQuorumRequest> request_;
-  Reply<DescribeQuorumResponse> reply_;
-  DescribeQuorumResponse::PartitionData metadata_;
-  DescribeQuorumResponse response_;
-  TopicCursor cursor_;
-};
-
 struct DescribeQuorum {
   using Request = protocol::DescribeQuorumRequest;
+
+  /// Runs in steps, because a request may list a hundred thousand partitions.
+  static Steps describe(Context context, Request request, Reply<DescribeQuorumResponse> reply,
+                        controller::QuorumDescription quorum) {
+    DescribeQuorumResponse response;
+    response.errorMessage = std::nullopt;
+    DescribeQuorumResponse::PartitionData metadata = partitionOf(quorum);
+    if (protocol::versions::describe_quorum_response::kNodes.contains(context.version())) {
+      response.nodes = quorum.nodes;
+    } else {
+      for (auto& voter : metadata.currentVoters) voter.replicaDirectoryId = {};
+      for (auto& observer : metadata.observers) observer.replicaDirectoryId = {};
+    }
+    for (const auto& topic : request.topics) {
+      auto& out = response.topics.emplace_back();
+      out.topicName = topic.topicName;
+      for (const auto& partition : topic.partitions) {
+        const bool isKnown = topic.topicName == "__cluster_metadata" && partition.partitionIndex == 0;
+        out.partitions.push_back(isKnown ? metadata : unknown(partition.partitionIndex));
+        co_yield {};
+      }
+      co_yield {};
+    }
+    reply(std::move(response));
+  }
+
   static void handle(Context& context, DescribeQuorumRequest request, Reply<DescribeQuorumResponse> reply) {
     if (!context.request.allows(server::Operation::Describe, server::ResourceType::Cluster, kClusterName)) {
       DescribeQuorumResponse rejected;
       rejected.errorCode = ErrorCode::ClusterAuthorizationFailed;
       return reply(std::move(rejected));
     }
-    auto held = std::make_unique<std::pair<std::shared_ptr<DescribeQuorumRequest>, Reply<DescribeQuorumResponse>>>(
-        std::make_shared<DescribeQuorumRequest>(std::move(request)), std::move(reply));
+    auto held =
+        std::make_unique<std::pair<Request, Reply<DescribeQuorumResponse>>>(std::move(request), std::move(reply));
     context.broker.controller.describeQuorum(
-        [context, held = std::move(held)](const controller::QuorumDescription& quorum) mutable {
-          auto description =
-              std::make_unique<Description>(context, std::move(held->first), std::move(held->second), quorum);
-          context.broker.slices.run([description = std::move(description)] { return description->step(); });
+        [context, held = std::move(held)](const controller::QuorumDescription& quorum) {
+          context.broker.slices.run(describe(context, std::move(held->first), std::move(held->second), quorum));
         });
   }
 };

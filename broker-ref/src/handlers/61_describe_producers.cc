@@ -9,58 +9,54 @@
 #include "controller/topics_control.h"
 #include "handlers/handler.h"
 #include "replica/replica_manager.h"
-#include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
 namespace {
 
-class DescribeProducers {
- public:
+struct DescribeProducers {
   using Request = protocol::DescribeProducersRequest;
   using Response = protocol::DescribeProducersResponse;
 
-  DescribeProducers(const Context& context, Request request) : context_(context), request_(std::move(request)) {}
-
-  bool step() {
-    return cursor_.step(
-        request_.topics, &Request::TopicRequest::partitionIndexes,
-        [this](const auto& topic) {
-          response.topics.emplace_back().name = topic.name;
-          error_ = validate(topic.name);
-        },
-        [this](const auto& topic, std::int32_t index) { describe({topic.name, index}); });
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    Response response;
+    std::set<TopicPartition> described;
+    for (const auto& topic : request.topics) {
+      auto& out = response.topics.emplace_back();
+      out.name = topic.name;
+      const ErrorCode error = validate(context, topic.name);
+      for (const std::int32_t index : topic.partitionIndexes) {
+        co_yield {};
+        const TopicPartition where{topic.name, index};
+        if (described.contains(where)) continue;
+        out.partitions.push_back(describe(context.broker.replicas, where, error));
+        if (!out.partitions.back().activeProducers.empty()) described.insert(where);
+      }
+      co_yield {};
+    }
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(response);
   }
 
-  Response response;
-
- private:
-  [[nodiscard]] ErrorCode validate(const std::string& topic) const {
+  [[nodiscard]] static ErrorCode validate(const Context& context, const std::string& topic) {
     if (!controller::checkTopicName(topic)) return ErrorCode::InvalidTopicException;
-    const bool isAllowed = context_.request.allows(server::Operation::Read, server::ResourceType::Topic, topic);
+    const bool isAllowed = context.request.allows(server::Operation::Read, server::ResourceType::Topic, topic);
     return isAllowed ? ErrorCode::None : ErrorCode::TopicAuthorizationFailed;
   }
 
-  void describe(const TopicPartition& where) {
-    if (described_.contains(where)) return;
-    auto& out = response.topics.back().partitions.emplace_back();
+  [[nodiscard]] static Response::PartitionResponse describe(ReplicaManager& replicas, const TopicPartition& where,
+                                                            ErrorCode error) {
+    Response::PartitionResponse out;
     out.partitionIndex = where.partition;
-    Partition* partition = context_.broker.replicas.find(where);
-    out.errorCode =
-        error_ == ErrorCode::None && partition == nullptr ? context_.broker.replicas.whyMissing(where) : error_;
-    if (out.errorCode != ErrorCode::None) return;
+    Partition* partition = replicas.find(where);
+    out.errorCode = error == ErrorCode::None && partition == nullptr ? replicas.whyMissing(where) : error;
+    if (out.errorCode != ErrorCode::None) return out;
     for (const auto& [id, entry] : partition->log().producers().all()) {
       const std::int32_t sequence = entry.last() == nullptr ? -1 : entry.last()->lastSequence;
       out.activeProducers.push_back(
           {id, entry.epoch, sequence, entry.lastTimestamp, entry.coordinatorEpoch, entry.currentTxnFirstOffset});
     }
-    if (!out.activeProducers.empty()) described_.insert(where);
+    return out;
   }
-
-  Context context_;
-  Request request_;
-  TopicCursor cursor_;
-  ErrorCode error_ = ErrorCode::None;
-  std::set<TopicPartition> described_;
 };
 
 }  // namespace

@@ -14,68 +14,74 @@
 namespace klamm::broker::handlers {
 namespace {
 
-class DescribeTopicPartitions {
- public:
+struct DescribeTopicPartitions {
   using Request = protocol::DescribeTopicPartitionsRequest;
   using Response = protocol::DescribeTopicPartitionsResponse;
   using Topic = Response::DescribeTopicPartitionsResponseTopic;
 
-  DescribeTopicPartitions(const Context& context, Request request)
-      : context_(context), request_(std::move(request)), image_(context.broker.image) {
+  /// The response, and the room that is left in it.
+  struct Page {
+    Context context;
+    std::shared_ptr<const image::ClusterImage> image;
+    Response::Cursor from;
+    std::int32_t room = 0;  ///< in partitions
+    Response response = {};
+
+    [[nodiscard]] bool isFull() const noexcept { return response.nextCursor.has_value(); }
+
+    void add(std::string_view name) {
+      if (!context.request.allows(server::Operation::Describe, server::ResourceType::Topic, name)) return;
+      const image::TopicImage* topic = image->topic(name);
+      if (topic == nullptr) return response.topics.push_back(reject(context, std::string(name)));
+      const std::int32_t first = name == from.topicName ? from.partitionIndex : 0;
+      const auto count = static_cast<std::int32_t>(topic->partitions.size());
+      const std::int32_t end = first >= count ? count : first + std::min(count - first, room);
+      if (room > 0) response.topics.push_back(describe(context, *topic, first, end));
+      room -= std::max(0, end - first);
+      if (end < count) response.nextCursor = Response::Cursor{.topicName = std::string(name), .partitionIndex = end};
+    }
+  };
+
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    Page page = emptyPage(context, request);
+    std::set<std::string_view> names;
+    for (const auto& topic : request.topics) {
+      if (topic.name >= page.from.topicName) names.insert(topic.name);
+      co_yield {};
+    }
+    const bool isCursorKnown = !request.cursor || request.topics.empty() || names.contains(page.from.topicName);
+    if (!isCursorKnown || page.from.partitionIndex < 0) {
+      for (const auto& topic : request.topics) {
+        page.response.topics.push_back({.errorCode = ErrorCode::InvalidRequest, .name = topic.name});
+        co_yield {};
+      }
+    } else if (request.topics.empty()) {
+      const auto& topics = page.image->topics();
+      auto next = std::lower_bound(topics.begin(), topics.end(), page.from.topicName, isBefore);
+      for (; next != topics.end() && !page.isFull(); ++next) {
+        page.add((*next)->name);
+        co_yield {};
+      }
+    } else {
+      for (auto next = names.begin(); next != names.end() && !page.isFull(); ++next) {
+        page.add(*next);
+        co_yield {};
+      }
+    }
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(page.response);
+  }
+
+  static Page emptyPage(const Context& context, const Request& request) {
     const auto limit = static_cast<std::int32_t>(context.broker.config.number("max.request.partition.size.limit"));
-    room_ = std::clamp(request_.responsePartitionLimit, 1, limit);
-    if (!request_.cursor) return;
-    from_ = request_.cursor->topicName;
-    first_ = request_.cursor->partitionIndex;
-    const auto& topics = image_->topics();
-    const auto next = std::lower_bound(topics.begin(), topics.end(), from_,
-                                       [](const auto& topic, std::string_view name) { return topic->name < name; });
-    next_ = request_.topics.empty() ? static_cast<std::size_t>(next - topics.begin()) : 0;
+    Page page{context, context.broker.image, {}, std::clamp(request.responsePartitionLimit, 1, limit)};
+    if (request.cursor)
+      page.from = {.topicName = request.cursor->topicName, .partitionIndex = request.cursor->partitionIndex};
+    return page;
   }
 
-  /// Sorts the requested names, then describes one topic per step.
-  bool step() {
-    if (isInvalid_ || first_ < 0) return rejectNext();
-    if (request_.topics.empty()) {
-      if (next_ >= image_->topics().size()) return false;
-      return addTopic(image_->topics()[next_++]->name);
-    }
-    if (next_ < request_.topics.size()) {
-      const std::string& name = request_.topics[next_++].name;
-      if (name >= from_) names_.insert(name);
-      isInvalid_ = next_ == request_.topics.size() && request_.cursor && !names_.contains(from_);
-      return true;
-    }
-    if (names_.empty()) return false;
-    return addTopic(names_.extract(names_.begin()).value());
-  }
-
-  Response response;
-
- private:
-  bool rejectNext() {
-    const std::size_t next = response.topics.size();
-    if (next == request_.topics.size()) return false;
-    response.topics.push_back({.errorCode = ErrorCode::InvalidRequest, .name = request_.topics[next].name});
-    return true;
-  }
-
-  /// Returns false if the page is full.
-  bool addTopic(std::string_view name) {
-    if (!context_.request.allows(server::Operation::Describe, server::ResourceType::Topic, name)) return true;
-    const std::int32_t first = name == from_ ? first_ : 0;
-    const image::TopicImage* topic = image_->topic(name);
-    if (topic == nullptr) {
-      response.topics.push_back(reject(context_, std::string(name)));
-      return true;
-    }
-    const auto count = static_cast<std::int32_t>(topic->partitions.size());
-    const std::int32_t end = first >= count ? count : first + std::min(count - first, room_);
-    if (room_ > 0) response.topics.push_back(describe(context_, *topic, first, end));
-    room_ -= std::max(0, end - first);
-    if (end >= count) return true;
-    response.nextCursor = Response::Cursor{.topicName = std::string(name), .partitionIndex = std::max(first, end)};
-    return false;
+  static bool isBefore(const std::shared_ptr<const image::TopicImage>& topic, std::string_view name) {
+    return topic->name < name;
   }
 
   static Topic reject(const Context& context, const std::string& name) {
@@ -109,16 +115,6 @@ class DescribeTopicPartitions {
     }
     return topic;
   }
-
-  Context context_;
-  Request request_;
-  std::shared_ptr<const image::ClusterImage> image_;
-  std::int32_t room_ = 0;             ///< partitions that still fit on this page
-  std::string from_;                  ///< the cursor's topic
-  std::int32_t first_ = 0;            ///< the cursor's partition
-  std::size_t next_ = 0;              ///< index into the request, or into the image if all topics are requested
-  bool isInvalid_ = false;            ///< the cursor's topic was not requested
-  std::set<std::string_view> names_;  ///< requested topics that are not described yet
 };
 
 }  // namespace

@@ -9,13 +9,11 @@
 //     KLAMM_HANDLER(Heartbeat)   at the end of the file, outside the anonymous namespace; and one row in handlers.def
 //
 // The first form may keep the Reply and respond later. The second responds immediately. If the work grows with the
-// request, use the third, which runs in steps so that other requests are served in between (work/slices.h):
+// request, use the third, a coroutine that lets other requests be served between its steps (work/steps.h):
 //
-//     struct DeleteRecords {
-//       using Request = protocol::DeleteRecordsRequest;
-//       DeleteRecords(const Context&, Request);
-//       bool step();                        // one entry of the request; false when done
-//       Request::Response response;
+//     struct DescribeProducers {
+//       using Request = protocol::DescribeProducersRequest;
+//       static Steps handle(Context, Request, Reply<Request::Response>);   // all by value
 //     };
 //
 // The table handles versions, decoding and the response header. A handler needs context.version() only where the
@@ -23,7 +21,6 @@
 
 #include <concepts>
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "handlers/broker_context.h"
@@ -31,6 +28,7 @@
 #include "server/handler_table.h"
 #include "server/request_context.h"
 #include "work/executor.h"
+#include "work/steps.h"
 
 namespace klamm::broker::handlers {
 
@@ -99,59 +97,19 @@ concept ParkingHandler =
     };
 
 template <class H>
-concept SlicedHandler = std::constructible_from<H, const Context&, typename H::Request> && requires(H& handler) {
-  { handler.step() } -> std::same_as<bool>;
-  { handler.response } -> std::same_as<typename H::Request::Response&>;
-};
-
-/// Runs a handler in steps and sends its response. If that takes more than one slice, the response is large, so the
-/// compute worker encodes and frees it. If the handler's isHeavy() returns true, the worker also runs its finish().
-template <class H>
-class SlicedCall {
- public:
-  SlicedCall(const Context& context, typename H::Request request, server::ResponseSlot slot)
-      : compute_(&context.broker.compute),
-        reply_(std::move(slot), context.version()),
-        handler_(context, std::move(request)) {}
-
-  bool operator()() {
-    if (handler_.step()) return true;
-    if constexpr (requires { handler_.isHeavy(); }) isLarge_ |= handler_.isHeavy();
-    if (!isLarge_) {
-      reply_(handler_.response);
-      return false;
-    }
-    const auto whole = std::make_shared<std::optional<SlicedCall>>(std::move(*this));
-    (*whole)->compute_->run(
-        [whole]() -> Status {
-          if constexpr (requires { handler_.finish(); }) (*whole)->handler_.finish();
-          (*whole)->reply_((*whole)->handler_.response);
-          whole->reset();
-          return {};
-        },
-        [](const Status&) {});
-    return false;
-  }
-  void postponed() noexcept { isLarge_ = true; }
-
- private:
-  Executor* compute_;
-  Reply<typename H::Request::Response> reply_;
-  H handler_;
-  bool isLarge_ = false;
-};
+concept SlicedHandler =
+    std::same_as<decltype(&H::handle), Steps (*)(Context, typename H::Request, Reply<typename H::Request::Response>)>;
 
 /// `encoder`: see Reply.
 template <class H>
 void call(Context context, typename H::Request message, server::ResponseSlot& slot, Executor* encoder = nullptr) {
-  if constexpr (ImmediateHandler<H>) {
-    Reply<typename H::Request::Response>(std::move(slot), context.version(), encoder)(H::handle(context, message));
-  } else if constexpr (SlicedHandler<H>) {
-    context.broker.slices.run(SlicedCall<H>(context, std::move(message), std::move(slot)));
-  } else {
-    H::handle(context, std::move(message),
-              Reply<typename H::Request::Response>(std::move(slot), context.version(), encoder));
-  }
+  Reply<typename H::Request::Response> reply(std::move(slot), context.version(), encoder);
+  if constexpr (ImmediateHandler<H>)
+    reply(H::handle(context, message));
+  else if constexpr (SlicedHandler<H>)
+    context.broker.slices.run(H::handle(context, std::move(message), std::move(reply)));
+  else
+    H::handle(context, std::move(message), std::move(reply));
 }
 
 /// A handler may define a static prepare(Request&) for slow work that needs only the request, such as sorting.

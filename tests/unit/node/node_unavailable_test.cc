@@ -5,6 +5,7 @@
 #include "protocol/01_fetch.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/03_metadata.h"
+#include "protocol/27_write_txn_markers.h"
 #include "protocol/records/partition_change_record.h"
 #include "protocol/records/register_broker_record.h"
 #include "replica/replica_manager.h"
@@ -83,6 +84,15 @@ TEST_F(UnavailablePartition, OldClientsSeeAnUnknownEndOffsetAsAMissingLeader) {
   elect(node_->context().nodeId);
   EXPECT_EQ(listEnd(4), ErrorCode::LeaderNotAvailable);
   EXPECT_EQ(listEnd(5), ErrorCode::OffsetNotAvailable);
+}
+
+TEST_F(UnavailablePartition, AMarkerWithAnImpossibleCoordinatorEpochIsNotStored) {
+  protocol::WriteTxnMarkersRequest request;
+  request.markers.push_back(
+      {.producerId = 7, .topics = {{.name = "t", .partitionIndexes = {0}}}, .coordinatorEpoch = -2});
+  EXPECT_EQ(responseTo(request, 1).markers.at(0).topics.at(0).partitions.at(0).errorCode,
+            ErrorCode::TransactionCoordinatorFenced);
+  EXPECT_EQ(partition().logEndOffset(), 0);
 }
 
 TEST_F(UnavailablePartition, AFollowerListsOffsetsOnlyForDebuggingTools) {
