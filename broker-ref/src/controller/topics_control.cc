@@ -87,9 +87,8 @@ constexpr std::string_view kMetadataTopic = "__cluster_metadata";
   }
   const auto count = topic.numPartitions == -1 ? static_cast<std::int32_t>(context.config.number("num.partitions"))
                                                : topic.numPartitions;
-  const auto factor = topic.replicationFactor == -1
-                          ? static_cast<std::int16_t>(context.config.number("default.replication.factor"))
-                          : topic.replicationFactor;
+  const auto byDefault = std::min<std::int64_t>(context.config.number("default.replication.factor"), INT16_MAX);
+  const auto factor = topic.replicationFactor == -1 ? static_cast<std::int16_t>(byDefault) : topic.replicationFactor;
   return placeReplicas(context.image, count, factor, context.random.next());
 }
 
