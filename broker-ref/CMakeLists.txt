@@ -11,7 +11,7 @@ klamm_layer(klamm_replica ${src}/replica DEPENDS klamm_config klamm_log klamm_im
 klamm_layer(klamm_coordinator ${src}/coordinator DEPENDS klamm_config klamm_log klamm_image klamm_replica)
 klamm_layer(klamm_server ${src}/server INCLUDES ${src} DEPENDS klamm_net klamm_protocol klamm_config klamm_image klamm_controller)
 klamm_layer(klamm_handlers ${src}/handlers DEPENDS klamm_server klamm_replica klamm_coordinator klamm_controller PRIVATE PkgConfig::RE2)
-klamm_layer(klamm_replication ${src}/replication DEPENDS klamm_handlers)
+klamm_layer(klamm_replication ${src}/replication DEPENDS klamm_replica klamm_controller)
 klamm_layer(klamm_node ${src}/node DEPENDS klamm_handlers klamm_replication)
 klamm_optimize_less(klamm_controller)
 klamm_optimize_less(klamm_handlers ${src}/handlers/00_produce.cc ${src}/handlers/01_fetch.cc)

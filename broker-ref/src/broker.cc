@@ -134,7 +134,7 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
   return made;
 }
 
-/// Runs on the loop. Hands leadership over to other nodes, then answers the waiting requests before the connections
+/// Runs on the loop. Hands leadership over to other nodes, then completes the waiting requests before the connections
 /// close.
 void Broker::Parts::shutDown() {
   if (std::exchange(stopping, true)) return;
@@ -226,20 +226,25 @@ Status Broker::run(const std::string& voters) {
                                             .brokerListener = listener,
                                             .brokerTls = std::move(brokerTls),
                                             .clusterId = options_.clusterId,
+                                            .caughtUp = [this] { acceptClients(); },
                                             .live = [this] { setLive(); }}));
   parts.context = &parts.node->context();
   parts.controllerContext = &parts.node->controllerContext();
   if (parts.controllerServer) KLAMM_TRY(parts.controllerServer->start());
+  if (parts.node->isLive()) KLAMM_TRY(parts.server->start());
   if (parts.node->isLive() || !parts.server) setLive();
   thread_ = startThread([parts = parts_.get()] { parts->loop->run(); });
   return {};
 }
 
-void Broker::setLive() {
-  if (const Status started = parts_->server ? parts_->server->start() : Status(); !started) {
+void Broker::acceptClients() {
+  if (const Status started = parts_->server->start(); !started) {
     parts_->log.error("stopping the broker: {}", started.error().context());
-    return fail(started.error());
+    fail(started.error());
   }
+}
+
+void Broker::setLive() {
   const MutexLock lock(mutex_);
   isLive_ = true;
   changed_.notifyAll();

@@ -28,7 +28,7 @@ struct BrokerOptions {
   bool durable = true;
   /// Used to format empty data directories. Without it, only a standalone node formats its directories.
   std::string clusterId = {};
-  /// Called once, on the broker's thread, when its last log directory fails or it cannot write its metadata. The broker
+  /// Called once, on the broker's thread, when the node fails; see Node::Options::failed. The broker
   /// closes its connections; the owner should then call stop().
   std::function<void(Error)> failed = {};
   /// The faults to inject into this node; none by default. The board must outlive the broker.
@@ -39,7 +39,7 @@ struct BrokerOptions {
 ///
 ///     bind():  the ports are reserved but refuse connections, and nothing was changed on the disk
 ///     run():   directories locked -> metadata replayed -> ... (see node/node.h)
-///     stop():  leadership handed over -> listeners closed -> waiting requests answered -> connections closed
+///     stop():  leadership handed over -> listeners closed -> waiting requests completed -> connections closed
 ///              -> logs closed and marked clean
 ///     abandon(): threads end, files are left as they are
 ///
@@ -81,6 +81,7 @@ class Broker {
   struct Parts;
   explicit Broker(BrokerOptions options);
   [[nodiscard]] Status open();
+  void acceptClients();
   void setLive();
   void endLoop();
   void fail(const Error& error);

@@ -27,8 +27,6 @@ struct BrokerRegistration {
 };
 
 inline constexpr std::int32_t kProducerIdBlock = 1000;
-/// Maximum number of records per batch at startup.
-inline constexpr std::size_t kRecordsPerBatch = 1000;
 
 /// Returns records that register the broker as fenced and then unfence it. `offset` is the offset of the first record,
 /// which becomes the broker epoch.
@@ -42,5 +40,13 @@ inline constexpr std::size_t kRecordsPerBatch = 1000;
                                                    const std::vector<Uuid>& missing);
 [[nodiscard]] Outcome<protocol::AllocateProducerIdsResponse> allocateProducerIds(
     const ControlContext& context, const protocol::AllocateProducerIdsRequest& request);
+
+struct ProducerIdAllocation {
+  using Request = protocol::AllocateProducerIdsRequest;
+  ProducerIdAllocation(const ControlContext& context, const Request& request)
+      : outcome(allocateProducerIds(context, request)) {}
+  static bool step() { return false; }
+  Outcome<Request::Response> outcome;
+};
 
 }  // namespace klamm::broker::controller

@@ -23,6 +23,8 @@ class QuorumCore;
 
 namespace klamm::broker::controller {
 
+class BrokerSessions;
+
 /// The inputs of an operation. The image includes uncommitted records. Threading: one thread.
 struct ControlContext {
   const image::ClusterImage& image;
@@ -34,6 +36,8 @@ struct ControlContext {
   std::int64_t nextOffset = 0;                ///< offset of the change's first record
   const raft::QuorumCore* quorum = nullptr;
   TimePoint now = {};
+  const BrokerSessions* sessions = nullptr;
+  std::int64_t committedEnd = 0;  ///< records from this offset on are not committed yet
 };
 
 /// Metadata records in their stored form. Threading: value type.
@@ -76,6 +80,8 @@ struct InternalResponse {
 ///       bool step();                                                                    // false when done
 ///       Outcome<protocol::CreateTopicsResponse> outcome;
 ///     };
+///
+/// A change that only reads, or that nodes retry by themselves, also declares kIsRoutine; see ChangeQueue.
 ///
 /// This function runs all steps at once.
 template <class Change, class Request>

@@ -2,6 +2,7 @@
 // All metadata changes are requests to the active controller, either in this process or over the network.
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "base/inline_function.h"
@@ -19,6 +20,7 @@
 #include "protocol/64_unregister_broker.h"
 #include "protocol/67_allocate_producer_ids.h"
 #include "protocol/70_controller_registration.h"
+#include "protocol/73_assign_replicas_to_dirs.h"
 #include "protocol/80_add_raft_voter.h"
 #include "protocol/81_remove_raft_voter.h"
 #include "protocol/82_update_raft_voter.h"
@@ -36,6 +38,18 @@ template <class Request>
     return request.timeoutMs;
   else
     return 30'000;
+}
+
+// These return the parts of a response that carry error codes.
+inline auto& entriesOf(protocol::CreateTopicsResponse& response) { return response.topics; }
+inline auto& entriesOf(protocol::DeleteTopicsResponse& response) { return response.responses; }
+inline auto& entriesOf(protocol::CreatePartitionsResponse& response) { return response.results; }
+inline auto& entriesOf(protocol::AlterConfigsResponse& response) { return response.responses; }
+inline auto& entriesOf(protocol::IncrementalAlterConfigsResponse& response) { return response.responses; }
+template <class Response>
+  requires requires(Response response) { response.errorCode; }
+std::span<Response> entriesOf(Response& response) {
+  return {&response, 1};
 }
 
 /// The leader's view of the metadata quorum. Threading: value type.

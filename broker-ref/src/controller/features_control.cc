@@ -60,7 +60,7 @@ constexpr std::int16_t kReversibleLevel = 31;
 }
 
 // Tools print these messages, so they match Apache Kafka's wording.
-[[nodiscard]] Status refuse(const Wanted& wanted, std::string_view why) {
+[[nodiscard]] Status reject(const Wanted& wanted, std::string_view why) {
   return fail(ErrorCode::InvalidUpdateVersion, fmt::format("Invalid update version {} for feature {}. {}",
                                                            wanted.maxVersionLevel, shortened(wanted.feature), why));
 }
@@ -68,8 +68,8 @@ constexpr std::int16_t kReversibleLevel = 31;
 [[nodiscard]] Status checkRange(const Wanted& wanted, std::string_view kind, std::int32_t id,
                                 image::FeatureRange range) {
   if (wanted.maxVersionLevel >= range.min && wanted.maxVersionLevel <= range.max) return {};
-  if (range.max == 0) return refuse(wanted, fmt::format("{} {} does not support this feature.", kind, id));
-  return refuse(wanted, fmt::format("{} {} only supports versions {}-{}", kind, id, range.min, range.max));
+  if (range.max == 0) return reject(wanted, fmt::format("{} {} does not support this feature.", kind, id));
+  return reject(wanted, fmt::format("{} {} only supports versions {}-{}", kind, id, range.min, range.max));
 }
 
 [[nodiscard]] Status checkSupport(const ControlContext& context, const Wanted& wanted) {
@@ -84,7 +84,7 @@ constexpr std::int16_t kReversibleLevel = 31;
     if (id != context.brokerId) KLAMM_TRY(checkRange(wanted, "Controller", id, rangeIn(controller.features)));
   for (const raft::Voter& voter : context.quorum->voterSet().voters) {
     if (voter.id != context.brokerId && !context.image.controllers().contains(voter.id))
-      return refuse(wanted,
+      return reject(wanted,
                     fmt::format("controller {} has not registered, and may not support this feature", voter.id));
   }
   return {};
@@ -93,14 +93,14 @@ constexpr std::int16_t kReversibleLevel = 31;
 [[nodiscard]] Status checkDirection(const Wanted& wanted, std::int16_t present) {
   const std::int16_t level = wanted.maxVersionLevel;
   const bool isUpgrade = wanted.upgradeType == kUpgrade && !wanted.allowDowngrade;
-  if (level > present && !isUpgrade) return refuse(wanted, "Can't downgrade to a newer version.");
+  if (level > present && !isUpgrade) return reject(wanted, "Can't downgrade to a newer version.");
   if (level >= present) return {};
   if (isUpgrade)
-    return refuse(wanted,
+    return reject(wanted,
                   "Can't downgrade the version of this feature without setting the upgrade type to either safe or "
                   "unsafe downgrade.");
   if (wanted.feature == protocol::kKRaftVersionFeature)
-    return refuse(wanted, "Can't downgrade the version of this feature.");
+    return reject(wanted, "Can't downgrade the version of this feature.");
   if (wanted.feature != image::kMetadataVersion || present == kReversibleLevel) return {};
   return fail(
       ErrorCode::InvalidUpdateVersion,
@@ -156,8 +156,8 @@ FeatureUpdate::FeatureUpdate(const ControlContext& context, const Request& reque
 
 Status FeatureUpdate::update(const ControlContext& context, const Wanted& wanted) {
   if (wanted.upgradeType < kUpgrade || wanted.upgradeType > kUnsafeDowngrade)
-    return refuse(wanted, "The controller does not support the given upgrade type.");
-  if (wanted.maxVersionLevel < 0) return refuse(wanted, "A feature version cannot be less than 0.");
+    return reject(wanted, "The controller does not support the given upgrade type.");
+  if (wanted.maxVersionLevel < 0) return reject(wanted, "A feature version cannot be less than 0.");
   const bool isKRaftVersion = wanted.feature == protocol::kKRaftVersionFeature;
   const std::int16_t present =
       isKRaftVersion ? context.quorum->voterSet().kraftVersion : context.image.featureLevel(wanted.feature);
@@ -166,7 +166,7 @@ Status FeatureUpdate::update(const ControlContext& context, const Wanted& wanted
   if (wanted.maxVersionLevel == present) return {};
   if (!isKRaftVersion) return addLevel(context, outcome.records, wanted.feature, wanted.maxVersionLevel);
   auto next = context.quorum->withDynamicVoters();
-  if (!next) return refuse(wanted, next.error().context());
+  if (!next) return reject(wanted, next.error().context());
   voters = *std::move(next);
   return {};
 }

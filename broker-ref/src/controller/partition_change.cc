@@ -55,6 +55,13 @@ void PartitionChange::distrust(std::int32_t broker) {
   distrusted_ = broker;
 }
 
+void PartitionChange::setDirectory(std::int32_t id, const Uuid& directory) {
+  next_.directories.resize(next_.replicas.size());
+  for (std::size_t i = 0; i < next_.replicas.size(); ++i)
+    if (next_.replicas[i] == id) next_.directories[i] = directory;
+  if (!contains(image_.broker(id)->logDirs, directory)) distrust(id);
+}
+
 void PartitionChange::setIsr(std::vector<std::int32_t> isr) {
   next_.isr = std::move(isr);
   isIsrSet_ = true;
@@ -129,14 +136,16 @@ void PartitionChange::elect() {
   if (std::erase(elr, next_.leader) == 0) elr.clear();  // after an unclean election the leader's log is authoritative
 }
 
-/// A replica whose disk is gone is copied to another disk, once there is a leader to copy from.
+/// A replica whose disk is gone is copied to another disk, once there is a leader to copy from. The empty copy
+/// is not eligible to lead.
 void PartitionChange::replaceLostDirectories() {
   for (std::size_t i = 0; i < std::min(next_.replicas.size(), next_.directories.size()); ++i) {
     const image::BrokerImage* broker = image_.broker(next_.replicas[i]);
     const Uuid directory = next_.directoryOf(next_.replicas[i]);
     if (broker == nullptr || broker->logDirs.empty() || directory.isZero() || contains(broker->logDirs, directory))
       continue;
-    if (contains(next_.isr, broker->id) || contains(next_.eligibleLeaderReplicas, broker->id)) continue;
+    if (contains(next_.isr, broker->id)) continue;
+    std::erase(next_.eligibleLeaderReplicas, broker->id);
     next_.directories[i] = broker->logDirs[static_cast<std::size_t>(index_) % broker->logDirs.size()];
   }
 }
@@ -150,6 +159,8 @@ Status PartitionChange::finish(RecordList& records) {
     next_.lastKnownElr.clear();
   else if (rules_.hasElr && before_.leader != kNoLeader)
     next_.lastKnownElr = {before_.leader};
+  else if (next_.isr.empty() && next_.lastKnownElr.empty())
+    next_.lastKnownElr = before_.isr;  // it lost its leader before eligible leader replicas were turned on
   if (next_.leader != kNoLeader) replaceLostDirectories();
   return next_ == before_ && !isIsrSet_ ? Status() : addRecord(records);
 }

@@ -51,6 +51,8 @@ class PartitionChange {
   void distrust(std::int32_t broker);
   /// Call when the broker is being unfenced.
   void bringOnline(std::int32_t broker) noexcept { online_ = broker; }
+  /// Records the log directory that holds a registered broker's replica. The replica is lost if that one is offline.
+  void setDirectory(std::int32_t broker, const Uuid& directory);
   /// Begins a new partition epoch even with the same replicas, which fences the leader's earlier proposals.
   void setIsr(std::vector<std::int32_t> isr);
   void preferFirstReplica() noexcept { prefersFirst_ = true; }

@@ -15,10 +15,10 @@ bool Reassignment::step() {
   const bool hasMore = cursor_.step(
       request_.topics, &Request::ReassignableTopic::partitions,
       [&](const auto& topic) { results.emplace_back().name = topic.name; },
-      [&](const auto& topic, const auto& asked) {
-        const Status changed = change(topic.name, asked);
+      [&](const auto& topic, const auto& requested) {
+        const Status changed = change(topic.name, requested);
         auto& result = results.back().partitions.emplace_back();
-        result.partitionIndex = asked.partitionIndex;
+        result.partitionIndex = requested.partitionIndex;
         setError(result, changed ? Error() : changed.error());
       });
   if (hasMore) return true;
@@ -35,15 +35,15 @@ Status Reassignment::checkTarget(const image::PartitionImage& partition,
               fmt::format("The replication factor is changed from {} to {}", factor, target.size()));
 }
 
-Status Reassignment::change(const std::string& topicName, const Request::ReassignablePartition& asked) {
+Status Reassignment::change(const std::string& topicName, const Request::ReassignablePartition& requested) {
   const image::TopicImage* topic = context_.image.topic(topicName);
-  const image::PartitionImage* partition = partitionOf(topic, asked.partitionIndex);
+  const image::PartitionImage* partition = partitionOf(topic, requested.partitionIndex);
   if (partition == nullptr) return fail(ErrorCode::UnknownTopicOrPartition);
   const ElectionRules rules = ElectionRules::of(context_, *topic);
-  PartitionChange change(context_.image, *topic, asked.partitionIndex, rules);
-  if (asked.replicas) {
-    KLAMM_TRY(checkTarget(*partition, *asked.replicas));
-    change.reassign(*asked.replicas, directories_);
+  PartitionChange change(context_.image, *topic, requested.partitionIndex, rules);
+  if (requested.replicas) {
+    KLAMM_TRY(checkTarget(*partition, *requested.replicas));
+    change.reassign(*requested.replicas, directories_);
   } else {
     if (!isReassigning(*partition)) return fail(ErrorCode::NoReassignmentInProgress);
     change.cancelReassignment();
@@ -53,7 +53,7 @@ Status Reassignment::change(const std::string& topicName, const Request::Reassig
   }
   RecordList records;
   KLAMM_TRY(change.finish(records));
-  if (!records.empty()) changes_[{topic->id, asked.partitionIndex}] = std::move(records);
+  if (!records.empty()) changes_[{topic->id, requested.partitionIndex}] = std::move(records);
   return {};
 }
 

@@ -23,7 +23,7 @@ class Reassignment {
   Outcome<Request::Response> outcome;
 
  private:
-  [[nodiscard]] Status change(const std::string& topicName, const Request::ReassignablePartition& asked);
+  [[nodiscard]] Status change(const std::string& topicName, const Request::ReassignablePartition& requested);
   [[nodiscard]] Status checkTarget(const image::PartitionImage& partition,
                                    const std::vector<std::int32_t>& target) const;
 
@@ -38,6 +38,7 @@ class Reassignment {
 /// Lists the reassignments in progress. Threading: one thread.
 class ReassignmentListing {
  public:
+  static constexpr bool kIsRoutine = true;
   using Request = protocol::ListPartitionReassignmentsRequest;
   ReassignmentListing(const ControlContext& context, const Request& request);
   bool step();

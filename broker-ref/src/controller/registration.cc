@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
+#include "controller/broker_sessions.h"
 #include "controller/partition_change.h"
 #include "image/features.h"
 #include "protocol/records/broker_registration_change_record.h"
@@ -75,6 +77,27 @@ using image::PartitionImage;
   });
 }
 
+/// A live broker always keeps its id. So does one that is starting, from the moment its registration is appended.
+[[nodiscard]] bool isIdTaken(const ControlContext& context, const protocol::BrokerRegistrationRequest& request,
+                             const image::BrokerImage& holder) {
+  if (!holder.fenced) return true;
+  return context.sessions != nullptr &&
+         (holder.epoch >= context.committedEnd ||
+          context.sessions->holdsId(holder, hasSameEndpoint(request, holder), context.now));
+}
+
+/// A directory id that another broker has registered means that its directory was copied.
+[[nodiscard]] bool areDirectoriesValid(const protocol::BrokerRegistrationRequest& request,
+                                       const image::ClusterImage& image) {
+  std::set<Uuid> ids(request.logDirs.begin(), request.logDirs.end());
+  if (ids.size() != request.logDirs.size() || std::any_of(ids.begin(), ids.end(), image::isReservedDirectory))
+    return false;
+  for (const auto& [id, broker] : image.brokers())
+    for (const Uuid& directory : broker.logDirs)
+      if (id != request.brokerId && ids.contains(directory)) return false;
+  return true;
+}
+
 [[nodiscard]] bool supportsFeatures(const protocol::BrokerRegistrationRequest& request,
                                     const image::ClusterImage& image) {
   return std::all_of(image.features().begin(), image.features().end(), [&](const auto& finalized) {
@@ -102,8 +125,12 @@ RegisterBrokerChange::RegisterBrokerChange(const ControlContext& context, const 
     outcome.response.brokerEpoch = before->epoch;
     return;
   }
-  if (before != nullptr && !before->fenced && !hasSameEndpoint(request, *before)) {
+  if (before != nullptr && isIdTaken(context, request, *before)) {
     outcome.response.errorCode = ErrorCode::DuplicateBrokerRegistration;
+    return;
+  }
+  if (request.brokerId < 0 || !areDirectoriesValid(request, context.image)) {
+    outcome.response.errorCode = ErrorCode::InvalidRegistration;
     return;
   }
   if (!supportsFeatures(request, context.image)) {
@@ -166,7 +193,8 @@ RegisterControllerChange::RegisterControllerChange(const ControlContext&, const 
   record.zkMigrationReady = request.zkMigrationReady;
   describeNode(request, record);
   outcome.response.errorMessage = std::nullopt;
-  if (!outcome.records.add(record, 0)) outcome.response.errorCode = ErrorCode::InvalidRegistration;
+  if (request.controllerId < 0 || !outcome.records.add(record, 0))
+    outcome.response.errorCode = ErrorCode::InvalidRegistration;
 }
 
 BrokerRemoval::BrokerRemoval(const ControlContext& context, const Request& request) {

@@ -13,10 +13,10 @@ namespace klamm::broker::controller {
 /// Registers a new broker process and removes it from the in-sync replicas. It stays fenced until a heartbeat shows
 /// that it has read its own registration. It remains eligible to lead only if its previous process stopped cleanly.
 ///
-/// Rejects a process that claims a live broker's id from a different address. If the address is the same, the old
-/// process must have exited.
+/// Rejects a process while another one holds the id. A restarted broker gets it once the old process has been fenced.
 class RegisterBrokerChange {
  public:
+  static constexpr bool kIsRoutine = true;
   using Request = protocol::BrokerRegistrationRequest;
   RegisterBrokerChange(const ControlContext& context, const Request& request);
   static bool step() { return false; }
@@ -27,6 +27,7 @@ class RegisterBrokerChange {
 /// A broker that wants to shut down gives up its leadership first.
 class BrokerHeartbeatChange {
  public:
+  static constexpr bool kIsRoutine = true;
   using Request = protocol::BrokerHeartbeatRequest;
   BrokerHeartbeatChange(const ControlContext& context, const Request& request);
   static bool step() { return false; }
@@ -36,6 +37,7 @@ class BrokerHeartbeatChange {
 /// Fences a broker that has been silent for broker.session.timeout.ms, or whose port refuses connections.
 class BrokerFencing {
  public:
+  static constexpr bool kIsRoutine = true;
   struct Request {
     std::int32_t broker = -1;
     std::int64_t epoch = -1;  ///< the broker is not fenced if it has since registered with a newer epoch
@@ -54,7 +56,7 @@ class RegisterControllerChange {
   Outcome<protocol::ControllerRegistrationResponse> outcome;
 };
 
-/// Removes a broker that will not return. If it does start again, it registers again.
+/// Removes a broker that will not return. If it is still running, it stops. It may start and register again.
 class BrokerRemoval {
  public:
   using Request = protocol::UnregisterBrokerRequest;

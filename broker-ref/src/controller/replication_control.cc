@@ -10,22 +10,22 @@ using image::contains;
 using Proposal = protocol::AlterPartitionRequest::PartitionData;
 enum ElectionType : std::int8_t { kPreferred = 0, kUnclean = 1 };
 
-[[nodiscard]] std::vector<std::int32_t> isrOf(const Proposal& asked) {
-  std::vector<std::int32_t> isr = asked.newIsr;
-  for (const auto& member : asked.newIsrWithEpochs) isr.push_back(member.brokerId);
+[[nodiscard]] std::vector<std::int32_t> isrOf(const Proposal& proposal) {
+  std::vector<std::int32_t> isr = proposal.newIsr;
+  for (const auto& member : proposal.newIsrWithEpochs) isr.push_back(member.brokerId);
   return isr;
 }
 
 [[nodiscard]] ErrorCode check(const image::ClusterImage& image, const image::PartitionImage& partition,
-                              std::int32_t sender, const Proposal& asked) {
+                              std::int32_t sender, const Proposal& proposal) {
   // If the leader knows a newer state than this controller, there must be a newer controller.
-  if (asked.leaderEpoch > partition.leaderEpoch || asked.partitionEpoch > partition.partitionEpoch)
+  if (proposal.leaderEpoch > partition.leaderEpoch || proposal.partitionEpoch > partition.partitionEpoch)
     return ErrorCode::NotController;
-  if (asked.leaderEpoch < partition.leaderEpoch) return ErrorCode::FencedLeaderEpoch;
-  const std::vector<std::int32_t> isr = isrOf(asked);
+  if (proposal.leaderEpoch < partition.leaderEpoch) return ErrorCode::FencedLeaderEpoch;
+  const std::vector<std::int32_t> isr = isrOf(proposal);
   const bool senderLeaves = !isr.empty() && contains(partition.isr, sender) && isr == without(partition.isr, {sender});
   if (sender != partition.leader && !senderLeaves) return ErrorCode::InvalidRequest;
-  if (asked.partitionEpoch < partition.partitionEpoch) return ErrorCode::InvalidUpdateVersion;
+  if (proposal.partitionEpoch < partition.partitionEpoch) return ErrorCode::InvalidUpdateVersion;
   const auto known = std::count_if(partition.replicas.begin(), partition.replicas.end(),
                                    [&](std::int32_t replica) { return contains(isr, replica); });
   if (std::cmp_not_equal(known, isr.size()) || (!contains(isr, sender) && !senderLeaves))
@@ -34,7 +34,7 @@ enum ElectionType : std::int8_t { kPreferred = 0, kUnclean = 1 };
     const image::BrokerImage* broker = image.broker(replica);
     if (broker == nullptr || !broker->isActive()) return ErrorCode::IneligibleReplica;
   }
-  for (const auto& member : asked.newIsrWithEpochs) {
+  for (const auto& member : proposal.newIsrWithEpochs) {
     const bool hasRestarted = member.brokerEpoch != -1 && member.brokerEpoch != image.broker(member.brokerId)->epoch;
     if (hasRestarted) return ErrorCode::IneligibleReplica;
   }
@@ -52,28 +52,67 @@ bool IsrChange::step() {
   return cursor_.step(
       request_.topics, &Request::TopicData::partitions,
       [this](const auto& topic) { outcome.response.topics.emplace_back().topicId = topic.topicId; },
-      [this](const auto& topic, const auto& asked) { change(context_.image.topic(topic.topicId), asked); });
+      [this](const auto& topic, const auto& proposal) { change(context_.image.topic(topic.topicId), proposal); });
 }
 
-void IsrChange::change(const image::TopicImage* topic, const Proposal& asked) {
+void IsrChange::change(const image::TopicImage* topic, const Proposal& proposal) {
   auto& result = outcome.response.topics.back().partitions.emplace_back();
-  result.partitionIndex = asked.partitionIndex;
-  const image::PartitionImage* partition = partitionOf(topic, asked.partitionIndex);
+  result.partitionIndex = proposal.partitionIndex;
+  const image::PartitionImage* partition = partitionOf(topic, proposal.partitionIndex);
   if (partition == nullptr)
     result.errorCode = topic == nullptr ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition;
-  else if (!seen_.emplace(topic->id, asked.partitionIndex).second)
+  else if (!seen_.emplace(topic->id, proposal.partitionIndex).second)
     result.errorCode = ErrorCode::InvalidRequest;
   else
-    result.errorCode = check(context_.image, *partition, request_.brokerId, asked);
+    result.errorCode = check(context_.image, *partition, request_.brokerId, proposal);
   if (result.errorCode != ErrorCode::None) return;
-  PartitionChange change(context_.image, *topic, asked.partitionIndex, ElectionRules::of(context_, *topic));
-  change.setIsr(isrOf(asked));
+  PartitionChange change(context_.image, *topic, proposal.partitionIndex, ElectionRules::of(context_, *topic));
+  change.setIsr(isrOf(proposal));
   if (!change.finish(outcome.records)) result.errorCode = ErrorCode::UnknownServerError;
   if (change.next().leader != partition->leader) result.errorCode = ErrorCode::NewLeaderElected;
   result.leaderId = change.next().leader;
   result.leaderEpoch = change.next().leaderEpoch;
   result.isr = change.next().isr;
   result.partitionEpoch = change.next().partitionEpoch;
+}
+
+DirectoryAssignment::DirectoryAssignment(const ControlContext& context, const Request& request) {
+  std::size_t entries = 0;
+  for (const auto& directory : request.directories) {
+    entries += directory.topics.empty();
+    for (const auto& topic : directory.topics) entries += std::max<std::size_t>(1, topic.partitions.size());
+  }
+  const image::BrokerImage* broker = context.image.broker(request.brokerId);
+  if (broker == nullptr || broker->epoch != request.brokerEpoch)
+    outcome.response.errorCode = ErrorCode::StaleBrokerEpoch;
+  else if (entries > kMaxReplicas)
+    outcome.response.errorCode = ErrorCode::InvalidRequest;
+  if (outcome.response.errorCode != ErrorCode::None) return;
+  for (const auto& directory : request.directories) {
+    auto& results = outcome.response.directories.emplace_back();
+    results.id = directory.id;
+    for (const auto& topic : directory.topics) {
+      results.topics.emplace_back().topicId = topic.topicId;
+      for (const auto& partition : topic.partitions) {
+        const ErrorCode error = assign(context, broker->id, directory.id, topic.topicId, partition.partitionIndex);
+        results.topics.back().partitions.push_back({partition.partitionIndex, error});
+      }
+    }
+  }
+}
+
+ErrorCode DirectoryAssignment::assign(const ControlContext& context, std::int32_t broker, const Uuid& directory,
+                                      const Uuid& topicId, std::int32_t index) {
+  const image::TopicImage* topic = context.image.topic(topicId);
+  const image::PartitionImage* partition = partitionOf(topic, index);
+  if (partition == nullptr) return topic == nullptr ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition;
+  if (!contains(partition->replicas, broker)) return ErrorCode::NotLeaderOrFollower;
+  // The other reserved ids mean "any directory", which would make a lost replica look available.
+  const bool isReserved = image::isReservedDirectory(directory) && directory != image::kLostDirectory;
+  if (isReserved || !seen_.emplace(topicId, index).second) return ErrorCode::InvalidRequest;
+  PartitionChange change(context.image, *topic, index, ElectionRules::of(context, *topic));
+  change.setDirectory(broker, directory);
+  return change.finish(outcome.records) ? ErrorCode::None : ErrorCode::UnknownServerError;
 }
 
 LeaderElection::LeaderElection(const ControlContext& context, const Request& request)

@@ -9,6 +9,7 @@
 #include "controller/partition_change.h"
 #include "protocol/43_elect_leaders.h"
 #include "protocol/56_alter_partition.h"
+#include "protocol/73_assign_replicas_to_dirs.h"
 #include "work/topic_cursor.h"
 
 namespace klamm::broker::controller {
@@ -18,17 +19,39 @@ namespace klamm::broker::controller {
 /// also remove itself. Threading: one thread.
 class IsrChange {
  public:
+  static constexpr bool kIsRoutine = true;
   using Request = protocol::AlterPartitionRequest;
   IsrChange(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
   Outcome<Request::Response> outcome;
 
  private:
-  void change(const image::TopicImage* topic, const Request::PartitionData& asked);
+  void change(const image::TopicImage* topic, const Request::PartitionData& proposal);
 
   const ControlContext& context_;
   const Request& request_;
   TopicCursor cursor_;
+  std::set<std::pair<Uuid, std::int32_t>> seen_;
+};
+
+/// Records in which log directories a broker has found its replicas (KIP-858). A replica that was offline because of
+/// its old directory may then lead again. Threading: one thread.
+class DirectoryAssignment {
+ public:
+  static constexpr bool kIsRoutine = true;
+  using Request = protocol::AssignReplicasToDirsRequest;
+  /// Apache Kafka's limit. It also bounds the time that the change takes.
+  static constexpr std::size_t kMaxReplicas = 2250;
+
+  DirectoryAssignment(const ControlContext& context, const Request& request);
+  static bool step() { return false; }
+
+  Outcome<Request::Response> outcome;
+
+ private:
+  [[nodiscard]] ErrorCode assign(const ControlContext& context, std::int32_t broker, const Uuid& directory,
+                                 const Uuid& topicId, std::int32_t index);
+
   std::set<std::pair<Uuid, std::int32_t>> seen_;
 };
 
@@ -54,6 +77,7 @@ class LeaderElection {
 /// Runs every leader.imbalance.check.interval.seconds. Restores preferred leaders, and holds unclean elections for
 /// topics that now allow them. Threading: one thread.
 struct PeriodicElection {
+  static constexpr bool kIsRoutine = true;
   struct Request {};
   PeriodicElection(const ControlContext& context, const Request& request);
   static bool step() { return false; }

@@ -30,6 +30,7 @@ struct VoterRemoval : VoterChange<protocol::RemoveRaftVoterRequest> {
 
 /// A voter reports its listeners to each new leader. Nothing is written if they are unchanged.
 struct VoterUpdate : VoterChange<protocol::UpdateRaftVoterRequest> {
+  static constexpr bool kIsRoutine = true;
   VoterUpdate(const ControlContext& context, const Request& request);
 };
 

@@ -2,7 +2,7 @@
 // * Waits for min bytes or the timeout. The first batch is always returned in full (KIP-74)
 // * Records are sent as ranges of segment files. A range ends at a batch boundary; Kafka may send a partial batch
 // * read_committed ends at the last stable offset and lists the aborted transactions that overlap the records
-// * A follower fetch is served only if that broker has a replica
+// * A follower fetch is served only if that broker has a replica, and the fetch carries its current broker epoch
 // Version notes:
 // * v7: sessions (KIP-227); v9: leader epochs are checked; v11: consumers may read from in-sync followers (KIP-392)
 // * v12: diverging epochs
@@ -47,9 +47,11 @@ FetchParams paramsOf(const Context& context, const Request& request) {
       fields::kReplicaState.contains(context.version()) ? request.replicaState.replicaId : request.replicaId;
   const std::int64_t epoch = request.replicaState.replicaEpoch;
   const image::BrokerImage* broker = context.broker.image->broker(replica);
+  const bool isCurrent = epoch == -1 || (broker != nullptr && epoch == broker->epoch);
   return {.replicaId = replica,
           .replicaEpoch = epoch,
-          .mayJoinIsr = broker != nullptr && broker->isActive() && (epoch == -1 || epoch == broker->epoch),
+          .mayJoinIsr = broker != nullptr && broker->isActive() && isCurrent,
+          .isOtherProcess = !isCurrent,
           .maxWait = Millis(std::max(0, request.maxWaitMs)),
           .minBytes = std::min(request.minBytes, limit),
           .maxBytes = limit,

@@ -20,7 +20,7 @@ std::optional<net::Endpoint> BrokerContext::addressOf(std::int32_t broker, std::
 void BrokerContext::requestProducerIds() {
   protocol::AllocateProducerIdsRequest request;
   request.brokerId = nodeId;
-  if (const auto* self = image->broker(nodeId)) request.brokerEpoch = self->epoch;
+  request.brokerEpoch = brokerEpoch;
   controller.allocateProducerIds(std::move(request), [this](const protocol::AllocateProducerIdsResponse& block) {
     ProducerIds& ids = replicas.producerIds();
     const bool isValid = block.producerIdStart >= 0 && block.producerIdLen > 0 &&

@@ -81,6 +81,8 @@ struct BrokerContext {
   raft::RaftDriver& raft;
   /// Set only on controller listeners. There, `controller` is the local one, which rejects changes unless it leads.
   controller::QuorumController* quorum = nullptr;
+  /// The epoch that the controller has granted to this process, or -1. The one in the image may be another process's.
+  std::int64_t brokerEpoch = -1;
 
   /// Returns a broker's advertised address for this listener, or nullopt.
   [[nodiscard]] std::optional<net::Endpoint> addressOf(std::int32_t broker, std::string_view listener) const;

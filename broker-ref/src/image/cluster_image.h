@@ -20,6 +20,9 @@ inline constexpr Uuid kLostDirectory{0, 2};
 /// Kafka's controller writes this until a broker with several log directories has chosen one. It is treated as zero.
 inline constexpr Uuid kUnassignedDirectory{0, 1};
 
+/// Kafka reserves the first 100 ids for meanings such as these.
+[[nodiscard]] inline bool isReservedDirectory(const Uuid& id) noexcept { return id.high == 0 && id.low < 100; }
+
 template <class T>
 [[nodiscard]] bool contains(const std::vector<T>& list, const T& item) {
   return std::find(list.begin(), list.end(), item) != list.end();

@@ -1,34 +1,86 @@
 #include "node/broker_lifecycle.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <utility>
+
+#include "base/check.h"
 
 namespace klamm::broker {
 namespace {
 
-constexpr auto kSoon = std::chrono::milliseconds(20);
+constexpr Millis kSoon{20};
+constexpr Millis kWhileLeaving{5};
 constexpr auto kTimeout = std::chrono::seconds(2);
 constexpr auto kWarnAfter = std::chrono::seconds(3);
 constexpr auto kWarnInterval = std::chrono::minutes(1);
 
-}  // namespace
-
-void BrokerLifecycle::contactControllerAfter(Duration time) {
-  options_.loop->cancel(timer_);
-  timer_ = options_.loop->schedule(options_.loop->now() + time, [this] {
-    timer_ = 0;
-    contactController();
-  });
+[[nodiscard]] std::string whyRejected(ErrorCode error) {
+  switch (error) {
+    case ErrorCode::DuplicateBrokerRegistration:
+      return "another process is running with this node.id";
+    case ErrorCode::UnsupportedVersion:
+      return "the cluster uses a feature level that this broker does not support (see 'klamm features describe')";
+    case ErrorCode::InvalidRegistration:
+      return "the registration is invalid; a log directory may be a copy of another one, with the same directory.id";
+    default:
+      return std::string(errorName(error));
+  }
 }
 
-void BrokerLifecycle::imageChanged() {
-  if (epoch_ >= 0 && isFenced_ && !isAsking_ && options_.metadataOffset() >= epoch_) contactControllerAfter({});
+[[nodiscard]] std::string whyLost(std::int32_t id, const image::BrokerImage* successor) {
+  if (successor == nullptr) return fmt::format("broker {} was unregistered, or replaced by another process", id);
+  const auto& endpoints = successor->endpoints;
+  const std::string where = endpoints.empty() ? "" : fmt::format(" at {}:{}", endpoints[0].host, endpoints[0].port);
+  return fmt::format("another process{} has replaced this one as broker {}; this one's log directories are out of date",
+                     where, id);
+}
+
+}  // namespace
+
+BrokerLifecycle::BrokerLifecycle(Options options, std::int64_t& epoch, controller::QuorumController& local,
+                                 ControllerChannel& channel)
+    : options_(std::move(options)), epoch_(epoch), local_(local), channel_(channel) {}
+
+void BrokerLifecycle::start() {
+  isFenced_ = epoch_ < 0;
+  timer_.setAfter(isFenced_ ? Duration() : options_.interval);
+}
+
+void BrokerLifecycle::wake() {
+  isDue_ = true;
+  timer_.setAfter({});
+}
+
+void BrokerLifecycle::leaderChanged() {
+  inFlight_.reset();
+  wake();
+}
+
+bool BrokerLifecycle::holdsId(const image::ClusterImage& image) {
+  const std::int32_t id = options_.registration.brokerId;
+  const image::BrokerImage* self = image.broker(id);
+  if (self != nullptr && (self->incarnation == incarnation() || self->incarnation == firstIncarnation_))
+    hasSeenRegistration_ = true;
+  else if (hasSeenRegistration_ || (epoch_ >= 0 && image.offset() >= epoch_))
+    fail(ErrorCode::StaleBrokerEpoch, whyLost(id, self));
+  return !isStopped_;
+}
+
+void BrokerLifecycle::imageApplied(const image::ClusterImage& image) {
+  std::vector<std::int32_t> live = image.liveBrokers();
+  const bool haveBrokersChanged = live != liveBrokers_;
+  liveBrokers_ = std::move(live);
+  if (epoch_ >= 0 && options_.metadataOffset() >= epoch_ && (isFenced_ || haveBrokersChanged)) wake();
 }
 
 void BrokerLifecycle::retractCleanStop(Random& random) {
   if (std::exchange(options_.registration.previousBrokerEpoch, -1) == -1) return;
   options_.registration.incarnationId = Uuid::random(random);
   epoch_ = -1;
-  contactControllerAfter({});
+  inFlight_.reset();
+  wake();
 }
 
 void BrokerLifecycle::noteSilence() {
@@ -39,79 +91,88 @@ void BrokerLifecycle::noteSilence() {
     options_.log.warn("this broker is waiting for a controller; electing one requires a majority of the voters. {}",
                       channel_.failures());
   }
-  contactControllerAfter(kSoon);
+  timer_.setAfter(kSoon);
 }
 
 template <class Request, class Local, class OnResponse>
-void BrokerLifecycle::ask(Request request, Local local, OnResponse onResponse) {
-  const std::int32_t leader = raft_.core().leaderId();
+void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) {
+  const std::int32_t leader = local_.quorum().leaderId();
   if (leader < 0) return noteSilence();
-  isAsking_ = true;
-  const auto onResult =
-      lifetime_.guard([this, onResponse, sentBy = incarnation()](Result<typename Request::Response> response) {
-        isAsking_ = false;
-        if (!response) return noteSilence();
-        warnAt_.reset();
-        if (sentBy != incarnation()) return contactControllerAfter({});
-        (this->*onResponse)(*response);
-      });
+  isDue_ = false;
+  const auto onResult = inFlight_.emplace().guard([this, onResponse](Result<typename Request::Response> response) {
+    inFlight_.reset();
+    if (!response) return noteSilence();
+    warnAt_.reset();
+    (this->*onResponse)(*response);
+  });
   if (local_.isActive()) return (local_.*local)(std::move(request), onResult);
-  channel_.ask(leader, client::Channel::Coordinator, std::move(request), {.timeout = kTimeout}, onResult);
+  channel_.send(leader, client::Channel::Coordinator, std::move(request), {.timeout = kTimeout}, onResult);
 }
 
 void BrokerLifecycle::contactController() {
-  if (isAsking_) return;
-  if (epoch_ < 0) {
-    return ask(options_.registration, &controller::QuorumController::registerBroker, &BrokerLifecycle::registered);
-  }
+  if (inFlight_ || isStopped_) return;
+  if (epoch_ < 0)
+    return send(options_.registration, &controller::QuorumController::registerBroker, &BrokerLifecycle::onRegistration);
   protocol::BrokerHeartbeatRequest request;
   request.brokerId = options_.registration.brokerId;
   request.brokerEpoch = epoch_;
   request.currentMetadataOffset = options_.metadataOffset();
   request.offlineLogDirs = options_.offlineDirectories();
   request.wantShutDown = left_ != nullptr;
-  ask(std::move(request), &controller::QuorumController::heartbeat, &BrokerLifecycle::answered);
+  send(std::move(request), &controller::QuorumController::heartbeat, &BrokerLifecycle::onHeartbeat);
 }
 
-void BrokerLifecycle::registered(const protocol::BrokerRegistrationResponse& response) {
-  if (response.errorCode == ErrorCode::None) {
-    epoch_ = response.brokerEpoch;
-    isFenced_ = true;
-    return contactControllerAfter(options_.metadataOffset() >= epoch_ ? Duration() : Duration(kSoon));
-  }
-  const bool isWorthLogging = response.errorCode != ErrorCode::NotController;
-  if (isWorthLogging) {
-    const bool lacksFeature = response.errorCode == ErrorCode::UnsupportedVersion;
-    options_.log.warn(
-        "the controller refuses to register this broker: {}",
-        lacksFeature
-            ? "the cluster uses a feature level that this broker does not support (see 'klamm features describe')"
-            : errorName(response.errorCode));
-  }
-  contactControllerAfter(isWorthLogging ? Duration(kTimeout) : Duration(kSoon));
-}
-
-void BrokerLifecycle::answered(const protocol::BrokerHeartbeatResponse& response) {
+void BrokerLifecycle::onRegistration(const protocol::BrokerRegistrationResponse& response) {
   const ErrorCode error = response.errorCode;
-  if (error == ErrorCode::BrokerIdNotRegistered || error == ErrorCode::StaleBrokerEpoch) {
-    epoch_ = -1;
-    return contactControllerAfter({});
-  }
-  if (error != ErrorCode::None) return contactControllerAfter(kSoon);
+  if (error == ErrorCode::NotController || error == ErrorCode::RequestTimedOut) return timer_.setAfter(kSoon);
+  if (error != ErrorCode::None) return onRejected(error);
+  if (response.brokerEpoch < 0) return onRejected(ErrorCode::UnknownServerError);
+  KLAMM_CHECK(epoch_ == -1);
+  epoch_ = response.brokerEpoch;
+  isFenced_ = true;
+  rejectedSince_.reset();
+  timer_.setAfter(options_.metadataOffset() >= epoch_ ? Duration() : Duration(kSoon));
+}
+
+/// A restarted broker is rejected until its previous process has been fenced, which usually takes milliseconds.
+void BrokerLifecycle::onRejected(ErrorCode error) {
+  const TimePoint now = options_.loop->now();
+  if (!rejectedSince_) rejectedSince_ = now;
+  const Duration waited = now - *rejectedSince_;
+  const std::string message = "the controller rejects this broker: " + whyRejected(error);
+  if (waited >= options_.registrationTimeout) return fail(error, message);
+  const bool isExpected = error == ErrorCode::DuplicateBrokerRegistration && waited < kWarnAfter;
+  if (!isExpected && !std::exchange(hasLoggedRejection_, true)) options_.log.warn("{}", message);
+  timer_.setAfter(std::clamp<Duration>(waited / 4, kWhileLeaving, kTimeout));
+}
+
+void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& response) {
+  const ErrorCode error = response.errorCode;
+  if (error == ErrorCode::BrokerIdNotRegistered || error == ErrorCode::StaleBrokerEpoch)
+    return fail(ErrorCode::StaleBrokerEpoch, whyLost(options_.registration.brokerId, nullptr));
+  if (error != ErrorCode::None) return timer_.setAfter(kSoon);
   isFenced_ = response.isFenced;
-  if (left_ && response.shouldShutDown) return left_();
-  contactControllerAfter(isFenced_ || left_ ? Duration(kSoon) : options_.interval);
+  if (left_ && response.shouldShutDown) return finishLeaving();
+  timer_.setAfter(isDue_ ? Duration() : left_ ? kWhileLeaving : isFenced_ ? kSoon : options_.interval);
+}
+
+void BrokerLifecycle::fail(ErrorCode code, std::string why) {
+  if (!std::exchange(isStopped_, true)) options_.failed(Error(code, std::move(why)));
 }
 
 void BrokerLifecycle::leave(Duration limit, std::function<void()> done) {
-  const auto once = std::make_shared<std::function<void()>>(std::move(done));
-  const auto finish = [once] {
-    if (const auto call = std::exchange(*once, nullptr)) call();
-  };
-  if (epoch_ < 0 || isFenced_) return finish();
-  left_ = finish;
-  contactControllerAfter({});
-  (void)options_.loop->schedule(options_.loop->now() + limit, finish);
+  if (epoch_ < 0 || isStopped_) return done();
+  left_ = std::move(done);
+  leaveTimer_.setAfter(limit);
+  wake();
+}
+
+/// Sends no more heartbeats, since the next one would unfence the broker.
+void BrokerLifecycle::finishLeaving() {
+  isStopped_ = true;
+  leaveTimer_.cancel();
+  inFlight_.reset();
+  std::exchange(left_, nullptr)();
 }
 
 }  // namespace klamm::broker

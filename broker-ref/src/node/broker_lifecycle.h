@@ -4,79 +4,90 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/lifetime.h"
 #include "controller/quorum_controller.h"
 #include "net/loop.h"
 #include "node/controller_channel.h"
+#include "work/timer.h"
 
 namespace klamm::broker {
 
 /// Registers the broker with the active controller and sends heartbeats.
 ///
-///     registered --has read its registration record---> live --wantShutDown--> fenced, leads no partitions
-///         ^                                              |
-///         +------------- another controller does not know this epoch
+///     registering --> registered --has read its registration record--> live --leave()--> fenced, leads no partitions
+///          |              |                                             |
+///          +--rejected--> failed <--its id is given to another process or unregistered
+///
+/// A process that has lost its id never registers again: its logs may lack what its successor has stored since.
 ///
 /// Threading: the loop.
 class BrokerLifecycle {
  public:
   struct Options {
     protocol::BrokerRegistrationRequest registration = {};
-    Duration interval = std::chrono::seconds(2);  ///< broker.heartbeat.interval.ms
+    Duration interval = std::chrono::seconds(2);              ///< broker.heartbeat.interval.ms
+    Duration registrationTimeout = std::chrono::seconds(60);  ///< for how long the controller may reject the broker
     std::function<std::int64_t()> metadataOffset = {};
     std::function<std::vector<Uuid>()> offlineDirectories = {};
+    std::function<void(Error)> failed = {};  ///< called once; the node must stop
     net::Loop* loop = nullptr;
     Log log = {};
   };
-  BrokerLifecycle(Options options, controller::QuorumController& local, const raft::RaftDriver& raft,
-                  ControllerChannel& channel)
-      : options_(std::move(options)), local_(local), raft_(raft), channel_(channel) {}
-  ~BrokerLifecycle() {
-    lifetime_.end();
-    options_.loop->cancel(timer_);
-  }
 
-  void start() { contactControllerAfter({}); }
-  /// Call this instead of start() for a broker that is already registered and live.
-  void resume(std::int64_t epoch) {
-    epoch_ = epoch;
-    isFenced_ = false;
-    contactControllerAfter(options_.interval);
-  }
-  /// Sends the next heartbeat now, so that other brokers take over the partitions of a failed directory.
-  void directoryFailed() { contactControllerAfter({}); }
-  /// Call when the metadata advances. A broker that is waiting to be unfenced reports its progress immediately.
-  void imageChanged();
-  [[nodiscard]] std::int64_t epoch() const noexcept { return epoch_; }
+  /// Keeps `epoch` set to the epoch that this process was granted, or -1.
+  BrokerLifecycle(Options options, std::int64_t& epoch, controller::QuorumController& local,
+                  ControllerChannel& channel);
+
+  /// Registers the broker. If it already has an epoch, it is live and only sends heartbeats.
+  void start();
+  /// Contacts the controller as soon as possible, for example to report a failed directory.
+  void wake();
+  /// Gives up waiting for the previous active controller, which may be frozen.
+  void leaderChanged();
+  /// Call with each committed image before acting on it. Returns false if the image is not meant for this process,
+  /// because it has lost its id.
+  [[nodiscard]] bool holdsId(const image::ClusterImage& image);
+  /// Reports progress immediately if the controller may be waiting for it: to unfence this broker, or to let another
+  /// one stop.
+  void imageApplied(const image::ClusterImage& image);
   /// Call if a log turns out to be damaged. If the current registration reported a clean shutdown, registers again
   /// under a new incarnation id without that claim.
   void retractCleanStop(Random& random);
   [[nodiscard]] const Uuid& incarnation() const noexcept { return options_.registration.incarnationId; }
-  /// Asks to be fenced. Calls `done` once the broker is fenced, or after `limit` without a response.
+  /// Asks to be fenced. Calls `done` once the other brokers know the new leaders, or after `limit`.
   void leave(Duration limit, std::function<void()> done);
 
  private:
   void contactController();
-  void contactControllerAfter(Duration time);
   void noteSilence();
   template <class Request, class Local, class OnResponse>
-  void ask(Request request, Local local, OnResponse onResponse);
-  void registered(const protocol::BrokerRegistrationResponse& response);
-  void answered(const protocol::BrokerHeartbeatResponse& response);
+  void send(Request request, Local local, OnResponse onResponse);
+  void onRegistration(const protocol::BrokerRegistrationResponse& response);
+  void onRejected(ErrorCode error);
+  void onHeartbeat(const protocol::BrokerHeartbeatResponse& response);
+  void fail(ErrorCode code, std::string why);
+  void finishLeaving();
 
   Options options_;
+  std::int64_t& epoch_;
   controller::QuorumController& local_;
-  const raft::RaftDriver& raft_;
   ControllerChannel& channel_;
-  std::int64_t epoch_ = -1;
+  const Uuid firstIncarnation_ = incarnation();
+  bool hasSeenRegistration_ = false;
   bool isFenced_ = true;
-  bool isAsking_ = false;
+  bool isStopped_ = false;                 ///< it has failed or left, and sends nothing more
+  bool isDue_ = false;                     ///< another request must follow the one in flight at once
+  std::optional<Lifetime> inFlight_ = {};  ///< of the request whose response is awaited
+  std::vector<std::int32_t> liveBrokers_ = {};
   std::function<void()> left_ = {};       ///< the callback passed to leave()
   std::optional<TimePoint> warnAt_ = {};  ///< when to log that there is no controller
-  net::TimerId timer_ = 0;
-  Lifetime lifetime_;
+  std::optional<TimePoint> rejectedSince_ = {};
+  bool hasLoggedRejection_ = false;
+  Timer timer_{*options_.loop, [this] { contactController(); }};
+  Timer leaveTimer_{*options_.loop, [this] { finishLeaving(); }};
 };
 
 }  // namespace klamm::broker

@@ -27,7 +27,7 @@ std::string ControllerChannel::failures() {
   const auto add = [&](std::int32_t node, const std::string& name) {
     Error why = peers_.network().status(node, client::Channel::Coordinator).lastFailure;
     if (!why) why = peers_.network().status(node, client::Channel::Fetch).lastFailure;
-    if (why) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, why.message());
+    if (why) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, describeFailure(why));
   };
   for (const raft::Voter& voter : raft_->core().voterSet().voters) add(voter.id, fmt::format("node {}", voter.id));
   for (std::int32_t node = 0; const net::Endpoint& server : options_.peers.bootstrapServers)
@@ -38,7 +38,7 @@ std::string ControllerChannel::failures() {
 template <class Wire, class Raft>
 void ControllerChannel::sendAs(std::int32_t to, client::Channel channel, const Raft& request, Done done) {
   client::CallOptions how{.timeout = options_.requestTimeout};
-  Wire wire = raft::toWire(request, options_.clusterId, to);
+  Wire wire = raft::toWire(request, options_.peers.clusterId, to);
   if constexpr (std::is_same_v<Wire, protocol::FetchRequest>) {
     how.minVersion = protocol::versions::fetch_request::kReplicaState.first;
     wire.maxBytes = options_.fetchBytes;
@@ -46,18 +46,18 @@ void ControllerChannel::sendAs(std::int32_t to, client::Channel channel, const R
   if constexpr (std::is_same_v<Wire, protocol::FetchSnapshotRequest>) wire.maxBytes = options_.snapshotBytes;
   if constexpr (requires { wire.leaderEndpoints; }) raft::copyListeners(options_.ownListeners, wire.leaderEndpoints);
   const bool hasAddress = to < 0 || raft_->addressOf(to, options_.listener) != nullptr;
-  ask(to, channel, std::move(wire), how,
-      [this, hasAddress, done = std::make_unique<Done>(std::move(done))](Result<typename Wire::Response> response) {
-        if (!response) return (*done)(Silence{.isRefused = !hasAddress || isRefusal(response.error())});
-        const auto nodes = std::move(response->nodeEndpoints);
-        auto answer = raft::fromWire(*std::move(response));
-        for (const auto& node : nodes) {
-          if (node.nodeId == answer.known.leaderId)
-            raft_->noteLeaderAddress(answer.known,
-                                     {{options_.listener, node.host, static_cast<std::uint16_t>(node.port)}});
-        }
-        (*done)(std::move(answer));
-      });
+  send(to, channel, std::move(wire), how,
+       [this, hasAddress, done = std::make_unique<Done>(std::move(done))](Result<typename Wire::Response> response) {
+         if (!response) return (*done)(Silence{.isRefused = !hasAddress || isAbsent(response.error())});
+         const auto nodes = std::move(response->nodeEndpoints);
+         auto decoded = raft::fromWire(*std::move(response));
+         for (const auto& node : nodes) {
+           if (node.nodeId == decoded.known.leaderId)
+             raft_->noteLeaderAddress(decoded.known,
+                                      {{options_.listener, node.host, static_cast<std::uint16_t>(node.port)}});
+         }
+         (*done)(std::move(decoded));
+       });
 }
 
 void ControllerChannel::send(std::int32_t to, const raft::Request& request, Done done) {

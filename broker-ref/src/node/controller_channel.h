@@ -20,7 +20,6 @@ class ControllerChannel final : public raft::QuorumNetwork {
  public:
   struct Options {
     PeerClient::Options peers = {};
-    std::string clusterId = {};
     Duration requestTimeout = std::chrono::seconds(2);  ///< controller.quorum.request.timeout.ms
     std::string listener = {};                          ///< the name of the controllers' listener to use
     std::vector<raft::VoterListener> ownListeners = {};
@@ -37,10 +36,10 @@ class ControllerChannel final : public raft::QuorumNetwork {
   void send(std::int32_t to, const raft::Request& request, Done done) override;
   /// `callback` takes Result<Request::Response>.
   template <class Request, class Callback>
-  void ask(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& how,
-           Callback&& callback) {
+  void send(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& how,
+            Callback&& callback) {
     learnAddress(controller);
-    peers_.ask(controller, channel, std::move(request), how, std::forward<Callback>(callback));
+    peers_.send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
   }
   /// Returns the last connection failure of each controller: "node 2: ...; node 3: ...".
   [[nodiscard]] std::string failures();

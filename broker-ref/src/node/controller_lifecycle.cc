@@ -16,7 +16,7 @@ ControllerLifecycle::ControllerLifecycle(Options options, controller::Controller
 }
 
 void ControllerLifecycle::wake() {
-  if (!isAsking_ && !timer_.isSet()) timer_.setAfter({});
+  if (!isInFlight_ && !timer_.isSet()) timer_.setAfter({});
 }
 
 template <class Request>
@@ -30,10 +30,10 @@ Request ControllerLifecycle::requestFor(const raft::Voter& voter) const {
 }
 
 template <class OnSuccess>
-auto ControllerLifecycle::whenAnswered(OnSuccess onSuccess) {
-  isAsking_ = true;
+auto ControllerLifecycle::onResponse(OnSuccess onSuccess) {
+  isInFlight_ = true;
   return lifetime_.guard([this, onSuccess](const auto& response) {
-    isAsking_ = false;
+    isInFlight_ = false;
     // UnsupportedVersion counts as success: it means that this cluster does not need the request.
     if (response.errorCode == ErrorCode::None || response.errorCode == ErrorCode::UnsupportedVersion) onSuccess();
     timer_.setAfter(kRegistrationBackoff);
@@ -43,7 +43,7 @@ auto ControllerLifecycle::whenAnswered(OnSuccess onSuccess) {
 void ControllerLifecycle::step() {
   if (quorum_.leaderId() < 0) return;
   if (!isRegistered_)
-    return controller_.registerController(options_.registration, whenAnswered([this] { isRegistered_ = true; }));
+    return controller_.registerController(options_.registration, onResponse([this] { isRegistered_ = true; }));
   if (quorum_.isVoter()) return updateVoter();
   if (options_.joinsVoters && quorum_.voterSet().isDynamic()) join();
 }
@@ -54,7 +54,7 @@ void ControllerLifecycle::updateVoter() {
   auto request = requestFor<protocol::UpdateRaftVoterRequest>(options_.self);
   request.currentLeaderEpoch = quorum_.epoch();
   request.kRaftVersionFeature.maxSupportedVersion = options_.self.maxVersion;
-  controller_.updateRaftVoter(std::move(request), whenAnswered([this, epoch = quorum_.epoch()] {
+  controller_.updateRaftVoter(std::move(request), onResponse([this, epoch = quorum_.epoch()] {
                                 updatedEpoch_ = epoch;
                                 options_.joinsVoters = false;  // any later removal is deliberate, so do not rejoin
                               }));
@@ -62,10 +62,10 @@ void ControllerLifecycle::updateVoter() {
 
 void ControllerLifecycle::join() {
   if (const raft::Voter* lostDisk = quorum_.voterSet().find(options_.self.id))
-    return controller_.removeRaftVoter(requestFor<protocol::RemoveRaftVoterRequest>(*lostDisk), whenAnswered([] {}));
+    return controller_.removeRaftVoter(requestFor<protocol::RemoveRaftVoterRequest>(*lostDisk), onResponse([] {}));
   auto request = requestFor<protocol::AddRaftVoterRequest>(options_.self);
   request.timeoutMs = 2000;
-  controller_.addRaftVoter(std::move(request), whenAnswered([] {}));
+  controller_.addRaftVoter(std::move(request), onResponse([] {}));
 }
 
 }  // namespace klamm::broker

@@ -35,14 +35,14 @@ class ControllerLifecycle {
   template <class Request>
   [[nodiscard]] Request requestFor(const raft::Voter& voter) const;
   template <class OnSuccess>
-  [[nodiscard]] auto whenAnswered(OnSuccess onSuccess);
+  [[nodiscard]] auto onResponse(OnSuccess onSuccess);
 
   Options options_;
   controller::ControllerClient& controller_;
   const raft::QuorumCore& quorum_;
   Timer timer_;
   bool isRegistered_ = false;
-  bool isAsking_ = false;
+  bool isInFlight_ = false;
   std::int32_t updatedEpoch_ = -1;  ///< the last epoch whose leader has received our listeners
   Lifetime lifetime_;
 };

@@ -1,7 +1,6 @@
 #include "node/controller_proxy.h"
 
 #include <algorithm>
-#include <span>
 #include <type_traits>
 #include <utility>
 
@@ -18,17 +17,8 @@ constexpr auto kRetryAfter = std::chrono::milliseconds(20);
 /// A healthy broker reads a metadata record within milliseconds of its commit.
 constexpr auto kMaxImageWait = std::chrono::seconds(2);
 
-// These return the parts of a response that carry error codes.
-auto& entriesOf(protocol::CreateTopicsResponse& response) { return response.topics; }
-auto& entriesOf(protocol::DeleteTopicsResponse& response) { return response.responses; }
-auto& entriesOf(protocol::CreatePartitionsResponse& response) { return response.results; }
-auto& entriesOf(protocol::AlterConfigsResponse& response) { return response.responses; }
-auto& entriesOf(protocol::IncrementalAlterConfigsResponse& response) { return response.responses; }
-template <class Response>
-  requires requires(Response response) { response.errorCode; }
-std::span<Response> entriesOf(Response& response) {
-  return {&response, 1};
-}
+using controller::entriesOf;
+
 template <class Response>
 bool isNotController(Response& response) {
   auto&& entries = entriesOf(response);
@@ -81,7 +71,7 @@ client::CallOptions optionsFor(Duration timeout) {
 }  // namespace
 
 template <class Request>
-struct ControllerProxy::Asked {
+struct ControllerProxy::Call {
   Request request = {};
   controller::Done<typename Request::Response> done = {};
   void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>) = nullptr;
@@ -94,55 +84,54 @@ void ControllerProxy::submit(
     void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>)) {
   // No other node could take over, so there is no need to keep the request for a retry.
   if (local_.isActive() && raft_.core().isSoleVoter()) return (local_.*change)(std::move(request), std::move(done));
-  auto asked = std::make_shared<Asked<Request>>();
-  asked->request = std::move(request);
-  asked->done = std::move(done);
-  asked->change = change;
-  asked->until =
-      loop_.now() + std::chrono::milliseconds(std::max(controller::timeoutOf(asked->request), kMinTimeoutMs));
-  attempt(std::move(asked));
+  auto call = std::make_shared<Call<Request>>();
+  call->request = std::move(request);
+  call->done = std::move(done);
+  call->change = change;
+  call->until = loop_.now() + std::chrono::milliseconds(std::max(controller::timeoutOf(call->request), kMinTimeoutMs));
+  attempt(std::move(call));
 }
 
 template <class Request>
-void ControllerProxy::attempt(std::shared_ptr<Asked<Request>> asked) {
+void ControllerProxy::attempt(std::shared_ptr<Call<Request>> call) {
   const std::int32_t leader = raft_.core().leaderId();
   const TimePoint now = loop_.now();
-  const bool isLate = now >= asked->until;
-  if (local_.isActive() || isLate) {  // a node that does not lead refuses each entry
-    return (local_.*asked->change)(asked->request,
-                                   lifetime_.guard([this, asked, isLate](typename Request::Response response) {
-                                     if (isNotController(response)) {
-                                       if (!isLate) return again(asked);
-                                       setTimedOut(response);
-                                     }
-                                     asked->done(std::move(response));
-                                   }));
+  const bool isLate = now >= call->until;
+  if (local_.isActive() || isLate) {  // a node that does not lead rejects each entry
+    return (local_.*call->change)(call->request,
+                                  lifetime_.guard([this, call, isLate](typename Request::Response response) {
+                                    if (isNotController(response)) {
+                                      if (!isLate) return again(call);
+                                      setTimedOut(response);
+                                    }
+                                    call->done(std::move(response));
+                                  }));
   }
-  if (leader < 0) return again(std::move(asked));
+  if (leader < 0) return again(std::move(call));
   // Only version 0 has allowDowngrade.
   if constexpr (std::is_same_v<Request, protocol::UpdateFeaturesRequest>) {
-    for (auto& update : asked->request.featureUpdates)
+    for (auto& update : call->request.featureUpdates)
       if (std::exchange(update.allowDowngrade, false)) update.upgradeType = 2;
   }
-  channel_.ask(leader, client::Channel::General, asked->request, optionsFor<Request>(asked->until - now),
-               lifetime_.guard([this, asked](Result<typename Request::Response> response) {
-                 if (!response || isNotController(*response)) return again(asked);
-                 deliver(asked, *std::move(response));
-               }));
+  channel_.send(leader, client::Channel::General, call->request, optionsFor<Request>(call->until - now),
+                lifetime_.guard([this, call](Result<typename Request::Response> response) {
+                  if (!response || isNotController(*response)) return again(call);
+                  deliver(call, *std::move(response));
+                }));
 }
 
 template <class Request>
-void ControllerProxy::again(std::shared_ptr<Asked<Request>> asked) {
+void ControllerProxy::again(std::shared_ptr<Call<Request>> call) {
   (void)loop_.schedule(loop_.now() + kRetryAfter,
-                       lifetime_.guard([this, asked = std::move(asked)]() mutable { attempt(std::move(asked)); }));
+                       lifetime_.guard([this, call = std::move(call)]() mutable { attempt(std::move(call)); }));
 }
 
 template <class Request>
-void ControllerProxy::deliver(std::shared_ptr<Asked<Request>> asked, typename Request::Response response) {
-  if (isValidateOnly(asked->request) || isSeen(response, image_())) return asked->done(std::move(response));
+void ControllerProxy::deliver(std::shared_ptr<Call<Request>> call, typename Request::Response response) {
+  if (isValidateOnly(call->request) || isSeen(response, image_())) return call->done(std::move(response));
   const auto held = std::make_shared<typename Request::Response>(std::move(response));
   wait({.isSeen = [held](const image::ClusterImage& image) { return isSeen(*held, image); },
-        .answer = [asked, held] { asked->done(std::move(*held)); },
+        .respond = [call, held] { call->done(std::move(*held)); },
         .until = loop_.now() + kMaxImageWait});
 }
 
@@ -157,7 +146,7 @@ void ControllerProxy::imageChanged() {
     Waiting first = std::move(waiting_.front());
     waiting_.pop_front();
     if (loop_.now() >= first.until || first.isSeen(image_()))
-      first.answer();
+      first.respond();
     else
       waiting_.push_back(std::move(first));
   }
@@ -175,27 +164,27 @@ void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescript
   protocol::DescribeQuorumRequest request;
   request.topics.emplace_back().topicName = raft::kMetadataTopic;
   request.topics.back().partitions.emplace_back();
-  channel_.ask(leader, client::Channel::General, std::move(request), {.timeout = std::chrono::seconds(2)},
-               lifetime_.guard([done = std::make_unique<controller::Done<controller::QuorumDescription>>(
-                                    std::move(done))](const Result<protocol::DescribeQuorumResponse>& response) {
-                 controller::QuorumDescription quorum{.error = ErrorCode::NotLeaderOrFollower};
-                 if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1)
-                   return (*done)(std::move(quorum));
-                 const auto& described = response->topics[0].partitions[0];
-                 quorum.error = described.errorCode;
-                 quorum.leaderId = described.leaderId;
-                 quorum.epoch = described.leaderEpoch;
-                 quorum.highWatermark = described.highWatermark;
-                 const auto take = [](const auto& from, auto& to) {
-                   for (const auto& state : from)
-                     to.push_back({state.replicaId, state.replicaDirectoryId, state.logEndOffset,
-                                   state.lastFetchTimestamp, state.lastCaughtUpTimestamp});
-                 };
-                 take(described.currentVoters, quorum.voters);
-                 take(described.observers, quorum.observers);
-                 quorum.nodes = response->nodes;
-                 (*done)(std::move(quorum));
-               }));
+  channel_.send(leader, client::Channel::General, std::move(request), {.timeout = std::chrono::seconds(2)},
+                lifetime_.guard([done = std::make_unique<controller::Done<controller::QuorumDescription>>(
+                                     std::move(done))](const Result<protocol::DescribeQuorumResponse>& response) {
+                  controller::QuorumDescription quorum{.error = ErrorCode::NotLeaderOrFollower};
+                  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1)
+                    return (*done)(std::move(quorum));
+                  const auto& described = response->topics[0].partitions[0];
+                  quorum.error = described.errorCode;
+                  quorum.leaderId = described.leaderId;
+                  quorum.epoch = described.leaderEpoch;
+                  quorum.highWatermark = described.highWatermark;
+                  const auto take = [](const auto& from, auto& to) {
+                    for (const auto& state : from)
+                      to.push_back({state.replicaId, state.replicaDirectoryId, state.logEndOffset,
+                                    state.lastFetchTimestamp, state.lastCaughtUpTimestamp});
+                  };
+                  take(described.currentVoters, quorum.voters);
+                  take(described.observers, quorum.observers);
+                  quorum.nodes = response->nodes;
+                  (*done)(std::move(quorum));
+                }));
 }
 
 }  // namespace klamm::broker

@@ -35,21 +35,21 @@ class ControllerProxy final : public controller::ControllerClient {
 
  private:
   template <class Request>
-  struct Asked;
+  struct Call;
   template <class Request>
   void submit(Request request, controller::Done<typename Request::Response> done,
               void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>));
   template <class Request>
-  void attempt(std::shared_ptr<Asked<Request>> asked);
+  void attempt(std::shared_ptr<Call<Request>> call);
   template <class Request>
-  void again(std::shared_ptr<Asked<Request>> asked);
+  void again(std::shared_ptr<Call<Request>> call);
   template <class Request>
-  void deliver(std::shared_ptr<Asked<Request>> asked, typename Request::Response response);
+  void deliver(std::shared_ptr<Call<Request>> call, typename Request::Response response);
 
   /// A response that is held until this broker's image reflects it, or until a deadline.
   struct Waiting {
     std::function<bool(const image::ClusterImage&)> isSeen = {};
-    std::function<void()> answer = {};
+    std::function<void()> respond = {};
     TimePoint until = {};
   };
   void wait(Waiting waiting);

@@ -1,5 +1,7 @@
 #include "node/node.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "controller/configs_control.h"
@@ -11,16 +13,31 @@ namespace {
 /// Returns true for a standalone node. Only such a node may make itself the leader of all its partitions at startup.
 Result<bool> isAlone(NodeParts& parts) {
   if (!parts.quorum.isBroker || !parts.raft->core().isSoleVoter()) return false;
-  KLAMM_TRY_ASSIGN(const bool knowsOthers, parts.controller->knowsOtherBrokers());
-  return !knowsOthers || !parts.channel;
+  KLAMM_TRY_ASSIGN(const bool knowsOthers, parts.controller->knowsOtherNodes());
+  if (!knowsOthers || parts.channel) return !knowsOthers;
+  return fail(
+      ErrorCode::InvalidConfig,
+      fmt::format("data directory {} belongs to a cluster of several nodes, so this node cannot run alone: start "
+                  "it with its properties file, which names a controller listener",
+                  parts.logs->metadataDirectory().path));
+}
+
+/// Opens the node's files, and returns isAlone(). A start that is rejected here keeps the marks of a clean shutdown, so
+/// that the replicas stay eligible to lead.
+Result<bool> open(NodeParts& parts) {
+  const Status opened = parts.open();
+  Result<bool> alone = opened ? isAlone(parts) : fail(opened.error());
+  if (!alone && parts.logs && parts.logs->metadataDirectory().cleanShutdown) (void)parts.closeLogs();
+  return alone;
 }
 
 Status startAlone(NodeParts& parts) {
   KLAMM_TRY(parts.controller->start(parts.registration()));
   KLAMM_TRY(controller::checkStoredSecurity(*parts.controller->image(), parts.options.config, parts.nodeId));
   parts.wire();
+  parts.context->brokerEpoch = parts.controller->brokerEpoch();
   parts.startup->openNow();
-  if (parts.lifecycle) parts.lifecycle->resume(parts.controller->brokerEpoch());
+  if (parts.lifecycle) parts.lifecycle->start();
   parts.snapshots->imageChanged();
   parts.armController();
   return {};
@@ -32,7 +49,7 @@ Status startMember(NodeParts& parts) {
     if (endpoint.host.empty()) endpoint.host = parts.options.defaultHosts[endpoint.listener];
   parts.wire();
   // A controller-only node has no partition directories to remove, so it need not track deleted topics.
-  if (!parts.quorum.isBroker) (void)parts.controller->takeDeletedTopics();
+  if (!parts.quorum.isBroker) (void)parts.controller->images().takeDeletedTopics();
   KLAMM_TRY(parts.controller->join());
   if (parts.lifecycle) parts.lifecycle->start();
   return {};
@@ -47,8 +64,7 @@ Node::~Node() = default;
 Result<std::unique_ptr<Node>> Node::start(Options options) {
   if (options.quorumWorker == nullptr) options.quorumWorker = &options.worker;
   auto parts = std::make_unique<NodeParts>(std::move(options));
-  KLAMM_TRY(parts->open());
-  KLAMM_TRY_ASSIGN(const bool alone, isAlone(*parts));
+  KLAMM_TRY_ASSIGN(const bool alone, open(*parts));
   KLAMM_TRY(alone ? startAlone(*parts) : startMember(*parts));
   parts->takeFailures();
   if (parts->failure) return fail(*parts->failure);
@@ -60,7 +76,8 @@ BrokerContext& Node::context() noexcept { return *parts_->context; }
 BrokerContext& Node::controllerContext() noexcept { return *parts_->controllerContext; }
 
 void Node::leave(std::function<void()> done) {
-  if (!parts_->lifecycle || parts_->context->image->brokers().size() < 2) return done();
+  const bool isOnlyNode = parts_->raft->core().isSoleVoter() && parts_->context->image->brokers().size() < 2;
+  if (!parts_->lifecycle || isOnlyNode) return done();
   if (!parts_->options.config.flag("controlled.shutdown.enable")) return done();
   parts_->lifecycle->leave(std::chrono::seconds(1), std::move(done));
 }
@@ -71,13 +88,13 @@ void Node::close() {
   // If records were lost and the broker is not live yet, the controller may not know. This stop must not count as
   // clean.
   if (parts_->lifecycle && (isLive() || parts_->logs->cleanBrokerEpoch() != -1))
-    parts_->logs->setBrokerEpoch(parts_->lifecycle->epoch());
+    parts_->logs->setBrokerEpoch(parts_->context->brokerEpoch);
   parts_->brokerWatch.reset();
   parts_->replication.reset();
-  if (parts_->brokerPeers) parts_->brokerPeers->close();
   parts_->slices.close();
   parts_->publisher->close();
   parts_->transactions->close();
+  if (parts_->brokerPeers) parts_->brokerPeers->close();
   parts_->groups->close();
   parts_->replicas->close();
   parts_->controller->close();
@@ -89,12 +106,6 @@ void Node::close() {
   parts_->controllerTimer.cancel();
 }
 
-Status Node::closeLogs() {
-  parts_->takeFailures();  // handles the failures that the loop did not get to
-  const Status metadata = parts_->metadata->close();
-  if (!metadata) parts_->logs->markMetadataUnclean();
-  const Status logs = parts_->logs->close();
-  return metadata ? logs : metadata;
-}
+Status Node::closeLogs() { return parts_->closeLogs(); }
 
 }  // namespace klamm::broker

@@ -28,8 +28,8 @@ struct NodeParts;
 ///     sole voter and broker: start(): directories locked -> metadata replayed -> epoch + 1, registered
 ///         -> partitions opened
 ///     any other node: start(): directories locked -> the loop runs: a leader is elected, metadata arrives, the broker
-///                     registers -> live()
-///     leave(): leadership handed over     close(): waiting requests answered
+///                     registers -> caughtUp() -> unfenced -> live()
+///     leave(): leadership handed over     close(): waiting requests completed
 ///     closeLogs(): files closed, directories marked clean
 ///
 /// All dependencies are injected, so tests can run whole nodes in virtual time on a failing disk.
@@ -52,7 +52,8 @@ class Node {
     std::vector<image::BrokerEndpoint> controllerEndpoints = {};  ///< the addresses of this node's controller
     /// Identifies this boot of the operating system. An unchanged id rules out a power loss. Empty if unknown.
     std::string bootId = {};
-    /// Called once, on the loop, when the last log directory fails or the metadata cannot be written. The owner must
+    /// Called once, on the loop, when the last log directory fails, the metadata cannot be written, or the broker
+    /// has lost its id or cannot get it. The owner must
     /// then stop the node.
     std::function<void(Error)> failed = {};
     net::Transport* transport = nullptr;              ///< connects to other nodes; optional for a standalone node
@@ -61,7 +62,9 @@ class Node {
     std::shared_ptr<const net::TlsContext> brokerTls = {};
     /// Used to format empty directories. If it is empty, only a standalone node formats them, with a new id.
     std::string clusterId = {};
-    /// Called once, on the loop, when a member of a cluster may serve clients.
+    /// Called once, on the loop, when a member of a cluster has read the metadata. It must accept clients from then on.
+    std::function<void()> caughtUp = {};
+    /// Called once, on the loop, when the other brokers list this member too.
     std::function<void()> live = {};
   };
 
@@ -77,11 +80,11 @@ class Node {
   [[nodiscard]] BrokerContext& context() noexcept;
   /// Returns the context for the controller listeners.
   [[nodiscard]] BrokerContext& controllerContext() noexcept;
-  /// Hands leadership over to other nodes within a second.
+  /// Hands leadership over. Calls `done` once the other brokers know the new leaders, or after a second.
   void leave(std::function<void()> done);
   /// Returns the leader of the metadata quorum. Any thread.
   [[nodiscard]] raft::Leadership leadership() const noexcept;
-  /// Answers all waiting requests. No request may arrive afterwards.
+  /// Responds to all waiting requests. No request may arrive afterwards.
   void close();
   /// Closes the logs and marks the directories clean. Fails when a file could not be written.
   [[nodiscard]] Status closeLogs();

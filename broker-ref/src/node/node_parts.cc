@@ -71,9 +71,8 @@ Status NodeParts::openQuorum() {
   quorum.core.self.directory = logs->metadataDirectory().id;
   if (!quorum.isController || !quorum.ownListeners.empty()) {
     channel = std::make_unique<ControllerChannel>(ControllerChannel::Options{
-        .peers = {options.transport, &options.random, nodeId, options.tls, quorum.requestTimeout,
+        .peers = {options.transport, &options.random, nodeId, identity.clusterId, options.tls, quorum.requestTimeout,
                   quorum.bootstrapServers},
-        .clusterId = identity.clusterId,
         .requestTimeout = quorum.requestTimeout,
         .listener = quorum.listener,
         .ownListeners = quorum.ownListeners,
@@ -138,10 +137,12 @@ void NodeParts::makeLifecycles() {
   how.registration.previousBrokerEpoch = logs->cleanBrokerEpoch();
   how.offlineDirectories = [this] { return logs->offlineDirectories(); };
   how.interval = std::chrono::milliseconds(options.config.number("broker.heartbeat.interval.ms"));
+  how.registrationTimeout = Millis(options.config.number("initial.broker.registration.timeout.ms"));
+  how.failed = [this](const Error& error) { fail(error); };
   how.metadataOffset = [this] { return startup->metadataOffset(); };
   how.loop = &options.loop;
   how.log = options.log;
-  lifecycle = std::make_unique<BrokerLifecycle>(std::move(how), *controller, *raft, *channel);
+  lifecycle = std::make_unique<BrokerLifecycle>(std::move(how), context->brokerEpoch, *controller, *channel);
 }
 
 void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
@@ -149,12 +150,16 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
   controllerContext->image = image;
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
+  if (brokerPeers)
+    brokerPeers->learnBrokers(
+        *image, [this](std::int32_t id) { return controllerContext->addressOf(id, options.brokerListener); });
   if (brokerWatch && delta.brokersChanged) brokerWatch->wake();
   if ((startup->isLive() || !quorum.isBroker) &&
       delta.changedConfigs.contains({image::ConfigResourceType::Broker, std::to_string(nodeId)})) {
     const Status secure = controller::checkStoredSecurity(*image, options.config, nodeId);
     if (!secure) options.log.error("{}", secure.error().context());
   }
+  if (lifecycle && !lifecycle->holdsId(*image)) return applied();
   startup->publish(std::move(image), std::move(delta), std::move(applied));
 }
 
@@ -169,9 +174,12 @@ void NodeParts::wire() {
   const auto sessionSlots = options.config.number("max.incremental.fetch.session.cache.slots");
   fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slices,
                                            options.random);
-  const PeerClient::Options peers{options.transport, &options.random, nodeId, options.brokerTls};
+  if (channel) {
+    brokerPeers = std::make_unique<PeerClient>(
+        PeerClient::Options{options.transport, &options.random, nodeId, identity.clusterId, options.brokerTls});
+  }
   transactions = std::make_unique<TransactionServices>(TransactionServices::Options{
-      contextPointer, options.config, *replicas, options.loop, options.log, peers, options.brokerListener});
+      contextPointer, nodeId, options.config, *replicas, options.loop, options.random, options.log, brokerPeers.get()});
   const auto groupConfig = coordinator::GroupConfig::from(options.config);
   groups = std::make_unique<coordinator::GroupCoordinator>(
       nodeId, groupConfig,
@@ -192,8 +200,8 @@ void NodeParts::wire() {
                                             topicCreator, *logs, *replicas, *groups, transactions->coordinator(),
                                             transactions->gate(), *fetches, slices, compute, *raft, controller.get()});
   publisher = std::make_unique<MetadataPublisher>(*context, options.worker);
-  startup = std::make_unique<StartupGate>(
-      StartupGate::Options{*context, *controller, *publisher, options.random, incarnation, options.live});
+  startup = std::make_unique<StartupGate>(StartupGate::Options{*context, *controller, *publisher, options.random,
+                                                               incarnation, options.caughtUp, options.live});
   if (channel) wirePeers();
   publisher->onApplied([this] {
     if (!startup->isLive()) {
@@ -203,7 +211,7 @@ void NodeParts::wire() {
     if (proxy) proxy->imageChanged();
     if (lifecycle) startup->imageApplied(*lifecycle);
   });
-  controller->onPublished([this](auto image, auto delta, auto applied) {
+  controller->images().onPublished([this](auto image, auto delta, auto applied) {
     publish(std::move(image), std::move(delta), std::move(applied));
   });
   controller->onDeadlineChanged([this] { armController(); });
@@ -214,17 +222,29 @@ void NodeParts::wire() {
 
 void NodeParts::wirePeers() {
   makeLifecycles();
-  brokerPeers =
-      std::make_unique<PeerClient>(PeerClient::Options{options.transport, &options.random, nodeId, options.brokerTls});
   replication = std::make_unique<Replication>(
-      ReplicaFetcher::Options{*context, *brokerPeers, options.disk, options.worker, options.brokerListener});
-  if (quorum.isController)
-    brokerWatch = std::make_unique<BrokerWatch>(*controllerContext, *brokerPeers, options.brokerListener);
+      ReplicaFetcher::Options{nodeId, context->brokerEpoch, options.config, options.loop, slices, *replicas, *logs,
+                              *brokerPeers, options.disk, options.worker, options.log},
+      *proxy);
+  if (quorum.isController) {
+    const Millis sessionTimeout(options.config.number("broker.session.timeout.ms"));
+    brokerWatch = std::make_unique<BrokerWatch>(
+        BrokerWatch::Options{*controller, *brokerPeers, options.loop, context->brokerEpoch, sessionTimeout});
+  }
   controller->onLeaderChanged([this] {
     channel->leaderChanged();
+    if (lifecycle) lifecycle->leaderChanged();
     if (controllerLifecycle) controllerLifecycle->wake();
     if (brokerWatch) brokerWatch->wake();
   });
+}
+
+Status NodeParts::closeLogs() {
+  takeFailures();  // handles the failures that the loop did not get to
+  const Status metadataClosed = metadata ? metadata->close() : Status();
+  if (!metadataClosed) logs->markMetadataUnclean();
+  const Status closed = logs->close();
+  return metadataClosed ? closed : metadataClosed;
 }
 
 void NodeParts::takeFailures() {
@@ -233,7 +253,7 @@ void NodeParts::takeFailures() {
     const auto partitions = logs->takeOffline(failed.path, failed.error);
     if (replicas != nullptr) replicas->takeOffline(partitions);
     if (controller != nullptr) controller->setOfflineDirectories(logs->offlineDirectories());
-    if (lifecycle && !partitions.empty()) lifecycle->directoryFailed();
+    if (lifecycle && !partitions.empty()) lifecycle->wake();
     if (!logs->canServe()) fail(failed.error);
   }
 }

@@ -48,6 +48,8 @@ struct NodeParts {
   /// Passes new disk failures to the components. Sets `failure` if the node can no longer serve.
   void takeFailures();
 
+  [[nodiscard]] Status closeLogs();
+
   Node::Options options;
   Slices slices;
   std::int32_t nodeId = 0;
@@ -63,6 +65,7 @@ struct NodeParts {
   std::unique_ptr<ControllerProxy> proxy;  ///< this and the next two are null without a channel
   std::unique_ptr<BrokerLifecycle> lifecycle;
   std::unique_ptr<ControllerLifecycle> controllerLifecycle;
+  std::unique_ptr<PeerClient> brokerPeers;  ///< null without a channel
   std::unique_ptr<ReplicaManager> replicas;
   std::unique_ptr<coordinator::GroupCoordinator> groups;
   BrokerContext* contextPointer = nullptr;
@@ -73,8 +76,7 @@ struct NodeParts {
   std::unique_ptr<BrokerContext> controllerContext;
   std::unique_ptr<MetadataPublisher> publisher;
   std::unique_ptr<StartupGate> startup;
-  std::unique_ptr<PeerClient> brokerPeers;  ///< this and the next two are null without a channel
-  std::unique_ptr<Replication> replication;
+  std::unique_ptr<Replication> replication;  ///< this and the next are null without a channel
   std::unique_ptr<BrokerWatch> brokerWatch;
   Timer controllerTimer{options.loop, [this] {
                           controller->expire(options.loop.now());

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "controller/effective_config.h"
-#include "log/log_manager.h"
 #include "node/log_config_of.h"
 #include "replica/replica_manager.h"
 
@@ -25,7 +24,8 @@ constexpr auto kRetryInterval = std::chrono::seconds(1);
 
 void PartitionOpener::close() {
   lifetime_.end();
-  if (retry_ != 0) context_.loop.cancel(std::exchange(retry_, 0));
+  retryTimer_.cancel();
+  reporter_.close();
 }
 
 void PartitionOpener::openAll() {
@@ -49,7 +49,8 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
                                        partition.isr,
                                        partition.directoryOf(context_.nodeId),
                                        image::contains(partition.eligibleLeaderReplicas, context_.nodeId)};
-  if (isMissing(assignment.directory, context_.logs)) {
+  if (isMissing(assignment.directory, context_.logs) &&
+      !context_.logs.findDirectory(assignment.partition, topic.id, assignment.directory)) {
     context_.replicas.takeOffline({assignment.partition});
     if (partition.leader >= 0 && partition.leader != context_.nodeId)
       return;  // the controller assigns another directory
@@ -61,6 +62,7 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
   }
   const Status applied = context_.replicas.apply(assignment, config);
   if (applied) {
+    reportDirectory(assignment.partition, topic.id, assignment.directory);
     if (offline_.erase(assignment.partition) > 0)
       context_.log.info("{} is online again", assignment.partition.toString());
     return;
@@ -75,6 +77,12 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
     offline_.erase(assignment.partition);
 }
 
+void PartitionOpener::reportDirectory(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
+  const log::LogDirectory* directory = context_.logs.directoryOf(partition);
+  if (directory != nullptr && directory->holdsPartitions && directory->id != assigned)
+    reporter_.add(topicId, partition.partition, directory->id);
+}
+
 void PartitionOpener::remove(const TopicPartition& partition) {
   offline_.erase(partition);
   if (const Status removed = context_.replicas.remove(partition); !removed)
@@ -82,11 +90,7 @@ void PartitionOpener::remove(const TopicPartition& partition) {
 }
 
 void PartitionOpener::retryLater() {
-  if (retry_ != 0 || lifetime_.hasEnded()) return;
-  retry_ = context_.loop.schedule(context_.loop.now() + kRetryInterval, [this] {
-    retry_ = 0;
-    context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] { retryOffline(); }));
-  });
+  if (!retryTimer_.isSet() && !lifetime_.hasEnded()) retryTimer_.setAfter(kRetryInterval);
 }
 
 /// Retries all offline partitions in slices, then waits a second.

@@ -12,11 +12,15 @@
 #include "base/lifetime.h"
 #include "handlers/broker_context.h"
 #include "log/log_config.h"
+#include "log/log_manager.h"
+#include "node/directory_reporter.h"
 #include "work/executor.h"
+#include "work/timer.h"
 
 namespace klamm::broker {
 
 /// A partition that cannot be opened (a full disk) is offline. It is retried every second, unless it is corrupt.
+/// A partition is opened in the log directory that holds it. If the metadata names another, the controller is told.
 ///
 /// Threading: the loop; before run() the thread that starts the broker.
 class PartitionOpener {
@@ -24,7 +28,6 @@ class PartitionOpener {
   /// `isImageStale` returns true while an image newer than the context's is being applied. Retries pause meanwhile.
   PartitionOpener(BrokerContext& context, Executor& worker, std::function<bool()> isImageStale)
       : context_(context), worker_(worker), isImageStale_(std::move(isImageStale)) {}
-  ~PartitionOpener() { close(); }
   PartitionOpener(const PartitionOpener&) = delete;
   PartitionOpener& operator=(const PartitionOpener&) = delete;
 
@@ -38,6 +41,7 @@ class PartitionOpener {
   [[nodiscard]] log::LogConfig configOf(const image::ClusterImage& image, std::string_view topic) const;
 
  private:
+  void reportDirectory(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned);
   void retryLater();
   void retryOffline();
   void retrySoon();
@@ -47,8 +51,10 @@ class PartitionOpener {
   std::function<bool()> isImageStale_;
   std::set<TopicPartition> offline_;
   TopicPartition retried_ = {};  ///< the last offline partition retried in this round
-  net::TimerId retry_ = 0;
+  DirectoryReporter reporter_{context_.nodeId, context_.brokerEpoch, context_.controller, context_.loop};
   Lifetime lifetime_;
+  Timer retryTimer_{context_.loop,
+                    [this] { context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] { retryOffline(); })); }};
 };
 
 }  // namespace klamm::broker

@@ -14,7 +14,7 @@ namespace klamm::broker {
 /// enough. Threading: the loop.
 class SnapshotScheduler {
  public:
-  SnapshotScheduler(const config::BrokerConfig& config, const controller::QuorumController& controller,
+  SnapshotScheduler(const config::BrokerConfig& config, controller::QuorumController& controller,
                     raft::MetadataLog& log, net::Loop& loop)
       : controller_(controller),
         log_(log),
@@ -32,10 +32,11 @@ class SnapshotScheduler {
  private:
   void write() {
     if (controller_.image()->features().empty()) return;  // Apache Kafka cannot load a snapshot without them
-    log_.takeSnapshot(controller_.imageEnd(), [image = controller_.image()] { return image::recordsOf(*image); });
+    log_.takeSnapshot(controller_.images().committedEnd(),
+                      [image = controller_.image()] { return image::recordsOf(*image); });
   }
 
-  const controller::QuorumController& controller_;
+  controller::QuorumController& controller_;
   raft::MetadataLog& log_;
   std::uint64_t maxBytes_;
   Millis interval_;

@@ -11,7 +11,7 @@ namespace klamm::broker {
 
 void StartupGate::openNow() {
   openPartitions();
-  isLive_ = isPublishing_ = true;
+  isLive_ = hasCaughtUp_ = isPublishing_ = true;
 }
 
 /// Skips images from before this process registered. Such an image could be older than the partition directories, so a
@@ -24,7 +24,7 @@ void StartupGate::publish(std::shared_ptr<const image::ClusterImage> image, imag
     isPublishing_ = true;
     delta = {.changedTopics = image->topics()};
   }
-  if (!isLive_) options_.context.logs.setDeletedTopics(options_.controller.deletedTopics());
+  if (!isLive_) options_.context.logs.setDeletedTopics(options_.controller.images().deletedTopics());
   options_.publisher.publish(std::move(image), std::move(delta), std::move(applied));
 }
 
@@ -34,9 +34,10 @@ void StartupGate::imageApplied(BrokerLifecycle& lifecycle) {
     lifecycle.retractCleanStop(options_.random);
     options_.controller.setIncarnation(lifecycle.incarnation());
   }
-  lifecycle.imageChanged();
+  if (!std::exchange(hasCaughtUp_, true) && options_.caughtUp) options_.caughtUp();
+  lifecycle.imageApplied(*context.image);
   const image::BrokerImage* self = context.image->broker(context.nodeId);
-  if (!isLive_ && self != nullptr && !self->fenced && self->epoch == lifecycle.epoch()) becomeLive();
+  if (!isLive_ && self != nullptr && !self->fenced && self->epoch == context.brokerEpoch) becomeLive();
 }
 
 /// The broker has read the metadata up to its registration, so any directory that is still unknown belongs to no topic.
@@ -50,7 +51,7 @@ void StartupGate::becomeLive() {
 /// Opens the partitions in the current image. Sets aside directories that are unknown or belong only to other brokers.
 void StartupGate::openPartitions() {
   BrokerContext& context = options_.context;
-  context.logs.setDeletedTopics(options_.controller.takeDeletedTopics());
+  context.logs.setDeletedTopics(options_.controller.images().takeDeletedTopics());
   const image::ClusterImage& image = *context.image;
   controller::warnAboutIgnoredMetadata(context.log, image);
   options_.publisher.openAll();

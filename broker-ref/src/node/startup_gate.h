@@ -14,7 +14,8 @@
 
 namespace klamm::broker {
 
-/// Skips images until one contains this process's registration. Makes the broker live once it is also unfenced.
+/// Skips images until one contains this process's registration. Once that image is applied, the broker opens its ports
+/// and asks to be unfenced, in this order: a broker that the metadata lists is always listening. Then it is live.
 ///
 /// Threading: the loop, or the thread that starts the broker until the loop runs.
 class StartupGate {
@@ -24,8 +25,9 @@ class StartupGate {
     controller::QuorumController& controller;
     MetadataPublisher& publisher;
     Random& random;
-    Uuid incarnation = {};            ///< identifies this process's first registration
-    std::function<void()> live = {};  ///< called once, when imageApplied() makes the broker live
+    Uuid incarnation = {};                ///< identifies this process's first registration
+    std::function<void()> caughtUp = {};  ///< called once, when the broker must open its ports
+    std::function<void()> live = {};      ///< called once, when the broker is also unfenced
   };
   explicit StartupGate(Options options) : options_(std::move(options)) {}
 
@@ -47,6 +49,7 @@ class StartupGate {
 
   Options options_;
   bool isPublishing_ = false;
+  bool hasCaughtUp_ = false;
   bool isLive_ = false;
 };
 

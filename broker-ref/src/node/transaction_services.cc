@@ -20,11 +20,11 @@ constexpr Millis kPeerTimeout{7'000};
 }
 
 [[nodiscard]] TransactionGate::Options gateOptions(const TransactionServices::Options& options) {
-  return {.brokerId = options.peers.nodeId,
+  return {.brokerId = options.brokerId,
           .maxBackoff = Millis(options.config.number("add.partitions.to.txn.retry.backoff.ms")),
           .retryFor = Millis(options.config.number("add.partitions.to.txn.retry.backoff.max.ms")),
           .verifiesV1 = [&options, row = config::findBrokerRow("transaction.partition.verification.enable")] {
-            const controller::ConfigView view(options.config, *options.context->image, options.peers.nodeId);
+            const controller::ConfigView view(options.config, *options.context->image, options.brokerId);
             return lowerCase(trimmed(view.brokerConfig(*row).value().value_or(""))) != "false";
           }};
 }
@@ -33,21 +33,15 @@ constexpr Millis kPeerTimeout{7'000};
 
 TransactionServices::TransactionServices(Options options)
     : options_(std::move(options)),
-      coordinator_(options_.peers.nodeId, coordinatorConfig(options_),
+      coordinator_(options_.brokerId, coordinatorConfig(options_),
                    std::make_unique<coordinator::ReplicaPartitionWriter>(std::string(coordinator::kTransactionsTopic),
                                                                          options_.replicas),
-                   *this, options_.loop, *options_.peers.random, options_.log),
+                   *this, options_.loop, options_.random, options_.log),
       gate_(gateOptions(options_), options_.replicas, *this, options_.loop) {}
-
-TransactionServices::~TransactionServices() {
-  isDestroyed_ = true;
-  peers_.reset();
-}
 
 void TransactionServices::close() {
   gate_.close();
   coordinator_.close();
-  if (peers_) peers_->close();
 }
 
 std::int32_t TransactionServices::coordinatorOf(std::string_view transactionalId) const {
@@ -66,18 +60,13 @@ template <class Request>
 void TransactionServices::sendOn(client::Channel channel, std::int32_t broker, Request request,
                                  Done<typename Request::Response> done) {
   using Response = typename Request::Response;
-  if (broker == options_.peers.nodeId) {
+  if (broker == options_.brokerId) {
     return handlers::serveLocally({*options_.context, self_}, std::move(request),
                                   [done = std::move(done)](Response response) { done(std::move(response)); });
   }
-  const auto address = options_.context->addressOf(broker, options_.listener);
-  if (!address || options_.peers.transport == nullptr) return done(fail(ErrorCode::BrokerNotAvailable));
-  if (!peers_) peers_ = std::make_unique<PeerClient>(options_.peers);
-  peers_->learn(broker, *address);
-  peers_->ask(broker, channel, std::move(request), {.timeout = kPeerTimeout},
-              [this, done = std::move(done)](Result<Response> response) {
-                if (!isDestroyed_) done(std::move(response));
-              });
+  PeerClient* peers = options_.peers;
+  if (peers == nullptr || peers->addressOf(broker) == nullptr) return done(fail(ErrorCode::BrokerNotAvailable));
+  peers->send(broker, channel, std::move(request), {.timeout = kPeerTimeout}, lifetime_.guard(std::move(done)));
 }
 
 void TransactionServices::send(std::int32_t broker, protocol::AddPartitionsToTxnRequest request,

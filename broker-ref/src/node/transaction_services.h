@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "base/lifetime.h"
 #include "coordinator/transaction_coordinator.h"
 #include "handlers/broker_context.h"
 #include "replica/transaction_gate.h"
@@ -19,15 +20,15 @@ class TransactionServices final : private TransactionPeers {
  public:
   struct Options {
     BrokerContext* const& context;  ///< set before the first request
+    std::int32_t brokerId;
     const config::BrokerConfig& config;
     ReplicaManager& replicas;
     net::Loop& loop;
+    Random& random;
     Log log;
-    PeerClient::Options peers;
-    std::string listener;
+    PeerClient* peers;  ///< null on a standalone node
   };
   explicit TransactionServices(Options options);
-  ~TransactionServices() override;
 
   [[nodiscard]] coordinator::TransactionCoordinator& coordinator() noexcept { return coordinator_; }
   [[nodiscard]] TransactionGate& gate() noexcept { return gate_; }
@@ -49,8 +50,7 @@ class TransactionServices final : private TransactionPeers {
   const server::RequestContext self_{.apiVersion = protocol::AddPartitionsToTxnRequest::kVersions.last};
   coordinator::TransactionCoordinator coordinator_;
   TransactionGate gate_;
-  bool isDestroyed_ = false;
-  std::unique_ptr<PeerClient> peers_;  ///< created on first use
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker

@@ -68,6 +68,7 @@ struct FetchParams {
   std::int32_t replicaId = -1;     ///< a follower's broker id; -1 for consumers
   std::int64_t replicaEpoch = -1;  ///< its broker epoch
   bool mayJoinIsr = false;         ///< see FollowerFetch
+  bool isOtherProcess = false;     ///< the metadata lists another epoch for that broker
   Millis maxWait{500};
   std::int32_t minBytes = 1;
   std::int32_t maxBytes = 0x7FFFFFFF;

@@ -69,7 +69,8 @@ FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchP
       params.replicaId == kDebuggingConsumer || (params.acceptsFollower && partition->isInSync(options_.brokerId));
   if (error != ErrorCode::None && !(error == ErrorCode::NotLeaderOrFollower && acceptsFollower)) return rejected(error);
   if (params.replicaId < 0) return readForConsumer(*partition, params, wanted, budget, minOneMessage);
-  if (!partition->isFollower(params.replicaId)) return rejected(ErrorCode::NotLeaderOrFollower);
+  if (!partition->isFollower(params.replicaId) || params.isOtherProcess)
+    return rejected(ErrorCode::NotLeaderOrFollower);
   FetchedPartition result = readForFollower(*partition, params.replicaId, wanted, budget, minOneMessage);
   if (isFirstRead && matchesLog(result)) noteFollower(*partition, params, wanted);
   return result;

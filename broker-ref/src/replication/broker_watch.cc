@@ -1,9 +1,9 @@
 #include "replication/broker_watch.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
-
-#include "controller/quorum_controller.h"
+#include <vector>
 
 namespace klamm::broker {
 namespace {
@@ -12,39 +12,57 @@ constexpr Millis kShortDelay{10};
 constexpr Millis kLongDelay{1000};
 constexpr auto kChannel = client::Channel::General;
 
+[[nodiscard]] bool isLoopback(std::string_view host) {
+  return host == "localhost" || host.starts_with("127.") || host == "::1";
+}
+
 }  // namespace
 
-BrokerWatch::BrokerWatch(BrokerContext& context, PeerClient& peers, std::string listener)
-    : context_(context), peers_(peers), listener_(std::move(listener)), timer_(context.loop, [this] { check(); }) {
-  peers_.network().onLost([this] { wake(); });
+BrokerWatch::BrokerWatch(const Options& options) : options_(options), timer_(options.loop, [this] { check(); }) {
+  options_.peers.network().onLost([this] { wake(); });
 }
 
 void BrokerWatch::check() {
-  const auto image = context_.image;
+  const auto image = options_.controller.image();
   std::erase_if(brokers_, [&](const auto& watched) { return image->broker(watched.first) == nullptr; });
   TimePoint next = TimePoint::max();
   for (const auto& [id, broker] : image->brokers())
-    if (id != context_.nodeId && !broker.fenced) next = std::min(next, check(broker, context_.loop.now()));
+    if (broker.epoch != options_.ownEpoch) next = std::min(next, check(broker, options_.loop.now()));
   if (next != TimePoint::max()) timer_.setAt(next);
 }
 
+bool BrokerWatch::mayBeReachable(const net::Endpoint& address) const {
+  for (const raft::Voter& voter : options_.controller.quorum().voterSet().voters)
+    for (const raft::VoterListener& listener : voter.listeners)
+      if (isLoopback(listener.host)) return true;  // the whole cluster is on this machine
+  return !isLoopback(address.host);
+}
+
 TimePoint BrokerWatch::check(const image::BrokerImage& broker, TimePoint now) {
-  const auto address = context_.addressOf(broker.id, listener_);
-  if (!address) return now + kLongDelay;
+  const net::Endpoint* address = options_.peers.addressOf(broker.id);
+  if (address == nullptr) return TimePoint::max();
   Watched& watched = brokers_[broker.id];
-  if (watched.epoch != broker.epoch) watched = {.epoch = broker.epoch, .fastRetriesUntil = now + kLongDelay};
-  const client::ConnectionStatus status = peers_.network().status(broker.id, kChannel);
+  if (watched.epoch != broker.epoch) watched = {.epoch = broker.epoch, .trustsRefusals = mayBeReachable(*address)};
+  const client::ConnectionStatus status = options_.peers.network().status(broker.id, kChannel);
+  const bool wasFenced = std::exchange(watched.isFenced, broker.fenced);
+  if (wasFenced) watched.oldAttempt = status.retryAt;
+  const bool isGone = !status.ready && status.retryAt != watched.oldAttempt && isAbsent(status.lastFailure);
+  if (broker.fenced) {
+    if (isGone) watched.trustsRefusals = false;  // if this process is unfenced again, the refusals have misled us
+    return TimePoint::max();
+  }
+  if (wasFenced || status.ready) watched.fastRetriesUntil = now + 2 * kLongDelay;
+  if (wasFenced) watched.nextAttempt = now;
+  if (!isGone || options_.controller.quorum().leaderId() < 0) watched.absentSince = now;
   if (status.ready) {
-    watched = {.epoch = broker.epoch, .wasReached = true, .fastRetriesUntil = now + 2 * kLongDelay};
+    watched.trustsRefusals = true;
     return now + kLongDelay;
   }
-  if (watched.wasReached && isRefusal(status.lastFailure) && context_.quorum->isActive()) {
-    watched.wasReached = false;  // if the broker is still alive, its next heartbeat unfences it
-    context_.quorum->fence(broker.id, broker.epoch, "its port refuses connections");
-  }
+  if (isGone && watched.trustsRefusals)
+    options_.controller.fence(broker.id, broker.epoch, "its port refuses connections");
+  if (now - watched.absentSince > options_.sessionTimeout) watched.trustsRefusals = false;  // it still sends heartbeats
   if (now < watched.nextAttempt) return watched.nextAttempt;
-  peers_.learn(broker.id, *address);
-  peers_.network().connect(broker.id, kChannel);
+  options_.peers.network().connect(broker.id, kChannel);
   return watched.nextAttempt = now + (now < watched.fastRetriesUntil ? kShortDelay : kLongDelay);
 }
 

@@ -1,28 +1,35 @@
 #pragma once
-// Detects immediately when another broker's process ends.
+// Detects immediately when a broker's process ends.
 
 #include <cstdint>
 #include <map>
-#include <string>
 
-#include "handlers/broker_context.h"
+#include "controller/quorum_controller.h"
 #include "replication/peer_client.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
 
-/// Keeps an idle connection from a controller to each live broker. When it closes and a new one is refused, the active
-/// controller fences the broker without waiting for its session to expire.
+/// Keeps an idle connection from a controller to each live broker. A broker listens before it asks to be unfenced, so
+/// if a connection is refused or reaches another node, the active controller fences it without waiting for its session
+/// to expire. Every controller watches, because the active one may die together with its broker.
 ///
-/// A refusal counts only if this broker process was reached before, because its advertised address may not work from
-/// here. Every controller watches, because the active one may die together with its broker.
+/// An advertised address may not work from here. Refusals are therefore ignored, until the broker is reached, once the
+/// broker has shown that it is alive in spite of them, or if it advertises the loopback address of another machine.
 ///
 /// Threading: the loop.
 class BrokerWatch {
  public:
-  /// `context` belongs to the controller listeners.
-  BrokerWatch(BrokerContext& context, PeerClient& peers, std::string listener);
-  ~BrokerWatch() { peers_.network().onLost({}); }
+  struct Options {
+    controller::QuorumController& controller;
+    PeerClient& peers;
+    net::Loop& loop;
+    const std::int64_t& ownEpoch;  ///< of the broker in this process, which needs no watching
+    Duration sessionTimeout;
+  };
+
+  explicit BrokerWatch(const Options& options);
+  ~BrokerWatch() { options_.peers.network().onLost({}); }
 
   /// Call when the brokers or the active controller have changed.
   void wake() { timer_.setAfter({}); }
@@ -30,17 +37,20 @@ class BrokerWatch {
  private:
   struct Watched {
     std::int64_t epoch = -1;
-    bool wasReached = false;
+    bool trustsRefusals = false;
+    bool isFenced = true;
+    TimePoint oldAttempt = {};        ///< identifies the last attempt before it was unfenced, by its end of backoff
+    TimePoint absentSince = {};       ///< reset while there is no active controller to act on it
     TimePoint fastRetriesUntil = {};  ///< after this time, an unreachable broker is retried less often
     TimePoint nextAttempt = {};
   };
+
   void check();
   /// Returns the time of the next check.
   [[nodiscard]] TimePoint check(const image::BrokerImage& broker, TimePoint now);
+  [[nodiscard]] bool mayBeReachable(const net::Endpoint& address) const;
 
-  BrokerContext& context_;
-  PeerClient& peers_;
-  std::string listener_;
+  Options options_;
   std::map<std::int32_t, Watched> brokers_;
   Timer timer_;
 };

@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "controller/partition_change.h"
-#include "replica/replica_manager.h"
-#include "replication/isr_request.h"
 
 namespace klamm::broker {
 namespace {
@@ -19,9 +17,9 @@ constexpr Millis kForceHandoverAfter{12'000};
 
 void IsrLeaver::add(const PartitionAssignment& assignment, const log::LogConfig& config) {
   const bool othersSuffice = std::cmp_greater(assignment.isr.size(), config.minInSyncReplicas);
-  if (!othersSuffice || !image::contains(assignment.isr, context_.nodeId)) return;
+  if (!othersSuffice || !image::contains(assignment.isr, context_.brokerId)) return;
   const Key key{assignment.topicId, assignment.partition.partition};
-  if (assignment.leader == context_.nodeId && !mayHandOver(key, assignment)) return;
+  if (assignment.leader == context_.brokerId && !mayHandOver(key, assignment)) return;
   leaving_[key] = assignment;
   if (!isLeaving_ && !leaveTimer_.isSet()) leaveTimer_.setAfter({});
 }
@@ -42,14 +40,14 @@ bool IsrLeaver::mayHandOver(const Key& key, const PartitionAssignment& assignmen
 /// The controller rejects an entry if the partition has changed in the meantime. The next failed write then triggers a
 /// new request.
 void IsrLeaver::leaveIsrs() {
-  const image::BrokerImage* self = context_.image->broker(context_.nodeId);
-  if (self == nullptr || leaving_.empty()) return;
-  protocol::AlterPartitionRequest request{context_.nodeId, self->epoch};
+  if (leaving_.empty()) return;
+  if (context_.brokerEpoch < 0) return leaveTimer_.setAfter(kLeaveRetryDelay);
+  protocol::AlterPartitionRequest request{context_.brokerId, context_.brokerEpoch};
   std::map<Key, PartitionAssignment> sent;
   while (!leaving_.empty() && sent.size() < kProposalsPerRequest) {
-    auto& asked = addProposal(request, leaving_.begin()->second);
-    for (const std::int32_t other : controller::without(leaving_.begin()->second.isr, {context_.nodeId}))
-      asked.newIsrWithEpochs.push_back({other, -1});
+    auto& proposal = addProposal(request, leaving_.begin()->second);
+    for (const std::int32_t other : controller::without(leaving_.begin()->second.isr, {context_.brokerId}))
+      proposal.newIsrWithEpochs.push_back({other, -1});
     sent.insert(leaving_.extract(leaving_.begin()));
   }
   isLeaving_ = true;

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "base/lifetime.h"
-#include "handlers/broker_context.h"
-#include "replica/partition.h"
+#include "replication/isr_request.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
@@ -18,7 +17,7 @@ namespace klamm::broker {
 /// Threading: the loop.
 class IsrLeaver {
  public:
-  explicit IsrLeaver(BrokerContext& context) : context_(context) {}
+  explicit IsrLeaver(const IsrContext& context) : context_(context) {}
 
   /// Asks to leave the partition's ISR if enough other replicas remain.
   void add(const PartitionAssignment& assignment, const log::LogConfig& config);
@@ -31,7 +30,7 @@ class IsrLeaver {
   [[nodiscard]] bool mayHandOver(const Key& key, const PartitionAssignment& assignment);
   void leaveIsrs();
 
-  BrokerContext& context_;
+  IsrContext context_;
   std::map<Key, PartitionAssignment> leaving_;  ///< replicas that cannot be written and should leave the ISR
   bool isLeaving_ = false;                      ///< a request is under way
   Timer leaveTimer_{context_.loop, [this] { leaveIsrs(); }};

@@ -7,8 +7,7 @@
 #include <utility>
 
 #include "base/lifetime.h"
-#include "handlers/broker_context.h"
-#include "replica/partition.h"
+#include "replication/isr_request.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
@@ -18,7 +17,7 @@ namespace klamm::broker {
 /// Threading: the loop.
 class IsrProposer {
  public:
-  explicit IsrProposer(BrokerContext& context) : context_(context) {}
+  explicit IsrProposer(const IsrContext& context) : context_(context) {}
 
   /// Queues the partition's current proposal.
   void add(const Partition& partition);
@@ -28,11 +27,11 @@ class IsrProposer {
   using PartitionEpochs = std::map<Key, std::int32_t>;
 
   void propose();
-  void onAnswer(const PartitionEpochs& sent, const protocol::AlterPartitionResponse& response);
+  void onResponse(const PartitionEpochs& sent, const protocol::AlterPartitionResponse& response);
 
-  BrokerContext& context_;
+  IsrContext context_;
   std::set<Key> proposing_;
-  bool isAsking_ = false;
+  bool isInFlight_ = false;
   Timer proposalTimer_{context_.loop, [this] { propose(); }};
   Lifetime lifetime_;
 };

@@ -1,12 +1,22 @@
 #pragma once
-// Builds AlterPartition requests.
+// What the senders of AlterPartition requests share.
 
 #include <cstddef>
+#include <cstdint>
 
-#include "protocol/56_alter_partition.h"
-#include "replica/partition.h"
+#include "controller/controller_client.h"
+#include "replica/replica_manager.h"
 
 namespace klamm::broker {
+
+/// Threading: the loop.
+struct IsrContext {
+  std::int32_t brokerId;
+  const std::int64_t& brokerEpoch;  ///< the epoch that this process was granted, or -1
+  net::Loop& loop;
+  ReplicaManager& replicas;
+  controller::ControllerClient& controller;
+};
 
 inline constexpr std::size_t kProposalsPerRequest = 5000;
 
@@ -14,11 +24,11 @@ inline constexpr std::size_t kProposalsPerRequest = 5000;
 inline auto& addProposal(protocol::AlterPartitionRequest& request, const PartitionAssignment& assignment) {
   if (request.topics.empty() || request.topics.back().topicId != assignment.topicId)
     request.topics.push_back({assignment.topicId});
-  auto& asked = request.topics.back().partitions.emplace_back();
-  asked.partitionIndex = assignment.partition.partition;
-  asked.leaderEpoch = assignment.leaderEpoch;
-  asked.partitionEpoch = assignment.partitionEpoch;
-  return asked;
+  auto& proposal = request.topics.back().partitions.emplace_back();
+  proposal.partitionIndex = assignment.partition.partition;
+  proposal.leaderEpoch = assignment.leaderEpoch;
+  proposal.partitionEpoch = assignment.partitionEpoch;
+  return proposal;
 }
 
 }  // namespace klamm::broker

@@ -14,19 +14,59 @@ namespace {
   settings.requestTimeout = settings.connectionSetupTimeout = settings.connectionSetupTimeoutMax =
       options.connectTimeout;
   settings.reconnectBackoff = settings.reconnectBackoffMax = Millis(20);
-  settings.rebootstrap = settings.checkCluster = false;
+  settings.rebootstrap = false;
   settings.tls = options.tls;
   settings.bootstrap = options.bootstrapServers;
   return settings;
 }
 
+/// A failed request has the connection's error in its message.
+[[nodiscard]] bool isOtherNode(const Error& error) {
+  return error.message().find(errorName(ErrorCode::RebootstrapRequired)) != std::string::npos;
+}
+
 }  // namespace
 
-bool isRefusal(const Error& error) {
-  return error.context().find(std::generic_category().message(ECONNREFUSED)) != std::string::npos;
+bool isAbsent(const Error& error) {
+  return isOtherNode(error) || error.context().find(std::generic_category().message(ECONNREFUSED)) != std::string::npos;
+}
+
+std::string describeFailure(const Error& error) {
+  return isOtherNode(error) ? "its address belongs to another node, or to a node of another cluster" : error.message();
 }
 
 PeerClient::PeerClient(const Options& options)
-    : settings_(settingsFor(options)), network_(settings_, *options.transport, *options.random, {}) {}
+    : settings_(settingsFor(options)), network_(settings_, *options.transport, *options.random, {}) {
+  network_.setClusterId(options.clusterId);
+}
+
+void PeerClient::learn(std::int32_t node, const net::Endpoint& address, std::int64_t epoch) {
+  const auto [known, isNew] = peers_.try_emplace(node);
+  Peer& peer = known->second;
+  if (!isNew && peer.address == address && peer.epoch == epoch) return;
+  peer = {address, epoch};
+  network_.learn({{.id = node, .host = address.host, .port = address.port}});
+  if (!isNew) disconnect(node);
+}
+
+void PeerClient::learnBrokers(const image::ClusterImage& image, const AddressOf& addressOf) {
+  std::erase_if(peers_, [&](const auto& peer) {
+    const bool isGone = !addressOf(peer.first);
+    if (isGone) disconnect(peer.first);
+    return isGone;
+  });
+  for (const auto& [id, broker] : image.brokers())
+    if (const auto address = addressOf(id)) learn(id, *address, broker.epoch);
+}
+
+const net::Endpoint* PeerClient::addressOf(std::int32_t node) const {
+  const auto found = peers_.find(node);
+  return found == peers_.end() ? nullptr : &found->second.address;
+}
+
+void PeerClient::disconnect(std::int32_t node) {
+  for (const auto channel : {client::Channel::General, client::Channel::Fetch, client::Channel::Coordinator})
+    network_.disconnect(node, channel, Error(ErrorCode::Cancelled, "the node has a new address or epoch"));
+}
 
 }  // namespace klamm::broker

@@ -3,19 +3,29 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "client/client.h"
 #include "client/socket_network_client.h"
+#include "image/cluster_image.h"
 #include "net/transport.h"
 
 namespace klamm::broker {
 
-/// Returns true if the connection was refused, which means that the node's process is not running.
-[[nodiscard]] bool isRefusal(const Error& error);
+/// Returns true if the connection was refused, or another node responded. The node's process is then not running at
+/// that address.
+[[nodiscard]] bool isAbsent(const Error& error);
+/// Returns why a peer could not be reached, for the log.
+[[nodiscard]] std::string describeFailure(const Error& error);
 
+/// Each connection belongs to one process of one node. The peer must confirm its cluster id and node id (KIP-1242), and
+/// the connection is closed when the node's address or epoch changes.
+///
 /// Threading: the loop.
 class PeerClient {
  public:
@@ -23,20 +33,27 @@ class PeerClient {
     net::Transport* transport = nullptr;
     Random* random = nullptr;
     std::int32_t nodeId = -1;
+    std::string clusterId = {};
     std::shared_ptr<const net::TlsContext> tls = {};
     Duration connectTimeout = std::chrono::seconds(2);
     std::vector<net::Endpoint> bootstrapServers = {};  ///< nodes -1, -2, ...
   };
+  using AddressOf = std::function<std::optional<net::Endpoint>(std::int32_t broker)>;
+
   explicit PeerClient(const Options& options);
   ~PeerClient() { close(); }
 
-  void learn(std::int32_t node, const net::Endpoint& address) {
-    network_.learn({{.id = node, .host = address.host, .port = address.port}});
-  }
+  /// Sets where the node's process with this epoch listens. Fails the requests to an earlier address or epoch.
+  void learn(std::int32_t node, const net::Endpoint& address, std::int64_t epoch = -1);
+  /// Learns the brokers' addresses and epochs, and closes the connections to brokers that have none any more.
+  void learnBrokers(const image::ClusterImage& image, const AddressOf& addressOf);
+  /// Returns null if the node's address is unknown.
+  [[nodiscard]] const net::Endpoint* addressOf(std::int32_t node) const;
+
   /// `callback` takes Result<Request::Response>.
   template <class Request, class Callback>
-  void ask(std::int32_t node, client::Channel channel, Request request, const client::CallOptions& how,
-           Callback&& callback) {
+  void send(std::int32_t node, client::Channel channel, Request request, const client::CallOptions& how,
+            Callback&& callback) {
     network_.submit(node, channel,
                     client::makeCall<Request>(std::move(request), how, std::forward<Callback>(callback)));
   }
@@ -48,6 +65,14 @@ class PeerClient {
   }
 
  private:
+  struct Peer {
+    net::Endpoint address;
+    std::int64_t epoch = -1;
+  };
+
+  void disconnect(std::int32_t node);
+
+  std::map<std::int32_t, Peer> peers_;
   client::ClientSettings settings_;
   client::SocketNetworkClient network_;
   bool isClosed_ = false;

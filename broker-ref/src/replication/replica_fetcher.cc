@@ -49,14 +49,11 @@ constexpr int kFailuresUntilWarning = 12;
 }  // namespace
 
 ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
-    : options_(std::move(options)),
-      context_(options_.context),
-      leader_(leader),
-      timer_(context_.loop, [this] { wake(); }) {}
+    : options_(std::move(options)), leader_(leader), timer_(options_.loop, [this] { wake(); }) {}
 
 void ReplicaFetcher::add(const Partition& partition) {
-  if (wasEmptied(partition, context_.logs)) truncatedDirectories_.push_back(partition.log().directory());
-  const TimePoint start = nextRound(context_.loop.now(), partitions_.size());
+  if (wasEmptied(partition, options_.logs)) truncatedDirectories_.push_back(partition.log().directory());
+  const TimePoint start = nextRound(options_.loop.now(), partitions_.size());
   partitions_[{partition.topicId(), partition.topicPartition().partition}] = {.leaderEpoch = partition.leaderEpoch(),
                                                                               .notBefore = start};
   failures_ = 0;
@@ -65,12 +62,12 @@ void ReplicaFetcher::add(const Partition& partition) {
 }
 
 Partition* ReplicaFetcher::find(const Key& key, const Following& following) const {
-  Partition* partition = context_.replicas.find(key.topicId, key.partition);
+  Partition* partition = options_.replicas.find(key.topicId, key.partition);
   return partition != nullptr && partition->leaderEpoch() == following.leaderEpoch ? partition : nullptr;
 }
 
 Duration ReplicaFetcher::backoff(int& failures) const {
-  const Millis longest(context_.config.number("replica.fetch.backoff.ms"));
+  const Millis longest(options_.config.number("replica.fetch.backoff.ms"));
   return ExponentialBackoff{kFirstBackoff, std::max(longest, kFirstBackoff)}.after(++failures);
 }
 
@@ -85,11 +82,11 @@ void ReplicaFetcher::wake() {
 
 bool ReplicaFetcher::addPartitions(Draft& draft) {
   protocol::FetchRequest& request = draft.request;
-  const auto maxBytes = static_cast<std::int32_t>(context_.config.number("replica.fetch.max.bytes"));
-  const TimePoint now = context_.loop.now();
+  const auto maxBytes = static_cast<std::int32_t>(options_.config.number("replica.fetch.max.bytes"));
+  const TimePoint now = options_.loop.now();
   // Learning each new high watermark immediately costs a round trip. Only follower reads need it.
-  const bool hasConsumers = !context_.config.text("replica.selector.class").empty();
-  const ReplicationThrottle& throttle = context_.replicas.followerThrottle();
+  const bool hasConsumers = !options_.config.text("replica.selector.class").empty();
+  const ReplicationThrottle& throttle = options_.replicas.followerThrottle();
   const TimePoint throttledUntil = std::min<TimePoint>(throttle.readyAt(), now + kThrottleCheck);
   auto at = partitions_.upper_bound(draft.last);
   for (int i = 0; i < kPartitionsPerStep; ++i) {
@@ -102,10 +99,10 @@ bool ReplicaFetcher::addPartitions(Draft& draft) {
       continue;
     }
     auto& [key, following] = *at++;
-    const bool isSlowed = throttle.covers(partition->topicPartition()) && !partition->isInSync(context_.nodeId);
+    const bool isSlowed = throttle.covers(partition->topicPartition()) && !partition->isInSync(options_.brokerId);
     const TimePoint due = isSlowed ? std::max(following.notBefore, throttledUntil) : following.notBefore;
-    following.isAsked = due <= now;
-    if (!following.isAsked) {
+    following.isRequested = due <= now;
+    if (!following.isRequested) {
       nextDue_ = std::min(nextDue_, due);
       continue;
     }
@@ -125,8 +122,8 @@ void ReplicaFetcher::fetch() {
   kStates.move(state_, State::Fetching);
   if (!truncatedDirectories_.empty()) return syncTruncations();
   nextDue_ = TimePoint::max();
-  const std::int32_t burstBytes = context_.replicas.followerThrottle().burstBytes();
-  context_.slices.run(lifetime_.guard([this, draft = Draft{firstServed_, burstBytes}]() mutable {
+  const std::int32_t burstBytes = options_.replicas.followerThrottle().burstBytes();
+  options_.slices.run(lifetime_.guard([this, draft = Draft{firstServed_, burstBytes}]() mutable {
     if (addPartitions(draft)) return true;
     send(std::move(draft.request));
     return false;
@@ -141,42 +138,40 @@ void ReplicaFetcher::send(protocol::FetchRequest request) {
     if (nextDue_ != TimePoint::max()) timer_.setAt(nextDue_);
     return;
   }
-  const config::BrokerConfig& config = context_.config;
-  const image::BrokerImage* self = context_.image->broker(context_.nodeId);
-  if (self == nullptr) return timer_.setAfter(backoff(failures_));
-  if (const auto address = context_.addressOf(leader_, options_.listener)) options_.peers.learn(leader_, *address);
+  const config::BrokerConfig& config = options_.config;
+  if (options_.brokerEpoch < 0) return timer_.setAfter(backoff(failures_));
   // After an interrupted long poll, the next Fetch does not wait and cannot be interrupted. This guarantees progress.
   const bool polls = std::exchange(mayPoll_, true);
   const Millis wait = std::min(Millis(config.number("replica.fetch.wait.max.ms")),
-                               std::chrono::ceil<Millis>(std::max<Duration>(nextDue_ - context_.loop.now(), {})));
-  request.replicaState = {context_.nodeId, self->epoch};
+                               std::chrono::ceil<Millis>(std::max<Duration>(nextDue_ - options_.loop.now(), {})));
+  request.replicaState = {options_.brokerId, options_.brokerEpoch};
   request.maxWaitMs = polls ? static_cast<std::int32_t>(wait.count()) : 0;
   request.minBytes = static_cast<std::int32_t>(config.number("replica.fetch.min.bytes"));
   request.maxBytes = static_cast<std::int32_t>(config.number("replica.fetch.response.max.bytes"));
   kStates.move(state_, polls ? State::Polling : State::Fetching);
-  options_.peers.ask(
+  options_.peers.send(
       leader_, client::Channel::Fetch, std::move(request),
       {.timeout = Millis(config.number("replica.socket.timeout.ms")),
        .minVersion = protocol::versions::fetch_request::kReplicaState.first},
-      lifetime_.guard([this](Result<protocol::FetchResponse> response) { onAnswer(std::move(response)); }));
+      lifetime_.guard([this](Result<protocol::FetchResponse> response) { onResponse(std::move(response)); }));
 }
 
-void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
+void ReplicaFetcher::onResponse(Result<protocol::FetchResponse> response) {
   if (response && response->errorCode != ErrorCode::None) response = fail(response->errorCode);
   if (!response) {
     mayPoll_ = state_ != State::Interrupted;
     kStates.move(state_, State::Idle);
     if (failures_ == kFailuresUntilWarning)
-      context_.log.warn("cannot fetch from broker {}: {}", leader_, response.error().message());
+      options_.log.warn("cannot fetch from broker {}: {}", leader_, describeFailure(response.error()));
     return timer_.setAfter(mayPoll_ ? backoff(failures_) : Duration());
   }
   failures_ = 0;
   isServed_ = false;
   kStates.move(state_, State::Fetching);
-  context_.slices.run(
+  options_.slices.run(
       lifetime_.guard([this, topics = std::move(response->responses), cursor = TopicCursor()]() mutable {
-        const auto each = [this](const auto& topic, const auto& answer) {
-          apply({topic.topicId, answer.partitionIndex}, answer);
+        const auto each = [this](const auto& topic, const auto& fetched) {
+          apply({topic.topicId, fetched.partitionIndex}, fetched);
         };
         if (cursor.step(topics, &protocol::FetchResponse::FetchableTopicResponse::partitions, [](const auto&) {}, each))
           return true;
@@ -185,38 +180,38 @@ void ReplicaFetcher::onAnswer(Result<protocol::FetchResponse> response) {
       }));
 }
 
-void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::PartitionData& answer) {
+void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched) {
   const auto found = partitions_.find(key);
-  if (found == partitions_.end() || !std::exchange(found->second.isAsked, false)) return;
+  if (found == partitions_.end() || !std::exchange(found->second.isRequested, false)) return;
   Following& following = found->second;
   Partition* partition = find(key, following);
   if (partition == nullptr) return;
   const std::int64_t committed = partition->highWatermark();
-  const auto followed =
-      follow(partition->log(), following.leaderEpoch, following.hasMatched, answer, context_.clock.wallMillis());
+  const auto followed = follow(partition->log(), following.leaderEpoch, following.hasMatched, fetched,
+                               options_.loop.clock().wallMillis());
   if (!followed) {
     if (following.failures == kFailuresUntilWarning)
-      context_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_,
+      options_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_,
                         followed.error().message());
-    following.notBefore = nextRound(context_.loop.now() + backoff(following.failures), partitions_.size());
-    if (answer.errorCode == ErrorCode::None) context_.replicas.onWriteFailed(*partition, followed.error());
+    following.notBefore = nextRound(options_.loop.now() + backoff(following.failures), partitions_.size());
+    if (fetched.errorCode == ErrorCode::None) options_.replicas.onWriteFailed(*partition, followed.error());
     return;
   }
   following.failures = 0;
   following.hasMatched = *followed == Followed::Appended;
-  const std::uint64_t bytes = answer.records ? answer.records->size() : 0;
+  const std::uint64_t bytes = fetched.records ? fetched.records->size() : 0;
   if (bytes > 0 && !std::exchange(isServed_, true)) firstServed_ = key;
-  ReplicationThrottle& throttle = context_.replicas.followerThrottle();
-  if (throttle.covers(partition->topicPartition())) throttle.record(bytes, context_.loop.now());
+  ReplicationThrottle& throttle = options_.replicas.followerThrottle();
+  if (throttle.covers(partition->topicPartition())) throttle.record(bytes, options_.loop.now());
   if (*followed == Followed::Truncated) noteTruncation(partition->log(), committed);
-  if (bytes > 0 || partition->highWatermark() > committed) context_.replicas.onFollowed(*partition, bytes);
+  if (bytes > 0 || partition->highWatermark() > committed) options_.replicas.onFollowed(*partition, bytes);
 }
 
 void ReplicaFetcher::noteTruncation(const log::PartitionLog& log, std::int64_t committed) {
   truncatedDirectories_.push_back(log.directory());
-  context_.log.info("{}: truncated to offset {} to match broker {}", log.name(), log.logEndOffset(), leader_);
+  options_.log.info("{}: truncated to offset {} to match broker {}", log.name(), log.logEndOffset(), leader_);
   if (log.logEndOffset() < committed)
-    context_.log.warn("{}: the committed records from {} to {} are lost: broker {} was elected without them",
+    options_.log.warn("{}: the committed records from {} to {} are lost: broker {} was elected without them",
                       log.name(), log.logEndOffset(), committed - 1, leader_);
 }
 
@@ -226,7 +221,7 @@ void ReplicaFetcher::syncTruncations() {
   options_.worker.run([&disk = options_.disk,
                        directories = std::exchange(truncatedDirectories_, {})] { return syncEnds(disk, directories); },
                       lifetime_.guard([this](const Status&) {  // a failed sync takes its directory offline
-                        context_.logs.saveCheckpoints(options_.worker, lifetime_.guard([this] { fetch(); }));
+                        options_.logs.saveCheckpoints(options_.worker, lifetime_.guard([this] { fetch(); }));
                       }));
 }
 

@@ -8,7 +8,7 @@
 
 #include "base/lifetime.h"
 #include "base/state_table.h"
-#include "handlers/broker_context.h"
+#include "config/broker_config.h"
 #include "replica/follower.h"
 #include "replica/replica_manager.h"
 #include "replication/peer_client.h"
@@ -23,11 +23,17 @@ namespace klamm::broker {
 class ReplicaFetcher {
  public:
   struct Options {
-    BrokerContext& context;
+    std::int32_t brokerId;
+    const std::int64_t& brokerEpoch;  ///< the epoch that this process was granted, or -1
+    const config::BrokerConfig& config;
+    net::Loop& loop;
+    Slices& slices;
+    ReplicaManager& replicas;
+    log::LogManager& logs;
     PeerClient& peers;
     log::Disk& disk;
     Executor& worker;
-    std::string listener;  ///< the inter-broker listener
+    Log log;
   };
   enum class State : std::uint8_t { Idle, Fetching, Polling, Interrupted };
   ///     Idle                           -> Fetching     it builds a Fetch, or sends one that does not wait
@@ -54,7 +60,7 @@ class ReplicaFetcher {
   };
   struct Following {
     std::int32_t leaderEpoch = -1;
-    bool isAsked = false;  ///< included in the in-flight Fetch, in this epoch
+    bool isRequested = false;  ///< included in the in-flight Fetch, in this epoch
     TimePoint notBefore = {};
     int failures = 0;
     bool hasMatched = false;  ///< the log is known to be a prefix of this leader's
@@ -74,14 +80,13 @@ class ReplicaFetcher {
   /// Adds the next few partitions that are due. Returns false once all have been visited.
   [[nodiscard]] bool addPartitions(Draft& draft);
   void send(protocol::FetchRequest request);
-  void onAnswer(Result<protocol::FetchResponse> response);
-  void apply(const Key& key, const protocol::FetchResponse::PartitionData& answer);
+  void onResponse(Result<protocol::FetchResponse> response);
+  void apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched);
   void noteTruncation(const log::PartitionLog& log, std::int64_t committed);
   void syncTruncations();
   [[nodiscard]] Duration backoff(int& failures) const;
 
   Options options_;
-  BrokerContext& context_;
   std::int32_t leader_;
   std::map<Key, Following> partitions_;
   /// The next Fetch starts after this partition. Only the first partition with records may get an oversized batch.

@@ -9,20 +9,19 @@ constexpr Millis kLagCheckInterval{250};
 
 }  // namespace
 
-Replication::Replication(ReplicaFetcher::Options options)
+Replication::Replication(ReplicaFetcher::Options options, controller::ControllerClient& controller)
     : options_(std::move(options)),
-      context_(options_.context),
       maxLag_(
-          std::clamp<Millis>(Millis(context_.config.number("replica.lag.time.max.ms")), {}, std::chrono::years(10))),
-      lagTimer_(context_.loop, [this] { checkLag(); }),
-      proposer_(context_),
-      leaver_(context_) {
-  context_.replicas.setReplicationListener(this);
+          std::clamp<Millis>(Millis(options_.config.number("replica.lag.time.max.ms")), {}, std::chrono::years(10))),
+      lagTimer_(options_.loop, [this] { checkLag(); }),
+      proposer_({options_.brokerId, options_.brokerEpoch, options_.loop, options_.replicas, controller}),
+      leaver_({options_.brokerId, options_.brokerEpoch, options_.loop, options_.replicas, controller}) {
+  options_.replicas.setReplicationListener(this);
 }
 
 Replication::~Replication() {
   lifetime_.end();
-  context_.replicas.setReplicationListener(nullptr);
+  options_.replicas.setReplicationListener(nullptr);
 }
 
 void Replication::onLeaderChanged(const Partition& partition) {
@@ -38,8 +37,8 @@ void Replication::checkLag() {
   lagTimer_.setAfter(kLagCheckInterval);
   leaver_.expireHandovers();
   if (std::exchange(isCheckingLag_, true)) return;
-  context_.slices.run(lifetime_.guard([this, cursor = TopicPartition()]() mutable {
-    isCheckingLag_ = context_.replicas.dropLaggingFollowers(maxLag_, cursor);
+  options_.slices.run(lifetime_.guard([this, cursor = TopicPartition()]() mutable {
+    isCheckingLag_ = options_.replicas.dropLaggingFollowers(maxLag_, cursor);
     return isCheckingLag_;
   }));
 }

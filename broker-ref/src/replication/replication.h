@@ -18,7 +18,7 @@ namespace klamm::broker {
 /// Threading: the loop.
 class Replication final : private ReplicationListener {
  public:
-  explicit Replication(ReplicaFetcher::Options options);
+  Replication(ReplicaFetcher::Options options, controller::ControllerClient& controller);
   ~Replication() override;
 
  private:
@@ -28,7 +28,6 @@ class Replication final : private ReplicationListener {
   void checkLag();
 
   ReplicaFetcher::Options options_;
-  BrokerContext& context_;
   Duration maxLag_;
   std::map<std::int32_t, std::unique_ptr<ReplicaFetcher>> fetchers_;  ///< by leader
   bool isCheckingLag_ = false;

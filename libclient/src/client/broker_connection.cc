@@ -350,7 +350,7 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   if (!response) return socket->close(response.error());
   if (response->errorCode != ErrorCode::None) {
     socket->close(errorAbout(response->errorCode, "negotiating versions"));
-    if (response->errorCode == ErrorCode::RebootstrapRequired) owner_.rebootstrap();
+    if (response->errorCode == ErrorCode::RebootstrapRequired && owner_.settings().rebootstrap) owner_.rebootstrap();
     return;
   }
   auto versions = std::make_shared<const NodeVersions>(*response);

@@ -83,7 +83,8 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   settings.rebootstrapTrigger = config.get(key::metadataRecoveryRebootstrapTriggerMs, client);
   std::string recovery = config.get(key::metadataRecoveryStrategy, client);
   settings.rebootstrap = !recovery.empty() && (recovery.front() == 'r' || recovery.front() == 'R');
-  settings.checkCluster = config.get(key::metadataClusterCheckEnable, client);
+  // As in Java, the check needs rebootstrapping, because a client has no other way to recover from a mismatch.
+  settings.checkCluster = settings.rebootstrap && config.get(key::metadataClusterCheckEnable, client);
   settings.bootstrapResolveTimeout = config.get(key::bootstrapResolveTimeoutMs, client);
   if (config.has(key::sendBufferBytes.name)) settings.sendBuffer = config.get(key::sendBufferBytes, client);
   if (config.has(key::receiveBufferBytes.name)) settings.receiveBuffer = config.get(key::receiveBufferBytes, client);

@@ -80,7 +80,7 @@ void SocketNetworkClient::setClusterId(std::string clusterId) {
 }
 
 std::optional<std::string> SocketNetworkClient::clusterToConfirm(NodeId node) const {
-  if (!settings_.checkCluster || !settings_.rebootstrap || node < 0) return std::nullopt;
+  if (!settings_.checkCluster || node < 0) return std::nullopt;
   MutexLock lock(mutex_);
   return clusterId_.empty() ? std::nullopt : std::optional(clusterId_);
 }

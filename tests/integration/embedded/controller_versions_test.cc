@@ -25,6 +25,7 @@
 #include "protocol/64_unregister_broker.h"
 #include "protocol/67_allocate_producer_ids.h"
 #include "protocol/70_controller_registration.h"
+#include "protocol/73_assign_replicas_to_dirs.h"
 #include "protocol/82_update_raft_voter.h"
 
 namespace klamm::broker {
@@ -56,6 +57,7 @@ const std::set<ApiKey> kSentApis{
     ApiKey::RemoveRaftVoter,
     ApiKey::UnregisterController,
     ApiKey::AllocateProducerIds,
+    ApiKey::AssignReplicasToDirs,
     ApiKey::ControllerRegistration,
     ApiKey::UpdateRaftVoter,
 };
@@ -154,6 +156,7 @@ TEST_F(ControllerVersions, RequestsFromBrokers) {
       [](AllocateProducerIdsRequest& request, std::int16_t) { request.brokerId = 7; });
   EXPECT_EQ(block.errorCode, ErrorCode::BrokerIdNotRegistered);
   EXPECT_EQ(sendPlain<AlterPartitionRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
+  EXPECT_EQ(sendPlain<AssignReplicasToDirsRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
   sendClusterChanges();
 }
 

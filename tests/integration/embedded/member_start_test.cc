@@ -99,5 +99,24 @@ TEST_F(MemberStart, RemovesTheDirectoryOfATopicRecreatedOnAnotherBroker) {
   EXPECT_TRUE(std::filesystem::exists(directory_ + "/two/orders-0"));
 }
 
+TEST_F(MemberStart, ADirectoryThatKnowsOtherNodesDoesNotStartAloneAndStaysClean) {
+  const std::string path = directory_ + "/first";
+  const auto startFirst = [&] {
+    auto node = bind({{"listeners", "PLAINTEXT://localhost:0,CONTROLLER://localhost:0"}, {"log.dirs", path}});
+    voters_ = "1@127.0.0.1:" + std::to_string(node->controllerAddress().port);
+    EXPECT_TRUE(node->run(voters_) && node->waitUntilLive(20s));
+    return node;
+  };
+  const auto first = startFirst();
+  ASSERT_TRUE(startBroker(directory_ + "/second", 2)->stop());
+  ASSERT_TRUE(first->stop());
+  const Entries alone{{"listeners", "PLAINTEXT://localhost:0"}, {"log.dirs", path}};
+  const auto started = Broker::start({.config = config::BrokerConfig::make(alone).value()});
+  ASSERT_FALSE(started);
+  EXPECT_NE(started.error().context().find("start it with its properties file"), std::string::npos);
+  EXPECT_TRUE(std::filesystem::exists(path + "/.kafka_cleanshutdown"));
+  (void)startFirst();
+}
+
 }  // namespace
 }  // namespace klamm::broker

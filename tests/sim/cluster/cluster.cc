@@ -43,7 +43,8 @@ struct Cluster::Running {
 };
 
 struct Cluster::Machine {
-  Machine(BrokerConfig settings, std::uint64_t seed) : config(std::move(settings)), disk(seed) {
+  Machine(std::int32_t id, BrokerConfig settings, std::uint64_t seed)
+      : place(id), nodeId(id), port(Network::brokerPort(id)), config(std::move(settings)), disk(seed) {
     mount("/data");
     mount("/more");
   }
@@ -54,6 +55,25 @@ struct Cluster::Machine {
     (void)disk.createDirectory(directory);
     (void)disk.sync({&root, 1});
   }
+  void copyFrom(test::FaultyDisk& from, const std::string& directory) {
+    std::vector<std::string> paths;
+    for (const auto& entry : from.list(directory).value_or(std::vector<broker::log::DirectoryEntry>())) {
+      const std::string& path = paths.emplace_back(directory + "/" + entry.name);
+      if (entry.isDirectory) {
+        (void)disk.createDirectory(path);
+        copyFrom(from, path);
+      } else {
+        const std::string content = from.peek(path).value();
+        (void)disk.write(path, asBytes(content));
+      }
+    }
+    paths.push_back(directory);
+    (void)disk.sync(paths);
+  }
+
+  std::int32_t place;  ///< the id by which the cluster's methods name it
+  std::int32_t nodeId;
+  int port;
   BrokerConfig config;
   test::FaultyDisk disk;
   int boots = 0;
@@ -66,26 +86,25 @@ Cluster::Cluster(Options options)
       trace(events, options.keptEvents),
       network(events, *random),
       options_(std::move(options)) {
-  for (std::int32_t id = 1; id <= size(); ++id)
-    machines_.push_back(std::make_unique<Machine>(configOf(id), random->next()));
+  for (std::int32_t id = 1; id <= twin(); ++id)
+    machines_.push_back(std::make_unique<Machine>(id, configOf(id), random->next()));
   for (std::int32_t id = 1; id <= size(); ++id) start(id);
 }
 
 Cluster::~Cluster() {
-  for (std::int32_t id = 1; id <= size(); ++id) end(id);
+  for (const auto& host : machines_) end(*host);
 }
 
 Cluster::Machine& Cluster::machine(std::int32_t id) { return *machines_.at(static_cast<std::size_t>(id - 1)); }
 
 BrokerConfig Cluster::configOf(std::int32_t id) const {
-  const std::int32_t first = options_.hasSeparateControllers ? options_.brokers + 1 : 1;
-  const bool isVoter = id >= first && id < first + 3;
+  const std::int32_t first = firstVoter();
   BrokerConfig::Entries entries = options_.config;
   entries.emplace_back("node.id", std::to_string(id));
   entries.emplace_back("log.dirs", options_.hasSecondDirectory ? "/data,/more" : "/data");
   entries.emplace_back("broker.rack", fmt::format("rack{}", id));
   entries.emplace_back("process.roles", id > options_.brokers ? "controller"
-                                        : isVoter             ? "broker,controller"
+                                        : isVoter(id)         ? "broker,controller"
                                                               : "broker");
   entries.emplace_back("controller.quorum.voters",
                        fmt::format("{0}@host:{0}3,{1}@host:{1}3,{2}@host:{2}3", first, first + 1, first + 2));
@@ -96,30 +115,29 @@ void Cluster::start(std::int32_t id) {
   Machine& host = machine(id);
   if (host.running) return;
   trace.logEvent(fmt::format("node {} starts", id));
-  host.running = std::make_unique<Running>(*this, id);
-  ++host.starts;
+  host.running = std::make_unique<Running>(*this, host.nodeId);
+  host.starts = ++starts_;
   Running& run = *host.running;
-  run.process->afterEvent = [this, id] { noteEvent(id); };
+  run.process->afterEvent = [this, &host] { noteEvent(host); };
   broker::Node::Options options{host.config, host.disk, run.worker, run.loop, *random};
   if (trace.isKept())
-    options.log =
-        Log([this, id](LogLevel, std::string_view line) { trace.logEvent(fmt::format("node {}: {}", id, line)); });
-  if (id <= options_.brokers)
-    options.endpoints = {run.listen(run.brokerServer, "PLAINTEXT", Network::brokerPort(id),
-                                    broker::handlers::handlerTable(), run.context)};
+    options.log = Log([this, &host](LogLevel, std::string_view line) { logEvent("node {}: {}", host.place, line); });
+  if (host.nodeId <= options_.brokers)
+    options.endpoints = {
+        run.listen(run.brokerServer, "PLAINTEXT", host.port, broker::handlers::handlerTable(), run.context)};
   if (host.config.text("process.roles") != "broker")
     options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", Network::controllerPort(id),
                                               broker::handlers::controllerTable(), run.controllerContext)};
   options.bootId = std::to_string(host.boots);
-  options.failed = [this](const Error&) { trace.reportViolation("a node failed without a disk fault"); };
+  options.failed = [this, &host](const Error& error) { onFailed(host, error); };
   options.transport = run.transport.get();
   options.clusterId = "klammTestKafkaCluster0";
-  options.live = [&run] { (void)run.brokerServer->start(); };
+  options.caughtUp = [&run] { (void)run.brokerServer->start(); };
   auto started = broker::Node::start(std::move(options));
   if (!started) {
     trace.logEvent(started.error().context());
     trace.reportViolation("a node does not start");
-    return end(id);
+    return end(host);
   }
   run.node = *std::move(started);
   run.context = &run.node->context();
@@ -127,8 +145,14 @@ void Cluster::start(std::int32_t id) {
   if (run.controllerServer) (void)run.controllerServer->start();
 }
 
-void Cluster::end(std::int32_t id) {
-  Machine& host = machine(id);
+/// Even without a twin, the late registration of a killed process can take the id of a fenced one.
+void Cluster::onFailed(Machine& host, const Error& error) {
+  if (error.code() != ErrorCode::StaleBrokerEpoch && error.code() != ErrorCode::DuplicateBrokerRegistration)
+    trace.reportViolation("a node failed without a disk fault");
+  stop(host);
+}
+
+void Cluster::end(Machine& host) {
   if (!host.running) return;
   Running& run = *host.running;
   run.process->isAlive = false;
@@ -145,29 +169,31 @@ void Cluster::end(std::int32_t id) {
   if (isDirectoryReplaced) host.mount("/more");
 }
 
-void Cluster::noteEvent(std::int32_t id) {
-  const auto& seen = machine(id).running->controllerContext->image;
+void Cluster::noteEvent(Machine& host) {
+  const auto& seen = host.running->controllerContext->image;
   if (seen->offset() > image_->offset()) image_ = seen;
-  if (afterEvent) afterEvent(id);
+  if (afterEvent) afterEvent(host.place);
 }
 
 void Cluster::kill(std::int32_t id, bool losesPower) {
   trace.logEvent(fmt::format("node {} {}", id, losesPower ? "loses power" : "is killed"));
-  end(id);
+  end(machine(id));
   if (!losesPower) return;
   machine(id).disk.losePower();
   ++machine(id).boots;
 }
 
-void Cluster::stop(std::int32_t id) {
-  Running* run = machine(id).running.get();
+void Cluster::stop(std::int32_t id) { stop(machine(id)); }
+
+void Cluster::stop(Machine& host) {
+  Running* run = host.running.get();
   if (run == nullptr || std::exchange(run->isStopping, true)) return;
-  trace.logEvent(fmt::format("node {} stops", id));
-  const auto close = [this, id, run] {
+  trace.logEvent(fmt::format("node {} stops", host.place));
+  const auto close = [this, &host, run] {
     run->node->close();
     run->worker.finish();
     if (!run->node->closeLogs() && !run->hasFailingDirectory) trace.reportViolation("a node cannot close its logs");
-    end(id);
+    end(host);
   };
   run->loop.post([run, close] { run->node->leave([run, close] { run->loop.post(close); }); });
 }
@@ -177,6 +203,46 @@ void Cluster::freeze(std::int32_t id, Duration time) {
   trace.logEvent(fmt::format("node {} is frozen for {} ms", id, std::chrono::duration_cast<Millis>(time).count()));
   TimePoint& until = machine(id).running->process->frozenUntil;
   until = std::max(until, events.now() + time);
+}
+
+void Cluster::copyToTwin(std::int32_t id) {
+  logEvent("the directories of node {} are copied to machine {}", id, twin());
+  Machine& copy = machine(twin());
+  end(copy);
+  copy.nodeId = id;
+  copy.config = machine(id).config;
+  ++copy.boots;
+  for (const char* directory : {"/data", "/more"}) {
+    copy.mount(directory);
+    copy.copyFrom(machine(id).disk, directory);
+  }
+}
+
+void Cluster::swapWithTwin(std::int32_t id) {
+  logEvent("machines {} and {} swap their names", id, twin());
+  std::swap(machine(id).place, machine(twin()).place);
+  std::swap(machines_.at(static_cast<std::size_t>(id - 1)), machines_.back());
+}
+
+void Cluster::swapAddresses(std::int32_t one, std::int32_t other) {
+  logEvent("nodes {} and {} swap their addresses", one, other);
+  std::swap(machine(one).port, machine(other).port);
+}
+
+void Cluster::toggleDirectory(std::int32_t id, bool keepsPartitions) {
+  Machine& host = machine(id);
+  const bool isRemoved = host.config.text("log.dirs") != "/data";
+  logEvent("node {} {} its second directory{}", id, isRemoved ? "loses" : "gains",
+           isRemoved && keepsPartitions ? ", but not the partitions" : "");
+  host.config.set("log.dirs", isRemoved ? "/data" : "/data,/more");
+  for (const auto& entry : host.disk.list("/more").value_or(std::vector<broker::log::DirectoryEntry>())) {
+    const std::string target = "/data/" + entry.name;
+    if (keepsPartitions && entry.isDirectory && !host.disk.exists(target).value())
+      (void)host.disk.rename("/more/" + entry.name, target);
+  }
+  const std::string changed[] = {"/data", "/more"};
+  (void)host.disk.sync(changed);
+  host.mount("/more");
 }
 
 void Cluster::fence(std::int32_t id) {

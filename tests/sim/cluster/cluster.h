@@ -30,6 +30,9 @@ struct Record {
 };
 
 /// Nodes 1 to `brokers` are brokers. The voters are either the next three nodes or the first three brokers.
+///
+/// The machine twin() holds a second process with the id of one of the brokers, if there is one.
+///
 /// Threading: one thread.
 class Cluster {
  public:
@@ -49,6 +52,8 @@ class Cluster {
     return options_.brokers + (options_.hasSeparateControllers ? 3 : 0);
   }
   [[nodiscard]] std::int32_t brokers() const noexcept { return options_.brokers; }
+  [[nodiscard]] std::int32_t twin() const noexcept { return size() + 1; }
+  [[nodiscard]] bool isVoter(std::int32_t id) const noexcept { return id >= firstVoter() && id < firstVoter() + 3; }
   /// Returns null while the node is down.
   [[nodiscard]] broker::Node* node(std::int32_t id);
   /// Returns true if the broker serves clients: it is live and not frozen.
@@ -59,7 +64,7 @@ class Cluster {
   [[nodiscard]] std::int32_t controller();
   /// Returns the latest committed metadata that any node has seen.
   [[nodiscard]] const std::shared_ptr<const broker::image::ClusterImage>& image() const noexcept { return image_; }
-  /// Returns how many times the node has started.
+  /// Returns a number that changes with each start of a process on this machine.
   [[nodiscard]] int starts(std::int32_t id);
 
   void start(std::int32_t id);
@@ -73,6 +78,16 @@ class Cluster {
   /// Fails the next write to the second log directory. It works again after a restart, or is replaced by an empty one.
   void failDirectory(std::int32_t id, bool isReplaced);
   [[nodiscard]] bool hasFailingDirectory(std::int32_t id);
+
+  // What operators do. A broker uses a new address or new directories from its next start.
+  /// Copies the broker's log directories to the twin machine, which has an address of its own.
+  void copyToTwin(std::int32_t id);
+  /// Exchanges the roles of the two machines: `id` then names the copy, and twin() the original.
+  void swapWithTwin(std::int32_t id);
+  void swapAddresses(std::int32_t one, std::int32_t other);
+  /// Removes the second log directory of a stopped broker, or adds an empty one. `keepsPartitions` first moves its
+  /// partitions to the first directory.
+  void toggleDirectory(std::int32_t id, bool keepsPartitions);
 
   /// Returns a random number from 0 to `limit` - 1.
   [[nodiscard]] std::int32_t below(std::int64_t limit) {
@@ -114,12 +129,18 @@ class Cluster {
   struct Running;
   [[nodiscard]] Machine& machine(std::int32_t id);
   [[nodiscard]] broker::config::BrokerConfig configOf(std::int32_t id) const;
-  void end(std::int32_t id);
-  void noteEvent(std::int32_t id);
+  [[nodiscard]] std::int32_t firstVoter() const noexcept {
+    return options_.hasSeparateControllers ? options_.brokers + 1 : 1;
+  }
+  void stop(Machine& host);
+  void end(Machine& host);
+  void noteEvent(Machine& host);
+  void onFailed(Machine& host, const Error& error);
 
   Options options_;
   std::shared_ptr<const broker::image::ClusterImage> image_ = std::make_shared<broker::image::ClusterImage>();
   std::vector<std::unique_ptr<Machine>> machines_;
+  int starts_ = 0;
 };
 
 }  // namespace klamm::cluster_sim

@@ -32,6 +32,9 @@ Faults::Faults(Cluster& cluster, bool mayLoseData) : cluster_(cluster), mayLoseD
           &Faults::outdateProposal, &Faults::churnLeaders})
       if (cluster_.onceIn(2)) kinds_.push_back(kind);
   }
+  for (const auto kind : {&Faults::startCopy, &Faults::replaceFrozen, &Faults::swapAddresses,
+                          &Faults::changeDirectories, &Faults::stopInOrder})
+    if (cluster_.onceIn(3)) kinds_.push_back(kind);
 }
 
 void Faults::includeTransactions() {
@@ -256,6 +259,87 @@ void Faults::moveCoordinator() {
 void Faults::depose(std::int32_t leader) {
   if (cluster_.onceIn(3)) return crash(leader, cluster_.onceIn(2));
   cluster_.fence(leader);
+}
+
+// --- operators -------------------------------------------------------------------------------------------------------
+
+bool Faults::takeDown(std::int32_t id) {
+  if (cluster_.node(id) == nullptr) return true;
+  if (cluster_.onceIn(2) && mayFail(id, false))
+    cluster_.kill(id);
+  else if (cluster_.serves(id))
+    cluster_.stop(id);
+  else
+    return false;
+  return cluster_.await([&] { return cluster_.node(id) == nullptr; }, 1100ms);
+}
+
+std::int32_t Faults::brokerToCopy() {
+  const std::int32_t id = cluster_.isVoter(1) ? cluster_.brokers() : anyBroker();
+  const bool isTwinFree = cluster_.node(cluster_.twin()) == nullptr;
+  return isTwinFree && !cluster_.isVoter(id) && cluster_.serves(id) && !cluster_.hasFailingDirectory(id) ? id : 0;
+}
+
+/// If another fault gets the original fenced, the copy takes over with an old log. That counts as a loss of data.
+void Faults::startCopy() {
+  const std::int32_t id = brokerToCopy();
+  if (id == 0 || !mayFail(id, true)) return;
+  cluster_.copyToTwin(id);
+  pause(300);
+  cluster_.start(cluster_.twin());
+  const auto isRegistered = [&] { return cluster_.node(cluster_.twin())->context().brokerEpoch >= 0; };
+  (void)cluster_.await(isRegistered, 700ms);
+  cluster_.kill(cluster_.twin());
+}
+
+void Faults::replaceFrozen() {
+  const std::int32_t id = brokerToCopy();
+  if (id == 0 || !mayFail(id, false)) return;
+  const Millis time(1000 + cluster_.below(1000));
+  thawsAt_ = std::max(thawsAt_, cluster_.events.now() + time);
+  cluster_.freeze(id, time);
+  cluster_.copyToTwin(id);
+  cluster_.swapWithTwin(id);
+  cluster_.fence(id);
+  cluster_.start(id);
+  // If the copy does not get the id in time, the original has to go, or it would store records that the copy lacks.
+  const auto isReplaced = [&] { return cluster_.node(id) != nullptr && cluster_.node(id)->context().brokerEpoch >= 0; };
+  if (!cluster_.await(isReplaced, time - 50ms)) cluster_.kill(cluster_.twin());
+}
+
+void Faults::swapAddresses() {
+  const std::int32_t one = anyBroker();
+  const std::int32_t other = anyBroker();
+  if (one == other || !takeDown(one) || !takeDown(other)) return;
+  cluster_.swapAddresses(one, other);
+  cluster_.start(one);
+  pause(200);
+  cluster_.start(other);
+}
+
+void Faults::changeDirectories() {
+  const std::int32_t id = anyBroker();
+  if (!mayFail(id, true) || !takeDown(id)) return;
+  cluster_.toggleDirectory(id, cluster_.onceIn(2));
+  cluster_.start(id);
+}
+
+std::vector<std::int32_t> Faults::shuffledNodes() {
+  std::vector<std::int32_t> nodes;
+  for (std::int32_t id = 1; id <= cluster_.size(); ++id) nodes.insert(nodes.begin() + cluster_.below(id), id);
+  return nodes;
+}
+
+void Faults::stopInOrder() {
+  for (const std::int32_t id : shuffledNodes()) {
+    if (cluster_.serves(id) || mayFail(id, false)) cluster_.stop(id);
+    if (!cluster_.onceIn(4)) (void)cluster_.await([&] { return cluster_.node(id) == nullptr; }, 1100ms);
+    if (cluster_.onceIn(4)) break;
+  }
+  for (const std::int32_t id : shuffledNodes()) {
+    cluster_.start(id);
+    pause(100);
+  }
 }
 
 }  // namespace klamm::cluster_sim

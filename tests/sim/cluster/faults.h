@@ -1,5 +1,6 @@
 #pragma once
-// The faults of a run: random single faults, and sequences that target critical moments in replication.
+// The faults of a run: random single faults, sequences that target critical moments in replication, and operators'
+// moves.
 
 #include <cstdint>
 #include <set>
@@ -40,6 +41,21 @@ class Faults {
   /// Replaces the transaction coordinator while its latest records or its markers are held.
   void moveCoordinator();
 
+  /// Starts a copy of a running broker for a while.
+  void startCopy();
+  /// Freezes a broker, starts a copy at another address, and lets the old process thaw.
+  void replaceFrozen();
+  void swapAddresses();
+  /// Restarts a broker with one log directory fewer or more. The partitions may be moved first.
+  void changeDirectories();
+  /// Stops some or all nodes cleanly, one after another, and starts them in another order.
+  void stopInOrder();
+
+  /// Ends the node's process, cleanly or not. Returns false if it may not fail now.
+  [[nodiscard]] bool takeDown(std::int32_t id);
+  /// Returns a serving broker that is not a voter, or 0. Copies of a voter would break the quorum, as in Apache Kafka.
+  [[nodiscard]] std::int32_t brokerToCopy();
+  [[nodiscard]] std::vector<std::int32_t> shuffledNodes();
   void crash(std::int32_t id, bool losesPower);
   void depose(std::int32_t leader);
   [[nodiscard]] bool mayFail(std::int32_t id, bool losesData);
@@ -47,6 +63,7 @@ class Faults {
   void heal();
   void pause(int limitMillis) { cluster_.pass(std::chrono::microseconds(cluster_.below(limitMillis * 1000L))); }
   [[nodiscard]] std::int32_t anyNode() { return 1 + cluster_.below(cluster_.size()); }
+  [[nodiscard]] std::int32_t anyBroker() { return 1 + cluster_.below(cluster_.brokers()); }
   [[nodiscard]] std::int32_t anyMachine() { return cluster_.onceIn(4) ? Network::kClients : anyNode(); }
   [[nodiscard]] TopicPartition anyPartition();
   /// Returns a partition without a leader if the topic is gone.

@@ -2,6 +2,8 @@
 
 #include "controller/quorum_controller.h"
 #include "image/image_writer.h"
+#include "protocol/records/broker_registration_change_record.h"
+#include "protocol/records/register_broker_record.h"
 
 namespace klamm::cluster_sim {
 namespace {
@@ -13,6 +15,19 @@ using broker::image::ClusterImage;
   std::string bytes;
   for (const Buffer& record : records.value()) bytes += record.text();
   return bytes;
+}
+
+/// `live` holds the brokers that the earlier records have left unfenced.
+[[nodiscard]] bool evictsLiveBroker(const Buffer& value, std::set<std::int32_t>& live) {
+  const auto frame = protocol::parseMetadataFrame(value).value();
+  if (frame.type == protocol::BrokerRegistrationChangeRecord::kApiKey) {
+    const auto change = protocol::decodeMetadata<protocol::BrokerRegistrationChangeRecord>(frame).value();
+    if (change.fenced > 0) live.erase(change.brokerId);
+    if (change.fenced < 0) live.insert(change.brokerId);
+  }
+  if (frame.type != protocol::RegisterBrokerRecord::kApiKey) return false;
+  const auto registration = protocol::decodeMetadata<protocol::RegisterBrokerRecord>(frame).value();
+  return registration.fenced ? live.contains(registration.brokerId) : !live.insert(registration.brokerId).second;
 }
 
 }  // namespace
@@ -43,12 +58,15 @@ void Invariants::checkImages() {
 void Invariants::checkImage(std::int32_t id) {
   const broker::BrokerContext& context = cluster_.node(id)->controllerContext();
   const auto image = context.quorum->image();
-  const std::int64_t end = context.quorum->imageEnd();
+  const std::int64_t end = context.quorum->images().committedEnd();
   auto& log = context.raft.metadataLog();
   if (end < log.snapshot().offset || std::exchange(checkedImages_[id], image) == image) return;
   broker::image::ImageBuilder builder(std::make_shared<ClusterImage>());
-  const Status replayed = log.replayUpTo(
-      end, [&](const Buffer& value, std::int64_t offset, std::int32_t) { return builder.replay(value, offset); });
+  std::set<std::int32_t> live;
+  const Status replayed = log.replayUpTo(end, [&](const Buffer& value, std::int64_t offset, std::int32_t) {
+    if (evictsLiveBroker(value, live)) cluster_.trace.reportViolation("a registration evicts a live broker");
+    return builder.replay(value, offset);
+  });
   const std::string bytes = bytesOf(*image);
   if (!replayed || bytesOf(*builder.finish(0).first) != bytes)
     cluster_.trace.reportViolation("an image differs from a replay of the log");
@@ -67,6 +85,7 @@ void Invariants::checkReplicas(std::int32_t id) {
 bool Invariants::isSettled() {
   for (std::int32_t id = 1; id <= cluster_.brokers(); ++id)
     if (!cluster_.serves(id)) return false;
+  if (cluster_.node(cluster_.twin()) != nullptr) return false;  // a replaced process must stop by itself
   const auto image = cluster_.node(1)->context().image;
   for (std::int32_t id = 1; id <= cluster_.brokers(); ++id)
     if (cluster_.node(id)->context().image->offset() != image->offset() || image->broker(id)->fenced) return false;
@@ -79,6 +98,7 @@ bool Invariants::isSettled() {
         const broker::Partition* replica = cluster_.replica(id, name);
         const broker::Partition* leader = cluster_.replica(partition.leader, name);
         if (replica == nullptr || leader == nullptr || replica->highWatermark() != leader->logEndOffset()) return false;
+        if (partition.directoryOf(id) != cluster_.node(id)->context().logs.directoryOf(name)->id) return false;
       }
     }
   }

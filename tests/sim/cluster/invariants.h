@@ -27,7 +27,8 @@ class Invariants {
   void producerIdsGiven(std::int64_t first);
   /// Compares each node's image with a replay of its log, and with the other nodes.
   void checkImages();
-  /// Returns whether all nodes have the same metadata, and all replicas are in sync with everything committed.
+  /// Returns whether all nodes have the same metadata, and all replicas are in sync with everything committed and
+  /// are in their assigned directories.
   [[nodiscard]] bool isSettled();
 
  private:

@@ -108,7 +108,8 @@ class Network::NodeTransport final : public net::Transport {
   [[nodiscard]] net::Loop& loop() override { return loop_; }
   std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions&, TimePoint deadline,
                                            std::shared_ptr<net::ConnectionHandler> handler) override {
-    const auto end = std::make_shared<End>(network_, node_, to.port / 10, process_);
+    const std::int32_t owner = network_.owners_.try_emplace(to.port, to.port / 10).first->second;
+    const auto end = std::make_shared<End>(network_, node_, owner, process_);
     end->isClient = true;
     end->address = to;
     end->handler = std::move(handler);
@@ -119,6 +120,7 @@ class Network::NodeTransport final : public net::Transport {
   }
   Result<std::unique_ptr<net::Listener>> listen(const net::Endpoint& at, const net::ListenOptions&,
                                                 net::AcceptHandler accept) override {
+    network_.owners_[at.port] = node_;
     if (accept) network_.ports_[at.port] = {std::move(accept), process_};
     return std::make_unique<Listening>(network_, at);
   }

@@ -16,7 +16,7 @@
 
 namespace klamm::cluster_sim {
 
-/// A port belongs to node `port / 10`. Threading: one thread.
+/// A port belongs to the node that last listened on it, and at first to node `port / 10`. Threading: one thread.
 class Network {
  public:
   struct Message {
@@ -63,6 +63,7 @@ class Network {
   quorum_sim::Events& events_;
   Random& random_;
   std::map<std::uint16_t, Port> ports_;
+  std::map<std::uint16_t, std::int32_t> owners_;
   std::vector<std::shared_ptr<End>> ends_;
   std::set<std::pair<std::int32_t, std::int32_t>> cuts_;
   Filter holds_;

@@ -104,11 +104,9 @@ void Requests::reassign(BrokerContext& broker) {
 }
 
 void Requests::allocateProducerIds(BrokerContext& broker) {
-  broker.controller.allocateProducerIds({broker.nodeId, broker.image->broker(broker.nodeId)->epoch},
-                                        [this](const auto& block) {
-                                          if (block.errorCode == ErrorCode::None)
-                                            invariants_.producerIdsGiven(block.producerIdStart);
-                                        });
+  broker.controller.allocateProducerIds({broker.nodeId, broker.brokerEpoch}, [this](const auto& block) {
+    if (block.errorCode == ErrorCode::None) invariants_.producerIdsGiven(block.producerIdStart);
+  });
 }
 
 }  // namespace klamm::cluster_sim

@@ -17,11 +17,11 @@ namespace raft = broker::raft;
 
 inline const TopicPartition kOrders{"orders", 0};
 
-/// Brokers 1 to 3 and controllers 4 to 6.
+/// Brokers 1 to 3 and controllers 4 to 6, or three nodes with both roles.
 class Schedule : public testing::Test {
  protected:
-  explicit Schedule(bool hasSecondDirectory = false)
-      : cluster({.hasSeparateControllers = true,
+  explicit Schedule(bool hasSecondDirectory = false, bool hasSeparateControllers = true)
+      : cluster({.hasSeparateControllers = hasSeparateControllers,
                  .hasSecondDirectory = hasSecondDirectory,
                  .config = {{"replica.lag.time.max.ms", "3000"},
                             {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"}},

@@ -86,14 +86,10 @@ TEST_F(NetworkClientTest, SendsExpectedClusterAndNodeIdOnlyToKnownBrokers) {
   EXPECT_EQ(identityOnNextConnect(), "none");
 }
 
-TEST_F(NetworkClientTest, OmitsClusterAndNodeIdIfCheckOrRebootstrapIsDisabled) {
+TEST_F(NetworkClientTest, OmitsClusterAndNodeIdIfTheCheckIsDisabled) {
   client_->setClusterId("cluster");
   settings_.checkCluster = false;
   send(1, "a");
-  EXPECT_EQ(identityOnNextConnect(), "none");
-  settings_.checkCluster = true;
-  settings_.rebootstrap = false;
-  send(2, "b");
   EXPECT_EQ(identityOnNextConnect(), "none");
 }
 

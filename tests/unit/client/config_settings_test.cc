@@ -205,7 +205,7 @@ const std::vector<Wire> kWires = {
     {kProducer | kAdmin, "metadata.max.age.ms", "1", {"client.metadataMaxAge"}},
     {kConsumer, "metadata.max.age.ms", "1", {"client.metadataMaxAge", "fetch.metadataMaxAge"}},
     {kProducer, "metadata.max.idle.ms", "5001", {"client.metadataMaxIdle"}},
-    {kAll, "metadata.recovery.strategy", "none", {"client.rebootstrap"}},
+    {kAll, "metadata.recovery.strategy", "none", {"client.checkCluster", "client.rebootstrap"}},
     {kAll, "metadata.recovery.rebootstrap.trigger.ms", "1", {"client.rebootstrapTrigger"}},
     {kAll, "bootstrap.resolve.timeout.ms", "1", {"client.bootstrapResolveTimeout"}},
     {kAll, "metadata.cluster.check.enable", "false", {"client.checkCluster"}},

@@ -70,7 +70,7 @@ class QuorumControllerTest : public testing::Test {
     broker.id = 1;
     broker.logDirs = {Uuid{5, 1}};
     ASSERT_TRUE(controller_->start(std::move(broker)));
-    controller_->onPublished([this](const auto& image, const auto& delta, auto applied) {
+    controller_->images().onPublished([this](const auto& image, const auto& delta, auto applied) {
       published_ = image;
       changed_ += delta.changedTopics.size();
       if (holdApplied_)
@@ -336,7 +336,8 @@ TEST_F(QuorumControllerTest, StartsFromThePreviousSnapshotWhenTheNewestIsDamaged
   for (const char* name : {"a", "b", "c", "d"}) {
     create(name);
     worker_.runAll();
-    metadata_->takeSnapshot(controller_->imageEnd(), [this] { return image::recordsOf(*controller_->image()); });
+    metadata_->takeSnapshot(controller_->images().committedEnd(),
+                            [this] { return image::recordsOf(*controller_->image()); });
     worker_.runAll();
   }
   const std::string directory = metadata_->partitionLog().directory();

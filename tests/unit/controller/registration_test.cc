@@ -81,5 +81,15 @@ TEST_F(Registration, APartitionWaitsForItsLastInSyncReplica) {
   EXPECT_EQ(partition(0).leader, 2);
 }
 
+TEST_F(Registration, ADuplicateWithTheSameAddressDoesNotEvictALiveBroker) {
+  protocol::BrokerRegistrationRequest request{.brokerId = 3, .incarnationId = {8, 1}};
+  request.listeners.push_back({"PLAINTEXT", "kafka", 9092});
+  apply(RegisterBrokerChange(context(), request).outcome.records);
+  beat(3);
+  request.incarnationId = {8, 2};
+  EXPECT_EQ(RegisterBrokerChange(context(), request).outcome.response.errorCode,
+            ErrorCode::DuplicateBrokerRegistration);
+}
+
 }  // namespace
 }  // namespace klamm::broker::controller

@@ -48,7 +48,7 @@ class ControllerProxyTest : public ::testing::Test {
     for (int i = 0; i < 100 && !controller_->isActive(); ++i) loop_.advance(50ms);
     EXPECT_TRUE(controller_->isActive());
     channel_ =
-        std::make_unique<ControllerChannel>(ControllerChannel::Options{{&transport_, random_.get(), 1}, "cluster"});
+        std::make_unique<ControllerChannel>(ControllerChannel::Options{{&transport_, random_.get(), 1, "cluster"}});
     channel_->attach(*raft_);
     proxy_ =
         std::make_unique<ControllerProxy>(*controller_, *raft_, *channel_, loop_,

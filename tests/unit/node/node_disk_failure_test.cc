@@ -1,5 +1,7 @@
 // A running node whose disk fills up or fails.
 
+#include "controller/quorum_controller.h"
+#include "image/features.h"
 #include "unit/node/running_node.h"
 
 namespace klamm::broker {
@@ -25,6 +27,24 @@ TEST(NodeOnAFullDisk, RejectsWritesAndRecoversWhenSpaceIsFreed) {
   Running again(disk);
   EXPECT_EQ(again.end("first"), 20);
   EXPECT_FALSE(node.failure);
+}
+
+TEST(NodeOnAFullDisk, FencesASilentBrokerOnceThereIsSpace) {
+  MemoryDisk disk;
+  Running node(disk);
+  controller::QuorumController& controller = *node.node->controllerContext().quorum;
+  protocol::BrokerRegistrationRequest registration{.brokerId = 2, .incarnationId = {7, 7}};
+  image::addSupportedFeatures(registration.features);
+  controller.registerBroker(registration, [&](const auto& granted) {
+    controller.heartbeat({2, granted.brokerEpoch, granted.brokerEpoch}, [](const auto&) {});
+  });
+  node.settle();
+  disk.setSpace(0);
+  node.settle(std::chrono::seconds(12));
+  ASSERT_FALSE(controller.image()->broker(2)->fenced);
+  disk.setSpace(std::nullopt);
+  node.settle(std::chrono::seconds(1));
+  EXPECT_TRUE(controller.image()->broker(2)->fenced);
 }
 
 /// Creates a topic. Its metadata is written, but there is no space for its files for `rounds` loop iterations.
