@@ -45,7 +45,7 @@ PartitionChange::PartitionChange(const image::ClusterImage& image, const image::
       next_(before_) {}
 
 void PartitionChange::takeOffline(std::int32_t broker) {
-  offline_ = broker;
+  offline_.push_back(broker);
   // Without an ELR, keep the last replica in the ISR. Nothing else records which replica has all the data.
   if (rules_.hasElr || next_.isr.size() > 1) std::erase(next_.isr, broker);
 }
@@ -103,7 +103,7 @@ void PartitionChange::endReassignment(const std::vector<std::int32_t>& dropped) 
 
 bool PartitionChange::isAvailable(std::int32_t id) const {
   const image::BrokerImage* broker = image_.broker(id);
-  if (broker == nullptr || id == offline_ || !(broker->isActive() || id == online_)) return false;
+  if (broker == nullptr || contains(offline_, id) || !(broker->isActive() || id == online_)) return false;
   const Uuid directory = next_.directoryOf(id);
   return directory.isZero() || contains(broker->logDirs, directory);
 }

@@ -82,7 +82,7 @@ class PartitionChange {
   ElectionRules rules_;
   const image::PartitionImage& before_;
   image::PartitionImage next_;
-  std::int32_t offline_ = -1;
+  std::vector<std::int32_t> offline_;
   std::int32_t online_ = -1;
   std::int32_t distrusted_ = -1;
   bool prefersFirst_ = false;

@@ -203,15 +203,16 @@ void QuorumController::fence(std::int32_t id, std::int64_t epoch, std::string wh
   const image::BrokerImage* broker = registered(id, epoch);
   if (broker == nullptr) return;
   sessions_.end(*broker, std::move(why), options_.clock->now());
-  fenceDueBrokers(options_.clock->now());
   deadlineChanged_();
 }
 
 void QuorumController::fenceDueBrokers(TimePoint now) {
+  BrokerFencing::Request request;
   for (const BrokerSessions::Fencing& due : sessions_.takeDue(*images_.working(), now)) {
     if (!due.isRetry) options_.log.warn("broker {} is fenced: {}", due.broker, due.why);
-    changes_.submit<BrokerFencing>({due.broker, due.epoch}, ignoreResponse());
+    request.epochs[due.broker] = due.epoch;
   }
+  if (!request.epochs.empty()) changes_.submit<BrokerFencing>(std::move(request), ignoreResponse());
 }
 
 void QuorumController::scheduleElection() {

@@ -69,8 +69,8 @@ class QuorumController final : public ControllerClient {
   void registerBroker(protocol::BrokerRegistrationRequest request, Done<protocol::BrokerRegistrationResponse> done);
   /// Lets a stopping broker shut down only after the live brokers have applied its handover.
   void heartbeat(protocol::BrokerHeartbeatRequest request, Done<protocol::BrokerHeartbeatResponse> done);
-  /// Fences the broker with this epoch, if this node is the leader. Retries until that is done or the broker sends a
-  /// heartbeat.
+  /// If this node is the leader, the next expire() fences the broker with this epoch. That is retried until it is done
+  /// or the broker sends a heartbeat.
   void fence(std::int32_t broker, std::int64_t epoch, std::string why);
 
   /// Returns whether this node may change metadata.

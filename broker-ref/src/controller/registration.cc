@@ -181,9 +181,22 @@ BrokerHeartbeatChange::BrokerHeartbeatChange(const ControlContext& context, cons
 }
 
 BrokerFencing::BrokerFencing(const ControlContext& context, const Request& request) {
-  const image::BrokerImage* broker = context.image.broker(request.broker);
-  if (broker == nullptr || broker->fenced || broker->epoch != request.epoch) return;
-  const bool made = addFencing(*broker, true, outcome.records) && takeLeadership(context, broker->id, outcome.records);
+  std::vector<std::int32_t> gone;
+  bool made = true;
+  for (const auto& [id, epoch] : request.epochs) {
+    const image::BrokerImage* broker = context.image.broker(id);
+    if (broker == nullptr || broker->fenced || broker->epoch != epoch) continue;
+    gone.push_back(id);
+    made = made && addFencing(*broker, true, outcome.records);
+  }
+  const auto isAffected = [&](const PartitionImage& partition) {
+    return std::any_of(gone.begin(), gone.end(), [&](std::int32_t id) { return contains(partition.replicas, id); });
+  };
+  made = made && changePartitions(context, outcome.records, isAffected, [&](PartitionChange& change) {
+           const std::int32_t leader = change.next().leader;
+           for (const std::int32_t id : without(gone, {leader})) change.takeOffline(id);
+           if (contains(gone, leader)) change.takeOffline(leader);  // last, because it has the most records
+         });
   if (!made) outcome = {{}, {ErrorCode::UnknownServerError}};
 }
 

@@ -1,6 +1,9 @@
 #pragma once
 // Registers, fences and unfences brokers, and moves partition leadership accordingly.
 
+#include <cstdint>
+#include <map>
+
 #include "controller/control.h"
 #include "protocol/62_broker_registration.h"
 #include "protocol/63_broker_heartbeat.h"
@@ -34,13 +37,14 @@ class BrokerHeartbeatChange {
   Outcome<protocol::BrokerHeartbeatResponse> outcome;
 };
 
-/// Fences a broker that has been silent for broker.session.timeout.ms, or whose port refuses connections.
+/// Fences brokers that have been silent for broker.session.timeout.ms, or whose ports refuse connections. Brokers that
+/// have died together are fenced together, so that none of them is elected in place of another.
 class BrokerFencing {
  public:
   static constexpr bool kIsRoutine = true;
   struct Request {
-    std::int32_t broker = -1;
-    std::int64_t epoch = -1;  ///< the broker is not fenced if it has since registered with a newer epoch
+    std::map<std::int32_t, std::int64_t>
+        epochs;  ///< a broker is not fenced if it has since registered with a newer one
   };
   BrokerFencing(const ControlContext& context, const Request& request);
   static bool step() { return false; }

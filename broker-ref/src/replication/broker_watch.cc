@@ -10,6 +10,8 @@ namespace {
 
 constexpr Millis kShortDelay{10};
 constexpr Millis kLongDelay{1000};
+/// How long a dead broker waits for the verdict on others, which may have died with it.
+constexpr Millis kCommonFailure{30};
 constexpr auto kChannel = client::Channel::General;
 
 [[nodiscard]] bool isLoopback(std::string_view host) {
@@ -24,11 +26,27 @@ BrokerWatch::BrokerWatch(const Options& options) : options_(options), timer_(opt
 
 void BrokerWatch::check() {
   const auto image = options_.controller.image();
-  std::erase_if(brokers_, [&](const auto& watched) { return image->broker(watched.first) == nullptr; });
+  std::erase_if(brokers_, [&](const auto& watched) {
+    const image::BrokerImage* broker = image->broker(watched.first);
+    return broker == nullptr || broker->epoch != watched.second.epoch;
+  });
   TimePoint next = TimePoint::max();
   for (const auto& [id, broker] : image->brokers())
     if (broker.epoch != options_.ownEpoch) next = std::min(next, check(broker, options_.loop.now()));
   if (next != TimePoint::max()) timer_.setAt(next);
+  fenceGoneBrokers(options_.loop.now());
+}
+
+void BrokerWatch::fenceGoneBrokers(TimePoint now) {
+  bool isAnyUndecided = false;
+  TimePoint firstGone = now;
+  for (const auto& [id, watched] : brokers_) {
+    isAnyUndecided |= watched.isUndecided;
+    if (watched.isGone) firstGone = std::min(firstGone, watched.absentSince);
+  }
+  if (isAnyUndecided && now < firstGone + kCommonFailure) return;
+  for (const auto& [id, watched] : brokers_)
+    if (watched.isGone) options_.controller.fence(id, watched.epoch, "its port refuses connections");
 }
 
 bool BrokerWatch::mayBeReachable(const net::Endpoint& address) const {
@@ -46,20 +64,21 @@ TimePoint BrokerWatch::check(const image::BrokerImage& broker, TimePoint now) {
   const client::ConnectionStatus status = options_.peers.network().status(broker.id, kChannel);
   const bool wasFenced = std::exchange(watched.isFenced, broker.fenced);
   if (wasFenced) watched.oldAttempt = status.retryAt;
-  const bool isGone = !status.ready && status.retryAt != watched.oldAttempt && isAbsent(status.lastFailure);
+  const bool isMissing = !status.ready && status.retryAt != watched.oldAttempt && isAbsent(status.lastFailure);
+  if (!std::exchange(watched.isMissing, isMissing) || options_.controller.quorum().leaderId() < 0)
+    watched.absentSince = now;
+  watched.isGone = isMissing && !broker.fenced && watched.trustsRefusals;
+  watched.isUndecided = !isMissing && !broker.fenced && !status.ready;
   if (broker.fenced) {
-    if (isGone) watched.trustsRefusals = false;  // if this process is unfenced again, the refusals have misled us
+    if (isMissing) watched.trustsRefusals = false;  // if this process is unfenced again, the refusals have misled us
     return TimePoint::max();
   }
   if (wasFenced || status.ready) watched.fastRetriesUntil = now + 2 * kLongDelay;
   if (wasFenced) watched.nextAttempt = now;
-  if (!isGone || options_.controller.quorum().leaderId() < 0) watched.absentSince = now;
   if (status.ready) {
     watched.trustsRefusals = true;
     return now + kLongDelay;
   }
-  if (isGone && watched.trustsRefusals)
-    options_.controller.fence(broker.id, broker.epoch, "its port refuses connections");
   if (now - watched.absentSince > options_.sessionTimeout) watched.trustsRefusals = false;  // it still sends heartbeats
   if (now < watched.nextAttempt) return watched.nextAttempt;
   options_.peers.network().connect(broker.id, kChannel);

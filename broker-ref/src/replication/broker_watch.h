@@ -39,6 +39,9 @@ class BrokerWatch {
     std::int64_t epoch = -1;
     bool trustsRefusals = false;
     bool isFenced = true;
+    bool isMissing = false;           ///< the latest connection was refused
+    bool isGone = false;              ///< it is missing and should be fenced
+    bool isUndecided = false;         ///< it has neither accepted nor refused the latest connection
     TimePoint oldAttempt = {};        ///< identifies the last attempt before it was unfenced, by its end of backoff
     TimePoint absentSince = {};       ///< reset while there is no active controller to act on it
     TimePoint fastRetriesUntil = {};  ///< after this time, an unreachable broker is retried less often
@@ -48,6 +51,7 @@ class BrokerWatch {
   void check();
   /// Returns the time of the next check.
   [[nodiscard]] TimePoint check(const image::BrokerImage& broker, TimePoint now);
+  void fenceGoneBrokers(TimePoint now);
   [[nodiscard]] bool mayBeReachable(const net::Endpoint& address) const;
 
   Options options_;

@@ -46,8 +46,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     auto& peer = clients_.emplace_back(broker::PeerClient::Options{transport_.get(), cluster.random.get()});
     peer.learn(id, {"host", static_cast<std::uint16_t>(Network::brokerPort(id))});
     const auto response = std::make_shared<std::optional<Response>>();
-    peer.ask(id, client::Channel::General, std::move(request), {.maxVersion = static_cast<std::int16_t>(version)},
-             [response](Response received) { response->emplace(std::move(received)); });
+    peer.send(id, client::Channel::General, std::move(request), {.maxVersion = static_cast<std::int16_t>(version)},
+              [response](Response received) { response->emplace(std::move(received)); });
     cluster.pass(40ms);
     return [this, response] {
       await("the response arrives", [&] { return response->has_value(); });

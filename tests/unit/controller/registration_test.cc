@@ -70,15 +70,21 @@ TEST_F(Registration, AnInSyncReplicaTakesOverAndStaysLeader) {
 }
 
 TEST_F(Registration, APartitionWaitsForItsLastInSyncReplica) {
-  apply(BrokerFencing(context(), {1, image_->broker(1)->epoch}).outcome.records);
+  apply(BrokerFencing(context(), {{{1, image_->broker(1)->epoch}}}).outcome.records);
   EXPECT_EQ(partition(1).leader, -1);
   EXPECT_EQ(partition(1).isr, std::vector<std::int32_t>{1});
-  apply(BrokerFencing(context(), {2, image_->broker(2)->epoch}).outcome.records);
+  apply(BrokerFencing(context(), {{{2, image_->broker(2)->epoch}}}).outcome.records);
   beat(1);
   EXPECT_EQ(partition(1).leader, 1);
   EXPECT_EQ(partition(0).leader, -1) << "only broker 2 has all records";
   beat(2);
   EXPECT_EQ(partition(0).leader, 2);
+}
+
+TEST_F(Registration, ADeadFollowerIsNotElectedInPlaceOfALeaderThatDiedWithIt) {
+  apply(BrokerFencing(context(), {{{1, image_->broker(1)->epoch}, {2, image_->broker(2)->epoch}}}).outcome.records);
+  EXPECT_EQ(partition(0).leader, -1);
+  EXPECT_EQ(partition(0).isr, std::vector<std::int32_t>{1});
 }
 
 TEST_F(Registration, ADuplicateWithTheSameAddressDoesNotEvictALiveBroker) {
