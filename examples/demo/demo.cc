@@ -21,7 +21,6 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
-#include <thread>
 
 namespace {
 
@@ -238,9 +237,6 @@ void demo(const Input& input) {
   report(Green, "Started", "3 nodes inside this process in " + milliseconds(Clock::now() - start));
   report(Green, "", "(one partition, 3 replicas, min.insync.replicas=2)");
   requireDiskSpace(cluster.dataDirectory(), input);
-  // The nodes notice a crash immediately only once they have connected to each other. A tiny input would be too fast
-  // for that, and the pause would last until broker.session.timeout.ms.
-  std::this_thread::sleep_for(250ms);
   produce(cluster, input);
   verify(cluster, input);
   std::printf("\nNext, start a broker on localhost:9092 for any Kafka client, or run the tests:\n\n");

@@ -1,7 +1,10 @@
 // What operators do to a cluster, replayed on complete nodes in virtual time.
 
 #include <algorithm>
+#include <limits>
 
+#include "protocol/01_fetch.h"
+#include "replication/peer_client.h"
 #include "sim/cluster/schedule.h"
 
 namespace klamm::cluster_sim {
@@ -71,6 +74,27 @@ TEST_F(Operator, ACopyNeverEvictsALiveBrokerAndGivesUp) {
   EXPECT_TRUE(cluster.await([&] { return cluster.node(cluster.twin()) == nullptr; }, 70s));
   EXPECT_EQ(controller().image->broker(2)->epoch, epoch);
   EXPECT_FALSE(isFenced(2));
+}
+
+TEST_F(Operator, AFetchWithAnInventedEpochDoesNotHideTheRealFollower) {
+  createTopic({1, 2});
+  const auto process = std::make_shared<quorum_sim::Process>();
+  quorum_sim::ProcessLoop loop(cluster.events, process);
+  const auto transport = cluster.network.makeTransport(Network::kClients, loop, process);
+  broker::PeerClient peer({transport.get(), cluster.random.get()});
+  peer.learn(1, {"host", Network::brokerPort(1)});
+  protocol::FetchRequest request;
+  request.replicaState = {2, std::numeric_limits<std::int64_t>::max()};
+  request.topics.emplace_back().topicId = replica(1).topicId();
+  request.topics.back().partitions.emplace_back();
+  peer.send(1, client::Channel::Fetch, request, {}, [](const auto&) {});
+  cluster.pass(100ms);
+  produce(1, "goes on");
+  EXPECT_THAT(acknowledged, ElementsAre("goes on"));
+  peer.close();
+  process->isAlive = false;
+  cluster.network.endProcess(*process);
+  cluster.events.dropDead();
 }
 
 TEST_F(Operator, AnUnregisteredBrokerStops) {
