@@ -1,6 +1,7 @@
 #include "controller/quorum_controller.h"
 
 #include <algorithm>
+#include <type_traits>
 
 #include "controller/configs_control.h"
 #include "controller/features_control.h"
@@ -142,9 +143,25 @@ void QuorumController::close() {
 
 // --- requests --------------------------------------------------------------------------------------------------------
 
+/// A new voter reports its listeners at once, which changes the voters too. Wait briefly for that to commit, so that an
+/// operator can add the next voter right away.
+template <class Change, class Response>
+void QuorumController::submit(typename Change::Request request, Done<Response> done) {
+  if constexpr (std::is_same_v<Change, VoterAddition> || std::is_same_v<Change, VoterRemoval>) {
+    const auto held =
+        std::make_shared<std::pair<decltype(request), Done<Response>>>(std::move(request), std::move(done));
+    const auto proceed = [this, held](ErrorCode) {
+      changes_.submit<Change>(std::move(held->first), std::move(held->second));
+    };
+    images_.await(proceed, options_.clock->now() + std::chrono::seconds(1));
+  } else {
+    changes_.submit<Change>(std::move(request), std::move(done));
+  }
+}
+
 #define KLAMM_CHANGE(method, Api, Change)                                                             \
   void QuorumController::method(protocol::Api##Request request, Done<protocol::Api##Response> done) { \
-    changes_.submit<Change>(std::move(request), std::move(done));                                     \
+    submit<Change>(std::move(request), std::move(done));                                              \
   }
 #include "controller/changes.def"
 

@@ -87,6 +87,8 @@ class QuorumController final : public ControllerClient {
  private:
   [[nodiscard]] ControlContext context() const;
   [[nodiscard]] bool isLeading() const noexcept { return changes_.leaderEpoch() != -1; }
+  template <class Change, class Response>
+  void submit(typename Change::Request request, Done<Response> done);
   void listen(std::function<void()> leaderChanged);
   void leaderChanged();
   [[nodiscard]] bool hasExited(const image::BrokerImage& own) const;

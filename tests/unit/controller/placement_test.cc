@@ -29,7 +29,7 @@ TEST_F(Placement, PlacesRemainingReplicasInTheLargerRack) {
 
 TEST_F(Placement, UsesAFencedBrokerOnlyAsALastResort) {
   addBrokers({"a", "a", "a"});
-  apply(BrokerFencing(context(), {1, image_->broker(1)->epoch}).outcome.records);
+  apply(BrokerFencing(context(), {{{1, image_->broker(1)->epoch}}}).outcome.records);
   EXPECT_EQ(placeReplicas(*image_, 2, 2, 0).value(), (Placed{{2, 3}, {3, 2}}));
   EXPECT_EQ(placeReplicas(*image_, 1, 3, 0).value(), (Placed{{2, 3, 1}}));
   EXPECT_FALSE(placeReplicas(*image_, 1, 4, 0));
