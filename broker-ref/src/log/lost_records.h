@@ -1,7 +1,7 @@
 #pragma once
 // Detects lost records by comparing a log that was just opened with its checkpoints.
 
-#include "log/log_manager.h"
+#include "log/directory_set.h"
 #include "log/partition_log.h"
 
 namespace klamm::broker::log {

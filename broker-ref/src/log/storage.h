@@ -8,7 +8,6 @@
 #include "base/random.h"
 #include "base/uuid.h"
 #include "log/disk.h"
-#include "log/log_manager.h"
 
 namespace klamm::broker::log {
 

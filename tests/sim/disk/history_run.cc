@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "log/checkpoint.h"
+#include "log/directory_names.h"
 #include "log/log_manager.h"
 #include "log/segment.h"
 #include "sim/disk/clients.h"

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <set>
 
+#include "log/directory_names.h"
 #include "support/fakes/faulty_disk.h"
 #include "support/fakes/inline_executor.h"
 #include "support/fakes/manual_clock.h"

@@ -1,0 +1,146 @@
+#include "log/checkpointer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "log/directory_names.h"
+
+namespace klamm::broker::log {
+namespace {
+
+constexpr const char* kRecoveryPoints = "/recovery-point-offset-checkpoint";
+constexpr const char* kStartOffsets = "/log-start-offset-checkpoint";
+constexpr const char* kHighWatermarks = "/replication-offset-checkpoint";
+
+}  // namespace
+
+/// Checkpoints that wait to be written.
+struct Checkpointer::Contents {
+  std::map<std::string, OffsetCheckpoint> files = {};    ///< by path; only those that differ from what is on the disk
+  std::map<TopicPartition, std::uint64_t> without = {};  ///< removed partitions that these checkpoints omit
+  std::map<TopicPartition, std::int64_t> starts = {};    ///< log starts; once saved, earlier segments can be dropped
+  std::uint64_t number = 0;                              ///< sequence number; a later set may already be queued
+
+  [[nodiscard]] Status write(Disk& disk) const {
+    for (const auto& [path, rows] : files) KLAMM_TRY(disk.replace(path, asBytes(std::string_view(rows.text()))));
+    return {};
+  }
+};
+
+Checkpointer::Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log)
+    : disk_(disk), directories_(directories), logs_(logs), log_(std::move(log)) {
+  for (LogDirectory& directory : directories_.all()) read(directory);
+}
+
+void Checkpointer::read(LogDirectory& directory) {
+  const auto readFile = [&](const char* file, auto field) {
+    for (const auto& [name, offset] : readOffsetCheckpoint(disk_, directory.path + file)) {
+      const auto partition = partitionOfDirectory(name);
+      if (!partition) continue;
+      if (const auto found = directory.partitions.find(*partition); found != directory.partitions.end()) {
+        found->second.*field = offset;
+        continue;
+      }
+      directory.cleanEpoch = -1;  // the partition directory was removed externally
+      if (partition->topic != kMetadataLogTopic) noteRemoved(*partition);
+    }
+  };
+  readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint);
+  readFile(kStartOffsets, &CheckpointedOffsets::logStart);
+  readFile(kHighWatermarks, &CheckpointedOffsets::highWatermark);
+}
+
+CheckpointedOffsets Checkpointer::metadataOffsets() const {
+  const auto& partitions = directories_.metadata().partitions;
+  const auto found = partitions.find({kMetadataLogTopic, 0});
+  return found == partitions.end() ? CheckpointedOffsets() : found->second;
+}
+
+Checkpointer::Contents Checkpointer::collect() {
+  Contents all{.without = stale_, .number = ++collected_};
+  for (LogDirectory& directory : directories_.all())
+    if (directory.online) collect(directory, all);
+  std::erase_if(all.files, [this](const auto& item) {  // an idle broker writes nothing
+    const auto saved = saved_.find(item.first);
+    return saved != saved_.end() && saved->second == item.second;
+  });
+  return all;
+}
+
+void Checkpointer::collect(LogDirectory& directory, Contents& all) {
+  OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks;
+  if (&directory == &directories_.metadata()) {
+    // Records past the high watermark may be truncated and replaced by unsynced ones.
+    const std::int64_t point = metadataLog_ != nullptr
+                                   ? std::min(metadataLog_->recoveryPoint(), metadataLog_->highWatermark())
+                                   : metadataOffsets().recoveryPoint;
+    if (point > 0) recoveryPoints.add(kMetadataLogTopic, 0, point);
+  }
+  auto open = logs_.begin();  // both maps have the same order
+  for (auto& [partition, offsets] : directory.partitions) {
+    if (partition.topic == kMetadataLogTopic) continue;
+    while (open != logs_.end() && open->first < partition) ++open;
+    if (open != logs_.end() && open->first == partition) {
+      const PartitionLog* log = open++->second.log.get();
+      // Kafka writes the log start only if it is above the first segment's base. We always write it, because a power
+      // loss may leave only some of the earlier segments.
+      const std::int64_t start = log->logStartOffset();
+      if (!log->isStartInDoubt())
+        offsets = {.recoveryPoint = log->recoveryPoint(), .logStart = start > 0 ? std::optional(start) : std::nullopt};
+      offsets.highWatermark = log->highWatermark();
+      if (start > 0 && log->hasSegmentsBelow(start)) all.starts[partition] = start;
+    }
+    recoveryPoints.add(partition.topic, partition.partition, offsets.recoveryPoint);
+    if (offsets.logStart) startOffsets.add(partition.topic, partition.partition, *offsets.logStart);
+    if (offsets.highWatermark) highWatermarks.add(partition.topic, partition.partition, *offsets.highWatermark);
+  }
+  all.files[directory.path + kRecoveryPoints] = std::move(recoveryPoints);
+  if (!directory.holdsPartitions) return;
+  all.files[directory.path + kStartOffsets] = std::move(startOffsets);
+  all.files[directory.path + kHighWatermarks] = std::move(highWatermarks);
+}
+
+Status Checkpointer::saveNow() {
+  const Contents contents = collect();
+  KLAMM_TRY(contents.write(disk_));
+  noteSaved(contents);
+  return {};
+}
+
+void Checkpointer::save(Executor& worker, Done done) {
+  struct Saving {
+    Contents contents;
+    Done done;
+  };
+  const auto saving = std::make_shared<Saving>(Saving{collect(), std::move(done)});
+  const auto finish = [this, saving](const Status& saved) {
+    if (saved)
+      noteSaved(saving->contents);
+    else
+      log_.warn("{}", saved.error().context());
+    dropHiddenSegments(saving->contents);
+    if (saving->done) saving->done();
+  };
+  if (saving->contents.files.empty()) return finish(Status());
+  for (const auto& [path, rows] : saving->contents.files) saved_.erase(path);  // unknown until the write completes
+  worker.run([saving, disk = &disk_] { return saving->contents.write(*disk); }, lifetime_.guard(finish));
+}
+
+void Checkpointer::noteSaved(const Contents& contents) {
+  if (contents.number == collected_)
+    for (const auto& [path, rows] : contents.files) saved_[path] = rows;
+  for (const auto& removed : contents.without)
+    if (const auto found = stale_.find(removed.first); found != stale_.end() && *found == removed) stale_.erase(found);
+}
+
+/// Runs even if the disk was too full to save the checkpoints, because nothing else would free space.
+void Checkpointer::dropHiddenSegments(const Contents& contents) {
+  for (const auto& [partition, start] : contents.starts) {
+    PartitionLog* log = findLog(logs_, partition);
+    if (log == nullptr || log->failure()) continue;
+    if (const Status dropped = log->dropSegmentsBelow(std::min(start, log->logStartOffset())); !dropped)
+      log_.warn("{}: {}", log->name(), dropped.error().context());
+  }
+}
+
+}  // namespace klamm::broker::log

@@ -1,0 +1,145 @@
+#include "log/directory_set.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "log/directory_names.h"
+#include "log/log_loader.h"
+
+namespace klamm::broker::log {
+namespace {
+
+constexpr const char* kCleanShutdown = "/.kafka_cleanshutdown";
+constexpr const char* kBoot = "/.klamm_boot";
+
+}  // namespace
+
+Result<DirectorySet> DirectorySet::open(const Options& options, const std::vector<std::string>& paths,
+                                        const std::string& metadataPath) {
+  DirectorySet set(options);
+  for (const std::string& path : paths) KLAMM_TRY(set.add(path, true));
+  if (metadataPath.empty()) return set;
+  set.metadata_ = static_cast<std::size_t>(std::find(paths.begin(), paths.end(), metadataPath) - paths.begin());
+  if (set.metadata_ == paths.size()) KLAMM_TRY(set.add(metadataPath, false));
+  return set;
+}
+
+Status DirectorySet::add(const std::string& path, bool holdsPartitions) {
+  Disk& disk = *options_.disk;
+  KLAMM_TRY(disk.createDirectory(path));
+  LogDirectory directory{.path = path, .holdsPartitions = holdsPartitions};
+  KLAMM_TRY_ASSIGN(directory.lock, disk.lock(path + "/.lock"));
+  KLAMM_TRY(readMarkers(directory));
+  KLAMM_TRY_ASSIGN(const auto entries, disk.list(path));
+  for (const DirectoryEntry& entry : entries) {
+    if (!entry.isDirectory) continue;
+    if (isDeleted(entry.name)) leftovers_.push_back(path + "/" + entry.name);
+    const auto partition = partitionOfDirectory(entry.name);
+    if (!partition) continue;
+    if (!options_.acceptsDoubles) KLAMM_TRY(checkUnique(directory, *partition));
+    directory.partitions.emplace(*partition, CheckpointedOffsets());
+  }
+  if (!directory.cleanShutdown && !directory.partitions.empty())
+    options_.log.info("{}: was not stopped cleanly; checking the end of each log", path);
+  directories_.push_back(std::move(directory));
+  return {};
+}
+
+/// The topic ids differ if a topic was deleted while its log directory was missing. A partition directory without an id
+/// was never fully created, so holderOf() prefers the other.
+Status DirectorySet::checkUnique(const LogDirectory& directory, const TopicPartition& partition) const {
+  for (const LogDirectory& other : directories_) {
+    if (!other.partitions.contains(partition)) continue;
+    KLAMM_TRY_ASSIGN(const auto first, storedTopicId(*options_.disk, other.pathOf(partition)));
+    KLAMM_TRY_ASSIGN(const auto second, storedTopicId(*options_.disk, directory.pathOf(partition)));
+    if (first && first == second)
+      return fail(ErrorCode::InvalidConfig, fmt::format("{} is in both {} and {}: move one of them away",
+                                                        partition.toString(), other.path, directory.path));
+  }
+  return {};
+}
+
+// --- placement -------------------------------------------------------------------------------------------------------
+
+const LogDirectory* DirectorySet::holderOf(const TopicPartition& partition, const Uuid& topicId,
+                                           const Uuid& assigned) const {
+  std::vector<const LogDirectory*> holders;
+  for (const LogDirectory& directory : directories_)
+    if (directory.partitions.contains(partition))
+      holders.insert(directory.id == assigned ? holders.begin() : holders.end(), &directory);
+  if (holders.size() == 1 && holders[0]->id == assigned) return holders[0];
+  const LogDirectory* best = nullptr;
+  for (const LogDirectory* holder : holders) {
+    const auto stored = storedTopicId(*options_.disk, holder->pathOf(partition));
+    if (stored && *stored == topicId) return holder;
+    if (stored && belongsToOtherTopic(*stored, topicId)) continue;
+    if (holder->id == assigned || (assigned.isZero() && best == nullptr)) best = holder;
+  }
+  return best;
+}
+
+Result<LogDirectory*> DirectorySet::choose(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
+  if (const LogDirectory* holder = holderOf(partition, topicId, assigned)) {
+    if (holder->online) return &directories_[static_cast<std::size_t>(holder - directories_.data())];
+    return fail(ErrorCode::KafkaStorageError, fmt::format("its log directory {} is offline", holder->path));
+  }
+  LogDirectory* best = nullptr;
+  for (LogDirectory& directory : directories_) {
+    if (!directory.online || !directory.holdsPartitions) continue;
+    if (!assigned.isZero() && directory.id == assigned) return &directory;
+    if (best == nullptr || directory.partitions.size() < best->partitions.size()) best = &directory;
+  }
+  if (best == nullptr) return fail(ErrorCode::KafkaStorageError, "no log directory is online");
+  return best;
+}
+
+// --- markers ---------------------------------------------------------------------------------------------------------
+
+Status DirectorySet::readMarkers(LogDirectory& directory) const {
+  Disk& disk = *options_.disk;
+  KLAMM_TRY_ASSIGN(directory.cleanShutdown, disk.exists(directory.path + kCleanShutdown));
+  if (directory.cleanShutdown) {
+    KLAMM_TRY_ASSIGN(const std::string mark, disk.readText(directory.path + kCleanShutdown));
+    directory.cleanEpoch = cleanMarkEpoch(mark);
+  }
+  KLAMM_TRY_ASSIGN(const bool hasBoot, disk.exists(directory.path + kBoot));
+  if (hasBoot && !options_.bootId.empty()) {
+    KLAMM_TRY_ASSIGN(const std::string boot, disk.readText(directory.path + kBoot));
+    directory.powerLost = boot != options_.bootId;
+  }
+  return {};
+}
+
+Status DirectorySet::markInUse() {
+  for (const LogDirectory& directory : directories_) {
+    if (!directory.cleanShutdown) continue;
+    // Sync the removal. If a power loss restored the marker, the next start would skip recovery.
+    KLAMM_TRY(options_.disk->remove(directory.path + kCleanShutdown));
+    KLAMM_TRY(options_.disk->sync({&directory.path, 1}));
+  }
+  return {};
+}
+
+/// Needs no sync: if the file is lost, the next start correctly assumes a power loss.
+void DirectorySet::markRecovered(const LogDirectory& directory) {
+  if (const Status written = options_.disk->write(directory.path + kBoot, asBytes(options_.bootId)); !written)
+    options_.log.warn("{}", written.error().context());
+}
+
+Status DirectorySet::markClean(const LogDirectory& directory, std::int64_t brokerEpoch) {
+  const std::string mark = cleanMark(std::max(brokerEpoch, cleanBrokerEpoch()));
+  return options_.disk->replace(directory.path + kCleanShutdown, asBytes(mark));
+}
+
+std::int64_t DirectorySet::cleanBrokerEpoch() const {
+  const auto agrees = [this](const auto& one) { return one.cleanEpoch == directories_.front().cleanEpoch; };
+  return std::all_of(directories_.begin(), directories_.end(), agrees) ? directories_.front().cleanEpoch : -1;
+}
+
+void DirectorySet::unlock() {
+  for (LogDirectory& directory : directories_) directory.lock.reset();
+}
+
+}  // namespace klamm::broker::log

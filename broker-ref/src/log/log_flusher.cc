@@ -1,0 +1,76 @@
+#include "log/log_flusher.h"
+
+#include <optional>
+#include <vector>
+
+namespace klamm::broker::log {
+namespace {
+
+/// Preparing more jobs at once would stall the loop.
+constexpr std::size_t kLogsPerFlush = 500;
+
+}  // namespace
+
+void LogFlusher::startPass(Executor& worker) {
+  if (!isFlushing_ && !logs_.empty()) flushFrom(logs_.begin()->first, worker);
+}
+
+void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
+  struct Flush {
+    std::vector<TopicPartition> partitions;
+    std::vector<FlushJob> jobs;
+    std::optional<TopicPartition> next;
+  };
+  const auto flush = std::make_shared<Flush>();
+  // Use the monotonic clock. The wall clock can jump by years on a machine without a clock battery.
+  const std::int64_t now = std::chrono::duration_cast<Millis>(clock_->now().time_since_epoch()).count();
+  std::size_t visited = 0;
+  for (auto place = logs_.lower_bound(first); place != logs_.end(); ++place) {
+    if (++visited > kLogsPerFlush) {
+      flush->next = place->first;
+      break;
+    }
+    PartitionLog& log = *place->second.log;
+    log.expireProducers(now);
+    for (std::string& file : log.takeDeletedFiles())
+      worker.run([disk = &disk_, file = std::move(file)] { return disk->remove(file); }, [](const Status&) {});
+    auto job = log.prepareFlush(FlushScope::RolledSegments);
+    if (!job) continue;
+    flush->partitions.push_back(place->first);
+    flush->jobs.push_back(*std::move(job));
+  }
+  if (flush->jobs.empty() && !flush->next) return;
+  isFlushing_ = true;
+  const auto finish = [this, flush, &worker](const Status& synced) {
+    isFlushing_ = false;
+    if (!synced) log_.warn("{}", synced.error().context());
+    for (std::size_t i = 0; synced && i < flush->jobs.size(); ++i)
+      if (PartitionLog* log = findLog(logs_, flush->partitions[i])) log->flushed(flush->jobs[i]);
+    if (flush->next) flushFrom(*flush->next, worker);
+  };
+  worker.run([flush] { return FlushJob::runAll(flush->jobs); }, lifetime_.guard(finish));
+}
+
+Status LogFlusher::closeLogs(const LogDirectory& directory) {
+  std::vector<PartitionLog*> closing;
+  std::vector<FlushJob> jobs;
+  Status first;
+  for (const auto& [partition, open] : logs_) {
+    if (open.directory != &directory) continue;
+    auto job = open.log->prepareClose();
+    if (!job) {
+      log_.error("{}: cannot be closed: {}", open.log->name(), job.error().context());
+      if (first) first = fail(job.error());
+    } else if (*job) {
+      closing.push_back(open.log.get());
+      jobs.push_back(**std::move(job));
+    }
+  }
+  KLAMM_TRY(FlushJob::runAll(jobs));
+  for (std::size_t i = 0; i < jobs.size(); ++i) closing[i]->flushed(jobs[i]);
+  for (const auto& [partition, open] : logs_)
+    if (open.directory == &directory) open.log->closeFiles();
+  return first;
+}
+
+}  // namespace klamm::broker::log
