@@ -60,8 +60,6 @@ Status MetadataLog::openSegments() {
   return {};
 }
 
-MetadataLog::~MetadataLog() { lifetime_.end(); }
-
 // --- quorum-state ----------------------------------------------------------------------------------------------------
 
 Result<ElectionState> MetadataLog::readState() {

@@ -45,7 +45,6 @@ class MetadataLog final : public QuorumLog {
   };
   /// Opens or creates the log, starting at its newest intact snapshot. Fails if records are missing or damaged.
   [[nodiscard]] static Result<std::unique_ptr<MetadataLog>> open(const Options& options);
-  ~MetadataLog() override;
   MetadataLog(const MetadataLog&) = delete;
   MetadataLog& operator=(const MetadataLog&) = delete;
 

@@ -45,11 +45,6 @@ Result<std::unique_ptr<RaftDriver>> RaftDriver::open(const Options& options, Met
 RaftDriver::RaftDriver(const Options& options, MetadataLog& log, const ElectionState& state)
     : options_(options), log_(log), core_(options.core, log, state, *options.random) {}
 
-RaftDriver::~RaftDriver() {
-  lifetime_.end();
-  options_.loop->cancel(timer_);
-}
-
 Status RaftDriver::start() {
   // If the previous process was killed, its unsynced changes are readable but not durable, so sync them first. A sole
   // voter can skip the first sync, since no other node relies on its state.
@@ -124,7 +119,7 @@ void RaftDriver::close() {
   }
   for (WaitingFetch& fetch : std::exchange(fetches_, {}))
     fetch.done(core_.onFetch(fetch.request, options_.loop->now()));
-  options_.loop->cancel(std::exchange(timer_, 0));
+  timer_.cancel();
 }
 
 // --- events and actions ----------------------------------------------------------------------------------------------
@@ -237,15 +232,15 @@ void RaftDriver::schedule() {
   TimePoint at = core_.nextTick();
   for (const WaitingFetch& fetch : fetches_) at = std::min(at, fetch.until);
   at = std::min(at, log_.nextSync().value_or(at));
-  if (timer_ != 0 && timerAt_ == at) return;
-  options_.loop->cancel(std::exchange(timer_, 0));
-  if (at == TimePoint::max()) return;
+  if (at == TimePoint::max()) return timer_.cancel();
+  if (timer_.isSet() && timerAt_ == at) return;
   timerAt_ = at;
-  timer_ = options_.loop->schedule(at, [this] {
-    timer_ = 0;
-    log_.syncIfDue(options_.loop->now());
-    handle([this] { core_.tick(options_.loop->now()); });
-  });
+  timer_.setAt(at);
+}
+
+void RaftDriver::tick() {
+  log_.syncIfDue(options_.loop->now());
+  handle([this] { core_.tick(options_.loop->now()); });
 }
 
 // --- messages --------------------------------------------------------------------------------------------------------

@@ -17,6 +17,7 @@
 #include "net/loop.h"
 #include "raft/metadata_log.h"
 #include "raft/quorum_core.h"
+#include "work/timer.h"
 
 namespace klamm::broker::raft {
 
@@ -58,7 +59,6 @@ class RaftDriver {
   };
 
   [[nodiscard]] static Result<std::unique_ptr<RaftDriver>> open(const Options& options, MetadataLog& log);
-  ~RaftDriver();
   RaftDriver(const RaftDriver&) = delete;
   RaftDriver& operator=(const RaftDriver&) = delete;
 
@@ -134,6 +134,7 @@ class RaftDriver {
   void logChanged(const Status& status);
   void fail(const Error& error);
   void schedule();
+  void tick();
 
   Options options_;
   MetadataLog& log_;
@@ -150,7 +151,7 @@ class RaftDriver {
   bool isWaitingForDisk_ = false;
   bool isExecuting_ = false;
   bool isClosed_ = false;
-  net::TimerId timer_ = 0;
+  Timer timer_{*options_.loop, [this] { tick(); }};
   TimePoint timerAt_ = {};
   Lifetime lifetime_;
 };

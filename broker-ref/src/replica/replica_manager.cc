@@ -78,17 +78,15 @@ ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Ex
       ownSlices_(loop),
       slices_(options.slices != nullptr ? *options.slices : ownSlices_) {}
 
-ReplicaManager::~ReplicaManager() {
-  lifetime_.end();
-  if (timer_ != 0) loop_.cancel(timer_);
-  if (housekeeping_ != 0) loop_.cancel(housekeeping_);
-}
+ReplicaManager::~ReplicaManager() = default;
 
 void ReplicaManager::startHousekeeping() {
-  housekeeping_ = loop_.schedule(loop_.now() + kHousekeepingInterval, [this] {
-    logs_.housekeep(worker_);
-    startHousekeeping();
-  });
+  if (!housekeeping_.isSet()) housekeeping_.setAfter(kHousekeepingInterval);
+}
+
+void ReplicaManager::housekeep() {
+  logs_.housekeep(worker_);
+  startHousekeeping();
 }
 
 // --- metadata --------------------------------------------------------------------------------------------------------
@@ -104,7 +102,7 @@ Status ReplicaManager::open(const PartitionAssignment& assignment, const log::Lo
   auto& partition = partitions_[assignment.partition] =
       std::make_unique<Partition>(options_.brokerId, assignment.partition, assignment.topicId, **log);
   index_.add(*partition);
-  if (housekeeping_ == 0) startHousekeeping();
+  startHousekeeping();
   return {};
 }
 
@@ -186,7 +184,7 @@ void ReplicaManager::discardStrays(const std::function<bool(const TopicPartition
     if (auto discarded = logs_.discard(partition, worker_); !discarded)
       options_.log.warn("{}: {}", partition.toString(), discarded.error().context());
   }
-  if (housekeeping_ == 0) startHousekeeping();  // even without partitions, the directories of deleted ones may remain
+  startHousekeeping();  // even without partitions, the directories of deleted ones may remain
 }
 
 Partition* ReplicaManager::find(const TopicPartition& partition) noexcept {
@@ -434,7 +432,7 @@ void ReplicaManager::close() {
   for (auto& [name, partition] : partitions_) partition->resign();
   partitions_.clear();
   index_ = {};
-  if (housekeeping_ != 0) loop_.cancel(std::exchange(housekeeping_, 0));
+  housekeeping_.cancel();
 }
 
 void ReplicaManager::progressed(Partition& partition, std::uint64_t bytes) {
@@ -457,16 +455,16 @@ void ReplicaManager::expireAll(const Partition& partition) {
 
 void ReplicaManager::schedule() {
   const auto next = purgatory_.nextDeadline();
-  if (!next || (timer_ != 0 && timerAt_ <= *next)) return;
-  if (timer_ != 0) loop_.cancel(timer_);
+  if (!next || (timer_.isSet() && timerAt_ <= *next)) return;
   timerAt_ = *next;
-  timer_ = loop_.schedule(*next, [this] {
-    timer_ = 0;
-    const TimePoint now = loop_.now();
-    while (purgatory_.expireNext(now) && loop_.now() < now + Slices::kSlice) {
-    }
-    schedule();  // fires immediately if more are due
-  });
+  timer_.setAt(*next);
+}
+
+void ReplicaManager::expireDue() {
+  const TimePoint now = loop_.now();
+  while (purgatory_.expireNext(now) && loop_.now() < now + Slices::kSlice) {
+  }
+  schedule();  // fires immediately if more are due
 }
 
 }  // namespace klamm::broker

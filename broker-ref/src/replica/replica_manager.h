@@ -28,6 +28,7 @@
 #include "replica/purgatory.h"
 #include "replica/replication_throttle.h"
 #include "work/slices.h"
+#include "work/timer.h"
 
 namespace klamm::broker {
 
@@ -246,7 +247,9 @@ class ReplicaManager {
   /// Forgets a partition and completes its waiting requests.
   void drop(const TopicPartition& partition);
   void schedule();
+  void expireDue();
   void startHousekeeping();
+  void housekeep();
 
   Options options_;
   log::LogManager& logs_;
@@ -268,9 +271,9 @@ class ReplicaManager {
   std::vector<TopicPartition> startMoved_;  ///< partitions whose low watermark a follower has raised
   ReplicationThrottle leaderThrottle_{"leader"};
   ReplicationThrottle followerThrottle_{"follower"};
-  net::TimerId timer_ = 0;
+  Timer timer_{loop_, [this] { expireDue(); }};
   TimePoint timerAt_ = {};
-  net::TimerId housekeeping_ = 0;
+  Timer housekeeping_{loop_, [this] { housekeep(); }};
 };
 
 }  // namespace klamm::broker
