@@ -108,7 +108,13 @@ struct Replayer {
           fmt::format("partition {} of topic {} is out of order", record.partitionId, record.topicId.toString()));
     }
     const auto at = static_cast<std::size_t>(record.partitionId);
-    if (at == found->partitions.size()) found->partitions.emplace_back();
+    const bool isNew = at == found->partitions.size();
+    if (record.leaderEpoch < (isNew ? -1 : found->partitions[at].leaderEpoch) ||
+        record.partitionEpoch < (isNew ? -1 : found->partitions[at].partitionEpoch)) {
+      return damaged(
+          fmt::format("an epoch of partition {} of topic {} decreases", record.partitionId, record.topicId.toString()));
+    }
+    if (isNew) found->partitions.emplace_back();
     PartitionImage& partition = found->partitions[at];
     partition.leader = record.leader;
     partition.leaderEpoch = record.leaderEpoch;
@@ -126,6 +132,11 @@ struct Replayer {
 
   Status operator()(protocol::PartitionChangeRecord& record) {
     KLAMM_TRY_ASSIGN(PartitionImage* const partition, this->partition(record.topicId, record.partitionId));
+    if (partition->partitionEpoch == INT32_MAX ||
+        (partition->leaderEpoch == INT32_MAX && record.leader != kNoLeaderChange)) {
+      return damaged(fmt::format("a change to partition {} of topic {}, which has reached the largest epoch",
+                                 record.partitionId, record.topicId.toString()));
+    }
     const auto take = [](auto& changed, auto& target) {
       if (changed) target = *std::move(changed);
     };
@@ -173,6 +184,7 @@ struct Replayer {
   }
 
   Status operator()(protocol::RegisterBrokerRecord& record) {
+    if (record.brokerId < 0) return damaged(fmt::format("a broker registers with id {}", record.brokerId));
     BrokerImage broker;
     broker.id = record.brokerId;
     broker.epoch = record.brokerEpoch;
@@ -241,6 +253,7 @@ struct Replayer {
   }
 
   Status operator()(const protocol::ProducerIdsRecord& record) {
+    if (record.nextProducerId < state.nextProducerId) return damaged("the next producer id decreases");
     state.nextProducerId = record.nextProducerId;
     return {};
   }

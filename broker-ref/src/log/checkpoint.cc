@@ -5,6 +5,8 @@
 
 #include <charconv>
 
+#include "log/segment.h"
+
 namespace klamm::broker::log {
 
 std::optional<std::int64_t> parseNumber(std::string_view text) {
@@ -60,7 +62,7 @@ std::map<std::string, std::int64_t> readOffsetCheckpoint(Disk& disk, const std::
   if (!rows) return offsets;
   for (const auto& row : *rows) {
     const auto offset = parseNumber(row[2]);
-    if (!offset) return {};
+    if (!offset || *offset < 0 || *offset > kMaxOffset) return {};
     offsets[fmt::format("{}-{}", row[0], row[1])] = *offset;
   }
   return offsets;

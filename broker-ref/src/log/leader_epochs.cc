@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "log/checkpoint.h"
 
 namespace klamm::broker::log {
@@ -41,6 +42,7 @@ bool LeaderEpochs::assign(std::int32_t epoch, std::int64_t startOffset) {
     return entry.epoch >= epoch || entry.startOffset >= startOffset;
   };
   entries_.erase(std::remove_if(entries_.begin(), entries_.end(), contradicts), entries_.end());
+  KLAMM_CHECK(entries_.empty() || (entries_.back().epoch < epoch && entries_.back().startOffset < startOffset));
   entries_.push_back({epoch, startOffset});
   saved_ = false;
   return true;

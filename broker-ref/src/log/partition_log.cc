@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "log/log_loader.h"
 #include "record/validate.h"
@@ -14,6 +15,25 @@ namespace klamm::broker::log {
 using record::BatchHeader;
 using record::RecordBatchView;
 using record::TimestampType;
+
+namespace {
+
+/// Checks a leader's batch that should start at `next`, or later after compaction. The append began at `logEnd`.
+[[nodiscard]] Status checkReplicated(const RecordBatchView& batch, std::int64_t logEnd, std::int64_t next,
+                                     std::string_view name) {
+  const BatchHeader& header = batch.header();
+  if (header.baseOffset < next)
+    return fail(ErrorCode::CorruptMessage,
+                fmt::format("{}: offset {} is below the expected {}", name, header.baseOffset, next));
+  // A segment's indexes store offsets in 31 bits, relative to its base.
+  if (header.baseOffset > kMaxOffset || header.lastOffsetDelta < 0 || header.lastOffset() - logEnd > INT32_MAX)
+    return fail(ErrorCode::CorruptMessage,
+                fmt::format("{}: a batch at offset {} with last offset delta {} cannot follow offset {}", name,
+                            header.baseOffset, header.lastOffsetDelta, next));
+  return batch.checkCrc();
+}
+
+}  // namespace
 
 PartitionLog::PartitionLog(const OpenOptions& options)
     : disk_(*options.disk),
@@ -30,7 +50,14 @@ PartitionLog::~PartitionLog() = default;
 Result<std::unique_ptr<PartitionLog>> PartitionLog::open(const OpenOptions& options) {
   std::unique_ptr<PartitionLog> log(new PartitionLog(options));
   KLAMM_TRY(LogLoader(*log, options).load());
+  log->checkOffsets();
   return log;
+}
+
+void PartitionLog::checkOffsets() const noexcept {
+  const std::int64_t lastStable = lastStableOffset();
+  KLAMM_CHECK(0 <= logStartOffset_ && logStartOffset_ <= lastStable);
+  KLAMM_CHECK(lastStable <= highWatermark_ && highWatermark_ <= logEndOffset_);
 }
 
 // --- writing ---------------------------------------------------------------------------------------------------------
@@ -69,6 +96,7 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
     return reject(written.error());
   }
   for (const StampedBatch& batch : batches) noteStored(batch);
+  checkOffsets();
   (void)active().aborted().save();  // a flush retries it, and holds back the recovery point until it succeeds
   result.marker = batches.back().marker;
   bytesAppended_ += bytes;
@@ -118,6 +146,10 @@ AppendResult PartitionLog::appendAsLeader(const Buffer& bytes, const AppendOptio
     if (code == ErrorCode::MessageTooLarge || code == ErrorCode::CorruptMessage) result.logStartOffset = -1;
     return result;
   }
+  if (logEndOffset_ > kMaxOffset) {
+    result.error = Error(ErrorCode::OffsetOutOfRange, name_ + " has reached the largest offset");
+    return result;
+  }
   std::int64_t next = logEndOffset_;
   std::size_t size = 0;
   for (StampedBatch& batch : found.batches) {
@@ -160,11 +192,8 @@ AppendResult PartitionLog::appendAsFollower(const Buffer& bytes, std::int64_t no
   record::BatchReader reader(bytes);
   for (;;) {
     auto batch = reader.next();
-    if (batch && *batch && (*batch)->header().baseOffset < next)
-      batch = fail(ErrorCode::CorruptMessage,
-                   fmt::format("{}: offset {} is below the expected {}", name_, (*batch)->header().baseOffset, next));
     if (batch && *batch)
-      if (auto crc = (*batch)->checkCrc(); !crc) batch = fail(crc.error());
+      if (auto valid = checkReplicated(**batch, logEndOffset_, next, name_); !valid) batch = fail(valid.error());
     if (!batch) {
       result.error = batch.error();
       return result;
@@ -235,10 +264,13 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
   ++truncations_;
   active().setActive(true);
   KLAMM_TRY(active().truncateTo(offset).map([](std::uint64_t) {}));
-  KLAMM_TRY_ASSIGN(logEndOffset_, active().readNextOffset());
+  KLAMM_TRY_ASSIGN(const std::int64_t end, active().readNextOffset());
+  if (end < logStartOffset_) return truncateFullyAndStartAt(end);
+  logEndOffset_ = end;
   recoveryPoint_ = std::min(recoveryPoint_, logEndOffset_);
   highWatermark_ = std::min(highWatermark_, logEndOffset_);
   (void)epochs_->truncateFromEnd(logEndOffset_);
+  checkOffsets();
   return LogLoader::restoreProducers(*this);
 }
 
@@ -254,6 +286,8 @@ Executor::Job PartitionLog::syncCut() const {
 
 Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
   if (broken_) return fail(broken_);
+  if (offset < 0 || offset > kMaxOffset)
+    return fail(ErrorCode::CorruptMessage, fmt::format("{}: a log cannot start at offset {}", name_, offset));
   ++truncations_;
   auto segment =
       std::make_unique<Segment>(disk_, directory_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
@@ -270,6 +304,7 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
   logStartOffset_ = logEndOffset_ = highWatermark_ = recoveryPoint_ = offset;
   epochs_->clear();
   producers_->resetTo(offset);
+  checkOffsets();
   return {};
 }
 
@@ -282,6 +317,7 @@ Status PartitionLog::advanceLogStartOffset(std::int64_t offset) {
   }
   logStartOffset_ = offset;
   (void)epochs_->truncateFromStart(offset);
+  checkOffsets();
   return {};
 }
 
@@ -304,6 +340,7 @@ Status PartitionLog::startLeaderEpoch(std::int32_t epoch) {
 std::int64_t PartitionLog::setHighWatermark(std::int64_t offset) noexcept {
   highWatermark_ = std::clamp(offset, logStartOffset_, logEndOffset_);
   producers_->transactions().onHighWatermark(highWatermark_);
+  checkOffsets();
   return highWatermark_;
 }
 

@@ -102,11 +102,12 @@ class PartitionLog {
   /// Appends batches that already have offsets and epochs (from a leader, or a snapshot's tail). Offsets must
   /// not go backwards.
   [[nodiscard]] AppendResult appendAsFollower(const Buffer& batches, std::int64_t nowMillis);
-  /// Removes everything at or after `offset`. See segment.h for a batch that straddles it.
+  /// Removes everything at or after `offset`. See segment.h for a batch that straddles it. A log that would end below
+  /// its start offset becomes empty and starts there.
   [[nodiscard]] Status truncateTo(std::int64_t offset);
   /// Returns the job that makes a truncation durable. Until it has run, a loss of power may mix old records with new.
   [[nodiscard]] Executor::Job syncCut() const;
-  /// Drops everything and starts again at `offset`.
+  /// Drops everything and starts again at `offset`. Fails without a change unless it is from 0 to kMaxOffset.
   [[nodiscard]] Status truncateFullyAndStartAt(std::int64_t offset);
   /// Hides everything below `offset` (DeleteRecords).
   [[nodiscard]] Status advanceLogStartOffset(std::int64_t offset);
@@ -196,6 +197,8 @@ class PartitionLog {
   [[nodiscard]] AppendResult appendBatches(std::vector<StampedBatch>& batches, std::int64_t nowMillis);
   [[nodiscard]] SequenceVerdict checkProducer(const StampedBatch& batch, const AppendOptions& options) const;
   void noteStored(const StampedBatch& batch);
+  /// Checks the order of the four offsets. Call it after changing one.
+  void checkOffsets() const noexcept;
   /// Returns true if the segment's transaction index has grown.
   bool noteMarker(Segment& segment, const TransactionMarker& marker, std::int64_t offset);
   [[nodiscard]] Status rollIfNeeded(std::size_t bytes, std::int64_t maxTimestamp, std::int64_t lastOffset,

@@ -25,8 +25,7 @@ constexpr std::size_t kSnapshotEntry = 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8;
 
 /// Subtracts `by` from a sequence number, wrapping from 0 to 2^31-1.
 constexpr std::int32_t decrementSequence(std::int32_t sequence, std::int32_t by) noexcept {
-  constexpr std::int32_t highest = 0x7FFFFFFF;
-  return sequence < by ? highest - (by - sequence) + 1 : sequence - by;
+  return static_cast<std::int32_t>((std::int64_t{sequence} - by) & INT32_MAX);
 }
 
 BatchMetadata metadataOf(const BatchHeader& batch) {

@@ -323,8 +323,8 @@ Result<Segment::Check> Segment::check(const std::function<void(const BatchHeader
     if (found && !*found) result.isTorn = true;
     if (!found || !*found) break;
     const BatchHeader& header = (*found)->header;
-    const bool inRange =
-        header.baseOffset >= next && header.lastOffsetDelta >= 0 && header.lastOffset() - baseOffset_ <= kMaxOffsets;
+    const bool inRange = header.baseOffset >= next && header.lastOffsetDelta >= 0 &&
+                         header.baseOffset - baseOffset_ <= kMaxOffsets - header.lastOffsetDelta;
     if (!inRange || !scanner.crcMatches()) break;
     BatchPlace place = (*found)->place();
     if (place.position == 0) firstTimestamp_ = place.maxTimestamp;

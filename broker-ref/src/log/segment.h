@@ -19,6 +19,9 @@
 
 namespace klamm::broker::log {
 
+/// No batch starts past this offset, so that sums of offsets and record counts cannot overflow.
+inline constexpr std::int64_t kMaxOffset = std::int64_t{1} << 62;
+
 /// A batch's location in a segment.
 struct BatchPlace {
   std::int64_t baseOffset = 0;

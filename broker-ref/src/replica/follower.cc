@@ -28,7 +28,7 @@ namespace {
     log.takeOffline(cut.error());  // its producer state may be incomplete
     return fail(cut.error());
   }
-  return log.logEndOffset() < log.logStartOffset() ? startAt(log, log.logEndOffset()) : Followed::Truncated;
+  return Followed::Truncated;
 }
 
 /// Checks the batches' epochs. The leader sends records straight from its log file, and may rewrite that file

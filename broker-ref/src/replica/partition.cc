@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
+#include "base/check.h"
 #include "image/cluster_image.h"
 
 namespace klamm::broker {
@@ -26,7 +28,9 @@ Partition::Partition(std::int32_t localBroker, TopicPartition partition, const U
 }
 
 Status Partition::apply(const PartitionAssignment& assignment, TimePoint now) {
-  if (assignment.partitionEpoch <= assignment_.partitionEpoch && assignment.leaderEpoch <= assignment_.leaderEpoch)
+  // Replay never lowers an epoch, but a snapshot replaces the whole image.
+  if (std::tie(assignment.leaderEpoch, assignment.partitionEpoch) <=
+      std::tie(assignment_.leaderEpoch, assignment_.partitionEpoch))
     return {};
   const bool led = isLeader();
   const bool newEpoch = assignment.leaderEpoch > assignment_.leaderEpoch;
@@ -45,6 +49,7 @@ Status Partition::apply(const PartitionAssignment& assignment, TimePoint now) {
   if (newEpoch) {
     epochStartOffset_ = log_.logEndOffset();
     KLAMM_TRY(log_.startLeaderEpoch(assignment_.leaderEpoch));
+    KLAMM_CHECK(log_.leaderEpochs().latest().value_or(log::EpochEntry()).epoch >= assignment_.leaderEpoch);
   }
   inSync_.assign(assignment_.replicas, assignment_.isr, now);
   updateHighWatermark();
@@ -102,6 +107,7 @@ bool Partition::updateHighWatermark() {
   const std::int64_t lowest = inSync_.replicatedEnd(log_.logEndOffset());
   if (lowest <= log_.highWatermark()) return false;
   const std::int64_t now = log_.setHighWatermark(lowest);
+  KLAMM_CHECK(now == lowest);
   // Iterate over a copy, because a listener may append, remove itself or add another listener.
   const auto listeners = listeners_;
   for (const auto& listener : listeners) listener->onHighWatermarkUpdated(topicPartition(), now);
