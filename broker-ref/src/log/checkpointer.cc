@@ -37,6 +37,8 @@ void Checkpointer::read(LogDirectory& directory) {
     for (const auto& [name, offset] : readOffsetCheckpoint(disk_, directory.path + file)) {
       const auto partition = partitionOfDirectory(name);
       if (!partition) continue;
+      if (partition->topic == kMetadataLogTopic && &directory == &directories_.metadata())
+        metadataOffsets_.*field = offset;
       if (const auto found = directory.partitions.find(*partition); found != directory.partitions.end()) {
         found->second.*field = offset;
         continue;
@@ -48,12 +50,6 @@ void Checkpointer::read(LogDirectory& directory) {
   readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint);
   readFile(kStartOffsets, &CheckpointedOffsets::logStart);
   readFile(kHighWatermarks, &CheckpointedOffsets::highWatermark);
-}
-
-CheckpointedOffsets Checkpointer::metadataOffsets() const {
-  const auto& partitions = directories_.metadata().partitions;
-  const auto found = partitions.find({kMetadataLogTopic, 0});
-  return found == partitions.end() ? CheckpointedOffsets() : found->second;
 }
 
 Checkpointer::Contents Checkpointer::collect() {
@@ -73,7 +69,7 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
     // Records past the high watermark may be truncated and replaced by unsynced ones.
     const std::int64_t point = metadataLog_ != nullptr
                                    ? std::min(metadataLog_->recoveryPoint(), metadataLog_->highWatermark())
-                                   : metadataOffsets().recoveryPoint;
+                                   : metadataOffsets_.recoveryPoint;
     if (point > 0) recoveryPoints.add(kMetadataLogTopic, 0, point);
   }
   auto open = logs_.begin();  // both maps have the same order

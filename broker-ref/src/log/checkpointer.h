@@ -26,8 +26,8 @@ class Checkpointer {
 
   /// Includes the metadata log's recovery point in later checkpoints.
   void setMetadataLog(const PartitionLog* log) noexcept { metadataLog_ = log; }
-  /// Returns the metadata log's offsets as they were at startup.
-  [[nodiscard]] CheckpointedOffsets metadataOffsets() const;
+  /// Returns the metadata log's offsets as they were at startup, even if that log is gone.
+  [[nodiscard]] CheckpointedOffsets metadataOffsets() const noexcept { return metadataOffsets_; }
 
   /// Marks the partition's entries as stale until the next save.
   void noteRemoved(const TopicPartition& partition) { stale_[partition] = ++removals_; }
@@ -53,6 +53,7 @@ class Checkpointer {
   const OpenLogs& logs_;
   Log log_;
   const PartitionLog* metadataLog_ = nullptr;
+  CheckpointedOffsets metadataOffsets_;
   /// Removed partitions that the checkpoints on disk may still list. Each has a removal number, because a name can be
   /// created and removed again while the checkpoints are being written.
   std::map<TopicPartition, std::uint64_t> stale_;

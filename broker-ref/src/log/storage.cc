@@ -38,7 +38,8 @@ namespace {
                               directory, entry.name));
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("{} is empty, but the directory contains {}. Write these three lines to it: version=1, "
-                            "node.id=<id of this node>, cluster.id=<22 characters, the same in every log directory>",
+                            "node.id=<id of this node>, cluster.id=<22 characters, the same in every log directory>. "
+                            "A voter of a dynamic quorum also needs directory.id=<its id in the voter set>",
                             metaPropertiesPath(directory), entry.name));
   }
   return std::nullopt;

@@ -67,20 +67,25 @@ Status LogDirectories::open(std::vector<std::string> directories, const std::str
   return logs->beginUse();
 }
 
-/// If the metadata log is in another directory, starting an empty one would lose all topics.
+/// If the metadata log is in another directory, starting an empty one would lose all topics. A node that has no
+/// metadata log at all copies it from the other voters, if there are any.
 Status LogDirectories::checkMetadataPlace() const {
   const log::LogDirectory& expected = logs->metadataDirectory();
+  const bool isInPlace = expected.partitions.contains(kMetadataPartition);
   std::size_t partitions = 0;
   for (const log::LogDirectory& directory : logs->directories()) {
-    if (&directory != &expected && directory.partitions.contains(kMetadataPartition)) {
-      return fail(ErrorCode::InvalidConfig,
-                  fmt::format("{0} holds a metadata log, but it is expected in {1}: put {0} first in log.dirs, or set "
-                              "metadata.log.dir={0}. Nothing was changed",
-                              directory.path, expected.path));
-    }
     partitions += directory.partitions.size();
+    if (&directory == &expected || !directory.partitions.contains(kMetadataPartition)) continue;
+    if (isInPlace)
+      return fail(ErrorCode::InvalidConfig,
+                  fmt::format("both {} and {} hold a metadata log: move the outdated {} away. Nothing was changed",
+                              expected.path, directory.path, kMetadataPartition.toString()));
+    return fail(ErrorCode::InvalidConfig,
+                fmt::format("{0} holds a metadata log, but it is expected in {1}: set metadata.log.dir={0}. Nothing "
+                            "was changed",
+                            directory.path, expected.path));
   }
-  if (partitions == 0 || expected.partitions.contains(kMetadataPartition)) return {};
+  if (partitions == 0 || isInPlace || !isSoleVoter_) return {};
   return fail(ErrorCode::InvalidConfig,
               fmt::format("the log directories hold {} partitions, but {} holds no metadata log for them: set "
                           "metadata.log.dir to the directory of {}-0. Nothing was changed",

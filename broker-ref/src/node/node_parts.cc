@@ -43,6 +43,8 @@ Status NodeParts::openMetadata() {
   how.disk = &options.disk;
   how.directory = directory.path + "/" + kMetadataPartition.toString();
   how.nodeId = nodeId;
+  how.isController = quorum.isController;
+  how.wasUsed = logs->partitionsOnDisk().size() > directory.partitions.count(kMetadataPartition);
   how.voters = quorum.voters;
   how.retentionBytes = options.config.number("metadata.max.retention.bytes");
   how.retentionMs = options.config.number("metadata.max.retention.ms");
@@ -56,8 +58,7 @@ Status NodeParts::openMetadata() {
   how.log = options.log;
   KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(how));
   logs->setMetadataLog(&metadata->partitionLog());
-  if (quorum.isSoleVoter() && metadata->end().offset == 0 &&
-      logs->partitionsOnDisk().size() > directory.partitions.count(kMetadataPartition)) {
+  if (quorum.isSoleVoter() && metadata->end().offset == 0 && how.wasUsed) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
         fmt::format(

@@ -25,21 +25,24 @@ std::string ElectionState::toJson() const {
 
 Result<ElectionState> ElectionState::fromJson(std::string_view text) {
   const auto json = nlohmann::json::parse(text, nullptr, false);
-  const auto number = [&json](const char* name) -> Result<std::int32_t> {
+  const auto number = [&json](const char* name, std::int32_t lowest) -> Result<std::int32_t> {
     const auto found = json.find(name);
     if (found == json.end() || !found->is_number_integer()) {
       return fail(ErrorCode::MalformedResponse, fmt::format("quorum-state: {} is missing or not a number", name));
     }
-    return found->get<std::int32_t>();
+    const auto value = found->get<std::int64_t>();
+    if (value < lowest || value > INT32_MAX)
+      return fail(ErrorCode::MalformedResponse, fmt::format("quorum-state: {} is out of range", name));
+    return static_cast<std::int32_t>(value);
   };
   if (!json.is_object()) return fail(ErrorCode::MalformedResponse, "quorum-state: not a JSON object");
   ElectionState state;
-  KLAMM_TRY_ASSIGN(const std::int32_t version, number("data_version"));
+  KLAMM_TRY_ASSIGN(const std::int32_t version, number("data_version", 0));
   if (version != 0 && version != 1)
     return fail(ErrorCode::MalformedResponse, fmt::format("quorum-state: unknown data_version {}", version));
-  KLAMM_TRY_ASSIGN(state.leaderId, number("leaderId"));
-  KLAMM_TRY_ASSIGN(state.leaderEpoch, number("leaderEpoch"));
-  KLAMM_TRY_ASSIGN(state.voted.id, number("votedId"));
+  KLAMM_TRY_ASSIGN(state.leaderId, number("leaderId", -1));
+  KLAMM_TRY_ASSIGN(state.leaderEpoch, number("leaderEpoch", 0));
+  KLAMM_TRY_ASSIGN(state.voted.id, number("votedId", -1));
   if (const auto directory = json.find("votedDirectoryId"); directory != json.end()) {
     const auto id = Uuid::parse(directory->is_string() ? directory->get<std::string>() : std::string());
     if (!id) return fail(ErrorCode::MalformedResponse, "quorum-state: votedDirectoryId is not a valid id");

@@ -16,6 +16,7 @@ constexpr std::int32_t kMaxBatchBytes = 64 * 1024 * 1024;
 constexpr auto kSyncRetryDelay = std::chrono::seconds(1);
 
 [[nodiscard]] std::string statePath(const std::string& directory) { return directory + "/quorum-state"; }
+[[nodiscard]] std::string abstentionPath(const std::string& directory) { return directory + "/.klamm_abstains"; }
 
 }  // namespace
 
@@ -23,16 +24,22 @@ Result<std::unique_ptr<MetadataLog>> MetadataLog::open(const Options& options) {
   KLAMM_TRY(options.disk->createDirectory(options.directory));
   std::unique_ptr<MetadataLog> log(new MetadataLog(options));
   KLAMM_TRY(log->findSnapshot());
-  KLAMM_TRY(log->openSegments());
+  Result<ElectionState> state = log->readState();
+  if (const Status opened = log->openSegments(state); !opened) {
+    // Both repairs that the message suggests may drop records.
+    if (opened.error().code() == ErrorCode::CorruptMessage && log->mayShareQuorum()) KLAMM_TRY(log->beginAbstention());
+    return fail(opened.error());
+  }
   KLAMM_TRY(log->alignWithSnapshot());
   KLAMM_TRY(log->forEachBatch(log->start_.offset, log->end().offset, [&](const record::RecordBatchView& batch) {
     log->bytesSinceSnapshot_ += batch.bytes().size();
     return log->voters_.replay(batch);
   }));
+  KLAMM_TRY(log->recoverState(std::move(state)));
   return log;
 }
 
-Status MetadataLog::openSegments() {
+Status MetadataLog::openSegments(const Result<ElectionState>& state) {
   log::PartitionLog::OpenOptions how;
   how.disk = options_.disk;
   how.directory = options_.directory;
@@ -47,7 +54,6 @@ Status MetadataLog::openSegments() {
   how.logStartOffset = start_.offset;
   // A follower may have stopped in the middle of a truncation, which looks like damage to synced records. Apply the
   // metadata log's stricter recovery rules only if this node was not a follower.
-  const auto state = readState();
   how.isMetadata = !state || state->leaderId == -1 || state->leaderId == options_.nodeId;
   how.nowMillis = options_.clock->wallMillis();
   how.log = options_.log;
@@ -62,18 +68,45 @@ Status MetadataLog::openSegments() {
 
 // --- quorum-state ----------------------------------------------------------------------------------------------------
 
-Result<ElectionState> MetadataLog::readState() {
+Result<ElectionState> MetadataLog::readState() const {
   const std::string path = statePath(options_.directory);
   KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(path));
   if (!exists) return ElectionState{};
   KLAMM_TRY_ASSIGN(const std::string text, options_.disk->readText(path));
-  auto state = ElectionState::fromJson(text);
-  if (state) return state;
-  const bool isAlone = voters().size() == 1;
-  return fail(state.error().code(), fmt::format("{} is damaged ({}). {}", path, state.error().context(),
-                                                isAlone ? "A single-voter quorum does not need this file: remove it"
-                                                        : "This node has lost the record of its vote: remove its "
-                                                          "metadata directory and add it to the quorum again"));
+  return ElectionState::fromJson(text);
+}
+
+Status MetadataLog::recoverState(Result<ElectionState> state) {
+  if (state && !isCredibleEpoch(state->leaderEpoch, end().epoch))
+    state = fail(ErrorCode::MalformedResponse, "quorum-state: leaderEpoch is far past the log's last epoch");
+  if (!state && state.error().code() != ErrorCode::MalformedResponse) return fail(state.error());
+  if (!state) options_.log.warn("{}/{}; the file is ignored", options_.directory, state.error().context());
+  initialState_ = state.value_or(ElectionState());
+  if (!mayShareQuorum()) return {};
+  KLAMM_TRY_ASSIGN(const bool hasFile, options_.disk->exists(statePath(options_.directory)));
+  const bool hasLostVotes = !state || (!hasFile && (end().offset > 0 || options_.wasUsed));
+  if (hasLostVotes || end().offset < options_.recoveryPoint) {
+    KLAMM_TRY(beginAbstention());
+    KLAMM_TRY(writeState(initialState_));
+  }
+  KLAMM_TRY_ASSIGN(mustAbstain_, options_.disk->exists(abstentionPath(options_.directory)));
+  if (!mustAbstain_) return {};
+  options_.log.warn(
+      "this node has lost votes or metadata, so it does not vote until it has caught up with a leader. If too few "
+      "voters remain to elect one, stop this node, remove {} and start it again. Committed metadata may then be lost",
+      abstentionPath(options_.directory));
+  return {};
+}
+
+bool MetadataLog::mayShareQuorum() const {
+  return options_.isController && (voters().size() != 1 || voters().front().id != options_.nodeId);
+}
+
+Status MetadataLog::beginAbstention() const { return options_.disk->replace(abstentionPath(options_.directory), {}); }
+
+Status MetadataLog::endAbstention() const {
+  KLAMM_TRY(options_.disk->remove(abstentionPath(options_.directory)));
+  return options_.disk->sync({&options_.directory, 1});
 }
 
 Status MetadataLog::writeState(const ElectionState& state) {
@@ -207,7 +240,9 @@ Status MetadataLog::appendFetched(const Buffer& batches, std::int32_t epoch) {
   VoterHistory voters = voters_;
   record::BatchReader reader(batches);
   for (;;) {
-    KLAMM_TRY_ASSIGN(const auto batch, reader.next());
+    const auto parsed = reader.next();
+    if (!parsed) return fail(ErrorCode::CorruptMessage, parsed.error().context());
+    const auto& batch = *parsed;
     if (!batch) break;
     const record::BatchHeader& header = batch->header();
     if (header.baseOffset != next || header.partitionLeaderEpoch < last || header.partitionLeaderEpoch > epoch) {

@@ -31,6 +31,8 @@ class MetadataLog final : public QuorumLog {
     log::Disk* disk = nullptr;
     std::string directory = {};  ///< ".../__cluster_metadata-0"
     std::int32_t nodeId = -1;
+    bool isController = true;
+    bool wasUsed = false;            ///< other files show that the node has had a metadata log
     std::vector<Voter> voters = {};  ///< from controller.quorum.voters; used until the log has a voter set
     std::int32_t segmentBytes = 1 << 30;
     std::int64_t segmentMs = 604'800'000;
@@ -58,7 +60,13 @@ class MetadataLog final : public QuorumLog {
   [[nodiscard]] Status replay(std::int64_t from, std::int64_t to, const Visitor& visit);
 
   // --- quorum-state --------------------------------------------------------------------------------------------------
-  [[nodiscard]] Result<ElectionState> readState();
+  /// Returns the state that open() found. A missing or damaged file counts as the state of a new node.
+  [[nodiscard]] const ElectionState& initialState() const noexcept { return initialState_; }
+  /// Returns true if open() found that this node has lost votes or records, now or before an earlier start. A file
+  /// records that until endAbstention().
+  [[nodiscard]] bool mustAbstain() const noexcept { return mustAbstain_; }
+  /// Blocks until the change is on disk.
+  [[nodiscard]] Status endAbstention() const;
   /// Blocks until the state is on disk.
   [[nodiscard]] Status writeState(const ElectionState& state);
 
@@ -123,7 +131,13 @@ class MetadataLog final : public QuorumLog {
  private:
   explicit MetadataLog(const Options& options) : options_(options) {}
   [[nodiscard]] Status findSnapshot();
-  [[nodiscard]] Status openSegments();
+  [[nodiscard]] Status openSegments(const Result<ElectionState>& state);
+  /// Fails with MalformedResponse if the file is damaged.
+  [[nodiscard]] Result<ElectionState> readState() const;
+  [[nodiscard]] Status recoverState(Result<ElectionState> state);
+  /// Returns true if other nodes may rely on this node's votes and records.
+  [[nodiscard]] bool mayShareQuorum() const;
+  [[nodiscard]] Status beginAbstention() const;
   [[nodiscard]] Status alignWithSnapshot();
   void beginAt(const LogEnd& snapshot, VoterSet voters);
   void snapshotWritten(const LogEnd& snapshot);
@@ -142,6 +156,8 @@ class MetadataLog final : public QuorumLog {
   LogEnd snapshot_;
   VoterHistory voters_;
   std::vector<Buffer> initialRecords_;
+  ElectionState initialState_;
+  bool mustAbstain_ = false;
   std::uint64_t bytesSinceSnapshot_ = 0;
   bool isTakingSnapshot_ = false;
   bool rollsNext_ = false;  ///< roll on the next append, so that retention can drop the current segment

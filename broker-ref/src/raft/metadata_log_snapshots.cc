@@ -135,7 +135,9 @@ Result<MetadataLog::SnapshotPiece> MetadataLog::readSnapshot(const LogEnd& snaps
   if (!exists) return fail(ErrorCode::SnapshotNotFound, path);
   if (position == 0 && snapshot == snapshot_) {
     KLAMM_TRY_ASSIGN(const auto whole, loadSnapshot(*options_.disk, path, snapshot));
-    if (!whole) return fail(ErrorCode::CorruptMessage, path + " is damaged: restart to use the previous one");
+    if (!whole)
+      return fail(ErrorCode::CorruptMessage,
+                  path + " is damaged: restart this node to use an earlier snapshot, if it has one");
   }
   KLAMM_TRY_ASSIGN(const auto file, options_.disk->open(path, log::OpenMode::Read));
   KLAMM_TRY_ASSIGN(const std::uint64_t size, file->size());

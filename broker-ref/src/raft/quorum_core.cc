@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/check.h"
 
 // Roles and elections. Replication is in quorum_replication.cc.
 namespace klamm::broker::raft {
@@ -28,7 +29,7 @@ bool QuorumCore::isVoter() const { return voterSet().contains(options_.self); }
 
 /// A removed voter may lead until its removal is committed: it may be the only one with the newest log.
 bool QuorumCore::isElectable() const {
-  if (!options_.isController) return false;
+  if (!options_.isController || abstains()) return false;
   const std::int64_t changedAt = voterSet().offset;
   return isVoter() || (changedAt >= highWatermark_ && log_.voterHistory().before(changedAt).contains(options_.self));
 }
@@ -46,6 +47,8 @@ TimePoint QuorumCore::nextTick() const noexcept {
 // --- roles -----------------------------------------------------------------------------------------------------------
 
 void QuorumCore::changeTo(Role role, const ElectionState& state) {
+  KLAMM_CHECK(state.leaderEpoch >= epoch());
+  KLAMM_CHECK(state.leaderEpoch > epoch() || state_.voted.id == -1 || state.voted == state_.voted);
   const Leadership before = leadership();
   // Merge this change with the actions at the end of the queue, which an earlier change added and nobody has run yet.
   bool isAnnounced = true, isPersisted = state == state_;
@@ -96,6 +99,10 @@ void QuorumCore::becomeProspective(TimePoint now) {
 }
 
 void QuorumCore::becomeCandidate(TimePoint now) {
+  if (epoch() == INT32_MAX) {
+    actions_.emplace_back(Broken{Error(ErrorCode::KafkaStorageError, "the quorum has reached the largest epoch")});
+    return;
+  }
   changeTo(Role::Candidate, {.leaderEpoch = epoch() + 1, .voted = options_.self, .voters = state_.voters});
   if (isVoter()) granted_.insert(options_.self.id);
   deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
@@ -194,7 +201,7 @@ void QuorumCore::resign(TimePoint now) {
 
 /// Applies another node's view of the leadership. Returns true if our role changed, which makes its response obsolete.
 bool QuorumCore::follows(const Leadership& known, TimePoint now) {
-  if (known.epoch < epoch()) return false;
+  if (known.epoch < epoch() || !isCredibleEpoch(known.epoch, epoch())) return false;
   const bool names = known.leaderId >= 0 && known.leaderId != options_.self.id;
   if (known.epoch > epoch()) {
     if (names)
@@ -212,7 +219,15 @@ bool QuorumCore::follows(const Leadership& known, TimePoint now) {
 
 // --- votes -----------------------------------------------------------------------------------------------------------
 
+ErrorCode QuorumCore::checkSender(std::int32_t sender, std::int32_t requested) const {
+  if (requested < epoch()) return ErrorCode::FencedLeaderEpoch;
+  // The sender need not be a known voter, because this node's voter set may be out of date.
+  if (sender < 0 || sender == options_.self.id) return ErrorCode::InvalidRequest;
+  return isNearEpoch(requested, epoch()) ? ErrorCode::None : ErrorCode::UnknownLeaderEpoch;
+}
+
 bool QuorumCore::mayGrant(const VoteRequest& request) const {
+  if (abstains()) return false;
   if (request.end < log_.end()) return false;
   if (request.isPreVote) return role_ != Role::Leader && (role_ != Role::Follower || !hasFetched_);
   if (state_.voted.id != -1) return state_.voted.matches(request.candidate);
@@ -221,7 +236,10 @@ bool QuorumCore::mayGrant(const VoteRequest& request) const {
 
 VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
   const auto rejected = [this](ErrorCode error) { return VoteResponse{.error = error, .known = leadership()}; };
-  if (request.epoch < epoch()) return rejected(ErrorCode::FencedLeaderEpoch);
+  if (const ErrorCode error = checkSender(request.candidate.id, request.epoch); error != ErrorCode::None)
+    return rejected(error);
+  if (request.end.offset < 0 || request.end.epoch < 0 || request.end.epoch > request.epoch)
+    return rejected(ErrorCode::InvalidRequest);
   // The address may now belong to a different node or disk than the intended voter.
   if (!ReplicaKey{request.voterId < 0 ? options_.self.id : request.voterId, request.voterDirectory}.matches(
           options_.self))
@@ -286,9 +304,8 @@ void QuorumCore::onResponse(std::int32_t from, const VoteRequest& request, const
 
 EpochResponse QuorumCore::onBeginEpoch(const BeginEpochRequest& request, TimePoint now) {
   const Leadership& announced = request.leadership;
-  if (announced.epoch < epoch()) return {ErrorCode::FencedLeaderEpoch, leadership()};
-  if (announced.leaderId < 0 || announced.leaderId == options_.self.id)
-    return {ErrorCode::InvalidRequest, leadership()};
+  if (const ErrorCode error = checkSender(announced.leaderId, announced.epoch); error != ErrorCode::None)
+    return {error, leadership()};
   const bool isOther = announced.epoch == epoch() && state_.leaderId != -1 && state_.leaderId != announced.leaderId;
   if (isOther) return {ErrorCode::InvalidRequest, leadership()};  // an epoch has one leader
   if (role_ != Role::Follower || announced.epoch != epoch()) becomeFollower(announced, now);
@@ -297,9 +314,10 @@ EpochResponse QuorumCore::onBeginEpoch(const BeginEpochRequest& request, TimePoi
 
 EpochResponse QuorumCore::onEndEpoch(const EndEpochRequest& request, TimePoint now) {
   const Leadership& announced = request.leadership;
-  if (announced.epoch < epoch()) return {ErrorCode::FencedLeaderEpoch, leadership()};
-  if (announced.leaderId == options_.self.id) return {ErrorCode::InvalidRequest, leadership()};
-  if (announced.epoch == epoch() && role_ != Role::Follower) return {ErrorCode::None, leadership()};
+  if (const ErrorCode error = checkSender(announced.leaderId, announced.epoch); error != ErrorCode::None)
+    return {error, leadership()};
+  if (announced.epoch == epoch() && (role_ != Role::Follower || announced.leaderId != state_.leaderId))
+    return {ErrorCode::None, leadership()};
   if (announced.epoch > epoch()) {
     becomeUnattached(announced.epoch, now);
   } else {
@@ -307,7 +325,7 @@ EpochResponse QuorumCore::onEndEpoch(const EndEpochRequest& request, TimePoint n
   }
   const auto& successors = request.successors;
   const auto place = std::find(successors.begin(), successors.end(), options_.self.id) - successors.begin();
-  waitForElection(now + options_.retryBackoff * place, now);
+  waitForElection(now + options_.retryBackoff * std::min(place, std::ssize(log_.voters())), now);
   return {ErrorCode::None, leadership()};
 }
 

@@ -68,12 +68,14 @@ struct Committed {
 struct LeaderChanged {
   Leadership leadership = {};
 };
-/// The log contradicts committed data, so this node must stop.
+/// The node has recovered what it had lost; see QuorumCore::Options::abstains.
+struct ResumeVoting {};
+/// The log contradicts committed data or no epoch is left, so this node must stop.
 struct Broken {
   Error why = {};
 };
-using Action =
-    std::variant<Persist, Send, AppendLeaderChange, AppendFetched, Truncate, Committed, LeaderChanged, Broken>;
+using Action = std::variant<Persist, Send, AppendLeaderChange, AppendFetched, Truncate, Committed, LeaderChanged,
+                            ResumeVoting, Broken>;
 
 /// The leader's view of a replica. Threading: value type.
 struct ReplicaProgress {
@@ -126,6 +128,8 @@ class QuorumCore {
     Duration retryBackoff = std::chrono::milliseconds(20);          ///< controller.quorum.retry.backoff.ms
     std::size_t bootstrapServers = 0;  ///< the number of controller.quorum.bootstrap.servers
     bool isController = true;          ///< a broker never leads, whatever the log says
+    /// The node has lost votes or records. It acts as an anonymous observer until it has caught up with a leader.
+    bool abstains = false;
   };
 
   /// `persisted` is the state read from the quorum-state file.
@@ -166,6 +170,7 @@ class QuorumCore {
   [[nodiscard]] Role role() const noexcept { return role_; }
   [[nodiscard]] bool isLeader() const noexcept { return role_ == Role::Leader; }
   [[nodiscard]] bool isVoter() const;
+  [[nodiscard]] bool abstains() const noexcept { return options_.abstains; }
   [[nodiscard]] bool isSoleVoter() const { return log_.voters().size() == 1 && isVoter(); }
   [[nodiscard]] const VoterSet& voterSet() const { return log_.voterHistory().latest(); }
   [[nodiscard]] std::int32_t epoch() const noexcept { return state_.leaderEpoch; }
@@ -207,6 +212,8 @@ class QuorumCore {
   [[nodiscard]] const ReplicaProgress* progressOf(const Voter& voter) const;
   [[nodiscard]] ReplicaProgress* track(const ReplicaKey& replica, TimePoint now);
   [[nodiscard]] bool follows(const Leadership& known, TimePoint now);
+  /// Returns the error for a request whose epoch or sender this node cannot accept, or None.
+  [[nodiscard]] ErrorCode checkSender(std::int32_t sender, std::int32_t epoch) const;
   [[nodiscard]] bool mayGrant(const VoteRequest& request) const;
   void requestVotes(TimePoint now);
   void countVotes(TimePoint now);
@@ -216,7 +223,12 @@ class QuorumCore {
     return Duration(static_cast<Duration::rep>(random_.below(static_cast<std::uint64_t>(limit.count()) + 1)));
   }
 
+  /// A leader does not count the fetches of an anonymous replica.
+  [[nodiscard]] ReplicaKey fetchKey() const noexcept { return abstains() ? ReplicaKey() : options_.self; }
   void fetch();
+  void fetchSnapshot(const LogEnd& snapshot, TimePoint now);
+  void truncateToMatch(const LogEnd& diverging, TimePoint now);
+  void resumeVotingIfSafe(TimePoint now);
   void searchForLeader(TimePoint now);
   void discoverLeader();
   void announce(TimePoint now);
@@ -247,6 +259,7 @@ class QuorumCore {
 
   // Follower and observer
   bool hasFetched_ = false;                           ///< the leader of this epoch has responded
+  TimePoint firstFetchedAt_ = {};                     ///< when it first did
   bool isFetching_ = false;                           ///< a Fetch has no response yet
   std::optional<SnapshotRequest> awaitedPiece_ = {};  ///< set while a snapshot is being fetched
   std::int64_t leaderHighWatermark_ = 0;              ///< may be ahead of the log

@@ -6,6 +6,8 @@
 #include <functional>
 #include <utility>
 
+#include "base/check.h"
+#include "log/segment.h"
 #include "raft/quorum_core.h"
 
 namespace klamm::broker::raft {
@@ -79,6 +81,7 @@ std::int64_t QuorumCore::reportedHighWatermark() const { return highWatermark_ >
 FetchResponse QuorumCore::onFetch(const FetchRequest& request, TimePoint now) {
   FetchResponse response{
       .error = checkLeadership(request.epoch), .known = leadership(), .highWatermark = reportedHighWatermark()};
+  if (response.error == ErrorCode::None && request.end.offset < 0) response.error = ErrorCode::InvalidRequest;
   if (response.error != ErrorCode::None) return response;
 
   const LogEnd start = log_.start();
@@ -145,6 +148,7 @@ void QuorumCore::advanceHighWatermark() {
 
 void QuorumCore::commitUpTo(std::int64_t offset) {
   if (offset <= highWatermark_) return;
+  KLAMM_CHECK(offset <= log_.end().offset);
   highWatermark_ = offset;
   actions_.emplace_back(Committed{offset});
 }
@@ -157,7 +161,7 @@ void QuorumCore::fetch() {
   // A fetch confirms that all earlier records are durable, so wait for the sync.
   if (isFetching_ || log_.durableEnd() < log_.end().offset) return;
   isFetching_ = true;
-  actions_.emplace_back(Send{state_.leaderId, FetchRequest{options_.self, epoch(), log_.end(), highWatermark_}});
+  actions_.emplace_back(Send{state_.leaderId, FetchRequest{fetchKey(), epoch(), log_.end(), highWatermark_}});
 }
 
 /// Fetches from a voter to find the leader. Used by replicas that receive no announcements.
@@ -174,7 +178,7 @@ void QuorumCore::discoverLeader() {
   for (std::size_t i = 1; i <= options_.bootstrapServers; ++i) peers.push_back(-static_cast<std::int32_t>(i));
   // The peer may be the leader, which would take this fetch as confirmation that our log is durable.
   if (peers.empty() || log_.durableEnd() != log_.end().offset) return;
-  actions_.emplace_back(Send{peers[random_.below(peers.size())], FetchRequest{options_.self, epoch(), log_.end(), -1}});
+  actions_.emplace_back(Send{peers[random_.below(peers.size())], FetchRequest{fetchKey(), epoch(), log_.end(), -1}});
 }
 
 void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now) {
@@ -187,35 +191,49 @@ void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, Fetc
     return;
   }
   retries_ = 0;
-  hasFetched_ = true;
+  if (!std::exchange(hasFetched_, true)) firstFetchedAt_ = now;
   deadline_ = now + options_.fetchTimeout;
-  if (response.snapshot) {
-    if (response.snapshot->offset <= highWatermark_) return onRecordsRejected(now);
-    retryAt_ = kNever;
-    awaitedPiece_ = {options_.self, epoch(), *response.snapshot, 0};
-    actions_.emplace_back(Send{from, *awaitedPiece_});
-    return;
-  }
-  if (response.diverging) {
-    const std::int64_t end = std::min(response.diverging->offset, log_.endOf(response.diverging->epoch).offset);
-    if (end < highWatermark_) {
-      actions_.emplace_back(Broken{Error(
-          ErrorCode::KafkaStorageError,
-          fmt::format(
-              "the metadata log of leader {} diverges at offset {}, but this node has committed all records below {}",
-              from, end, highWatermark_))});
-      return;
-    }
-    actions_.emplace_back(Truncate{end});
-    return;
-  }
+  if (response.snapshot) return fetchSnapshot(*response.snapshot, now);
+  if (response.diverging) return truncateToMatch(*response.diverging, now);
   leaderHighWatermark_ = response.highWatermark;
   if (response.records.size() != 0) {
     actions_.emplace_back(AppendFetched{response.records.buffer(), epoch()});
     return;
   }
   commitUpTo(std::min(leaderHighWatermark_, log_.end().offset));
+  if (abstains()) resumeVotingIfSafe(now);
   fetch();
+}
+
+void QuorumCore::fetchSnapshot(const LogEnd& snapshot, TimePoint now) {
+  if (snapshot.offset <= highWatermark_ || snapshot.offset > log::kMaxOffset || snapshot.epoch > epoch())
+    return onRecordsRejected(now);
+  retryAt_ = kNever;
+  awaitedPiece_ = {fetchKey(), epoch(), snapshot, 0};
+  actions_.emplace_back(Send{state_.leaderId, *awaitedPiece_});
+}
+
+void QuorumCore::truncateToMatch(const LogEnd& diverging, TimePoint now) {
+  const std::int64_t end = std::min(diverging.offset, log_.endOf(diverging.epoch).offset);
+  if (end < 0 || end >= log_.end().offset) return onRecordsRejected(now);
+  if (end >= highWatermark_) {
+    actions_.emplace_back(Truncate{end});
+    return;
+  }
+  actions_.emplace_back(Broken{
+      Error(ErrorCode::KafkaStorageError,
+            fmt::format(
+                "the metadata log of leader {} diverges at offset {}, but this node has committed all records below {}",
+                state_.leaderId, end, highWatermark_))});
+}
+
+/// Call when this node has the leader's whole log. A leader resigns within two fetch timeouts unless a majority fetches
+/// from it, and ours did not count. So a leader that lasts longer was not replaced with a vote that we have forgotten,
+/// and it has every record that we helped to commit.
+void QuorumCore::resumeVotingIfSafe(TimePoint now) {
+  if (now - firstFetchedAt_ < options_.fetchTimeout * 3) return;
+  options_.abstains = false;
+  actions_.emplace_back(ResumeVoting{});
 }
 
 bool QuorumCore::onResponse(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,

@@ -27,7 +27,7 @@ Overloaded(F...) -> Overloaded<F...>;
 }  // namespace
 
 Result<std::unique_ptr<RaftDriver>> RaftDriver::open(const Options& options, MetadataLog& log) {
-  KLAMM_TRY_ASSIGN(ElectionState state, log.readState());
+  ElectionState state = log.initialState();
   std::vector<std::int32_t> voters = staticVoters(log);
   const bool areSame = std::is_permutation(voters.begin(), voters.end(), state.voters.begin(), state.voters.end());
   if (!state.voters.empty() && !voters.empty() && !areSame) {
@@ -37,7 +37,9 @@ Result<std::unique_ptr<RaftDriver>> RaftDriver::open(const Options& options, Met
                     log.partitionLog().directory(), fmt::join(state.voters, ","), fmt::join(voters, ",")));
   }
   state.voters = std::move(voters);
-  std::unique_ptr<RaftDriver> driver(new RaftDriver(options, log, state));
+  Options adjusted = options;
+  adjusted.core.abstains = log.mustAbstain();
+  std::unique_ptr<RaftDriver> driver(new RaftDriver(adjusted, log, state));
   log.onSynced([raw = driver.get()](const Status& status) { raw->logChanged(status); });
   return driver;
 }
@@ -100,7 +102,7 @@ const VoterListener* RaftDriver::addressOf(std::int32_t node, std::string_view l
   const VoterSet& voters = core_.voterSet();
   const Voter* voter = voters.find(node);
   const bool isConfigured = voter != nullptr && !voters.isDynamic();
-  if (!isConfigured && notedLeader_.id == node && notedEpoch_ >= core_.epoch()) voter = &notedLeader_;
+  if (!isConfigured && notedLeader_.id == node && notedEpoch_ == core_.epoch()) voter = &notedLeader_;
   if (voter == nullptr) voter = log_.voterHistory().before(voters.offset).find(node);  // a leader that removes itself
   return voter == nullptr ? nullptr : voter->listener(listener);
 }
@@ -199,6 +201,11 @@ void RaftDriver::perform(const LeaderChanged& changed) {
   leadership_ = static_cast<std::uint32_t>(changed.leadership.leaderId) |
                 static_cast<std::uint64_t>(changed.leadership.epoch) << 32;
   if (listener_.leaderChanged) listener_.leaderChanged(changed.leadership);
+}
+
+void RaftDriver::perform(const ResumeVoting&) {
+  options_.log.info("node {} has caught up with the metadata quorum and votes again", options_.core.self.id);
+  waitForDisk([log = &log_] { return log->endAbstention(); });
 }
 
 void RaftDriver::perform(const Broken& broken) { fail(broken.why); }

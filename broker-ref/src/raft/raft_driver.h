@@ -124,6 +124,7 @@ class RaftDriver {
   void perform(const Truncate& cut);
   void perform(const Committed& committed);
   void perform(const LeaderChanged& changed);
+  void perform(const ResumeVoting& resume);
   void perform(const Broken& broken);
   void waitForDisk(Executor::Job job);
   void receive(std::int32_t from, const Request& request, QuorumNetwork::Outcome outcome);

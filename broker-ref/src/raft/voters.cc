@@ -48,6 +48,9 @@ Result<bool> VoterSet::replay(const record::RecordBatchView& batch) {
     } else if (type == ControlRecordType::KRaftVoters) {
       KLAMM_TRY_ASSIGN(const auto stored, protocol::decode<protocol::VotersRecord>(value, 0));
       voters = votersOf(stored);
+      for (const Voter& voter : voters)
+        if (voter.id < 0 || find(voter.id) != &voter)
+          return fail(ErrorCode::CorruptMessage, "a voter's id is negative or listed twice");
       isChanged = true;
     }
     return {};
