@@ -77,8 +77,8 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
                                     .nowMillis = options_.clock->wallMillis(),
                                     .log = options_.log};
   auto log = PartitionLog::open(options);
-  if (log ? hasLostRecords(**log, offsets) : log.error().code() != ErrorCode::InconsistentTopicId)
-    directory->cleanEpoch = -1;
+  if (!log && log.error().code() == ErrorCode::InconsistentTopicId && !isNew) return fail(log.error());  // not damaged
+  if (!log || hasLostRecords(**log, offsets)) directory->cleanEpoch = -1;
   if (!log) {
     directory->needsRecovery = true;
     // Remember any partition directory that was created, so that deleting the topic finds it. If in doubt, assume that

@@ -91,16 +91,15 @@ void MetadataPublisher::workLater() {
 }
 
 void MetadataPublisher::step(Topic& topic) {
-  const TopicPartition partition{topic.topic->name, static_cast<std::int32_t>(topic.next)};
-  if (!topic.removed && !topic.checkpointsSaved && context_.logs.hasStaleCheckpoint(partition)) {
-    topic.checkpointsSaved = true;
-    return saveCheckpoints();
-  }
-  ++topic.next;
-  if (topic.removed)
-    partitions_.remove(partition);
-  else
-    partitions_.apply(*topic.topic, partition.partition, topic.config);
+  const TopicPartition partition{topic.topic->name, static_cast<std::int32_t>(topic.next++)};
+  if (topic.removed) return partitions_.remove(partition);
+  partitions_.apply(*topic.topic, partition.partition, topic.config, !topic.isSecondPass);
+  if (topic.isSecondPass) return;
+  topic.hasPostponed |= context_.logs.hasStaleCheckpoint(partition);
+  if (!topic.hasPostponed || topic.next < topic.topic->partitions.size()) return;
+  topic.isSecondPass = true;
+  topic.next = 0;
+  saveCheckpoints();
 }
 
 /// After a crash, a recreated topic must not pick up the checkpoint entries of the deleted one.

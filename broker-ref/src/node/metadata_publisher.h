@@ -49,8 +49,9 @@ class MetadataPublisher {
     bool removed = false;
     bool reconfigured = false;  ///< only its settings are new
     std::size_t next = 0;
-    bool checkpointsSaved = false;  ///< no checkpoint refers to an earlier topic with this name
-    log::LogConfig config = {};     ///< unused if the topic was removed
+    bool hasPostponed = false;   ///< the checkpoints still list a partition of an earlier topic with this name
+    bool isSecondPass = false;   ///< the checkpoints were saved for that reason
+    log::LogConfig config = {};  ///< unused if the topic was removed
   };
   struct Change {
     std::shared_ptr<const image::ClusterImage> image = {};
@@ -62,7 +63,7 @@ class MetadataPublisher {
   static void addReconfigured(Change& change);
   void work();
   void workLater();
-  /// Processes the topic's next partition, unless the checkpoints must be saved first.
+  /// Processes the topic's next partition. If any was postponed, saves the checkpoints after the last and starts over.
   void step(Topic& topic);
   void saveCheckpoints();
   void finish(Change change);

@@ -30,15 +30,21 @@ void PartitionOpener::close() {
 
 void PartitionOpener::openAll() {
   const image::ClusterImage& image = *context_.image;
+  // A partition that reuses a deleted topic's name cannot open until that topic's checkpoint entries are removed.
+  std::vector<std::pair<const image::TopicImage*, std::int32_t>> postponed;
   for (const auto& topic : image.topics()) {
     const log::LogConfig config = configOf(image, topic->name);
-    for (std::size_t p = 0; p < topic->partitions.size(); ++p) apply(*topic, static_cast<std::int32_t>(p), config);
+    for (std::int32_t p = 0; p < std::ssize(topic->partitions); ++p) {
+      apply(*topic, p, config, true);
+      if (context_.logs.hasStaleCheckpoint({topic->name, p})) postponed.emplace_back(topic.get(), p);
+    }
   }
-  // A partition that reuses a deleted topic's directory cannot open until that topic's checkpoint entries are removed.
-  if (!offline_.empty() && context_.logs.saveCheckpointsNow()) retryOffline();
+  if (!postponed.empty()) (void)context_.logs.saveCheckpointsNow();  // after a failure, the partitions go offline
+  for (const auto& [topic, p] : postponed) apply(*topic, p, configOf(image, topic->name));
 }
 
-void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, const log::LogConfig& config) {
+void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, const log::LogConfig& config,
+                            bool mayPostpone) {
   const image::PartitionImage& partition = topic.partitions[static_cast<std::size_t>(p)];
   const PartitionAssignment assignment{{topic.name, p},
                                        topic.id,
@@ -60,7 +66,7 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
         assignment.partition.toString());
     return;
   }
-  const Status applied = context_.replicas.apply(assignment, config);
+  const Status applied = context_.replicas.apply(assignment, config, mayPostpone);
   if (applied) {
     reportDirectory(assignment.partition, topic.id, assignment.directory);
     if (offline_.erase(assignment.partition) > 0)

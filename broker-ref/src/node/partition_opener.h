@@ -33,8 +33,9 @@ class PartitionOpener {
 
   /// Opens every partition in the context's image before returning.
   void openAll();
-  /// Opens the partition, or updates its leader and replicas.
-  void apply(const image::TopicImage& topic, std::int32_t partition, const log::LogConfig& config);
+  /// Opens the partition, or updates its leader and replicas. See ReplicaManager::apply() for `mayPostpone`.
+  void apply(const image::TopicImage& topic, std::int32_t partition, const log::LogConfig& config,
+             bool mayPostpone = false);
   void remove(const TopicPartition& partition);
   /// Stops the retries.
   void close();

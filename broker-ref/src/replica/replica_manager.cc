@@ -94,7 +94,7 @@ void ReplicaManager::housekeep() {
 Status ReplicaManager::open(const PartitionAssignment& assignment, const log::LogConfig& config) {
   auto log = logs_.openLog(assignment.partition, assignment.topicId, config, assignment.directory);
   if (!log && log.error().code() == ErrorCode::InconsistentTopicId) {
-    options_.log.warn("{}: {}", assignment.partition.toString(), log.error().context());
+    options_.log.info("{}: {}", assignment.partition.toString(), log.error().context());
     KLAMM_TRY(logs_.discard(assignment.partition, worker_));
     log = logs_.openLog(assignment.partition, assignment.topicId, config, assignment.directory);
   }
@@ -106,7 +106,7 @@ Status ReplicaManager::open(const PartitionAssignment& assignment, const log::Lo
   return {};
 }
 
-Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::LogConfig& config) {
+Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::LogConfig& config, bool mayPostpone) {
   const auto& replicas = assignment.replicas;
   if (std::find(replicas.begin(), replicas.end(), options_.brokerId) == replicas.end()) {
     elsewhere_.insert(assignment.partition);
@@ -125,6 +125,7 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   }
   if (found == nullptr) {
     if (Status opened = open(assignment, config); !opened) {
+      if (mayPostpone && logs_.hasStaleCheckpoint(assignment.partition)) return {};
       offline_.insert(assignment.partition);
       if (replication_ != nullptr) replication_->onUnwritable(assignment, config);
       return opened;

@@ -150,8 +150,11 @@ class ReplicaManager {
 
   // --- metadata ------------------------------------------------------------------------------------------------------
   /// Creates or updates a local replica: recovers or creates its log, and records its leader epoch. Deletes a replica
-  /// that has moved away.
-  [[nodiscard]] Status apply(const PartitionAssignment& assignment, const log::LogConfig& config);
+  /// that has moved away. With `mayPostpone`, it succeeds without opening a log whose name is still in the checkpoints
+  /// of an earlier topic. The caller must then save the checkpoints and call again; see
+  /// LogManager::hasStaleCheckpoint().
+  [[nodiscard]] Status apply(const PartitionAssignment& assignment, const log::LogConfig& config,
+                             bool mayPostpone = false);
   /// Applies new settings to all partitions of a topic.
   void setConfig(const std::string& topic, const log::LogConfig& config);
   /// Removes a partition of a deleted topic: completes its waiting requests and deletes its directory.
