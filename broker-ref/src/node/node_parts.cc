@@ -172,6 +172,7 @@ void NodeParts::wire() {
   Executor& compute = options.compute != nullptr ? *options.compute : options.worker;
   replicaOptions.compute = &compute;
   replicas = std::make_unique<ReplicaManager>(replicaOptions, *logs, options.worker, options.loop);
+  if (!quorum.isBroker) replicas->startHousekeeping();  // its checkpoint later shows whether metadata was lost
   const auto sessionSlots = options.config.number("max.incremental.fetch.session.cache.slots");
   fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slices,
                                            options.random);

@@ -155,6 +155,8 @@ class ReplicaManager {
   /// LogManager::hasStaleCheckpoint().
   [[nodiscard]] Status apply(const PartitionAssignment& assignment, const log::LogConfig& config,
                              bool mayPostpone = false);
+  /// Runs LogManager::housekeep() every few seconds from now on. Opening a partition also does.
+  void startHousekeeping();
   /// Applies new settings to all partitions of a topic.
   void setConfig(const std::string& topic, const log::LogConfig& config);
   /// Removes a partition of a deleted topic: completes its waiting requests and deletes its directory.
@@ -251,7 +253,6 @@ class ReplicaManager {
   void drop(const TopicPartition& partition);
   void schedule();
   void expireDue();
-  void startHousekeeping();
   void housekeep();
 
   Options options_;

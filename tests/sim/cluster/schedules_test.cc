@@ -19,6 +19,89 @@ TEST_F(Schedule, DoubleVoteAfterTheLeaderRestarts) {
   EXPECT_FALSE(vote->isGranted);
 }
 
+TEST_F(Schedule, AVoteRequestWithTheLargestEpoch) {
+  const raft::Leadership led = controller().raft.leadership();
+  for (const std::int32_t id : {4, 5, 6})
+    cluster.node(id)->context().raft.serve(raft::VoteRequest{.epoch = INT32_MAX, .candidate = {.id = id == 4 ? 5 : 4}},
+                                           [](const auto&) {});
+  createTopic({1, 2, 3});
+  EXPECT_EQ(controller().raft.leadership(), led);
+}
+
+/// Only the leader and the voter `forgetful` have the topic. Both are killed.
+class LostMetadata : public Schedule {
+ protected:
+  LostMetadata() {
+    cluster.network.isolate(15 - leader - forgetful);
+    createTopic({1, 2, 3});
+    cluster.pass(6s);
+    cluster.kill(leader);
+    cluster.kill(forgetful);
+    cluster.network.heal();
+  }
+  void expectNoElection() {
+    cluster.start(forgetful);
+    cluster.pass(1s);
+    cluster.kill(forgetful, true);
+    cluster.start(forgetful);
+    cluster.pass(10s);
+    EXPECT_EQ(cluster.controller(), 0);
+  }
+  const std::string directory = "/data/__cluster_metadata-0";
+  const std::int32_t leader = cluster.controller();
+  const std::int32_t forgetful = leader == 4 ? 5 : 4;
+};
+
+TEST_F(LostMetadata, AVoterWithoutItsLogVotesOnlyAfterItHasCopiedIt) {
+  ASSERT_TRUE(cluster.disk(forgetful).removeAll(directory));
+  expectNoElection();
+  cluster.start(leader);
+  await("the node votes again", [&] { return !cluster.node(forgetful)->context().raft.core().abstains(); });
+  cluster.pass(1s);
+  cluster.kill(forgetful);
+  cluster.start(forgetful);
+  cluster.kill(leader);
+  EXPECT_NE(controller().image->topic("orders"), nullptr);
+}
+
+TEST_F(LostMetadata, AVoterWithADamagedVoteHelpsToElectALeaderOnlyIfTheOperatorFollowsTheAdvice) {
+  ASSERT_TRUE(cluster.disk(forgetful).replace(directory + "/quorum-state", asBytes(std::string_view("x"))));
+  expectNoElection();
+  stop(forgetful);
+  ASSERT_TRUE(cluster.disk(forgetful).remove(directory + "/.klamm_abstains"));
+  cluster.start(forgetful);
+  await("the node leads", [&] { return cluster.controller() == forgetful; });
+}
+
+TEST_F(Schedule, ABrokerCopiesItsLostMetadataLogAgain) {
+  createTopic({1, 2, 3});
+  produce(1, "kept");
+  stop(3);
+  ASSERT_TRUE(cluster.disk(3).removeAll("/data/__cluster_metadata-0"));
+  cluster.start(3);
+  settle();
+  EXPECT_THAT(logOf(3), ElementsAre("kept"));
+}
+
+TEST_F(Schedule, ATopicThatWasRecreatedInABrokersAbsenceNeverGoesOffline) {
+  createTopic({1, 2, 3});
+  produce(1, "old");
+  stop(3);
+  protocol::DeleteTopicsRequest deletion;
+  deletion.topicNames = {"orders"};
+  controller().controller.deleteTopics(deletion, [](const auto&) {});
+  protocol::CreateTopicsRequest creation;
+  creation.topics.push_back({"orders", -1, -1, {{0, {1, 3}}, {1, {2, 3}}}, {}});
+  controller().controller.createTopics(creation, [](const auto&) {});
+  cluster.pass(1s);
+  cluster.trace.report.events.clear();
+  cluster.start(3);
+  settle();
+  EXPECT_THAT(cluster.trace.report.events, testing::Not(testing::Contains(testing::HasSubstr("is offline"))));
+  EXPECT_THAT(cluster.trace.report.events, testing::Contains(testing::HasSubstr("belongs to topic id")));
+  EXPECT_THAT(logOf(3), ElementsAre());
+}
+
 TEST_F(Schedule, TruncationWhenEachReplicaHasItsOwnEpoch) {
   invariants.allowDataLoss();
   createTopic({1, 2}, "unclean.leader.election.enable", "true");

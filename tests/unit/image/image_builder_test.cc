@@ -77,6 +77,21 @@ TEST_F(ImageBuilderTest, FindsATopicWithACollidingMetricName) {
   for (const char* other : {"a", "a_b_c_d", "", "zz"}) EXPECT_EQ(image->collidingTopic(other), nullptr) << other;
 }
 
+TEST_F(ImageBuilderTest, RejectsRecordsThatWouldOverflowOrLowerAnEpoch) {
+  for (const auto epoch : {&protocol::PartitionRecord::leaderEpoch, &protocol::PartitionRecord::partitionEpoch}) {
+    ImageBuilder builder(twoTopics());
+    protocol::PartitionRecord largest = partition(kOrders, 0);
+    largest.*epoch = INT32_MAX;
+    ASSERT_TRUE(replay(builder, largest));
+    protocol::PartitionChangeRecord change;
+    change.topicId = kOrders;
+    change.partitionId = 0;
+    change.leader = 1;
+    EXPECT_FALSE(replay(builder, change));
+    EXPECT_FALSE(replay(builder, partition(kOrders, 0)));
+  }
+}
+
 TEST_F(ImageBuilderTest, FindsTopicsByNameAndById) {
   const auto image = twoTopics();
   EXPECT_EQ(image->offset(), 5);

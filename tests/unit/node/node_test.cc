@@ -1,5 +1,6 @@
 // Tests how complete nodes on an in-memory disk start after a crash, a full disk or a configuration mistake.
 
+#include "raft/format.h"
 #include "replication/replica_fetcher.h"
 #include "support/fixtures/state_chart.h"
 #include "unit/node/running_node.h"
@@ -248,6 +249,26 @@ TEST(NodeStart, RemovesADeletedTopicsLeftoverDirectorySoTheNameCanBeReused) {
   EXPECT_EQ(again.produce(name).baseOffset, 0);
 }
 
+TEST(NodeStart, OpensARecreatedTopicOverItsOldDirectoryWithoutAnError) {
+  MemoryDisk disk;
+  const std::string idFile = "/data/orders-0/partition.metadata";
+  {
+    Running node(disk);
+    ASSERT_EQ(node.create("orders"), ErrorCode::None);
+    ASSERT_FALSE(node.produce("orders").error);
+    const std::string oldId = disk.text(idFile);
+    ASSERT_EQ(node.erase("orders"), ErrorCode::None);
+    ASSERT_EQ(node.create("orders"), ErrorCode::None);
+    node.stop();
+    disk.put(idFile, oldId);
+  }
+  Running again(disk);
+  EXPECT_THAT(again.errors, testing::IsEmpty());
+  EXPECT_EQ(again.end("orders"), 0);
+  again.stop();
+  EXPECT_TRUE(disk.has("/data/.kafka_cleanshutdown"));
+}
+
 TEST(NodeStart, ADamagedPartitionIsNotReadRepeatedly) {
   MemoryDisk disk;
   {
@@ -317,16 +338,112 @@ TEST(NodeStart, DamageToAnAuxiliaryFileLosesNoRecords) {
   }
 }
 
-TEST(NodeStart, ReportsADamagedQuorumStateAndStartsOnceItIsRemoved) {
+TEST(NodeStart, ASoleVoterIgnoresADamagedQuorumStateOrOneWithTheLargestEpoch) {
   MemoryDisk disk;
-  {
+  ASSERT_EQ(Running(disk).create("orders"), ErrorCode::None);
+  for (const std::string& state : {std::string(), raft::ElectionState{.leaderEpoch = INT32_MAX}.toJson()}) {
+    disk.put("/data/__cluster_metadata-0/quorum-state", state);
     Running node(disk);
-    ASSERT_EQ(node.create("orders"), ErrorCode::None);
+    ASSERT_EQ(node.refused, "");
+    EXPECT_EQ(node.end("orders"), 0);
   }
-  disk.put("/data/__cluster_metadata-0/quorum-state", "");
-  EXPECT_THAT(Running(disk).refused, HasSubstr("/data/__cluster_metadata-0/quorum-state is damaged"));
-  ASSERT_TRUE(disk.remove("/data/__cluster_metadata-0/quorum-state"));
-  EXPECT_EQ(Running(disk).end("orders"), 0);
+}
+
+/// A killed node whose log directories /a and /b hold the metadata log and three batches of "orders".
+class Advice : public testing::Test {
+ protected:
+  using Entries = config::BrokerConfig::Entries;
+  Advice() {
+    Running node(backup_, {{"log.dirs", "/a,/b"}});
+    EXPECT_EQ(node.create("orders"), ErrorCode::None);
+    EXPECT_EQ(node.create("payments"), ErrorCode::None);
+    for (int i = 0; i < 3; ++i) EXPECT_FALSE(node.produce("orders").error);
+    clusterId_ = node.node->context().clusterId;
+  }
+  void restore(const std::string& directory, const std::string& to) {
+    EXPECT_TRUE(disk_->createDirectory(to));
+    for (const std::string& path : backup_.paths())
+      if (path.starts_with(directory + "/")) disk_->put(to + path.substr(directory.size()), backup_.text(path));
+  }
+  /// Damages the last batch of the partition's only segment, and appends intact batches.
+  void damage(const std::string& partition) {
+    const std::string path = partition + kSegment;
+    disk_->flipBit(path, disk_->bytes(path).size() * 8 - 8 * 70);
+    disk_->put(path, disk_->text(path) + backup_.text(path));
+  }
+  void truncateAsAdvised(const std::string& partition) {
+    disk_->bytes(partition + kSegment).resize(std::stoul(message_.substr(message_.find("the file to ") + 12)));
+  }
+
+  static constexpr const char* kSegment = "/00000000000000000000.log";
+  MemoryDisk backup_;
+  std::optional<MemoryDisk> disk_;
+  std::string clusterId_;
+  std::string message_;
+};
+
+TEST_F(Advice, InAStartupErrorWorksWhenFollowed) {
+  const std::string metadata = "/a/__cluster_metadata-0";
+  const std::string home = backup_.has(std::string("/a/orders-0") + kSegment) ? "/a" : "/b";
+  const std::string orders = home + "/orders-0";
+  const std::string copy = home == "/a" ? "/b/orders-0" : "/a/orders-0";
+  Entries settings;
+  const auto set = [&](const char* key, const char* value) -> std::function<void()> {
+    return [&settings, key, value] {
+      std::erase_if(settings, [key](const auto& entry) { return entry.first == key; });
+      settings.emplace_back(key, value);
+    };
+  };
+  const auto remove = [this](std::string path) { return [this, path] { EXPECT_TRUE(disk_->removeAll(path)); }; };
+  const struct {
+    std::function<void()> mistake;
+    const char* advice;
+    std::function<void()> remedy;
+    std::int64_t records = 30;
+  } cases[] = {
+      {set("log.dirs", "/b,/a"), "set metadata.log.dir=/a", set("metadata.log.dir", "/a")},
+      {set("metadata.log.dir", "/new"), "set metadata.log.dir=/a", set("metadata.log.dir", "/a")},
+      {[&] { restore(metadata, "/b/__cluster_metadata-0"); }, "move the outdated __cluster_metadata-0 away",
+       remove("/b/__cluster_metadata-0")},
+      {[&] {
+         restore(metadata, "/m/__cluster_metadata-0");
+         disk_->put("/m/meta.properties", "version=1\nnode.id=1\ncluster.id=" + clusterId_);
+         remove(metadata)();
+       },
+       "set metadata.log.dir to the directory of __cluster_metadata-0", set("metadata.log.dir", "/m")},
+      {[&] { disk_->put(metadata + kSegment, ""); }, "restore it from a backup", [&] { restore(metadata, metadata); }},
+      {set("node.id", "2"), "belongs to node 1, not to node 2: set node.id", set("node.id", "1")},
+      {[&] { disk_->put(home + "/meta.properties", ""); }, "Write these three lines",
+       [&] { disk_->put(home + "/meta.properties", "version=1\nnode.id=1\ncluster.id=" + clusterId_); }},
+      {[&] { restore(orders, copy); }, "move one of them away", remove(copy)},
+      {[&] { restore(orders, copy); }, "move one of them away", remove(orders)},
+      {[&] { damage(orders); }, "Restore the file from a backup", [&] { restore(orders, orders); }},
+      {[&] { damage(orders); }, "truncate the file to", [&] { truncateAsAdvised(orders); }, 20},
+      {[&] { damage(metadata); }, "Restore the file from a backup", [&] { restore(metadata, metadata); }},
+      {[&] { damage(metadata); }, "truncate the file to", [&] { truncateAsAdvised(metadata); }},
+  };
+  for (const auto& one : cases) {
+    SCOPED_TRACE(&one - cases);
+    disk_.emplace(backup_);
+    settings = {{"log.dirs", "/a,/b"}};
+    one.mistake();
+    {
+      const Running failed(*disk_, settings);
+      message_ = failed.errors.empty() ? failed.refused : failed.errors.front();
+    }
+    ASSERT_THAT(message_, HasSubstr(one.advice));
+    one.remedy();
+    Running node(*disk_, settings);
+    ASSERT_EQ(node.refused, "");
+    EXPECT_EQ(node.end("orders"), one.records);
+  }
+}
+
+TEST_F(Advice, ToFormatTheDirectoryOfAClusterMemberWorks) {
+  const Entries member{{"log.dirs", "/c"}, {"process.roles", "broker"}, {"controller.quorum.voters", "2@localhost:1"}};
+  EXPECT_THAT(Running(backup_, member, "one", true).refused, HasSubstr("klamm storage format"));
+  ASSERT_TRUE(raft::formatDirectory(backup_, "/c", {.owner = {clusterId_, 1, Uuid{1, 1}}}, 0));
+  EXPECT_EQ(Running(backup_, member, "one", true).refused, "");
 }
 
 TEST(ReplicaFetcherStates, MatchTheChart) {

@@ -7,6 +7,7 @@
 #include "log/log_manager.h"
 #include "node/node.h"
 #include "replica/replica_manager.h"
+#include "support/fakes/fake_transport.h"
 #include "support/fakes/faulty_disk.h"
 #include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
@@ -28,15 +29,14 @@ using testing::HasSubstr;
 class Running {
  public:
   explicit Running(log::Disk& disk, const config::BrokerConfig::Entries& settings = {{"log.dirs", "/data"}},
-                   const std::string& bootId = "one")
+                   const std::string& bootId = "one", bool hasNetwork = false)
       : config_(config::BrokerConfig::make(settings).value()) {
-    auto started = Node::start({.config = config_,
-                                .disk = disk,
-                                .worker = worker,
-                                .loop = loop,
-                                .random = *random_,
-                                .bootId = bootId,
-                                .failed = [this](const Error& error) { failure = error; }});
+    Node::Options options{config_, disk, worker, loop, *random_};
+    options.log = Log([this](LogLevel, std::string_view line) { errors.emplace_back(line); }, LogLevel::Error);
+    options.bootId = bootId;
+    options.failed = [this](const Error& error) { failure = error; };
+    if (hasNetwork) options.transport = &transport;
+    auto started = Node::start(std::move(options));
     if (started)
       node = *std::move(started);
     else
@@ -88,6 +88,8 @@ class Running {
 
   VirtualLoop loop;
   LoopExecutor worker{loop};
+  klamm::test::FakeTransport transport{loop};
+  std::vector<std::string> errors;  ///< the lines logged as errors
   std::unique_ptr<Node> node;
   std::string refused;
   std::optional<Error> failure;

@@ -24,7 +24,9 @@ TEST(ElectionState, ReadsVersion1WhichHasNoVoters) {
 TEST(ElectionState, RejectsMalformedInputAndNamesTheFile) {
   for (const char* text :
        {"", "{", "[]", "null", R"({"leaderId":1,"leaderEpoch":"4","votedId":-1,"data_version":0})",
-        R"({"data_version":0})", R"({"leaderId":1,"leaderEpoch":4,"votedId":-1,"data_version":9})",
+        R"({"leaderId":1,"leaderEpoch":-2147483648,"votedId":-1,"data_version":0})",
+        R"({"leaderId":4294967297,"leaderEpoch":4,"votedId":-1,"data_version":0})", R"({"data_version":0})",
+        R"({"leaderId":1,"leaderEpoch":4,"votedId":-1,"data_version":9})",
         R"({"leaderId":1,"leaderEpoch":4,"votedId":-1,"data_version":0,"currentVoters":[{"x":1}]})"}) {
     const auto state = ElectionState::fromJson(text);
     ASSERT_FALSE(state) << text;

@@ -15,9 +15,9 @@ class QuorumCoreTest : public testing::Test, protected QuorumLog {
  protected:
   QuorumCoreTest() { restart(); }
 
-  void restart(const ElectionState& state = {}) {
+  void restart(const ElectionState& state = {}, bool abstains = false) {
     const QuorumLog& log = *this;
-    core.emplace(QuorumCore::Options{.self = {.id = 1}}, log, state, *random);
+    core.emplace(QuorumCore::Options{.self = {.id = 1}, .abstains = abstains}, log, state, *random);
   }
   [[nodiscard]] LogEnd end() const override { return last; }
   [[nodiscard]] LogEnd endOf(std::int32_t epoch) const override {
@@ -292,6 +292,100 @@ TEST_F(QuorumCoreTest, RejectsAVoteRequestAddressedToAnotherNode) {
   VoteRequest request = vote(2, 3);
   request.voterId = 3;
   EXPECT_EQ(core->onVote(request, now).error, ErrorCode::InvalidVoterKey);
+}
+
+TEST_F(QuorumCoreTest, RejectsRequestsWithImpossibleEpochsIdsOrOffsets) {
+  lead(1);
+  const auto expectRejected = [this](std::int32_t sender, std::int32_t epoch, ErrorCode error) {
+    SCOPED_TRACE(testing::Message() << "node " << sender << ", epoch " << epoch);
+    EXPECT_EQ(core->onVote(vote(sender, epoch), now).error, error);
+    EXPECT_EQ(core->onVote(vote(sender, epoch, true), now).error, error);
+    EXPECT_EQ(core->onBeginEpoch({.leadership = {sender, epoch}}, now).error, error);
+    EXPECT_EQ(core->onEndEpoch({.leadership = {sender, epoch}}, now).error, error);
+  };
+  for (const std::int32_t epoch : {2 + kMaxEpochJump, 1 << 30, INT32_MAX - 1, INT32_MAX})
+    expectRejected(2, epoch, ErrorCode::UnknownLeaderEpoch);
+  expectRejected(2, INT32_MIN, ErrorCode::FencedLeaderEpoch);
+  for (const std::int32_t sender : {1, -1, INT32_MIN}) expectRejected(sender, 2, ErrorCode::InvalidRequest);
+  for (const LogEnd end : {LogEnd{-1, 1}, LogEnd{5, -1}, LogEnd{5, 3}})
+    EXPECT_EQ(core->onVote({.epoch = 2, .candidate = {.id = 2}, .end = end}, now).error, ErrorCode::InvalidRequest);
+  EXPECT_EQ(fetch(2, -1, 0).error, ErrorCode::InvalidRequest);
+  EXPECT_TRUE(core->isLeader());
+  EXPECT_TRUE(core->takeActions().empty());
+}
+
+TEST_F(QuorumCoreTest, ANodeThatIsFarBehindLearnsTheEpochFromAResponse) {
+  core->start(now);
+  for (const Leadership known : {Leadership{2, INT32_MAX - 1}, Leadership{-1, kMaxCredibleEpoch + 1}}) {
+    core->onResponse(2, vote(1, 0, true), {.error = ErrorCode::FencedLeaderEpoch, .known = known}, now);
+    core->onResponse(2, EpochResponse{.known = known}, now);
+    core->onResponse(2, FetchRequest(), {.known = known}, now);
+    EXPECT_FALSE(core->onResponse(2, SnapshotRequest(), {.known = known}, now));
+    EXPECT_EQ(core->epoch(), 0);
+  }
+  core->onResponse(2, vote(1, 0, true), {.error = ErrorCode::FencedLeaderEpoch, .known = {2, 5'000'000}}, now);
+  EXPECT_EQ(core->leadership(), (Leadership{2, 5'000'000}));
+}
+
+TEST_F(QuorumCoreTest, StopsInsteadOfOverflowingTheEpoch) {
+  setVoters({{.id = 1}});
+  grow(1, INT32_MAX);
+  restart();
+  core->start(now);
+  EXPECT_EQ(take<Broken>().size(), 1U);
+  EXPECT_EQ(core->epoch(), INT32_MAX);
+}
+
+TEST_F(QuorumCoreTest, IgnoresImpossibleTruncationsAndSnapshots) {
+  grow(100, 2);
+  for (FetchResponse response :
+       {FetchResponse{.diverging = LogEnd{-1, 2}}, FetchResponse{.diverging = LogEnd{500, 2}},
+        FetchResponse{.snapshot = LogEnd{500, 5}}, FetchResponse{.snapshot = LogEnd{INT64_MAX, 4}}}) {
+    restart({.leaderId = 2, .leaderEpoch = 4});
+    core->start(now);
+    response.known = {2, 4};
+    core->onResponse(2, std::get<FetchRequest>(take<Send>().at(0).request), response, now);
+    EXPECT_TRUE(core->takeActions().empty());
+    EXPECT_LE(core->nextTick(), now + 100ms) << "should fetch again soon";
+  }
+}
+
+TEST_F(QuorumCoreTest, AbstainsUntilALeaderHasOutlastedItsTimeoutWithoutThisNode) {
+  restart({}, true);
+  core->start(now);
+  EXPECT_EQ(std::get<FetchRequest>(take<Send>().at(0).request).replica.id, -1);
+  EXPECT_FALSE(core->onVote(vote(2, 3, true), now).isGranted);
+  EXPECT_FALSE(core->onVote(vote(2, 4), now).isGranted);
+  (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
+  for (int second = 0; second <= 6; ++second, now += 1s) {
+    ASSERT_TRUE(core->abstains());
+    const auto sent = std::get<FetchRequest>(take<Send>().at(0).request);
+    EXPECT_EQ(sent.replica.id, -1) << "the leader should not count this node";
+    core->onResponse(2, sent, {.known = {2, 4}, .highWatermark = 0}, now);
+  }
+  EXPECT_EQ(take<ResumeVoting>().size(), 1U);
+  EXPECT_FALSE(core->onVote(vote(3, 4), now).isGranted) << "it may have voted in this epoch";
+  EXPECT_TRUE(core->onVote(vote(3, 5), now).isGranted);
+}
+
+TEST_F(QuorumCoreTest, TheAdviceForRejectedVoterChangesWorks) {
+  const auto voter = [](std::int32_t id, Uuid directory) { return Voter{id, directory, {{"C", "host", 1}}}; };
+  const auto advises = [](const Result<VoterSet>& next, const char* text) {
+    return !next && next.error().context().find(text) != std::string::npos;
+  };
+  setVoters({voter(1, {}), voter(2, {}), voter(3, {})});
+  const QuorumLog& log = *this;
+  core.emplace(QuorumCore::Options{.self = {1, Uuid{1, 1}}}, log, ElectionState(), *random);
+  lead(1);
+  grow(1, 1);
+  (void)fetch(2, 1, 1, Uuid{1, 2});
+  EXPECT_TRUE(advises(core->withVoterAdded(voter(4, Uuid{1, 4}), now), "kraft.version=1"));
+  EXPECT_TRUE(advises(core->withDynamicVoters(), "voter 3 has not fetched from this leader: start it first"));
+  (void)fetch(3, 1, 1, Uuid{1, 3});
+  setVoters(core->withDynamicVoters().value().voters, kDynamicVoters);
+  EXPECT_TRUE(advises(core->withVoterAdded(voter(4, Uuid{1, 4}), now), "start it first"));
+  (void)fetch(4, 1, 1, Uuid{1, 4});
+  EXPECT_TRUE(core->withVoterAdded(voter(4, Uuid{1, 4}), now));
 }
 
 /// Node 1 leads the dynamic voters 1 and 2, and has not committed yet.

@@ -143,6 +143,21 @@ TEST_F(SnapshotTransfer, TheSnapshotSurvivesARestart) {
   EXPECT_THAT(replayed(*log_), ElementsAre("all that was"));
 }
 
+TEST_F(SnapshotTransfer, ARestartReplacesADamagedSnapshotWithAnEarlierOneAsAdvised) {
+  nameSnapshot();
+  sendSnapshot(snapshotOf("all that was"), 1000);
+  driver_.reset();
+  log_->onSynced({});
+  ASSERT_TRUE(log_->append({Buffer::copyOf(asBytes(std::string_view("later")))}, 5));
+  log_->takeSnapshot(11, []() -> Result<std::vector<Buffer>> { return std::vector<Buffer>(); });
+  disk_.flipBit(snapshotPath(kDirectory, {11, 5}), 400);
+  EXPECT_THAT(log_->readSnapshot({11, 5}, 0, 1000).error().context(), testing::HasSubstr("restart this node"));
+  log_ =
+      MetadataLog::open({.disk = &disk_, .directory = kDirectory, .clock = &loop_.clock(), .worker = &worker_}).value();
+  EXPECT_TRUE(log_->readSnapshot(log_->snapshot(), 0, 1000));
+  EXPECT_THAT(replayed(*log_), ElementsAre("all that was", "later"));
+}
+
 TEST_F(SnapshotTransfer, RestartsWhenAResponseIsLost) {
   nameSnapshot();
   ASSERT_NE(last<SnapshotRequest>(), nullptr);

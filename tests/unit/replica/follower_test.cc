@@ -39,6 +39,53 @@ TEST_F(FollowerAtLogStart, KeepsProducersIfItsLastRecordCameFromThisLeader) {
   EXPECT_TRUE(knowsProducer());
 }
 
+TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {
+  const auto expectRejected = [this](const protocol::FetchResponse::PartitionData& response) {
+    EXPECT_FALSE(follow(*log_.log, 0, true, response, 0));
+    EXPECT_EQ(log_->logStartOffset(), 0);
+    EXPECT_EQ(log_->logEndOffset(), 3);
+  };
+  protocol::FetchResponse::PartitionData response;
+  response.errorCode = ErrorCode::OffsetOutOfRange;
+  response.logStartOffset = INT64_MAX;
+  expectRejected(response);
+  for (const std::int64_t end : {-5, 4}) {
+    response = {};
+    response.divergingEpoch.epoch = 7;
+    response.divergingEpoch.endOffset = end;
+    expectRejected(response);
+  }
+  using Offsets = std::pair<std::int64_t, std::int32_t>;
+  for (const auto& [base, delta] : {Offsets{INT64_MAX, 1}, Offsets{3, -3}, Offsets{std::int64_t{1} << 32, 0}}) {
+    const Buffer batch = log::test::batchOf({});
+    std::vector<std::byte> bytes(batch.view().begin(), batch.view().end());
+    record::BatchHeader header = record::BatchHeader::parse(batch).value();
+    header.baseOffset = base;
+    header.lastOffsetDelta = delta;
+    header.partitionLeaderEpoch = 0;
+    header.store(bytes.data());
+    header.crc = record::computeCrc(bytes);
+    header.store(bytes.data());
+    response = {};
+    response.records = Parts(Buffer::adopt(std::move(bytes)));
+    expectRejected(response);
+  }
+}
+
+TEST_F(FollowerAtLogStart, KeepsItsOffsetsInOrderWhateverTheLeaderReports) {
+  response_.logStartOffset = response_.highWatermark = INT64_MAX;
+  ASSERT_EQ(apply(0, true), Followed::Appended);
+  response_.logStartOffset = response_.highWatermark = INT64_MIN;
+  ASSERT_EQ(apply(0, true), Followed::Appended);
+  EXPECT_EQ(log_->logStartOffset(), 3);
+  EXPECT_EQ(log_->highWatermark(), 3);
+  response_.divergingEpoch.epoch = 0;
+  response_.divergingEpoch.endOffset = 1;
+  ASSERT_EQ(apply(0, true), Followed::Truncated);
+  EXPECT_EQ(log_->logStartOffset(), 0);
+  EXPECT_EQ(log_->logEndOffset(), 0);
+}
+
 TEST_F(FollowerAtLogStart, AnOldSnapshotDoesNotRestoreForgottenProducers) {
   ASSERT_TRUE(log_->close());
   log_.log = log::test::LogUnderTest(disk_, {}, true).log;

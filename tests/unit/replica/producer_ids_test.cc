@@ -39,6 +39,14 @@ TEST_F(ProducerIdsTest, RequestsAnotherBlockWhenOneIsTooSmallForAllWaiters) {
   EXPECT_THAT(given_, ElementsAre(0, 1, 2));
 }
 
+TEST_F(ProducerIdsTest, RejectsABlockOfNegativeOrOverflowingIds) {
+  for (const std::int64_t first : {std::int64_t{-5}, INT64_MAX - 5}) {
+    take();
+    arrive(first, 1000);
+  }
+  EXPECT_THAT(given_, ElementsAre(-1, -1));
+}
+
 TEST_F(ProducerIdsTest, AnErrorFailsAllWaitersAndTheNextCallerRetries) {
   take();
   take();
