@@ -403,8 +403,6 @@ TEST_F(Advice, InAStartupErrorWorksWhenFollowed) {
   } cases[] = {
       {set("log.dirs", "/b,/a"), "set metadata.log.dir=/a", set("metadata.log.dir", "/a")},
       {set("metadata.log.dir", "/new"), "set metadata.log.dir=/a", set("metadata.log.dir", "/a")},
-      {[&] { restore(metadata, "/b/__cluster_metadata-0"); }, "move the outdated __cluster_metadata-0 away",
-       remove("/b/__cluster_metadata-0")},
       {[&] {
          restore(metadata, "/m/__cluster_metadata-0");
          disk_->put("/m/meta.properties", "version=1\nnode.id=1\ncluster.id=" + clusterId_);
@@ -439,10 +437,15 @@ TEST_F(Advice, InAStartupErrorWorksWhenFollowed) {
   }
 }
 
-TEST_F(Advice, ToFormatTheDirectoryOfAClusterMemberWorks) {
-  const Entries member{{"log.dirs", "/c"}, {"process.roles", "broker"}, {"controller.quorum.voters", "2@localhost:1"}};
+TEST_F(Advice, ForAClusterMemberWorksWhenFollowed) {
+  const Entries member{
+      {"log.dirs", "/c,/d"}, {"process.roles", "broker"}, {"controller.quorum.voters", "2@localhost:1"}};
   EXPECT_THAT(Running(backup_, member, "one", true).refused, HasSubstr("klamm storage format"));
   ASSERT_TRUE(raft::formatDirectory(backup_, "/c", {.owner = {clusterId_, 1, Uuid{1, 1}}}, 0));
+  EXPECT_EQ(Running(backup_, member, "one", true).refused, "");
+  ASSERT_TRUE(backup_.createDirectory("/d/__cluster_metadata-0"));
+  EXPECT_THAT(Running(backup_, member, "one", true).refused, HasSubstr("move the outdated __cluster_metadata-0 away"));
+  ASSERT_TRUE(backup_.removeAll("/d/__cluster_metadata-0"));
   EXPECT_EQ(Running(backup_, member, "one", true).refused, "");
 }
 
