@@ -9,6 +9,7 @@
 #include "config/node_config.h"
 #include "faults/decorators.h"
 #include "handlers/handler.h"
+#include "net/address.h"
 #include "node/node.h"
 #include "server/line_limiter.h"
 #include "server/server.h"
@@ -25,7 +26,12 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
   options.limits = server::ConnectionLimits::from(config);
   options.counts.total = static_cast<std::uint64_t>(config.number("max.connections"));
   options.counts.perIp = static_cast<std::uint64_t>(config.number("max.connections.per.ip"));
-  KLAMM_TRY_ASSIGN(options.counts.perIpOverrides, config::connectionOverridesOf(config));
+  KLAMM_TRY_ASSIGN(const auto overrides, config::connectionOverridesOf(config));
+  for (const auto& [host, count] : overrides) {
+    KLAMM_TRY_ASSIGN(const auto addresses, net::systemLookUp(host, 0));
+    for (const net::SocketAddress& address : addresses)
+      options.counts.perIpOverrides[address.toEndpoint().host] = count;
+  }
   options.socket.sendBuffer =
       config.isSet("socket.send.buffer.bytes") ? static_cast<int>(config.number("socket.send.buffer.bytes")) : -1;
   options.socket.receiveBuffer =
@@ -207,7 +213,9 @@ Status Broker::run(const std::string& voters) {
   KLAMM_TRY_ASSIGN(auto tls, server::tlsToControllers(options_.config));
   const std::string listener = config::interBrokerListenerOf(options_.config);
   const bool hasPeers = options_.config.isSet("controller.listener.names");
-  KLAMM_TRY_ASSIGN(auto brokerTls, server::tlsTo(options_.config, hasPeers ? listener : std::string()));
+  auto brokerTls = server::tlsTo(options_.config, hasPeers ? listener : std::string());
+  // A controller only watches the brokers' ports, which also works without TLS.
+  if (!brokerTls && parts.server) return klamm::fail(brokerTls.error());
   KLAMM_TRY_ASSIGN(parts.node, Node::start({.config = options_.config,
                                             .disk = *parts.disk,
                                             .worker = *parts.worker,
@@ -224,7 +232,7 @@ Status Broker::run(const std::string& voters) {
                                             .transport = parts.transport.get(),
                                             .tls = std::move(tls),
                                             .brokerListener = listener,
-                                            .brokerTls = std::move(brokerTls),
+                                            .brokerTls = brokerTls.value_or(nullptr),
                                             .clusterId = options_.clusterId,
                                             .caughtUp = [this] { acceptClients(); },
                                             .live = [this] { setLive(); }}));

@@ -39,6 +39,9 @@ Result<BrokerConfig> BrokerConfig::make(const Entries& entries) {
   for (auto& [key, value] : config.entries_) {
     const ConfigRow* row = findBrokerRow(scopeOf(key).key);
     if (row == nullptr) continue;
+    if (config.isSet("config.providers") && row->acts != Acts::NotYet && value.find("${") != std::string::npos)
+      return fail(ErrorCode::InvalidConfig,
+                  fmt::format("{} uses config.providers, which is not supported yet: write the value itself", key));
     KLAMM_TRY(checkEntry(*row, value));
     value = plainValue(*row, value);
   }

@@ -242,6 +242,14 @@ template <class Resource>
 /// Limits a line of the log, because clients choose the keys.
 constexpr std::size_t kMaxListLength = 800;
 
+/// Returns the node's own dynamic settings and the cluster-wide ones that they do not override.
+[[nodiscard]] image::ConfigMap storedBrokerConfigs(const image::ClusterImage& image, std::int32_t nodeId) {
+  image::ConfigMap stored = image.configs({image::ConfigResourceType::Broker, std::to_string(nodeId)});
+  const image::ConfigMap& defaults = image.configs({image::ConfigResourceType::Broker, ""});
+  stored.insert(defaults.begin(), defaults.end());
+  return stored;
+}
+
 }  // namespace
 
 Status checkTopicConfig(std::string_view name, std::string_view value) {
@@ -299,15 +307,23 @@ void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) 
     log.warn("the cluster's metadata holds ACLs, quotas or credentials: they are kept, but not enforced");
 }
 
+void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, const config::BrokerConfig& file,
+                             std::int32_t nodeId) {
+  for (const auto& [key, value] : storedBrokerConfigs(image, nodeId)) {
+    if (config::isIgnoredDynamicKey(key) || !file.entries().contains(key) || file.contains(key, value)) continue;
+    log.warn(
+        "{0} in the properties file has no effect, because the cluster's metadata sets {0}={1}. Change it there, "
+        "with kafka-configs --entity-type brokers --alter",
+        key, shortened(value));
+  }
+}
+
 Status checkStoredSecurity(const image::ClusterImage& image, const config::BrokerConfig& file, std::int32_t nodeId) {
-  image::ConfigMap stored = image.configs({image::ConfigResourceType::Broker, std::to_string(nodeId)});
-  const image::ConfigMap& defaults = image.configs({image::ConfigResourceType::Broker, ""});
-  stored.insert(defaults.begin(), defaults.end());
-  for (const auto& [key, value] : stored) {
-    if (!config::isSecurityKey(key) || file.contains(key, value)) continue;
+  for (const auto& [key, value] : storedBrokerConfigs(image, nodeId)) {
+    if (!config::isSecurityKey(key) || file.contains(key, value) || file.contains(key, "")) continue;
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("the cluster's metadata sets {} for node {}, but this broker reads security settings only "
-                            "from its properties file: set the same value there",
+                            "from its properties file: set the same value there, or an empty one to run without it",
                             shortened(key), nodeId));
   }
   return {};

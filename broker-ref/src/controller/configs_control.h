@@ -25,6 +25,9 @@ void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resour
 
 /// Logs what the metadata holds that has no effect: settings, and Apache Kafka's ACLs, quotas and credentials.
 void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image);
+/// Names the keys of the properties file that a different value in the metadata overrides.
+void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, const config::BrokerConfig& file,
+                             std::int32_t nodeId);
 /// Fails if Apache Kafka has stored a security setting for this node that differs from the node's file.
 [[nodiscard]] Status checkStoredSecurity(const image::ClusterImage& image, const config::BrokerConfig& file,
                                          std::int32_t nodeId);

@@ -167,6 +167,8 @@ Status PartitionChange::finish(RecordList& records) {
 
 Status PartitionChange::addRecord(RecordList& records) {
   using image::PartitionImage;
+  if (before_.leaderEpoch == INT32_MAX || before_.partitionEpoch == INT32_MAX)
+    return fail(ErrorCode::InvalidUpdateVersion, "the partition has reached the largest epoch");
   const auto changed = [this](auto list) {
     return next_.*list == before_.*list ? std::nullopt : std::optional(next_.*list);
   };

@@ -191,10 +191,11 @@ void QuorumController::heartbeat(protocol::BrokerHeartbeatRequest request,
   }
   if (sender == nullptr || !request.wantShutDown)
     return changes_.submit<BrokerHeartbeatChange>(std::move(request), std::move(done));
-  auto respond = [this, id = sender->id, epoch = sender->epoch, wasFenced = sender->fenced,
+  auto respond = [this, id = sender->id, epoch = sender->epoch,
+                  hasServed = request.currentMetadataOffset >= sender->epoch,
                   done = std::make_unique<Done<Response>>(std::move(done))](Response response) {
     if (const image::BrokerImage* broker = registered(id, epoch); broker != nullptr && response.shouldShutDown) {
-      sessions_.beginHandover(*broker, wasFenced ? -1 : image()->offset());
+      sessions_.beginHandover(*broker, hasServed ? image()->offset() : -1);
       response.shouldShutDown = sessions_.isHandoverKnown(*broker, *image());
     }
     (*done)(std::move(response));
@@ -207,6 +208,13 @@ void QuorumController::heartbeat(protocol::BrokerHeartbeatRequest request,
 const image::BrokerImage* QuorumController::registered(std::int32_t id, std::int64_t epoch) const {
   const image::BrokerImage* broker = images_.working()->broker(id);
   return isLeading() && broker != nullptr && broker->epoch == epoch ? broker : nullptr;
+}
+
+void QuorumController::setIncarnation(const Uuid& incarnation) {
+  const image::BrokerImage* own = images_.working()->broker(options_.nodeId);
+  if (own != nullptr && own->incarnation == incarnation_ && incarnation != incarnation_)
+    fence(own->id, own->epoch, "it registers again");
+  incarnation_ = incarnation;
 }
 
 void QuorumController::renewSession(const image::BrokerImage& broker) {

@@ -55,8 +55,8 @@ class QuorumController final : public ControllerClient {
   void onFailed(std::function<void(Error)> listener) { failed_ = std::move(listener); }
   /// Called when the quorum's leader or epoch changes.
   void onLeaderChanged(std::function<void()> listener) { leaderChanged_ = std::move(listener); }
-  /// Sets the incarnation id of this process's broker.
-  void setIncarnation(const Uuid& incarnation) noexcept { incarnation_ = incarnation; }
+  /// Sets the incarnation id of this process's broker, and fences its previous one.
+  void setIncarnation(const Uuid& incarnation);
   /// Log directories that have failed since the start get no new partitions.
   void setOfflineDirectories(std::vector<Uuid> directories) { offlineDirectories_ = std::move(directories); }
   /// Returns the epoch that start() has granted to this broker.

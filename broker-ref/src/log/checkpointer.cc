@@ -29,10 +29,25 @@ struct Checkpointer::Contents {
 
 Checkpointer::Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log)
     : disk_(disk), directories_(directories), logs_(logs), log_(std::move(log)) {
-  for (LogDirectory& directory : directories_.all()) read(directory);
+  Entries orphans;
+  std::set<TopicPartition> listed;
+  for (LogDirectory& directory : directories_.all()) read(directory, orphans, listed);
+  for (const auto& [partition, offsets] : orphans)
+    if (!listed.contains(partition)) adopt(partition, offsets);
 }
 
-void Checkpointer::read(LogDirectory& directory) {
+/// A moved partition keeps its offsets. Otherwise deleted records would reappear.
+void Checkpointer::adopt(const TopicPartition& partition, const CheckpointedOffsets& offsets) {
+  for (LogDirectory& directory : directories_.all()) {
+    if (const auto found = directory.partitions.find(partition); found != directory.partitions.end()) {
+      found->second = offsets;
+      return;
+    }
+  }
+  directories_.lost().insert(partition);
+}
+
+void Checkpointer::read(LogDirectory& directory, Entries& orphans, std::set<TopicPartition>& listed) {
   const auto readFile = [&](const char* file, auto field) {
     for (const auto& [name, offset] : readOffsetCheckpoint(disk_, directory.path + file)) {
       const auto partition = partitionOfDirectory(name);
@@ -41,10 +56,13 @@ void Checkpointer::read(LogDirectory& directory) {
         metadataOffsets_.*field = offset;
       if (const auto found = directory.partitions.find(*partition); found != directory.partitions.end()) {
         found->second.*field = offset;
+        if (directories_.all().size() > 1) listed.insert(*partition);
         continue;
       }
       directory.cleanEpoch = -1;  // the partition directory was removed externally
-      if (partition->topic != kMetadataLogTopic) noteRemoved(*partition);
+      if (partition->topic == kMetadataLogTopic) continue;
+      noteRemoved(*partition);
+      if (directory.cleanShutdown) orphans[*partition].*field = offset;
     }
   };
   readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint);

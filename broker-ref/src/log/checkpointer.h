@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/inline_function.h"
@@ -21,7 +22,7 @@ class Checkpointer {
  public:
   using Done = InlineFunction<void(), 64>;
 
-  /// Reads the checkpoints into LogDirectory::partitions.
+  /// Reads the checkpoints into LogDirectory::partitions. Finds the partitions that were moved or taken away.
   Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log);
 
   /// Includes the metadata log's recovery point in later checkpoints.
@@ -42,7 +43,11 @@ class Checkpointer {
 
  private:
   struct Contents;
-  void read(LogDirectory& directory);
+  using Entries = std::map<TopicPartition, CheckpointedOffsets>;
+
+  /// Adds the entries without a partition directory to `orphans`, if they are exact: written at a clean shutdown.
+  void read(LogDirectory& directory, Entries& orphans, std::set<TopicPartition>& listed);
+  void adopt(const TopicPartition& partition, const CheckpointedOffsets& offsets);
   [[nodiscard]] Contents collect();
   void collect(LogDirectory& directory, Contents& all);
   void noteSaved(const Contents& contents);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "log/directory_names.h"
 #include "log/log_loader.h"
 
@@ -13,6 +14,7 @@ namespace {
 
 constexpr const char* kCleanShutdown = "/.kafka_cleanshutdown";
 constexpr const char* kBoot = "/.klamm_boot";
+constexpr const char* kLost = "/.klamm_lost";
 
 }  // namespace
 
@@ -20,9 +22,10 @@ Result<DirectorySet> DirectorySet::open(const Options& options, const std::vecto
                                         const std::string& metadataPath) {
   DirectorySet set(options);
   for (const std::string& path : paths) KLAMM_TRY(set.add(path, true));
-  if (metadataPath.empty()) return set;
-  set.metadata_ = static_cast<std::size_t>(std::find(paths.begin(), paths.end(), metadataPath) - paths.begin());
-  if (set.metadata_ == paths.size()) KLAMM_TRY(set.add(metadataPath, false));
+  if (!metadataPath.empty())
+    set.metadata_ = static_cast<std::size_t>(std::find(paths.begin(), paths.end(), metadataPath) - paths.begin());
+  if (!metadataPath.empty() && set.metadata_ == paths.size()) KLAMM_TRY(set.add(metadataPath, false));
+  KLAMM_TRY(set.readLost());
   return set;
 }
 
@@ -95,6 +98,28 @@ Result<LogDirectory*> DirectorySet::choose(const TopicPartition& partition, cons
   return best;
 }
 
+Status DirectorySet::readLost() {
+  KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(metadata().path + kLost));
+  if (!exists) return {};
+  KLAMM_TRY_ASSIGN(savedLost_, options_.disk->readText(metadata().path + kLost));
+  for (const std::string& name : splitList(savedLost_)) {
+    const auto partition = partitionOfDirectory(name);
+    const auto holds = [&](const LogDirectory& directory) { return directory.partitions.contains(*partition); };
+    if (partition && std::none_of(directories_.begin(), directories_.end(), holds)) lost_.insert(*partition);
+  }
+  return {};
+}
+
+Status DirectorySet::saveLost() {
+  std::string list;
+  for (const TopicPartition& partition : lost_) list += (list.empty() ? "" : ",") + partition.toString();
+  if (list == savedLost_ || !metadata().online) return {};
+  const std::string path = metadata().path + kLost;
+  KLAMM_TRY(list.empty() ? options_.disk->remove(path) : options_.disk->replace(path, asBytes(list)));
+  savedLost_ = std::move(list);
+  return {};
+}
+
 // --- markers ---------------------------------------------------------------------------------------------------------
 
 Status DirectorySet::readMarkers(LogDirectory& directory) const {
@@ -113,6 +138,7 @@ Status DirectorySet::readMarkers(LogDirectory& directory) const {
 }
 
 Status DirectorySet::markInUse() {
+  KLAMM_TRY(saveLost());  // the markers are the only other evidence
   for (const LogDirectory& directory : directories_) {
     if (!directory.cleanShutdown) continue;
     // Sync the removal. If a power loss restored the marker, the next start would skip recovery.

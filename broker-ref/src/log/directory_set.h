@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -73,6 +74,12 @@ class DirectorySet {
   [[nodiscard]] Result<LogDirectory*> choose(const TopicPartition& partition, const Uuid& topicId,
                                              const Uuid& assigned);
 
+  /// Returns the partitions whose directories were taken away after a clean shutdown, and have not been seen since.
+  /// They are remembered across restarts.
+  [[nodiscard]] std::set<TopicPartition>& lost() noexcept { return lost_; }
+  [[nodiscard]] const std::set<TopicPartition>& lost() const noexcept { return lost_; }
+  [[nodiscard]] Status saveLost();
+
   // --- markers -------------------------------------------------------------------------------------------------------
   /// Removes the clean shutdown markers.
   [[nodiscard]] Status markInUse();
@@ -87,6 +94,7 @@ class DirectorySet {
   explicit DirectorySet(const Options& options) : options_(options) {}
   [[nodiscard]] Status add(const std::string& path, bool holdsPartitions);
   [[nodiscard]] Status readMarkers(LogDirectory& directory) const;
+  [[nodiscard]] Status readLost();
   /// Fails if a directory that was added earlier holds the same partition of the same topic.
   [[nodiscard]] Status checkUnique(const LogDirectory& directory, const TopicPartition& partition) const;
 
@@ -94,6 +102,8 @@ class DirectorySet {
   std::vector<LogDirectory> directories_;
   std::size_t metadata_ = 0;
   std::vector<std::string> leftovers_;
+  std::set<TopicPartition> lost_;
+  std::string savedLost_;  ///< the list on the disk
 };
 
 }  // namespace klamm::broker::log

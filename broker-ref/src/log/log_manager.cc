@@ -6,6 +6,16 @@
 #include "log/lost_records.h"
 
 namespace klamm::broker::log {
+namespace {
+
+/// Holds the id of the log directory to which the replica was last assigned.
+constexpr const char* kAssignment = "/.klamm_assigned";
+
+[[nodiscard]] std::string readAssignment(Disk& disk, const std::string& path) {
+  return disk.exists(path + kAssignment).value_or(false) ? disk.readText(path + kAssignment).value_or("") : "";
+}
+
+}  // namespace
 
 // --- start -----------------------------------------------------------------------------------------------------------
 
@@ -91,6 +101,7 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   directory->partitions.try_emplace(partition);
   PartitionLog* opened = log->get();
   opened->setStartInDoubt(hasLostStart(*opened, offsets));
+  directories_.lost().erase(partition);
   logs_.emplace(partition, OpenLog{*std::move(log), directory});
   return opened;
 }
@@ -117,7 +128,22 @@ std::vector<TopicPartition> LogManager::partitionsOnDisk() const {
 std::optional<Uuid> LogManager::findDirectory(const TopicPartition& partition, const Uuid& topicId,
                                               const Uuid& assigned) const {
   const LogDirectory* holder = directories_.holderOf(partition, topicId, assigned);
-  return holder == nullptr ? std::nullopt : std::optional(holder->id);
+  if (holder == nullptr) return std::nullopt;
+  const bool isUnknown = assigned.high == 0;  // Kafka's reserved ids name no particular directory
+  if (holder->id == assigned || isUnknown) return holder->id;
+  const std::string last = readAssignment(*options_.disk, holder->pathOf(partition));
+  return last.empty() || last == assigned.toString() ? std::optional(holder->id) : std::nullopt;
+}
+
+/// Only a replicated partition is ever copied again, so others need no file.
+void LogManager::confirmDirectory(const TopicPartition& partition, bool isReplicated) {
+  OpenLog& open = logs_.at(partition);
+  if (open.isConfirmed) return;
+  const std::string path = open.directory->pathOf(partition);
+  const std::string last = readAssignment(*options_.disk, path);
+  if (last.empty() && !isReplicated) return;
+  const std::string id = open.directory->id.toString();
+  open.isConfirmed = last == id || options_.disk->write(path + kAssignment, asBytes(id)).has_value();
 }
 
 // --- removal ---------------------------------------------------------------------------------------------------------
@@ -138,6 +164,7 @@ std::vector<TopicPartition> LogManager::doubles() {
 }
 
 Status LogManager::remove(const TopicPartition& partition, Executor& worker) {
+  directories_.lost().erase(partition);
   const auto found = logs_.find(partition);
   LogDirectory* directory = found == logs_.end() ? holderOfUnused(partition) : found->second.directory;
   if (found != logs_.end()) {
@@ -151,6 +178,7 @@ Status LogManager::remove(const TopicPartition& partition, Executor& worker) {
 }
 
 Status LogManager::discard(const TopicPartition& partition, Executor& worker) {
+  directories_.lost().erase(partition);
   LogDirectory* directory = holderOfUnused(partition);
   return directory == nullptr ? Status() : remover_.discard(*directory, partition, worker);
 }
@@ -207,7 +235,7 @@ Status LogManager::close() {
   };
   for (LogDirectory& directory : directories_.all())
     if (directory.online && !note(flusher_.closeLogs(directory))) directory.needsRecovery = true;
-  if (note(checkpointer_.saveNow())) {
+  if (note(directories_.saveLost()) && note(checkpointer_.saveNow())) {
     for (const LogDirectory& directory : directories()) {
       // Unopened logs were not recovered, so the directory stays unclean if the previous shutdown was.
       const bool isClean = !directory.needsRecovery && (directory.cleanShutdown || hasOpenedAll(directory));

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -25,7 +26,7 @@ namespace klamm::broker::log {
 
 /// Opens the log directories of a broker and the partitions in them.
 ///
-///     <log.dir>/.lock  .kafka_cleanshutdown  .klamm_boot  meta.properties
+///     <log.dir>/.lock  .kafka_cleanshutdown  .klamm_boot  .klamm_lost  meta.properties
 ///              recovery-point-offset-checkpoint  log-start-offset-checkpoint  replication-offset-checkpoint
 ///              orders-0/  orders-1/  payments-0.<uuid>-delete/  users-0.<uuid>-stray/
 ///
@@ -75,9 +76,16 @@ class LogManager {
   /// Returns all partition directories, open or not. Startup checks them against the metadata.
   [[nodiscard]] std::vector<TopicPartition> partitionsOnDisk() const;
   /// Returns the id of the log directory that holds the partition. Prefers one with the right topic id, then the
-  /// assigned one, or any if none is assigned. Ignores the partitions of an earlier topic with the same name.
+  /// assigned one, or any if none is assigned. Ignores the partitions of an earlier topic with the same name, and
+  /// an older copy of a replica whose assigned log directory is missing.
   [[nodiscard]] std::optional<Uuid> findDirectory(const TopicPartition& partition, const Uuid& topicId,
                                                   const Uuid& assigned) const;
+  /// Call when the metadata assigns an open partition to the log directory that holds it. Notes this in the partition
+  /// directory, so that findDirectory() can later tell a moved replica from an abandoned copy.
+  void confirmDirectory(const TopicPartition& partition, bool isReplicated);
+  /// See DirectorySet::lost(). Opening, removing or discarding a partition takes it off the list.
+  [[nodiscard]] const std::set<TopicPartition>& lostPartitions() const noexcept { return directories_.lost(); }
+  void forgetLostPartitions() noexcept { directories_.lost().clear(); }
   [[nodiscard]] const std::vector<LogDirectory>& directories() const noexcept { return directories_.all(); }
   [[nodiscard]] const LogDirectory& metadataDirectory() const noexcept { return directories_.metadata(); }
   void setDirectoryId(const std::string& path, const Uuid& id);

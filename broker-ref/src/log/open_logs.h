@@ -15,6 +15,7 @@ namespace klamm::broker::log {
 struct OpenLog {
   std::unique_ptr<PartitionLog> log;
   LogDirectory* directory;
+  bool isConfirmed = false;  ///< see LogManager::confirmDirectory()
 };
 
 /// A log may be removed while a job runs on the worker, so look it up again by name afterwards.

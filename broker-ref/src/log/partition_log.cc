@@ -18,15 +18,13 @@ using record::TimestampType;
 
 namespace {
 
-/// Checks a leader's batch that should start at `next`, or later after compaction. The append began at `logEnd`.
-[[nodiscard]] Status checkReplicated(const RecordBatchView& batch, std::int64_t logEnd, std::int64_t next,
-                                     std::string_view name) {
+/// Checks a leader's batch that should start at `next`, or later after compaction.
+[[nodiscard]] Status checkReplicated(const RecordBatchView& batch, std::int64_t next, std::string_view name) {
   const BatchHeader& header = batch.header();
   if (header.baseOffset < next)
     return fail(ErrorCode::CorruptMessage,
                 fmt::format("{}: offset {} is below the expected {}", name, header.baseOffset, next));
-  // A segment's indexes store offsets in 31 bits, relative to its base.
-  if (header.baseOffset > kMaxOffset || header.lastOffsetDelta < 0 || header.lastOffset() - logEnd > INT32_MAX)
+  if (header.baseOffset > kMaxOffset || header.lastOffsetDelta < 0)
     return fail(ErrorCode::CorruptMessage,
                 fmt::format("{}: a batch at offset {} with last offset delta {} cannot follow offset {}", name,
                             header.baseOffset, header.lastOffsetDelta, next));
@@ -193,12 +191,18 @@ AppendResult PartitionLog::appendAsFollower(const Buffer& bytes, std::int64_t no
   for (;;) {
     auto batch = reader.next();
     if (batch && *batch)
-      if (auto valid = checkReplicated(**batch, logEndOffset_, next, name_); !valid) batch = fail(valid.error());
+      if (auto valid = checkReplicated(**batch, next, name_); !valid) batch = fail(valid.error());
     if (!batch) {
       result.error = batch.error();
       return result;
     }
     if (!*batch) break;
+    // Indexes store offsets in 31 bits, relative to the segment's base. A longer jump needs a segment of its own.
+    if (const BatchHeader& header = (*batch)->header(); header.lastOffset() - logEndOffset_ > INT32_MAX) {
+      if (!batches.empty()) break;  // the next fetch starts at the jump
+      if (const Status rolled = rollTo(header.baseOffset, nowMillis); !rolled) return {.error = rolled.error()};
+      logEndOffset_ = header.baseOffset;
+    }
     batches.push_back(
         {.bytes = (*batch)->bytes(), .header = (*batch)->header(), .marker = TransactionMarker::of(**batch)});
     batches.back().stamp();

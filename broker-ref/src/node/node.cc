@@ -12,7 +12,8 @@ namespace {
 
 /// Returns true for a standalone node. Only such a node may make itself the leader of all its partitions at startup.
 Result<bool> isAlone(NodeParts& parts) {
-  if (!parts.quorum.isBroker || !parts.raft->core().isSoleVoter()) return false;
+  const raft::QuorumCore& quorum = parts.raft->core();
+  if (!parts.quorum.isBroker || !quorum.isSoleVoter() || quorum.abstains()) return false;
   KLAMM_TRY_ASSIGN(const bool knowsOthers, parts.controller->knowsOtherNodes());
   if (!knowsOthers || parts.channel) return !knowsOthers;
   return fail(
@@ -35,6 +36,7 @@ Status startAlone(NodeParts& parts) {
   KLAMM_TRY(parts.controller->start(parts.registration()));
   KLAMM_TRY(controller::checkStoredSecurity(*parts.controller->image(), parts.options.config, parts.nodeId));
   parts.wire();
+  parts.logs->forgetLostPartitions();  // as in Apache Kafka, they start empty; no other replica can be harmed
   parts.context->brokerEpoch = parts.controller->brokerEpoch();
   parts.startup->openNow();
   if (parts.lifecycle) parts.lifecycle->start();

@@ -65,7 +65,8 @@ Status NodeParts::openMetadata() {
             "the metadata log in {} is empty, but partitions exist: restore it from a backup. Nothing was changed",
             how.directory));
   }
-  return {};
+  // The marker now records the loss. If the old recovery point did too, removing the marker would not help.
+  return metadata->mustAbstain() ? logs->saveCheckpointsNow() : Status();
 }
 
 Status NodeParts::openQuorum() {
@@ -86,7 +87,7 @@ Status NodeParts::openQuorum() {
   KLAMM_TRY_ASSIGN(raft, raft::RaftDriver::open(driver, *metadata));
   if (channel) {
     channel->attach(*raft);
-  } else if (!raft->core().isSoleVoter() || !quorum.isBroker) {
+  } else if (!raft->core().isSoleVoter() || raft->core().abstains() || !quorum.isBroker) {
     return klamm::fail(ErrorCode::InvalidConfig, fmt::format("node {} is a controller that other nodes must reach: "
                                                              "name one of its listeners in controller.listener.names",
                                                              nodeId));

@@ -55,20 +55,10 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
                                        partition.isr,
                                        partition.directoryOf(context_.nodeId),
                                        image::contains(partition.eligibleLeaderReplicas, context_.nodeId)};
-  if (isMissing(assignment.directory, context_.logs) &&
-      !context_.logs.findDirectory(assignment.partition, topic.id, assignment.directory)) {
-    context_.replicas.takeOffline({assignment.partition});
-    if (partition.leader >= 0 && partition.leader != context_.nodeId)
-      return;  // the controller assigns another directory
-    context_.log.error(
-        "{} is offline: its log directory is missing. Start with this directory in log.dirs, or delete "
-        "the topic",
-        assignment.partition.toString());
-    return;
-  }
+  if (withholdIfGone(assignment)) return;
   const Status applied = context_.replicas.apply(assignment, config, mayPostpone);
   if (applied) {
-    reportDirectory(assignment.partition, topic.id, assignment.directory);
+    reportDirectory(assignment);
     if (offline_.erase(assignment.partition) > 0)
       context_.log.info("{} is online again", assignment.partition.toString());
     return;
@@ -83,10 +73,35 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
     offline_.erase(assignment.partition);
 }
 
-void PartitionOpener::reportDirectory(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
-  const log::LogDirectory* directory = context_.logs.directoryOf(partition);
-  if (directory != nullptr && directory->holdsPartitions && directory->id != assigned)
-    reporter_.add(topicId, partition.partition, directory->id);
+/// An empty log must not take the place of a replica that the controller may elect.
+bool PartitionOpener::withholdIfGone(const PartitionAssignment& assignment) {
+  const TopicPartition& partition = assignment.partition;
+  const bool hasOtherLeader = assignment.leader >= 0 && assignment.leader != context_.nodeId;
+  const bool isLost =
+      context_.logs.lostPartitions().contains(partition) && image::contains(assignment.replicas, context_.nodeId);
+  if (isMissing(assignment.directory, context_.logs)) {
+    if (context_.logs.findDirectory(partition, assignment.topicId, assignment.directory)) return false;
+  } else if (isLost && !hasOtherLeader) {
+    reporter_.add(assignment.topicId, partition.partition, image::kLostDirectory);
+  } else {
+    return false;
+  }
+  context_.replicas.takeOffline({partition});
+  if (hasOtherLeader) return true;  // the controller assigns another directory
+  context_.log.error(
+      "{} is offline: its {} is missing. Restart this broker with it in log.dirs. If it is gone, wait for "
+      "another replica to lead, hold an unclean election, or delete the topic",
+      partition.toString(), isLost ? "partition directory" : "log directory");
+  return true;
+}
+
+void PartitionOpener::reportDirectory(const PartitionAssignment& assignment) {
+  const log::LogDirectory* directory = context_.logs.directoryOf(assignment.partition);
+  if (directory == nullptr || !directory->holdsPartitions) return;
+  if (directory->id == assignment.directory)
+    context_.logs.confirmDirectory(assignment.partition, assignment.replicas.size() > 1);
+  else
+    reporter_.add(assignment.topicId, assignment.partition.partition, directory->id);
 }
 
 void PartitionOpener::remove(const TopicPartition& partition) {

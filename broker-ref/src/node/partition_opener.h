@@ -14,6 +14,7 @@
 #include "log/log_config.h"
 #include "log/log_manager.h"
 #include "node/directory_reporter.h"
+#include "replica/partition.h"
 #include "work/executor.h"
 #include "work/timer.h"
 
@@ -42,7 +43,9 @@ class PartitionOpener {
   [[nodiscard]] log::LogConfig configOf(const image::ClusterImage& image, std::string_view topic) const;
 
  private:
-  void reportDirectory(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned);
+  /// Returns true, and takes the replica offline, if its records are gone and it cannot be copied yet.
+  [[nodiscard]] bool withholdIfGone(const PartitionAssignment& assignment);
+  void reportDirectory(const PartitionAssignment& assignment);
   void retryLater();
   void retryOffline();
   void retrySoon();

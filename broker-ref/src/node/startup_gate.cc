@@ -54,6 +54,7 @@ void StartupGate::openPartitions() {
   context.logs.setDeletedTopics(options_.controller.images().takeDeletedTopics());
   const image::ClusterImage& image = *context.image;
   controller::warnAboutIgnoredMetadata(context.log, image);
+  controller::warnAboutOverriddenKeys(context.log, image, context.config, context.nodeId);
   options_.publisher.openAll();
   context.replicas.discardStrays([&image, self = context.nodeId](const TopicPartition& partition) {
     if (partition == kMetadataPartition) return true;

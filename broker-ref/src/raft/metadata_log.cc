@@ -27,7 +27,8 @@ Result<std::unique_ptr<MetadataLog>> MetadataLog::open(const Options& options) {
   Result<ElectionState> state = log->readState();
   if (const Status opened = log->openSegments(state); !opened) {
     // Both repairs that the message suggests may drop records.
-    if (opened.error().code() == ErrorCode::CorruptMessage && log->mayShareQuorum()) KLAMM_TRY(log->beginAbstention());
+    if (opened.error().code() == ErrorCode::CorruptMessage && log->mayHaveSharedQuorum())
+      KLAMM_TRY(log->beginAbstention());
     return fail(opened.error());
   }
   KLAMM_TRY(log->alignWithSnapshot());
@@ -77,20 +78,25 @@ Result<ElectionState> MetadataLog::readState() const {
 }
 
 Status MetadataLog::recoverState(Result<ElectionState> state) {
-  if (state && !isCredibleEpoch(state->leaderEpoch, end().epoch))
+  if (state && state->leaderEpoch > kMaxCredibleEpoch / 2 && !isNearEpoch(state->leaderEpoch, end().epoch))
     state = fail(ErrorCode::MalformedResponse, "quorum-state: leaderEpoch is far past the log's last epoch");
   if (!state && state.error().code() != ErrorCode::MalformedResponse) return fail(state.error());
   if (!state) options_.log.warn("{}/{}; the file is ignored", options_.directory, state.error().context());
   initialState_ = state.value_or(ElectionState());
-  if (!mayShareQuorum()) return {};
+  if (!mayHaveSharedQuorum()) return {};
   KLAMM_TRY_ASSIGN(const bool hasFile, options_.disk->exists(statePath(options_.directory)));
   const bool hasLostVotes = !state || (!hasFile && (end().offset > 0 || options_.wasUsed));
-  if (hasLostVotes || end().offset < options_.recoveryPoint) {
+  if ((hasLostVotes && mayShareQuorum()) || end().offset < options_.recoveryPoint) {
     KLAMM_TRY(beginAbstention());
     KLAMM_TRY(writeState(initialState_));
   }
   KLAMM_TRY_ASSIGN(mustAbstain_, options_.disk->exists(abstentionPath(options_.directory)));
   if (!mustAbstain_) return {};
+  if (voters().empty())
+    options_.log.warn(
+        "{} names no voters: if this node's metadata log is elsewhere, set metadata.log.dir, and if no other "
+        "voter has a copy, restore it from a backup",
+        options_.directory);
   options_.log.warn(
       "this node has lost votes or metadata, so it does not vote until it has caught up with a leader. If too few "
       "voters remain to elect one, stop this node, remove {} and start it again. Committed metadata may then be lost",
@@ -100,6 +106,11 @@ Status MetadataLog::recoverState(Result<ElectionState> state) {
 
 bool MetadataLog::mayShareQuorum() const {
   return options_.isController && (voters().size() != 1 || voters().front().id != options_.nodeId);
+}
+
+/// Lost records may have added voters to a dynamic quorum.
+bool MetadataLog::mayHaveSharedQuorum() const {
+  return mayShareQuorum() || (options_.isController && voterHistory().latest().isDynamic());
 }
 
 Status MetadataLog::beginAbstention() const { return options_.disk->replace(abstentionPath(options_.directory), {}); }

@@ -137,6 +137,7 @@ class MetadataLog final : public QuorumLog {
   [[nodiscard]] Status recoverState(Result<ElectionState> state);
   /// Returns true if other nodes may rely on this node's votes and records.
   [[nodiscard]] bool mayShareQuorum() const;
+  [[nodiscard]] bool mayHaveSharedQuorum() const;
   [[nodiscard]] Status beginAbstention() const;
   [[nodiscard]] Status alignWithSnapshot();
   void beginAt(const LogEnd& snapshot, VoterSet voters);

@@ -228,7 +228,7 @@ class QuorumCore {
   void fetch();
   void fetchSnapshot(const LogEnd& snapshot, TimePoint now);
   void truncateToMatch(const LogEnd& diverging, TimePoint now);
-  void resumeVotingIfSafe(TimePoint now);
+  void resumeVotingIfSafe(TimePoint leaderSeen);
   void searchForLeader(TimePoint now);
   void discoverLeader();
   void announce(TimePoint now);
@@ -258,8 +258,9 @@ class QuorumCore {
   TimePoint yieldsUntil_ = {};           ///< defer to an equally good candidate that started first
 
   // Follower and observer
-  bool hasFetched_ = false;                           ///< the leader of this epoch has responded
-  TimePoint firstFetchedAt_ = {};                     ///< when it first did
+  bool hasFetched_ = false;        ///< the leader of this epoch has responded
+  TimePoint firstFetchedAt_ = {};  ///< when it first did
+  TimePoint lastFetchedAt_ = {};
   bool isFetching_ = false;                           ///< a Fetch has no response yet
   std::optional<SnapshotRequest> awaitedPiece_ = {};  ///< set while a snapshot is being fetched
   std::int64_t leaderHighWatermark_ = 0;              ///< may be ahead of the log

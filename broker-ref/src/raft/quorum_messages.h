@@ -41,14 +41,15 @@ struct LogEnd {
 
 /// How far a request may raise a node's epoch. A node that is further behind learns the epoch from a response.
 inline constexpr std::int32_t kMaxEpochJump = 1000;
-/// Responses and files may name any epoch up to this one. It takes 34 years of one election per second to reach.
+/// Responses may name any epoch up to this one, and files up to half of it. It takes 34 years of one election per
+/// second to reach.
 inline constexpr std::int32_t kMaxCredibleEpoch = 1 << 30;
 
 /// Returns true if a request, which anyone can send, may move a node from epoch `own` to `epoch`.
 [[nodiscard]] constexpr bool isNearEpoch(std::int32_t epoch, std::int32_t own) noexcept {
   return std::int64_t{epoch} - own <= kMaxEpochJump;
 }
-/// Returns true if another voter's response or the quorum-state file may move a node from epoch `own` to `epoch`.
+/// Returns true if another voter's response may move a node from epoch `own` to `epoch`.
 [[nodiscard]] constexpr bool isCredibleEpoch(std::int32_t epoch, std::int32_t own) noexcept {
   return epoch <= kMaxCredibleEpoch || isNearEpoch(epoch, own);
 }

@@ -191,7 +191,8 @@ void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, Fetc
     return;
   }
   retries_ = 0;
-  if (!std::exchange(hasFetched_, true)) firstFetchedAt_ = now;
+  if (!std::exchange(hasFetched_, true)) firstFetchedAt_ = lastFetchedAt_ = now;
+  const TimePoint sentAfter = std::exchange(lastFetchedAt_, now);  // the response itself may have been delayed
   deadline_ = now + options_.fetchTimeout;
   if (response.snapshot) return fetchSnapshot(*response.snapshot, now);
   if (response.diverging) return truncateToMatch(*response.diverging, now);
@@ -201,7 +202,7 @@ void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, Fetc
     return;
   }
   commitUpTo(std::min(leaderHighWatermark_, log_.end().offset));
-  if (abstains()) resumeVotingIfSafe(now);
+  if (abstains()) resumeVotingIfSafe(sentAfter);
   fetch();
 }
 
@@ -230,8 +231,8 @@ void QuorumCore::truncateToMatch(const LogEnd& diverging, TimePoint now) {
 /// Call when this node has the leader's whole log. A leader resigns within two fetch timeouts unless a majority fetches
 /// from it, and ours did not count. So a leader that lasts longer was not replaced with a vote that we have forgotten,
 /// and it has every record that we helped to commit.
-void QuorumCore::resumeVotingIfSafe(TimePoint now) {
-  if (now - firstFetchedAt_ < options_.fetchTimeout * 3) return;
+void QuorumCore::resumeVotingIfSafe(TimePoint leaderSeen) {
+  if (leaderSeen - firstFetchedAt_ < options_.fetchTimeout * 3) return;
   options_.abstains = false;
   actions_.emplace_back(ResumeVoting{});
 }

@@ -201,6 +201,64 @@ TEST_F(OperatorOfTwoDirectories, APartitionStaysOfflineIfItsOnlyCopyIsRemoved) {
   EXPECT_FALSE(cluster.disk(2).exists("/data/orders-0").value());
 }
 
+TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForAMovedPartition) {
+  createInSecondDirectory({1, 2});
+  // The replica is copied to the first directory while the second is not mounted.
+  ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/backup"));
+  cluster.toggleDirectory(2, false);
+  cluster.start(2);
+  settle();
+  produce(1, "not in the backup");
+  stop(1);
+  stop(2);
+  // Then the first directory is replaced, and the old copy turns up.
+  ASSERT_TRUE(cluster.disk(2).removeAll("/data"));
+  cluster.toggleDirectory(2, false);
+  ASSERT_TRUE(cluster.disk(2).createDirectory("/data"));
+  cluster.start(2);
+  cluster.kill(2);
+  ASSERT_TRUE(cluster.disk(2).rename("/backup", "/more/orders-0"));
+  cluster.start(2);
+  await("it is live", [&] { return cluster.serves(2); });
+  EXPECT_EQ(cluster.replica(2, kOrders), nullptr);
+  cluster.start(1);
+  settle();
+  EXPECT_THAT(logOf(2), ElementsAre("kept", "not in the backup"));
+}
+
+TEST_F(Operator, APartitionThatWasTakenAwayIsNotReplacedByAnEmptyLeader) {
+  createTopic({1, 2});
+  produce(1, "kept");
+  stop(1);
+  stop(2);
+  ASSERT_TRUE(cluster.disk(2).rename("/data/orders-0", "/elsewhere"));
+  cluster.network.isolate(2);
+  cluster.start(2);
+  cluster.kill(2);  // it must remember the loss
+  cluster.network.heal();
+  for (const std::int32_t id : {2, 1}) cluster.start(id);
+  cluster.pass(2s);
+  EXPECT_EQ(state().leader, -1);
+  stop(2);
+  ASSERT_TRUE(cluster.disk(2).rename("/elsewhere", "/data/orders-0"));
+  cluster.start(2);
+  settle();
+  EXPECT_THAT(logOf(1), ElementsAre("kept"));
+}
+
+TEST_F(OperatorOfTwoDirectories, DeletedRecordsStayDeletedWhenAPartitionIsMoved) {
+  createInSecondDirectory({2});
+  cluster.start(2);
+  awaitLeader(2);
+  invariants.history(kOrders).allowDeletionBelow(1);
+  ASSERT_EQ(cluster.node(2)->context().replicas.deleteRecords(kOrders, 1).value(), 1);
+  stop(2);
+  ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/data/orders-0"));
+  cluster.start(2);
+  settle();
+  EXPECT_EQ(replica(2).logStartOffset(), 1);
+}
+
 TEST_F(OperatorOfTwoDirectories, AMovedPartitionIsFoundAndReportedEvenIfTheControllerFails) {
   createInSecondDirectory({2});
   cluster.toggleDirectory(2, true);

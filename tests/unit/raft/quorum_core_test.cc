@@ -357,7 +357,9 @@ TEST_F(QuorumCoreTest, AbstainsUntilALeaderHasOutlastedItsTimeoutWithoutThisNode
   EXPECT_FALSE(core->onVote(vote(2, 3, true), now).isGranted);
   EXPECT_FALSE(core->onVote(vote(2, 4), now).isGranted);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
-  for (int second = 0; second <= 6; ++second, now += 1s) {
+  // The second response is late, which proves nothing about the leader.
+  for (const auto delay : {0s, 7s, 0s}) {
+    now += delay;
     ASSERT_TRUE(core->abstains());
     const auto sent = std::get<FetchRequest>(take<Send>().at(0).request);
     EXPECT_EQ(sent.replica.id, -1) << "the leader should not count this node";

@@ -56,7 +56,7 @@ TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {
     expectRejected(response);
   }
   using Offsets = std::pair<std::int64_t, std::int32_t>;
-  for (const auto& [base, delta] : {Offsets{INT64_MAX, 1}, Offsets{3, -3}, Offsets{std::int64_t{1} << 32, 0}}) {
+  for (const auto& [base, delta] : {Offsets{INT64_MAX, 1}, Offsets{3, -3}}) {
     const Buffer batch = log::test::batchOf({});
     std::vector<std::byte> bytes(batch.view().begin(), batch.view().end());
     record::BatchHeader header = record::BatchHeader::parse(batch).value();
@@ -70,6 +70,21 @@ TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {
     response.records = Parts(Buffer::adopt(std::move(bytes)));
     expectRejected(response);
   }
+}
+
+TEST_F(FollowerAtLogStart, FollowsAJumpThatNoIndexCanSpan) {
+  constexpr std::int64_t kJump = std::int64_t{1} << 32;
+  const Buffer batch = log::test::batchOf({});
+  std::vector<std::byte> bytes(batch.view().begin(), batch.view().end());
+  record::BatchHeader header = record::BatchHeader::parse(batch).value();
+  header.baseOffset = kJump;
+  header.partitionLeaderEpoch = 0;
+  header.store(bytes.data());
+  protocol::FetchResponse::PartitionData response;
+  response.records = Parts(Buffer::adopt(std::move(bytes)));
+  EXPECT_EQ(follow(*log_.log, 0, true, response, 0), Followed::Appended);
+  EXPECT_EQ(log_->logEndOffset(), header.nextOffset());
+  EXPECT_TRUE(disk_.has(fmt::format("{}/{:020}.log", log_->directory(), kJump)));
 }
 
 TEST_F(FollowerAtLogStart, KeepsItsOffsetsInOrderWhateverTheLeaderReports) {
