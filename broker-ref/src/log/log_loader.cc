@@ -280,8 +280,11 @@ Status LogLoader::completeEpochs(bool hasFile) {
     }
   }
   // The checkpoint may be older than the batches: power was lost, or a follower has replaced them.
-  if (!recovered_.empty() && recovered_.front().epoch >= 0 && epochs.latest() != recovered_.back())
-    (void)epochs.truncateFromEnd(recovered_.front().startOffset);
+  if (!recovered_.empty() && recovered_.front().epoch >= 0 && epochs.latest() != recovered_.back()) {
+    // A follower that started over at a later offset has none of the records that the file describes.
+    const bool hasStartedOver = recovered_.front().startOffset == log_.segments_.begin()->first;
+    (void)epochs.truncateFromEnd(hasStartedOver ? 0 : recovered_.front().startOffset);
+  }
   for (const EpochEntry& entry : recovered_) {
     const auto latest = epochs.latest();
     if (!latest || entry.epoch > latest->epoch) (void)epochs.assign(entry.epoch, entry.startOffset);

@@ -180,7 +180,7 @@ void Cluster::kill(std::int32_t id, bool losesPower) {
   end(machine(id));
   if (!losesPower) return;
   machine(id).disk.losePower();
-  ++machine(id).boots;
+  machine(id).boots = ++starts_;
 }
 
 void Cluster::stop(std::int32_t id) { stop(machine(id)); }
@@ -211,7 +211,7 @@ void Cluster::copyToTwin(std::int32_t id) {
   end(copy);
   copy.nodeId = id;
   copy.config = machine(id).config;
-  ++copy.boots;
+  copy.boots = ++starts_;  // no two boots share an id
   for (const char* directory : {"/data", "/more"}) {
     copy.mount(directory);
     copy.copyFrom(machine(id).disk, directory);

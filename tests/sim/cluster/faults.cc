@@ -319,7 +319,7 @@ void Faults::swapAddresses() {
 
 void Faults::changeDirectories() {
   const std::int32_t id = anyBroker();
-  if (!mayFail(id, true) || !takeDown(id)) return;
+  if (!takeDown(id) || !mayFail(id, true)) return;
   cluster_.toggleDirectory(id, cluster_.onceIn(2));
   cluster_.start(id);
 }

@@ -222,7 +222,7 @@ TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForAMovedPartition) {
   await("it is live", [&] { return cluster.serves(2); });
   EXPECT_EQ(cluster.replica(2, kOrders), nullptr);
   cluster.start(1);
-  settle();
+  awaitIsr({1, 2});
   EXPECT_THAT(logOf(2), ElementsAre("kept", "not in the backup"));
 }
 

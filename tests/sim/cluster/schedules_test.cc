@@ -61,7 +61,7 @@ TEST_F(LostMetadata, AVoterWithoutItsLogVotesOnlyAfterItHasCopiedIt) {
   cluster.kill(forgetful);
   cluster.start(forgetful);
   cluster.kill(leader);
-  EXPECT_NE(controller().image->topic("orders"), nullptr);
+  await("the topic is known", [&] { return controller().image->topic("orders") != nullptr; });
 }
 
 TEST_F(LostMetadata, AVoterWithADamagedVoteHelpsToElectALeaderOnlyIfTheOperatorFollowsTheAdvice) {

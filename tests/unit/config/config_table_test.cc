@@ -122,6 +122,10 @@ TEST(BrokerConfig, ReturnsConfiguredValuesAndDefaults) {
   EXPECT_EQ(config->list("process.roles").size(), 0U);
 }
 
+TEST(BrokerConfig, RejectsAPlaceholderOfAConfigProvider) {
+  EXPECT_FALSE(BrokerConfig::make({{"config.providers", "env"}, {"log.dirs", "${env:DATA}"}}));
+}
+
 TEST(BrokerConfig, InvalidValueErrorNamesKeyValueAndRange) {
   const auto config = BrokerConfig::make({{"num.partitions", "0"}});
   ASSERT_FALSE(config);

@@ -87,6 +87,15 @@ TEST_F(ConfigsControl, ASecuritySettingThatKafkaStoredMustAlsoBeInTheFile) {
   EXPECT_TRUE(check("none", 2));
 }
 
+TEST_F(ConfigsControl, NamesAKeyOfTheFileThatTheMetadataOverrides) {
+  RecordList records;
+  ASSERT_TRUE(records.add(protocol::ConfigRecord{4, "", "min.insync.replicas", "1"}, 0));
+  apply(records);
+  for (const char* value : {"1", "2"})
+    warnAboutOverriddenKeys(log_, *image_, config::BrokerConfig::make({{"min.insync.replicas", value}}).value(), 1);
+  EXPECT_EQ(warnings_.size(), 1U);
+}
+
 TEST_F(ConfigsControl, SaysThatKafkasAclsAreNotEnforced) {
   RecordList records;
   ASSERT_TRUE(records.add(protocol::AccessControlEntryRecord(), 0));

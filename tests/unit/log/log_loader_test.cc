@@ -261,6 +261,18 @@ TEST(Recovery, DropsLeaderEpochsOutsideTheLog) {
   EXPECT_EQ(again->leaderEpochs().text(), "0\n1\n2 7\n");
 }
 
+TEST(Recovery, ForgetsTheLeaderEpochsOfALogThatStartedOver) {
+  MemoryDisk disk;
+  {
+    const LogUnderTest log(disk);
+    ASSERT_FALSE(log.append(batchOf({}), 3).error);
+    ASSERT_TRUE(log->flush());
+    ASSERT_TRUE(log->truncateFullyAndStartAt(8));
+    ASSERT_FALSE(log.append(batchOf({}), 2).error);
+  }
+  EXPECT_EQ(LogUnderTest(disk)->leaderEpochs().text(), "0\n1\n2 8\n");
+}
+
 TEST(Recovery, ADamagedCheckpointOrSnapshotIsRebuiltFromTheRecords) {
   MemoryDisk disk;
   std::vector<std::string> before;

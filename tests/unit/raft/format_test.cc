@@ -6,9 +6,11 @@
 
 #include "protocol/records/feature_level_record.h"
 #include "protocol/stored_record.h"
+#include "raft/metadata_log.h"
 #include "raft/snapshot.h"
 #include "record/batch.h"
 #include "record/control_record.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
 
 namespace klamm::broker::raft {
@@ -88,6 +90,23 @@ TEST(ReadDirectories, RejectsDirectoriesOfAnotherClusterOrNode) {
             "Invalid cluster.id in: /data/meta.properties. Expected other, but read cluster");
   EXPECT_EQ(readDirectories(disk, {kDirectory}, "cluster", 6).error().context(),
             "Stored node id 5 doesn't match previous node id 6 in /data/meta.properties");
+}
+
+TEST(Format, TheFounderOfADynamicQuorumAbstainsAfterLosingRecords) {
+  MemoryDisk disk;
+  ASSERT_TRUE(
+      formatDirectory(disk, kDirectory, {.owner = {"cluster", 5, Uuid{1, 1}}, .metadata = metadataWithVoter()}, 0));
+  klamm::test::InlineExecutor worker;
+  MetadataLog::Options how;
+  how.disk = &disk;
+  how.directory = "/data/__cluster_metadata-0";
+  how.nodeId = 5;
+  how.isController = true;
+  how.clock = &systemClock();
+  how.worker = &worker;
+  EXPECT_FALSE(MetadataLog::open(how).value()->mustAbstain());
+  how.recoveryPoint = 9;  // the lost records may have added voters
+  EXPECT_TRUE(MetadataLog::open(how).value()->mustAbstain());
 }
 
 }  // namespace
