@@ -24,7 +24,7 @@ class Load:
                 str(seed),
                 "--replication-factor",
                 str(replicas),
-                "--folder",
+                "--directory",
                 cluster.home,
                 *(["--mutants"] if mutant else []),
             ],
