@@ -33,7 +33,15 @@ Checkpointer::Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs
   std::set<TopicPartition> listed;
   for (LogDirectory& directory : directories_.all()) read(directory, orphans, listed);
   for (const auto& [partition, offsets] : orphans)
-    if (!listed.contains(partition)) adopt(partition, offsets);
+    if (listed.insert(partition).second) adopt(partition, offsets);
+  // A clean shutdown lists every partition. Any other was moved here from a directory whose state is unknown.
+  for (LogDirectory& directory : directories_.all()) {
+    for (const auto& [partition, offsets] : directory.partitions) {
+      if (partition.topic == kMetadataLogTopic || listed.contains(partition)) continue;
+      directory.cleanShutdown = false;
+      directory.cleanEpoch = -1;
+    }
+  }
 }
 
 /// A moved partition keeps its offsets. Otherwise deleted records would reappear.
@@ -56,7 +64,7 @@ void Checkpointer::read(LogDirectory& directory, Entries& orphans, std::set<Topi
         metadataOffsets_.*field = offset;
       if (const auto found = directory.partitions.find(*partition); found != directory.partitions.end()) {
         found->second.*field = offset;
-        if (directories_.all().size() > 1) listed.insert(*partition);
+        listed.insert(*partition);
         continue;
       }
       directory.cleanEpoch = -1;  // the partition directory was removed externally

@@ -140,7 +140,8 @@ Status DirectorySet::readMarkers(LogDirectory& directory) const {
 Status DirectorySet::markInUse() {
   KLAMM_TRY(saveLost());  // the markers are the only other evidence
   for (const LogDirectory& directory : directories_) {
-    if (!directory.cleanShutdown) continue;
+    KLAMM_TRY_ASSIGN(const bool isMarked, options_.disk->exists(directory.path + kCleanShutdown));
+    if (!isMarked) continue;
     // Sync the removal. If a power loss restored the marker, the next start would skip recovery.
     KLAMM_TRY(options_.disk->remove(directory.path + kCleanShutdown));
     KLAMM_TRY(options_.disk->sync({&directory.path, 1}));

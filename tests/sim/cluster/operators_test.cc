@@ -259,6 +259,19 @@ TEST_F(OperatorOfTwoDirectories, DeletedRecordsStayDeletedWhenAPartitionIsMoved)
   EXPECT_EQ(replica(2).logStartOffset(), 1);
 }
 
+TEST_F(OperatorOfTwoDirectories, APartitionThatIsMovedOffAFailedDiskIsRecovered) {
+  createInSecondDirectory({2});
+  cluster.start(2);
+  awaitLeader(2);
+  produce(2, "in a new epoch");
+  cluster.failDirectory(2, false);
+  produce(2, "fails");
+  stop(2);  // marks only the first directory clean
+  cluster.toggleDirectory(2, true);
+  cluster.start(2);
+  settle();
+}
+
 TEST_F(OperatorOfTwoDirectories, AMovedPartitionIsFoundAndReportedEvenIfTheControllerFails) {
   createInSecondDirectory({2});
   cluster.toggleDirectory(2, true);
