@@ -101,11 +101,9 @@ AutoTopicCreator::Topic AutoTopicCreator::settingsOf(const std::string& name) co
   };
   topic.numPartitions = static_cast<std::int32_t>(config.number(internal->partitions));
   topic.replicationFactor = replicationFactorOf(capped(internal->replicas));
-  if (topic.replicationFactor == 2 && !config.isSet(internal->replicas))
-    context_->log.warn(
-        "{} needs two brokers and gets two replicas, because fewer than three brokers are known. If a third "
-        "is to come, set {}=3, or reassign the topic later",
-        name, internal->replicas.row().name);
+  if (topic.replicationFactor == 2 && !config.isSet(internal->replicas) && expectedBrokers(*context_) == 2)
+    context_->log.warn("{} gets two replicas, because only two brokers are known: reassign it if a third one joins",
+                       name);
   configure(topic, "cleanup.policy", internal->policy);
   configure(topic, "compression.type", internal->compression);
   configure(topic, "segment.bytes", config.text(internal->segmentBytes));
