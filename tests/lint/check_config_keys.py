@@ -25,6 +25,7 @@ READ_INDIRECTLY = {
 NAMED_WITHOUT_EFFECT = {
     "cleanup.policy",  # requires keys and limits DeleteRecords, but nothing is deleted or compacted
     "compression.type",  # only set on internal topics
+    "config.providers",  # only makes the broker reject placeholders
     "sasl.server.max.receive.size",  # no listener can use SASL
 }
 
