@@ -50,6 +50,20 @@ std::size_t claimedSize(BytesView input) noexcept {
          static_cast<std::size_t>(at[2]) << 16 | static_cast<std::size_t>(at[3]) << 24;
 }
 
+/// Verifies a member's optional header checksum (RFC 1952), as zlib and Java do. libdeflate skips it.
+bool isHeaderIntact(BytesView member) noexcept {
+  constexpr unsigned kHasChecksum = 2, kHasExtra = 4, kHasName = 8, kHasComment = 16;
+  const auto byteAt = [&](std::size_t at) { return at < member.size() ? std::to_integer<unsigned>(member[at]) : 0U; };
+  const auto shortAt = [&](std::size_t at) { return byteAt(at) | byteAt(at + 1) << 8; };
+  const unsigned flags = byteAt(3);
+  if ((flags & kHasChecksum) == 0) return true;
+  std::size_t end = 10;
+  if ((flags & kHasExtra) != 0) end += 2 + shortAt(end);
+  for (const unsigned text : {kHasName, kHasComment})
+    while ((flags & text) != 0 && byteAt(end++) != 0) continue;
+  return end + 2 <= member.size() && (libdeflate_crc32(0, member.data(), end) & 0xFFFF) == shortAt(end);
+}
+
 /// Inflates concatenated gzip members. Threading: one thread.
 class GzipStream final : public DecompressionStream {
  public:
@@ -133,7 +147,8 @@ Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
       if (!output.grow()) return overLimit(kType, limit);
       continue;  // retry this member with the larger buffer
     }
-    if (result != LIBDEFLATE_SUCCESS) return corrupt(kType, "the stream is damaged or truncated");
+    if (result != LIBDEFLATE_SUCCESS || !isHeaderIntact(input))
+      return corrupt(kType, "the stream is damaged or truncated");
     output.added(written);
     input = input.subspan(read);
   }
