@@ -1,9 +1,9 @@
 #include "replication/broker_watch.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
-#include <vector>
+
+#include "config/node_config.h"
 
 namespace klamm::broker {
 namespace {
@@ -13,10 +13,6 @@ constexpr Millis kLongDelay{1000};
 /// How long a dead broker waits for the verdict on others, which may have died with it.
 constexpr Millis kCommonFailure{30};
 constexpr auto kChannel = client::Channel::General;
-
-[[nodiscard]] bool isLoopback(std::string_view host) {
-  return host == "localhost" || host.starts_with("127.") || host == "::1";
-}
 
 }  // namespace
 
@@ -52,8 +48,8 @@ void BrokerWatch::fenceGoneBrokers(TimePoint now) {
 bool BrokerWatch::mayBeReachable(const net::Endpoint& address) const {
   for (const raft::Voter& voter : options_.controller.quorum().voterSet().voters)
     for (const raft::VoterListener& listener : voter.listeners)
-      if (isLoopback(listener.host)) return true;  // the whole cluster is on this machine
-  return !isLoopback(address.host);
+      if (config::isLoopback(listener.host)) return true;  // the whole cluster is on this machine
+  return !config::isLoopback(address.host);
 }
 
 TimePoint BrokerWatch::check(const image::BrokerImage& broker, TimePoint now) {
