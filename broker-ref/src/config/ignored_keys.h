@@ -17,8 +17,8 @@ namespace klamm::broker::config {
 /// Adds one line that names all keys without effect, and one line for each unknown key.
 void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& warnings);
 
-/// Returns true if a broker key, with or without a listener prefix, decides who may connect, who may do what, or what
-/// is encrypted. The broker reads such keys only at startup.
+/// Returns true if a broker key, with or without a listener prefix, controls authentication, authorization or
+/// encryption. The broker reads such keys only at startup.
 [[nodiscard]] bool isSecurityKey(std::string_view key);
 /// Return true if the user should be told that a topic key, or a broker key in the metadata, has no effect.
 [[nodiscard]] bool isIgnoredTopicKey(std::string_view key);

@@ -44,7 +44,7 @@ class BrokerSessions {
   void noteProgress(const image::BrokerImage& broker, std::int64_t metadataOffset);
   /// Notes that the broker is stopping, and that the metadata up to `offset` names its successors.
   void beginHandover(const image::BrokerImage& broker, std::int64_t offset);
-  /// Returns true unless a live broker has yet to learn who has taken over from this one.
+  /// Returns true once every live broker has applied the metadata that names this broker's successors.
   [[nodiscard]] bool isHandoverKnown(const image::BrokerImage& broker, const image::ClusterImage& image) const;
 
  private:

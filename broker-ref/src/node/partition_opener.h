@@ -21,7 +21,7 @@
 namespace klamm::broker {
 
 /// A partition that cannot be opened (a full disk) is offline. It is retried every second, unless it is corrupt.
-/// A partition is opened in the log directory that holds it. If the metadata names another, the controller is told.
+/// A partition is opened in the log directory that holds it. The opener reports a wrong assignment to the controller.
 ///
 /// Threading: the loop; before run() the thread that starts the broker.
 class PartitionOpener {

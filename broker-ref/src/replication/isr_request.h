@@ -20,7 +20,7 @@ struct IsrContext {
 
 inline constexpr std::size_t kProposalsPerRequest = 5000;
 
-/// Adds an entry for the partition, with an empty ISR for now.
+/// Adds an entry for the partition, whose ISR the caller fills in.
 inline auto& addProposal(protocol::AlterPartitionRequest& request, const PartitionAssignment& assignment) {
   if (request.topics.empty() || request.topics.back().topicId != assignment.topicId)
     request.topics.push_back({assignment.topicId});
