@@ -15,8 +15,8 @@ TEST(Client, FailsAndEndsEveryWaitIfItsThreadRunsOutOfMemory) {
   TinyBroker broker;
   for (int allocation = 0;; ++allocation) {
     ASSERT_LT(allocation, 1000);
+    Error reported;  // outlives the client, which runs out of memory while it closes in the last round
     const auto client = clientOf(broker.address());
-    Error reported;
     client->onFailure([&](const Error& error) { reported = error; });
     client->loop().post([allocation] { failAllocations(allocation, 1'000'000); });
     const auto snapshot = awaitUpdate(client->metadata(), 0, TimePoint::max());
