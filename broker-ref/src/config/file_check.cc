@@ -129,8 +129,6 @@ using Warnings = std::vector<std::string>;
   KLAMM_TRY(bootstrapServersOf(config));
   if (voters.size() != config.list("controller.quorum.voters").size())
     warnings.emplace_back("controller.quorum.voters lists a node twice, and only its last entry counts");
-  if (!isController(config) && config.flag("controller.quorum.auto.join.enable"))
-    warnings.emplace_back("controller.quorum.auto.join.enable has no effect without the controller role");
   return {};
 }
 

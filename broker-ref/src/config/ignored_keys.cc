@@ -49,6 +49,17 @@ using TlsByListener = std::map<std::string, bool>;
                      [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
+/// Only the active controller reads these keys from its file.
+[[nodiscard]] bool isForControllers(std::string_view key) noexcept {
+  constexpr std::string_view kKeys[] = {"auto.leader.rebalance.enable",
+                                        "broker.session.timeout.ms",
+                                        "controller.quorum.auto.join.enable",
+                                        "delete.topic.enable",
+                                        "leader.imbalance.check.interval.seconds",
+                                        "unclean.leader.election.enable"};
+  return std::find(std::begin(kKeys), std::end(kKeys), key) != std::end(kKeys);
+}
+
 [[nodiscard]] bool isIgnored(const ConfigRow& row, const ScopedKey& scoped, std::string_view value,
                              const TlsByListener& tls) {
   if (value.empty() || row.acts == Acts::NotNeeded) return false;
@@ -74,7 +85,9 @@ Status checkSecurity(const BrokerConfig& config) {
 }
 
 void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& warnings) {
-  const TlsByListener tls = tlsByListener(config).value_or(TlsByListener());
+  TlsByListener tls = tlsByListener(config).value_or(TlsByListener());
+  const std::string brokerListener = interBrokerListenerOf(config);  // a controller connects to it to watch brokers
+  if (const auto uses = usesTls(config, brokerListener)) tls.try_emplace(lowerCase(brokerListener), *uses);
   std::vector<std::string_view> ignored;
   for (const auto& [key, value] : config.entries()) {
     const ScopedKey scoped = scopeOf(key);
@@ -88,6 +101,8 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
                                      nearest.empty() ? std::string() : fmt::format("; did you mean {}?", nearest)));
     } else if (row == nullptr || isIgnored(*row, scoped, value, tls)) {
       ignored.push_back(key);
+    } else if (isForControllers(key) && !isController(config)) {
+      warnings.push_back(fmt::format("{} has no effect without the controller role: set it on the controllers", key));
     }
   }
   if (!ignored.empty()) warnings.push_back(fmt::format("these settings have no effect: {}", fmt::join(ignored, ", ")));

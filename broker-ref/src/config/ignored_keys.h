@@ -14,7 +14,7 @@ namespace klamm::broker::config {
 /// Fails with InvalidConfig if the settings require a protection that the broker lacks. As in Kafka, ssl.* and sasl.*
 /// keys mean nothing unless a listener uses that protocol.
 [[nodiscard]] Status checkSecurity(const BrokerConfig& config);
-/// Adds one line that names all keys without effect, and one line for each unknown key.
+/// Adds one line that names all keys without effect, and one line for each key that is unknown or needs another role.
 void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& warnings);
 
 /// Returns true if a broker key, with or without a listener prefix, controls authentication, authorization or

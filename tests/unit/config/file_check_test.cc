@@ -87,6 +87,20 @@ TEST(FileCheck, NamesKeysWithoutEffectInOneLineAndEachTypoInItsOwn) {
                    "rsm.config.bucket"}));
 }
 
+TEST(FileCheck, KnowsWhichKeysEachRoleReads) {
+  const Entries protection{{"delete.topic.enable", "false"}};
+  EXPECT_EQ(messages(kMember + protection), Lines());
+  EXPECT_EQ(messages(kBrokerOnly + protection),
+            Lines{"delete.topic.enable has no effect without the controller role: set it on the controllers"});
+  EXPECT_EQ(messages(kMember + Entries{{"process.roles", "controller"},
+                                       {"listeners", "CONTROLLER://:9093"},
+                                       {"inter.broker.listener.name", "INSIDE"},
+                                       {"listener.security.protocol.map", "CONTROLLER:PLAINTEXT,INSIDE:SSL"},
+                                       {"ssl.truststore.type", "PEM"},
+                                       {"listener.name.inside.ssl.truststore.location", "ca.pem"}}),
+            Lines());
+}
+
 TEST(FileCheck, TheAdviceInEachErrorWorks) {
   const char* const advertised = "advertised.listeners";
   const Entries listeners{kMember.back()};
