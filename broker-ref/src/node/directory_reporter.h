@@ -20,6 +20,8 @@ class DirectoryReporter {
       : brokerId_(brokerId), brokerEpoch_(brokerEpoch), controller_(controller), timer_(loop, [this] { send(); }) {}
 
   void add(const Uuid& topicId, std::int32_t partition, const Uuid& directory);
+  /// Returns true if the controller has handled everything that was added.
+  [[nodiscard]] bool isIdle() const noexcept { return waiting_.empty() && inFlight_.empty(); }
   void close();
 
  private:

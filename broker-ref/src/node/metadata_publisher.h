@@ -39,6 +39,8 @@ class MetadataPublisher {
   void publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta, Done done);
   /// Called whenever the context has a new image.
   void onApplied(std::function<void()> listener) { applied_ = std::move(listener); }
+  /// Returns true if the controller knows in which log directories the opened partitions are.
+  [[nodiscard]] bool hasReportedDirectories() const noexcept { return partitions_.hasReportedDirectories(); }
   /// Stops applying images and running callbacks.
   void close();
 

@@ -38,6 +38,7 @@ class PartitionOpener {
   void apply(const image::TopicImage& topic, std::int32_t partition, const log::LogConfig& config,
              bool mayPostpone = false);
   void remove(const TopicPartition& partition);
+  [[nodiscard]] bool hasReportedDirectories() const noexcept { return reporter_.isIdle(); }
   /// Stops the retries.
   void close();
   [[nodiscard]] log::LogConfig configOf(const image::ClusterImage& image, std::string_view topic) const;

@@ -8,6 +8,11 @@
 #include "replica/replica_manager.h"
 
 namespace klamm::broker {
+namespace {
+
+constexpr auto kMaxReportWait = std::chrono::seconds(5);
+
+}  // namespace
 
 void StartupGate::openNow() {
   openPartitions();
@@ -28,13 +33,25 @@ void StartupGate::publish(std::shared_ptr<const image::ClusterImage> image, imag
   options_.publisher.publish(std::move(image), std::move(delta), std::move(applied));
 }
 
+/// Apache Kafka's controllers elect leaders when they unfence a broker, but not when they learn of a moved partition.
+/// Unless its report comes first, such a partition could stay without a leader.
+std::int64_t StartupGate::metadataOffset() const {
+  const BrokerContext& context = options_.context;
+  const bool isReporting =
+      !isLive_ && !options_.publisher.hasReportedDirectories() && context.loop.now() < reportDeadline_;
+  return isPublishing_ && !isReporting ? context.image->offset() : -1;
+}
+
 void StartupGate::imageApplied(BrokerLifecycle& lifecycle) {
   const BrokerContext& context = options_.context;
   if (!isLive_ && context.logs.cleanBrokerEpoch() == -1) {  // a damaged replica must not stay eligible to lead
     lifecycle.retractCleanStop(options_.random);
     options_.controller.setIncarnation(lifecycle.incarnation());
   }
-  if (!std::exchange(hasCaughtUp_, true) && options_.caughtUp) options_.caughtUp();
+  if (!std::exchange(hasCaughtUp_, true)) {
+    reportDeadline_ = context.loop.now() + kMaxReportWait;
+    if (options_.caughtUp) options_.caughtUp();
+  }
   lifecycle.imageApplied(*context.image);
   const image::BrokerImage* self = context.image->broker(context.nodeId);
   if (!isLive_ && self != nullptr && !self->fenced && self->epoch == context.brokerEpoch) becomeLive();

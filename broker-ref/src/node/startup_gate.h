@@ -14,8 +14,9 @@
 
 namespace klamm::broker {
 
-/// Skips images until one contains this process's registration. Once that image is applied, the broker opens its ports
-/// and asks to be unfenced, in this order: a broker that the metadata lists is always listening. Then it is live.
+/// Skips images until one contains this process's registration. Once that image is applied, the broker opens its ports,
+/// reports moved partitions and asks to be unfenced, in this order: a broker that the metadata lists is always
+/// listening. Then it is live.
 ///
 /// Threading: the loop, or the thread that starts the broker until the loop runs.
 class StartupGate {
@@ -40,8 +41,8 @@ class StartupGate {
   void imageApplied(BrokerLifecycle& lifecycle);
 
   [[nodiscard]] bool isLive() const noexcept { return isLive_; }
-  /// Returns the offset of the context's image, or -1 while images are skipped.
-  [[nodiscard]] std::int64_t metadataOffset() const { return isPublishing_ ? options_.context.image->offset() : -1; }
+  /// Returns the offset to report in heartbeats: that of the context's image, or -1 while the broker must stay fenced.
+  [[nodiscard]] std::int64_t metadataOffset() const;
 
  private:
   void becomeLive();
@@ -51,6 +52,7 @@ class StartupGate {
   bool isPublishing_ = false;
   bool hasCaughtUp_ = false;
   bool isLive_ = false;
+  TimePoint reportDeadline_ = TimePoint::max();  ///< when to stop waiting for the report of moved partitions
 };
 
 }  // namespace klamm::broker

@@ -277,7 +277,9 @@ TEST_F(OperatorOfTwoDirectories, AMovedPartitionIsFoundAndReportedEvenIfTheContr
   cluster.toggleDirectory(2, true);
   cluster.network.hold([](const auto& message) { return message.api == ApiKey::AssignReplicasToDirs; });
   cluster.start(2);
-  await("it is live", [&] { return cluster.serves(2); });
+  cluster.pass(2s);
+  EXPECT_FALSE(cluster.serves(2)) << "the report should come before the broker is unfenced";
+  await("it gives up waiting", [&] { return cluster.serves(2); });
   cluster.kill(cluster.controller());
   cluster.network.heal();
   awaitLeader(2);

@@ -36,6 +36,23 @@ class MixedQuorumTest(SystemTest):
             self.check_logs(quorum)
             self.assertNotRegex(quorum.log_text(THEIRS), "Encountered .*fault")
 
+    def test_kafkas_controller_elects_a_partition_that_was_moved_out_of_a_retired_directory(self):
+        with MixedCluster(1, controllers=1) as quorum:
+            kept, retired = quorum.data(1), quorum.data(1).with_name("retired")
+            voters = f"controller.quorum.voters=2@{quorum.controller_address(2)}\n"
+            broker = f"process.roles=broker\nlisteners=PLAINTEXT://{quorum.address(1)}\nlog.dirs={kept},{retired}\n"
+            quorum.configure(2, voters)
+            quorum.configure(1, voters + broker)
+            quorum.start(2, 1)
+            with quorum.connect(1) as wire:
+                self.assertEqual(wire.create("orders", 2), 0)
+            self.wait_until(lambda: any(retired.glob("orders-*")), "a partition is in the second directory")
+            quorum.stop(1)
+            shutil.move(next(retired.glob("orders-*")), kept)
+            quorum.configure(1, f"log.dirs={kept}\n")
+            quorum.start(1)
+            quorum.await_in_sync(10)
+
     def is_followed(self, quorum):
         """Returns whether both followers have nearly caught up."""
         with Wire(quorum.controller_address(quorum.leader()[0])) as wire:
