@@ -108,10 +108,14 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
   if (!ignored.empty()) warnings.push_back(fmt::format("these settings have no effect: {}", fmt::join(ignored, ", ")));
 }
 
+bool isUnsupportedProtection(std::string_view key) {
+  const ConfigRow* row = findBrokerRow(scopeOf(key).key);
+  return row != nullptr && row->acts == Acts::Rejected;
+}
+
 bool isSecurityKey(std::string_view key) {
   key = scopeOf(key).key;
-  const ConfigRow* row = findBrokerRow(key);
-  return (row != nullptr && row->acts == Acts::Rejected) || key.starts_with("ssl.") || key.starts_with("sasl.") ||
+  return isUnsupportedProtection(key) || key.starts_with("ssl.") || key.starts_with("sasl.") ||
          key.find(".sasl.") != std::string_view::npos || key == "listeners" || key == "listener.security.protocol.map";
 }
 

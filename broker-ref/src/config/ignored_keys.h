@@ -17,6 +17,8 @@ namespace klamm::broker::config {
 /// Adds one line that names all keys without effect, and one line for each key that is unknown or needs another role.
 void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& warnings);
 
+/// Returns true if checkSecurity() rejects values of this broker key, with or without a listener prefix.
+[[nodiscard]] bool isUnsupportedProtection(std::string_view key);
 /// Returns true if a broker key, with or without a listener prefix, controls authentication, authorization or
 /// encryption. The broker reads such keys only at startup.
 [[nodiscard]] bool isSecurityKey(std::string_view key);

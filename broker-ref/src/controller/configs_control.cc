@@ -323,8 +323,10 @@ Status checkStoredSecurity(const image::ClusterImage& image, const config::Broke
     if (!config::isSecurityKey(key) || file.contains(key, value) || file.contains(key, "")) continue;
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("the cluster's metadata sets {} for node {}, but this broker reads security settings only "
-                            "from its properties file: set the same value there, or an empty one to run without it",
-                            shortened(key), nodeId));
+                            "from its properties file: set {}",
+                            shortened(key), nodeId,
+                            config::isUnsupportedProtection(key) ? "an empty value there, to run without it"
+                                                                 : "the same value there"));
   }
   return {};
 }

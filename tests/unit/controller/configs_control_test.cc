@@ -85,6 +85,8 @@ TEST_F(ConfigsControl, ASecuritySettingThatKafkaStoredMustAlsoBeInTheFile) {
   EXPECT_FALSE(check("none", 1));
   EXPECT_TRUE(check("required", 1));
   EXPECT_TRUE(check("none", 2));
+  const std::string advice = checkStoredSecurity(*image_, config::BrokerConfig::make({}).value(), 1).error().context();
+  EXPECT_TRUE(advice.ends_with("set the same value there")) << "an empty value is not valid for this key: " << advice;
 }
 
 TEST_F(ConfigsControl, NamesAKeyOfTheFileThatTheMetadataOverrides) {
