@@ -29,11 +29,12 @@ struct Checkpointer::Contents {
 
 Checkpointer::Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log)
     : disk_(disk), directories_(directories), logs_(logs), log_(std::move(log)) {
-  Entries orphans;
   std::set<TopicPartition> listed;
-  for (LogDirectory& directory : directories_.all()) read(directory, orphans, listed);
-  for (const auto& [partition, offsets] : orphans)
-    if (listed.insert(partition).second) adopt(partition, offsets);
+  for (LogDirectory& directory : directories_.all()) read(directory, listed);
+  for (const auto& [partition, lost] : directories_.lost())  // it may have been put back
+    if (!listed.contains(partition) && lost.logStart > 0) adopt(partition, {.logStart = lost.logStart});
+  for (const auto& [partition, orphan] : orphans_)
+    if (listed.insert(partition).second) adopt(partition, orphan.offsets);
   // A clean shutdown lists every partition. Any other was moved here from a directory whose state is unknown.
   for (LogDirectory& directory : directories_.all()) {
     for (const auto& [partition, offsets] : directory.partitions) {
@@ -49,13 +50,18 @@ void Checkpointer::adopt(const TopicPartition& partition, const CheckpointedOffs
   for (LogDirectory& directory : directories_.all()) {
     if (const auto found = directory.partitions.find(partition); found != directory.partitions.end()) {
       found->second = offsets;
-      return;
+      return noteRemoved(partition);  // so that the start saves the checkpoints
     }
   }
-  directories_.lost().insert(partition);
 }
 
-void Checkpointer::read(LogDirectory& directory, Entries& orphans, std::set<TopicPartition>& listed) {
+void Checkpointer::noteLostPartitions() {
+  for (const auto& [partition, orphan] : std::exchange(orphans_, {}))
+    directories_.lost().try_emplace(partition,
+                                    LostPartition{orphan.directory->id, orphan.offsets.logStart.value_or(0)});
+}
+
+void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& listed) {
   const auto readFile = [&](const char* file, auto field) {
     for (const auto& [name, offset] : readOffsetCheckpoint(disk_, directory.path + file)) {
       const auto partition = partitionOfDirectory(name);
@@ -70,7 +76,8 @@ void Checkpointer::read(LogDirectory& directory, Entries& orphans, std::set<Topi
       directory.cleanEpoch = -1;  // the partition directory was removed externally
       if (partition->topic == kMetadataLogTopic) continue;
       noteRemoved(*partition);
-      if (directory.cleanShutdown) orphans[*partition].*field = offset;
+      if (directory.cleanShutdown)
+        orphans_.try_emplace(*partition, Orphan{&directory}).first->second.offsets.*field = offset;
     }
   };
   readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint);
@@ -117,7 +124,6 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
     if (offsets.highWatermark) highWatermarks.add(partition.topic, partition.partition, *offsets.highWatermark);
   }
   all.files[directory.path + kRecoveryPoints] = std::move(recoveryPoints);
-  if (!directory.holdsPartitions) return;
   all.files[directory.path + kStartOffsets] = std::move(startOffsets);
   all.files[directory.path + kHighWatermarks] = std::move(highWatermarks);
 }

@@ -25,6 +25,9 @@ class Checkpointer {
   /// Reads the checkpoints into LogDirectory::partitions. Finds the partitions that were moved or taken away.
   Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log);
 
+  /// Adds the partitions that were moved or taken away to DirectorySet::lost(). The directories must have their ids.
+  void noteLostPartitions();
+
   /// Includes the metadata log's recovery point in later checkpoints.
   void setMetadataLog(const PartitionLog* log) noexcept { metadataLog_ = log; }
   /// Returns the metadata log's offsets as they were at startup, even if that log is gone.
@@ -43,10 +46,13 @@ class Checkpointer {
 
  private:
   struct Contents;
-  using Entries = std::map<TopicPartition, CheckpointedOffsets>;
+  /// An entry without a partition directory.
+  struct Orphan {
+    const LogDirectory* directory = nullptr;
+    CheckpointedOffsets offsets = {};
+  };
 
-  /// Adds the entries without a partition directory to `orphans`, if they are exact: written at a clean shutdown.
-  void read(LogDirectory& directory, Entries& orphans, std::set<TopicPartition>& listed);
+  void read(LogDirectory& directory, std::set<TopicPartition>& listed);
   void adopt(const TopicPartition& partition, const CheckpointedOffsets& offsets);
   [[nodiscard]] Contents collect();
   void collect(LogDirectory& directory, Contents& all);
@@ -59,6 +65,7 @@ class Checkpointer {
   Log log_;
   const PartitionLog* metadataLog_ = nullptr;
   CheckpointedOffsets metadataOffsets_;
+  std::map<TopicPartition, Orphan> orphans_;  ///< only exact ones, which were written at a clean shutdown
   /// Removed partitions that the checkpoints on disk may still list. Each has a removal number, because a name can be
   /// created and removed again while the checkpoints are being written.
   std::map<TopicPartition, std::uint64_t> stale_;

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
 
-#include "base/text.h"
 #include "log/directory_names.h"
 #include "log/log_loader.h"
 
@@ -14,6 +14,7 @@ namespace {
 
 constexpr const char* kCleanShutdown = "/.kafka_cleanshutdown";
 constexpr const char* kBoot = "/.klamm_boot";
+/// Has one line for each lost partition: its name, the id of its log directory, and its log start offset.
 constexpr const char* kLost = "/.klamm_lost";
 
 }  // namespace
@@ -78,7 +79,8 @@ const LogDirectory* DirectorySet::holderOf(const TopicPartition& partition, cons
     const auto stored = storedTopicId(*options_.disk, holder->pathOf(partition));
     if (stored && *stored == topicId) return holder;
     if (stored && belongsToOtherTopic(*stored, topicId)) continue;
-    if (holder->id == assigned || (assigned.isZero() && best == nullptr)) best = holder;
+    const bool isBlank = stored && !*stored;  // such as one that an operator made to give up a missing replica
+    if (best == nullptr && (holder->id == assigned || assigned.isZero() || isBlank)) best = holder;
   }
   return best;
 }
@@ -102,17 +104,18 @@ Status DirectorySet::readLost() {
   KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(metadata().path + kLost));
   if (!exists) return {};
   KLAMM_TRY_ASSIGN(savedLost_, options_.disk->readText(metadata().path + kLost));
-  for (const std::string& name : splitList(savedLost_)) {
-    const auto partition = partitionOfDirectory(name);
-    const auto holds = [&](const LogDirectory& directory) { return directory.partitions.contains(*partition); };
-    if (partition && std::none_of(directories_.begin(), directories_.end(), holds)) lost_.insert(*partition);
-  }
+  std::istringstream lines(savedLost_);
+  std::int64_t logStart = 0;
+  for (std::string name, id; lines >> name >> id >> logStart;)
+    if (const auto partition = partitionOfDirectory(name))
+      lost_[*partition] = {Uuid::parse(id).value_or(Uuid()), logStart};
   return {};
 }
 
 Status DirectorySet::saveLost() {
   std::string list;
-  for (const TopicPartition& partition : lost_) list += (list.empty() ? "" : ",") + partition.toString();
+  for (const auto& [partition, lost] : lost_)
+    list += fmt::format("{} {} {}\n", partition.toString(), lost.directory.toString(), lost.logStart);
   if (list == savedLost_ || !metadata().online) return {};
   const std::string path = metadata().path + kLost;
   KLAMM_TRY(list.empty() ? options_.disk->remove(path) : options_.disk->replace(path, asBytes(list)));

@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +24,12 @@ struct CheckpointedOffsets {
   std::int64_t recoveryPoint = 0;
   std::optional<std::int64_t> logStart = {};  ///< may be absent if the first segment's name implies it
   std::optional<std::int64_t> highWatermark = {};
+};
+
+/// A partition whose directory left its log directory after a clean shutdown. Threading: value type.
+struct LostPartition {
+  Uuid directory = {};  ///< the log directory that held it
+  std::int64_t logStart = 0;
 };
 
 /// A directory from log.dirs or metadata.log.dir. Each can go offline independently. Threading: as LogManager.
@@ -74,10 +79,10 @@ class DirectorySet {
   [[nodiscard]] Result<LogDirectory*> choose(const TopicPartition& partition, const Uuid& topicId,
                                              const Uuid& assigned);
 
-  /// Returns the partitions whose directories were taken away after a clean shutdown, and have not been seen since.
-  /// They are remembered across restarts.
-  [[nodiscard]] std::set<TopicPartition>& lost() noexcept { return lost_; }
-  [[nodiscard]] const std::set<TopicPartition>& lost() const noexcept { return lost_; }
+  /// Returns the partitions that were lost and have not been opened since. saveLost() keeps them across restarts.
+  [[nodiscard]] std::map<TopicPartition, LostPartition>& lost() noexcept { return lost_; }
+  [[nodiscard]] const std::map<TopicPartition, LostPartition>& lost() const noexcept { return lost_; }
+  /// Writes the list on this thread, if it has changed.
   [[nodiscard]] Status saveLost();
 
   // --- markers -------------------------------------------------------------------------------------------------------
@@ -102,7 +107,7 @@ class DirectorySet {
   std::vector<LogDirectory> directories_;
   std::size_t metadata_ = 0;
   std::vector<std::string> leftovers_;
-  std::set<TopicPartition> lost_;
+  std::map<TopicPartition, LostPartition> lost_;
   std::string savedLost_;  ///< the list on the disk
 };
 

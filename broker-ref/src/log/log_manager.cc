@@ -35,6 +35,7 @@ LogManager::LogManager(const Options& options, DirectorySet directories)
 LogManager::~LogManager() = default;
 
 Status LogManager::beginUse() {
+  checkpointer_.noteLostPartitions();
   KLAMM_TRY(directories_.markInUse());
   if (const Status saved = checkpointer_.hasStaleEntries() ? checkpointer_.saveNow() : Status(); !saved)
     options_.log.warn("{}", saved.error().context());
@@ -67,12 +68,17 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
     open->setConfig(config);
     return open;
   }
-  KLAMM_TRY_ASSIGN(LogDirectory* const directory, directories_.choose(partition, topicId, assigned));
+  KLAMM_TRY_ASSIGN(LogDirectory* const directory,
+                   directories_.choose(partition, topicId, lastPlace(partition, assigned)));
   const auto known = directory->partitions.find(partition);
   const bool isNew = known == directory->partitions.end();
   if (isNew && hasStaleCheckpoint(partition))
     return fail(ErrorCode::KafkaStorageError,
                 "the checkpoints of a deleted topic of this name could not be removed yet");
+  if (isNew) {  // after a crash, the new partition directory must not pass for a lost one that was put back
+    directories_.lost().erase(partition);
+    KLAMM_TRY(directories_.saveLost());
+  }
   static const CheckpointedOffsets kNone;
   const CheckpointedOffsets offsets = isNew ? kNone : known->second;
   PartitionLog::OpenOptions options{.disk = options_.disk,
@@ -125,14 +131,27 @@ std::vector<TopicPartition> LogManager::partitionsOnDisk() const {
   return all;
 }
 
+/// Kafka's reserved ids, such as that for a lost replica, name no particular directory.
+Uuid LogManager::lastPlace(const TopicPartition& partition, const Uuid& assigned) const {
+  const auto lost = directories_.lost().find(partition);
+  return assigned.high == 0 && lost != directories_.lost().end() ? lost->second.directory : assigned;
+}
+
 std::optional<Uuid> LogManager::findDirectory(const TopicPartition& partition, const Uuid& topicId,
                                               const Uuid& assigned) const {
-  const LogDirectory* holder = directories_.holderOf(partition, topicId, assigned);
-  if (holder == nullptr) return std::nullopt;
-  const bool isUnknown = assigned.high == 0;  // Kafka's reserved ids name no particular directory
-  if (holder->id == assigned || isUnknown) return holder->id;
+  const LogDirectory* holder = directories_.holderOf(partition, topicId, lastPlace(partition, assigned));
+  if (holder == nullptr || markOfAbandonedCopy(partition, topicId, assigned)) return std::nullopt;
+  return holder->id;
+}
+
+std::optional<std::string> LogManager::markOfAbandonedCopy(const TopicPartition& partition, const Uuid& topicId,
+                                                           const Uuid& assigned) const {
+  const Uuid place = lastPlace(partition, assigned);
+  const LogDirectory* holder = directories_.holderOf(partition, topicId, place);
+  if (holder == nullptr || holder->id == place || place.high == 0) return std::nullopt;
   const std::string last = readAssignment(*options_.disk, holder->pathOf(partition));
-  return last.empty() || last == assigned.toString() ? std::optional(holder->id) : std::nullopt;
+  if (last.empty() || last == place.toString()) return std::nullopt;
+  return holder->pathOf(partition) + kAssignment;
 }
 
 /// Only a replicated partition is ever copied again, so others need no file.
@@ -194,6 +213,7 @@ void LogManager::housekeep(Executor& worker) {
   remover_.removeLeftovers(worker);
   flusher_.startPass(worker);
   checkpointer_.save(worker, {});
+  if (const Status saved = directories_.saveLost(); !saved) options_.log.warn("{}", saved.error().context());
 }
 
 std::vector<TopicPartition> LogManager::takeOffline(const std::string& path, const Error& why) {

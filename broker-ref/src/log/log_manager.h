@@ -77,14 +77,19 @@ class LogManager {
   [[nodiscard]] std::vector<TopicPartition> partitionsOnDisk() const;
   /// Returns the id of the log directory that holds the partition. Prefers one with the right topic id, then the
   /// assigned one, or any if none is assigned. Ignores the partitions of an earlier topic with the same name, and
-  /// an older copy of a replica whose assigned log directory is missing.
+  /// an abandoned copy: one that was left behind when the replica was copied again to another log directory.
   [[nodiscard]] std::optional<Uuid> findDirectory(const TopicPartition& partition, const Uuid& topicId,
                                                   const Uuid& assigned) const;
+  /// If findDirectory() ignores an abandoned copy, returns the path of the file that gives it away.
+  [[nodiscard]] std::optional<std::string> markOfAbandonedCopy(const TopicPartition& partition, const Uuid& topicId,
+                                                               const Uuid& assigned) const;
   /// Call when the metadata assigns an open partition to the log directory that holds it. Notes this in the partition
   /// directory, so that findDirectory() can later tell a moved replica from an abandoned copy.
   void confirmDirectory(const TopicPartition& partition, bool isReplicated);
   /// See DirectorySet::lost(). Opening, removing or discarding a partition takes it off the list.
-  [[nodiscard]] const std::set<TopicPartition>& lostPartitions() const noexcept { return directories_.lost(); }
+  [[nodiscard]] const std::map<TopicPartition, LostPartition>& lostPartitions() const noexcept {
+    return directories_.lost();
+  }
   void forgetLostPartitions() noexcept { directories_.lost().clear(); }
   [[nodiscard]] const std::vector<LogDirectory>& directories() const noexcept { return directories_.all(); }
   [[nodiscard]] const LogDirectory& metadataDirectory() const noexcept { return directories_.metadata(); }
@@ -126,6 +131,8 @@ class LogManager {
   LogManager(const Options& options, DirectorySet directories);
   /// Returns the first log directory that has a partition directory of this name with no open log, or null.
   [[nodiscard]] LogDirectory* holderOfUnused(const TopicPartition& partition);
+  /// Returns the log directory in which the replica should be, or was before it was lost.
+  [[nodiscard]] Uuid lastPlace(const TopicPartition& partition, const Uuid& assigned) const;
   [[nodiscard]] bool hasOpenedAll(const LogDirectory& directory) const;
 
   Options options_;

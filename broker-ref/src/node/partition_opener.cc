@@ -76,23 +76,31 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
 /// An empty log must not take the place of a replica that the controller may elect.
 bool PartitionOpener::withholdIfGone(const PartitionAssignment& assignment) {
   const TopicPartition& partition = assignment.partition;
-  const bool hasOtherLeader = assignment.leader >= 0 && assignment.leader != context_.nodeId;
-  const bool isLost =
-      context_.logs.lostPartitions().contains(partition) && image::contains(assignment.replicas, context_.nodeId);
-  if (isMissing(assignment.directory, context_.logs)) {
-    if (context_.logs.findDirectory(partition, assignment.topicId, assignment.directory)) return false;
-  } else if (isLost && !hasOtherLeader) {
-    reporter_.add(assignment.topicId, partition.partition, image::kLostDirectory);
-  } else {
+  const log::LogManager& logs = context_.logs;
+  const bool lacksLogDirectory = isMissing(assignment.directory, logs);
+  if (!lacksLogDirectory && !logs.lostPartitions().contains(partition)) return false;
+  if (!image::contains(assignment.replicas, context_.nodeId) || logs.directoryOf(partition) != nullptr ||
+      logs.findDirectory(partition, assignment.topicId, assignment.directory))
     return false;
-  }
+  const bool hasOtherLeader = assignment.leader >= 0 && assignment.leader != context_.nodeId;
+  // A broker that has lost only a partition directory gives up both claims when it registers.
+  const bool isTrusted =
+      lacksLogDirectory && (assignment.isEligible || image::contains(assignment.isr, context_.nodeId));
+  if (hasOtherLeader && !isTrusted) return false;
+  if (!lacksLogDirectory) reporter_.add(assignment.topicId, partition.partition, image::kLostDirectory);
   context_.replicas.takeOffline({partition});
-  if (hasOtherLeader) return true;  // the controller assigns another directory
-  context_.log.error(
-      "{} is offline: its {} is missing. Restart this broker with it in log.dirs. If it is gone, wait for "
-      "another replica to lead, hold an unclean election, or delete the topic",
-      partition.toString(), isLost ? "partition directory" : "log directory");
+  if (!hasOtherLeader) adviseOnMissing(assignment);
   return true;
+}
+
+void PartitionOpener::adviseOnMissing(const PartitionAssignment& assignment) const {
+  const std::string name = assignment.partition.toString();
+  const auto mark = context_.logs.markOfAbandonedCopy(assignment.partition, assignment.topicId, assignment.directory);
+  context_.log.error(
+      "{} is offline: its {} is missing. Restart this broker with it in log.dirs. If it is gone, wait for another "
+      "replica to lead, or let one lead with an unclean election. If there is none, {} and restart this broker",
+      name, context_.logs.lostPartitions().contains(assignment.partition) ? "partition directory" : "log directory",
+      mark ? "accept an older copy: delete " + *mark : "give up the records: create an empty " + name + " in log.dirs");
 }
 
 void PartitionOpener::reportDirectory(const PartitionAssignment& assignment) {

@@ -46,6 +46,7 @@ class PartitionOpener {
  private:
   /// Returns true, and takes the replica offline, if its records are gone and it cannot be copied yet.
   [[nodiscard]] bool withholdIfGone(const PartitionAssignment& assignment);
+  void adviseOnMissing(const PartitionAssignment& assignment) const;
   void reportDirectory(const PartitionAssignment& assignment);
   void retryLater();
   void retryOffline();

@@ -201,6 +201,34 @@ TEST_F(OperatorOfTwoDirectories, APartitionStaysOfflineIfItsOnlyCopyIsRemoved) {
   EXPECT_FALSE(cluster.disk(2).exists("/data/orders-0").value());
 }
 
+TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForALostPartition) {
+  createInSecondDirectory({1, 2});
+  // The replica is copied to the first directory while the second is not mounted.
+  ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/backup"));
+  cluster.toggleDirectory(2, false);
+  cluster.start(2);
+  settle();
+  produce(1, "not in the backup");
+  stop(1);
+  stop(2);
+  // Then the new copy is taken away, and the old one turns up.
+  ASSERT_TRUE(cluster.disk(2).rename("/data/orders-0", "/elsewhere"));
+  cluster.toggleDirectory(2, false);
+  cluster.start(2);
+  cluster.kill(2);
+  ASSERT_TRUE(cluster.disk(2).rename("/backup", "/more/orders-0"));
+  for (const char* assignment : {"the first directory", "lost"}) {
+    cluster.start(2);
+    await("it is live", [&] { return cluster.serves(2); });
+    EXPECT_EQ(cluster.replica(2, kOrders), nullptr) << assignment;
+    stop(2);
+  }
+  cluster.start(1);
+  cluster.start(2);
+  awaitIsr({1, 2});
+  EXPECT_THAT(logOf(2), ElementsAre("kept", "not in the backup"));
+}
+
 TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForAMovedPartition) {
   createInSecondDirectory({1, 2});
   // The replica is copied to the first directory while the second is not mounted.
@@ -257,7 +285,39 @@ TEST_F(OperatorOfTwoDirectories, DeletedRecordsStayDeletedWhenAPartitionIsMoved)
   cluster.start(2);
   settle();
   EXPECT_EQ(replica(2).logStartOffset(), 1);
+  // The same holds if it is away for a while.
+  stop(2);
+  ASSERT_TRUE(cluster.disk(2).rename("/data/orders-0", "/elsewhere"));
+  cluster.start(2);
+  await("it is live", [&] { return cluster.serves(2); });
+  stop(2);
+  ASSERT_TRUE(cluster.disk(2).rename("/elsewhere", "/data/orders-0"));
+  cluster.start(2);
+  settle();
+  EXPECT_EQ(replica(2).logStartOffset(), 1);
 }
+
+/// The parameter says whether the log directory goes too.
+class OperatorWithoutACopy : public OperatorOfTwoDirectories, public testing::WithParamInterface<bool> {};
+
+TEST_P(OperatorWithoutACopy, GivesUpTheRecordsWithAnEmptyPartitionDirectory) {
+  controller().controller.createTopics({{{"first", -1, -1, {{0, {2}}}}}, 1000}, [](const auto&) {});
+  createTopic({2});
+  stop(2);
+  ASSERT_TRUE(cluster.disk(2).removeAll("/more/orders-0"));
+  if (GetParam()) cluster.toggleDirectory(2, false);
+  cluster.start(2);
+  cluster.pass(2s);
+  ASSERT_EQ(state().leader, -1);
+  stop(2);
+  ASSERT_TRUE(cluster.disk(2).createDirectory("/data/orders-0"));
+  cluster.start(2);
+  awaitLeader(2);
+  produce(2, "new");
+  EXPECT_THAT(logOf(2), ElementsAre("new"));
+}
+
+INSTANTIATE_TEST_SUITE_P(LogDirectory, OperatorWithoutACopy, testing::Bool());
 
 TEST_F(OperatorOfTwoDirectories, APartitionThatIsMovedOffAFailedDiskIsRecovered) {
   createInSecondDirectory({2});

@@ -36,22 +36,27 @@ class MixedQuorumTest(SystemTest):
             self.check_logs(quorum)
             self.assertNotRegex(quorum.log_text(THEIRS), "Encountered .*fault")
 
-    def test_kafkas_controller_elects_a_partition_that_was_moved_out_of_a_retired_directory(self):
-        with MixedCluster(1, controllers=1) as quorum:
+    def test_moved_and_lost_partitions_return_under_kafkas_controller(self):
+        with MixedCluster(2, controllers=1) as quorum:
             kept, retired = quorum.data(1), quorum.data(1).with_name("retired")
-            voters = f"controller.quorum.voters=2@{quorum.controller_address(2)}\n"
-            broker = f"process.roles=broker\nlisteners=PLAINTEXT://{quorum.address(1)}\nlog.dirs={kept},{retired}\n"
-            quorum.configure(2, voters)
-            quorum.configure(1, voters + broker)
-            quorum.start(2, 1)
+            for node in quorum.controller_ports:
+                quorum.configure(node, f"controller.quorum.voters={THEIRS}@{quorum.controller_address(THEIRS)}\n")
+            for node in quorum.nodes:
+                quorum.configure(node, f"process.roles=broker\nlisteners=PLAINTEXT://{quorum.address(node)}\n")
+            quorum.configure(1, f"log.dirs={kept},{retired}\n")
+            quorum.start(THEIRS, 1, 2)
             with quorum.connect(1) as wire:
-                self.assertEqual(wire.create("orders", 2), 0)
-            self.wait_until(lambda: any(retired.glob("orders-*")), "a partition is in the second directory")
+                self.assertEqual([wire.create("single", 4), wire.create("copied", 2, replicas=2)], [0, 0])
+            quorum.await_in_sync()
             quorum.stop(1)
-            shutil.move(next(retired.glob("orders-*")), kept)
+            quorum.stop(2)
+            self.assertEqual([len(list(retired.glob(f"{topic}-*"))) for topic in ("single", "copied")], [1, 1])
+            shutil.move(next(retired.glob("single-*")), kept)
+            shutil.rmtree(next(kept.glob("copied-*")))  # the other one goes with its log directory
             quorum.configure(1, f"log.dirs={kept}\n")
             quorum.start(1)
-            quorum.await_in_sync(10)
+            quorum.start(2)
+            quorum.await_in_sync(20)
 
     def is_followed(self, quorum):
         """Returns whether both followers have nearly caught up."""

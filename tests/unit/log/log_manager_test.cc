@@ -410,6 +410,20 @@ TEST_F(LogManagerTest, ARecreatedTopicDoesNotMatchTheOldTopicsDirectory) {
   EXPECT_EQ(manager->findDirectory({"orders", 0}, kTopicId, {}), (Uuid{9, 1}));
 }
 
+TEST_F(LogManagerTest, ForgetsALostPartitionOnceItsTopicIsDeleted) {
+  MemoryDisk disk;
+  auto manager = *open(disk, {"/one"});
+  ASSERT_TRUE(manager->openLog({"orders", 0}, kTopicId, {}));
+  ASSERT_TRUE(manager->close());
+  ASSERT_TRUE(disk.removeAll("/one/orders-0"));
+  manager = *open(disk, {"/one"});
+  ASSERT_EQ(manager->lostPartitions().size(), 1U);
+  ASSERT_TRUE(manager->remove({"orders", 0}, worker_));
+  manager->housekeep(worker_);
+  manager.reset();  // killed
+  EXPECT_TRUE((*open(disk, {"/one"}))->lostPartitions().empty());
+}
+
 TEST(PartitionDirectory, ParsesTopicAndPartitionFromTheName) {
   EXPECT_EQ(partitionOfDirectory("orders-0"), (TopicPartition{"orders", 0}));
   EXPECT_EQ(partitionOfDirectory("my-topic.x_y-12"), (TopicPartition{"my-topic.x_y", 12}));

@@ -158,9 +158,9 @@ class Wire:
     def api_versions(self):
         check(self.request(18, 0, b"").take("h"), "ApiVersions")
 
-    def create(self, topic, partitions, configs=(), timeout_ms=10_000):
+    def create(self, topic, partitions, configs=(), timeout_ms=10_000, replicas=1):
         settings = array([text(key) + text(value) for key, value in configs])
-        topics = array([text(topic) + struct.pack(">ih", partitions, 1) + array([]) + settings])
+        topics = array([text(topic) + struct.pack(">ih", partitions, replicas) + array([]) + settings])
         response = self.request(19, 2, topics + struct.pack(">i?", timeout_ms, False))
         return response.after_throttle_time().only_topic().take("h")
 
