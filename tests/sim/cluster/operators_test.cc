@@ -180,6 +180,17 @@ class OperatorOfTwoDirectories : public Operator {
     produce(replicas[0], "kept");
     stop(2);
   }
+  /// The replica is copied to the first directory while the second is not mounted. The old copy waits in /backup.
+  void abandonACopy() {
+    createInSecondDirectory({1, 2});
+    ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/backup"));
+    cluster.toggleDirectory(2, false);
+    cluster.start(2);
+    settle();
+    produce(1, "not in the backup");
+    stop(1);
+    stop(2);
+  }
 };
 
 TEST_F(OperatorOfTwoDirectories, AnEligibleReplicaInARemovedDirectoryIsCopiedAgain) {
@@ -202,15 +213,7 @@ TEST_F(OperatorOfTwoDirectories, APartitionStaysOfflineIfItsOnlyCopyIsRemoved) {
 }
 
 TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForALostPartition) {
-  createInSecondDirectory({1, 2});
-  // The replica is copied to the first directory while the second is not mounted.
-  ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/backup"));
-  cluster.toggleDirectory(2, false);
-  cluster.start(2);
-  settle();
-  produce(1, "not in the backup");
-  stop(1);
-  stop(2);
+  abandonACopy();
   // Then the new copy is taken away, and the old one turns up.
   ASSERT_TRUE(cluster.disk(2).rename("/data/orders-0", "/elsewhere"));
   cluster.toggleDirectory(2, false);
@@ -230,15 +233,7 @@ TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForALostPartition) {
 }
 
 TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForAMovedPartition) {
-  createInSecondDirectory({1, 2});
-  // The replica is copied to the first directory while the second is not mounted.
-  ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/backup"));
-  cluster.toggleDirectory(2, false);
-  cluster.start(2);
-  settle();
-  produce(1, "not in the backup");
-  stop(1);
-  stop(2);
+  abandonACopy();
   // Then the first directory is replaced, and the old copy turns up.
   ASSERT_TRUE(cluster.disk(2).removeAll("/data"));
   cluster.toggleDirectory(2, false);
