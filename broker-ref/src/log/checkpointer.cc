@@ -31,8 +31,6 @@ Checkpointer::Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs
     : disk_(disk), directories_(directories), logs_(logs), log_(std::move(log)) {
   std::set<TopicPartition> listed;
   for (LogDirectory& directory : directories_.all()) read(directory, listed);
-  for (const auto& [partition, lost] : directories_.lost())  // it may have been put back
-    if (!listed.contains(partition) && lost.logStart > 0) adopt(partition, {.logStart = lost.logStart});
   for (const auto& [partition, orphan] : orphans_)
     if (listed.insert(partition).second) adopt(partition, orphan.offsets);
   // A clean shutdown lists every partition. Any other was moved here from a directory whose state is unknown.
@@ -50,15 +48,14 @@ void Checkpointer::adopt(const TopicPartition& partition, const CheckpointedOffs
   for (LogDirectory& directory : directories_.all()) {
     if (const auto found = directory.partitions.find(partition); found != directory.partitions.end()) {
       found->second = offsets;
-      return noteRemoved(partition);  // so that the start saves the checkpoints
+      return;
     }
   }
 }
 
 void Checkpointer::noteLostPartitions() {
   for (const auto& [partition, orphan] : std::exchange(orphans_, {}))
-    directories_.lost().try_emplace(partition,
-                                    LostPartition{orphan.directory->id, orphan.offsets.logStart.value_or(0)});
+    directories_.lost().try_emplace(partition, orphan.directory->id);
 }
 
 void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& listed) {

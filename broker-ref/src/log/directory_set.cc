@@ -14,7 +14,7 @@ namespace {
 
 constexpr const char* kCleanShutdown = "/.kafka_cleanshutdown";
 constexpr const char* kBoot = "/.klamm_boot";
-/// Has one line for each lost partition: its name, the id of its log directory, and its log start offset.
+/// Has one line for each lost partition: its name and the id of its log directory.
 constexpr const char* kLost = "/.klamm_lost";
 
 }  // namespace
@@ -105,17 +105,14 @@ Status DirectorySet::readLost() {
   if (!exists) return {};
   KLAMM_TRY_ASSIGN(savedLost_, options_.disk->readText(metadata().path + kLost));
   std::istringstream lines(savedLost_);
-  std::int64_t logStart = 0;
-  for (std::string name, id; lines >> name >> id >> logStart;)
-    if (const auto partition = partitionOfDirectory(name))
-      lost_[*partition] = {Uuid::parse(id).value_or(Uuid()), logStart};
+  for (std::string name, id; lines >> name >> id;)
+    if (const auto partition = partitionOfDirectory(name)) lost_[*partition] = Uuid::parse(id).value_or(Uuid());
   return {};
 }
 
 Status DirectorySet::saveLost() {
   std::string list;
-  for (const auto& [partition, lost] : lost_)
-    list += fmt::format("{} {} {}\n", partition.toString(), lost.directory.toString(), lost.logStart);
+  for (const auto& [partition, id] : lost_) list += fmt::format("{} {}\n", partition.toString(), id.toString());
   if (list == savedLost_ || !metadata().online) return {};
   const std::string path = metadata().path + kLost;
   KLAMM_TRY(list.empty() ? options_.disk->remove(path) : options_.disk->replace(path, asBytes(list)));

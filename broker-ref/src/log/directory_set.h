@@ -26,12 +26,6 @@ struct CheckpointedOffsets {
   std::optional<std::int64_t> highWatermark = {};
 };
 
-/// A partition whose directory left its log directory after a clean shutdown. Threading: value type.
-struct LostPartition {
-  Uuid directory = {};  ///< the log directory that held it
-  std::int64_t logStart = 0;
-};
-
 /// A directory from log.dirs or metadata.log.dir. Each can go offline independently. Threading: as LogManager.
 struct LogDirectory {
   std::string path = {};
@@ -79,9 +73,10 @@ class DirectorySet {
   [[nodiscard]] Result<LogDirectory*> choose(const TopicPartition& partition, const Uuid& topicId,
                                              const Uuid& assigned);
 
-  /// Returns the partitions that were lost and have not been opened since. saveLost() keeps them across restarts.
-  [[nodiscard]] std::map<TopicPartition, LostPartition>& lost() noexcept { return lost_; }
-  [[nodiscard]] const std::map<TopicPartition, LostPartition>& lost() const noexcept { return lost_; }
+  /// Returns the partitions that left their log directory after a clean shutdown and have not been opened since, with
+  /// that directory's id. saveLost() keeps them across restarts. An entry may outlive its topic, so it has no offsets.
+  [[nodiscard]] std::map<TopicPartition, Uuid>& lost() noexcept { return lost_; }
+  [[nodiscard]] const std::map<TopicPartition, Uuid>& lost() const noexcept { return lost_; }
   /// Writes the list on this thread, if it has changed.
   [[nodiscard]] Status saveLost();
 
@@ -107,7 +102,7 @@ class DirectorySet {
   std::vector<LogDirectory> directories_;
   std::size_t metadata_ = 0;
   std::vector<std::string> leftovers_;
-  std::map<TopicPartition, LostPartition> lost_;
+  std::map<TopicPartition, Uuid> lost_;
   std::string savedLost_;  ///< the list on the disk
 };
 

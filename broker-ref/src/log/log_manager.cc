@@ -75,10 +75,6 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   if (isNew && hasStaleCheckpoint(partition))
     return fail(ErrorCode::KafkaStorageError,
                 "the checkpoints of a deleted topic of this name could not be removed yet");
-  if (isNew) {  // after a crash, the new partition directory must not pass for a lost one that was put back
-    directories_.lost().erase(partition);
-    KLAMM_TRY(directories_.saveLost());
-  }
   static const CheckpointedOffsets kNone;
   const CheckpointedOffsets offsets = isNew ? kNone : known->second;
   PartitionLog::OpenOptions options{.disk = options_.disk,
@@ -134,7 +130,7 @@ std::vector<TopicPartition> LogManager::partitionsOnDisk() const {
 /// Kafka's reserved ids, such as that for a lost replica, name no particular directory.
 Uuid LogManager::lastPlace(const TopicPartition& partition, const Uuid& assigned) const {
   const auto lost = directories_.lost().find(partition);
-  return assigned.high == 0 && lost != directories_.lost().end() ? lost->second.directory : assigned;
+  return assigned.high == 0 && lost != directories_.lost().end() ? lost->second : assigned;
 }
 
 std::optional<Uuid> LogManager::findDirectory(const TopicPartition& partition, const Uuid& topicId,

@@ -87,9 +87,7 @@ class LogManager {
   /// directory, so that findDirectory() can later tell a moved replica from an abandoned copy.
   void confirmDirectory(const TopicPartition& partition, bool isReplicated);
   /// See DirectorySet::lost(). Opening, removing or discarding a partition takes it off the list.
-  [[nodiscard]] const std::map<TopicPartition, LostPartition>& lostPartitions() const noexcept {
-    return directories_.lost();
-  }
+  [[nodiscard]] const std::map<TopicPartition, Uuid>& lostPartitions() const noexcept { return directories_.lost(); }
   void forgetLostPartitions() noexcept { directories_.lost().clear(); }
   [[nodiscard]] const std::vector<LogDirectory>& directories() const noexcept { return directories_.all(); }
   [[nodiscard]] const LogDirectory& metadataDirectory() const noexcept { return directories_.metadata(); }

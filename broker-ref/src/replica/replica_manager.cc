@@ -181,7 +181,7 @@ void ReplicaManager::discardStrays(const std::function<bool(const TopicPartition
   std::vector<TopicPartition> strays = logs_.doubles();
   for (TopicPartition& partition : logs_.partitionsOnDisk())
     if (!isKnown(partition)) strays.push_back(std::move(partition));
-  for (const auto& [partition, lost] : logs_.lostPartitions())
+  for (const auto& [partition, directory] : logs_.lostPartitions())
     if (!isKnown(partition)) strays.push_back(partition);
   for (const TopicPartition& partition : strays) {
     if (auto discarded = logs_.discard(partition, worker_); !discarded)

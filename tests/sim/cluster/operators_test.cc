@@ -280,16 +280,6 @@ TEST_F(OperatorOfTwoDirectories, DeletedRecordsStayDeletedWhenAPartitionIsMoved)
   cluster.start(2);
   settle();
   EXPECT_EQ(replica(2).logStartOffset(), 1);
-  // The same holds if it is away for a while.
-  stop(2);
-  ASSERT_TRUE(cluster.disk(2).rename("/data/orders-0", "/elsewhere"));
-  cluster.start(2);
-  await("it is live", [&] { return cluster.serves(2); });
-  stop(2);
-  ASSERT_TRUE(cluster.disk(2).rename("/elsewhere", "/data/orders-0"));
-  cluster.start(2);
-  settle();
-  EXPECT_EQ(replica(2).logStartOffset(), 1);
 }
 
 /// The parameter says whether the log directory goes too.

@@ -424,6 +424,17 @@ TEST_F(LogManagerTest, ForgetsALostPartitionOnceItsTopicIsDeleted) {
   EXPECT_TRUE((*open(disk, {"/one"}))->lostPartitions().empty());
 }
 
+TEST_F(LogManagerTest, DoesNotApplyALostPartitionsLogStartToALaterTopic) {
+  MemoryDisk disk;
+  ASSERT_TRUE((*open(disk, {"/one"}))->close());
+  disk.put("/one/log-start-offset-checkpoint", "0\n1\norders 0 3\n");
+  ASSERT_TRUE((*open(disk, {"/one"}))->close());
+  ASSERT_TRUE(disk.createDirectory("/one/orders-0"));  // such as a copy from another broker
+  const auto manager = *open(disk, {"/one"});
+  ASSERT_EQ(manager->lostPartitions().size(), 1U);
+  EXPECT_EQ(manager->openLog({"orders", 0}, kTopicId, {}).value()->logStartOffset(), 0);
+}
+
 TEST(PartitionDirectory, ParsesTopicAndPartitionFromTheName) {
   EXPECT_EQ(partitionOfDirectory("orders-0"), (TopicPartition{"orders", 0}));
   EXPECT_EQ(partitionOfDirectory("my-topic.x_y-12"), (TopicPartition{"my-topic.x_y", 12}));
