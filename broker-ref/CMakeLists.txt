@@ -3,6 +3,7 @@ set(public ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
 klamm_layer(klamm_work ${src}/work INCLUDES ${src} DEPENDS klamm_net)
 klamm_layer(klamm_log ${src}/log INCLUDES ${public} ${src} DEPENDS klamm_base klamm_record klamm_protocol klamm_work)
+target_include_directories(klamm_log SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS})
 klamm_layer(klamm_raft ${src}/raft DEPENDS klamm_log klamm_net PRIVATE nlohmann_json::nlohmann_json)
 klamm_layer(klamm_config ${src}/config INCLUDES ${src} DEPENDS klamm_base)
 klamm_layer(klamm_image ${src}/image INCLUDES ${src} DEPENDS klamm_base klamm_protocol)

@@ -98,6 +98,18 @@ struct Broker::Parts {
     return std::make_unique<ThreadExecutor>([this](ThreadExecutor::Task task) { (void)loop->post(std::move(task)); });
   }
 
+  [[nodiscard]] Executor& cleanerAt(std::size_t index) {
+    while (cleaners.size() <= index) cleaners.push_back(makeWorker());
+    return *cleaners[index];
+  }
+  /// Finishes the queued jobs. The worker threads must end before the node is destroyed.
+  void endWorkers() {
+    cleaners.clear();
+    compute.reset();
+    quorumWorker.reset();
+    worker.reset();
+  }
+
   const BrokerOptions& options;
   std::atomic<bool> isEnding = false;  ///< an injected disk delay must not hold up shutdown
   std::unique_ptr<log::Disk> disk;
@@ -106,6 +118,7 @@ struct Broker::Parts {
   std::unique_ptr<Executor> worker;
   std::unique_ptr<Executor> compute;  ///< for CPU-heavy work
   std::unique_ptr<Executor> quorumWorker;
+  std::vector<std::unique_ptr<Executor>> cleaners;
   Log log;
   std::unique_ptr<Node> node;
   std::unique_ptr<server::RequestHook> hook = faults::makeRequestFaults(*loop, options.faults);
@@ -223,6 +236,7 @@ Status Broker::run(const std::string& voters) {
                                             .random = systemRandom(),
                                             .compute = parts.compute.get(),
                                             .quorumWorker = hasPeers ? parts.quorumWorker.get() : nullptr,
+                                            .cleanerAt = std::bind_front(&Parts::cleanerAt, &parts),
                                             .log = parts.log,
                                             .endpoints = endpointsOf(parts.server.get(), false),
                                             .defaultHosts = std::move(hosts),
@@ -323,9 +337,7 @@ Status Broker::stop(bool handsOver) {
   Parts& parts = *parts_;
   parts.server.reset();
   parts.controllerServer.reset();
-  parts.compute.reset();
-  parts.quorumWorker.reset();
-  parts.worker.reset();  // finishes the queued tasks
+  parts.endWorkers();
   const Status closed = parts.node->closeLogs();
   parts_.reset();
   return closed;
@@ -339,9 +351,7 @@ void Broker::abandon() {
   endLoop();
   parts_->server.reset();
   parts_->controllerServer.reset();
-  parts_->compute.reset();  // the worker threads must end before the node is destroyed
-  parts_->quorumWorker.reset();
-  parts_->worker.reset();
+  parts_->endWorkers();
   parts_.reset();
 }
 

@@ -58,6 +58,7 @@ if(KLAMM_BUILD_BROKER OR KLAMM_BUILD_TOOLS OR KLAMM_BUILD_TESTS)
   klamm_require(CLI11 libcli11-dev TARGET CLI11::CLI11)
   find_package(nlohmann_json QUIET)
   klamm_require(nlohmann-json nlohmann-json3-dev TARGET nlohmann_json::nlohmann_json)
+  klamm_require_module(xxHash libxxhash-dev XXHASH libxxhash)  # only its header is used
 endif()
 if(KLAMM_BUILD_BROKER)
   # vcpkg and Conan ship cpp-httplib as a header with a CMake package. Debian ships a shared library with a pkg-config file.

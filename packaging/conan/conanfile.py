@@ -64,6 +64,7 @@ class KlammConan(ConanFile):
         if self.options.with_broker or self.options.with_tools:
             self.requires("cli11/2.3.2", visible=False)
             self.requires("nlohmann_json/3.11.3", visible=False)
+            self.requires("xxhash/0.8.2", visible=False)
         if self.options.with_broker:
             self.requires("cpp-httplib/0.14.1", visible=False)
 
@@ -118,7 +119,7 @@ class KlammConan(ConanFile):
         ]
         inside = ["asio::asio", "tl-expected::tl-expected"]
         if self.options.with_broker or self.options.with_tools:
-            inside += ["cli11::cli11", "nlohmann_json::nlohmann_json"]
+            inside += ["cli11::cli11", "nlohmann_json::nlohmann_json", "xxhash::xxhash"]
         client.requires = needed + inside
         if self.options.with_broker:
             broker = self.cpp_info.components["broker"]

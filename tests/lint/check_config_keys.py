@@ -17,13 +17,14 @@ NOT_READERS = {"file_check.cc", "ignored_keys.cc", "configs_control.cc", "effect
 READ_INDIRECTLY = {
     "follower.replication.throttled.replicas",
     "leader.replication.throttled.replicas",
+    "log.retention.hours",
+    "log.retention.minutes",
     "log.roll.hours",
     "log.roll.jitter.hours",
     "ssl.keystore.type",
     "ssl.truststore.type",
 }
 NAMED_WITHOUT_EFFECT = {
-    "cleanup.policy",  # requires keys and limits DeleteRecords, but nothing is deleted or compacted
     "compression.type",  # only set on internal topics
     "config.providers",  # only makes the broker reject placeholders
     "sasl.server.max.receive.size",  # no listener can use SASL
@@ -38,7 +39,7 @@ def main():
     assert len(rows) == table.count("\nKLAMM_"), "a row was not understood"
     read = (set(re.findall(r'"([a-z][\w.]+)"', code)) | READ_INDIRECTLY) - NAMED_WITHOUT_EFFECT
     dynamic = {synonym for kind, name, _, synonym in rows if kind == "TOPIC" and name in read}
-    dynamic |= set(re.findall(r'findBrokerRow\("([^"]+)"\)', code))
+    dynamic |= set(re.findall(r'(?:findBrokerRow|brokerNumber|brokerReal)\("([^"]+)"\)', code))
     problems = []
     for kind, name, acts, update in rows:
         expected = ["NotYet", "NotNeeded", "Rejected"]

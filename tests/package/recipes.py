@@ -31,6 +31,7 @@ LIBRARIES = {
     "Snappy": ("snappy", "snappy"),
     "CLI11": ("cli11", "cli11"),
     "nlohmann_json": ("nlohmann-json", "nlohmann_json"),
+    "XXHASH": ("xxhash", "xxhash"),
     "httplib": ("cpp-httplib", "cpp-httplib"),
     "KLAMM_HTTPLIB": ("cpp-httplib", "cpp-httplib"),
     "asio": ("asio", "asio"),

@@ -3,6 +3,8 @@
 #include <array>
 #include <charconv>
 
+#include "base/text.h"
+
 namespace klamm::broker::controller {
 namespace {
 
@@ -96,6 +98,18 @@ std::int64_t ConfigView::topicNumber(config::TopicKey key, const image::ConfigMa
   std::int64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);
   return number;
+}
+
+double ConfigView::topicReal(config::TopicKey key, const image::ConfigMap& own) const {
+  return parseDecimal<double>(topicText(key, own)).value_or(0);
+}
+
+std::int64_t ConfigView::brokerNumber(config::BrokerKey key) const {
+  return parseDecimal<std::int64_t>(brokerConfig(key.row()).value().value_or("")).value_or(0);
+}
+
+double ConfigView::brokerReal(config::BrokerKey key) const {
+  return parseDecimal<double>(brokerConfig(key.row()).value().value_or("")).value_or(0);
 }
 
 }  // namespace klamm::broker::controller

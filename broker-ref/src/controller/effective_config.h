@@ -54,6 +54,9 @@ class ConfigView {
   [[nodiscard]] std::vector<EffectiveConfig> topicConfigs(const image::ConfigMap& own) const;
   /// Faster lookups that return only the value.
   [[nodiscard]] std::int64_t topicNumber(config::TopicKey key, const image::ConfigMap& own) const;
+  [[nodiscard]] double topicReal(config::TopicKey key, const image::ConfigMap& own) const;
+  [[nodiscard]] std::int64_t brokerNumber(config::BrokerKey key) const;
+  [[nodiscard]] double brokerReal(config::BrokerKey key) const;
   [[nodiscard]] std::string topicText(config::TopicKey key, const image::ConfigMap& own) const;
 
  private:

@@ -48,6 +48,7 @@ Result<std::int64_t> ReplicaPartitionWriter::append(std::int32_t partition, cons
 
 void ReplicaPartitionWriter::listen(std::int32_t partition, CommitListener* listener) {
   const auto found = find(partition);
+  if (found) (*found)->compaction().isHeld = false;
   if (const auto it = forwarders_.find(partition); it != forwarders_.end()) {
     it->second->forget();
     if (found) (*found)->removeListener(it->second.get());
@@ -77,6 +78,7 @@ Result<std::int64_t> ReplicaPartitionWriter::read(std::int32_t partition, std::i
     return {};
   });
   if (!walked && !enough) return fail(walked.error());
+  found->compaction().isHeld = next != offset;  // until the load ends, or listen() abandons it
   return next;
 }
 

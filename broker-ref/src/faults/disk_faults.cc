@@ -116,6 +116,13 @@ class GatedDisk final : public log::Disk {
   Status createDirectory(const std::string& path) override { return pass(&Disk::createDirectory, path); }
   Result<std::vector<log::DirectoryEntry>> list(const std::string& path) override { return pass(&Disk::list, path); }
   Result<bool> exists(const std::string& path) override { return pass(&Disk::exists, path); }
+  Result<std::int64_t> modificationTime(const std::string& path) override {
+    return pass(&Disk::modificationTime, path);
+  }
+  Status setModificationTime(const std::string& path, std::int64_t millis) override {
+    KLAMM_TRY(gate_.access(path));
+    return real_->setModificationTime(path, millis);
+  }
   Result<std::unique_ptr<log::DirectoryLock>> lock(const std::string& path) override { return pass(&Disk::lock, path); }
 
  private:

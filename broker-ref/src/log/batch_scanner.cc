@@ -13,11 +13,16 @@ constexpr std::size_t kHeaderWindow = 4096;
 constexpr std::size_t kBatchWindow = 1U << 20;
 }  // namespace
 
+BatchScanner::BatchScanner(const File& file, std::uint64_t position, std::uint64_t end, Mode mode,
+                           std::size_t windowBytes) noexcept
+    : file_(&file), position_(position), end_(end), mode_(mode), windowBytes_(windowBytes) {
+  if (windowBytes == 0) windowBytes_ = mode == kHeadersOnly ? kHeaderWindow : kBatchWindow;
+}
+
 Result<BytesView> BatchScanner::window(std::uint64_t position, std::size_t atLeast) {
   if (position < bufferStart_ || position + atLeast > bufferStart_ + buffered_) {
-    const std::size_t usual = mode_ == kHeadersOnly ? kHeaderWindow : kBatchWindow;
     const std::size_t wanted =
-        static_cast<std::size_t>(std::min<std::uint64_t>(end_ - position, std::max(usual, atLeast)));
+        static_cast<std::size_t>(std::min<std::uint64_t>(end_ - position, std::max(windowBytes_, atLeast)));
     if (buffer_.size() < wanted) buffer_.resize(wanted);
     KLAMM_TRY_ASSIGN(buffered_, file_->readAt(position, std::span(buffer_).first(wanted)));
     bufferStart_ = position;

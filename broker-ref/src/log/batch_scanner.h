@@ -24,17 +24,12 @@ class BatchScanner {
   struct Found {
     record::BatchHeader header = {};
     std::uint64_t position = 0;
-    [[nodiscard]] BatchPlace place() const noexcept {
-      return {.baseOffset = header.baseOffset,
-              .lastOffset = header.lastOffset(),
-              .maxTimestamp = header.maxTimestamp,
-              .position = static_cast<std::uint32_t>(position),
-              .size = static_cast<std::uint32_t>(header.sizeInBytes())};
-    }
+    [[nodiscard]] BatchPlace place() const noexcept { return BatchPlace::of(header, position); }
   };
 
-  BatchScanner(const File& file, std::uint64_t position, std::uint64_t end, Mode mode) noexcept
-      : file_(&file), position_(position), end_(end), mode_(mode) {}
+  /// Reads `windowBytes` at a time; 0 selects a size that suits the mode.
+  BatchScanner(const File& file, std::uint64_t position, std::uint64_t end, Mode mode,
+               std::size_t windowBytes = 0) noexcept;
 
   /// Returns the next batch, or nullopt at the end or a truncated batch. Fails with CorruptMessage on invalid bytes.
   [[nodiscard]] Result<std::optional<Found>> next();
@@ -50,6 +45,7 @@ class BatchScanner {
   std::uint64_t position_;
   std::uint64_t end_;
   Mode mode_;
+  std::size_t windowBytes_;
   std::vector<std::byte> buffer_;
   std::uint64_t bufferStart_ = 0;
   std::size_t buffered_ = 0;

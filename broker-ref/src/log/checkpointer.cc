@@ -11,6 +11,7 @@ namespace {
 constexpr const char* kRecoveryPoints = "/recovery-point-offset-checkpoint";
 constexpr const char* kStartOffsets = "/log-start-offset-checkpoint";
 constexpr const char* kHighWatermarks = "/replication-offset-checkpoint";
+constexpr const char* kCleanerOffsets = "/cleaner-offset-checkpoint";
 
 }  // namespace
 
@@ -80,6 +81,21 @@ void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& liste
   readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint);
   readFile(kStartOffsets, &CheckpointedOffsets::logStart);
   readFile(kHighWatermarks, &CheckpointedOffsets::highWatermark);
+  readCleanerOffsets(directory);
+}
+
+/// Apache Kafka can leave entries of removed partitions in this file, so they are no evidence of a lost directory.
+void Checkpointer::readCleanerOffsets(LogDirectory& directory) {
+  directory.hasCleanerCheckpoint = disk_.exists(directory.path + kCleanerOffsets).value_or(true);
+  if (!directory.hasCleanerCheckpoint) return;
+  for (const auto& [name, offset] : readOffsetCheckpoint(disk_, directory.path + kCleanerOffsets)) {
+    const auto partition = partitionOfDirectory(name);
+    if (!partition) continue;
+    if (const auto found = directory.partitions.find(*partition); found != directory.partitions.end())
+      found->second.cleanedUpTo = offset;
+    else
+      noteRemoved(*partition);
+  }
 }
 
 Checkpointer::Contents Checkpointer::collect() {
@@ -94,7 +110,7 @@ Checkpointer::Contents Checkpointer::collect() {
 }
 
 void Checkpointer::collect(LogDirectory& directory, Contents& all) {
-  OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks;
+  OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks, cleanerOffsets;
   if (&directory == &directories_.metadata()) {
     // Records past the high watermark may be truncated and replaced by unsynced ones.
     const std::int64_t point = metadataLog_ != nullptr
@@ -114,12 +130,16 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
       if (!log->isStartInDoubt())
         offsets = {.recoveryPoint = log->recoveryPoint(), .logStart = start > 0 ? std::optional(start) : std::nullopt};
       offsets.highWatermark = log->highWatermark();
+      offsets.cleanedUpTo = log->cleanedUpTo();
       if (start > 0 && log->hasSegmentsBelow(start)) all.starts[partition] = start;
     }
     recoveryPoints.add(partition.topic, partition.partition, offsets.recoveryPoint);
     if (offsets.logStart) startOffsets.add(partition.topic, partition.partition, *offsets.logStart);
     if (offsets.highWatermark) highWatermarks.add(partition.topic, partition.partition, *offsets.highWatermark);
+    if (offsets.cleanedUpTo > 0) cleanerOffsets.add(partition.topic, partition.partition, offsets.cleanedUpTo);
+    directory.hasCleanerCheckpoint |= offsets.cleanedUpTo > 0;
   }
+  if (directory.hasCleanerCheckpoint) all.files[directory.path + kCleanerOffsets] = std::move(cleanerOffsets);
   all.files[directory.path + kRecoveryPoints] = std::move(recoveryPoints);
   all.files[directory.path + kStartOffsets] = std::move(startOffsets);
   all.files[directory.path + kHighWatermarks] = std::move(highWatermarks);
@@ -143,7 +163,7 @@ void Checkpointer::save(Executor& worker, Done done) {
       noteSaved(saving->contents);
     else
       log_.warn("{}", saved.error().context());
-    dropHiddenSegments(saving->contents);
+    dropHiddenSegments(saving->contents, saved.has_value());
     if (saving->done) saving->done();
   };
   if (saving->contents.files.empty()) return finish(Status());
@@ -159,11 +179,14 @@ void Checkpointer::noteSaved(const Contents& contents) {
 }
 
 /// Runs even if the disk was too full to save the checkpoints, because nothing else would free space.
-void Checkpointer::dropHiddenSegments(const Contents& contents) {
+void Checkpointer::dropHiddenSegments(const Contents& contents, bool areSaved) {
   for (const auto& [partition, start] : contents.starts) {
     PartitionLog* log = findLog(logs_, partition);
     if (log == nullptr || log->failure()) continue;
-    if (const Status dropped = log->dropSegmentsBelow(std::min(start, log->logStartOffset())); !dropped)
+    std::int64_t limit = std::min(start, log->logStartOffset());
+    // Once a segment is gone, only the snapshot that follows it knows its producers.
+    if (areSaved) limit = std::min(limit, log->producers().firstUnsyncedSnapshot() - 1);
+    if (const Status dropped = log->dropSegmentsBelow(limit); !dropped)
       log_.warn("{}: {}", log->name(), dropped.error().context());
   }
 }

@@ -1,5 +1,5 @@
 #pragma once
-// Keeps each log directory's checkpoints of recovery points, log start offsets and high watermarks.
+// Keeps each log directory's checkpoints of recovery points, log start offsets, high watermarks and compaction.
 
 #include <cstdint>
 #include <map>
@@ -53,11 +53,12 @@ class Checkpointer {
   };
 
   void read(LogDirectory& directory, std::set<TopicPartition>& listed);
+  void readCleanerOffsets(LogDirectory& directory);
   void adopt(const TopicPartition& partition, const CheckpointedOffsets& offsets);
   [[nodiscard]] Contents collect();
   void collect(LogDirectory& directory, Contents& all);
   void noteSaved(const Contents& contents);
-  void dropHiddenSegments(const Contents& contents);
+  void dropHiddenSegments(const Contents& contents, bool areSaved);
 
   Disk& disk_;
   DirectorySet& directories_;

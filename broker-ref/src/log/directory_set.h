@@ -24,6 +24,7 @@ struct CheckpointedOffsets {
   std::int64_t recoveryPoint = 0;
   std::optional<std::int64_t> logStart = {};  ///< may be absent if the first segment's name implies it
   std::optional<std::int64_t> highWatermark = {};
+  std::int64_t cleanedUpTo = 0;
 };
 
 /// A directory from log.dirs or metadata.log.dir. Each can go offline independently. Threading: as LogManager.
@@ -31,11 +32,12 @@ struct LogDirectory {
   std::string path = {};
   Uuid id = {};  ///< directory.id of meta.properties
   bool online = true;
-  bool holdsPartitions = true;   ///< false for a metadata.log.dir that is not in log.dirs
-  bool cleanShutdown = false;    ///< it had the clean shutdown marker when opened
-  std::int64_t cleanEpoch = -1;  ///< the broker epoch in that marker
-  bool powerLost = true;         ///< the machine may have rebooted since its last use
-  bool needsRecovery = false;    ///< one of its logs could not be opened or closed
+  bool holdsPartitions = true;        ///< false for a metadata.log.dir that is not in log.dirs
+  bool cleanShutdown = false;         ///< it had the clean shutdown marker when opened
+  std::int64_t cleanEpoch = -1;       ///< the broker epoch in that marker
+  bool powerLost = true;              ///< the machine may have rebooted since its last use
+  bool needsRecovery = false;         ///< one of its logs could not be opened or closed
+  bool hasCleanerCheckpoint = false;  ///< the file is written only once a log here has been compacted
   std::unique_ptr<DirectoryLock> lock = {};
   std::map<TopicPartition, CheckpointedOffsets> partitions = {};  ///< those that have a partition directory here
 

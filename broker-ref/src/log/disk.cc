@@ -232,6 +232,18 @@ class SystemDisk final : public Disk {
     return found;
   }
 
+  Result<std::int64_t> modificationTime(const std::string& path) override {
+    struct stat info{};
+    if (::stat(path.c_str(), &info) != 0) return watch_->failed("cannot stat", path, errno);
+    return std::int64_t{info.st_mtim.tv_sec} * 1000 + info.st_mtim.tv_nsec / 1'000'000;
+  }
+  Status setModificationTime(const std::string& path, std::int64_t millis) override {
+    const timespec times[] = {{0, UTIME_OMIT}, {millis / 1000, millis % 1000 * 1'000'000}};
+    // Some shared file systems do not allow this. Records without timestamps then only expire later.
+    if (::utimensat(AT_FDCWD, path.c_str(), times, 0) == 0 || errno == EPERM || errno == ENOTSUP) return {};
+    return watch_->failed("cannot set the time of", path, errno);
+  }
+
   Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) override {
     const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (descriptor < 0) return watch_->failed("cannot open", path, errno);

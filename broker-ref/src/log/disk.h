@@ -79,6 +79,9 @@ class Disk {
   /// Lists a directory's entries, sorted by name.
   [[nodiscard]] virtual Result<std::vector<DirectoryEntry>> list(const std::string& path) = 0;
   [[nodiscard]] virtual Result<bool> exists(const std::string& path) = 0;
+  /// Returns when a file was last written, in milliseconds since the Unix epoch.
+  [[nodiscard]] virtual Result<std::int64_t> modificationTime(const std::string& path) = 0;
+  [[nodiscard]] virtual Status setModificationTime(const std::string& path, std::int64_t millis) = 0;
   /// Locks `path`, creating it if necessary. Fails if any process, including this one, holds the lock.
   [[nodiscard]] virtual Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) = 0;
 

@@ -21,7 +21,15 @@ struct LogConfig {
   std::int64_t messageTimestampBeforeMaxMs = std::numeric_limits<std::int64_t>::max();
   std::int64_t messageTimestampAfterMaxMs = 3'600'000;
   std::int32_t minInSyncReplicas = 1;
-  bool compact = false;  ///< cleanup.policy includes "compact", so records need a key
+  bool compact = false;                    ///< cleanup.policy includes "compact", so records need a key
+  bool deletes = true;                     ///< cleanup.policy includes "delete", so the retention limits apply
+  std::int64_t retentionMs = 604'800'000;  ///< negative: no limit
+  std::int64_t retentionBytes = -1;        ///< negative: no limit
+  std::int64_t deleteRetentionMs = 86'400'000;
+  double minCleanableDirtyRatio = 0.5;
+  std::int64_t minCompactionLagMs = 0;
+  std::int64_t maxCompactionLagMs = std::numeric_limits<std::int64_t>::max();
+  std::int64_t fileDeleteDelayMs = 60'000;
   std::int64_t producerIdExpirationMs = 86'400'000;
 };
 

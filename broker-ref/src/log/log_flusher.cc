@@ -15,6 +15,16 @@ void LogFlusher::startPass(Executor& worker) {
   if (!isFlushing_ && !logs_.empty()) flushFrom(logs_.begin()->first, worker);
 }
 
+void LogFlusher::removeDeletedFiles(OpenLog& open, std::int64_t nowMillis, Executor& worker) {
+  auto& files = open.deletedFiles;
+  for (std::string& file : open.log->takeDeletedFiles()) files.emplace_back(nowMillis, std::move(file));
+  if (!open.directory->online) return;
+  auto due = files.begin();
+  for (; due != files.end() && nowMillis - due->first >= open.log->config().fileDeleteDelayMs; ++due)
+    worker.run([disk = &disk_, file = std::move(due->second)] { return disk->remove(file); }, [](const Status&) {});
+  files.erase(files.begin(), due);
+}
+
 void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
   struct Flush {
     std::vector<TopicPartition> partitions;
@@ -32,8 +42,8 @@ void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
     }
     PartitionLog& log = *place->second.log;
     log.expireProducers(now);
-    for (std::string& file : log.takeDeletedFiles())
-      worker.run([disk = &disk_, file = std::move(file)] { return disk->remove(file); }, [](const Status&) {});
+    removeDeletedFiles(place->second, now, worker);
+    if (log.logStartOffset() == log.logEndOffset()) (void)log.roll(clock_->wallMillis());  // the next pass retries
     auto job = log.prepareFlush(FlushScope::RolledSegments);
     if (!job) continue;
     flush->partitions.push_back(place->first);

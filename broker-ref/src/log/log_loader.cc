@@ -36,7 +36,7 @@ bool areNearlyEqual(const Uuid& one, const Uuid& other) {
   return different <= 1;
 }
 
-/// Compaction leaves gaps between segments. Only Apache Kafka compacts, and its cleaner records its progress.
+/// Apache Kafka's cleaner leaves gaps between segments, below the progress that it records. Ours leaves none.
 bool mayBeCompacted(const PartitionLog::OpenOptions& options, std::int64_t gapStart, std::int64_t gapEnd) {
   const std::string logDirectory = options.directory.substr(0, options.directory.rfind('/'));
   const std::string progress = logDirectory + "/cleaner-offset-checkpoint";
@@ -64,7 +64,10 @@ Status LogLoader::load() {
   KLAMM_TRY(log_.disk_.createDirectory(log_.directory_));
   KLAMM_TRY(checkTopicId());
   KLAMM_TRY_ASSIGN(auto entries, log_.disk_.list(log_.directory_));
-  KLAMM_TRY(finishSwaps(entries));
+  KLAMM_TRY_ASSIGN(const bool hadSwap, recoverSwap(log_.disk_, log_.directory_, entries, log_.log_));
+  if (hadSwap) {
+    KLAMM_TRY_ASSIGN(entries, log_.disk_.list(log_.directory_));
+  }
   KLAMM_TRY(removeLeftovers(entries));
   KLAMM_TRY(openSegments(entries));
   log_.logStartOffset_ = std::max(options_.logStartOffset, log_.segments_.begin()->first);
@@ -109,25 +112,6 @@ Status LogLoader::checkTopicId() {
   ++log_.nameChanges_;  // the next flush syncs it before the recovery point moves
   return log_.disk_.write(
       path, asBytes(std::string_view(fmt::format("version: 0\n{}{}", kTopicIdLine, log_.topicId_.toString()))));
-}
-
-Status LogLoader::finishSwaps(std::vector<DirectoryEntry>& entries) {
-  // Kafka's cleaner renames the old segments to .deleted before it renames the merged .swap file. If the old segments
-  // are gone, the .swap file is the only copy of the records.
-  bool renamed = false;
-  for (const DirectoryEntry& entry : entries) {
-    const auto base = entry.isDirectory ? std::nullopt : offsetOfFileName(entry.name, ".log.swap");
-    if (!base) continue;
-    const std::string target = log_.directory_ + "/" + segmentFileName(*base, ".log");
-    KLAMM_TRY_ASSIGN(const bool exists, log_.disk_.exists(target));
-    if (exists) continue;
-    log_.log_.info("{}: finishing the swap of segment {}", log_.name_, *base);
-    KLAMM_TRY(log_.disk_.rename(log_.directory_ + "/" + entry.name, target));
-    renamed = true;
-  }
-  if (!renamed) return {};
-  KLAMM_TRY_ASSIGN(entries, log_.disk_.list(log_.directory_));
-  return {};
 }
 
 Status LogLoader::removeLeftovers(std::vector<DirectoryEntry>& entries) {

@@ -39,7 +39,6 @@ class LogLoader {
   [[nodiscard]] static Status replayProducers(PartitionLog& log, Segment& segment, std::uint64_t position);
   [[nodiscard]] Status loadTransactionIndexes(const std::vector<DirectoryEntry>& entries);
   [[nodiscard]] Status checkTopicId();
-  [[nodiscard]] Status finishSwaps(std::vector<DirectoryEntry>& entries);
   [[nodiscard]] Status removeLeftovers(std::vector<DirectoryEntry>& entries);
   [[nodiscard]] Status openSegments(const std::vector<DirectoryEntry>& entries);
   [[nodiscard]] Status recoverTail();

@@ -102,6 +102,7 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   if (!isNew) (void)(*log)->setHighWatermark(offsets.highWatermark.value_or((*log)->logStartOffset()));
   directory->partitions.try_emplace(partition);
   PartitionLog* opened = log->get();
+  if (offsets.cleanedUpTo <= opened->logEndOffset()) opened->setCleanedUpTo(offsets.cleanedUpTo);
   opened->setStartInDoubt(hasLostStart(*opened, offsets));
   directories_.lost().erase(partition);
   logs_.emplace(partition, OpenLog{*std::move(log), directory});

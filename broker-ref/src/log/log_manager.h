@@ -28,6 +28,7 @@ namespace klamm::broker::log {
 ///
 ///     <log.dir>/.lock  .kafka_cleanshutdown  .klamm_boot  .klamm_lost  meta.properties
 ///              recovery-point-offset-checkpoint  log-start-offset-checkpoint  replication-offset-checkpoint
+///              cleaner-offset-checkpoint
 ///              orders-0/  orders-1/  payments-0.<uuid>-delete/  users-0.<uuid>-stray/
 ///
 /// Each other job has its own class: DirectorySet (locks, markers, placement), Checkpointer, PartitionRemover and
@@ -101,7 +102,7 @@ class LogManager {
   [[nodiscard]] bool hasStaleCheckpoint(const TopicPartition& partition) const {
     return checkpointer_.isStale(partition);
   }
-  /// Writes the three checkpoints on the worker if they changed. Calls `done` on this thread, even after a failure.
+  /// Writes the checkpoints on the worker if they changed. Calls `done` on this thread, even after a failure.
   void saveCheckpoints(Executor& worker, Checkpointer::Done done) { checkpointer_.save(worker, std::move(done)); }
   /// Writes the checkpoints on this thread. Slow.
   [[nodiscard]] Status saveCheckpointsNow() { return checkpointer_.saveNow(); }

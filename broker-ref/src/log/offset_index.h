@@ -35,6 +35,7 @@ class IndexFile {
   /// Returns true if the file existed and was complete and readable.
   [[nodiscard]] bool isSound();
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
+  void setPath(std::string path) { path_ = std::move(path); }
   /// Discards the in-memory state. The next use reloads the file.
   void forget();
 

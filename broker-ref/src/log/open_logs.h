@@ -3,8 +3,12 @@
 
 #include <klamm/record.h>
 
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "log/directory_set.h"
 #include "log/partition_log.h"
@@ -16,6 +20,8 @@ struct OpenLog {
   std::unique_ptr<PartitionLog> log;
   LogDirectory* directory;
   bool isConfirmed = false;  ///< see LogManager::confirmDirectory()
+  /// The ".deleted" files that wait for file.delete.delay.ms, with the time when they began to. Oldest first.
+  std::vector<std::pair<std::int64_t, std::string>> deletedFiles = {};
 };
 
 /// A log may be removed while a job runs on the worker, so look it up again by name afterwards.

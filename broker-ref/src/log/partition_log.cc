@@ -80,10 +80,7 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
   for (const StampedBatch& batch : batches) {
     pieces_.emplace_back(batch.head);
     pieces_.emplace_back(batch.bytes.view().subspan(BatchHeader::kSize));
-    places_.push_back({.baseOffset = batch.header.baseOffset,
-                       .lastOffset = batch.header.lastOffset(),
-                       .maxTimestamp = batch.header.maxTimestamp,
-                       .size = static_cast<std::uint32_t>(batch.bytes.size())});
+    places_.push_back(BatchPlace::of(batch.header));
   }
   bool broken = false;
   if (auto written = active().append(pieces_, places_, broken); !written) {
@@ -230,6 +227,7 @@ Status PartitionLog::rollIfNeeded(std::size_t bytes, std::int64_t maxTimestamp, 
 }
 
 Status PartitionLog::roll(std::int64_t nowMillis) {
+  if (broken_) return fail(broken_);
   return active().size() == 0 ? Status() : rollTo(logEndOffset_, nowMillis);
 }
 
@@ -263,6 +261,7 @@ Status PartitionLog::dropSegment(std::int64_t baseOffset) {
 Status PartitionLog::truncateTo(std::int64_t offset) {
   if (broken_) return fail(broken_);
   if (offset >= logEndOffset_) return {};
+  KLAMM_TRY(finishSwapAbove(offset));
   if (offset < segments_.begin()->first) return truncateFullyAndStartAt(offset);
   while (segments_.rbegin()->first > offset) KLAMM_TRY(dropSegment(segments_.rbegin()->first));
   ++truncations_;
@@ -273,6 +272,7 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
   logEndOffset_ = end;
   recoveryPoint_ = std::min(recoveryPoint_, logEndOffset_);
   highWatermark_ = std::min(highWatermark_, logEndOffset_);
+  cleanedUpTo_ = std::min(cleanedUpTo_, logEndOffset_);
   (void)epochs_->truncateFromEnd(logEndOffset_);
   checkOffsets();
   return LogLoader::restoreProducers(*this);
@@ -292,7 +292,9 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
   if (broken_) return fail(broken_);
   if (offset < 0 || offset > kMaxOffset)
     return fail(ErrorCode::CorruptMessage, fmt::format("{}: a log cannot start at offset {}", name_, offset));
+  KLAMM_TRY(finishSwapAbove(0));
   ++truncations_;
+  cleanedUpTo_ = 0;
   auto segment =
       std::make_unique<Segment>(disk_, directory_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
   segment->setActive(true);
@@ -330,7 +332,7 @@ bool PartitionLog::hasSegmentsBelow(std::int64_t offset) const noexcept {
 }
 
 Status PartitionLog::dropSegmentsBelow(std::int64_t offset) {
-  while (hasSegmentsBelow(offset)) KLAMM_TRY(dropSegment(segments_.begin()->first));
+  while (!swap_ && hasSegmentsBelow(offset)) KLAMM_TRY(dropSegment(segments_.begin()->first));
   return {};
 }
 
@@ -528,6 +530,7 @@ Status PartitionLog::flush() {
 
 Result<std::optional<FlushJob>> PartitionLog::prepareClose() {
   if (broken_) return fail(broken_);
+  KLAMM_TRY(finishSwapAbove(0));
   const bool changed = !active().isDurable();
   if (changed) {
     KLAMM_TRY(active().saveIndexes());

@@ -2,7 +2,9 @@
 // The durable log of one partition: segments in one directory, in Apache Kafka's layout
 // (broker-ref/docs/log_format.md).
 
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -15,12 +17,14 @@
 #include "base/parts.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "log/cleaning_plan.h"
 #include "log/disk.h"
 #include "log/flush_job.h"
 #include "log/leader_epochs.h"
 #include "log/log_config.h"
 #include "log/producer_state.h"
 #include "log/segment.h"
+#include "log/segment_swap.h"
 #include "log/validator.h"
 #include "record/batch.h"
 #include "work/executor.h"
@@ -109,10 +113,11 @@ class PartitionLog {
   [[nodiscard]] Executor::Job syncCut() const;
   /// Drops everything and starts again at `offset`. Fails without a change unless it is from 0 to kMaxOffset.
   [[nodiscard]] Status truncateFullyAndStartAt(std::int64_t offset);
-  /// Hides everything below `offset` (DeleteRecords).
+  /// Hides everything below `offset` (DeleteRecords and retention).
   [[nodiscard]] Status advanceLogStartOffset(std::int64_t offset);
   /// Removes whole segments below `offset`, except the active one. Checkpoint `offset` as the log start first: a power
-  /// loss may restore some segments, and the gaps between them must not look like lost records.
+  /// loss may restore some segments, and the gaps between them must not look like lost records. Does nothing during a
+  /// swap.
   [[nodiscard]] Status dropSegmentsBelow(std::int64_t offset);
   [[nodiscard]] bool hasSegmentsBelow(std::int64_t offset) const noexcept;
   /// Closes the active segment and opens a new one at the log end. Nothing happens while the active one is empty.
@@ -161,6 +166,29 @@ class PartitionLog {
   [[nodiscard]] ProducerStates& producers() noexcept { return *producers_; }
   /// Notes that `epoch` begins at the log end, unless it is known already.
   [[nodiscard]] Status startLeaderEpoch(std::int32_t epoch);
+
+  // --- retention and compaction --------------------------------------------------------------------------------------
+  /// Returns the log start offset that retention.bytes and retention.ms call for.
+  [[nodiscard]] std::int64_t firstRetainedOffset(std::int64_t nowMillis);
+  /// Returns the offset from which the log has not been compacted.
+  [[nodiscard]] std::int64_t firstDirtyOffset() const noexcept { return std::max(cleanedUpTo_, logStartOffset_); }
+  /// Returns the end of the last cleaning pass, or 0.
+  [[nodiscard]] std::int64_t cleanedUpTo() const noexcept { return cleanedUpTo_; }
+  void setCleanedUpTo(std::int64_t offset) noexcept { cleanedUpTo_ = offset; }
+  /// Returns the whole segments that may be compacted. They end before the active segment, the last stable offset and
+  /// min.compaction.lag.ms.
+  [[nodiscard]] DirtySection dirtySection(std::int64_t nowMillis);
+  /// Describes a pass up to the end of a dirty section that is due. Flush the log before the pass starts. Tombstones
+  /// and markers stay unless the log `isFullyReplicated`.
+  [[nodiscard]] CleaningPlan planCleaning(std::int64_t endOffset, bool isFullyReplicated, std::int64_t nowMillis);
+  /// Returns true if the plan is for this log, and its segments from offset `from` on have not changed.
+  [[nodiscard]] bool matches(const CleaningPlan& plan, std::int64_t from) const noexcept;
+  /// Starts to replace segments with a cleaned group of a matching plan. Changes no segment on failure.
+  [[nodiscard]] Status beginSwap(CleanedGroup group);
+  /// Takes the swap's next step, which renames files. Sync the directory between steps. A failed step can be repeated.
+  /// A swap cannot be undone, so closing the log or truncating its cleaned part finishes it.
+  [[nodiscard]] Status advanceSwap();
+  [[nodiscard]] bool isSwapping() const noexcept { return swap_ != nullptr; }
 
   // --- maintenance ---------------------------------------------------------------------------------------------------
   /// Returns a job that makes the appended data durable, or nullopt if it already is.
@@ -213,6 +241,15 @@ class PartitionLog {
   /// Returns the offset of the batch at `position`, or an upper bound at the segment's end.
   [[nodiscard]] Result<std::int64_t> offsetAt(Segments::iterator segment, std::uint64_t position);
   [[nodiscard]] Status dropSegment(std::int64_t baseOffset);
+  /// Returns the segments from the log start offset on.
+  [[nodiscard]] std::vector<SegmentSummary> summaries();
+  /// Finishes the swap on this thread if it involves records at or above `offset`. Slow.
+  [[nodiscard]] Status finishSwapAbove(std::int64_t offset);
+
+  struct Swap {
+    CleanedGroup group;  ///< its lists are emptied when the log switches to the cleaned segments
+    std::deque<SwapStep> steps;
+  };
 
   std::shared_ptr<DirectoryLease> identity_ = std::make_shared<DirectoryLease>();
   bool isStartInDoubt_ = false;
@@ -225,6 +262,8 @@ class PartitionLog {
   Segments segments_;  ///< by base offset, never empty once open
   std::unique_ptr<LeaderEpochs> epochs_;
   std::unique_ptr<ProducerStates> producers_;
+  std::unique_ptr<Swap> swap_;
+  std::int64_t cleanedUpTo_ = 0;
   std::vector<std::string> deletedFiles_;
   std::uint64_t nameChanges_ = 0;        ///< count of files created, renamed and removed
   std::uint64_t nameChangesSynced_ = 0;  ///< how many of those are durable

@@ -249,6 +249,13 @@ Status ProducerStates::takeSnapshot() {
   return {};
 }
 
+std::int64_t ProducerStates::firstUnsyncedSnapshot() const {
+  std::int64_t first = INT64_MAX;
+  for (const std::string_view path : unsynced_)
+    first = std::min(first, offsetOfFileName(path.substr(directory_.size() + 1), ".snapshot").value_or(first));
+  return first;
+}
+
 void ProducerStates::noteSynced(const std::vector<std::string>& paths) {
   std::erase_if(unsynced_,
                 [&](const std::string& path) { return std::find(paths.begin(), paths.end(), path) != paths.end(); });

@@ -133,6 +133,8 @@ class ProducerStates {
   [[nodiscard]] Status takeSnapshot();
   /// Returns the snapshots that have not been passed to noteSynced() yet.
   [[nodiscard]] const std::vector<std::string>& unsynced() const noexcept { return unsynced_; }
+  /// Returns the lowest offset among those snapshots, or INT64_MAX.
+  [[nodiscard]] std::int64_t firstUnsyncedSnapshot() const;
   void noteSynced(const std::vector<std::string>& paths);
   /// Removes the snapshots that belong to none of these segments, except for the newest such snapshot.
   void removeStraySnapshots(const std::vector<std::int64_t>& segmentBaseOffsets);

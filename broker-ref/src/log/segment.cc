@@ -36,8 +36,15 @@ Segment::Segment(Disk& disk, std::string directory, std::int64_t baseOffset, std
       times_(disk, path(".timeindex"), baseOffset),
       aborted_(disk, path(".txnindex")) {}
 
-std::string Segment::path(std::string_view suffix) const {
-  return directory_ + "/" + segmentFileName(baseOffset_, suffix);
+std::string Segment::path(std::string_view extension) const {
+  return directory_ + "/" + segmentFileName(baseOffset_, extension) + suffix_;
+}
+
+void Segment::setSuffix(const char* suffix) {
+  suffix_ = suffix;
+  offsets_.file().setPath(path(".index"));
+  times_.file().setPath(path(".timeindex"));
+  aborted_.setPath(path(".txnindex"));
 }
 
 Status Segment::create(std::int64_t nowMillis) {
@@ -106,6 +113,13 @@ void Segment::loadLargestTimestamp() {
 std::int64_t Segment::largestTimestamp() {
   loadLargestTimestamp();
   return largest_->timestamp;
+}
+
+std::optional<std::int64_t> Segment::newestTime() {
+  if (!checkIndexes()) return std::nullopt;
+  if (largestTimestamp() >= 0) return largestTimestamp();
+  const auto modified = disk_.modificationTime(path(".log"));
+  return modified ? std::optional(*modified) : std::nullopt;
 }
 
 std::int64_t Segment::shallowOffsetOfLargestTimestamp() {
@@ -386,19 +400,19 @@ Result<std::uint64_t> Segment::truncateTo(std::int64_t offset) {
   return cut;
 }
 
-void Segment::loadFirstTimestamp() {
-  if (firstTimestamp_ || size_ == 0) return;
+std::int64_t Segment::firstTimestamp() {
+  if (firstTimestamp_ || size_ == 0) return firstTimestamp_.value_or(-1);
   (void)forEachHeader(0, [&](const BatchHeader& header, std::uint64_t) {
     firstTimestamp_ = header.maxTimestamp;
     return false;
   });
+  return firstTimestamp_.value_or(-1);
 }
 
 bool Segment::shouldRoll(const RollRules& rules, std::size_t bytes, std::int64_t maxTimestamp, std::int64_t lastOffset,
                          std::int64_t nowMillis) {
-  loadFirstTimestamp();
-  const std::int64_t waited =
-      firstTimestamp_.value_or(-1) >= 0 ? maxTimestamp - *firstTimestamp_ : nowMillis - created_;
+  const std::int64_t first = firstTimestamp();
+  const std::int64_t waited = first >= 0 ? maxTimestamp - first : nowMillis - created_;
   const std::int64_t delta = lastOffset - baseOffset_;
   return size_ + bytes > rules.segmentBytes || (size_ > 0 && waited > rules.segmentMs) ||
          offsets_.isFull(rules.maxIndexBytes) || times_.isFull(rules.maxIndexBytes) || delta < 0 ||

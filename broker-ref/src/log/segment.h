@@ -22,6 +22,17 @@ namespace klamm::broker::log {
 /// No batch starts past this offset, so that sums of offsets and record counts cannot overflow.
 inline constexpr std::int64_t kMaxOffset = std::int64_t{1} << 62;
 
+/// The suffixes of a compacted segment's files while it is written, and while it replaces the old segments.
+inline constexpr const char* kCleanedSuffix = ".cleaned";
+inline constexpr const char* kSwapSuffix = ".swap";
+
+/// Threading: value type.
+struct SegmentSummary {
+  std::int64_t baseOffset = 0;
+  std::int64_t endOffset = 0;  ///< the next segment's base offset, or the log end offset
+  std::uint64_t size = 0;
+};
+
 /// A batch's location in a segment.
 struct BatchPlace {
   std::int64_t baseOffset = 0;
@@ -29,6 +40,11 @@ struct BatchPlace {
   std::int64_t maxTimestamp = -1;
   std::uint32_t position = 0;
   std::uint32_t size = 0;
+
+  [[nodiscard]] static BatchPlace of(const record::BatchHeader& header, std::uint64_t position = 0) noexcept {
+    return {header.baseOffset, header.lastOffset(), header.maxTimestamp, static_cast<std::uint32_t>(position),
+            static_cast<std::uint32_t>(header.sizeInBytes())};
+  }
 };
 
 /// The result of a timestamp lookup. Threading: value type.
@@ -60,11 +76,13 @@ void findRecord(const record::RecordBatchView& batch, std::int64_t& timestamp, s
 ///     truncateTo(31)  -> [10..10] [11..30]               next offset 31
 ///     truncateTo(50)  -> [10..10] [11..30]               next offset 31: 31..49 went with their batch
 ///
-/// Threading: the log's thread.
+/// Threading: the log's thread. The cleaner's thread owns a new segment until it hands it to the log.
 class Segment {
  public:
   Segment(Disk& disk, std::string directory, std::int64_t baseOffset, std::uint32_t indexIntervalBytes);
 
+  /// Sets the text that follows the usual names of the files. Does not rename them.
+  void setSuffix(const char* suffix);
   /// Creates the empty file.
   [[nodiscard]] Status create(std::int64_t nowMillis);
   /// Adopts an existing file of this size without opening it.
@@ -73,6 +91,10 @@ class Segment {
   [[nodiscard]] std::int64_t baseOffset() const noexcept { return baseOffset_; }
   [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
   [[nodiscard]] std::int64_t largestTimestamp();
+  /// Returns the largest timestamp, or the file's modification time if no record has one. Returns nullopt on failure.
+  [[nodiscard]] std::optional<std::int64_t> newestTime();
+  /// Returns the first batch's timestamp, or -1.
+  [[nodiscard]] std::int64_t firstTimestamp();
   [[nodiscard]] TransactionIndex& aborted() noexcept { return aborted_; }
 
   /// Writes `pieces`, the bytes of `batches`, then fills in their positions and indexes them. On failure, restores the
@@ -146,17 +168,17 @@ class Segment {
 
   void note(const BatchPlace& place);
   void indexBatch(const BatchPlace& place);
-  [[nodiscard]] std::string path(std::string_view suffix) const;
+  [[nodiscard]] std::string path(std::string_view extension) const;
   /// Checks the indexes before first use, and rebuilds them if missing or implausible.
   [[nodiscard]] Status checkIndexes();
   [[nodiscard]] Result<bool> areIndexesPlausible();
   void forgetIndexes();
   void releaseIfIdle() noexcept;
   void loadLargestTimestamp();
-  void loadFirstTimestamp();
 
   Disk& disk_;
   std::string directory_;
+  const char* suffix_ = "";
   std::int64_t baseOffset_;
   std::uint32_t indexIntervalBytes_;
   std::uint64_t size_ = 0;

@@ -41,6 +41,7 @@ class TransactionIndex {
   /// Stays true after the file is removed, because the removal must be synced too.
   [[nodiscard]] bool hasFile() const noexcept { return hasFile_; }
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
+  void setPath(std::string path) { path_ = std::move(path); }
 
  private:
   Disk& disk_;

@@ -1,6 +1,8 @@
 #pragma once
 // Converts a topic's settings to a LogConfig.
 
+#include <algorithm>
+
 #include "controller/effective_config.h"
 #include "log/log_config.h"
 
@@ -23,7 +25,18 @@ namespace klamm::broker {
   config.messageTimestampBeforeMaxMs = number("message.timestamp.before.max.ms");
   config.messageTimestampAfterMaxMs = number("message.timestamp.after.max.ms");
   config.minInSyncReplicas = static_cast<std::int32_t>(number("min.insync.replicas"));
-  config.compact = view.topicText("cleanup.policy", own).find("compact") != std::string::npos;
+  const std::string policy = view.topicText("cleanup.policy", own);
+  config.compact = policy.find("compact") != std::string::npos;
+  config.deletes = policy.find("delete") != std::string::npos;
+  config.retentionMs = number("retention.ms");
+  config.retentionBytes = number("retention.bytes");
+  config.deleteRetentionMs = number("delete.retention.ms");
+  config.minCleanableDirtyRatio = view.topicReal("min.cleanable.dirty.ratio", own);
+  config.minCompactionLagMs = number("min.compaction.lag.ms");
+  config.maxCompactionLagMs = number("max.compaction.lag.ms");
+  // The active segment is never compacted.
+  if (config.compact) config.segmentMs = std::min(config.segmentMs, config.maxCompactionLagMs);
+  config.fileDeleteDelayMs = number("file.delete.delay.ms");
   config.producerIdExpirationMs = producerIdExpirationMs;
   return config;
 }

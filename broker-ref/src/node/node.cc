@@ -65,6 +65,7 @@ Node::~Node() = default;
 
 Result<std::unique_ptr<Node>> Node::start(Options options) {
   if (options.quorumWorker == nullptr) options.quorumWorker = &options.worker;
+  if (!options.cleanerAt) options.cleanerAt = [&worker = options.worker](std::size_t) -> Executor& { return worker; };
   auto parts = std::make_unique<NodeParts>(std::move(options));
   KLAMM_TRY_ASSIGN(const bool alone, open(*parts));
   KLAMM_TRY(alone ? startAlone(*parts) : startMember(*parts));
@@ -91,6 +92,8 @@ void Node::close() {
   // clean.
   if (parts_->lifecycle && (isLive() || parts_->logs->cleanBrokerEpoch() != -1))
     parts_->logs->setBrokerEpoch(parts_->context->brokerEpoch);
+  parts_->cleaner.reset();
+  parts_->retention.reset();
   parts_->brokerWatch.reset();
   parts_->replication.reset();
   parts_->slices.close();

@@ -45,6 +45,8 @@ class Node {
     Random& random;
     Executor* compute = nullptr;       ///< for CPU-heavy work; defaults to `worker`
     Executor* quorumWorker = nullptr;  ///< keeps votes from waiting for partition I/O; defaults to `worker`
+    /// Returns the log cleaner's thread with this index, on the loop. By default, the cleaner uses `worker`.
+    std::function<Executor&(std::size_t)> cleanerAt = {};
     Log log = {};
     std::vector<image::BrokerEndpoint> endpoints = {};  ///< the addresses that clients connect to
     /// Hosts by listener, for endpoints that advertise none. A sole voter reports the address that the client used.

@@ -2,15 +2,24 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "config/node_config.h"
 #include "controller/configs_control.h"
+#include "controller/effective_config.h"
 #include "coordinator/replica_partition_writer.h"
 #include "image/features.h"
 #include "node/log_directories.h"
 
 namespace klamm::broker {
+namespace {
+
+/// A longer one could overflow the clock.
+constexpr Millis kLongestInterval = std::chrono::years(100);
+
+}  // namespace
 
 NodeParts::NodeParts(Node::Options given)
     : options(std::move(given)), slices(options.loop), topicCreator(contextPointer, quorum) {
@@ -206,11 +215,13 @@ void NodeParts::wire() {
   startup = std::make_unique<StartupGate>(StartupGate::Options{*context, *controller, *publisher, options.random,
                                                                incarnation, options.caughtUp, options.live});
   if (channel) wirePeers();
+  if (quorum.isBroker) wireCleanup();
   publisher->onApplied([this] {
     if (!startup->isLive()) {
       const Status secure = controller::checkStoredSecurity(*context->image, options.config, nodeId);
       if (!secure) return fail(secure.error());
     }
+    if (cleaner) cleaner->configure(cleanerConfig());
     if (proxy) proxy->imageChanged();
     if (lifecycle) startup->imageApplied(*lifecycle);
   });
@@ -221,6 +232,27 @@ void NodeParts::wire() {
   controller->onFailed([this](const Error& error) {
     fail(Error(error.code(), "the metadata log can no longer be written: " + error.message()));
   });
+}
+
+CleanerConfig NodeParts::cleanerConfig() const {
+  const controller::ConfigView view(options.config, *context->image, nodeId);
+  const auto count = [](std::int64_t value) { return static_cast<std::size_t>(std::max<std::int64_t>(value, 0)); };
+  return {.threads = options.config.flag("log.cleaner.enable") ? count(view.brokerNumber("log.cleaner.threads")) : 0,
+          .backoff = std::clamp(Millis(view.brokerNumber("log.cleaner.backoff.ms")), Millis(1), kLongestInterval),
+          .dedupeBufferBytes = count(view.brokerNumber("log.cleaner.dedupe.buffer.size")),
+          .loadFactor = view.brokerReal("log.cleaner.io.buffer.load.factor"),
+          .ioBufferBytes = count(view.brokerNumber("log.cleaner.io.buffer.size")),
+          .maxBytesPerSecond = view.brokerReal("log.cleaner.io.max.bytes.per.second")};
+}
+
+void NodeParts::wireCleanup() {
+  const Millis interval = std::min(Millis(options.config.number("log.retention.check.interval.ms")), kLongestInterval);
+  retention = std::make_unique<RetentionChecker>(
+      RetentionChecker::Options{*replicas, *logs, options.worker, options.loop, slices, interval, options.log});
+  cleaner = std::make_unique<LogCleanerManager>(
+      LogCleanerManager::Options{*replicas, *logs, options.worker, options.cleanerAt, options.loop, slices,
+                                 options.random, options.log},
+      cleanerConfig());
 }
 
 void NodeParts::wirePeers() {

@@ -24,7 +24,9 @@
 #include "node/transaction_services.h"
 #include "raft/raft_driver.h"
 #include "replica/fetch_service.h"
+#include "replica/log_cleaner_manager.h"
 #include "replica/replica_manager.h"
+#include "replica/retention_checker.h"
 #include "replication/broker_watch.h"
 #include "replication/replication.h"
 
@@ -78,6 +80,8 @@ struct NodeParts {
   std::unique_ptr<StartupGate> startup;
   std::unique_ptr<Replication> replication;  ///< this and the next are null without a channel
   std::unique_ptr<BrokerWatch> brokerWatch;
+  std::unique_ptr<RetentionChecker> retention;  ///< this and the next are null unless the node is a broker
+  std::unique_ptr<LogCleanerManager> cleaner;
   Timer controllerTimer{options.loop, [this] {
                           controller->expire(options.loop.now());
                           armController();
@@ -90,6 +94,8 @@ struct NodeParts {
   [[nodiscard]] Status openMetadata();
   [[nodiscard]] Status openQuorum();
   void wirePeers();
+  void wireCleanup();
+  [[nodiscard]] CleanerConfig cleanerConfig() const;
   void makeLifecycles();
   void publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
                MetadataPublisher::Done applied);

@@ -44,7 +44,20 @@ namespace {
   }
 }
 
+/// Returns true if any offset from `next` to the last batch has no record.
+[[nodiscard]] bool skipsOffsets(const Buffer& batches, std::int64_t next) {
+  record::BatchReader reader(batches);
+  for (auto batch = reader.next(); batch && *batch; batch = reader.next()) {
+    const record::BatchHeader& header = (*batch)->header();
+    if (header.baseOffset > next || header.count <= header.lastOffsetDelta) return true;
+    next = header.nextOffset();
+  }
+  return false;
+}
+
 }  // namespace
+
+bool isBlank(log::PartitionLog& log) { return isEmpty(log) && log.producers().all().empty(); }
 
 FollowerPosition positionOf(log::PartitionLog& log, std::int32_t partition, std::int32_t leaderEpoch) {
   FollowerPosition position;
@@ -57,7 +70,8 @@ FollowerPosition positionOf(log::PartitionLog& log, std::int32_t partition, std:
 }
 
 Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool hasMatched,
-                        const protocol::FetchResponse::PartitionData& response, std::int64_t nowMillis) {
+                        const protocol::FetchResponse::PartitionData& response, std::int64_t nowMillis,
+                        bool mayMissDeletions) {
   const bool isOutOfRange = response.errorCode == ErrorCode::OffsetOutOfRange && response.logStartOffset >= 0;
   if (isOutOfRange && (isEmpty(log) || log.logEndOffset() < response.logStartOffset))
     return startAt(log, response.logStartOffset);
@@ -77,6 +91,8 @@ Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool h
   if (response.records && !response.records->empty()) {
     const Buffer batches = response.records->buffer();
     KLAMM_TRY(checkEpochs(batches, lastEpoch(log), leaderEpoch));
+    if (mayMissDeletions && log.logEndOffset() < response.highWatermark && skipsOffsets(batches, log.logEndOffset()))
+      return startAt(log, response.logStartOffset).map([](Followed) { return Followed::Emptied; });
     KLAMM_TRY_ASSIGN(const auto first, record::BatchHeader::parse(batches));
     // DeleteRecords may have moved the leader's log start into the middle of a batch.
     if (isEmpty(log) && first.baseOffset >= 0 && first.baseOffset < log.logEndOffset()) {

@@ -44,6 +44,12 @@ class PartitionListener {
   virtual void onResigned(const TopicPartition& partition) { (void)partition; }
 };
 
+/// The reasons to postpone a partition's compaction. Threading: value type.
+struct CompactionState {
+  TimePoint notBefore = {};  ///< set after a failed pass; TimePoint::max() if the log is damaged
+  bool isHeld = false;       ///< a coordinator is loading the log, so its segments must not be replaced
+};
+
 /// A partition that has a replica on this broker.
 ///
 /// The same code handles any ISR size. The high watermark is the lowest log end offset in the ISR, and an append with
@@ -95,6 +101,7 @@ class Partition {
   bool updateHighWatermark();
   /// Hides records below `offset`; -1 means the high watermark. Returns the new log start offset.
   [[nodiscard]] Result<std::int64_t> deleteRecordsBefore(std::int64_t offset);
+  [[nodiscard]] CompactionState& compaction() noexcept { return compaction_; }
 
   /// Returns the start offset of the leader's epoch. Clients get no end offset until the high watermark reaches it.
   [[nodiscard]] std::int64_t epochStartOffset() const noexcept { return epochStartOffset_; }
@@ -114,6 +121,7 @@ class Partition {
   log::PartitionLog& log_;
   std::int64_t epochStartOffset_ = 0;
   InSyncReplicas inSync_;
+  CompactionState compaction_;
   std::vector<std::shared_ptr<PartitionListener>> listeners_;
 };
 

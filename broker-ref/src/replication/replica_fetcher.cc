@@ -187,8 +187,9 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   Partition* partition = find(key, following);
   if (partition == nullptr) return;
   const std::int64_t committed = partition->highWatermark();
+  if (partition->isInSync(options_.brokerId) || isBlank(partition->log())) following.mayMissDeletions = false;
   const auto followed = follow(partition->log(), following.leaderEpoch, following.hasMatched, fetched,
-                               options_.loop.clock().wallMillis());
+                               options_.loop.clock().wallMillis(), following.mayMissDeletions);
   if (!followed) {
     if (following.failures == kFailuresUntilWarning)
       options_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_,
@@ -204,6 +205,11 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   ReplicationThrottle& throttle = options_.replicas.followerThrottle();
   if (throttle.covers(partition->topicPartition())) throttle.record(bytes, options_.loop.now());
   if (*followed == Followed::Truncated) noteTruncation(partition->log(), committed);
+  if (*followed == Followed::Emptied) {
+    truncatedDirectories_.push_back(partition->log().directory());
+    options_.log.info("{}: copying it again, because broker {} has compacted records that this replica lacks",
+                      partition->log().name(), leader_);
+  }
   if (bytes > 0 || partition->highWatermark() > committed) options_.replicas.onFollowed(*partition, bytes);
 }
 

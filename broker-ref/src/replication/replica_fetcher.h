@@ -63,7 +63,8 @@ class ReplicaFetcher {
     bool isRequested = false;  ///< included in the in-flight Fetch, in this epoch
     TimePoint notBefore = {};
     int failures = 0;
-    bool hasMatched = false;  ///< the log is known to be a prefix of this leader's
+    bool hasMatched = false;       ///< the log is known to be a prefix of this leader's
+    bool mayMissDeletions = true;  ///< see follow()
   };
   /// A Fetch that is built in slices. It starts after firstServed_ and wraps around.
   struct Draft {

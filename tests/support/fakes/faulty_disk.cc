@@ -28,6 +28,7 @@ bool isBelow(const std::string& path, const std::string& directory) {
 struct FaultyDisk::Node {
   bool isDirectory = false;
   PagedFile file = {};
+  std::int64_t modified = 0;
   std::map<std::string, NodePtr> seen = {};    ///< a directory's visible entries
   std::map<std::string, NodePtr> stored = {};  ///< the entries that survive a power loss
 };
@@ -355,6 +356,20 @@ Status FaultyDisk::remove(const std::string& path) {
   if (fault_ == DiskFault::IndexesAreOverwritten && path.ends_with("index")) return {};
   if (const int reason = errorFor(DiskCall::Name, path)) return failed("cannot remove", path, reason);
   change({.from = placeOf(path), .node = node});
+  return {};
+}
+
+Result<std::int64_t> FaultyDisk::modificationTime(const std::string& path) {
+  if (const int reason = errorFor(DiskCall::Read, path)) return failed("cannot stat", path, reason);
+  const NodePtr node = find(path);
+  return node != nullptr ? Result<std::int64_t>(node->modified) : failed("cannot stat", path, ENOENT);
+}
+
+Status FaultyDisk::setModificationTime(const std::string& path, std::int64_t millis) {
+  if (const int reason = errorFor(DiskCall::Write, path)) return failed("cannot set the time of", path, reason);
+  const NodePtr node = find(path);
+  if (node == nullptr) return failed("cannot set the time of", path, ENOENT);
+  node->modified = millis;
   return {};
 }
 

@@ -76,6 +76,9 @@ class FaultyDisk final : public broker::log::Disk {
   Status createDirectory(const std::string& path) override;
   Result<std::vector<broker::log::DirectoryEntry>> list(const std::string& path) override;
   Result<bool> exists(const std::string& path) override;
+  /// This disk has no clock, so the time is 0 unless it was set.
+  Result<std::int64_t> modificationTime(const std::string& path) override;
+  Status setModificationTime(const std::string& path, std::int64_t millis) override;
   Result<std::unique_ptr<broker::log::DirectoryLock>> lock(const std::string& path) override;
 
  private:

@@ -23,6 +23,8 @@ class MemoryDisk final : public broker::log::Disk {
   /// Makes a deep copy of the files, without the locks.
   MemoryDisk(const MemoryDisk& other) : Disk() {
     for (const auto& [path, bytes] : other.files_) files_[path] = std::make_shared<Bytes>(*bytes);
+    for (const auto& [path, bytes] : other.files_)
+      if (other.modified_.contains(bytes.get())) modified_[files_[path].get()] = other.modified_.at(bytes.get());
     directories_ = other.directories_;
   }
   MemoryDisk& operator=(const MemoryDisk&) = delete;
@@ -37,6 +39,8 @@ class MemoryDisk final : public broker::log::Disk {
     files_[path] = std::make_shared<Bytes>(asBytes(text).begin(), asBytes(text).end());
   }
   [[nodiscard]] std::string text(const std::string& path) { return std::string(asText(bytes(path))); }
+  /// Sets the modification time that later writes give their files.
+  void setTime(std::int64_t millis) { now_ = millis; }
   /// After `left` more bytes, writes fail partway, as on a full disk. nullopt means no limit.
   void setSpace(std::optional<std::uint64_t> left) { space_ = left; }
   /// Makes truncation fail too, so that a partial write stays in the file.
@@ -134,6 +138,14 @@ class MemoryDisk final : public broker::log::Disk {
     return entries;
   }
   Result<bool> exists(const std::string& path) override { return files_.contains(path) || directories_.contains(path); }
+  Result<std::int64_t> modificationTime(const std::string& path) override {
+    return has(path) ? Result<std::int64_t>(modified_[&bytes(path)]) : missing(path);
+  }
+  Status setModificationTime(const std::string& path, std::int64_t millis) override {
+    if (!has(path)) return missing(path);
+    modified_[&bytes(path)] = millis;
+    return {};
+  }
   Result<std::unique_ptr<broker::log::DirectoryLock>> lock(const std::string& path) override {
     if (!locks_->insert(path).second)
       return fail(ErrorCode::KafkaStorageError, "'" + path + "' is locked: another broker is using this directory");
@@ -166,6 +178,7 @@ class MemoryDisk final : public broker::log::Disk {
       return count;
     }
     Status writeAt(std::uint64_t offset, std::span<const BytesView> pieces) override {
+      disk_.modified_[bytes_.get()] = disk_.now_;
       for (const BytesView piece : pieces) {
         std::size_t count = piece.size();
         if (disk_.space_) count = std::min<std::size_t>(count, *disk_.space_);
@@ -203,6 +216,8 @@ class MemoryDisk final : public broker::log::Disk {
   }
 
   std::map<std::string, std::shared_ptr<Bytes>> files_;
+  std::map<const Bytes*, std::int64_t> modified_;
+  std::int64_t now_ = 0;
   std::set<std::string> directories_;
   std::shared_ptr<std::set<std::string>> locks_ = std::make_shared<std::set<std::string>>();
   std::optional<std::uint64_t> space_;

@@ -1,0 +1,128 @@
+#include "replica/cleaning_pass.h"
+
+#include <new>
+
+namespace klamm::broker {
+namespace {
+
+constexpr Millis kSwapRetryDelay{100};
+/// How long a log waits after a transient failure, such as a full disk.
+constexpr Millis kPassRetryDelay{5'000};
+
+}  // namespace
+
+CleaningPass::CleaningPass(Options options, TopicPartition partition, log::CleaningPlan plan,
+                           const log::Cleaner::Options& limits)
+    : options_(std::move(options)), partition_(std::move(partition)), nextOffset_(plan.segments.front().baseOffset) {
+  shared_->cleaner.emplace(std::move(plan), limits);
+}
+
+/// A record may replace an older one only when both are on the disk. Otherwise a power loss could take both.
+void CleaningPass::start() {
+  const std::int64_t end = shared_->cleaner->plan().segments.back().endOffset;
+  if (find()->log().recoveryPoint() >= end) return step();
+  options_.replicas.flush(partition_, lifetime_.guard([this, end](const Status& flushed) {
+    const Partition* partition = find();
+    postponed_ = flushed;
+    if (flushed && partition != nullptr && partition->log().recoveryPoint() < end)
+      postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its segments cannot be synced");
+    timer_.setAfter({});
+  }));
+}
+
+Partition* CleaningPass::find() const {
+  Partition* partition = options_.replicas.find(partition_);
+  return partition != nullptr && !partition->log().failure() ? partition : nullptr;
+}
+
+void CleaningPass::resume(const Status& outcome) {
+  Partition* const partition = find();
+  if (partition == nullptr) return end();
+  log::PartitionLog& log = partition->log();
+  const log::Cleaner& cleaner = *shared_->cleaner;
+  if (!log.isSwapping() && !log.matches(cleaner.plan(), nextOffset_)) return end();
+  if (!log.isSwapping() && !outcome) return fail(*partition, outcome.error());
+  if (log.isSwapping() || ready_) {
+    // A coordinator that has read a record must also find the tombstone or marker that follows it.
+    if (outcome && partition->compaction().isHeld) return timer_.setAfter(kSwapRetryDelay);
+    if (log.isSwapping()) return continueSwap(log, outcome);
+    nextOffset_ = ready_->endOffset;
+    for (const auto& segment : ready_->segments) bytesAfter_ += segment->size();
+    if (const Status begun = log.beginSwap(*std::exchange(ready_, std::nullopt)); !begun)
+      return fail(*partition, begun.error());
+    return continueSwap(log, outcome);
+  }
+  if (!cleaner.isFinished()) return step();
+  std::uint64_t bytesBefore = 0;
+  for (const log::SegmentSummary& segment : cleaner.plan().segments)
+    if (segment.baseOffset < nextOffset_) bytesBefore += segment.size;
+  log.setCleanedUpTo(cleaner.cleanedUpTo());
+  options_.log.info("{}: compacted up to offset {}, from {} to {} bytes", log.name(), cleaner.cleanedUpTo(),
+                    bytesBefore, bytesAfter_);
+  end();
+}
+
+void CleaningPass::step() {
+  const auto job = [shared = shared_]() -> Status {
+    try {
+      KLAMM_TRY_ASSIGN(shared->bytes, shared->cleaner->step());
+      return {};
+    } catch (const std::bad_alloc&) {
+      return klamm::fail(ErrorCode::KafkaStorageError, "out of memory");
+    }
+  };
+  options_.worker.run(job, lifetime_.guard([this](const Status& outcome) {
+    ready_ = shared_->cleaner->takeGroup();
+    postponed_ = outcome;
+    timer_.setAt(options_.throttle(std::exchange(shared_->bytes, 0)));
+  }));
+}
+
+void CleaningPass::continueSwap(log::PartitionLog& log, const Status& synced) {
+  if (!synced) return syncDirectory();
+  if (const Status advanced = log.advanceSwap(); !advanced) return retrySwap(advanced.error());
+  if (log.isSwapping()) return syncDirectory();
+  resume({});
+}
+
+void CleaningPass::retrySwap(const Error& why) {
+  if (!std::exchange(hasWarned_, true))
+    options_.log.warn("{}: cannot replace the compacted segments yet: {}", partition_.toString(), why.context());
+  postponed_ = klamm::fail(why);
+  timer_.setAfter(kSwapRetryDelay);
+}
+
+void CleaningPass::syncDirectory() {
+  const auto job = [shared = shared_] {
+    const log::CleaningPlan& plan = shared->cleaner->plan();
+    return plan.disk->sync({&plan.directory, 1});
+  };
+  options_.worker.run(job, lifetime_.guard([this](const Status& synced) {
+    // Only a failure to open the directory is retried. Any other takes the log offline first.
+    return synced ? resume(synced) : retrySwap(synced.error());
+  }));
+}
+
+void CleaningPass::fail(Partition& partition, const Error& error) {
+  if (error.code() == ErrorCode::KafkaStorageError) {
+    partition.compaction().notBefore = options_.loop.now() + kPassRetryDelay;
+    options_.log.warn("{}: cannot be compacted now: {}", partition_.toString(), error.context());
+  } else {
+    partition.compaction().notBefore = TimePoint::max();
+    options_.log.error("{} is uncleanable until the broker restarts: {}", partition_.toString(), error.context());
+  }
+  end();
+}
+
+void CleaningPass::end() {
+  ready_.reset();
+  // A failed log may be in the middle of a swap. The next start needs all of its files.
+  const auto job = [shared = shared_, removesFiles = find() != nullptr] {
+    const Status removed = removesFiles ? log::removeCleanedFiles(shared->cleaner->plan()) : Status();
+    shared->cleaner.reset();
+    return removed;  // the next pass tries again
+  };
+  options_.worker.run(job, lifetime_.guard([this](const Status&) { std::exchange(options_.done, {})(); }));
+}
+
+}  // namespace klamm::broker

@@ -1,0 +1,85 @@
+#include "replica/log_cleaner_manager.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace klamm::broker {
+
+LogCleanerManager::LogCleanerManager(Options options, const CleanerConfig& config)
+    : options_(std::move(options)), config_(config) {
+  timer_.setAfter(config_.backoff);
+}
+
+void LogCleanerManager::configure(const CleanerConfig& config) {
+  if (std::exchange(config_, config) == config) return;
+  throttledUntil_ = {};
+  timer_.setAfter({});
+}
+
+void LogCleanerManager::search() {
+  if (passes_.size() >= config_.threads || std::exchange(isSearching_, true)) return;
+  options_.slices.run(lifetime_.guard([this, cursor = TopicPartition(), dirtiest = Candidate()]() mutable {
+    Partition* partition = options_.replicas.after(cursor);
+    if (partition == nullptr) {
+      finishSearch(dirtiest);
+      return false;
+    }
+    cursor = partition->topicPartition();
+    if (const auto section = dueSection(*partition); section && section->ratio > dirtiest.ratio)
+      dirtiest = {cursor, section->ratio};
+    return true;
+  }));
+}
+
+std::optional<log::DirtySection> LogCleanerManager::dueSection(Partition& partition) const {
+  if (!partition.log().config().compact || partition.compaction().notBefore > options_.loop.now()) return std::nullopt;
+  for (const auto& [thread, pass] : passes_)
+    if (pass->partition() == partition.topicPartition()) return std::nullopt;
+  const log::DirtySection section = partition.log().dirtySection(options_.loop.clock().wallMillis());
+  return section.isDue ? std::optional(section) : std::nullopt;
+}
+
+void LogCleanerManager::finishSearch(const Candidate& dirtiest) {
+  isSearching_ = false;
+  if (dirtiest.ratio < 0) {
+    if (std::exchange(hasCleaned_, false)) options_.logs.housekeep(options_.worker);
+    return timer_.setAfter(config_.backoff);
+  }
+  // The search ran in slices, so anything may have changed.
+  Partition* partition = options_.replicas.find(dirtiest.partition);
+  const auto section = partition != nullptr ? dueSection(*partition) : std::nullopt;
+  if (section && passes_.size() < config_.threads) startPass(*partition, section->endOffset);
+  timer_.setAfter({});
+}
+
+void LogCleanerManager::startPass(Partition& partition, std::int64_t endOffset) {
+  std::size_t thread = 0;
+  while (passes_.contains(thread)) ++thread;
+  const auto done = [this, thread] {
+    passes_.erase(thread);
+    hasCleaned_ = true;
+    timer_.setAfter({});
+  };
+  // A replica that is not in sync may still need the tombstones and markers for the records that it has.
+  const bool isFullyReplicated = partition.assignment().isr.size() >= partition.assignment().replicas.size();
+  std::size_t stepBytes = config_.ioBufferBytes / config_.threads;
+  if (config_.maxBytesPerSecond > 0 && config_.maxBytesPerSecond < static_cast<double>(stepBytes))
+    stepBytes = static_cast<std::size_t>(config_.maxBytesPerSecond);
+  passes_[thread] = std::make_unique<CleaningPass>(
+      CleaningPass::Options{options_.replicas, options_.cleanerAt(thread), options_.loop, options_.log,
+                            [this](std::uint64_t bytes) { return throttle(bytes); }, done},
+      partition.topicPartition(),
+      partition.log().planCleaning(endOffset, isFullyReplicated, options_.loop.clock().wallMillis()),
+      log::Cleaner::Options{config_.dedupeBufferBytes / config_.threads, config_.loadFactor, stepBytes,
+                            options_.random.next()});
+  passes_[thread]->start();
+}
+
+TimePoint LogCleanerManager::throttle(std::uint64_t bytes) {
+  constexpr double kMaxSeconds = 86'400;  // keeps an absurd rate from overflowing the clock
+  const double rate = config_.maxBytesPerSecond;
+  const std::chrono::duration<double> cost(rate > 0 ? std::min(static_cast<double>(bytes) / rate, kMaxSeconds) : 0);
+  return throttledUntil_ = std::max(throttledUntil_, options_.loop.now()) + std::chrono::duration_cast<Duration>(cost);
+}
+
+}  // namespace klamm::broker

@@ -1,0 +1,36 @@
+#pragma once
+// Deletes the records that have outlived retention.ms or retention.bytes.
+
+#include "log/log_manager.h"
+#include "replica/replica_manager.h"
+#include "work/slices.h"
+#include "work/timer.h"
+
+namespace klamm::broker {
+
+/// Periodically advances the log start offset of the partitions that this broker leads, as DeleteRecords does. The
+/// followers adopt it, and each replica drops its segments after its next checkpoint. Threading: the loop.
+class RetentionChecker {
+ public:
+  struct Options {
+    ReplicaManager& replicas;
+    log::LogManager& logs;
+    Executor& worker;
+    net::Loop& loop;
+    Slices& slices;
+    Millis interval;  ///< log.retention.check.interval.ms
+    Log log = {};
+  };
+  explicit RetentionChecker(Options options);
+
+ private:
+  void checkAll();
+  /// Returns true if any records have expired.
+  bool check(Partition& partition);
+
+  Options options_;
+  Timer timer_{options_.loop, [this] { checkAll(); }};
+  Lifetime lifetime_;
+};
+
+}  // namespace klamm::broker
