@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -104,6 +105,13 @@ class Admin {
   [[nodiscard]] AdminResult<TopicPartition, ListedOffset> listOffsets(std::map<TopicPartition, OffsetSpec> partitions,
                                                                       AdminOptions options = {});
 
+  /// Deletes the records before an offset in each partition, and waits until the replicas have done so. An offset
+  /// below the log start offset changes nothing. A partition that is missing or has no leader is retried until the
+  /// timeout. Errors by partition: OffsetOutOfRangeException for an offset past the high watermark, and
+  /// PolicyViolationException if the topic's `cleanup.policy` is only `compact`.
+  [[nodiscard]] AdminResult<TopicPartition, DeletedRecords> deleteRecords(
+      std::map<TopicPartition, RecordsToDelete> partitions, AdminOptions options = {});
+
   // ---- Leaders and replicas ----
 
   /// Elects leaders for these partitions, or for all with std::nullopt. Returns each partition's outcome: no error,
@@ -133,6 +141,12 @@ class Admin {
       std::map<TopicPartitionReplica, std::string> logDirs, AdminOptions options = {});
 
   // ---- Configuration and cluster ----
+
+  /// Lists the resources of the given types, or of all types by default, ordered by type and name. Lists a group only
+  /// if it has dynamic settings. Before Kafka 4.1, fails with UnsupportedVersionException unless `types` is
+  /// {ClientMetrics}.
+  [[nodiscard]] std::future<std::vector<ConfigResource>> listConfigResources(std::set<ConfigResource::Type> types = {},
+                                                                             AdminOptions options = {});
 
   /// Returns the configuration of each resource.
   [[nodiscard]] AdminResult<ConfigResource, std::vector<ConfigEntry>> describeConfigs(

@@ -178,6 +178,17 @@ struct ListedOffset {
   std::optional<std::int32_t> leaderEpoch = {};
 };
 
+/// Selects the records of a partition for deleteRecords. Threading: value type.
+struct RecordsToDelete {
+  std::int64_t offset = 0;  ///< the first offset to keep; -1 stands for the high watermark
+  [[nodiscard]] static constexpr RecordsToDelete beforeOffset(std::int64_t offset) noexcept { return {offset}; }
+};
+
+/// One result of deleteRecords. Threading: value type.
+struct DeletedRecords {
+  std::int64_t lowWatermark = -1;  ///< the partition's new log start offset
+};
+
 /// The address at which a controller listens for other controllers and for brokers. Threading: value type.
 struct RaftVoterEndpoint {
   std::string listener = {};  ///< the listener's name, e.g. "CONTROLLER"

@@ -194,6 +194,12 @@ AdminResult<TopicPartition, ListedOffset> Admin::listOffsets(std::map<TopicParti
       calls_, keysOf(partitions), [&](auto done) { backend_->listOffsets(partitions, options, std::move(done)); });
 }
 
+AdminResult<TopicPartition, DeletedRecords> Admin::deleteRecords(std::map<TopicPartition, RecordsToDelete> partitions,
+                                                                 AdminOptions options) {
+  return keyed<TopicPartition, DeletedRecords>(
+      calls_, keysOf(partitions), [&](auto done) { backend_->deleteRecords(partitions, options, std::move(done)); });
+}
+
 std::future<std::map<TopicPartition, Error>> Admin::electLeaders(ElectionType type,
                                                                  std::optional<TopicPartitions> partitions,
                                                                  AdminOptions options) {
@@ -224,6 +230,12 @@ AdminResult<TopicPartitionReplica, void> Admin::alterReplicaLogDirs(
     std::map<TopicPartitionReplica, std::string> logDirs, AdminOptions options) {
   return keyed<TopicPartitionReplica, void>(
       calls_, keysOf(logDirs), [&](auto done) { backend_->alterReplicaLogDirs(logDirs, options, std::move(done)); });
+}
+
+std::future<std::vector<ConfigResource>> Admin::listConfigResources(std::set<ConfigResource::Type> types,
+                                                                    AdminOptions options) {
+  return single<std::vector<ConfigResource>>(
+      calls_, [&](auto done) { backend_->listConfigResources(std::move(types), options, std::move(done)); });
 }
 
 AdminResult<ConfigResource, void> Admin::incrementalAlterConfigs(

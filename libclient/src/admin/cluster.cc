@@ -1,5 +1,6 @@
-// Describes the cluster; describes and changes configurations.
+// Describes the cluster; lists, describes and changes configurations.
 
+#include <algorithm>
 #include <charconv>
 
 #include "admin/network_admin.h"
@@ -7,6 +8,7 @@
 #include "protocol/32_describe_configs.h"
 #include "protocol/44_incremental_alter_configs.h"
 #include "protocol/60_describe_cluster.h"
+#include "protocol/74_list_config_resources.h"
 #include "protocol/field_versions.h"
 
 namespace klamm {
@@ -189,6 +191,30 @@ void NetworkAdmin::describeCluster(const AdminOptions& options, OutcomeCallback<
     done({Error(), clusterOf(*response, response->clusterId, [](const auto& broker) { return broker.brokerId; })});
   };
   RoutedCall<DescribeClusterRequest>::start(router_, std::move(spec));
+}
+
+void NetworkAdmin::listConfigResources(std::set<ConfigResource::Type> types, const AdminOptions& options,
+                                       OutcomeCallback<std::vector<ConfigResource>> done) {
+  using Request = protocol::ListConfigResourcesRequest;
+  constexpr auto kVersionsWithTypes = protocol::versions::list_config_resources_request::kResourceTypes;
+  auto spec = specOf<Request>("listConfigResources", Route::anyNode(), options);
+  // Earlier versions always list the client metrics.
+  if (types != std::set{ConfigResource::Type::ClientMetrics}) spec.minVersion = kVersionsWithTypes.first;
+  spec.build = [=](std::int16_t version) -> Result<Request> {
+    Request request;
+    if (!kVersionsWithTypes.contains(version)) return request;
+    for (const ConfigResource::Type type : types) request.resourceTypes.push_back(static_cast<std::int8_t>(type));
+    return request;
+  };
+  spec.done = [done = std::move(done)](Result<Request::Response> response) {
+    if (!response) return done({response.error(), {}});
+    if (response->errorCode != ErrorCode::None) return done({response->errorCode, {}});
+    std::vector<ConfigResource> resources;
+    for (const auto& entry : response->configResources) resources.push_back(resourceOf(entry));
+    std::sort(resources.begin(), resources.end());
+    done({Error(), std::move(resources)});
+  };
+  RoutedCall<Request>::start(router_, std::move(spec));
 }
 
 void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const AdminOptions& options,

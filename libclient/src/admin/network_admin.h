@@ -23,8 +23,8 @@ using detail::OutcomeCallback;
 using detail::Outcomes;
 using detail::OutcomesCallback;
 
-/// Each area has its file: topics.cc, describe_topics.cc, list_offsets.cc, cluster.cc, quorum.cc, features.cc,
-/// groups.cc, group_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc.
+/// Each area has its file: topics.cc, describe_topics.cc, list_offsets.cc, delete_records.cc, cluster.cc, quorum.cc,
+/// features.cc, groups.cc, group_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc.
 /// Threading: see AdminBackend.
 class NetworkAdmin final : public detail::AdminBackend {
  public:
@@ -55,6 +55,8 @@ class NetworkAdmin final : public detail::AdminBackend {
                                   OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) override;
   void listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions& options,
                    OutcomesCallback<TopicPartition, ListedOffset> done) override;
+  void deleteRecords(std::map<TopicPartition, RecordsToDelete> partitions, const AdminOptions& options,
+                     OutcomesCallback<TopicPartition, DeletedRecords> done) override;
 
   void electLeaders(ElectionType type, std::optional<TopicPartitions> partitions, const AdminOptions& options,
                     OutcomeCallback<std::map<TopicPartition, Error>> done) override;
@@ -68,6 +70,8 @@ class NetworkAdmin final : public detail::AdminBackend {
   void alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string> logDirs, const AdminOptions& options,
                            OutcomesCallback<TopicPartitionReplica, Nothing> done) override;
 
+  void listConfigResources(std::set<ConfigResource::Type> types, const AdminOptions& options,
+                           OutcomeCallback<std::vector<ConfigResource>> done) override;
   void incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
                                const AdminOptions& options, OutcomesCallback<ConfigResource, Nothing> done) override;
   void describeConfigs(std::vector<ConfigResource> resources, const AdminOptions& options,

@@ -86,6 +86,39 @@ TEST_F(AdminList, FindsOffsetsOfAnEmptyTopic) {
   EXPECT_THROW(missing.all.get(), TimeoutException);
 }
 
+TEST_F(AdminList, DeletesRecordsWithAResultForEachPartition) {
+  const std::string name = makeTopic("trimmed", 3);
+  const std::string compacted = makeTopic("table", 1, {{"cleanup.policy", "compact"}});
+  for (const std::int32_t partition : {0, 1, 2}) fill(name, 5, partition);
+  const auto deleted = admin().deleteRecords({{{name, 0}, RecordsToDelete::beforeOffset(3)},
+                                              {{name, 1}, RecordsToDelete::beforeOffset(-1)},
+                                              {{name, 2}, RecordsToDelete::beforeOffset(6)},
+                                              {{compacted, 0}, RecordsToDelete::beforeOffset(-1)}});
+  EXPECT_EQ(deleted.values.at({name, 0}).get().lowWatermark, 3);
+  EXPECT_EQ(deleted.values.at({name, 1}).get().lowWatermark, 5);
+  EXPECT_THROW(deleted.values.at({name, 2}).get(), OffsetOutOfRangeException);
+  EXPECT_THROW(deleted.values.at({compacted, 0}).get(), PolicyViolationException);
+  const auto again = admin().deleteRecords({{{name, 0}, RecordsToDelete::beforeOffset(1)}});
+  EXPECT_EQ(again.values.at({name, 0}).get().lowWatermark, 3) << "the log start offset should never decrease";
+  const auto missing =
+      admin().deleteRecords({{{uniqueName("missing"), 0}, RecordsToDelete::beforeOffset(0)}}, {.timeout = Millis(300)});
+  EXPECT_THROW(missing.all.get(), TimeoutException);
+}
+
+TEST_F(AdminList, ListsConfigResourcesByType) {
+  using Type = ConfigResource::Type;
+  const ConfigResource topic{Type::Topic, makeTopic("listed")};
+  const ConfigResource broker{Type::Broker, std::to_string(admin().describeCluster().get().nodes.front().id)};
+  const auto all = admin().listConfigResources().get();
+  EXPECT_TRUE(std::is_sorted(all.begin(), all.end()));
+  EXPECT_EQ(std::count(all.begin(), all.end(), topic), 1);
+  EXPECT_EQ(std::count(all.begin(), all.end(), broker), 1);
+  const auto brokers = admin().listConfigResources({Type::Broker}).get();
+  EXPECT_EQ(std::count(brokers.begin(), brokers.end(), topic), 0);
+  EXPECT_EQ(std::count(brokers.begin(), brokers.end(), broker), 1);
+  EXPECT_THROW(admin().listConfigResources({static_cast<Type>(3)}).get(), UnsupportedVersionException);
+}
+
 TEST_F(AdminList, StoresListsAndDeletesOffsetsOfAGroup) {
   const std::string name = makeTopic("group", 2);
   const std::string group = name;

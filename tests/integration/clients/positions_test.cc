@@ -2,40 +2,20 @@
 
 #include <cmath>
 
-#include "client/client.h"
-#include "client/client_config.h"
 #include "integration/clients/client_test.h"
-#include "protocol/21_delete_records.h"
 
 namespace klamm::test {
 namespace {
 
 class PositionsList : public ClientTest {
  protected:
-  /// Asks the leader to delete the records before an offset. Returns the new start offset.
+  /// Deletes the records before an offset. Returns the new start offset.
   std::int64_t deleteRecords(const TopicPartition& partition, std::int64_t before) {
-    auto settings = client::clientSettings(config(), ClientKind::Admin, "delete-records");
-    const auto client = *client::Client::start(*settings);
-    const auto described = admin().describeTopics({partition.topic}).values.at(partition.topic).get();
-    protocol::DeleteRecordsRequest request;
-    request.timeoutMs = 30'000;
-    auto& topic = request.topics.emplace_back();
-    topic.name = partition.topic;
-    auto& one = topic.partitions.emplace_back();
-    one.partitionIndex = partition.partition;
-    one.offset = before;
-    client->metadata().setTopics({partition.topic});
-    (void)client::awaitUpdate(client->metadata(), 0, client->loop().now() + kTestTimeout);
-    std::promise<Result<protocol::DeleteRecordsResponse>> promise;
-    client->network().send(
-        described.partitions.at(static_cast<std::size_t>(partition.partition)).leader->id, client::Channel::General,
-        std::move(request), {},
-        [&](Result<protocol::DeleteRecordsResponse> response) { promise.set_value(std::move(response)); });
-    const auto response = promise.get_future().get();
-    EXPECT_TRUE(response) << response.error().message();
-    if (!response) return -1;
-    EXPECT_EQ(response->topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-    return response->topics.at(0).partitions.at(0).lowWatermark;
+    return admin()
+        .deleteRecords({{partition, RecordsToDelete::beforeOffset(before)}})
+        .values.at(partition)
+        .get()
+        .lowWatermark;
   }
 };
 

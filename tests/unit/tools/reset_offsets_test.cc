@@ -77,6 +77,10 @@ class SmallCluster final : public detail::AdminBackend {
   void createPartitions(std::map<std::string, NewPartitions>, const AdminOptions&, TextOutcomes) override {}
   void listPartitionReassignments(std::optional<TopicPartitions>, const AdminOptions&,
                                   OutcomeCallback<std::map<TopicPartition, PartitionReassignment>>) override {}
+  void deleteRecords(std::map<TopicPartition, RecordsToDelete>, const AdminOptions&,
+                     OutcomesCallback<TopicPartition, DeletedRecords>) override {}
+  void listConfigResources(std::set<ConfigResource::Type>, const AdminOptions&,
+                           OutcomeCallback<std::vector<ConfigResource>>) override {}
   void electLeaders(ElectionType, std::optional<TopicPartitions>, const AdminOptions&,
                     OutcomeCallback<std::map<TopicPartition, Error>>) override {}
   void alterPartitionReassignments(std::map<TopicPartition, std::optional<NewPartitionReassignment>>,

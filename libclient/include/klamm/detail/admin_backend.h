@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -53,6 +54,8 @@ class AdminBackend {
                                           OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) = 0;
   virtual void listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions& options,
                            OutcomesCallback<TopicPartition, ListedOffset> done) = 0;
+  virtual void deleteRecords(std::map<TopicPartition, RecordsToDelete> partitions, const AdminOptions& options,
+                             OutcomesCallback<TopicPartition, DeletedRecords> done) = 0;
 
   virtual void electLeaders(ElectionType type, std::optional<TopicPartitions> partitions, const AdminOptions& options,
                             OutcomeCallback<std::map<TopicPartition, Error>> done) = 0;
@@ -66,6 +69,8 @@ class AdminBackend {
   virtual void alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string> logDirs, const AdminOptions& options,
                                    OutcomesCallback<TopicPartitionReplica, Nothing> done) = 0;
 
+  virtual void listConfigResources(std::set<ConfigResource::Type> types, const AdminOptions& options,
+                                   OutcomeCallback<std::vector<ConfigResource>> done) = 0;
   virtual void incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
                                        const AdminOptions& options, OutcomesCallback<ConfigResource, Nothing> done) = 0;
   virtual void describeConfigs(std::vector<ConfigResource> resources, const AdminOptions& options,

@@ -1,0 +1,36 @@
+// Deletes the oldest records of partitions.
+
+#include "admin/leader_call.h"
+#include "admin/network_admin.h"
+#include "protocol/21_delete_records.h"
+
+namespace klamm::admin {
+
+void NetworkAdmin::deleteRecords(std::map<TopicPartition, RecordsToDelete> partitions, const AdminOptions& options,
+                                 OutcomesCallback<TopicPartition, DeletedRecords> done) {
+  using Request = protocol::DeleteRecordsRequest;
+  using Call = LeaderCall<Request, DeletedRecords>;
+  Call::Spec spec{.name = "deleteRecords", .deadline = deadlineOf(options)};
+  for (const auto& entry : partitions) spec.partitions.insert(entry.first);
+  spec.build = [wanted = std::move(partitions)](const TopicPartitions& hosted, client::CallOptions&) {
+    Request request;
+    for (const TopicPartition& partition : hosted) {
+      auto& topic = entryFor(request.topics, &Request::DeleteRecordsTopic::name, partition.topic);
+      topic.partitions.push_back({.partitionIndex = partition.partition, .offset = wanted.at(partition).offset});
+    }
+    return request;
+  };
+  spec.read = [](const Request::Response& response) {
+    Outcomes<TopicPartition, DeletedRecords> outcomes;
+    for (const auto& topic : response.topics) {
+      for (const auto& one : topic.partitions) {
+        const TopicPartition partition{topic.name, one.partitionIndex};
+        outcomes[partition] = {errorOf(one.errorCode, std::nullopt, partition), {one.lowWatermark}};
+      }
+    }
+    return outcomes;
+  };
+  Call::start(router_, std::move(spec), std::move(done));
+}
+
+}  // namespace klamm::admin
