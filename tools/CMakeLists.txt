@@ -28,7 +28,7 @@ target_link_libraries(klamm-cli PRIVATE klamm_tools)
 # Aliases for the tools: klamm-topics and so on here, and Apache Kafka's script names in a separate directory.
 set(tools topics console-producer console-consumer consumer-groups verifiable-producer verifiable-consumer producer-perf-test
           consumer-perf-test dump-log metadata-quorum features cluster broker-api-versions leader-election reassign-partitions
-          log-dirs get-offsets transactions)
+          log-dirs get-offsets transactions configs delete-records e2e-latency server-start server-stop run-class)
 if(KLAMM_BUILD_BROKER)
   list(APPEND tools storage)
 endif()
@@ -39,9 +39,6 @@ foreach(tool ${tools})
   foreach(ending "" .sh)
     list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink ../klamm kafka/kafka-${tool}${ending})
   endforeach()
-endforeach()
-foreach(ending "" .sh)
-  list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink ../klamm kafka/kafka-server-start${ending})
 endforeach()
 add_custom_command(TARGET klamm-cli POST_BUILD WORKING_DIRECTORY $<TARGET_FILE_DIR:klamm-cli>
                    COMMAND ${CMAKE_COMMAND} -E make_directory kafka ${links} VERBATIM)

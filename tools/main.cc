@@ -17,13 +17,11 @@
 namespace klamm::tools {
 namespace {
 
-/// Maps a script name such as "kafka-topics.sh" or "kafka-server-start.sh" to a tool name.
+/// Maps a script name such as "kafka-topics.sh" to a tool name.
 std::string_view toolOfScript(std::string_view program) {
   if (program.ends_with(".sh")) program.remove_suffix(3);
   for (const std::string_view prefix : {"kafka-", "klamm-"}) {
-    if (!program.starts_with(prefix)) continue;
-    program.remove_prefix(prefix.size());
-    return program == "server-start" ? "broker" : program;
+    if (program.starts_with(prefix)) return program.substr(prefix.size());
   }
   return {};
 }

@@ -26,6 +26,13 @@ def check_tools(installed, work):
         )
         expect("one\ntwo\n" in lines, f"the consumer printed {lines!r}")
         expect("t" in run(kafka / "kafka-topics", *server, "--list").split(), "kafka-topics does not list the topic")
+        described = run(
+            kafka / "kafka-run-class.sh", "kafka.admin.ConfigCommand", *server, "--describe", "--topic", "t"
+        )
+        expect("Dynamic configs for topic t" in described, f"kafka-run-class printed {described!r}")
+    environment = {**os.environ, "XDG_STATE_HOME": str(work / "state")}
+    run(kafka / "kafka-server-start.sh", "-daemon", "--port", "0", "--data", work / "daemon", env=environment)
+    run(kafka / "kafka-server-stop.sh", env=environment)
     expect(len(run(kafka / "kafka-storage.sh", "random-uuid").strip()) == 22, "kafka-storage makes no id")
     expect(
         run(kafka / "kafka-server-start.sh", "--version").startswith("klamm-broker "),
@@ -77,7 +84,7 @@ def check_habits(installed, work):
     expect(
         "klamm topics --bootstrap-server" in overview and "completion" in overview, f"klamm alone shows {overview!r}"
     )
-    for tool in re.findall(r"^  ([a-z-]+)  +[a-z]", overview, re.M):
+    for tool in re.findall(r"^  ([a-z0-9-]+)  +[a-z]", overview, re.M):
         expect("Examples:\n  " in run(klamm, tool, "--help"), f"klamm {tool} --help has no example")
     for words, guess in (
         (["topcis"], "topics"),
@@ -117,9 +124,16 @@ def check_completion(installed, work):
         ("klamm completion f", ["fish"]),
         ("klamm topics --topic ", []),
         (f"klamm topics --command-config {HERE}/ins", None),
+        (f"klamm server-start -daemon {HERE}/ins", None),
     ):
         expected = {
-            "klamm help con": ["console-producer", "console-consumer", "consumer-groups", "consumer-perf-test"]
+            "klamm help con": [
+                "configs",
+                "console-producer",
+                "console-consumer",
+                "consumer-groups",
+                "consumer-perf-test",
+            ]
         }.get(line, offered)
         expected = [str(path) for path in HERE.glob("ins*")] if expected is None else expected
         found = completed(script, line)
@@ -135,6 +149,11 @@ def check_completion(installed, work):
         "log-dirs",
         "get-offsets",
         "transactions",
+        "configs",
+        "delete-records",
+        "e2e-latency",
+        "server-start",
+        "server-stop",
     ):
         options = set(re.findall(r"^  (--[A-Za-z0-9-]+)", run(installed.program("klamm"), "help", tool), re.M)) - {
             "--config"

@@ -1,13 +1,21 @@
-// klamm broker: executes the klamm-broker in the same directory as this program.
+// klamm broker and klamm server-start: execute the klamm-broker in the same directory as this program.
 
+#include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <iterator>
+#include <stdexcept>
 
+#include "cluster/daemons.h"
 #include "common/terminal.h"
 #include "common/tools.h"
+#include "server_config/server_config.h"
 
 namespace klamm::tools {
 namespace {
@@ -32,24 +40,81 @@ constexpr Command kBrokerCommand = {
     {},
     true};
 
-}  // namespace
+constexpr auto kServerStartOptions = [] {
+  std::array<Option, std::size(kBrokerOptions) + 1> options{};
+  std::copy(std::begin(kBrokerOptions), std::end(kBrokerOptions), options.begin());
+  options.back() = {"daemon", Takes::Nothing, "",
+                    "Run in the background until server-stop. The log is kafkaServer.out in the directory LOG_DIR, by "
+                    "default ~/.local/state/klamm."};
+  return options;
+}();
 
-const Command& brokerCommand() noexcept { return kBrokerCommand; }
+constexpr Command kServerStartCommand = {"server-start",
+                                         "Runs klamm-broker, in the foreground or in the background.",
+                                         "[-daemon] server.properties [options]",
+                                         "  klamm server-start -daemon server.properties --override num.partitions=3\n",
+                                         kServerStartOptions,
+                                         {},
+                                         true};
 
-int runBroker(const Call& call) {
-  static_cast<void>(parseArguments(kBrokerCommand, call.words));  // suggests corrections for mistyped options
+/// Replaces this process with the broker, or throws.
+[[noreturn]] void executeBroker(const std::vector<std::string>& arguments) {
   std::error_code error;
   std::filesystem::path directory = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
   const std::string program = (directory / "klamm-broker").string();
   std::vector<char*> words{const_cast<char*>(program.c_str())};
-  for (const std::string& word : call.words)
+  for (const std::string& word : arguments)
     words.push_back(const_cast<char*>(word.c_str()));  // execv does not modify them
   words.push_back(nullptr);
   ::execv(program.c_str(), words.data());
   const std::string why =
       errno == ENOENT ? "it was not found; install the Debian package klamm-broker" : std::strerror(errno);
-  reportError("cannot start " + program + ": " + why);
-  return 1;
+  throw std::runtime_error("cannot start " + program + ": " + why);
+}
+
+/// Reads the node's settings. A missing file or an invalid value thus fails here, and not only in the broker's log.
+DaemonNode daemonNodeOf(const Arguments& arguments) {
+  if (arguments.words().size() > 1) throw UsageError("Specify only one server.properties");
+  PropertyMap properties = arguments.words().empty() ? PropertyMap() : readPropertiesFile(arguments.words().front());
+  for (const auto& [key, value] : parsePairs(arguments.all("override"))) properties[key] = value;
+  const config::BrokerConfig node = serverConfigOf(properties);
+  return {std::to_string(orThrow(config::nodeIdOf(node))), !config::isController(node) ? "broker"
+                                                           : config::isBroker(node)    ? "broker,controller"
+                                                                                       : "controller"};
+}
+
+std::filesystem::path daemonLog() {
+  const char* const directory = std::getenv("LOG_DIR");
+  return (directory != nullptr && *directory != '\0' ? std::filesystem::path(directory) : daemonDirectory()) /
+         "kafkaServer.out";
+}
+
+}  // namespace
+
+const Command& brokerCommand() noexcept { return kBrokerCommand; }
+const Command& serverStartCommand() noexcept { return kServerStartCommand; }
+
+int runBroker(const Call& call) {
+  static_cast<void>(parseArguments(kBrokerCommand, call.words));  // suggests corrections for mistyped options
+  executeBroker(call.words);
+}
+
+int runServerStart(const Call& call) {
+  const Arguments arguments = parseArguments(kServerStartCommand, call.words);
+  if (arguments.has("help")) {
+    print(helpText(kServerStartCommand, call.name, terminalWidth()));
+    return 0;
+  }
+  std::vector<std::string> words = call.words;
+  const auto erased =
+      std::erase_if(words, [](const std::string& word) { return word == "-daemon" || word == "--daemon"; });
+  if (words.empty()) throw UsageError("Specify the node's server.properties");
+  if (erased == 0 || arguments.has("version")) executeBroker(words);
+  const DaemonNode node = daemonNodeOf(arguments);
+  const std::filesystem::path log = daemonLog();
+  const pid_t pid = startDaemon(node, log, [&] { executeBroker(words); });
+  say(fmt::format("Node {} is starting with pid {}. Its log is {}", node.id, pid, log.string()));
+  return 0;
 }
 
 }  // namespace klamm::tools

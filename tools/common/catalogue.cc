@@ -6,33 +6,47 @@ namespace klamm::tools {
 namespace {
 
 constexpr Tool kTools[] = {
-    {"topics", "create, list, describe, alter and delete topics", topicsCommand, runTopics},
-    {"console-producer", "send the lines of standard input to a topic", consoleProducerCommand, runConsoleProducer},
-    {"console-consumer", "print the records of topics", consoleConsumerCommand, runConsoleConsumer},
+    {"topics", "create, list, describe, alter and delete topics", topicsCommand, runTopics, "TopicCommand"},
+    {"configs", "show and change the settings of topics and brokers", configsCommand, runConfigs, "ConfigCommand"},
+    {"console-producer", "send the lines of standard input to a topic", consoleProducerCommand, runConsoleProducer,
+     "ConsoleProducer"},
+    {"console-consumer", "print the records of topics", consoleConsumerCommand, runConsoleConsumer, "ConsoleConsumer"},
     {"consumer-groups", "list and describe groups, reset and delete their offsets", consumerGroupsCommand,
-     runConsumerGroups},
+     runConsumerGroups, "ConsumerGroupCommand"},
     {"verifiable-producer", "send numbers, print a line of JSON per record", verifiableProducerCommand,
-     runVerifiableProducer},
+     runVerifiableProducer, "VerifiableProducer"},
     {"verifiable-consumer", "read in a group, print a line of JSON per event", verifiableConsumerCommand,
-     runVerifiableConsumer},
+     runVerifiableConsumer, "VerifiableConsumer"},
     {"producer-perf-test", "measure how fast records are sent and acknowledged", producerPerfTestCommand,
-     runProducerPerfTest},
-    {"consumer-perf-test", "measure how fast records are read", consumerPerfTestCommand, runConsumerPerfTest},
-    {"dump-log", "print a broker's log segments, indexes and snapshots", dumpLogCommand, runDumpLog},
+     runProducerPerfTest, "ProducerPerformance"},
+    {"consumer-perf-test", "measure how fast records are read", consumerPerfTestCommand, runConsumerPerfTest,
+     "ConsumerPerformance"},
+    {"e2e-latency", "measure the time from sending a record to reading it", e2eLatencyCommand, runE2eLatency,
+     "EndToEndLatency"},
+    {"dump-log", "print a broker's log segments, indexes and snapshots", dumpLogCommand, runDumpLog, "DumpLogSegments"},
 #ifdef KLAMM_WITH_BROKER
-    {"storage", "format or inspect a node's data directories", storageCommand, runStorage},
+    {"storage", "format or inspect a node's data directories", storageCommand, runStorage, "StorageTool"},
 #endif
     {"metadata-quorum", "show the controller quorum, add and remove controllers", metadataQuorumCommand,
-     runMetadataQuorum},
-    {"features", "show and change the feature levels of a cluster", featuresCommand, runFeatures},
-    {"cluster", "show a cluster's id and endpoints, unregister brokers", clusterCommand, runCluster},
-    {"broker-api-versions", "show the APIs that each broker supports", brokerApiVersionsCommand, runBrokerApiVersions},
-    {"leader-election", "elect preferred or unclean leaders", leaderElectionCommand, runLeaderElection},
-    {"reassign-partitions", "move partitions between brokers", reassignPartitionsCommand, runReassignPartitions},
-    {"log-dirs", "show the replicas in each log directory and their sizes", logDirsCommand, runLogDirs},
-    {"get-offsets", "print the offsets of partitions", getOffsetsCommand, runGetOffsets},
-    {"transactions", "inspect and abort transactions", transactionsCommand, runTransactions},
+     runMetadataQuorum, "MetadataQuorumCommand"},
+    {"features", "show and change the feature levels of a cluster", featuresCommand, runFeatures, "FeatureCommand"},
+    {"cluster", "show a cluster's id and endpoints, unregister brokers", clusterCommand, runCluster, "ClusterTool"},
+    {"broker-api-versions", "show the APIs that each broker supports", brokerApiVersionsCommand, runBrokerApiVersions,
+     "BrokerApiVersionsCommand"},
+    {"leader-election", "elect preferred or unclean leaders", leaderElectionCommand, runLeaderElection,
+     "LeaderElectionCommand"},
+    {"reassign-partitions", "move partitions between brokers", reassignPartitionsCommand, runReassignPartitions,
+     "ReassignPartitionsCommand"},
+    {"log-dirs", "show the replicas in each log directory and their sizes", logDirsCommand, runLogDirs,
+     "LogDirsCommand"},
+    {"get-offsets", "print the offsets of partitions", getOffsetsCommand, runGetOffsets, "GetOffsetShell"},
+    {"delete-records", "delete the records before an offset", deleteRecordsCommand, runDeleteRecords,
+     "DeleteRecordsCommand"},
+    {"transactions", "inspect and abort transactions", transactionsCommand, runTransactions, "TransactionsCommand"},
     {"broker", "start klamm-broker", brokerCommand, runBroker},
+    {"server-start", "start klamm-broker, with -daemon in the background", serverStartCommand, runServerStart, "Kafka"},
+    {"server-stop", "stop the brokers that run in the background", serverStopCommand, runServerStop},
+    {"run-class", "run a command by the name of its Java class", runClassCommand, runRunClass},
     {"completion", "print a shell completion script", completionCommand, runCompletion},
 };
 
@@ -43,6 +57,14 @@ std::span<const Tool> allTools() noexcept { return kTools; }
 const Tool* findTool(std::string_view name) noexcept {
   for (const Tool& tool : kTools)
     if (tool.name == name) return &tool;
+  return nullptr;
+}
+
+const Tool* findToolOfClass(std::string_view name) noexcept {
+  if (!name.starts_with("kafka.") && !name.starts_with("org.apache.kafka.tools.")) return nullptr;
+  const std::string_view mainClass = name.substr(name.rfind('.') + 1);
+  for (const Tool& tool : kTools)
+    if (!mainClass.empty() && tool.mainClass == mainClass) return &tool;
   return nullptr;
 }
 

@@ -15,11 +15,15 @@ struct Tool {
   std::string_view summary;  ///< a few words for the overview
   const Command& (*command)() noexcept;
   int (*run)(const Call& call);
+  std::string_view mainClass = {};  ///< the Java class that it replaces, without the package
 };
 
 [[nodiscard]] std::span<const Tool> allTools() noexcept;
 /// Returns null for an unknown name.
 [[nodiscard]] const Tool* findTool(std::string_view name) noexcept;
+/// Returns the tool that replaces a Java class such as "kafka.tools.DumpLogSegments", or null. Accepts any package in
+/// which Kafka has kept its tools.
+[[nodiscard]] const Tool* findToolOfClass(std::string_view name) noexcept;
 
 /// Returns the tool's standalone program, such as "klamm-topics", or an empty string if it has none.
 [[nodiscard]] std::string programOf(const Tool& tool);

@@ -36,6 +36,8 @@ Values valuesOf(const Option& option) {
   return option.value == "DIRECTORY" ? Values::Directories : Values::Anything;
 }
 
+bool takesServerProperties(const Tool& tool) { return tool.run == runBroker || tool.run == runServerStart; }
+
 /// Returns the long form of an option, and the short one if it has one.
 std::vector<std::string> flagsOf(const Option& option) {
   std::vector<std::string> flags = {fmt::format("--{}", option.name)};
@@ -106,10 +108,11 @@ std::string bashScript() {
       "      mapfile -t COMPREPLY < <(compgen -d -- \"$current\")\n"
       "      return ;;\n"
       "    {4}) return ;;\n"
-      "    broker/*) [[ $current == -* ]] || mapfile -t COMPREPLY < <(compgen -f -- \"$current\") ;;\n"
+      "    broker/* | server-start/*)\n"
+      "      [[ $current == -* ]] || mapfile -t COMPREPLY < <(compgen -f -- \"$current\")\n"
+      "      [[ -z $current || $current == -* ]] || return 0 ;;\n"
       "  esac\n"
-      "  [[ -n $words || $command == broker && $current != -* && -n $current ]] || words=$(_klamm_options "
-      "\"$command\")\n"
+      "  [[ -n $words ]] || words=$(_klamm_options \"$command\")\n"
       "  [[ -z $words ]] || mapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$current\")\n"
       "}}\n"
       "complete -F _klamm klamm {5}\n",
@@ -171,7 +174,7 @@ std::string zshScript() {
       script += fmt::format(" \\\n      '1:command:({})'", verbs);
     }
     if (tool.name == "completion") script += fmt::format(" \\\n      '1:shell:({})'", fmt::join(kShells, " "));
-    if (tool.name == "broker") script += " \\\n      '1:server.properties:_files'";
+    if (takesServerProperties(tool)) script += " \\\n      '1:server.properties:_files'";
     script += " ;;\n";
   }
   return script + "esac\n";
@@ -185,8 +188,8 @@ std::string fishScript() {
     const std::string within = fmt::format("complete -c klamm -n '__fish_seen_subcommand_from {}'", tool.name);
     const std::string program = programOf(tool);
     const std::string alone = fmt::format("complete -c {}", program);
-    if (!program.empty()) script += alone + (tool.name == "broker" ? "\n" : " -f\n");
-    if (tool.name == "broker") script += within + " -F\n";
+    if (!program.empty()) script += alone + (takesServerProperties(tool) ? "\n" : " -f\n");
+    if (takesServerProperties(tool)) script += within + " -F\n";
     for (const Verb& verb : tool.command().verbs) {
       const std::string words = fmt::format(" -a {} -d {}\n", verb.name, inQuotes(verb.summary, "\\"));
       script += within + words + alone + words;

@@ -45,6 +45,12 @@ int runGetOffsets(const Call& call);
 int runTransactions(const Call& call);
 int runStorage(const Call& call);
 int runBroker(const Call& call);
+int runConfigs(const Call& call);
+int runDeleteRecords(const Call& call);
+int runE2eLatency(const Call& call);
+int runServerStart(const Call& call);
+int runServerStop(const Call& call);
+int runRunClass(const Call& call);
 int runCompletion(const Call& call);
 
 // The options of each tool. klamm-broker parses its own arguments; a test checks them against its table here.
@@ -68,6 +74,12 @@ int runCompletion(const Call& call);
 [[nodiscard]] const Command& transactionsCommand() noexcept;
 [[nodiscard]] const Command& storageCommand() noexcept;
 [[nodiscard]] const Command& brokerCommand() noexcept;
+[[nodiscard]] const Command& configsCommand() noexcept;
+[[nodiscard]] const Command& deleteRecordsCommand() noexcept;
+[[nodiscard]] const Command& e2eLatencyCommand() noexcept;
+[[nodiscard]] const Command& serverStartCommand() noexcept;
+[[nodiscard]] const Command& serverStopCommand() noexcept;
+[[nodiscard]] const Command& runClassCommand() noexcept;
 [[nodiscard]] const Command& completionCommand() noexcept;
 
 }  // namespace klamm::tools

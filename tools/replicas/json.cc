@@ -34,6 +34,12 @@ std::int32_t integerOf(const Json& value) {
   return value.get<std::int32_t>();
 }
 
+std::int64_t offsetOf(const Json& value) {
+  require(value.is_number_integer() && (!value.is_number_unsigned() || value.get<std::int64_t>() >= 0),
+          "a 64-bit integer", value);
+  return value.get<std::int64_t>();
+}
+
 std::string stringOf(const Json& value) {
   require(value.is_string(), "a string", value);
   return value.get<std::string>();
@@ -161,6 +167,16 @@ std::string planJson(const ReassignmentPlan& plan) {
                                   joinList(paths)));
   }
   return fmt::format(R"({{"version":1,"partitions":[{}]}})", joinList(entries));
+}
+
+std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& text) {
+  const Json entries = parseVersioned(text, "partitions");
+  if (entries.empty() && !parseObject(text).contains("partitions")) throw ToolError("Missing partitions field");
+  if (const auto repeated = duplicatesIn(listOf(entries, partitionOf)); !repeated.empty())
+    throw ToolError("Offset json file contains duplicate topic partitions: " + joinList(repeated));
+  std::map<TopicPartition, RecordsToDelete> offsets;
+  for (const Json& entry : entries) offsets[partitionOf(entry)] = {offsetOf(field(entry, "offset"))};
+  return offsets;
 }
 
 std::string logDirsJson(const LogDirsByBroker& brokers, const std::set<std::string>& topics) {

@@ -1,5 +1,6 @@
 #pragma once
-// The JSON that leader-election, reassign-partitions and log-dirs read and print. Bad input throws ToolError.
+// The JSON that leader-election, reassign-partitions, log-dirs and delete-records read and print. Bad input throws
+// ToolError.
 
 #include <cstdint>
 #include <map>
@@ -21,6 +22,8 @@ namespace klamm::tools {
 /// {"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "/data"]}]}
 [[nodiscard]] ReassignmentPlan parsePlanJson(const std::string& text);
 [[nodiscard]] std::string planJson(const ReassignmentPlan& plan);
+/// {"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 5}]}
+[[nodiscard]] std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& text);
 
 using LogDirsByBroker = std::map<std::int32_t, std::map<std::string, LogDirDescription>>;
 /// Lists the replicas of `topics`, or all replicas if it is empty.

@@ -11,7 +11,7 @@ from klammtest.harness import CODECS, SystemTest
 from klammtest.kafka import SmallKafkaCluster, java_tool
 from klammtest.run import klamm, run
 
-from test_replica_tools import JavaTools
+from compared_tools import JavaTools
 
 COMPLAINTS = re.compile(r"^(?!\| ).*(Mismatches|Non-consecutive|Found|corrupt|Exception)", re.MULTILINE)
 LINES = 5_000

@@ -41,6 +41,22 @@ class KafkaBrokerTest(SystemTest):
         groups = klamm("consumer-groups", "--bootstrap-server", bootstrap, "--list").stdout.decode().splitlines()
         self.assertLessEqual({f"g-{codec}" for codec in CODECS}, set(groups))
 
+    def test_configs_of_entities_that_only_apache_kafka_has(self):
+        server = ("--bootstrap-server", self.kafka.bootstrap)
+        changes = (
+            ("--group", "tuned", "consumer.session.timeout.ms=50000", "consumer.session.timeout.ms=50000 "),
+            ("--client-metrics", "m", "match=[client_id=a,client_software_name=b]", "=client_id=a,client_software_"),
+            ("--broker-logger", "1", "kafka.server.KafkaApis=ERROR", "kafka.server.KafkaApis=ERROR "),
+        )
+        for option, name, change, line in changes:
+            done = klamm("configs", *server, "--alter", option, name, "--add-config", change)
+            self.assertEqual(done.stdout.decode(), f"Completed updating config for {option[2:].rstrip('s')} {name}.\n")
+            self.wait_until(lambda: line in klamm("configs", *server, "--describe", option, name).stdout.decode(), line)
+        selections = ["--group tuned", "--group none", "--group none --all", "--entity-type client-metrics"]
+        commands = [(*server, "--describe", *words.split()) for words in selections]
+        for words, theirs in zip(commands, harness.java_tools(("kafka-configs", *words) for words in commands)):
+            self.assertEqual((0, klamm("configs", *words).stdout.decode()), theirs[:2], words)
+
     def test_java_and_klamm_share_a_group_on_apache_kafka(self):
         self.share_a_group(self.kafka.bootstrap, "there")
 

@@ -4,22 +4,13 @@ import struct
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import SystemTest
 from klammtest.run import wait_until
 from klammtest.wire import array, one_record_batch, text
 
-from test_replica_tools import JavaTools, our_tools
+from compared_tools import ComparedTools, our_tools
 
 
-class TransactionToolsTest(SystemTest):
-    maxDiff = None
-
-    @classmethod
-    def setUpClass(cls):
-        harness.need("java")
-        cls.java = JavaTools()
-        cls.addClassCleanup(cls.java.close)
-
+class TransactionToolsTest(ComparedTools):
     def setUp(self):
         # Without verification a producer can write outside its transaction, which leaves a hanging one.
         self.broker = KlammBroker(

@@ -1,0 +1,53 @@
+#include <gtest/gtest.h>
+
+#include "common/tools.h"
+#include "configs/changes.h"
+#include "configs/entity.h"
+#include "replicas/json.h"
+
+namespace klamm::tools {
+namespace {
+
+ConfigEntity describedEntity(std::vector<std::string> words) {
+  words.emplace_back("--describe");
+  return configEntityOf(parseArguments(configsCommand(), std::move(words)));
+}
+
+TEST(AddedConfigs, BracketsProtectCommasAndEqualsSigns) {
+  EXPECT_EQ(parseAddedConfigs("a = 1, b=[x=1,y=2],c=[],d=,a=2,"),
+            (PropertyMap{{"a", "2"}, {"b", "x=1,y=2"}, {"c", ""}, {"d", ""}}));
+  for (const char* text : {"", "a", "a=b=c", "a=x,y", ",a=1", "a=[x,y"})
+    EXPECT_THROW(static_cast<void>(parseAddedConfigs(text)), UsageError) << text;
+}
+
+TEST(ConfigEntity, DistinguishesOneBrokerTheDefaultsAndAllBrokers) {
+  EXPECT_EQ(describedEntity({"--broker", "1"}).name, "1");
+  EXPECT_EQ(describedEntity({"--broker-defaults"}).name, "");
+  EXPECT_EQ(describedEntity({"--entity-type", "brokers", "--entity-default"}).name, "");
+  EXPECT_EQ(describedEntity({"--entity-type", "brokers"}).name, std::nullopt);
+}
+
+TEST(ConfigEntity, RejectsASecondEntityInsteadOfIgnoringIt) {
+  EXPECT_THROW(describedEntity({"--entity-type", "topics", "--entity-name", "a", "--entity-name", "b"}), UsageError);
+  EXPECT_THROW(describedEntity({"--entity-type", "brokers", "--entity-name", "1", "--entity-default"}), UsageError);
+  EXPECT_THROW(describedEntity({"--broker", "1", "--broker-defaults"}), UsageError);
+}
+
+TEST(ConfigEntity, RejectsQuotasAndCredentials) {
+  EXPECT_THROW(describedEntity({"--user", "alice"}), UsageError);
+  EXPECT_THROW(describedEntity({"--entity-type", "ips"}), UsageError);
+}
+
+TEST(OffsetsJson, RejectsAnOffsetThatWouldWrapAroundToAllRecords) {
+  const auto parse = [](const std::string& offset) {
+    return parseOffsetsJson(R"({"partitions": [{"topic": "t", "partition": 0, "offset": )" + offset + "}]}")
+        .at({"t", 0})
+        .offset;
+  };
+  EXPECT_EQ(parse("9223372036854775807"), INT64_MAX);
+  EXPECT_EQ(parse("-1"), -1);
+  EXPECT_THROW(parse("18446744073709551615"), ToolError);
+}
+
+}  // namespace
+}  // namespace klamm::tools
