@@ -17,6 +17,7 @@ NOT_READERS = {"file_check.cc", "ignored_keys.cc", "configs_control.cc", "effect
 READ_INDIRECTLY = {
     "follower.replication.throttled.replicas",
     "leader.replication.throttled.replicas",
+    "log.flush.scheduler.interval.ms",
     "log.retention.hours",
     "log.retention.minutes",
     "log.roll.hours",
@@ -25,7 +26,6 @@ READ_INDIRECTLY = {
     "ssl.truststore.type",
 }
 NAMED_WITHOUT_EFFECT = {
-    "compression.type",  # only set on internal topics
     "config.providers",  # only makes the broker reject placeholders
     "sasl.server.max.receive.size",  # no listener can use SASL
 }

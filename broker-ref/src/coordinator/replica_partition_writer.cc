@@ -37,10 +37,11 @@ Result<std::int64_t> ReplicaPartitionWriter::append(std::int32_t partition, cons
   KLAMM_TRY_ASSIGN(Partition* const found, find(partition));
   if (found->isLeader() && found->assignment().isr.size() < found->minInSyncReplicas())
     return fail(ErrorCode::NotEnoughReplicas, found->log().name());
-  // An uncompressed append with acks=1 completes synchronously. The coordinator tracks the commit itself.
+  // A coordinator's append with acks=0 completes synchronously. The coordinator itself waits for the high watermark,
+  // which also covers any flush.
   log::AppendResult result;
   replicas_.append(TopicPartition{topic_, partition}, batch,
-                   {.requiredAcks = 1, .origin = log::AppendOrigin::Coordinator, .guard = guard},
+                   {.requiredAcks = 0, .origin = log::AppendOrigin::Coordinator, .guard = guard},
                    [&result](log::AppendResult appended) { result = std::move(appended); });
   if (result.error) return fail(result.error);
   return result.lastOffset + 1;

@@ -75,6 +75,8 @@ class GatedFile final : public log::File {
     KLAMM_TRY(gate_.sync(path_));
     return real_->sync();
   }
+  void reserve(std::uint64_t size) override { real_->reserve(size); }
+  void releaseReserved() override { real_->releaseReserved(); }
   Result<std::uint64_t> size() const override { return real_->size(); }
   /// Without a handle the log cannot bypass the gate with sendfile.
   std::shared_ptr<const FileHandle> handle() const override { return gate_.isFailing() ? nullptr : real_->handle(); }

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -114,6 +115,20 @@ class SystemFile final : public File {
   Status sync() override {
     if (syncs_ && ::fdatasync(descriptor()) != 0) return watch_->failed("cannot sync", path_, errno, false);
     return {};
+  }
+  void reserve(std::uint64_t size) override {
+    struct statvfs space{};
+    if (::fstatvfs(descriptor(), &space) != 0 || size > std::uint64_t{space.f_bavail} * space.f_frsize / 10) return;
+    // A call that fails may have reserved a part of the space.
+    if (::fallocate(descriptor(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)) != 0) releaseReserved();
+  }
+  void releaseReserved() override {
+    constexpr off_t kBlockBytes = 512;  // the unit of st_blocks
+    struct stat info{};
+    if (::fstat(descriptor(), &info) != 0 || info.st_blocks * kBlockBytes <= info.st_size + info.st_blksize) return;
+    // Retention may depend on the modification time, so restore it.
+    const timespec times[] = {info.st_atim, info.st_mtim};
+    if (truncate(static_cast<std::uint64_t>(info.st_size))) (void)::futimens(descriptor(), times);
   }
   std::shared_ptr<const FileHandle> handle() const override { return handle_; }
 

@@ -15,7 +15,7 @@
 namespace klamm::broker::log {
 
 /// An open file. Every failure is a KafkaStorageError that names the file and the system's reason.
-/// Threading: writeAt and truncate from one thread at a time; the others from any thread.
+/// Threading: the calls that change the file from one thread at a time; the others from any thread.
 class File {
  public:
   virtual ~File() = default;
@@ -27,6 +27,11 @@ class File {
   [[nodiscard]] virtual Result<std::uint64_t> size() const = 0;
   /// Blocks until the file's data is on disk. Do not call it on an event loop.
   [[nodiscard]] virtual Status sync() = 0;
+  /// Reserves disk space for the first `size` bytes, without changing the file's size. This is only a hint: it does
+  /// nothing if the file system does not support it, or if it would take more than a tenth of the free space.
+  virtual void reserve(std::uint64_t /*size*/) {}
+  /// Frees the space that is reserved past the end of the file.
+  virtual void releaseReserved() {}
   /// Returns the handle for sendfile, or null for an in-memory file.
   [[nodiscard]] virtual std::shared_ptr<const FileHandle> handle() const = 0;
 };

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <optional>
 
 #include "record/batch_header.h"
 
@@ -20,6 +21,10 @@ struct LogConfig {
   record::TimestampType messageTimestampType = record::TimestampType::CreateTime;
   std::int64_t messageTimestampBeforeMaxMs = std::numeric_limits<std::int64_t>::max();
   std::int64_t messageTimestampAfterMaxMs = 3'600'000;
+  std::optional<record::Compression> compression = {};  ///< nullopt keeps the producer's codec
+  std::int64_t flushMessages = std::numeric_limits<std::int64_t>::max();
+  std::int64_t flushMs = std::numeric_limits<std::int64_t>::max();
+  bool preallocate = false;
   std::int32_t minInSyncReplicas = 1;
   bool compact = false;                    ///< cleanup.policy includes "compact", so records need a key
   bool deletes = true;                     ///< cleanup.policy includes "delete", so the retention limits apply

@@ -75,6 +75,7 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
   const std::int64_t last = batches.back().header.lastOffset();
   if (auto rolled = rollIfNeeded(bytes, result.maxTimestamp, last, nowMillis); !rolled) return reject(rolled.error());
 
+  if (config_.preallocate) active().reserve(static_cast<std::uint64_t>(config_.segmentBytes));
   pieces_.clear();
   places_.clear();
   for (const StampedBatch& batch : batches) {
@@ -175,8 +176,8 @@ AppendResult PartitionLog::appendAsLeader(const Buffer& bytes, const AppendOptio
     return result;
   }
   result = appendBatches(found.batches, options.nowMillis);
-  if (!result.error && config_.messageTimestampType == TimestampType::LogAppendTime)
-    result.logAppendTime = options.nowMillis;
+  if (!result.error && found.batches.front().header.timestampType() == TimestampType::LogAppendTime)
+    result.logAppendTime = result.maxTimestamp;  // a worker may have stamped the batch before options.nowMillis
   return result;
 }
 
@@ -239,6 +240,7 @@ Status PartitionLog::rollTo(std::int64_t baseOffset, std::int64_t nowMillis) {
   segment->setActive(true);
   KLAMM_TRY(segment->create(nowMillis));
   segments_.emplace(baseOffset, std::move(segment));
+  old.releaseReserved();
   old.setActive(false);
   ++nameChanges_;
   producers_->setMapEndOffset(baseOffset);
@@ -531,6 +533,7 @@ Status PartitionLog::flush() {
 Result<std::optional<FlushJob>> PartitionLog::prepareClose() {
   if (broken_) return fail(broken_);
   KLAMM_TRY(finishSwapAbove(0));
+  active().releaseReserved();
   const bool changed = !active().isDurable();
   if (changed) {
     KLAMM_TRY(active().saveIndexes());

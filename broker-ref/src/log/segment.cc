@@ -80,6 +80,16 @@ Result<std::shared_ptr<File>> Segment::file() {
   return opened;
 }
 
+void Segment::reserve(std::uint64_t size) {
+  if (std::exchange(isReserved_, true)) return;
+  if (const auto open = file()) (*open)->reserve(size);
+}
+
+void Segment::releaseReserved() {
+  isReserved_ = false;
+  if (held_) held_->releaseReserved();
+}
+
 void Segment::setActive(bool active) {
   active_ = active;
   if (!active) recentCount_ = 0;

@@ -148,6 +148,10 @@ class Segment {
   };
   [[nodiscard]] bool shouldRoll(const RollRules& rules, std::size_t bytes, std::int64_t maxTimestamp,
                                 std::int64_t lastOffset, std::int64_t nowMillis);
+  /// Reserves disk space for a file of this size; see File::reserve(). Only the first call has an effect.
+  void reserve(std::uint64_t size);
+  /// Frees the active segment's unused space, including any that an earlier process has reserved.
+  void releaseReserved();
   /// The active segment keeps its file open.
   void setActive(bool active);
   /// Finalizes and writes the indexes. On failure they stay in memory.
@@ -185,6 +189,7 @@ class Segment {
   std::uint64_t bytesSinceIndexEntry_ = 0;
   std::int64_t created_ = 0;
   bool active_ = false;
+  bool isReserved_ = false;
   bool indexesChecked_ = false;
   bool durable_ = false;
   std::shared_ptr<File> held_;  ///< keeps the file open while the segment is active or unsynced

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "log/recompression.h"
 #include "record/validate.h"
 
 namespace klamm::broker::log {
@@ -93,6 +94,40 @@ void stampTimestamps(StampedBatch& batch, const record::BatchRules& rules, std::
   batch.crcChanged = true;
 }
 
+/// Only the cleaner may set a delete horizon, or it would remove a tombstone at a time of the producer's choice. Record
+/// timestamps are relative to baseTimestamp with or without the flag, so they keep their values.
+void clearDeleteHorizon(StampedBatch& batch) {
+  if (!batch.header.hasDeleteHorizon()) return;
+  batch.header.attributes = static_cast<std::int16_t>(batch.header.attributes & ~BatchHeader::kDeleteHorizonFlag);
+  batch.crcChanged = true;
+}
+
+Error checkSize(const RecordBatchView& batch, const LogConfig& config, std::string_view name) {
+  if (batch.sizeInBytes() <= static_cast<std::size_t>(config.maxMessageBytes)) return {};
+  return {ErrorCode::MessageTooLarge, fmt::format("{}: a batch of {} bytes exceeds max.message.bytes {}", name,
+                                                  batch.sizeInBytes(), config.maxMessageBytes)};
+}
+
+/// Returns a valid client batch in the topic's codec. As in Kafka, a batch that has this codec keeps its level.
+Result<RecordBatchView> inTopicCodec(const RecordBatchView& batch, const AppendOptions& options,
+                                     const LogConfig& config, std::string_view name, bool& isUnfinished) {
+  const auto& target = config.compression;
+  if (!target || static_cast<int>(target->type) == batch.header().compressionId()) return batch;
+  const auto maxBatchBytes = static_cast<std::size_t>(config.maxMessageBytes);
+  const bool isOnLoop = options.maxDecompressed <= kMaxDecompressedInPlace;
+  const std::size_t limit = isOnLoop ? maxRecompressedInPlace(*target)
+                            : target->type == record::CompressionType::None
+                                ? maxBatchBytes
+                                : std::max(maxBatchBytes, kMaxRecompressedBytes);
+  auto converted = recompress(batch, *target, limit);
+  if (!converted) {
+    isUnfinished = isOnLoop && converted.error().code() == ErrorCode::MessageTooLarge;
+    return fail(converted.error().code(), fmt::format("{}: cannot recompress: {}", name, converted.error().context()));
+  }
+  if (Error error = checkSize(*converted, config, name)) return fail(std::move(error));
+  return converted;
+}
+
 Error validateOne(const RecordBatchView& batch, const AppendOptions& options, const LogConfig& config,
                   std::string_view name, BatchValidation& out) {
   const BatchHeader& header = batch.header();
@@ -100,11 +135,8 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
   if (fromClient)
     if (Error error = checkClientBatch(header, name)) return error;
   // A topic's limits must never keep a transaction from ending.
-  if (options.origin != AppendOrigin::RaftLeader && (fromClient || !isMarker(header)) &&
-      batch.sizeInBytes() > static_cast<std::size_t>(config.maxMessageBytes)) {
-    return {ErrorCode::MessageTooLarge, fmt::format("{}: a batch of {} bytes exceeds max.message.bytes {}", name,
-                                                    batch.sizeInBytes(), config.maxMessageBytes)};
-  }
+  if (options.origin != AppendOrigin::RaftLeader && (fromClient || !isMarker(header)))
+    if (Error error = checkSize(batch, config, name)) return error;
   const record::BatchRules rules{
       .requiresKey = config.compact && fromClient,
       .timestampType = header.isControl() ? TimestampType::CreateTime : config.messageTimestampType,
@@ -121,6 +153,13 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
     return {verdict.error.code(), fmt::format("{}: {}", name, verdict.error.context())};
   }
   StampedBatch stamped{.bytes = batch.bytes(), .header = header, .marker = TransactionMarker::of(batch)};
+  if (fromClient) {
+    const auto stored = inTopicCodec(batch, options, config, name, out.isUnfinished);
+    if (!stored) return stored.error();
+    stamped.bytes = stored->bytes();
+    stamped.header = stored->header();
+    clearDeleteHorizon(stamped);
+  }
   stampTimestamps(stamped, rules, verdict.maxTimestamp);
   out.batches.push_back(std::move(stamped));
   return {};

@@ -64,7 +64,7 @@ struct StampedBatch {
 
 struct BatchValidation {
   Error error = {};
-  bool isUnfinished = false;  ///< stopped at options.maxDecompressed; `error` is also set
+  bool isUnfinished = false;  ///< too slow for the loop, or stopped at options.maxDecompressed; `error` is also set
   std::vector<RecordError> recordErrors = {};
   std::vector<StampedBatch> batches = {};
 };
@@ -75,8 +75,8 @@ struct BatchValidation {
 [[nodiscard]] Result<record::RecordBatchView> onlyBatch(const Buffer& bytes);
 
 /// Checks batches as Kafka's broker does, in the same order and with the same error codes; see the table in
-/// log_format.md. `name` identifies the partition in messages. Sets timestamps; offsets are assigned later. Threading:
-/// any thread.
+/// log_format.md. `name` identifies the partition in messages. Sets timestamps, and converts a client's batch to the
+/// topic's codec; offsets are assigned later. Threading: any thread.
 [[nodiscard]] BatchValidation validateForAppend(const Buffer& bytes, const AppendOptions& options,
                                                 const LogConfig& config, std::string_view name);
 

@@ -53,6 +53,17 @@ void BrokerLifecycle::wake() {
   timer_.setAfter({});
 }
 
+void BrokerLifecycle::directoryFailed() {
+  if (!directoryTimer_.isSet()) directoryTimer_.setAfter(options_.directoryFailureTimeout);
+  wake();
+}
+
+void BrokerLifecycle::onDirectoryTimeout() {
+  fail(ErrorCode::RequestTimedOut,
+       fmt::format("cannot report a failed log directory to the controller (tried for log.dir.failure.timeout.ms={})",
+                   std::chrono::duration_cast<Millis>(options_.directoryFailureTimeout).count()));
+}
+
 void BrokerLifecycle::leaderChanged() {
   inFlight_.reset();
   wake();
@@ -118,6 +129,7 @@ void BrokerLifecycle::contactController() {
   request.brokerEpoch = epoch_;
   request.currentMetadataOffset = options_.metadataOffset();
   request.offlineLogDirs = options_.offlineDirectories();
+  sentOfflineDirectories_ = request.offlineLogDirs.size();
   request.wantShutDown = left_ != nullptr;
   send(std::move(request), &controller::QuorumController::heartbeat, &BrokerLifecycle::onHeartbeat);
 }
@@ -151,6 +163,7 @@ void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& respo
   if (error == ErrorCode::BrokerIdNotRegistered || error == ErrorCode::StaleBrokerEpoch)
     return fail(ErrorCode::StaleBrokerEpoch, whyLost(options_.registration.brokerId, nullptr));
   if (error != ErrorCode::None) return timer_.setAfter(kSoon);
+  if (sentOfflineDirectories_ == options_.offlineDirectories().size()) directoryTimer_.cancel();
   isFenced_ = response.isFenced;
   if (left_ && response.shouldShutDown) return finishLeaving();
   timer_.setAfter(isDue_ ? Duration() : left_ ? kWhileLeaving : isFenced_ ? kSoon : options_.interval);

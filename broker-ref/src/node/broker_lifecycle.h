@@ -28,8 +28,9 @@ class BrokerLifecycle {
  public:
   struct Options {
     protocol::BrokerRegistrationRequest registration = {};
-    Duration interval = std::chrono::seconds(2);              ///< broker.heartbeat.interval.ms
-    Duration registrationTimeout = std::chrono::seconds(60);  ///< for how long the controller may reject the broker
+    Duration interval = std::chrono::seconds(2);                  ///< broker.heartbeat.interval.ms
+    Duration registrationTimeout = std::chrono::seconds(60);      ///< for how long the controller may reject the broker
+    Duration directoryFailureTimeout = std::chrono::seconds(30);  ///< log.dir.failure.timeout.ms
     std::function<std::int64_t()> metadataOffset = {};
     std::function<std::vector<Uuid>()> offlineDirectories = {};
     std::function<void(Error)> failed = {};  ///< called once; the node must stop
@@ -43,8 +44,11 @@ class BrokerLifecycle {
 
   /// Registers the broker. If it already has an epoch, it is live and only sends heartbeats.
   void start();
-  /// Contacts the controller as soon as possible, for example to report a failed directory.
+  /// Contacts the controller as soon as possible.
   void wake();
+  /// Reports the offline directories. Fails if the controller does not confirm them in time, because until then no
+  /// other replica takes over their partitions.
+  void directoryFailed();
   /// Gives up waiting for the previous active controller, which may be frozen.
   void leaderChanged();
   /// Call with each committed image before acting on it. Returns false if the image is not meant for this process,
@@ -69,6 +73,7 @@ class BrokerLifecycle {
   void onRejected(ErrorCode error);
   void onHeartbeat(const protocol::BrokerHeartbeatResponse& response);
   void fail(ErrorCode code, std::string why);
+  void onDirectoryTimeout();
   void finishLeaving();
 
   Options options_;
@@ -87,6 +92,8 @@ class BrokerLifecycle {
   std::optional<TimePoint> rejectedSince_ = {};
   bool hasLoggedRejection_ = false;
   Timer timer_{*options_.loop, [this] { contactController(); }};
+  std::size_t sentOfflineDirectories_ = 0;  ///< their number in the latest heartbeat
+  Timer directoryTimer_{*options_.loop, [this] { onDirectoryTimeout(); }};
   Timer leaveTimer_{*options_.loop, [this] { finishLeaving(); }};
 };
 

@@ -8,6 +8,22 @@
 
 namespace klamm::broker {
 
+/// Returns the codec and level that compression.type selects, or nullopt for "producer".
+[[nodiscard]] inline std::optional<record::Compression> compressionOf(const controller::ConfigView& view,
+                                                                      const image::ConfigMap& own) {
+  using record::CompressionType;
+  const auto withLevel = [&](CompressionType type, config::TopicKey level) {
+    return record::Compression{type, static_cast<int>(view.topicNumber(level, own))};
+  };
+  const std::string name = view.topicText("compression.type", own);
+  if (name == "gzip") return withLevel(CompressionType::Gzip, "compression.gzip.level");
+  if (name == "lz4") return withLevel(CompressionType::Lz4, "compression.lz4.level");
+  if (name == "zstd") return withLevel(CompressionType::Zstd, "compression.zstd.level");
+  if (name == "snappy") return record::Compression{CompressionType::Snappy};
+  if (name == "uncompressed") return record::Compression{CompressionType::None};
+  return std::nullopt;
+}
+
 [[nodiscard]] inline log::LogConfig logConfigOf(const controller::ConfigView& view, const image::ConfigMap& own,
                                                 std::int64_t producerIdExpirationMs) {
   log::LogConfig config;
@@ -24,6 +40,10 @@ namespace klamm::broker {
                                     : record::TimestampType::CreateTime;
   config.messageTimestampBeforeMaxMs = number("message.timestamp.before.max.ms");
   config.messageTimestampAfterMaxMs = number("message.timestamp.after.max.ms");
+  config.compression = compressionOf(view, own);
+  config.flushMessages = number("flush.messages");
+  config.flushMs = number("flush.ms");
+  config.preallocate = view.topicText("preallocate", own) == "true";
   config.minInSyncReplicas = static_cast<std::int32_t>(number("min.insync.replicas"));
   const std::string policy = view.topicText("cleanup.policy", own);
   config.compact = policy.find("compact") != std::string::npos;

@@ -19,6 +19,15 @@ namespace {
 /// A longer one could overflow the clock.
 constexpr Millis kLongestInterval = std::chrono::years(100);
 
+/// Returns the shorter of the two checkpoint intervals. 0 sets no limit.
+[[nodiscard]] Millis checkpointIntervalOf(const config::BrokerConfig& config) {
+  Millis shortest = Millis::max();
+  for (const std::int64_t interval : {config.number("log.flush.offset.checkpoint.interval.ms"),
+                                      config.number("log.flush.start.offset.checkpoint.interval.ms")})
+    if (interval > 0) shortest = std::min(shortest, Millis(interval));
+  return shortest;
+}
+
 }  // namespace
 
 NodeParts::NodeParts(Node::Options given)
@@ -149,6 +158,8 @@ void NodeParts::makeLifecycles() {
   how.offlineDirectories = [this] { return logs->offlineDirectories(); };
   how.interval = std::chrono::milliseconds(options.config.number("broker.heartbeat.interval.ms"));
   how.registrationTimeout = Millis(options.config.number("initial.broker.registration.timeout.ms"));
+  constexpr Millis kNever = std::chrono::hours(24 * 365 * 100);  // a longer timeout could overflow a TimePoint
+  how.directoryFailureTimeout = std::min(Millis(options.config.number("log.dir.failure.timeout.ms")), kNever);
   how.failed = [this](const Error& error) { fail(error); };
   how.metadataOffset = [this] { return startup->metadataOffset(); };
   how.loop = &options.loop;
@@ -181,6 +192,7 @@ void NodeParts::wire() {
   replicaOptions.slices = &slices;
   Executor& compute = options.compute != nullptr ? *options.compute : options.worker;
   replicaOptions.compute = &compute;
+  replicaOptions.checkpointInterval = checkpointIntervalOf(options.config);
   replicas = std::make_unique<ReplicaManager>(replicaOptions, *logs, options.worker, options.loop);
   if (!quorum.isBroker) replicas->startHousekeeping();  // its checkpoint later shows whether metadata was lost
   const auto sessionSlots = options.config.number("max.incremental.fetch.session.cache.slots");
@@ -285,10 +297,11 @@ Status NodeParts::closeLogs() {
 void NodeParts::takeFailures() {
   for (const DiskFailures::Failure& failed : failures->take()) {
     if (logs == nullptr) continue;  // startup reports the failure itself
+    const std::size_t offline = logs->offlineDirectories().size();
     const auto partitions = logs->takeOffline(failed.path, failed.error);
     if (replicas != nullptr) replicas->takeOffline(partitions);
     if (controller != nullptr) controller->setOfflineDirectories(logs->offlineDirectories());
-    if (lifecycle && !partitions.empty()) lifecycle->wake();
+    if (lifecycle && logs->offlineDirectories().size() > offline) lifecycle->directoryFailed();
     if (!logs->canServe()) fail(failed.error);
   }
 }

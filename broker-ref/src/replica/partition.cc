@@ -93,6 +93,11 @@ Result<bool> Partition::isCommitted(std::int64_t offset) const {
   return true;
 }
 
+Result<bool> Partition::isStored(std::int64_t offset) const {
+  if (!isLeader()) return fail(ErrorCode::NotLeaderOrFollower, log_.name());
+  return offset <= storedEnd();
+}
+
 bool Partition::isFollower(std::int32_t broker) const noexcept {
   return broker != localBroker_ &&
          std::find(assignment_.replicas.begin(), assignment_.replicas.end(), broker) != assignment_.replicas.end();
@@ -104,7 +109,7 @@ bool Partition::updateHighWatermark() {
   if (!isLeader()) return false;
   // This check guarantees that eligible leader replicas have all committed records (KIP-966).
   if (assignment_.isr.size() < minInSyncReplicas()) return false;
-  const std::int64_t lowest = inSync_.replicatedEnd(log_.logEndOffset());
+  const std::int64_t lowest = inSync_.replicatedEnd(storedEnd());
   if (lowest <= log_.highWatermark()) return false;
   const std::int64_t now = log_.setHighWatermark(lowest);
   KLAMM_CHECK(now == lowest);

@@ -90,6 +90,12 @@ class Partition {
   [[nodiscard]] log::AppendResult append(const Buffer& batches, std::int16_t requiredAcks, log::AppendOptions options);
   /// Returns true once everything below `offset` is committed. An error also ends the wait.
   [[nodiscard]] Result<bool> isCommitted(std::int64_t offset) const;
+  /// Returns true if flush.messages or more records are unsynced. This replica must not confirm them until a flush.
+  [[nodiscard]] bool awaitsFlush() const noexcept {
+    return log_.logEndOffset() - log_.recoveryPoint() >= log_.config().flushMessages;
+  }
+  /// Returns true once flush.messages lets the leader confirm everything below `offset`. An error also ends the wait.
+  [[nodiscard]] Result<bool> isStored(std::int64_t offset) const;
   /// Returns true if `broker` is another broker that has a replica.
   [[nodiscard]] bool isFollower(std::int32_t broker) const noexcept;
   /// Returns whether the metadata lists `broker` in the ISR.
@@ -97,7 +103,7 @@ class Partition {
   /// Returns the followers' state, which is valid while this broker is the leader. Call updateHighWatermark() after a
   /// change.
   [[nodiscard]] InSyncReplicas& inSync() noexcept { return inSync_; }
-  /// Moves the high watermark as far as the followers allow. Returns true if it has moved.
+  /// Moves the high watermark as far as the followers and flush.messages allow. Returns true if it has moved.
   bool updateHighWatermark();
   /// Hides records below `offset`; -1 means the high watermark. Returns the new log start offset.
   [[nodiscard]] Result<std::int64_t> deleteRecordsBefore(std::int64_t offset);
@@ -116,6 +122,11 @@ class Partition {
   void resign();
 
  private:
+  /// Returns the offset below which flush.messages lets this replica confirm records.
+  [[nodiscard]] std::int64_t storedEnd() const noexcept {
+    return awaitsFlush() ? log_.recoveryPoint() : log_.logEndOffset();
+  }
+
   std::int32_t localBroker_;
   PartitionAssignment assignment_;
   log::PartitionLog& log_;

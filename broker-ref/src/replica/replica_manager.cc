@@ -12,28 +12,43 @@ namespace {
 constexpr Millis kHousekeepingInterval{5'000};
 /// A byte count large enough to make every waiting fetch read again, whatever its minBytes.
 constexpr std::uint64_t kEnoughBytes = std::uint64_t{1} << 31;
+
+/// Returns true once the records below `offset` are as safe as `requiredAcks` demands.
+[[nodiscard]] Result<bool> mayAcknowledge(const Partition& partition, std::int16_t requiredAcks, std::int64_t offset) {
+  if (requiredAcks == 0) return true;
+  return requiredAcks == 1 ? partition.isStored(offset) : partition.isCommitted(offset);
+}
 }  // namespace
 
-/// Waits until an append is committed. Threading: the ReplicaManager's loop.
+/// Waits until an append may be acknowledged. Threading: the ReplicaManager's loop.
 struct ReplicaManager::WaitingAppend final : DelayedOperation {
-  WaitingAppend(ReplicaManager& owner, TopicPartition where, log::AppendResult appended, AppendCallback callback)
-      : manager(owner), partition(std::move(where)), result(std::move(appended)), done(std::move(callback)) {}
+  WaitingAppend(ReplicaManager& owner, TopicPartition where, std::int16_t requiredAcks, log::AppendResult appended,
+                AppendCallback callback)
+      : manager(owner),
+        partition(std::move(where)),
+        acks(requiredAcks),
+        result(std::move(appended)),
+        done(std::move(callback)) {}
 
   bool tryComplete() override {
     const Partition* found = manager.find(partition);
     const bool failed = found == nullptr && manager.whyMissing(partition) == ErrorCode::KafkaStorageError;
     const auto committed =
-        found != nullptr ? found->isCommitted(result.lastOffset + 1)
+        found != nullptr ? mayAcknowledge(*found, acks, result.lastOffset + 1)
                          : Result<bool>(fail(failed ? ErrorCode::KafkaStorageError : ErrorCode::NotLeaderOrFollower));
-    if (committed && !*committed) return false;
+    if (committed && !*committed) {
+      Error unflushed = manager.flushFailure(*found);
+      if (!unflushed) return false;
+      reject(std::move(unflushed));
+    }
     if (!committed) reject(committed.error());
     done(std::move(result));
     return true;
   }
   void expire() override {
     if (tryComplete()) return;
-    reject({ErrorCode::RequestTimedOut,
-            fmt::format("{}: timed out waiting for the in-sync replicas", partition.toString())});
+    reject({ErrorCode::RequestTimedOut, fmt::format("{}: timed out waiting for {}", partition.toString(),
+                                                    acks == 1 ? "the disk" : "the in-sync replicas")});
     done(std::move(result));
   }
   void reject(Error error) {
@@ -43,6 +58,7 @@ struct ReplicaManager::WaitingAppend final : DelayedOperation {
 
   ReplicaManager& manager;
   TopicPartition partition;
+  std::int16_t acks;
   log::AppendResult result;
   AppendCallback done;
 };
@@ -81,7 +97,10 @@ ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Ex
 ReplicaManager::~ReplicaManager() = default;
 
 void ReplicaManager::startHousekeeping() {
-  if (!housekeeping_.isSet()) housekeeping_.setAfter(kHousekeepingInterval);
+  if (housekeeping_.isSet()) return;
+  housekeeping_.setAfter(kHousekeepingInterval);
+  if (options_.checkpointInterval < kHousekeepingInterval && !checkpoints_.isSet())
+    checkpoints_.setAfter(options_.checkpointInterval);
 }
 
 void ReplicaManager::housekeep() {
@@ -145,14 +164,17 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   const bool isNewEpoch = partition.leaderEpoch() != epoch;
   const bool keepsLeading = led && partition.isLeader() && partition.leaderEpoch() - 1 == epoch;
   if (led != partition.isLeader() || (isNewEpoch && !keepsLeading)) expireAll(partition);
+  scheduleFlush(partition);
   progressed(partition, isNewEpoch ? kEnoughBytes : 0);
   return {};
 }
 
 void ReplicaManager::setConfig(const std::string& topic, const log::LogConfig& config) {
   for (auto place = partitions_.lower_bound({topic, 0}); place != partitions_.end() && place->first.topic == topic;
-       ++place)
+       ++place) {
     place->second->log().setConfig(config);
+    scheduleFlush(*place->second);
+  }
 }
 
 void ReplicaManager::drop(const TopicPartition& partition) {
@@ -161,6 +183,7 @@ void ReplicaManager::drop(const TopicPartition& partition) {
   const std::unique_ptr<Partition> gone = std::move(found->second);
   partitions_.erase(found);
   index_.remove(*gone);
+  flushSchedulers_.erase(gone.get());
   gone->resign();
   expireAll(*gone);
 }
@@ -225,6 +248,11 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
     done({.error = Error(ErrorCode::UnknownTopicId, where.toString())});
     return true;
   }
+  if (Error unflushed = flushFailure(*partition)) {  // otherwise each retry would store the batch again
+    onWriteFailed(*partition, unflushed);
+    done({.error = std::move(unflushed)});
+    return true;
+  }
   const std::uint64_t before = partition->log().bytesAppended();
   log::AppendResult result = partition->append(batches, params.requiredAcks,
                                                {.origin = params.origin,
@@ -243,11 +271,12 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
     return true;
   }
   const std::uint64_t stored = partition->log().bytesAppended() - before;  // 0: a duplicate
-  const auto committed = params.requiredAcks == -1 ? partition->isCommitted(result.lastOffset + 1) : Result<bool>(true);
+  const auto committed = mayAcknowledge(*partition, params.requiredAcks, result.lastOffset + 1);
   if (committed && *committed) {
     done(std::move(result));
   } else {
-    auto waiting = std::make_unique<WaitingAppend>(*this, where, std::move(result), std::move(done));
+    auto waiting =
+        std::make_unique<WaitingAppend>(*this, where, params.requiredAcks, std::move(result), std::move(done));
     if (!waiting->tryComplete()) {
       purgatory_.add(purgatory_.newId(), std::move(waiting), {partition}, loop_.now() + params.timeout);
       schedule();
@@ -262,6 +291,7 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
 /// Wakes the followers only after the requests that have already arrived are handled, so that one Fetch response
 /// carries all of their records.
 void ReplicaManager::onAppended(Partition& partition, std::uint64_t bytes) {
+  scheduleFlush(partition);
   if (partition.assignment().isr.size() < 2) return progressed(partition, bytes);
   if (appended_.empty()) {
     (void)loop_.post(lifetime_.guard([this] {
@@ -404,35 +434,11 @@ void ReplicaManager::awaitLowWatermark(const TopicPartition& where, std::int64_t
   schedule();
 }
 
-void ReplicaManager::flush(const TopicPartition& where, InlineFunction<void(Status), 64> done) {
-  Partition* partition = find(where);
-  if (partition == nullptr) {
-    done(fail(whyMissing(where), where.toString()));
-    return;
-  }
-  auto job = partition->log().prepareFlush();
-  if (!job) {
-    const Error& failure = partition->log().failure();
-    done(failure ? Status(fail(failure)) : Status());
-    return;
-  }
-  struct Flushing {
-    TopicPartition partition;
-    log::FlushJob job;
-    InlineFunction<void(Status), 64> done;
-  };
-  auto shared = std::make_shared<Flushing>(Flushing{where, *std::move(job), std::move(done)});
-  worker_.run([shared] { return shared->job.run(); },
-              [this, shared](Status outcome) {
-                Partition* still = find(shared->partition);
-                if (outcome && still != nullptr) still->log().flushed(shared->job);
-                shared->done(std::move(outcome));
-              });
-}
-
 void ReplicaManager::close() {
   purgatory_.expireAll();
   for (auto& [name, partition] : partitions_) partition->resign();
+  flushSchedulers_.clear();
+  checkpoints_.cancel();
   partitions_.clear();
   index_ = {};
   housekeeping_.cancel();

@@ -22,6 +22,7 @@
 #include "log/log_manager.h"
 #include "net/loop.h"
 #include "replica/fetch_session.h"
+#include "replica/flush_scheduler.h"
 #include "replica/partition.h"
 #include "replica/partition_index.h"
 #include "replica/producer_ids.h"
@@ -38,7 +39,7 @@ using AppendCallback = InlineFunction<void(log::AppendResult), 64>;
 
 struct AppendParams {
   std::int16_t requiredAcks = -1;  ///< 0, 1 or -1 (all)
-  Millis timeout{30'000};          ///< how long to wait for the ISR
+  Millis timeout{30'000};          ///< how long to wait for the ISR, or for a flush
   Uuid topicId = {};               ///< the intended topic; zero: any topic with this name
   log::AppendOrigin origin = log::AppendOrigin::Client;
   // See log::AppendOptions.
@@ -140,8 +141,9 @@ class ReplicaManager {
     std::int32_t brokerId = 0;
     std::size_t maxWaitingFetches = 100'000;
     Log log = {};
-    Slices* slices = nullptr;     ///< shared with other work on the loop; null: a private instance
-    Executor* compute = nullptr;  ///< for CPU-heavy work; null: the disk worker
+    Slices* slices = nullptr;                   ///< shared with other work on the loop; null: a private instance
+    Executor* compute = nullptr;                ///< for CPU-heavy work; null: the disk worker
+    Millis checkpointInterval = Millis::max();  ///< matters only if it is shorter than the housekeeping interval
   };
   ReplicaManager(const Options& options, log::LogManager& logs, Executor& worker, net::Loop& loop);
   ~ReplicaManager();
@@ -185,7 +187,10 @@ class ReplicaManager {
   /// `maxLag`. Checks a few partitions after `cursor` and advances it. Returns false at the end.
   bool dropLaggingFollowers(Duration maxLag, TopicPartition& cursor);
   /// Wakes the consumers of a follower whose log or high watermark has advanced.
-  void onFollowed(Partition& partition, std::uint64_t bytes) { progressed(partition, bytes); }
+  void onFollowed(Partition& partition, std::uint64_t bytes) {
+    scheduleFlush(partition);
+    progressed(partition, bytes);
+  }
   /// Requests the replica's removal from the ISR if its disk caused the write failure.
   void onWriteFailed(const Partition& partition, const Error& error);
   [[nodiscard]] ReplicationThrottle& leaderThrottle() noexcept { return leaderThrottle_; }
@@ -193,6 +198,7 @@ class ReplicaManager {
 
   // --- requests ------------------------------------------------------------------------------------------------------
   /// Appends to a partition that this broker leads; responds when `requiredAcks` replicas have it, or the time is up.
+  /// Unless `requiredAcks` is 0, the response also waits for any flush that flush.messages requires.
   /// Returns false if the worker has to check the batch first; a later append could then overtake it.
   bool append(const TopicPartition& partition, const Buffer& batches, const AppendParams& params, AppendCallback done);
   /// Reads, waiting up to maxWait for minBytes. Errors are returned immediately.
@@ -212,8 +218,8 @@ class ReplicaManager {
   void awaitLowWatermark(const TopicPartition& partition, std::int64_t offset, Millis timeout,
                          InlineFunction<void(ErrorCode), 64> done);
 
-  /// Syncs all appended data on the worker, then calls `done`.
-  void flush(const TopicPartition& partition, InlineFunction<void(Status), 64> done);
+  /// Syncs all appended data on the worker, then calls `done` and wakes the requests that wait for it.
+  void flush(const TopicPartition& partition, FlushScheduler::Done done);
   /// Completes all waiting requests and stops using the partitions. The LogManager closes the logs.
   void close();
 
@@ -225,7 +231,7 @@ class ReplicaManager {
 
   bool append(const TopicPartition& partition, const Buffer& batches, const AppendParams& params,
               log::BatchValidation* checked, AppendCallback done);
-  /// Validates an expensive batch on the worker, then appends it.
+  /// Validates and recompresses an expensive batch on the worker, then appends it.
   void appendLater(Partition& partition, const Buffer& batches, const AppendParams& params, AppendCallback done);
   /// Reads all partitions of the fetch, then responds or lets it wait.
   void read(std::unique_ptr<DelayedFetch> fetch);
@@ -251,6 +257,12 @@ class ReplicaManager {
   [[nodiscard]] Status open(const PartitionAssignment& assignment, const log::LogConfig& config);
   /// Forgets a partition and completes its waiting requests.
   void drop(const TopicPartition& partition);
+  /// Applies flush.messages and flush.ms; see FlushScheduler::update().
+  void scheduleFlush(const Partition& partition);
+  void finishFlush(const TopicPartition& partition, const Status& outcome, FlushScheduler::Done done);
+  /// Returns the error that keeps the leader from confirming its unsynced records, if any.
+  [[nodiscard]] Error flushFailure(const Partition& partition) const;
+  void saveCheckpoints();
   void schedule();
   void expireDue();
   void housekeep();
@@ -265,6 +277,7 @@ class ReplicaManager {
   std::set<TopicPartition> offline_;    ///< partitions whose local replica cannot be opened or read
   std::set<TopicPartition> elsewhere_;  ///< partitions that exist but have no local replica
   PartitionIndex index_;
+  std::unordered_map<const Partition*, FlushScheduler> flushSchedulers_;  ///< created when a partition first needs one
   std::map<TopicPartition, std::uint64_t> appended_;  ///< bytes appended since the followers were last woken
   Lifetime lifetime_;
   Purgatory purgatory_;
@@ -275,6 +288,7 @@ class ReplicaManager {
   std::vector<TopicPartition> startMoved_;  ///< partitions whose low watermark a follower has raised
   ReplicationThrottle leaderThrottle_{"leader"};
   ReplicationThrottle followerThrottle_{"follower"};
+  Timer checkpoints_{loop_, [this] { saveCheckpoints(); }};
   Timer timer_{loop_, [this] { expireDue(); }};
   TimePoint timerAt_ = {};
   Timer housekeeping_{loop_, [this] { housekeep(); }};

@@ -106,6 +106,7 @@ bool ReplicaFetcher::addPartitions(Draft& draft) {
       nextDue_ = std::min(nextDue_, due);
       continue;
     }
+    if (partition->awaitsFlush()) unflushed_.emplace(key, partition->topicPartition());
     if (request.topics.empty() || request.topics.back().topicId != key.topicId)
       request.topics.emplace_back().topicId = key.topicId;
     auto& positions = request.topics.back().partitions;
@@ -132,6 +133,7 @@ void ReplicaFetcher::fetch() {
 
 void ReplicaFetcher::send(protocol::FetchRequest request) {
   if (!truncatedDirectories_.empty()) return syncTruncations();  // an emptied log was added between two slices
+  if (!unflushed_.empty()) return flushLogs();
   timer_.cancel();
   kStates.move(state_, State::Idle);
   if (request.topics.empty()) {
@@ -219,6 +221,20 @@ void ReplicaFetcher::noteTruncation(const log::PartitionLog& log, std::int64_t c
   if (log.logEndOffset() < committed)
     options_.log.warn("{}: the committed records from {} to {} are lost: broker {} was elected without them",
                       log.name(), log.logEndOffset(), committed - 1, leader_);
+}
+
+void ReplicaFetcher::flushLogs() {
+  const auto pending = std::make_shared<std::size_t>(unflushed_.size());
+  for (const auto& [key, partition] : std::exchange(unflushed_, {})) {
+    options_.replicas.flush(partition, lifetime_.guard([this, key = key, pending](const Status& flushed) {
+      const auto found = partitions_.find(key);
+      if (const Partition* failed = flushed || found == partitions_.end() ? nullptr : find(key, found->second)) {
+        found->second.notBefore = options_.loop.now() + backoff(found->second.failures);
+        options_.replicas.onWriteFailed(*failed, flushed.error());
+      }
+      if (--*pending == 0) fetch();
+    }));
+  }
 }
 
 /// Saves the checkpoints afterwards, because truncation may have lowered recovery points and log start offsets.

@@ -17,7 +17,8 @@
 namespace klamm::broker {
 
 /// Keeps one Fetch in flight for all partitions that follow this leader. Skips a partition while it backs off after an
-/// error, and drops it when its leader epoch changes or it is deleted. Syncs truncations before the next Fetch.
+/// error, and drops it when its leader epoch changes or it is deleted. Syncs truncations before the next Fetch,
+/// and also the records that flush.messages requires.
 ///
 /// Threading: the loop.
 class ReplicaFetcher {
@@ -85,6 +86,8 @@ class ReplicaFetcher {
   void apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched);
   void noteTruncation(const log::PartitionLog& log, std::int64_t committed);
   void syncTruncations();
+  /// Flushes the partitions in unflushed_, then fetches.
+  void flushLogs();
   [[nodiscard]] Duration backoff(int& failures) const;
 
   Options options_;
@@ -94,7 +97,8 @@ class ReplicaFetcher {
   Key firstServed_ = {};
   bool isServed_ = false;  ///< the current response has returned records for a partition
   std::vector<std::string> truncatedDirectories_;
-  TimePoint nextDue_ = TimePoint::max();  ///< earliest time at which a skipped partition is due
+  std::map<Key, TopicPartition> unflushed_;  ///< partitions whose fetch offset would confirm too many unsynced records
+  TimePoint nextDue_ = TimePoint::max();     ///< earliest time at which a skipped partition is due
   State state_ = State::Idle;
   bool mayPoll_ = true;
   int failures_ = 0;

@@ -147,7 +147,10 @@ void Cluster::start(std::int32_t id) {
 
 /// Even without a twin, the late registration of a killed process can take the id of a fenced one.
 void Cluster::onFailed(Machine& host, const Error& error) {
-  if (error.code() != ErrorCode::StaleBrokerEpoch && error.code() != ErrorCode::DuplicateBrokerRegistration)
+  const bool isUnreported =
+      error.code() == ErrorCode::RequestTimedOut && host.running && host.running->hasFailingDirectory;
+  if (error.code() != ErrorCode::StaleBrokerEpoch && error.code() != ErrorCode::DuplicateBrokerRegistration &&
+      !isUnreported)
     trace.reportViolation("a node failed without a disk fault");
   stop(host);
 }

@@ -71,8 +71,8 @@ TEST(FileCheck, AcceptsSecuritySettingsThatProtectNothingInKafkaEither) {
 
 TEST(FileCheck, NamesKeysWithoutEffectInOneLineAndEachTypoInItsOwn) {
   EXPECT_EQ(messages({{"num.io.threads", "8"},
-                      {"log.retention.hours", "1"},
-                      {"log.retention.hours", "168"},
+                      {"log.local.retention.ms", "1"},
+                      {"log.local.retention.ms", "168"},
                       {"max.connections", "4"},
                       {"listener.name.plaintext.max.connections", "4"},
                       {"listener.name.outsied.ssl.client.auth", "required"},
@@ -83,7 +83,7 @@ TEST(FileCheck, NamesKeysWithoutEffectInOneLineAndEachTypoInItsOwn) {
                    "outsied (see listeners)",
                    "unknown configuration key num.partitoins is ignored; did you mean num.partitions?",
                    "unknown configuration key zzz is ignored",
-                   "these settings have no effect: listener.name.plaintext.max.connections, log.retention.hours, "
+                   "these settings have no effect: listener.name.plaintext.max.connections, log.local.retention.ms, "
                    "rsm.config.bucket"}));
 }
 

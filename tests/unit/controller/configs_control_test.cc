@@ -52,17 +52,18 @@ TEST_F(ConfigsControl, SetsAndDeletes) {
 }
 
 TEST_F(ConfigsControl, NamesEachChangeThatHasNoEffectOnce) {
-  for (const char* key : {"flush.messages", "flush.messages", "segment.ms"})
+  for (const char* key : {"local.retention.ms", "local.retention.ms", "segment.ms"})
     ASSERT_EQ(alterTopic(kSet, key, "1"), ErrorCode::None);
   for (const char* key : {"max.connections", "plugin.secret", "num.io.threads", "log.roll.ms"})
     ASSERT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kSet, key, "7"), ErrorCode::None);
   warnAboutIgnoredMetadata(log_, *image_);
-  EXPECT_EQ(warnings_, (std::vector<std::string>{
-                           "topic t: these settings have no effect yet: flush.messages=1",
-                           "broker 1: these settings have no effect when they are set dynamically: max.connections",
-                           "broker 1: these settings have no effect when they are set dynamically: plugin.secret",
-                           "these settings in the cluster's metadata have no effect: flush.messages, max.connections, "
-                           "plugin.secret"}));
+  EXPECT_EQ(warnings_,
+            (std::vector<std::string>{
+                "topic t: these settings have no effect yet: local.retention.ms=1",
+                "broker 1: these settings have no effect when they are set dynamically: max.connections",
+                "broker 1: these settings have no effect when they are set dynamically: plugin.secret",
+                "these settings in the cluster's metadata have no effect: local.retention.ms, max.connections, "
+                "plugin.secret"}));
 }
 
 TEST_F(ConfigsControl, RejectsDynamicSecuritySettings) {

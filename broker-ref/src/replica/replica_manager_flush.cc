@@ -1,0 +1,61 @@
+// How the ReplicaManager syncs logs and checkpoints on behalf of the flush settings.
+
+#include "replica/replica_manager.h"
+
+namespace klamm::broker {
+
+void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done done) {
+  Partition* partition = find(where);
+  if (partition == nullptr) return done(fail(whyMissing(where), where.toString()));
+  log::PartitionLog& log = partition->log();
+  if (log.failure()) return finishFlush(where, fail(log.failure()), std::move(done));
+  std::optional<log::FlushJob> job = log.prepareFlush();
+  if ((job ? job->upTo : log.recoveryPoint()) < log.logEndOffset()) {
+    return finishFlush(where, fail(ErrorCode::KafkaStorageError, log.name() + ": its files cannot be written"),
+                       std::move(done));
+  }
+  if (!job) return finishFlush(where, {}, std::move(done));
+  // The partition's directory may be new, and no checkpoint may have synced its parent yet.
+  if (job->nameChanges != 0) job->paths.push_back(logs_.directoryOf(where)->path);
+  struct Flushing {
+    TopicPartition partition;
+    log::FlushJob job;
+    FlushScheduler::Done done;
+  };
+  auto shared = std::make_shared<Flushing>(Flushing{where, *std::move(job), std::move(done)});
+  worker_.run([shared] { return shared->job.run(); }, lifetime_.guard([this, shared](const Status& outcome) {
+    Partition* still = find(shared->partition);
+    if (outcome && still != nullptr) still->log().flushed(shared->job);
+    finishFlush(shared->partition, outcome, std::move(shared->done));
+  }));
+}
+
+void ReplicaManager::finishFlush(const TopicPartition& where, const Status& outcome, FlushScheduler::Done done) {
+  done(outcome);
+  Partition* partition = find(where);
+  if (partition == nullptr) return;
+  partition->updateHighWatermark();
+  progressed(*partition);
+}
+
+void ReplicaManager::scheduleFlush(const Partition& partition) {
+  if (!FlushScheduler::isNeeded(partition.log().config())) return;
+  const auto flushLog = [this, &partition](FlushScheduler::Done done) {
+    flush(TopicPartition(partition.topicPartition()), std::move(done));
+  };
+  flushSchedulers_.try_emplace(&partition, partition, loop_, flushLog).first->second.update();
+}
+
+Error ReplicaManager::flushFailure(const Partition& partition) const {
+  if (!partition.isLeader() || !partition.awaitsFlush()) return {};
+  const auto found = flushSchedulers_.find(&partition);
+  return found == flushSchedulers_.end() ? Error() : found->second.failure();
+}
+
+void ReplicaManager::saveCheckpoints() {
+  logs_.saveCheckpoints(worker_, lifetime_.guard([this] {
+    if (housekeeping_.isSet()) checkpoints_.setAfter(options_.checkpointInterval);  // not after close()
+  }));
+}
+
+}  // namespace klamm::broker
