@@ -1,0 +1,171 @@
+#include "replica/log_cleaner_manager.h"
+
+#include "support/fixtures/keyed_log.h"
+#include "unit/replica/replica_manager_fixture.h"
+
+namespace klamm::broker {
+namespace {
+
+using log::test::contentOf;
+using log::test::keyed;
+using log::test::kNow;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+class Cleaning : public ReplicaManagerTest {
+ protected:
+  log::PartitionLog& host(std::int32_t partition, const Uuid& topicId = kTopicId) {
+    const PartitionAssignment assignment{{"orders", partition}, topicId, 1, 0, 0, {1}, {1}};
+    EXPECT_TRUE(manager_->apply(assignment, log::test::compacted()));
+    return manager_->find({"orders", partition})->log();
+  }
+  /// Writes each batch to a segment of its own.
+  static void write(log::PartitionLog& log, std::initializer_list<const char*> batches) {
+    for (const char* batch : batches) {
+      log::test::store(log, keyed(batch));
+      ASSERT_TRUE(log.roll(kNow));
+    }
+  }
+  void startCleaner() {
+    const auto threadAt = [this](std::size_t index) -> Executor& {
+      threads_ = std::max(threads_, index + 1);
+      return thread_;
+    };
+    const Log lines([this](LogLevel, std::string_view line) { warnings_.emplace_back(line); }, LogLevel::Warn);
+    cleaner_.emplace(LogCleanerManager::Options{*manager_, *logs_, worker_, threadAt, loop_, slices_, *random_, lines},
+                     config_);
+  }
+  std::vector<std::string> unfinishedFiles() {
+    std::vector<std::string> paths = disk_.paths();
+    std::erase_if(paths, [](const auto& path) { return !path.ends_with(".cleaned") && !path.ends_with(".swap"); });
+    return paths;
+  }
+  /// Interrupts a pass after each of its jobs in turn. Calls `check` once the cleaner is idle again.
+  void interruptEverywhere(const std::function<void()>& interrupt, const std::function<void()>& check) {
+    bool isFinished = false;
+    for (int jobs = 0; !isFinished; ++jobs) {
+      SCOPED_TRACE(fmt::format("after {} jobs", jobs));
+      cleaner_.reset();
+      ASSERT_TRUE(manager_->remove(kOrders));
+      logs_->saveCheckpoints(worker_, {});
+      write(host(0), {"a=1 b=1", "a=2", "b=2"});
+      thread_.hold = true;
+      startCleaner();
+      loop_.advance(config_.backoff);
+      for (int i = 0; i < jobs; ++i) {
+        thread_.release();
+        loop_.advance({});
+      }
+      isFinished = host(0).firstDirtyOffset() > 0;
+      interrupt();
+      thread_.hold = false;
+      thread_.release();
+      loop_.advance(Millis(1000));
+      check();
+      EXPECT_THAT(unfinishedFiles(), IsEmpty());
+      EXPECT_THAT(warnings_, IsEmpty());
+    }
+  }
+
+  Slices slices_{loop_};
+  InlineExecutor thread_;
+  std::size_t threads_ = 0;
+  std::vector<std::string> warnings_;
+  CleanerConfig config_{.backoff = Millis(100), .ioBufferBytes = 100};
+  std::optional<LogCleanerManager> cleaner_;
+};
+
+TEST_F(Cleaning, TruncateWhileCleaning) {
+  std::string expected;
+  const auto truncate = [&] {
+    ASSERT_TRUE(host(0).truncateTo(3));
+    EXPECT_LE(host(0).firstDirtyOffset(), 3);
+    // Only a swap that has begun may have replaced b=1 with the record that is now gone.
+    expected = contentOf(host(0)).find("b=1") == std::string::npos ? "2:a=2 3:c=1" : "1:b=1 2:a=2 3:c=1";
+    write(host(0), {"c=1"});
+  };
+  interruptEverywhere(truncate, [&] { EXPECT_EQ(contentOf(host(0)), expected); });
+  const auto startOver = [&] {
+    ASSERT_TRUE(host(0).truncateFullyAndStartAt(0));
+    write(host(0), {"c=1 d=1", "c=2", "e=1"});
+  };
+  interruptEverywhere(startOver, [&] { EXPECT_EQ(contentOf(host(0)), "1:d=1 2:c=2 3:e=1"); });
+  const auto recreate = [&] {
+    logs_->saveCheckpoints(worker_, {});
+    ASSERT_TRUE(manager_->remove(kOrders));
+    logs_->saveCheckpoints(worker_, {});
+    write(host(0), {"c=1 d=1", "c=2", "e=1"});
+  };
+  interruptEverywhere(recreate, [&] { EXPECT_EQ(contentOf(host(0)), "1:d=1 2:c=2 3:e=1"); });
+}
+
+TEST_F(Cleaning, SegmentsCanExpireWhileTheyAreCleaned) {
+  const auto expire = [&] {
+    ASSERT_TRUE(manager_->deleteRecords(kOrders, 3));
+    logs_->housekeep(worker_);
+  };
+  interruptEverywhere(expire, [&] { EXPECT_THAT(contentOf(host(0)), testing::EndsWith("3:b=2")); });
+}
+
+TEST_F(Cleaning, IdleCompactedLog) {
+  startCleaner();
+  loop_.advance(Millis(1000));
+  EXPECT_EQ(threads_, 0U);
+  write(host(0), {"a=1", "a=~"});
+  loop_.advance(Millis(60'000));
+  EXPECT_EQ(contentOf(host(0)), "1:a=~!") << "as in Apache Kafka, only new records start a pass";
+  write(host(0), {"b=1"});
+  loop_.advance(Millis(100));
+  EXPECT_EQ(contentOf(host(0)), "2:b=1");
+  EXPECT_EQ(disk_.text("/data/cleaner-offset-checkpoint"), "0\n1\norders 0 3\n");
+  cleaner_.reset();
+  start();
+  EXPECT_EQ(host(0).firstDirtyOffset(), 3);
+}
+
+TEST_F(Cleaning, DamagedBatch) {
+  write(host(0), {"a=1", "b=1", "a=2"});
+  write(host(1), {"a=1", "a=2"});
+  const std::string path = "/data/orders-0/00000000000000000001.log";
+  disk_.flipBit(path, (disk_.bytes(path).size() - 2) * 8);
+  const auto damaged = disk_.bytes(path);
+  startCleaner();
+  loop_.advance(Millis(60'000));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("uncleanable until the broker restarts: " + path + " is damaged")));
+  EXPECT_EQ(disk_.bytes(path), damaged);
+  EXPECT_EQ(host(0).segmentCount(), 4U);
+  EXPECT_EQ(contentOf(host(1)), "1:a=2");
+}
+
+TEST_F(Cleaning, AFullDiskLeavesTheOldSegments) {
+  write(host(0), {"a=1", "a=2"});
+  ASSERT_TRUE(host(0).flush());
+  disk_.setSpace(70);
+  startCleaner();
+  loop_.advance(Millis(1000));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("No space left")));
+  EXPECT_EQ(contentOf(host(0)), "0:a=1 1:a=2");
+  EXPECT_THAT(unfinishedFiles(), IsEmpty());
+  disk_.setSpace(std::nullopt);
+  loop_.advance(Millis(5000));
+  EXPECT_EQ(contentOf(host(0)), "1:a=2");
+}
+
+TEST_F(Cleaning, ObeysTheNumberOfThreadsAndTheRate) {
+  for (const std::int32_t partition : {0, 1, 2}) write(host(partition), {"a=1", "a=2"});
+  config_.threads = 0;
+  startCleaner();
+  loop_.advance(Millis(1000));
+  EXPECT_EQ(threads_, 0U);
+  config_.threads = 2;
+  config_.maxBytesPerSecond = 100;  // each log takes about 400 bytes
+  cleaner_->configure(config_);
+  loop_.advance(Millis(10'000));
+  EXPECT_EQ(threads_, 2U);
+  EXPECT_EQ(host(2).firstDirtyOffset(), 0);
+  loop_.advance(Millis(3000));
+  EXPECT_EQ(contentOf(host(2)), "1:a=2");
+}
+
+}  // namespace
+}  // namespace klamm::broker
