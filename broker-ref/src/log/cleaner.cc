@@ -38,7 +38,7 @@ Cleaner::Cleaner(CleaningPlan plan, const Options& options)
 }
 
 Result<std::uint64_t> Cleaner::step() {
-  bytes_ = 0;
+  bytes_ = inflated_ = 0;
   // After a crash, an older ".cleaned" file would make this pass's swap look unfinished.
   if (!std::exchange(hasStarted_, true)) KLAMM_TRY(removeCleanedFiles(plan_));
   KLAMM_TRY(mapEnd_ ? copySome() : mapSome());
@@ -77,7 +77,7 @@ Result<std::optional<RecordBatchView>> Cleaner::nextBatch() {
 // --- the map ---------------------------------------------------------------------------------------------------------
 
 Status Cleaner::mapSome() {
-  while (!mapEnd_ && bytes_ < stepBytes_) {
+  while (!mapEnd_ && bytes_ + inflated_ < stepBytes_) {
     if (current_ == segmentCount_) {
       endMap(plan_.segments.back().endOffset);
       break;
@@ -93,6 +93,7 @@ Status Cleaner::mapBatch(const RecordBatchView& batch) {
   if (header.isControl() || header.lastOffset() < plan_.firstDirtyOffset || transactions_.abortOf(header) != nullptr)
     return {};
   KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(kMaxDecompressedBytes));
+  if (header.isCompressed()) inflated_ += records.bytes().size();
   for (record::RecordView record; records.next(record);) {
     if (!record.key || record.offset < plan_.firstDirtyOffset || map_.put(*record.key, record.offset)) continue;
     endMap(record.offset);
@@ -126,7 +127,7 @@ void Cleaner::startGroup() {
 
 Status Cleaner::copySome() {
   if (!writer_) startGroup();
-  while (current_ < groupEnd_ && bytes_ < stepBytes_) {
+  while (current_ < groupEnd_ && bytes_ + inflated_ < stepBytes_) {
     KLAMM_TRY_ASSIGN(const auto batch, nextBatch());
     if (batch) KLAMM_TRY(copyBatch(*batch));
   }
@@ -165,6 +166,7 @@ Result<BytesView> Cleaner::filterData(const RecordBatchView& batch) {
   // A tombstone's time starts only when the values before it are gone.
   const auto horizon = header.lastOffset() < *mapEnd_ ? std::optional(deleteHorizon_) : std::nullopt;
   return filter_.filter(batch, horizon, [this, &header](const record::RecordView& record) {
+    if (header.isCompressed()) inflated_ += static_cast<std::uint64_t>(record.sizeInBytes);
     if (record.offset >= *mapEnd_) return RecordVerdict::Keep;
     if (!record.key || map_.get(*record.key) > record.offset) return RecordVerdict::Remove;
     return record.value ? RecordVerdict::Keep : verdictOnDeletion(header);

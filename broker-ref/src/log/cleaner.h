@@ -31,7 +31,7 @@ class Cleaner {
   struct Options {
     std::size_t mapBytes = 128U << 20;
     double loadFactor = 0.9;
-    std::size_t stepBytes = 512U << 10;  ///< how much one step reads
+    std::size_t stepBytes = 512U << 10;  ///< how much one step reads or decompresses, unless one batch is larger
     std::uint64_t seed = 0;              ///< for the hashes of keys
   };
   Cleaner(CleaningPlan plan, const Options& options);
@@ -84,7 +84,8 @@ class Cleaner {
   std::optional<Input> input_;
   std::optional<CleanedWriter> writer_;
   std::optional<CleanedGroup> completed_;
-  std::uint64_t bytes_ = 0;  ///< read and written in this step
+  std::uint64_t bytes_ = 0;     ///< read and written in this step
+  std::uint64_t inflated_ = 0;  ///< decompressed in this step
   bool hasStarted_ = false;
 };
 

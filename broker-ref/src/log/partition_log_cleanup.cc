@@ -28,6 +28,8 @@ DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
   DirtySection section;
   const std::int64_t limit = std::min(lastStableOffset(), active().baseOffset());
   if (broken_ || !config_.compact || limit <= firstDirtyOffset()) return section;
+  // A crash can bring back hidden segments, whose records need the tombstones and markers that follow.
+  if (hasSegmentsBelow(logStartOffset_)) return section;
   std::uint64_t total = 0;
   std::uint64_t dirty = 0;
   bool isOverdue = false;
@@ -54,7 +56,6 @@ DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
 }
 
 CleaningPlan PartitionLog::planCleaning(std::int64_t endOffset, bool isFullyReplicated, std::int64_t nowMillis) {
-  // A crash can bring back hidden segments, whose records may need the tombstones and markers that follow.
   CleaningPlan plan{.disk = &disk_,
                     .directory = directory_,
                     .lease = identity_,
@@ -63,7 +64,7 @@ CleaningPlan PartitionLog::planCleaning(std::int64_t endOffset, bool isFullyRepl
                     .nowMillis = nowMillis,
                     .segments = summaries(),
                     .firstDirtyOffset = firstDirtyOffset(),
-                    .removesExpired = isFullyReplicated && !hasSegmentsBelow(logStartOffset_)};
+                    .removesExpired = isFullyReplicated};
   std::erase_if(plan.segments, [endOffset](const SegmentSummary& one) { return one.baseOffset >= endOffset; });
   plan.aborted = abortedTransactions(plan.segments.front().baseOffset, endOffset);
   for (const auto& [id, entry] : producers_->all())
@@ -85,7 +86,8 @@ Status PartitionLog::beginSwap(CleanedGroup group) {
     cleaned.push_back(segment->baseOffset());
   }
   // A snapshot may list an open transaction whose marker is cleaned away. Replaying from it would never end that one.
-  for (const std::int64_t base : group.replaced) KLAMM_TRY(producers_->removeSnapshot(base));
+  for (const std::int64_t offset : std::vector(producers_->snapshotOffsets()))
+    if (offset < group.endOffset) KLAMM_TRY(producers_->removeSnapshot(offset));
   auto steps = swapSteps(group.replaced, cleaned);
   swap_ = std::make_unique<Swap>(Swap{std::move(group), std::move(steps)});
   return {};
@@ -108,7 +110,8 @@ Status PartitionLog::advanceSwap() {
     }
   }
   KLAMM_TRY(step.perform(disk_, directory_, deletedFiles_));
-  if (step.kind == SwapStep::Kind::Publish) segments_.at(step.segments.front())->setSuffix("");
+  if (step.kind == SwapStep::Kind::PublishLog) segments_.at(step.segments.front())->setLogSuffix("");
+  if (step.kind == SwapStep::Kind::PublishIndexes) segments_.at(step.segments.front())->setSuffix("");
   swap_->steps.pop_front();
   return {};
 }

@@ -1,6 +1,7 @@
 #include "log/record_filter.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "log/validator.h"
 #include "record/decode.h"
@@ -19,22 +20,27 @@ Result<BytesView> RecordFilter::filter(const record::RecordBatchView& batch, std
   bool needsHorizon = false;
   records_.clear();
   const std::byte* at = reader.bytes().data();
+  const std::byte* uncopied = at;  // the kept records from here to `at` are copied only if the batch changes
   for (record::RecordView record; reader.next(record); at += record.sizeInBytes) {
     const RecordVerdict verdict = judge(record);
-    if (verdict == RecordVerdict::Remove) continue;
+    if (verdict == RecordVerdict::Remove) {
+      records_.insert(records_.end(), std::exchange(uncopied, at + record.sizeInBytes), at);
+      continue;
+    }
     needsHorizon |= verdict == RecordVerdict::KeepUntilHorizon;
-    records_.insert(records_.end(), at, at + record.sizeInBytes);
     header.maxTimestamp = std::max(header.maxTimestamp, record.timestamp);
     ++header.count;
   }
   KLAMM_TRY(reader.status());
   if (header.count == 0) return BytesView();
-  if (needsHorizon && deleteHorizon && !header.hasDeleteHorizon()) {
+  needsHorizon &= deleteHorizon && !header.hasDeleteHorizon();
+  if (!needsHorizon && header.count == batch.header().count) return batch.bytes().view();
+  records_.insert(records_.end(), uncopied, at);
+  reader = {};  // frees the decompressed records
+  if (needsHorizon) {
     rebase(header.baseTimestamp, *deleteHorizon);
     header.baseTimestamp = *deleteHorizon;
     header.attributes |= BatchHeader::kDeleteHorizonFlag;
-  } else if (header.count == batch.header().count) {
-    return batch.bytes().view();
   }
   batch_.resize(BatchHeader::kSize);
   if (header.isCompressed())

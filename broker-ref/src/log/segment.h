@@ -83,6 +83,8 @@ class Segment {
 
   /// Sets the text that follows the usual names of the files. Does not rename them.
   void setSuffix(const char* suffix);
+  /// Does the same for the file of batches only. Call setSuffix() before the segment is changed or deleted.
+  void setLogSuffix(const char* suffix) noexcept { suffix_ = suffix; }
   /// Creates the empty file.
   [[nodiscard]] Status create(std::int64_t nowMillis);
   /// Adopts an existing file of this size without opening it.

@@ -11,7 +11,6 @@
 namespace klamm::broker::log {
 namespace {
 
-/// Indexes come first, so that a segment never appears without them.
 constexpr const char* kSwappedFiles[] = {".txnindex", ".timeindex", ".index", ".log"};
 
 /// Returns the base offsets of the segments that have any file with this suffix.
@@ -40,7 +39,10 @@ constexpr const char* kSwappedFiles[] = {".txnindex", ".timeindex", ".index", ".
     return true;
   }));
   if (scanned == size) return end;
-  return fail(ErrorCode::CorruptMessage, fmt::format("{} is damaged at position {}", segment.paths().front(), scanned));
+  return fail(ErrorCode::CorruptMessage,
+              fmt::format("{} is damaged at position {}. Nothing was changed. Restore the partition from a backup, or, "
+                          "if it has no \".deleted\" files and still has all old segments, remove its \".swap\" files",
+                          segment.paths().front(), scanned));
 }
 
 /// Returns the segments whose offsets the ".log.swap" files cover.
@@ -65,7 +67,7 @@ constexpr const char* kSwappedFiles[] = {".txnindex", ".timeindex", ".index", ".
 }  // namespace
 
 Status SwapStep::perform(Disk& disk, const std::string& directory, std::vector<std::string>& deleted) const {
-  const char* const from = kind == Kind::Commit ? kCleanedSuffix : kind == Kind::Publish ? kSwapSuffix : "";
+  const char* const from = kind == Kind::Commit ? kCleanedSuffix : kind == Kind::Retire ? "" : kSwapSuffix;
   const char* const to = kind == Kind::Commit ? kSwapSuffix : kind == Kind::Retire ? ".deleted" : "";
   for (const std::int64_t base : segments) {
     for (const char* extension : extensions) {
@@ -87,7 +89,10 @@ std::deque<SwapStep> swapSteps(const std::vector<std::int64_t>& replaced, const 
                              {SwapStep::Kind::Retire, replaced, {all.rbegin(), all.rend() - 1}}};
   for (auto base = cleaned.rbegin(); base != cleaned.rend(); ++base)
     steps.insert(steps.end() - 2, {SwapStep::Kind::Commit, {*base}, all});
-  for (const std::int64_t base : cleaned) steps.push_back({SwapStep::Kind::Publish, {base}, all});
+  for (const std::int64_t base : cleaned) {
+    steps.push_back({SwapStep::Kind::PublishLog, {base}, {all.back()}});
+    steps.push_back({SwapStep::Kind::PublishIndexes, {base}, {all.begin(), all.end() - 1}});
+  }
   return steps;
 }
 
@@ -96,16 +101,9 @@ Result<bool> recoverSwap(Disk& disk, const std::string& directory, const std::ve
   const std::set<std::int64_t> swaps = segmentsWith(entries, kSwapSuffix);
   if (swaps.empty()) return false;
   const std::set<std::int64_t> cleaned = segmentsWith(entries, kCleanedSuffix);
-  std::vector<std::int64_t> committed(swaps.begin(),
-                                      cleaned.empty() ? swaps.end() : swaps.lower_bound(*cleaned.begin()));
-  auto replaced = replacedBy(disk, directory, entries, committed);
-  if (!replaced) {
-    // The old segments are retired oldest first. If that one is still there, they are the better copy.
-    KLAMM_TRY_ASSIGN(const bool hasOld, disk.exists(directory + "/" + segmentFileName(committed.front(), ".log")));
-    if (!hasOld || replaced.error().code() == ErrorCode::KafkaStorageError) return fail(replaced.error());
-    committed.clear();
-    replaced.emplace();
-  }
+  const std::vector<std::int64_t> committed(swaps.begin(),
+                                            cleaned.empty() ? swaps.end() : swaps.lower_bound(*cleaned.begin()));
+  KLAMM_TRY_ASSIGN(const auto replaced, replacedBy(disk, directory, entries, committed));
   log.info("{}: {} the interrupted swap of segment {}", directory, committed.empty() ? "undoing" : "finishing",
            *swaps.begin());
   for (auto base = std::next(swaps.begin(), std::ssize(committed)); base != swaps.end(); ++base)
@@ -113,7 +111,7 @@ Result<bool> recoverSwap(Disk& disk, const std::string& directory, const std::ve
       KLAMM_TRY(disk.remove(directory + "/" + segmentFileName(*base, extension) + kSwapSuffix));
   KLAMM_TRY(disk.sync({&directory, 1}));
   std::vector<std::string> deleted;
-  for (const SwapStep& step : swapSteps(*replaced, committed)) {
+  for (const SwapStep& step : swapSteps(replaced, committed)) {
     if (step.kind == SwapStep::Kind::Commit) continue;
     KLAMM_TRY(step.perform(disk, directory, deleted));
     KLAMM_TRY(disk.sync({&directory, 1}));

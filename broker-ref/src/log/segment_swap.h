@@ -13,14 +13,15 @@ namespace klamm::broker::log {
 
 /// Renames that a power loss may keep in any combination. Sync the directory after each step.
 ///
-///     Commit   0.log.cleaned -> 0.log.swap       once no ".cleaned" file is left, a restart finishes the swap
-///     Retire   0.txnindex -> .deleted, ...       first, because the cleaned segment may have none to overwrite it
-///     Retire   0.log, 812.log -> .deleted
-///     Publish  0.log.swap -> 0.log
+///     Commit          0.log.cleaned -> 0.log.swap, ...    once no ".cleaned" file is left, a restart finishes the swap
+///     Retire          0.txnindex -> .deleted, ...         first, because the new segment may have none to overwrite it
+///     Retire          0.log, 812.log -> .deleted, ...
+///     PublishLog      0.log.swap -> 0.log                 first, because Kafka deletes the files that a ".log.swap" covers
+///     PublishIndexes  0.index.swap -> 0.index, ...
 ///
 /// Threading: value type.
 struct SwapStep {
-  enum class Kind : std::uint8_t { Commit, Retire, Publish };
+  enum class Kind : std::uint8_t { Commit, Retire, PublishLog, PublishIndexes };
   Kind kind = Kind::Commit;
   std::vector<std::int64_t> segments = {};  ///< base offsets
   std::vector<const char*> extensions = {};

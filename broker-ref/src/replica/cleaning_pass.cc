@@ -2,12 +2,14 @@
 
 #include <new>
 
+#include "base/backoff.h"
+
 namespace klamm::broker {
 namespace {
 
 constexpr Millis kSwapRetryDelay{100};
-/// How long a log waits after a transient failure, such as a full disk.
-constexpr Millis kPassRetryDelay{5'000};
+/// How long a log waits after a transient failure, such as a full disk. Each attempt may fill that disk again.
+constexpr ExponentialBackoff kPassRetryDelay{std::chrono::seconds(5), std::chrono::minutes(30)};
 
 }  // namespace
 
@@ -17,17 +19,23 @@ CleaningPass::CleaningPass(Options options, TopicPartition partition, log::Clean
   shared_->cleaner.emplace(std::move(plan), limits);
 }
 
-/// A record may replace an older one only when both are on the disk. Otherwise a power loss could take both.
+/// A record may replace an older one only when both are on the disk. The recovery point must say so too, because the
+/// swap removes the snapshots from which an earlier recovery would start.
 void CleaningPass::start() {
   const std::int64_t end = shared_->cleaner->plan().segments.back().endOffset;
-  if (find()->log().recoveryPoint() >= end) return step();
-  options_.replicas.flush(partition_, lifetime_.guard([this, end](const Status& flushed) {
+  const auto saveCheckpoints = [this, end](const Status& flushed) {
     const Partition* partition = find();
     postponed_ = flushed;
     if (flushed && partition != nullptr && partition->log().recoveryPoint() < end)
       postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its segments cannot be synced");
-    timer_.setAfter({});
-  }));
+    options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this] { timer_.setAfter({}); }));
+  };
+  if (find()->log().recoveryPoint() >= end) return saveCheckpoints({});
+  options_.replicas.flush(partition_, lifetime_.guard(saveCheckpoints));
+}
+
+void CleaningPass::wake() {
+  if (timer_.isSet()) timer_.setAfter({});
 }
 
 Partition* CleaningPass::find() const {
@@ -56,6 +64,7 @@ void CleaningPass::resume(const Status& outcome) {
   std::uint64_t bytesBefore = 0;
   for (const log::SegmentSummary& segment : cleaner.plan().segments)
     if (segment.baseOffset < nextOffset_) bytesBefore += segment.size;
+  partition->compaction().failures = 0;
   log.setCleanedUpTo(cleaner.cleanedUpTo());
   options_.log.info("{}: compacted up to offset {}, from {} to {} bytes", log.name(), cleaner.cleanedUpTo(),
                     bytesBefore, bytesAfter_);
@@ -105,7 +114,7 @@ void CleaningPass::syncDirectory() {
 
 void CleaningPass::fail(Partition& partition, const Error& error) {
   if (error.code() == ErrorCode::KafkaStorageError) {
-    partition.compaction().notBefore = options_.loop.now() + kPassRetryDelay;
+    partition.compaction().notBefore = options_.loop.now() + kPassRetryDelay.after(++partition.compaction().failures);
     options_.log.warn("{}: cannot be compacted now: {}", partition_.toString(), error.context());
   } else {
     partition.compaction().notBefore = TimePoint::max();

@@ -15,7 +15,7 @@ namespace klamm::broker {
 
 /// Alternates between the cleaner's thread, which reads, writes and syncs, and the loop, which renames.
 ///
-///     flush -> step -> step -> ... a group is ready -> rename -> sync -> rename -> ... -> step -> ... -> finished
+///     flush -> checkpoint -> step -> ... a group is ready -> rename -> sync -> rename -> ... -> step -> ... -> finished
 ///
 /// The partition may be truncated, shortened or deleted between any two of these. The pass then ends and removes its
 /// files, but a swap that has begun is always finished. Threading: the loop.
@@ -23,6 +23,8 @@ class CleaningPass {
  public:
   struct Options {
     ReplicaManager& replicas;
+    log::LogManager& logs;
+    Executor& diskWorker;
     Executor& worker;  ///< the cleaner's thread
     net::Loop& loop;
     Log log = {};
@@ -32,6 +34,8 @@ class CleaningPass {
   };
   CleaningPass(Options options, TopicPartition partition, log::CleaningPlan plan, const log::Cleaner::Options& limits);
   void start();
+  /// Ends a wait for the throttle.
+  void wake();
   [[nodiscard]] const TopicPartition& partition() const noexcept { return partition_; }
 
  private:

@@ -19,11 +19,14 @@ namespace {
 }
 
 /// If this log lacks the leader's epoch, truncates to the end of the next lower epoch. The next fetch compares again.
-[[nodiscard]] Result<Followed> truncate(log::PartitionLog& log, std::int32_t epoch, std::int64_t leaderLogEnd) {
+[[nodiscard]] Result<Followed> truncate(log::PartitionLog& log, std::int32_t epoch, std::int64_t leaderLogEnd,
+                                        std::int64_t leaderLogStart) {
   const log::EpochEntry own = log.leaderEpochs().endOffsetFor(epoch, log.logEndOffset());
   const std::int64_t end = own.epoch < 0 ? leaderLogEnd : std::min(leaderLogEnd, own.startOffset);
   if (end < 0 || end >= log.logEndOffset())
     return fail(ErrorCode::CorruptMessage, fmt::format("the leader reports that the logs diverge at {}", leaderLogEnd));
+  // After an unclean election, the records that replaced older ones may go. Only the leader still has those.
+  if (end < log.cleanedUpTo()) return startAt(log, leaderLogStart);
   if (const Status cut = log.truncateTo(end); !cut) {
     log.takeOffline(cut.error());  // its producer state may be incomplete
     return fail(cut.error());
@@ -82,12 +85,13 @@ Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool h
       response.divergingEpoch.endOffset <= response.logStartOffset)
     return startAt(log, response.logStartOffset);
   if (response.divergingEpoch.epoch >= 0)
-    return truncate(log, response.divergingEpoch.epoch, response.divergingEpoch.endOffset);
+    return truncate(log, response.divergingEpoch.epoch, response.divergingEpoch.endOffset, response.logStartOffset);
   // If our log ends exactly at the leader's log start, the leader cannot check it for divergence. Our producer state
   // may be wrong, so start over.
   if (!hasMatched && !isEmpty(log) && log.logEndOffset() == response.logStartOffset && lastEpoch(log) < leaderEpoch)
     return startAt(log, response.logStartOffset);
   Followed result = Followed::Appended;
+  Error appendError;
   if (response.records && !response.records->empty()) {
     const Buffer batches = response.records->buffer();
     KLAMM_TRY(checkEpochs(batches, lastEpoch(log), leaderEpoch));
@@ -98,11 +102,13 @@ Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool h
     if (isEmpty(log) && first.baseOffset >= 0 && first.baseOffset < log.logEndOffset()) {
       KLAMM_TRY_ASSIGN(result, startAt(log, first.baseOffset));
     }
-    if (const log::AppendResult appended = log.appendAsFollower(batches, nowMillis); appended.error)
-      return fail(appended.error);
+    appendError = log.appendAsFollower(batches, nowMillis).error;
+    // On a full disk, only the leader's log start can free space.
+    if (appendError && appendError.code() != ErrorCode::KafkaStorageError) return fail(appendError);
   }
   const std::int64_t committed = log.setHighWatermark(std::max(response.highWatermark, log.highWatermark()));
   KLAMM_TRY(log.advanceLogStartOffset(std::min(response.logStartOffset, committed)));
+  if (appendError) return fail(appendError);
   return result;
 }
 

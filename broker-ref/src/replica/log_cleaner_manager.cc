@@ -13,6 +13,7 @@ LogCleanerManager::LogCleanerManager(Options options, const CleanerConfig& confi
 void LogCleanerManager::configure(const CleanerConfig& config) {
   if (std::exchange(config_, config) == config) return;
   throttledUntil_ = {};
+  for (const auto& [thread, pass] : passes_) pass->wake();
   timer_.setAfter({});
 }
 
@@ -66,8 +67,8 @@ void LogCleanerManager::startPass(Partition& partition, std::int64_t endOffset) 
   if (config_.maxBytesPerSecond > 0 && config_.maxBytesPerSecond < static_cast<double>(stepBytes))
     stepBytes = static_cast<std::size_t>(config_.maxBytesPerSecond);
   passes_[thread] = std::make_unique<CleaningPass>(
-      CleaningPass::Options{options_.replicas, options_.cleanerAt(thread), options_.loop, options_.log,
-                            [this](std::uint64_t bytes) { return throttle(bytes); }, done},
+      CleaningPass::Options{options_.replicas, options_.logs, options_.worker, options_.cleanerAt(thread),
+                            options_.loop, options_.log, [this](std::uint64_t bytes) { return throttle(bytes); }, done},
       partition.topicPartition(),
       partition.log().planCleaning(endOffset, isFullyReplicated, options_.loop.clock().wallMillis()),
       log::Cleaner::Options{config_.dedupeBufferBytes / config_.threads, config_.loadFactor, stepBytes,

@@ -13,8 +13,10 @@ namespace {
 
 /// Returns true if the log may be missing its first records, which fetching from its end would not restore. An eligible
 /// replica is trusted, unless its start is in doubt: the broker then gives up its eligibility before it goes live.
-[[nodiscard]] bool mayLackFirstRecords(const log::PartitionLog& log, bool isEligible) {
-  return log.isStartInDoubt() || (!isEligible && log.sizeInBytes() == 0 && log.logEndOffset() > 0);
+[[nodiscard]] bool mayLackFirstRecords(log::PartitionLog& log, bool isEligible) {
+  // A log whose records have all expired still knows their producers.
+  const bool isBlank = log.sizeInBytes() == 0 && log.producers().all().empty();
+  return log.isStartInDoubt() || (!isEligible && isBlank && log.logEndOffset() > 0);
 }
 
 }  // namespace

@@ -47,6 +47,7 @@ class PartitionListener {
 /// The reasons to postpone a partition's compaction. Threading: value type.
 struct CompactionState {
   TimePoint notBefore = {};  ///< set after a failed pass; TimePoint::max() if the log is damaged
+  int failures = 0;          ///< consecutive failed passes
   bool isHeld = false;       ///< a coordinator is loading the log, so its segments must not be replaced
 };
 

@@ -117,11 +117,12 @@ TEST_F(Compaction, AnEmptyBatchKeepsItsMarker) {
 TEST_F(Compaction, ARebuiltProducerStateHasNoTransactionWhoseMarkerIsGone) {
   keepSegmentsApart();
   write("a=1", inTransaction(7));
-  roll();  // this snapshot lists the transaction as open
+  ASSERT_TRUE(log().producers().takeSnapshot());  // as at a clean shutdown; it lists the transaction as open
+  write("b=1");
+  roll();  // so does this one
   store(log(), marker(7, false));
   for (const std::int64_t after : {0, 5000, 10'000}) cleanAfter(after);
-  ASSERT_TRUE(log().truncateTo(2));
-  log().setHighWatermark(2);
+  ASSERT_TRUE(log().truncateTo(3));
   EXPECT_EQ(log().lastStableOffset(), log().logEndOffset());
 }
 
@@ -214,6 +215,17 @@ TEST_F(Compaction, NoTimestamp) {
   EXPECT_EQ(log().firstRetainedOffset(kNow + 1001), 2);
 }
 
+TEST_F(Compaction, WaitsUntilHiddenSegmentsAreGone) {
+  write("a=1", inTransaction(7));
+  roll();
+  store(log(), marker(7, false));
+  roll();
+  ASSERT_TRUE(log().advanceLogStartOffset(1));
+  EXPECT_FALSE(log().dirtySection(kNow).isDue) << "a crash would bring the record back without its abort";
+  ASSERT_TRUE(log().dropSegmentsBelow(1));
+  EXPECT_TRUE(log().dirtySection(kNow).isDue);
+}
+
 TEST_F(Compaction, WaitsForTheRatioAndTheLags) {
   LogConfig config = compacted();
   const auto sectionWith = [&](auto LogConfig::* setting, auto value, std::int64_t after) {
@@ -303,6 +315,10 @@ TEST(CompactionRecovery, CrashInSwap) {
       disk.endProcessAfter(calls);
       isFinished = runPass(*log).has_value();
       log.reset();
+      const std::string swap = inDirectory(kLog0) + ".swap";
+      EXPECT_FALSE(disk.peek(swap) && !disk.peek(inDirectory(kLog0)) &&
+                   disk.peek(inDirectory(segmentFileName(0, ".txnindex"))))
+          << "Apache Kafka's recovery would delete this index";
       seed == 0 ? disk.restartProcess() : disk.losePower();
       disk.endProcessAfter(1 + calls % 24);  // recovery is interrupted too
       (void)open(disk, end);

@@ -406,9 +406,9 @@ TEST(Recovery, ASwapFileIsKeptWhenItIsTheOnlyCopy) {
   const LogUnderTest kept(only, {}, true);
   EXPECT_THAT(kept.records(), SizeIs(5));
   disk.put(inDirectory(std::string(kLog0) + ".swap"), "half a segment");
-  const LogUnderTest original(disk, {}, true);
-  EXPECT_THAT(original.records(), SizeIs(5));
-  EXPECT_FALSE(disk.has(inDirectory(std::string(kLog0) + ".swap")));
+  const auto before = disk.contents();
+  EXPECT_THAT(openAfterKill(disk).error().context(), testing::HasSubstr(".log.swap is damaged"));
+  EXPECT_EQ(disk.contents(), before) << "some of the old segments may be gone already";
 }
 
 TEST(Recovery, ADirectoryOfAnotherTopicIdIsRejected) {

@@ -1,6 +1,6 @@
 #include "replica/follower.h"
 
-#include "support/fixtures/log_fixture.h"
+#include "support/fixtures/keyed_log.h"
 
 namespace klamm::broker {
 namespace {
@@ -37,6 +37,23 @@ TEST_F(FollowerAtLogStart, KeepsProducersIfItsLogMatchedBeforeTheDeletion) {
 TEST_F(FollowerAtLogStart, KeepsProducersIfItsLastRecordCameFromThisLeader) {
   EXPECT_EQ(apply(0, false), Followed::Appended);
   EXPECT_TRUE(knowsProducer());
+}
+
+TEST_F(FollowerAtLogStart, AdoptsTheLogStartEvenIfItsDiskIsFull) {
+  response_.records = Parts(log::test::keyed("a=1", {.baseOffset = 3, .partitionLeaderEpoch = 0}));
+  disk_.setSpace(0);
+  EXPECT_EQ(follow(*log_.log, 0, true, response_, 0).error().code(), ErrorCode::KafkaStorageError);
+  EXPECT_EQ(log_->logStartOffset(), 3);
+}
+
+TEST_F(FollowerAtLogStart, StartsOverInsteadOfTruncatingItsCompactedRecords) {
+  ASSERT_FALSE(log_.append(log::test::batchOf({})).error);
+  log_->setCleanedUpTo(4);
+  response_.logStartOffset = 0;
+  response_.divergingEpoch.epoch = 0;
+  response_.divergingEpoch.endOffset = 3;
+  EXPECT_EQ(apply(1, false), Followed::Truncated);
+  EXPECT_EQ(log_->logEndOffset(), 0);
 }
 
 TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {

@@ -142,8 +142,8 @@ TEST_F(Cleaning, AFullDiskLeavesTheOldSegments) {
   ASSERT_TRUE(host(0).flush());
   disk_.setSpace(70);
   startCleaner();
-  loop_.advance(Millis(1000));
-  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("No space left")));
+  loop_.advance(Millis(14'000));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("No space left"), HasSubstr("No space left"))) << "the delay doubles";
   EXPECT_EQ(contentOf(host(0)), "0:a=1 1:a=2");
   EXPECT_THAT(unfinishedFiles(), IsEmpty());
   disk_.setSpace(std::nullopt);
@@ -163,7 +163,9 @@ TEST_F(Cleaning, ObeysTheNumberOfThreadsAndTheRate) {
   loop_.advance(Millis(10'000));
   EXPECT_EQ(threads_, 2U);
   EXPECT_EQ(host(2).firstDirtyOffset(), 0);
-  loop_.advance(Millis(3000));
+  config_.maxBytesPerSecond = 0;
+  cleaner_->configure(config_);
+  loop_.advance({});
   EXPECT_EQ(contentOf(host(2)), "1:a=2");
 }
 
