@@ -36,10 +36,13 @@ klamm_system_test(tls TIER full TARGETS programs klamm-test-certificates NEEDS k
 klamm_system_test(clients TIER full TARGETS programs klamm-peer NEEDS kcat confluent franz)
 klamm_system_test(transaction_clients TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams kcat confluent aiokafka kafkajs)
 klamm_system_test(exactly_once TIER full TARGETS programs exactly-once NEEDS kafka streams kcat)
+klamm_system_test(retention TIER full TARGETS programs)
+klamm_system_test(compacted_state TIER full TARGETS programs NEEDS kafka streams kcat)
 
 foreach(name quorum_tools quorum_kafka voters kafka_broker verifiable_kafka mixed_groups_kafka)
   klamm_system_test(${name} STARTS_KAFKA TIER full TARGETS programs NEEDS kafka)
 endforeach()
+klamm_system_test(compaction STARTS_KAFKA TIER full TARGETS programs NEEDS kafka streams)
 klamm_system_test(dump_log STARTS_KAFKA TIER full TARGETS programs NEEDS kafka kcat)
 klamm_system_test(tls_kafka STARTS_KAFKA TIER full TARGETS programs klamm-test-certificates NEEDS kafka)
 klamm_system_test(transactions_kafka STARTS_KAFKA TIER full TARGETS programs klamm-transaction-peer exactly-once NEEDS kafka streams kcat)

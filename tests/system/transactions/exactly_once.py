@@ -25,8 +25,7 @@ from klammtest import kafka, peers, stress
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
 from klammtest.run import BIN, ROOT, klamm, run, wait_until
-
-from transactional import KafkaNodes, formatted_cluster, read_topic
+from klammtest.transactional import KafkaNodes, formatted_cluster, read_topic
 
 INPUT, OUTPUT, NAME, END = "input", "output", "application", "end"
 LED_TOPICS = {

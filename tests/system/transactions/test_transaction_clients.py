@@ -1,8 +1,7 @@
 """Third-party clients write and read transactions on klamm-broker. kcat takes part in every test."""
 from klammtest import harness
 from klammtest.broker import KlammCluster
-
-from transactional import TransactionTest, formatted_cluster
+from klammtest.transactional import TransactionTest, formatted_cluster
 
 
 class TransactionClientsTest(TransactionTest):

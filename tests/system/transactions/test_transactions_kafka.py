@@ -5,9 +5,9 @@ import re
 
 from klammtest import harness
 from klammtest.run import klamm
+from klammtest.transactional import KafkaNodes, TransactionTest, formatted_cluster, read_topic
 
 import exactly_once
-from transactional import KafkaNodes, TransactionTest, formatted_cluster, read_topic
 
 
 class TransactionsOnKafkaTest(TransactionTest):

@@ -65,14 +65,23 @@ public final class JavaPeer {
         return "";
     }
 
-    public static void main(String[] arguments) {
-        bootstrap = arguments[0];
+    interface Interpreter {
+        String run(String[] words) throws Exception;
+    }
+
+    /** Answers each line of stdin. */
+    static void serve(Interpreter interpreter) {
         for (Scanner lines = new Scanner(System.in); lines.hasNextLine();) {
             try {
-                System.out.println("ok " + run(lines.nextLine().split(" ")));
+                System.out.println("ok " + interpreter.run(lines.nextLine().split(" ")));
             } catch (Exception error) {
                 System.out.println("error " + error);
             }
         }
+    }
+
+    public static void main(String[] arguments) {
+        bootstrap = arguments[0];
+        serve(JavaPeer::run);
     }
 }

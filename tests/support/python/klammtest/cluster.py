@@ -209,6 +209,15 @@ log.dirs={self.data(node)}
     def segments(self, node, partition):
         return sorted((self.data(node) / partition).glob("*.log"))
 
+    def active_base_offset(self, node, partition):
+        return int(self.segments(node, partition)[-1].stem)
+
+    def cleaned_offset(self, node, partition):
+        """Returns the offset below which the cleaner has compacted the replica."""
+        file = self.data(node) / "cleaner-offset-checkpoint"
+        entries = map(str.split, file.read_text().splitlines()[2:] if file.exists() else [])
+        return next((int(offset) for topic, number, offset in entries if f"{topic}-{number}" == partition), 0)
+
     def replica(self, node, partition):
         return b"".join(path.read_bytes() for path in self.segments(node, partition))
 

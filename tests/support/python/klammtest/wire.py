@@ -48,13 +48,19 @@ def array(items):
     return struct.pack(">i", len(items)) + b"".join(items)
 
 
-def one_record_batch(value=b"hi", producer=None, *, magic=2, count=1, last_delta=0, crc=None, length=None):
-    """Builds a batch with one keyless record. Every length must fit in a one-byte varint.
+def one_record_batch(value=b"hi", producer=None, *, key=None, magic=2, count=1, last_delta=0, crc=None, length=None):
+    """Builds a batch with one record. Every length must fit in a one-byte varint.
 
-    With `producer`, an (id, epoch) pair, the batch begins a transaction. The other arguments can corrupt it.
+    With `producer`, an (id, epoch) pair, the batch begins a transaction. The arguments after `key` can corrupt it.
     """
     now = int(time.time() * 1000)
-    body = b"\x00\x00\x00\x01" + bytes([len(value) * 2]) + value + b"\x00"
+    body = (
+        b"\x00\x00\x00"
+        + (b"\x01" if key is None else bytes([len(key) * 2]) + key)
+        + bytes([len(value) * 2])
+        + value
+        + b"\x00"
+    )
     record = bytes([len(body) * 2]) + body
     attributes, identity = (0x10, (*producer, 0)) if producer else (0, (-1, -1, -1))
     checked = struct.pack(">hiqqqhii", attributes, last_delta, now, now, *identity, count) + record

@@ -1,16 +1,16 @@
-"""Shared by the transaction tests: clusters at a given transaction.version, the peers of
+"""Shared by the tests that run transactions: clusters at a given transaction.version, the peers of
 tests/support/peers/transactions, and their checks.
 """
 import select
 import subprocess
 import tempfile
 
-from klammtest import kafka, peers
-from klammtest.broker import MixedCluster
-from klammtest.harness import SystemTest
-from klammtest.kafka import KafkaCluster
-from klammtest.run import BIN, ROOT, run
-from klammtest.wire import Wire
+from . import kafka, peers
+from .broker import MixedCluster
+from .harness import SystemTest
+from .kafka import KafkaCluster
+from .run import BIN, ROOT, run
+from .wire import Wire
 
 SOURCES = ROOT / "tests" / "support" / "peers" / "transactions"
 PEER_COMMANDS = {
@@ -19,6 +19,7 @@ PEER_COMMANDS = {
     "confluent": lambda: [peers.confluent(), SOURCES / "confluent_peer.py"],
     "aiokafka": lambda: [peers.aiokafka(), SOURCES / "aiokafka_peer.py"],
     "kafkajs": lambda: ["env", f"NODE_PATH={peers.kafkajs()}", "node", SOURCES / "kafkajs_peer.js"],
+    "table": lambda: kafka.java("TablePeer", class_path=peers.java_peers()),
 }
 
 
@@ -32,7 +33,7 @@ class KafkaNodes(MixedCluster):
         self.kafkas = set(self.nodes)
 
 
-def formatted_cluster(kind, nodes, version):
+def formatted_cluster(kind, nodes, version, extra_settings=""):
     """Each internal topic has one partition, so its leader is the coordinator of every group or transaction."""
     majority = nodes // 2 + 1
     settings = f"""default.replication.factor={nodes}
@@ -48,13 +49,13 @@ group.min.session.timeout.ms=1000
 broker.heartbeat.interval.ms=500
 broker.session.timeout.ms=6000
 """
-    cluster = kind(nodes, settings)
+    cluster = kind(nodes, settings + extra_settings)
     cluster.format(flags=[f"--feature=transaction.version={version}"])
     return cluster
 
 
-def read_topic(bootstrap, topic, isolation="read_committed"):
-    """Returns the values that kcat reads from all partitions."""
+def read_topic(bootstrap, topic, isolation="read_committed", field="%s"):
+    """Returns the values that kcat reads from all partitions, or another field in kcat's notation."""
     return (
         run(
             "kcat",
@@ -65,6 +66,8 @@ def read_topic(bootstrap, topic, isolation="read_committed"):
             topic,
             "-e",
             "-q",
+            "-f",
+            f"{field}\n",
             "-X",
             f"isolation.level={isolation}",
             "-X",
