@@ -8,6 +8,7 @@ import importlib.util
 import math
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -95,6 +96,11 @@ def commit():
     return (git("rev-parse", "--short=10", "HEAD") or "unknown") + (
         " with changes" if git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs/bench") else ""
     )
+
+
+def replace_section(page, heading, section):
+    """Replaces the text from `heading` to the next heading of a Markdown page."""
+    page.write_text(re.sub(f"(?ms)^{heading}.*?(?=^## )", lambda _: section, page.read_text()))
 
 
 def require_idle(busy_ok):

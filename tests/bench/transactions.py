@@ -10,7 +10,6 @@ import contextlib
 import itertools
 import json
 import pathlib
-import re
 import select
 import statistics
 import subprocess
@@ -213,8 +212,7 @@ def main():
     )
     print(section)
     if not options.busy_ok:
-        page = bench.DOCS / "transactions.md"
-        page.write_text(re.sub(f"(?ms)^{heading}.*?(?=^## )", lambda _: section, page.read_text()))
+        bench.replace_section(bench.DOCS / "transactions.md", heading, section)
 
 
 if __name__ == "__main__":

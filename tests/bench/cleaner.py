@@ -1,0 +1,208 @@
+#!/usr/bin/env python3
+"""Compacts the same log on klamm-broker and on Apache Kafka, and writes the table of docs/bench/cleaner.md.
+
+That page describes the method.
+"""
+import argparse
+import pathlib
+import random
+import subprocess
+import sys
+import tempfile
+import time
+
+from klammtest.broker import KlammCluster
+from klammtest.kafka import KafkaCluster
+from klammtest.run import wait_until
+from klammtest.transactional import read_topic
+from klammtest.wire import check, one_record_batch
+
+import bench
+import machine
+import payload
+import startup
+from replication import cpu_seconds, ms_since
+from report import number
+from transactions import table
+
+SETTINGS = "log.cleaner.backoff.ms=100\nlog.cleaner.min.cleanable.ratio=0.01\n"
+KEY_SIZE, VALUE_SIZE = 10, 190
+PROBE_INTERVAL = 0.005  # seconds
+WARM_UP_SHARE = 0.1  # of the records and keys
+TIMEOUT = 600  # seconds
+
+
+class Log:
+    """A topic with one partition that is filled first and compacted later."""
+
+    def __init__(self, cluster, topic):
+        self.cluster, self.topic, self.partition = cluster, topic, f"{topic}-0"
+
+    def fill(self, records, keys):
+        with self.cluster.connect() as wire:
+            wire.create_topics([self.topic])
+        rng, written = random.Random(1), set()
+        values = [payload.line(rng, 0, VALUE_SIZE).encode() for _ in range(1000)]
+        lines = [b"%0*d\t%b\n" % (KEY_SIZE, key, values[key % len(values)]) for key in range(keys)]
+        command = ["kcat", "-P", "-b", self.cluster.bootstrap, "-t", self.topic, "-K", "\t"]
+        settings = ["-X", "batch.size=16384", "-X", "enable.idempotence=true"]
+        with subprocess.Popen([*command, *settings], stdin=subprocess.PIPE) as kcat:
+            for first in range(0, records, 10_000):
+                chosen = rng.choices(lines, k=min(10_000, records - first))
+                written.update(chosen)
+                kcat.stdin.write(b"".join(chosen))
+        with self.cluster.connect() as wire:
+            if (stored := wire.end_offsets(self.topic, 1)) != records:
+                sys.exit(f"bench: {records} records were sent, but {self.cluster.name} has {stored}")
+            self.keys = len(written)
+            self.roll(wire)
+        self.records, self.end = records, self.cluster.active_base_offset(1, self.partition)
+
+    def roll(self, wire):
+        def has_rolled():
+            self.append(wire)
+            return self.cluster.active_base_offset(1, self.partition) >= end
+
+        end = wire.end_offsets(self.topic, 1)
+        self.configure(wire, "segment.ms", "1")
+        wait_until(has_rolled, f"{self.topic} rolls")
+        self.configure(wire, "segment.ms", str(7 * 24 * 3600 * 1000))
+
+    def configure(self, wire, key, value):
+        check(wire.set_config(self.topic, key, value), f"IncrementalAlterConfigs {self.topic}")
+
+    def append(self, wire):
+        check(wire.produce(self.topic, one_record_batch(key=b"probe")), f"Produce {self.topic}")
+
+    def probe(self, wire, is_done):
+        """Appends records until is_done(). Returns the seconds, the broker's CPU seconds and the longest wait in ms."""
+        begin, cpu, longest = time.monotonic(), cpu_seconds(self.cluster), 0
+        while not is_done():
+            if time.monotonic() > begin + TIMEOUT:
+                sys.exit(f"bench: {self.topic} is not cleaned after {TIMEOUT} s\n{self.cluster.log_tails()}")
+            sent = time.monotonic()
+            self.append(wire)
+            longest = max(longest, ms_since(sent))
+            time.sleep(PROBE_INTERVAL)
+        return time.monotonic() - begin, cpu_seconds(self.cluster) - cpu, longest
+
+    def probe_for(self, wire, seconds):
+        end = time.monotonic() + seconds
+        return self.probe(wire, lambda: time.monotonic() > end)
+
+    def clean(self, quiet_seconds):
+        """Turns compaction on, and returns the figures."""
+        pid = self.cluster.processes[1].pid
+        with self.cluster.connect(seconds=TIMEOUT) as wire:
+            wire.await_served(self.topic, 1)
+            self.probe_for(wire, quiet_seconds)  # a warm-up
+            quiet_seconds, quiet_cpu, quiet_pause = self.probe_for(wire, quiet_seconds)
+            pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")  # resets the peak memory
+            memory = machine.memory(pid, "VmRSS")
+            self.configure(wire, "cleanup.policy", "compact")
+            seconds, cpu, pause = self.probe(wire, lambda: self.cluster.cleaned_offset(1, self.partition) >= self.end)
+        return {
+            "cleaning: CPU (s)": cpu - quiet_cpu / quiet_seconds * seconds,
+            "cleaning: elapsed time (s)": seconds,
+            "cleaning: extra memory (MB)": machine.memory(pid) - memory,
+            "cleaning: peak memory (MB)": machine.memory(pid),
+            "cleaning: a producer's longest pause (ms)": pause,
+            "before cleaning: a producer's longest pause (ms)": quiet_pause,
+            "after cleaning: threads": threads(self.cluster),
+        }
+
+    def verify(self):
+        offsets = read_topic(self.cluster.bootstrap, self.topic, field="%o")
+        if (left := sum(int(offset) < self.records for offset in offsets)) != self.keys:
+            sys.exit(f"bench: {self.cluster.name} has kept {left} records for {self.keys} keys")
+
+
+def threads(cluster):
+    return int(machine.first_line(f"/proc/{cluster.processes[1].pid}/status", "Threads"))
+
+
+def start(cluster, idle_seconds):
+    """Starts the broker on an empty folder, and gives it one topic that is not compacted."""
+    if not cluster.formats_itself:
+        cluster.format()
+    begin = time.monotonic()
+    cluster.launch()
+    with startup.first_response(cluster) as wire:
+        responded = ms_since(begin)
+        cluster.await_ready(1)
+        startup.first_acknowledged(wire)
+    return {
+        "no compacted topic: first response (ms)": responded,
+        "no compacted topic: idle memory (MB)": startup.at_idle(cluster, idle_seconds)["idle_memory_mb"],
+        "no compacted topic: threads": threads(cluster),
+    }
+
+
+def measure(kind, options):
+    records = options.megabytes * 10**6 // (KEY_SIZE + VALUE_SIZE)
+    home = tempfile.mkdtemp(prefix="klamm-bench-", dir=options.data)
+    with kind(1, SETTINGS, home=home) as cluster:
+        print(f"bench: {kind.name}: writing {records:,} records", file=sys.stderr)
+        idle = start(cluster, options.quiet_seconds)
+        logs = [Log(cluster, "measured")]
+        logs[0].fill(records, options.keys)
+        if kind is KafkaCluster:
+            logs.insert(0, Log(cluster, "warm-up"))
+            logs[0].fill(*(max(1, int(count * WARM_UP_SHARE)) for count in (records, options.keys)))
+        cluster.stop(seconds=TIMEOUT)
+        cluster.start()
+        print(f"bench: {kind.name}: cleaning", file=sys.stderr)
+        *_, figures = [log.clean(options.quiet_seconds) for log in logs]
+        logs[-1].verify()
+        return figures | idle
+
+
+def cell(figure):
+    return str(figure) if isinstance(figure, int) else number(figure)
+
+
+def results(ours, theirs):
+    rows = (
+        [name, cell(figure), cell(theirs[name]), f"{figure / theirs[name]:.2f}" if theirs[name] > 0 else ""]
+        for name, figure in ours.items()
+    )
+    return table(["one node", KlammCluster.name, KafkaCluster.name, "ratio"], rows)
+
+
+def conditions(options, idle):
+    run = machine.description()
+    return (
+        f"{time.strftime('%Y-%m-%d')}, commit {bench.commit()}: {run['processors']} × {run['model']}, "
+        f"{idle:.0f} % idle before the run, data on {machine.file_system(options.data)}.\n"
+        f"{options.megabytes:,} MB with {options.keys:,} keys.\n"
+    )
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(prog="./dev bench cleaner", description=__doc__)
+    parser.add_argument("--megabytes", type=bench.positive(int), default=2000, help="size of the log (%(default)s)")
+    parser.add_argument("--keys", type=bench.positive(int), default=10**6, help="number of keys (%(default)s)")
+    parser.add_argument(
+        "--quiet-seconds", type=bench.positive(float), default=3, help="length of each phase at rest (%(default)s)"
+    )
+    parser.add_argument("--data", default=machine.REAL_DISK, metavar="FOLDER", help="where the brokers store data")
+    parser.add_argument(
+        "--busy-ok", action="store_true", help="measure on a busy machine, and leave the page unchanged"
+    )
+    return parser.parse_args()
+
+
+def main():
+    options = parse_options()
+    bench.end_by_signals()
+    idle = bench.require_idle(options.busy_ok)
+    figures = [measure(kind, options) for kind in (KlammCluster, KafkaCluster)]
+    heading = "## Results\n\n"
+    section = f"{heading}{conditions(options, idle)}\n{results(*figures)}\n"
+    print(section)
+    if not options.busy_ok:
+        bench.replace_section(bench.DOCS / "cleaner.md", heading, section)
+
+
+if __name__ == "__main__":
+    main()
