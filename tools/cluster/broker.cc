@@ -75,6 +75,10 @@ constexpr Command kServerStartCommand = {"server-start",
 /// Reads the node's settings. A missing file or an invalid value thus fails here, and not only in the broker's log.
 DaemonNode daemonNodeOf(const Arguments& arguments) {
   if (arguments.words().size() > 1) throw UsageError("Specify only one server.properties");
+  // The broker reads the file again. It would find a pipe empty, and run without any settings.
+  for (const std::string& path : arguments.words())
+    if (std::filesystem::is_other(path) || path == "/dev/stdin")
+      throw UsageError(fmt::format("-daemon needs its settings in a regular file, but {} is not one", path));
   PropertyMap properties = arguments.words().empty() ? PropertyMap() : readPropertiesFile(arguments.words().front());
   for (const auto& [key, value] : parsePairs(arguments.all("override"))) properties[key] = value;
   const config::BrokerConfig node = serverConfigOf(properties);

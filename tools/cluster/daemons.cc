@@ -25,9 +25,9 @@ Number checkCall(Number result, const char* action, const fs::path& file) {
   throw std::system_error(error, std::generic_category(), fmt::format("cannot {} {}", action, file.string()));
 }
 
-struct flock wholeFileLock() {
+struct flock wholeFileLock(short type) {
   struct flock lock = {};
-  lock.l_type = F_WRLCK;
+  lock.l_type = type;
   lock.l_whence = SEEK_SET;
   return lock;
 }
@@ -36,7 +36,7 @@ struct flock wholeFileLock() {
 void createPidFile(const DaemonNode& node) {
   std::string name = daemonDirectory() / fmt::format("node-{}-XXXXXX", node.id);
   const int file = checkCall(::mkstemp(name.data()), "create", name);
-  struct flock lock = wholeFileLock();
+  struct flock lock = wholeFileLock(F_WRLCK);
   checkCall(::fcntl(file, F_SETLK, &lock), "lock", name);
   checkCall(::dprintf(file, "%d\n%s\n%s\n", ::getpid(), node.id.c_str(), node.roles.c_str()), "write", name);
   fs::rename(name, name + ".pid");  // only now, or findDaemons() could remove it as stale
@@ -57,7 +57,7 @@ std::optional<pid_t> Daemon::pid() const {
   const int file = ::open(pidFile.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0 && errno == ENOENT) return std::nullopt;
   checkCall(file, "open", pidFile);
-  struct flock lock = wholeFileLock();
+  struct flock lock = wholeFileLock(F_RDLCK);  // conflicts only with a broker's write lock
   checkCall(::fcntl(file, F_GETLK, &lock), "examine the lock on", pidFile);
   ::close(file);
   return lock.l_type == F_UNLCK ? std::nullopt : std::optional(lock.l_pid);
@@ -100,7 +100,8 @@ std::vector<Daemon> findDaemons() {
   std::vector<Daemon> daemons;
   if (!fs::exists(daemonDirectory())) return daemons;
   for (const auto& entry : fs::directory_iterator(daemonDirectory())) {
-    if (entry.path().extension() != ".pid") continue;
+    const std::string name = entry.path().filename();
+    if (!name.starts_with("node-") || !name.ends_with(".pid") || !entry.is_regular_file()) continue;
     Daemon found{.pidFile = entry.path()};
     const auto pid = found.pid();
     if (!pid) fs::remove(found.pidFile);

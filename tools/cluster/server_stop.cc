@@ -100,6 +100,7 @@ int runServerStop(const Call& call) {
   });
   if (brokers.empty()) {
     print("No kafka server to stop\n");
+    say(fmt::format("Looked for pid files in {}", daemonDirectory().string()));
     return 1;
   }
   for (const Daemon& broker : brokers) sendSignal(broker, number);

@@ -63,7 +63,11 @@ std::optional<std::string> entityNameOf(const Arguments& arguments, const Entity
     throw UsageError("--entity-{type,name,default} should not be used in conjunction with specific entity flags");
   if (hasName && hasDefault) throw UsageError("Only one of --entity-name or --entity-default must be specified");
   if (hasDefault || arguments.has(type.defaultsOption)) return "";
-  return arguments.text(hasName ? "entity-name" : type.option);
+  auto name = arguments.text(hasName ? "entity-name" : type.option);
+  // An unset variable in a script must not change every broker.
+  if (name == "" && type.type == ResourceType::Broker)
+    throw UsageError("The broker id is empty. Use --broker-defaults to select the defaults of all brokers");
+  return name;
 }
 
 }  // namespace

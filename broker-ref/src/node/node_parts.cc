@@ -158,8 +158,7 @@ void NodeParts::makeLifecycles() {
   how.offlineDirectories = [this] { return logs->offlineDirectories(); };
   how.interval = std::chrono::milliseconds(options.config.number("broker.heartbeat.interval.ms"));
   how.registrationTimeout = Millis(options.config.number("initial.broker.registration.timeout.ms"));
-  constexpr Millis kNever = std::chrono::hours(24 * 365 * 100);  // a longer timeout could overflow a TimePoint
-  how.directoryFailureTimeout = std::min(Millis(options.config.number("log.dir.failure.timeout.ms")), kNever);
+  how.directoryFailureTimeout = std::min(Millis(options.config.number("log.dir.failure.timeout.ms")), kLongestInterval);
   how.failed = [this](const Error& error) { fail(error); };
   how.metadataOffset = [this] { return startup->metadataOffset(); };
   how.loop = &options.loop;

@@ -91,7 +91,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
         if (const NodeId node = spec_.replica.value_or(one.leaderId); node >= 0)
           byLeader[node].push_back(partition);
         else
-          lastError_ = client::errorAbout(ErrorCode::LeaderNotAvailable, partition.toString());
+          lastErrors_[partition] = client::errorAbout(ErrorCode::LeaderNotAvailable, partition.toString());
       }
     }
     running_ = byLeader.size();
@@ -135,7 +135,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     if (!pending_.contains(partition)) return;
     const bool isWrongReplica = spec_.replica && outcome.error.code() == ErrorCode::NotLeaderOrFollower;
     if (outcome.error.retriable() && !isWrongReplica)
-      lastError_ = std::move(outcome.error);
+      lastErrors_[partition] = std::move(outcome.error);
     else
       finish(partition, std::move(outcome));
   }
@@ -149,11 +149,15 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   void endRound() {
     if (pending_.empty()) return gather_.reset();
     // A partition that is missing from the responses may not be fully created yet.
-    if (!lastError_) lastError_ = client::errorAbout(ErrorCode::UnknownTopicOrPartition, pending_.begin()->toString());
-    if (const auto next = policy_.nextAttempt(lastError_, router_.client().loop().now(), systemRandom()))
-      router_.scheduleRetry(*next, this->shared_from_this());
-    else
-      giveUp(policy_.finalError(spec_.name, lastError_));
+    for (const TopicPartition& partition : pending_)
+      if (Error& error = lastErrors_[partition]; !error)
+        error = client::errorAbout(ErrorCode::UnknownTopicOrPartition, partition.toString());
+    const TimePoint now = router_.client().loop().now();
+    if (const auto next = policy_.nextAttempt(lastErrors_[*pending_.begin()], now, systemRandom()))
+      return router_.scheduleRetry(*next, this->shared_from_this());
+    for (const TopicPartition& partition : pending_)
+      gather_->fail(partition, policy_.finalError(spec_.name, lastErrors_[partition]));
+    gather_.reset();
   }
 
   Router& router_;
@@ -162,7 +166,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   RetryPolicy policy_;
   std::unique_ptr<Gather<TopicPartition, T>> gather_;
   std::size_t running_ = 0;
-  Error lastError_;
+  std::map<TopicPartition, Error> lastErrors_;  ///< all transient
 };
 
 }  // namespace klamm::admin

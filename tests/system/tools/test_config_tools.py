@@ -79,6 +79,10 @@ class ConfigToolsTest(ComparedTools):
             self.rejected(reason, "configs", *words.split())
         code, _, errors = our_tools("configs", *self.server, "--describe", "--topic", "t", "--add-config-file", "f")
         self.assertEqual((code, "can't be used with" in errors), (1, True))
+        code, _, errors = our_tools(
+            "configs", *self.server, "--alter", "--broker", "", "--delete-config", "log.roll.ms"
+        )
+        self.assertEqual((code, "broker id is empty" in errors), (1, True))
 
     def offsets(self, *entries, **more):
         partitions = [dict(zip(("topic", "partition", "offset"), entry)) for entry in entries]

@@ -1,4 +1,5 @@
 """Tests kafka-server-start.sh -daemon, kafka-server-stop.sh and kafka-run-class.sh."""
+import fcntl
 import os
 import pathlib
 import signal
@@ -79,8 +80,13 @@ class ServerScriptsTest(SystemTest):
         self.script("server-stop", check=False)  # waits if the broker is still dying
         with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as bystander:
             file.write_text(text.replace(pid, str(bystander.pid), 1))
-            self.assert_nothing_to_stop()
+            foreign = file.with_name("other.pid")
+            with open(file) as read, open(foreign, "w") as written:
+                fcntl.lockf(read, fcntl.LOCK_SH)
+                fcntl.lockf(written, fcntl.LOCK_EX)
+                self.assert_nothing_to_stop()
         self.assertEqual(bystander.returncode, 0)
+        foreign.unlink()
         self.assertFalse(file.exists())
 
     def test_a_daemon_that_cannot_start_is_reported(self):
@@ -89,6 +95,7 @@ class ServerScriptsTest(SystemTest):
         for reason, words, variables in (
             ("server.properties", [], {}),
             ("missing.properties", [self.folder / "missing.properties"], {}),
+            ("regular file", ["/dev/stdin"], {}),
             ("num.partitions", [file, "--override", "num.partitions=many"], {}),
             ("kafkaServer.out: Is a directory", [file], {"LOG_DIR": str(self.folder)}),
         ):
