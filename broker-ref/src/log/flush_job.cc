@@ -1,12 +1,26 @@
 #include "log/flush_job.h"
 
 namespace klamm::broker::log {
+namespace {
+
+constexpr const char* kEpochs = "/leader-epoch-checkpoint";
+constexpr const char* kNewEpochs = "/leader-epoch-checkpoint.tmp";
+
+[[nodiscard]] Status writeEpochs(const FlushJob& job) {
+  return job.log->use([&] { return job.disk->write(job.logDirectory + kNewEpochs, asBytes(*job.epochs)); });
+}
+
+}  // namespace
+
+void FlushJob::dropEpochsIfUnwritable() {
+  if (!epochs || writeEpochs(*this)) return;
+  epochs.reset();
+  upTo = 0;
+}
 
 Status FlushJob::runAll(std::span<const FlushJob> jobs) {
   if (jobs.empty()) return {};
   Disk& disk = *jobs.front().disk;
-  constexpr const char* kEpochs = "/leader-epoch-checkpoint";
-  constexpr const char* kNewEpochs = "/leader-epoch-checkpoint.tmp";
   std::vector<std::string> files;
   std::vector<std::string> directories;
   std::vector<const FlushJob*> alive;
@@ -16,7 +30,7 @@ Status FlushJob::runAll(std::span<const FlushJob> jobs) {
     alive.push_back(&job);
     files.insert(files.end(), job.paths.begin(), job.paths.end());
     if (job.epochs) {
-      KLAMM_TRY(job.log->use([&] { return disk.write(job.logDirectory + kNewEpochs, asBytes(*job.epochs)); }));
+      KLAMM_TRY(writeEpochs(job));
       files.push_back(job.logDirectory + kNewEpochs);
     }
     // Sync the directory too, because the segments' index files may be new.

@@ -50,6 +50,9 @@ struct FlushJob {
   std::int64_t recordsUpTo = 0;   ///< records below this offset are durable afterwards; their indexes may not be
   std::uint64_t truncations = 0;  ///< the log's truncation count when the job was created
 
+  /// Leaves out the epochs if they cannot be written, as on a full disk. The job then syncs the records, but does not
+  /// advance the recovery point. Writes to the disk.
+  void dropEpochsIfUnwritable();
   [[nodiscard]] Status run() const { return runAll({this, 1}); }
   /// Runs the jobs of many logs together, with as few syncs as the disk allows.
   [[nodiscard]] static Status runAll(std::span<const FlushJob> jobs);

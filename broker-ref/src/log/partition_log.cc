@@ -227,6 +227,11 @@ Status PartitionLog::rollIfNeeded(std::size_t bytes, std::int64_t maxTimestamp, 
   return rollTo(logEndOffset_, nowMillis);
 }
 
+void PartitionLog::setConfig(const LogConfig& config) {
+  if (config_.preallocate && !config.preallocate) active().releaseReserved();
+  config_ = config;
+}
+
 Status PartitionLog::roll(std::int64_t nowMillis) {
   if (broken_) return fail(broken_);
   return active().size() == 0 ? Status() : rollTo(logEndOffset_, nowMillis);
@@ -274,6 +279,7 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
   logEndOffset_ = end;
   recoveryPoint_ = std::min(recoveryPoint_, logEndOffset_);
   highWatermark_ = std::min(highWatermark_, logEndOffset_);
+  syncedEnd_ = std::min(syncedEnd_, logEndOffset_);
   cleanedUpTo_ = std::min(cleanedUpTo_, logEndOffset_);
   (void)epochs_->truncateFromEnd(logEndOffset_);
   checkOffsets();
@@ -296,7 +302,7 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
     return fail(ErrorCode::CorruptMessage, fmt::format("{}: a log cannot start at offset {}", name_, offset));
   KLAMM_TRY(finishSwapAbove(0));
   ++truncations_;
-  cleanedUpTo_ = 0;
+  cleanedUpTo_ = syncedEnd_ = 0;
   auto segment =
       std::make_unique<Segment>(disk_, directory_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
   segment->setActive(true);
@@ -462,13 +468,14 @@ std::uint64_t PartitionLog::sizeInBytes() const noexcept {
 std::optional<FlushJob> PartitionLog::prepareFlush(FlushScope scope) {
   if (broken_) return std::nullopt;
   const bool all = scope == FlushScope::All;
+  const std::int64_t end = all ? logEndOffset_ : active().baseOffset();
   FlushJob job{.disk = &disk_,
                .log = identity_,
                .logDirectory = directory_,
                .paths = producers_->unsynced(),
                .nameChanges = nameChanges_ > nameChangesSynced_ ? nameChanges_ : 0,
-               .upTo = all ? logEndOffset_ : active().baseOffset(),
-               .recordsUpTo = logEndOffset_,
+               .upTo = end,
+               .recordsUpTo = end,
                .truncations = truncations_};
   if (job.nameChanges != 0) job.paths.push_back(directory_ + "/partition.metadata");
   for (const auto& [base, segment] : segments_) {
@@ -517,6 +524,7 @@ void PartitionLog::flushed(const FlushJob& job) {
     if (const auto place = segments_.find(base); place != segments_.end() && place->second.get() != &active())
       place->second->setDurable(true);
   recoveryPoint_ = std::max(recoveryPoint_, std::min(job.upTo, logEndOffset_));
+  syncedEnd_ = std::max(syncedEnd_, job.recordsUpTo);
 }
 
 Status PartitionLog::flush() {

@@ -122,7 +122,7 @@ class PartitionLog {
   [[nodiscard]] bool hasSegmentsBelow(std::int64_t offset) const noexcept;
   /// Closes the active segment and opens a new one at the log end. Nothing happens while the active one is empty.
   [[nodiscard]] Status roll(std::int64_t nowMillis);
-  void setConfig(const LogConfig& config) { config_ = config; }
+  void setConfig(const LogConfig& config);
   [[nodiscard]] const LogConfig& config() const noexcept { return config_; }
 
   // --- reading -----------------------------------------------------------------------------------------------------
@@ -151,6 +151,9 @@ class PartitionLog {
   /// Sets the high watermark, clamped to [logStartOffset, logEndOffset], and returns it.
   std::int64_t setHighWatermark(std::int64_t offset) noexcept;
   [[nodiscard]] std::int64_t recoveryPoint() const noexcept { return recoveryPoint_; }
+  /// Returns the offset below which the records are on the disk. It passes the recovery point if their indexes or
+  /// epochs cannot be written, which recovery then rebuilds.
+  [[nodiscard]] std::int64_t syncedEndOffset() const noexcept { return std::max(recoveryPoint_, syncedEnd_); }
   [[nodiscard]] std::int64_t firstSegmentOffset() const noexcept { return segments_.begin()->first; }
   /// Returns the total size of the records in all segments.
   [[nodiscard]] std::uint64_t sizeInBytes() const noexcept;
@@ -273,6 +276,7 @@ class PartitionLog {
   std::int64_t logEndOffset_ = 0;
   std::int64_t highWatermark_ = 0;
   std::int64_t recoveryPoint_ = 0;
+  std::int64_t syncedEnd_ = 0;
   std::uint64_t bytesAppended_ = 0;
   std::vector<BytesView> pieces_;   ///< scratch space for appendBatches()
   std::vector<BatchPlace> places_;  ///< scratch space for appendBatches()

@@ -21,7 +21,7 @@ bool FlushScheduler::isNeeded(const log::LogConfig& config) noexcept {
 
 void FlushScheduler::update() {
   const log::PartitionLog& log = partition_.log();
-  if (failure_ || log.recoveryPoint() == log.logEndOffset()) return;
+  if (failure_ || log.syncedEndOffset() == log.logEndOffset()) return;
   if (partition_.isLeader() && partition_.awaitsFlush() && !isFlushing_) return start();
   const Millis delay(std::max<std::int64_t>(log.config().flushMs, 0));
   if (delay <= kLongestFlushDelay) timer_.runBy(loop_.now() + delay);

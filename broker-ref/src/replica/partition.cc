@@ -13,10 +13,10 @@ namespace {
 
 /// Returns true if the log may be missing its first records, which fetching from its end would not restore. An eligible
 /// replica is trusted, unless its start is in doubt: the broker then gives up its eligibility before it goes live.
-[[nodiscard]] bool mayLackFirstRecords(log::PartitionLog& log, bool isEligible) {
-  // A log whose records have all expired still knows their producers.
-  const bool isBlank = log.sizeInBytes() == 0 && log.producers().all().empty();
-  return log.isStartInDoubt() || (!isEligible && isBlank && log.logEndOffset() > 0);
+/// An empty log has no epoch by which the leader could tell that it has diverged.
+[[nodiscard]] bool mayLackFirstRecords(const log::PartitionLog& log, bool isEligible) {
+  const bool isEmpty = log.logStartOffset() == log.logEndOffset();
+  return log.isStartInDoubt() || (!isEligible && isEmpty && log.logEndOffset() > 0);
 }
 
 }  // namespace

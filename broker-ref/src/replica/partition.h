@@ -93,7 +93,7 @@ class Partition {
   [[nodiscard]] Result<bool> isCommitted(std::int64_t offset) const;
   /// Returns true if flush.messages or more records are unsynced. This replica must not confirm them until a flush.
   [[nodiscard]] bool awaitsFlush() const noexcept {
-    return log_.logEndOffset() - log_.recoveryPoint() >= log_.config().flushMessages;
+    return log_.logEndOffset() - log_.syncedEndOffset() >= log_.config().flushMessages;
   }
   /// Returns true once flush.messages lets the leader confirm everything below `offset`. An error also ends the wait.
   [[nodiscard]] Result<bool> isStored(std::int64_t offset) const;
@@ -125,7 +125,7 @@ class Partition {
  private:
   /// Returns the offset below which flush.messages lets this replica confirm records.
   [[nodiscard]] std::int64_t storedEnd() const noexcept {
-    return awaitsFlush() ? log_.recoveryPoint() : log_.logEndOffset();
+    return awaitsFlush() ? log_.syncedEndOffset() : log_.logEndOffset();
   }
 
   std::int32_t localBroker_;

@@ -10,7 +10,7 @@ void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done don
   log::PartitionLog& log = partition->log();
   if (log.failure()) return finishFlush(where, fail(log.failure()), std::move(done));
   std::optional<log::FlushJob> job = log.prepareFlush();
-  if ((job ? job->upTo : log.recoveryPoint()) < log.logEndOffset()) {
+  if ((job ? job->recordsUpTo : log.syncedEndOffset()) < log.logEndOffset()) {
     return finishFlush(where, fail(ErrorCode::KafkaStorageError, log.name() + ": its files cannot be written"),
                        std::move(done));
   }
@@ -23,7 +23,11 @@ void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done don
     FlushScheduler::Done done;
   };
   auto shared = std::make_shared<Flushing>(Flushing{where, *std::move(job), std::move(done)});
-  worker_.run([shared] { return shared->job.run(); }, lifetime_.guard([this, shared](const Status& outcome) {
+  const auto sync = [shared] {
+    shared->job.dropEpochsIfUnwritable();  // otherwise a full disk would stop the expiry that could free it
+    return shared->job.run();
+  };
+  worker_.run(sync, lifetime_.guard([this, shared](const Status& outcome) {
     Partition* still = find(shared->partition);
     if (outcome && still != nullptr) still->log().flushed(shared->job);
     finishFlush(shared->partition, outcome, std::move(shared->done));

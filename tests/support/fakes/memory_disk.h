@@ -45,6 +45,8 @@ class MemoryDisk final : public broker::log::Disk {
   void setSpace(std::optional<std::uint64_t> left) { space_ = left; }
   /// Makes truncation fail too, so that a partial write stays in the file.
   void failTruncates(bool fail) { failTruncates_ = fail; }
+  /// Makes syncs by name fail, as if too many files were open.
+  void failSyncs(bool fail) { failSyncs_ = fail; }
   /// Fails reads of files whose path has this suffix, like an unreadable sector. "" turns this off.
   void failReads(std::string ending) { unreadable_ = std::move(ending); }
   [[nodiscard]] std::vector<std::string> paths() const {
@@ -78,6 +80,7 @@ class MemoryDisk final : public broker::log::Disk {
     return {};
   }
   Status sync(std::span<const std::string> paths) override {
+    if (failSyncs_) return fail(ErrorCode::KafkaStorageError, "cannot open: Too many open files");
     syncs_ += static_cast<int>(paths.size());
     return {};
   }
@@ -224,6 +227,7 @@ class MemoryDisk final : public broker::log::Disk {
   Watcher watcher_;
   std::string unreadable_;
   bool failTruncates_ = false;
+  bool failSyncs_ = false;
   int syncs_ = 0;
   int reads_ = 0;
 };

@@ -61,9 +61,9 @@ TEST_F(Flushing, AFailedFlushFailsItsRequestsAndRefusesNewOnesUntilARetrySucceed
   leadWith({.flushMessages = 1});
   worker_.hold = true;
   append(batchOf({}), 1);
-  disk_.setSpace(0);  // for the leader epoch checkpoint
+  disk_.failSyncs(true);
   worker_.release();
-  disk_.setSpace(std::nullopt);
+  disk_.failSyncs(false);
   append(batchOf({}));
   EXPECT_EQ(appended_.at(0).error.code(), ErrorCode::KafkaStorageError);
   EXPECT_EQ(appended_.at(1).error.code(), ErrorCode::KafkaStorageError);
@@ -71,6 +71,14 @@ TEST_F(Flushing, AFailedFlushFailsItsRequestsAndRefusesNewOnesUntilARetrySucceed
   loop_.advance(Millis(1000));
   append(batchOf({}));
   EXPECT_EQ(appended_.at(2).baseOffset, 1);
+}
+
+TEST_F(Flushing, RecordsAreConfirmedEvenIfTheDiskIsTooFullForTheirEpoch) {
+  leadWith({.flushMessages = 1});
+  disk_.setSpace(batchOf({}).size());
+  append(batchOf({}));
+  EXPECT_FALSE(appended_.at(0).error);
+  EXPECT_EQ(synced(), 0) << "recovery must rebuild the epoch";
 }
 
 TEST_F(Flushing, TheDelayCountsFromTheFirstUnsyncedAppend) {

@@ -48,7 +48,8 @@ TEST_F(FollowerAtLogStart, AdoptsTheLogStartEvenIfItsDiskIsFull) {
 
 TEST_F(FollowerAtLogStart, StartsOverInsteadOfTruncatingItsCompactedRecords) {
   ASSERT_FALSE(log_.append(log::test::batchOf({})).error);
-  log_->setCleanedUpTo(4);
+  log_->setConfig(log::test::compacted());
+  log_->setHighWatermark(4);
   response_.logStartOffset = 0;
   response_.divergingEpoch.epoch = 0;
   response_.divergingEpoch.endOffset = 3;

@@ -63,12 +63,13 @@ TEST_F(Retention, IdleLogExpires) {
   loop_.advance(Millis(10'000));
   EXPECT_FALSE(disk_.has("/data/orders-0/00000000000000000000.log.deleted"));
   start();
-  lead({1, 2}, {2}, 1, 1, 2, config_);  // a follower keeps its producers too
-  lead({1, 2}, {1}, 2, 2, 1, config_);
+  lead({1}, {1}, 1, 1, 1, config_);
   append(idempotent(7, 0, 0, 3));
   EXPECT_TRUE(appended_.back().duplicate);
   EXPECT_EQ(log().logStartOffset(), 3);
   EXPECT_EQ(log().logEndOffset(), 3);
+  lead({1, 2}, {2}, 2, 2, 2, config_);
+  EXPECT_EQ(log().logEndOffset(), 0) << "a leader from an unclean election may have other records below offset 3";
 }
 
 TEST_F(Retention, ASegmentStaysUntilTheSnapshotAfterItIsSynced) {
