@@ -4,6 +4,8 @@
 That page describes the method.
 """
 import argparse
+import contextlib
+import os
 import pathlib
 import random
 import subprocess
@@ -45,8 +47,7 @@ class Log:
         values = [payload.line(rng, 0, VALUE_SIZE).encode() for _ in range(1000)]
         lines = [b"%0*d\t%b\n" % (KEY_SIZE, key, values[key % len(values)]) for key in range(keys)]
         command = ["kcat", "-P", "-b", self.cluster.bootstrap, "-t", self.topic, "-K", "\t"]
-        settings = ["-X", "batch.size=16384", "-X", "enable.idempotence=true"]
-        with subprocess.Popen([*command, *settings], stdin=subprocess.PIPE) as kcat:
+        with subprocess.Popen([*command, "-X", "batch.size=16384"], stdin=subprocess.PIPE) as kcat:
             for first in range(0, records, 10_000):
                 chosen = rng.choices(lines, k=min(10_000, records - first))
                 written.update(chosen)
@@ -75,8 +76,8 @@ class Log:
         check(wire.produce(self.topic, one_record_batch(key=b"probe")), f"Produce {self.topic}")
 
     def probe(self, wire, is_done):
-        """Appends records until is_done(). Returns the seconds, the broker's CPU seconds and the longest wait in ms."""
-        begin, cpu, longest = time.monotonic(), cpu_seconds(self.cluster), 0
+        """Appends records until is_done(). Returns the longest wait for a response, in ms."""
+        begin, longest = time.monotonic(), 0
         while not is_done():
             if time.monotonic() > begin + TIMEOUT:
                 sys.exit(f"bench: {self.topic} is not cleaned after {TIMEOUT} s\n{self.cluster.log_tails()}")
@@ -84,7 +85,7 @@ class Log:
             self.append(wire)
             longest = max(longest, ms_since(sent))
             time.sleep(PROBE_INTERVAL)
-        return time.monotonic() - begin, cpu_seconds(self.cluster) - cpu, longest
+        return longest
 
     def probe_for(self, wire, seconds):
         end = time.monotonic() + seconds
@@ -96,19 +97,22 @@ class Log:
         with self.cluster.connect(seconds=TIMEOUT) as wire:
             wire.await_served(self.topic, 1)
             self.probe_for(wire, quiet_seconds)  # a warm-up
-            quiet_seconds, quiet_cpu, quiet_pause = self.probe_for(wire, quiet_seconds)
+            quiet_pause = self.probe_for(wire, quiet_seconds)
             pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")  # resets the peak memory
-            memory = machine.memory(pid, "VmRSS")
+            memory, begin = machine.memory(pid, "VmRSS"), time.monotonic()
+            cpu, before = cpu_seconds(self.cluster), thread_cpu(self.cluster)
             self.configure(wire, "cleanup.policy", "compact")
-            seconds, cpu, pause = self.probe(wire, lambda: self.cluster.cleaned_offset(1, self.partition) >= self.end)
+            pause = self.probe(wire, lambda: self.cluster.cleaned_offset(1, self.partition) >= self.end)
+        after = thread_cpu(self.cluster)
         return {
-            "cleaning: CPU (s)": cpu - quiet_cpu / quiet_seconds * seconds,
-            "cleaning: elapsed time (s)": seconds,
+            "cleaning: CPU of the process (s)": cpu_seconds(self.cluster) - cpu,
+            "cleaning: CPU of its busiest thread (s)": max(after[thread] - before.get(thread, 0) for thread in after),
+            "cleaning: elapsed time (s)": time.monotonic() - begin,
             "cleaning: extra memory (MB)": machine.memory(pid) - memory,
             "cleaning: peak memory (MB)": machine.memory(pid),
             "cleaning: a producer's longest pause (ms)": pause,
             "before cleaning: a producer's longest pause (ms)": quiet_pause,
-            "after cleaning: threads": threads(self.cluster),
+            "after cleaning: threads": len(after),
         }
 
     def verify(self):
@@ -117,8 +121,13 @@ class Log:
             sys.exit(f"bench: {self.cluster.name} has kept {left} records for {self.keys} keys")
 
 
-def threads(cluster):
-    return int(machine.first_line(f"/proc/{cluster.processes[1].pid}/status", "Threads"))
+def thread_cpu(cluster):
+    """Returns {thread id: its CPU seconds} for the broker."""
+    pid, seconds = cluster.processes[1].pid, {}
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(OSError):  # it has just ended
+            seconds[thread] = machine.process_cpu(f"{pid}/task/{thread}")
+    return seconds
 
 
 def start(cluster, idle_seconds):
@@ -134,7 +143,7 @@ def start(cluster, idle_seconds):
     return {
         "no compacted topic: first response (ms)": responded,
         "no compacted topic: idle memory (MB)": startup.at_idle(cluster, idle_seconds)["idle_memory_mb"],
-        "no compacted topic: threads": threads(cluster),
+        "no compacted topic: threads": len(thread_cpu(cluster)),
     }
 
 
