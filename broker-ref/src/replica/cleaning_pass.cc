@@ -19,10 +19,11 @@ CleaningPass::CleaningPass(Options options, TopicPartition partition, log::Clean
   shared_->cleaner.emplace(std::move(plan), limits);
 }
 
-/// A record may replace an older one only when both are on the disk. The recovery point must say so too, because the
-/// swap removes the snapshots from which an earlier recovery would start.
+/// A record may replace an older one only when it is on the disk, and so is its commit marker, which may lie anywhere
+/// below the high watermark. The recovery point must say so too, because the swap removes the snapshots from which an
+/// earlier recovery would start.
 void CleaningPass::start() {
-  const std::int64_t end = shared_->cleaner->plan().segments.back().endOffset;
+  const std::int64_t end = find()->highWatermark();
   const auto saveCheckpoints = [this, end](const Status& flushed) {
     const Partition* partition = find();
     postponed_ = flushed;

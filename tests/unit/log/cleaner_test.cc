@@ -86,6 +86,19 @@ TEST_F(Compaction, AbortedValueHidesNothing) {
   EXPECT_EQ(log().firstDirtyOffset(), 3) << "the open transaction stays dirty";
 }
 
+TEST_F(Compaction, AnUncommittedMarkerDecidesNothingAfterARestart) {
+  write("k=1");
+  write("k=2", inTransaction(7));
+  roll();
+  store(log(), marker(7, true));
+  ASSERT_TRUE(log().close());
+  LogUnderTest restarted(disk_, compacted(), true);
+  restarted->setHighWatermark(2);
+  EXPECT_FALSE(restarted->dirtySection(kNow).isDue);
+  restarted->setHighWatermark(3);
+  EXPECT_TRUE(restarted->dirtySection(kNow).isDue);
+}
+
 TEST_F(Compaction, MarkerOutlivesData) {
   keepSegmentsApart();
   write("a=1", inTransaction(7));

@@ -107,6 +107,18 @@ TEST_F(Cleaning, SegmentsCanExpireWhileTheyAreCleaned) {
   interruptEverywhere(expire, [&] { EXPECT_THAT(contentOf(host(0)), testing::EndsWith("3:b=2")); });
 }
 
+TEST_F(Cleaning, SyncsTheMarkerThatLetsARecordReplaceAnother) {
+  write(host(0), {"a=1"});
+  log::test::store(host(0), keyed("a=2", log::test::inTransaction(7)));
+  ASSERT_TRUE(host(0).roll(kNow));
+  ASSERT_TRUE(host(0).flush());
+  log::test::store(host(0), log::test::marker(7, true));
+  startCleaner();
+  loop_.advance(Millis(1000));
+  ASSERT_EQ(contentOf(host(0)), "1:a=2 2:commit");
+  EXPECT_EQ(host(0).recoveryPoint(), 3);
+}
+
 TEST_F(Cleaning, IdleCompactedLog) {
   startCleaner();
   loop_.advance(Millis(1000));
