@@ -92,16 +92,21 @@ add_library(klamm_sim_command STATIC quorum/command.cc)
 klamm_harness_settings(klamm_sim_command)
 target_link_libraries(klamm_sim_command PRIVATE klamm_protocol klamm_sim_runner)
 
+# What retention and compaction may do to a log, for the disk and cluster simulations.
+add_library(klamm_sim_records STATIC records/log_history.cc records/record.cc records/table_writer.cc)
+klamm_harness_settings(klamm_sim_records)
+target_link_libraries(klamm_sim_records PUBLIC klamm_node)
+
 # Whole nodes that replicate partitions, and known schedules for them.
 add_library(klamm_sim_nodes STATIC cluster/cluster.cc cluster/network.cc cluster/partition_history.cc cluster/invariants.cc)
 klamm_harness_settings(klamm_sim_nodes)
-target_link_libraries(klamm_sim_nodes PUBLIC klamm_node klamm_sim_quorum)
+target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_records klamm_sim_quorum)
 klamm_test_program(cluster_schedules cluster klamm_sim_nodes)
 klamm_cases(sim.cluster_schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
 add_library(klamm_sim_cluster STATIC cluster/applications.cc cluster/client_machine.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
-  cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/fiber.cc core/memory.cc)
+  cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/fiber.cc core/memory.cc)
 klamm_harness_settings(klamm_sim_cluster)
 target_link_libraries(klamm_sim_cluster PUBLIC klamm_sim_nodes klamm_producer klamm_consumer)
 

@@ -16,6 +16,7 @@ struct Cluster::Running {
   Running(Cluster& cluster, std::int32_t id)
       : loop(cluster.events, process),
         worker(loop, *cluster.random),
+        cleaner(loop, *cluster.random),
         transport(cluster.network.makeTransport(id, loop, process)) {}
 
   /// Binds one listener, and returns it as the node advertises it.
@@ -31,6 +32,7 @@ struct Cluster::Running {
   std::shared_ptr<quorum_sim::Process> process = std::make_shared<quorum_sim::Process>();
   quorum_sim::ProcessLoop loop;
   disk_sim::SeededExecutor worker;
+  disk_sim::SeededExecutor cleaner;
   std::unique_ptr<net::Transport> transport;
   std::unique_ptr<broker::Node> node;
   broker::BrokerContext* context = nullptr;
@@ -128,6 +130,7 @@ void Cluster::start(std::int32_t id) {
   if (host.config.text("process.roles") != "broker")
     options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", Network::controllerPort(id),
                                               broker::handlers::controllerTable(), run.controllerContext)};
+  options.cleanerAt = [&run](std::size_t) -> broker::Executor& { return run.cleaner; };
   options.bootId = std::to_string(host.boots);
   options.failed = [this, &host](const Error& error) { onFailed(host, error); };
   options.transport = run.transport.get();
@@ -194,6 +197,7 @@ void Cluster::stop(Machine& host) {
   trace.logEvent(fmt::format("node {} stops", host.place));
   const auto close = [this, &host, run] {
     run->node->close();
+    run->cleaner.finish();
     run->worker.finish();
     if (!run->node->closeLogs() && !run->hasFailingDirectory) trace.reportViolation("a node cannot close its logs");
     end(host);
@@ -260,6 +264,7 @@ void Cluster::slowDisk(std::int32_t id, Duration time) {
   if (!machine(id).running) return;
   logEvent("the disk of node {} is slow", id);
   machine(id).running->worker.slowUntil(events.now() + time);
+  machine(id).running->cleaner.slowUntil(events.now() + time);
 }
 
 void Cluster::failDirectory(std::int32_t id, bool isReplaced) {
@@ -315,20 +320,7 @@ void Cluster::produce(std::int32_t id, const TopicPartition& partition, const st
 }
 
 std::vector<Record> Cluster::read(broker::Partition& replica, std::int64_t from) {
-  std::vector<Record> found;
-  (void)replica.log().forEachBatch(from, [&](const record::RecordBatchView& batch) -> Status {
-    KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(0));
-    const std::int32_t epoch = batch.header().partitionLeaderEpoch;
-    auto kind = batch.header().isTransactional() ? Record::Kind::Transactional : Record::Kind::Plain;
-    if (const auto marker = broker::log::TransactionMarker::of(batch))
-      kind = marker->isCommit ? Record::Kind::Commit : Record::Kind::Abort;
-    for (record::RecordView one; records.next(one);)
-      if (one.offset >= from)
-        found.push_back(
-            {one.offset, epoch, std::string(one.value ? asText(*one.value) : ""), kind, batch.header().producerId});
-    return {};
-  });
-  return found;
+  return sim::readRecords(replica.log(), from).value_or(std::vector<Record>());
 }
 
 }  // namespace klamm::cluster_sim

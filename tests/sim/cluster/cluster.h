@@ -12,22 +12,14 @@
 #include "replica/replica_manager.h"
 #include "sim/cluster/network.h"
 #include "sim/quorum/trace.h"
+#include "sim/records/record.h"
 
 namespace klamm::cluster_sim {
 
 inline const TopicPartition kOffsets{"__consumer_offsets", 0};
 inline const TopicPartition kTransactionLog{"__transaction_state", 0};
 
-/// Threading: value type.
-struct Record {
-  enum class Kind : std::uint8_t { Plain, Transactional, Commit, Abort };
-  std::int64_t offset = 0;
-  std::int32_t leaderEpoch = 0;
-  std::string value = {};
-  Kind kind = Kind::Plain;
-  std::int64_t producerId = -1;
-  friend bool operator==(const Record&, const Record&) = default;
-};
+using sim::Record;
 
 /// Nodes 1 to `brokers` are brokers. The voters are either the next three nodes or the first three brokers.
 ///

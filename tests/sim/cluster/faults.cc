@@ -1,6 +1,10 @@
 #include "sim/cluster/faults.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+
+#include "sim/cluster/table.h"
 
 namespace klamm::cluster_sim {
 namespace {
@@ -41,6 +45,11 @@ void Faults::includeTransactions() {
   if (cluster_.onceIn(3)) kinds_.clear();  // more transactions get through
   kinds_.push_back(&Faults::holdTransactionMessages);
   kinds_.push_back(&Faults::moveCoordinator);
+}
+
+void Faults::includeCompaction() {
+  if (cluster_.onceIn(2)) kinds_ = {&Faults::crashAny};  // the cleaner gets further
+  kinds_.push_back(&Faults::outrunReplica);
 }
 
 void Faults::step() {
@@ -253,6 +262,34 @@ void Faults::moveCoordinator() {
   pause(1200);
   cluster_.start(old);
   heal();
+}
+
+void Faults::outrunReplica() {
+  const std::vector<std::int32_t> replicas = stateOf(kTable).replicas;
+  const std::int32_t id = cluster_.anyOf(replicas);
+  const auto assign = [this](std::vector<std::int32_t> target) {
+    if (cluster_.controller() == 0) return;
+    cluster_.logEvent("{} is moved to {}", kTable.toString(), target);
+    broker::BrokerContext& node = cluster_.node(cluster_.controller())->controllerContext();
+    node.loop.post([&node, target] {
+      node.controller.alterPartitionReassignments({1000, true, {{kTable.topic, {{0, target}}}}}, [](const auto&) {});
+    });
+  };
+  heal();
+  if (cluster_.onceIn(2)) {
+    cluster_.logEvent("node {} gets no records", id);
+    cluster_.network.hold([id](const Message& one) { return bringsRecordsTo(id, one); });
+    pause(5000);
+    return heal();
+  }
+  if (replicas.size() != 3 || !takeDown(id)) return;
+  std::vector<std::int32_t> others = replicas;
+  std::erase(others, id);
+  if (cluster_.onceIn(2)) assign(others);
+  pause(3000);
+  assign(replicas);
+  pause(100);
+  cluster_.start(id);
 }
 
 /// Crashes or fences the leader. A fenced broker keeps its in-memory state and rejoins with its next heartbeat.

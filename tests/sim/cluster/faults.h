@@ -17,6 +17,8 @@ class Faults {
 
   /// Adds the faults that target transactions.
   void includeTransactions();
+  /// Adds the faults that target compaction.
+  void includeCompaction();
   /// Advances time, and may start or end a fault.
   void step();
   /// Heals the network and the disks, and starts all nodes.
@@ -40,6 +42,8 @@ class Faults {
   void holdTransactionMessages();
   /// Replaces the transaction coordinator while its latest records or its markers are held.
   void moveCoordinator();
+  /// Holds back a replica of the compacted topic while the others clean. It is cut off, down, or down and unassigned.
+  void outrunReplica();
 
   /// Starts a copy of a running broker for a while.
   void startCopy();

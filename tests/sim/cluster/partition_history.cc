@@ -7,10 +7,6 @@
 namespace klamm::cluster_sim {
 namespace {
 
-[[nodiscard]] const Record& at(const std::vector<Record>& records, std::int64_t offset) {
-  return records.at(static_cast<std::size_t>(offset - records.at(0).offset));
-}
-
 using Ranges = std::vector<std::array<std::int64_t, 3>>;  ///< producer id, first offset, marker offset
 
 /// The transaction state derived from a log's records.
@@ -32,27 +28,51 @@ struct LoggedTransactions {
 
 void PartitionHistory::observe(std::int32_t id, broker::Partition& replica) {
   const broker::log::PartitionLog& log = replica.log();
-  const State state{cluster_.starts(id), cluster_.node(id)->isLive(), replica.leaderEpoch(), log.logStartOffset(),
-                    log.highWatermark(), log.logEndOffset(),          log.bytesAppended()};
+  const State state{cluster_.starts(id),  cluster_.node(id)->isLive(), replica.leaderEpoch(),
+                    log.logStartOffset(), log.highWatermark(),         log.logEndOffset(),
+                    log.bytesAppended(),  log.sizeInBytes(),           log.cleanedUpTo()};
   Copy& copy = copies_[id];
+  isCompacted_ |= log.config().compact && log.isSwapping();
   if (state == copy.state || log.failure()) return;
   name_ = log.name();
   cluster_.logEvent("{} on node {}: epoch {}, start {}, high watermark {}, end {}", name_, id, state.leaderEpoch,
                     state.start, state.highWatermark, state.end);
   copy.highestStart = std::max(copy.highestStart, state.start);
+  deletedBelow_ = committed_.firstRetained(deletedBelow_, log.config(), cluster_.events.clock().wallMillis());
+  if (log.config().compact) countCleaning(copy.state, state);
   read(copy, state, replica);
+  if (copy.hasGaps()) checkGaps(id, copy);
   if (!cluster_.trace.isGood()) return;
   commit(id, copy);
-  checkTransactions(id, copy, replica.log());
+  if (log.config().compact && (copy.hasGaps() || state.start > 0))
+    report(id, committed_.checkCleaned({copy.records, state.start, match(copy)}, replica.log()));
+  else
+    checkTransactions(id, copy, replica.log());
   checkEligibleLeaders();
   if (replica.isLeader()) checkListedEnd(id, replica);
 }
 
+void PartitionHistory::countCleaning(const State& before, const State& state) {
+  if (state.starts != before.starts) return;
+  if (state.cleanedUpTo > before.cleanedUpTo) ++cluster_.trace.report.cleaningPasses;
+  if (state.bytes == 0 && state.end < before.end) ++cluster_.trace.report.startOvers;
+}
+
+void PartitionHistory::report(std::int32_t id, const std::optional<sim::LogHistory::Violation>& violation) {
+  if (violation)
+    cluster_.reportViolation(violation->invariant, "{} on node {}: offset {}", name_, id, violation->offset);
+}
+
+void PartitionHistory::checkGaps(std::int32_t id, const Copy& copy) {
+  const std::size_t before = committed_.removedTombstones();
+  report(id, committed_.checkGaps({copy.records, copy.state.start, copy.state.end}, isCompacted_));
+  cluster_.trace.report.removedTombstones += committed_.removedTombstones() - before;
+}
+
 void PartitionHistory::read(Copy& copy, const State& state, broker::Partition& replica) {
   const State before = std::exchange(copy.state, state);
-  const std::uint64_t bytesBefore = std::exchange(copy.bytes, replica.log().sizeInBytes());
   const bool hasOnlyGrown = state.starts == before.starts && state.start == before.start && state.end >= before.end &&
-                            copy.bytes - bytesBefore == state.bytesAppended - before.bytesAppended;
+                            state.bytes - before.bytes == state.bytesAppended - before.bytesAppended;
   if (hasOnlyGrown && state.end == before.end) return;
   if (!hasOnlyGrown) {
     copy.records.clear();
@@ -63,14 +83,19 @@ void PartitionHistory::read(Copy& copy, const State& state, broker::Partition& r
     if (noted != record.leaderEpoch)
       cluster_.reportViolation("the leader epoch cache contradicts the log", "{}: offset {} has epoch {}, not {}",
                                name_, record.offset, record.leaderEpoch, noted);
+    const std::int64_t least = copy.records.empty() ? state.start : copy.records.back().offset + 1;
+    if (record.offset < least || record.offset >= state.end)
+      cluster_.reportViolation("a log's offsets are out of order", "{}: offset {}", name_, record.offset);
     copy.records.push_back(std::move(record));
   }
-  if (std::ssize(copy.records) != state.end - state.start) cluster_.trace.reportViolation("a log has a gap");
 }
 
 std::int64_t PartitionHistory::match(Copy& copy) const {
   const std::int64_t limit = std::min(copy.state.end, end());
-  while (copy.matched < limit && at(copy.records, copy.matched) == at(committed_, copy.matched)) ++copy.matched;
+  for (; copy.matched < limit; ++copy.matched) {
+    const Record* record = sim::findRecord(copy.records, copy.matched);  // checkGaps() has approved any gap
+    if (record != nullptr && *record != committed_.at(copy.matched)) break;
+  }
   return copy.matched;
 }
 
@@ -80,7 +105,7 @@ void PartitionHistory::commit(std::int32_t id, Copy& copy) {
     if (copy.matched != end())
       return cluster_.reportViolation("logs differ below the high watermark", "{} on node {}: offset {}", name_, id,
                                       copy.matched);
-    committed_.push_back(at(copy.records, end()));
+    committed_.append(*sim::findRecord(copy.records, end()));
     leaderEpoch_ = std::max(leaderEpoch_, copy.state.leaderEpoch);
     ++cluster_.trace.report.committed;
   }
@@ -122,8 +147,6 @@ void PartitionHistory::checkTransactions(std::int32_t id, const Copy& copy, brok
                              log.lastStableOffset(), stable);
 }
 
-bool PartitionHistory::hasOpenTransaction() const { return !LoggedTransactions(committed_).open.empty(); }
-
 void PartitionHistory::checkListedEnd(std::int32_t id, const broker::Partition& leader) {
   if (leader.leaderEpoch() <= leaderEpoch_) return;
   const auto listed = cluster_.node(id)->context().replicas.listOffset(leader.topicPartition(), -1,
@@ -134,7 +157,7 @@ void PartitionHistory::checkListedEnd(std::int32_t id, const broker::Partition& 
 }
 
 void PartitionHistory::expectCommitted(std::int64_t offset, const std::string& value, const char* invariant) {
-  if (offset < 0 || offset >= end() || at(committed_, offset).value != value)
+  if (offset < 0 || offset >= end() || committed_.at(offset).value != value)
     cluster_.reportViolation(invariant, "{}: '{}' at offset {}; {} records are committed", name_, value, offset, end());
 }
 
@@ -145,7 +168,7 @@ void PartitionHistory::expectDeleted(std::int32_t id, std::int64_t offset) {
 
 std::vector<std::int64_t> PartitionHistory::find(const std::string& text) const {
   std::vector<std::int64_t> offsets;
-  for (const Record& record : committed_)
+  for (const Record& record : committed_.records())
     if (record.value.find(text) != std::string::npos) offsets.push_back(record.offset);
   return offsets;
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "sim/cluster/cluster.h"
+#include "sim/records/log_history.h"
 
 namespace klamm::cluster_sim {
 
@@ -29,8 +30,9 @@ class PartitionHistory {
   /// Returns the offsets of the committed records that contain this text.
   [[nodiscard]] std::vector<std::int64_t> find(const std::string& text) const;
   /// Returns true if a transaction has committed records but no committed marker.
-  [[nodiscard]] bool hasOpenTransaction() const;
-  [[nodiscard]] std::int64_t end() const noexcept { return std::ssize(committed_); }
+  [[nodiscard]] bool hasOpenTransaction() const { return !committed_.openTransactions().empty(); }
+  [[nodiscard]] const sim::LogHistory& committed() const noexcept { return committed_; }
+  [[nodiscard]] std::int64_t end() const noexcept { return committed_.end(); }
   /// Returns the latest leader epoch in which a record was committed.
   [[nodiscard]] std::int32_t leaderEpoch() const noexcept { return leaderEpoch_; }
 
@@ -43,17 +45,23 @@ class PartitionHistory {
     std::int64_t highWatermark = 0;
     std::int64_t end = 0;
     std::uint64_t bytesAppended = 0;
+    std::uint64_t bytes = 0;
+    std::int64_t cleanedUpTo = 0;
     friend bool operator==(const State&, const State&) = default;
   };
   /// A replica as it was last seen.
   struct Copy {
     State state = {};
-    std::uint64_t bytes = 0;
     std::int64_t highestStart = 0;
     std::vector<Record> records = {};  ///< from the log start offset on
     std::int64_t matched = 0;          ///< records below this offset match the committed ones
+
+    [[nodiscard]] bool hasGaps() const noexcept { return std::ssize(records) != state.end - state.start; }
   };
 
+  void countCleaning(const State& before, const State& state);
+  void report(std::int32_t id, const std::optional<sim::LogHistory::Violation>& violation);
+  void checkGaps(std::int32_t id, const Copy& copy);
   void read(Copy& copy, const State& state, broker::Partition& replica);
   void commit(std::int32_t id, Copy& copy);
   /// Returns the offset up to which the copy matches the committed records.
@@ -65,10 +73,11 @@ class PartitionHistory {
   Uuid topic_;
   std::int32_t partition_;
   std::string name_;
-  std::vector<Record> committed_;
+  sim::LogHistory committed_;
   std::int32_t leaderEpoch_ = 0;
   std::int32_t partitionEpoch_ = -1;  ///< the last epoch written to the trace
   std::int64_t deletedBelow_ = 0;
+  bool isCompacted_ = false;  ///< a replica has begun to replace its segments
   std::map<std::int32_t, Copy> copies_;
 };
 

@@ -8,21 +8,6 @@ namespace {
 class Reassign : public Schedule {
  protected:
   using Schedule::Schedule;
-  ErrorCode reassign(std::optional<Ids> target, bool allowsOtherFactor = true) {
-    std::optional<ErrorCode> error;
-    controller().controller.alterPartitionReassignments(
-        {5000, allowsOtherFactor, {{"orders", {{0, target}}}}},
-        [&](const auto& response) { error = response.responses.at(0).partitions.at(0).errorCode; });
-    await("the reassignment has a response", [&] { return error.has_value(); });
-    cluster.pass(200ms);
-    return *error;
-  }
-  void configure(std::int8_t type, const std::string& name, const std::string& key, const std::string& value) {
-    controller().controller.incrementalAlterConfigs({{{type, name, {{key, 0, value}}}}}, [](const auto& response) {
-      EXPECT_EQ(response.responses.at(0).errorCode, ErrorCode::None);
-    });
-    cluster.pass(200ms);
-  }
   bool hasDirectory(std::int32_t id) { return cluster.disk(id).exists("/data/orders-0").value(); }
 };
 

@@ -29,9 +29,9 @@ void throttle(BrokerContext& broker, const std::string& topic, const std::string
 
 }  // namespace
 
-void Requests::createTopic(BrokerContext& broker, const char* name, std::int32_t partitions) {
+void Requests::createTopic(BrokerContext& broker, const char* name, std::int32_t partitions, Configs configs) {
   protocol::CreateTopicsRequest request;
-  request.topics.push_back({name, partitions, 3});
+  request.topics.push_back({name, partitions, 3, {}, std::move(configs)});
   request.timeoutMs = 3000;
   broker.controller.createTopics(std::move(request), [](const auto&) {});
 }

@@ -16,7 +16,9 @@ class Requests {
   Requests(Cluster& cluster, Invariants& invariants, bool cancels)
       : cluster_(cluster), invariants_(invariants), cancels_(cancels), reassigns_(cancels || cluster.onceIn(2)) {}
 
-  static void createTopic(broker::BrokerContext& broker, const char* name, std::int32_t partitions);
+  using Configs = decltype(protocol::CreateTopicsRequest::CreatableTopic::configs);
+  static void createTopic(broker::BrokerContext& broker, const char* name, std::int32_t partitions,
+                          Configs configs = {});
   /// Sends requests at random times until stop().
   void start();
   void stop() { cluster_.events.cancel(next_); }

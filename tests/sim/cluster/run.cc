@@ -3,6 +3,7 @@
 #include "sim/cluster/applications.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/requests.h"
+#include "sim/cluster/table.h"
 #include "sim/cluster/transactions.h"
 
 namespace klamm::cluster_sim {
@@ -16,42 +17,56 @@ constexpr auto kSettlesWithin = 20s;
 constexpr auto kLongerCopy = 60s;
 /// Below this seed, every tenth run has transactions. Such a run costs about three times as much.
 constexpr std::uint64_t kOnlyTransactionsFrom = 1'000'000'000;
+constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
+
+/// In these runs the cleaner is always busy, also with the internal topics, and some records expire.
+[[nodiscard]] bool cleans(std::uint64_t seed) {
+  return seed >= kOnlyCleaningFrom || (seed % 7 == 0 && seed < kOnlyTransactionsFrom);
+}
 
 [[nodiscard]] Cluster::Options optionsFor(std::uint64_t seed, std::size_t events) {
   const auto random = seededRandom(~seed);
   const auto oneOf = [&](const char* one, const char* other) { return random->below(2) == 0 ? one : other; };
-  return {.seed = seed,
-          .brokers = 3 + static_cast<std::int32_t>(random->below(2)),
-          .hasSeparateControllers = random->below(3) == 0,
-          .hasSecondDirectory = random->below(2) == 0,
-          .config = {{"min.insync.replicas", "2"},
-                     {"offsets.topic.num.partitions", "1"},
-                     {"transaction.state.log.num.partitions", "1"},
-                     {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"},
-                     {"broker.heartbeat.interval.ms", "500"},
-                     {"broker.session.timeout.ms", oneOf("1500", "9000")},
-                     {"replica.lag.time.max.ms", oneOf("700", "3000")},
-                     {"replica.fetch.max.bytes", oneOf("1", "1048576")},
-                     {"replica.selector.class", oneOf("", "org.apache.kafka.common.replica.RackAwareReplicaSelector")},
-                     {"max.incremental.fetch.session.cache.slots", oneOf("2", "1000")},
-                     {"leader.imbalance.check.interval.seconds", oneOf("1", "300")},
-                     {"log.roll.ms", oneOf("2000", "3600000")},
-                     {"metadata.log.max.record.bytes.between.snapshots", oneOf("800", "5000")},
-                     {"metadata.max.retention.bytes", "1"}},
-          .keptEvents = events};
+  Cluster::Options options{
+      .seed = seed,
+      .brokers = 3 + static_cast<std::int32_t>(random->below(2)),
+      .hasSeparateControllers = random->below(3) == 0,
+      .hasSecondDirectory = random->below(2) == 0,
+      .config = {{"min.insync.replicas", "2"},
+                 {"offsets.topic.num.partitions", "1"},
+                 {"transaction.state.log.num.partitions", "1"},
+                 {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"},
+                 {"broker.heartbeat.interval.ms", "500"},
+                 {"broker.session.timeout.ms", oneOf("1500", "9000")},
+                 {"replica.lag.time.max.ms", oneOf("700", "3000")},
+                 {"replica.fetch.max.bytes", oneOf("1", "1048576")},
+                 {"replica.selector.class", oneOf("", "org.apache.kafka.common.replica.RackAwareReplicaSelector")},
+                 {"max.incremental.fetch.session.cache.slots", oneOf("2", "1000")},
+                 {"leader.imbalance.check.interval.seconds", oneOf("1", "300")},
+                 {"log.roll.ms", oneOf("2000", "3600000")},
+                 {"metadata.log.max.record.bytes.between.snapshots", oneOf("800", "5000")},
+                 {"metadata.max.retention.bytes", "1"}},
+      .keptEvents = events};
+  if (cleans(seed))
+    for (auto& entry : sim::busyCleanerConfig(*random)) options.config.push_back(std::move(entry));
+  return options;
 }
 
 /// Threading: one thread.
 class Run {
  public:
   Run(std::uint64_t seed, std::size_t events) : cluster_(optionsFor(seed, events)) {
-    if (seed % 10 == 4 || seed >= kOnlyTransactionsFrom) {
+    if (seed % 10 == 4 || (seed >= kOnlyTransactionsFrom && seed < kOnlyCleaningFrom)) {
       copyTime_ = kLongerCopy;
       workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
       faults_.includeTransactions();
     } else {
       workload_ = std::make_unique<Applications>(cluster_, invariants_, machine_);
     }
+    if (!cleans(seed)) return;
+    copyTime_ = kLongerCopy;
+    table_.emplace(cluster_, invariants_);
+    faults_.includeCompaction();
   }
 
   quorum_sim::Report run() {
@@ -71,14 +86,18 @@ class Run {
   bool start() {
     if (!expect("the cluster does not start", [this] { return invariants_.isSettled(); })) return false;
     Requests::createTopic(cluster_.node(1)->context(), Workload::kTopic, Workload::kPartitions);
-    Requests::createTopic(cluster_.node(1)->context(), Requests::kTopic, 1);
-    return expect("the topics are not created",
-                  [this] { return cluster_.image()->topics().size() == 2 && invariants_.isSettled(); });
+    Requests::createTopic(cluster_.node(1)->context(), Requests::kTopic, 1,
+                          table_ ? Requests::Configs{{"retention.ms", "1500"}} : Requests::Configs());
+    if (table_) table_->create();
+    return expect("the topics are not created", [this] {
+      return cluster_.image()->topics().size() == (table_ ? 3U : 2U) && invariants_.isSettled();
+    });
   }
 
   void injectFaults() {
     workload_->start();
     requests_.start();
+    if (table_) table_->start();
     const TimePoint until = cluster_.events.now() + kFaultDuration;
     while (cluster_.events.now() < until && trace_.isGood()) {
       faults_.step();
@@ -88,11 +107,13 @@ class Run {
 
   void recover() {
     requests_.stop();
+    if (table_) table_->stop();
     faults_.end();
     workload_->finish();
     expect("the clients do not finish after the faults", [this] { return !machine_.hasThreads(); });
     (void)cluster_.await([this] { return invariants_.isSettled(); }, copyTime_);
     if (!expect("the cluster does not settle after the faults", [this] { return invariants_.isSettled(); })) return;
+    if (table_) table_->finish();
     invariants_.checkImages();
     for (const auto& topic : cluster_.image()->topics())
       for (const auto& partition : topic->partitions)
@@ -104,6 +125,7 @@ class Run {
   Invariants invariants_{cluster_};
   ClientMachine machine_{cluster_.events, cluster_.network, *cluster_.random};
   std::unique_ptr<Workload> workload_;
+  std::optional<Table> table_;
   Duration copyTime_ = {};
   /// As in Apache Kafka, cancelling a reassignment may leave one complete copy. So such runs lose no disk contents.
   bool cancelsReassignments_ = cluster_.onceIn(4);

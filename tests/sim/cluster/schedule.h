@@ -16,15 +16,23 @@ using Ids = std::vector<std::int32_t>;
 namespace raft = broker::raft;
 
 inline const TopicPartition kOrders{"orders", 0};
+/// With these settings, the cleaner removes all that it may as soon as more records follow.
+inline const broker::config::BrokerConfig::Entries kBusyCleaner{{"log.roll.ms", "100"},
+                                                                {"log.cleaner.backoff.ms", "50"},
+                                                                {"log.cleaner.min.cleanable.ratio", "0"},
+                                                                {"log.cleaner.delete.retention.ms", "0"}};
 
 /// Brokers 1 to 3 and controllers 4 to 6, or three nodes with both roles.
 class Schedule : public testing::Test {
  protected:
+  using Settings = broker::config::BrokerConfig::Entries;
+
   explicit Schedule(bool hasSecondDirectory = false, bool hasSeparateControllers = true)
+      : Schedule(Settings(), hasSecondDirectory, hasSeparateControllers) {}
+  explicit Schedule(Settings settings, bool hasSecondDirectory = false, bool hasSeparateControllers = true)
       : cluster({.hasSeparateControllers = hasSeparateControllers,
                  .hasSecondDirectory = hasSecondDirectory,
-                 .config = {{"replica.lag.time.max.ms", "3000"},
-                            {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"}},
+                 .config = withShortTimeouts(std::move(settings)),
                  .keptEvents = 60}) {
     settle();
   }
@@ -33,6 +41,11 @@ class Schedule : public testing::Test {
     if (HasFailure()) fmt::print("{}\n", fmt::join(cluster.trace.report.events, "\n"));
   }
 
+  static Settings withShortTimeouts(Settings settings) {
+    settings.emplace_back("replica.lag.time.max.ms", "3000");
+    settings.emplace_back("transaction.abort.timed.out.transaction.cleanup.interval.ms", "100");
+    return settings;
+  }
   void await(const std::string& what, const std::function<bool()>& holds) {
     if (!cluster.await(holds)) throw std::runtime_error("timed out waiting until " + what);
   }
@@ -84,6 +97,21 @@ class Schedule : public testing::Test {
     node.controller.incrementalAlterConfigs(
         {{{2, "orders", {{"min.insync.replicas", 0, value}}}}},
         [&result](const auto& response) { result = response.responses.at(0).errorCode; });
+  }
+  ErrorCode reassign(std::optional<Ids> target, bool allowsOtherFactor = true) {
+    std::optional<ErrorCode> error;
+    controller().controller.alterPartitionReassignments(
+        {5000, allowsOtherFactor, {{"orders", {{0, target}}}}},
+        [&](const auto& response) { error = response.responses.at(0).partitions.at(0).errorCode; });
+    await("the reassignment has a response", [&] { return error.has_value(); });
+    cluster.pass(200ms);
+    return *error;
+  }
+  void configure(std::int8_t type, const std::string& name, const std::string& key, const std::string& value) {
+    controller().controller.incrementalAlterConfigs({{{type, name, {{key, 0, value}}}}}, [](const auto& response) {
+      EXPECT_EQ(response.responses.at(0).errorCode, ErrorCode::None);
+    });
+    cluster.pass(200ms);
   }
   ErrorCode elect(bool isUnclean) {
     std::optional<ErrorCode> error;

@@ -1,15 +1,23 @@
-// Event sequences that are known to break transactions: delayed messages and coordinator failovers.
+// Event sequences that are known to break transactions: delayed messages, coordinator failovers and compaction.
 
 #include <list>
 
+#include "coordinator/group/group_shard.h"
+#include "coordinator/replica_partition_writer.h"
+#include "coordinator/shard_runtime.h"
 #include "protocol/00_produce.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
+#include "protocol/11_join_group.h"
+#include "protocol/14_sync_group.h"
+#include "protocol/15_describe_groups.h"
 #include "protocol/22_init_producer_id.h"
 #include "protocol/24_add_partitions_to_txn.h"
 #include "protocol/25_add_offsets_to_txn.h"
 #include "protocol/26_end_txn.h"
 #include "protocol/28_txn_offset_commit.h"
+#include "protocol/42_delete_groups.h"
+#include "protocol/65_describe_transactions.h"
 #include "record/batch_builder.h"
 #include "replication/peer_client.h"
 #include "sim/cluster/schedule.h"
@@ -23,7 +31,7 @@ using Kind = Record::Kind;
 /// successor. Broker 3 has "orders". The parameter is the version of the transaction protocol.
 class TransactionSchedule : public Schedule, public testing::WithParamInterface<int> {
  protected:
-  TransactionSchedule() {
+  explicit TransactionSchedule(Settings settings = {}) : Schedule(std::move(settings)) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back({kTransactionLog.topic, -1, -1, {{0, {1, 2}}}});
     request.topics.push_back({kOffsets.topic, -1, -1, {{0, {2, 3}}}});
@@ -57,7 +65,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   void init(Millis timeout) {
     await("the producer has an id", [&] {
       const auto response =
-          send(coordinator, protocol::InitProducerIdRequest{"id", static_cast<int>(timeout.count())}, 5)();
+          send(coordinator, protocol::InitProducerIdRequest{transactionalId, static_cast<int>(timeout.count())}, 5)();
       producer = response.producerId;
       epoch = response.producerEpoch;
       return response.errorCode == ErrorCode::None;
@@ -67,8 +75,9 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   ErrorCode add(const TopicPartition& partition) {
     if (isV2()) return ErrorCode::None;
     if (partition == kOffsets)
-      return send(coordinator, protocol::AddOffsetsToTxnRequest{"id", producer, epoch, "group"}, 4)().errorCode;
-    const protocol::AddPartitionsToTxnRequest request{{}, "id", producer, epoch, {{partition.topic, {0}}}};
+      return send(coordinator, protocol::AddOffsetsToTxnRequest{transactionalId, producer, epoch, group}, 4)()
+          .errorCode;
+    const protocol::AddPartitionsToTxnRequest request{{}, transactionalId, producer, epoch, {{partition.topic, {0}}}};
     return send(coordinator, request, 3)().resultsByTopicV3AndBelow.at(0).resultsByPartition.at(0).partitionErrorCode;
   }
   std::function<ErrorCode()> startWrite() {
@@ -77,7 +86,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     const Buffer bytes =
         batch.close({.producerId = producer, .producerEpoch = epoch, .baseSequence = sequence_, .transactional = true})
             .value();
-    const protocol::ProduceRequest request{"id", -1, 5000, {{"orders", {}, {{0, Parts(bytes)}}}}};
+    const protocol::ProduceRequest request{transactionalId, -1, 5000, {{"orders", {}, {{0, Parts(bytes)}}}}};
     return [response = send(3, request, isV2() ? 12 : 11)] {
       return response().responses.at(0).partitionResponses.at(0).errorCode;
     };
@@ -88,7 +97,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     if (!isV2()) ++sequence_;  // each v2 transaction here has one record
   }
   auto startEnd(bool commits) {
-    return send(coordinator, protocol::EndTxnRequest{"id", producer, epoch, commits}, isV2() ? 5 : 4);
+    return send(coordinator, protocol::EndTxnRequest{transactionalId, producer, epoch, commits}, isV2() ? 5 : 4);
   }
   ErrorCode end(bool commits) {
     const auto response = startEnd(commits)();
@@ -97,13 +106,18 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   }
   void sendOffset(std::int64_t offset) {
     ASSERT_EQ(add(kOffsets), ErrorCode::None);
-    protocol::TxnOffsetCommitRequest request{"id", "group", producer, epoch};
+    protocol::TxnOffsetCommitRequest request{transactionalId, group, producer, epoch};
     request.topics.push_back({"orders", {}, {{0, offset}}});
     ASSERT_EQ(send(groupCoordinator, request, isV2() ? 5 : 4)().topics.at(0).partitions.at(0).errorCode,
               ErrorCode::None);
   }
+  void commitOffset(std::int64_t offset) {
+    protocol::OffsetCommitRequest plain{group};
+    plain.topics.push_back({"orders", {}, {{0, offset}}});
+    ASSERT_EQ(send(groupCoordinator, plain, 8)().topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
+  }
   auto fetchOffset(bool requireStable = true) {
-    const protocol::OffsetFetchRequest request{"group", {{{"orders", {0}}}}, {}, requireStable};
+    const protocol::OffsetFetchRequest request{group, {{{"orders", {0}}}}, {}, requireStable};
     return send(groupCoordinator, request, 7)().topics.at(0).partitions.at(0);
   }
   void hold(ApiKey api, bool isResponse) {
@@ -123,6 +137,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     return all;
   }
 
+  std::string transactionalId = "id";
+  std::string group = "group";
   std::int32_t coordinator = 1;
   std::int32_t groupCoordinator = 2;
   std::int64_t producer = -1;
@@ -225,12 +241,152 @@ TEST_P(TransactionSchedule, OffsetsStayPendingWhenTheGroupMoves) {
 
 TEST_P(TransactionSchedule, ALaterPlainCommitWinsOverAPendingOffset) {
   sendOffset(5);
-  protocol::OffsetCommitRequest plain{"group"};
-  plain.topics.push_back({"orders", {}, {{0, 3}}});
-  (void)send(groupCoordinator, plain, 8)();
+  commitOffset(3);
   replace(groupCoordinator);
   ASSERT_EQ(end(true), ErrorCode::None);
   EXPECT_EQ(fetchOffset().committedOffset, 3);
+}
+
+// --- compaction of the coordinators' logs ----------------------------------------------------------------------------
+
+/// The internal topics are not compacted until clean(). Unused transactional ids expire after 20 seconds.
+class CleanedCoordinator : public TransactionSchedule {
+ protected:
+  static constexpr std::int8_t kTopicResource = 2;
+
+  CleanedCoordinator() : TransactionSchedule(settings()) {}
+  static Settings settings() {
+    Settings all = kBusyCleaner;
+    all.emplace_back("transactional.id.expiration.ms", "20000");
+    all.emplace_back("transaction.remove.expired.transaction.cleanup.interval.ms", "1000");
+    return all;
+  }
+
+  void deleteGroup() {
+    ASSERT_EQ(send(groupCoordinator, protocol::DeleteGroupsRequest{{group}}, 2)().results.at(0).errorCode,
+              ErrorCode::None);
+  }
+  /// Writes to both logs for long enough that the cleaner could remove all tombstones and markers before the writes.
+  void clean() {
+    for (const auto& log : {kOffsets, kTransactionLog})
+      configure(kTopicResource, log.topic, "cleanup.policy", "compact");
+    transactionalId = group = "filler";
+    for (int i = 0; i < 15; ++i) {
+      init(60s);
+      commitOffset(0);
+      cluster.pass(100ms);
+    }
+  }
+  std::size_t countTombstones(std::int32_t id, const TopicPartition& log) {
+    return static_cast<std::size_t>(
+        std::ranges::count(Cluster::read(*cluster.replica(id, log), 0), true, &Record::isTombstone));
+  }
+  /// Returns what the coordinators say about the groups and transactional ids with these names.
+  std::vector<std::string> describe(const std::vector<std::string>& names) {
+    std::vector<std::string> lines;
+    for (const std::string& name : names) {
+      group = name;
+      const auto described = send(groupCoordinator, protocol::DescribeGroupsRequest{{name}}, 5)().groups.at(0);
+      const auto txn = send(coordinator, protocol::DescribeTransactionsRequest{{name}}, 0)().transactionStates.at(0);
+      lines.push_back(fmt::format(
+          "{}: {} group, offset {}{}, transaction '{}'", name, described.groupState, fetchOffset(false).committedOffset,
+          fetchOffset().errorCode == ErrorCode::None ? "" : " (unstable)", txn.transactionState));
+    }
+    return lines;
+  }
+  /// Uses this name for the group and the transactional id.
+  void use(const std::string& name) {
+    transactionalId = group = name;
+    init(60s);
+  }
+  void endWithOffset(std::int64_t offset, bool commits) {
+    sendOffset(offset);
+    ASSERT_EQ(end(commits), ErrorCode::None);
+    cluster.pass(100ms);
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(Protocol, CleanedCoordinator, testing::Values(2), testing::PrintToStringParamName());
+
+TEST_P(CleanedCoordinator, CleanedOffsetsReplay) {
+  use("expired");
+  endWithOffset(1, true);
+  cluster.pass(22s);
+  use("aborted");
+  commitOffset(2);
+  endWithOffset(3, false);
+  use("committed");
+  commitOffset(4);
+  endWithOffset(5, true);
+  use("overtaken");
+  sendOffset(6);
+  commitOffset(7);
+  ASSERT_EQ(end(true), ErrorCode::None);
+  use("deleted");
+  commitOffset(8);
+  sendOffset(9);
+  deleteGroup();
+  ASSERT_EQ(end(true), ErrorCode::None);
+  use("recreated");
+  commitOffset(10);
+  deleteGroup();
+  endWithOffset(11, true);
+  use("joined");  // its last group record follows its offset
+  commitOffset(12);
+  const protocol::JoinGroupRequest join{group, 60'000, 100, "", {}, "consumer", {{"range"}}};
+  const auto member = send(groupCoordinator, join, 3)();
+  ASSERT_EQ(
+      send(groupCoordinator, protocol::SyncGroupRequest{group, member.generationId, member.memberId}, 2)().errorCode,
+      ErrorCode::None);
+  ASSERT_GT(countTombstones(3, kOffsets), 0U);
+  ASSERT_GT(countTombstones(2, kTransactionLog), 0U);
+  clean();
+  use("open");
+  commitOffset(13);
+  sendOffset(14);
+  clean();
+  ASSERT_EQ(countTombstones(3, kOffsets) + countTombstones(2, kTransactionLog), 0U);
+
+  const std::vector<std::string> names{"expired", "aborted",   "committed", "overtaken",
+                                       "deleted", "recreated", "joined",    "open"};
+  const std::vector<std::string> before = describe(names);
+  EXPECT_THAT(before, ElementsAre("expired: Empty group, offset 1, transaction ''",
+                                  "aborted: Empty group, offset 2, transaction 'CompleteAbort'",
+                                  "committed: Empty group, offset 5, transaction 'CompleteCommit'",
+                                  "overtaken: Empty group, offset 7, transaction 'CompleteCommit'",
+                                  "deleted: Dead group, offset -1, transaction 'CompleteCommit'",
+                                  "recreated: Empty group, offset 11, transaction 'CompleteCommit'",
+                                  "joined: Stable group, offset 12, transaction 'Empty'",
+                                  "open: Empty group, offset 13 (unstable), transaction 'Ongoing'"));
+  // Broker 2 loads the transactions, and broker 3 the groups.
+  for (const auto& [log, successor] : {std::pair(kTransactionLog, ++coordinator), {kOffsets, ++groupCoordinator}})
+    controller().controller.alterPartitionReassignments({5000, true, {{log.topic, {{0, Ids{successor}}}}}},
+                                                        [](const auto&) {});
+  cluster.pass(1s);
+  EXPECT_EQ(describe(names), before);
+}
+
+TEST_P(CleanedCoordinator, LoadWhileCleaning) {
+  namespace coordination = broker::coordinator;
+  commitOffset(5);
+  cluster.pass(200ms);
+  deleteGroup();
+  // The real coordinator's steps take no virtual time, so a second one loads the same log, a batch at a time.
+  coordination::ReplicaPartitionWriter writer(kOffsets.topic, cluster.node(groupCoordinator)->context().replicas);
+  coordination::GroupConfig config;
+  config.loadChunkBytes = 1;
+  coordination::ShardRuntime<coordination::GroupShard> loader(0, writer, config, cluster.events.clock(),
+                                                              *cluster.random, Log());
+  loader.elect();
+  ASSERT_TRUE(loader.load());
+  ASSERT_NE(loader.shard().offsets().ofGroup("group"), nullptr);
+  clean();
+  ASSERT_EQ(countTombstones(3, kOffsets), 0U) << "the follower had time to remove them";
+  while (loader.load()) continue;
+  EXPECT_EQ(loader.availability(), ErrorCode::None);
+  EXPECT_FALSE(loader.shard().groups().contains("group"));
+  clean();
+  EXPECT_EQ(countTombstones(groupCoordinator, kOffsets), 0U) << "the swaps continue after the load";
 }
 
 }  // namespace

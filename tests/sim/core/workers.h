@@ -19,6 +19,10 @@ struct Totals {
   std::atomic<std::uint64_t> starts = 0;
   std::atomic<std::uint64_t> failedStarts = 0;
   std::atomic<std::uint64_t> failedCalls = 0;  ///< disk calls
+  std::atomic<std::uint64_t> cleaningPasses = 0;
+  std::atomic<std::uint64_t> removedTombstones = 0;
+  std::atomic<std::uint64_t> startOvers = 0;
+  std::atomic<std::uint64_t> interruptedSwaps = 0;
 };
 
 /// A run that uses more CPU time than this is killed.

@@ -3,7 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(/main|_test)[.]cc$")
 add_library(klamm_sim_disk STATIC ${sources})
 klamm_harness_settings(klamm_sim_disk)
-target_link_libraries(klamm_sim_disk PUBLIC klamm_faulty_disk klamm_node)
+target_link_libraries(klamm_sim_disk PUBLIC klamm_faulty_disk klamm_sim_records)
 klamm_test_program(disk_schedules . klamm_sim_disk)
 klamm_cases(sim.disk_schedules PROGRAM disk_schedules TIER full SANITIZED SINGLE_THREADED)
 

@@ -15,13 +15,6 @@ constexpr const char* kGroups[] = {"readers", "auditors"};
 
 }  // namespace
 
-void Clients::rejected(const std::string& what, const Error& error) {
-  if (context_.isSilent()) return;
-  context_.logEvent(fmt::format("  {}: {}", what, error.message()));
-  if (!context_.mayReject())
-    context_.reportViolation("requests fail only while the disk does", what + ": " + error.message());
-}
-
 // --- topics ----------------------------------------------------------------------------------------------------------
 
 void Clients::createTopic(Random& random) {
@@ -37,19 +30,19 @@ void Clients::createTopic(Random& random) {
   topic.replicationFactor = 1;
   request.timeoutMs = 30'000;
   expected.requested.insert(name);
-  context_.broker.context().controller.createTopics(
-      std::move(request), [this, name = std::string(name), partitions](protocol::CreateTopicsResponse response) {
-        if (context_.isSilent()) return;
-        context_.expected.requested.erase(name);
-        const auto& result = response.topics.front();
-        if (result.errorCode != ErrorCode::None) {
-          context_.expected.uncertain.insert(name);
-          return rejected("CreateTopics of " + name, Error(result.errorCode, result.errorMessage.value_or("")));
-        }
-        context_.expected.topics[name] = {
-            .id = result.topicId, .partitions = std::vector<ExpectedPartition>(static_cast<std::size_t>(partitions))};
-        context_.broker.makeSegmentsTiny(name);
-      });
+  context_.broker.context().controller.createTopics(std::move(request), [this, name = std::string(name), partitions](
+                                                                            protocol::CreateTopicsResponse response) {
+    if (context_.isSilent()) return;
+    context_.expected.requested.erase(name);
+    const auto& result = response.topics.front();
+    if (result.errorCode != ErrorCode::None) {
+      context_.expected.uncertain.insert(name);
+      return context_.rejected("CreateTopics of " + name, Error(result.errorCode, result.errorMessage.value_or("")));
+    }
+    context_.expected.topics[name] = {
+        .id = result.topicId, .partitions = std::vector<ExpectedPartition>(static_cast<std::size_t>(partitions))};
+    context_.broker.makeSegmentsTiny(name);
+  });
   if (random.below(5) == 0) return context_.broker.pass(Millis(random.below(10)));  // the next event may be a kill
   const bool isComplete = context_.broker.await([&] { return !expected.requested.contains(name); }, kTimeout);
   if (!isComplete && !context_.isSilent())
@@ -75,7 +68,7 @@ void Clients::deleteTopic(Random& random) {
         if (result.errorCode == ErrorCode::None)
           context_.expected.topics.erase(name);
         else
-          rejected("DeleteTopics of " + name, Error(result.errorCode, result.errorMessage.value_or("")));
+          context_.rejected("DeleteTopics of " + name, Error(result.errorCode, result.errorMessage.value_or("")));
       });
   if (random.below(5) == 0) return context_.broker.pass(Millis(random.below(10)));
   const bool isComplete = context_.broker.await([&] { return *hasResponse; }, kTimeout);
@@ -121,7 +114,7 @@ bool Clients::produceOne(const Target& target, Random& random, bool idempotent) 
   if (context_.isSilent() || result.error) {
     partition.log.markUncertain(batch);
     if (idempotent) partition.producer = {};
-    if (result.error) rejected("Produce to " + target.name().toString(), result.error);
+    if (result.error) context_.rejected("Produce to " + target.name().toString(), result.error);
     return false;
   }
   if (result.duplicate || result.offset != partition.log.end()) {
@@ -162,7 +155,8 @@ void Clients::retry(Random& random) {
   context_.logEvent(fmt::format("the batch at offset {} of {} is sent again", offset, target.name().toString()));
   const auto result = context_.broker.append(target.name(), batch.encode());
   if (context_.isSilent()) return;
-  if (result.error && context_.mayReject()) return rejected("Produce to " + target.name().toString(), result.error);
+  if (result.error && context_.mayReject())
+    return context_.rejected("Produce to " + target.name().toString(), result.error);
   if (result.error || !result.duplicate || result.offset != offset) {
     context_.reportViolation("a batch that is sent twice is stored once",
                              fmt::format("that of offset {} in {} gets offset {}: {}", offset, target.name().toString(),
@@ -180,7 +174,7 @@ void Clients::deleteRecords(Random& random) {
   const auto start = context_.broker.context().replicas.deleteRecords(target.name(), offset);
   if (start && !context_.isSilent()) return log.deletedBefore(offset);
   log.markDeletionUncertain(offset);
-  if (!start) rejected("DeleteRecords in " + target.name().toString(), start.error());
+  if (!start) context_.rejected("DeleteRecords in " + target.name().toString(), start.error());
 }
 
 // --- offsets ---------------------------------------------------------------------------------------------------------
@@ -205,7 +199,7 @@ void Clients::commitOffset(Random& random) {
   context_.logEvent(fmt::format("group {} commits offset {} of {}", group, offset, target.name().toString()));
   const Uuid topicId = context_.expected.topics.at(target.topic).id;
   const ExpectedOffsets::Key key{group, topicId, target.index};
-  if (!hasOffsetsTopic()) return rejected("__consumer_offsets", Error(ErrorCode::CoordinatorNotAvailable));
+  if (!hasOffsetsTopic()) return context_.rejected("__consumer_offsets", Error(ErrorCode::CoordinatorNotAvailable));
   protocol::OffsetCommitRequest request;
   request.groupId = group;
   auto& topic = request.topics.emplace_back();
@@ -227,7 +221,7 @@ void Clients::commitOffset(Random& random) {
   }
   if (error != ErrorCode::None || context_.isSilent()) {
     context_.expected.offsets.markUncertain(key, offset);
-    if (error != ErrorCode::None) rejected("OffsetCommit", Error(error));
+    if (error != ErrorCode::None) context_.rejected("OffsetCommit", Error(error));
     return;
   }
   const broker::Partition* log = context_.broker.context().replicas.find(TopicPartition{"__consumer_offsets", 0});
@@ -256,7 +250,7 @@ void Clients::compareOffsets(const std::string& group) {
   }
   if (context_.isSilent()) return;
   if (!*response || (*response)->errorCode != ErrorCode::None)
-    return rejected("OffsetFetch", Error(*response ? (*response)->errorCode : ErrorCode::RequestTimedOut));
+    return context_.rejected("OffsetFetch", Error(*response ? (*response)->errorCode : ErrorCode::RequestTimedOut));
   for (const auto& topic : (*response)->topics) {
     for (const auto& partition : topic.partitions) {
       const ExpectedOffsets::Key key{group, context_.expected.topics.at(topic.name).id, partition.partitionIndex};
@@ -273,7 +267,7 @@ void Clients::compareLog(const Target& target, Random& random) {
   const std::string name = target.name().toString();
   const auto read = context_.broker.readAll(target.name());
   if (context_.isSilent()) return;
-  if (!read) return rejected("reading " + name, read.error());
+  if (!read) return context_.rejected("reading " + name, read.error());
   ExpectedLog& log = target.partition->log;
   if (const auto mismatch = log.compare(*read))
     return context_.reportViolation("what was acknowledged is there, and nothing else", name + " " + *mismatch);
@@ -282,7 +276,7 @@ void Clients::compareLog(const Target& target, Random& random) {
   const std::int64_t timestamp = any->second.timestamp + static_cast<std::int64_t>(random.below(3)) - 1;
   const auto found = context_.broker.context().replicas.listOffset(target.name(), timestamp,
                                                                    broker::IsolationLevel::ReadUncommitted, {});
-  if (!found) return rejected("ListOffsets of " + name, found.error());
+  if (!found) return context_.rejected("ListOffsets of " + name, found.error());
   if (found->offset != log.offsetFor(timestamp)) {
     context_.reportViolation("records are found by their time",
                              fmt::format("the first of {} that is not older than {} is at offset {}, not at {}", name,

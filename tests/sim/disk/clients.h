@@ -39,8 +39,6 @@ class Clients {
   void compareLog(const Target& target, Random& random);
   void compareOffsets(const std::string& group);
   [[nodiscard]] bool hasOffsetsTopic();
-  /// Reports a failed request as a bug, unless the disk is the cause.
-  void rejected(const std::string& what, const Error& error);
 
   Context& context_;
   std::int64_t lastBatch_ = 0;

@@ -36,6 +36,12 @@ struct Context {
     logEvent("VIOLATION: " + invariant + ": " + details);
     report.violation = std::move(invariant);
   }
+  /// Reports a failed request as a bug, unless the disk is the cause.
+  void rejected(const std::string& what, const Error& error) {
+    if (isSilent()) return;
+    logEvent("  " + what + ": " + error.message());
+    if (!mayReject()) reportViolation("requests fail only while the disk does", what + ": " + error.message());
+  }
   [[nodiscard]] bool isOver() const noexcept { return !report.violation.empty(); }
 
   /// Returns true if the disk has failed in a way that takes a log directory offline until the next start.

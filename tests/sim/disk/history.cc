@@ -6,6 +6,8 @@
 namespace klamm::disk_sim {
 namespace {
 
+constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
+
 using Weights = std::array<std::uint64_t, kActs>;
 
 std::uint64_t& at(Weights& weights, Act act) { return weights[static_cast<std::size_t>(act)]; }
@@ -48,8 +50,15 @@ History historyOf(std::uint64_t seed) {
   const std::unique_ptr<Random> random = seededRandom(seed);
   History history{.seed = seed,
                   .directories = 1 + static_cast<int>(random->below(3)),
-                  .namesMetadataDirectory = random->below(2) == 0};
-  const Weights weights = weightsOf(*random);
+                  .namesMetadataDirectory = random->below(2) == 0,
+                  .cleans = seed % 5 == 0 || seed >= kOnlyCleaningFrom};
+  Weights weights = weightsOf(*random);
+  if (history.cleans) {
+    at(weights, Act::Produce) = 4;
+    at(weights, Act::WriteTable) = 25;
+    at(weights, Act::KillDuringCall) *= 2;
+    at(weights, Act::LosePowerDuringCall) *= 2;
+  }
   const std::uint64_t length = 10 + random->below(50);
   history.events.push_back({.act = Act::CreateTopic, .seed = random->next()});
   while (history.events.size() < length)

@@ -18,6 +18,7 @@ enum class Act : std::uint8_t {
   DeleteRecords,
   CommitOffset,
   ReadAll,
+  WriteTable,
   // the passage of time
   Wait,
   WriteBack,
@@ -51,6 +52,7 @@ struct History {
   std::uint64_t seed = 0;
   int directories = 1;                  ///< log.dirs
   bool namesMetadataDirectory = false;  ///< metadata.log.dir is set, so log.dirs may be reordered
+  bool cleans = false;                  ///< the cleaner is always busy, and one topic is compacted or expires
   std::vector<Event> events = {};
 };
 

@@ -12,6 +12,7 @@
 #include "log/segment.h"
 #include "sim/disk/clients.h"
 #include "sim/disk/context.h"
+#include "sim/disk/table.h"
 
 namespace klamm::disk_sim {
 namespace {
@@ -22,6 +23,7 @@ SimulatedBroker::Options brokerOptions(const History& history, const RunOptions&
   SimulatedBroker::Options how{.seed = history.seed, .log = options.log};
   for (int i = 0; i < history.directories; ++i) how.directories.push_back(fmt::format("/data/d{}", i));
   if (history.namesMetadataDirectory) how.metadataDirectory = how.directories.front();
+  if (history.cleans) how.config = sim::busyCleanerConfig(*seededRandom(~history.seed));
   return how;
 }
 
@@ -46,8 +48,12 @@ class Run {
   /// Returns true if all data reached the disk.
   [[nodiscard]] bool endBroker(End end);
   void restartMachine();
+  void losePower();
+  void noteProcessEnded();
+  void compareAll(Random& random);
   void start(Random& random);
   void startFailed(const Error& error, const std::vector<std::string>& before);
+  void countSwapFiles();
   void finish();
   void compareLeftovers();
   void compareRecoveryPoints();
@@ -59,6 +65,7 @@ class Run {
   const History& history_;
   Context context_;
   Clients clients_;
+  Table table_{context_};
   int boot_ = 1;
   int transientAtStart_ = 0;
   End endDuringCall_ = End::Kill;
@@ -81,7 +88,9 @@ void Run::perform(const Event& event) {
     case Act::CommitOffset:
       return clients_.commitOffset(*random);
     case Act::ReadAll:
-      return clients_.compareAll(*random);
+      return compareAll(*random);
+    case Act::WriteTable:
+      return table_.write(*random);
     case Act::Wait:
       return wait(*random);
     case Act::Stop:
@@ -97,6 +106,11 @@ void Run::perform(const Event& event) {
     default:
       return injectFault(event, *random);
   }
+}
+
+void Run::compareAll(Random& random) {
+  clients_.compareAll(random);
+  table_.compare();
 }
 
 void Run::wait(Random& random) {
@@ -200,6 +214,19 @@ void Run::restartMachine() {
   if (!context_.options.mutation.hidesLossOfPower) ++boot_;
 }
 
+void Run::losePower() {
+  restartMachine();
+  context_.logEvent("the power fails");
+  auto points = recoveryPoints();
+  context_.expected.powerLost(points);
+  table_.powerLost(points[TopicPartition{sim::TableWriter::kTopic, 0}.toString()]);
+}
+
+void Run::noteProcessEnded() {
+  context_.expected.processEnded();
+  table_.processEnded();
+}
+
 bool Run::endBroker(End end) {
   if (context_.isSilent()) end = endDuringCall_;
   if (context_.broker.isRunning()) noteDirectories();
@@ -218,13 +245,11 @@ bool Run::endBroker(End end) {
   }
   context_.broker.kill();
   if (end == End::LosePower || context_.disk.hasLostPages()) {
-    restartMachine();
-    context_.logEvent("the power fails");
-    context_.expected.powerLost(recoveryPoints());
+    losePower();
   } else {
     context_.disk.restartProcess();
     context_.logEvent("the broker is killed");
-    context_.expected.processEnded();
+    noteProcessEnded();
   }
   return false;
 }
@@ -235,7 +260,7 @@ void Run::restart(End end, Random& random) {
     context_.logEvent("the machine is switched off and on");
     restartMachine();
   } else if (end == End::Stop && !isStored) {
-    context_.expected.processEnded();
+    noteProcessEnded();
   }
   start(random);
 }
@@ -252,6 +277,7 @@ void Run::start(Random& random) {
     context_.permanentAtStart = context_.disk.permanentFailures();
     transientAtStart_ = context_.disk.transientFailures();
     context_.shortUntil = {};
+    countSwapFiles();
     const Status started = context_.broker.start(boot_);
     ++context_.report.starts;
     if (context_.isSilent()) {
@@ -270,7 +296,14 @@ void Run::start(Random& random) {
   if (const auto mismatch = context_.expected.compareTopics(*context_.broker.context().image))
     return context_.reportViolation("topics are kept, and deleted ones stay deleted", *mismatch);
   for (const auto& topic : context_.broker.context().image->topics()) context_.broker.makeSegmentsTiny(topic->name);
-  clients_.compareAll(random);
+  compareAll(random);
+}
+
+void Run::countSwapFiles() {
+  for (const std::string& directory : context_.broker.directories())
+    for (const std::string& partition : context_.disk.names(directory))
+      for (const std::string& name : context_.disk.names(directory + "/" + partition))
+        if (name.ends_with(".log.swap")) ++context_.report.interruptedSwaps;
 }
 
 void Run::startFailed(const Error& error, const std::vector<std::string>& before) {
@@ -285,9 +318,7 @@ void Run::startFailed(const Error& error, const std::vector<std::string>& before
   if (!hasFailed) return;  // the metadata log is now in another directory
   heal();
   if (!context_.disk.hasLostPages()) return;
-  restartMachine();
-  context_.logEvent("the power fails");
-  context_.expected.powerLost(recoveryPoints());
+  losePower();
 }
 
 // --- the whole -------------------------------------------------------------------------------------------------------
@@ -332,7 +363,8 @@ void Run::finish() {
   context_.broker.pass(Millis(12'000));
   compareLeftovers();
   if (!context_.isOver()) compareRecoveryPoints();
-  if (!context_.isOver()) clients_.compareAll(*random);
+  if (!context_.isOver()) table_.expectIdle();
+  if (!context_.isOver()) compareAll(*random);
   if (!context_.isOver()) restart(End::Stop, *random);
 }
 

@@ -40,6 +40,8 @@ struct RunReport {
   int starts = 0;
   int failedStarts = 0;
   int failures = 0;  ///< number of failed disk calls
+  std::uint64_t removedTombstones = 0;
+  std::uint64_t interruptedSwaps = 0;
   [[nodiscard]] bool isGood() const noexcept { return violation.empty(); }
 };
 

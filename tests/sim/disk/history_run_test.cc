@@ -16,14 +16,19 @@ std::string traceOf(const RunReport& report) {
 /// For a longer run, use ./dev stress sim-disk.
 TEST(Histories, KeepEveryInvariantOnADiskThatFails) {
   int failures = 0, failedStarts = 0;
+  std::uint64_t removedTombstones = 0, interruptedSwaps = 0;
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     const RunReport report = run(historyOf(seed));
     ASSERT_TRUE(report.isGood()) << "seed " << seed << ": " << traceOf(report);
     failures += report.failures;
     failedStarts += report.failedStarts;
+    removedTombstones += report.removedTombstones;
+    interruptedSwaps += report.interruptedSwaps;
   }
   EXPECT_GT(failures, 50);
   EXPECT_GT(failedStarts, 10);
+  EXPECT_GT(removedTombstones, 50U);
+  EXPECT_GT(interruptedSwaps, 10U);
 }
 
 TEST(Histories, AreTheSameForTheSameSeed) {

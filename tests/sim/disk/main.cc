@@ -25,12 +25,16 @@ std::string runSeed(std::uint64_t seed, const RunOptions& options, sim::Totals& 
   totals.starts += static_cast<std::uint64_t>(report.starts);
   totals.failedStarts += static_cast<std::uint64_t>(report.failedStarts);
   totals.failedCalls += static_cast<std::uint64_t>(report.failures);
+  totals.removedTombstones += report.removedTombstones;
+  totals.interruptedSwaps += report.interruptedSwaps;
   return report.violation;
 }
 
 std::string describeTotals(const sim::Totals& totals) {
-  return fmt::format("{} starts ({} failed with the disk), {} failed disk calls", totals.starts.load(),
-                     totals.failedStarts.load(), totals.failedCalls.load());
+  return fmt::format(
+      "{} starts ({} failed with the disk), {} failed disk calls, {} tombstones removed, {} swaps interrupted",
+      totals.starts.load(), totals.failedStarts.load(), totals.failedCalls.load(), totals.removedTombstones.load(),
+      totals.interruptedSwaps.load());
 }
 
 /// Prints the shortest history that violates the same invariant, with the broker's log lines.

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include "log/log_manager.h"
-#include "replica/replica_manager.h"
 
 namespace klamm::disk_sim {
 
@@ -26,16 +25,19 @@ Status SimulatedBroker::start(int boot) {
     entries.emplace_back("metadata.max.retention.bytes", "1");
   }
   if (!options_.metadataDirectory.empty()) entries.emplace_back("metadata.log.dir", options_.metadataDirectory);
+  entries.insert(entries.end(), options_.config.begin(), options_.config.end());
   KLAMM_TRY_ASSIGN(config_, BrokerConfig::make(entries));
   failure_.reset();
   loop_ = std::make_unique<test::VirtualLoop>();
   loop_->advance(elapsed_);
   worker_ = std::make_unique<SeededExecutor>(*loop_, *random_);
+  cleaner_ = std::make_unique<SeededExecutor>(*loop_, *random_);
   auto node = broker::Node::start({.config = *config_,
                                    .disk = disk_,
                                    .worker = *worker_,
                                    .loop = *loop_,
                                    .random = *random_,
+                                   .cleanerAt = [this](std::size_t) -> broker::Executor& { return *cleaner_; },
                                    .log = options_.log,
                                    .bootId = fmt::format("boot {}", boot),
                                    .failed = [this](const Error& error) { failure_ = error; }});
@@ -46,6 +48,7 @@ Status SimulatedBroker::start(int boot) {
 
 Status SimulatedBroker::stop() {
   node_->close();
+  cleaner_->finish();
   worker_->finish();
   const Status closed = node_->closeLogs();
   node_.reset();
@@ -62,12 +65,12 @@ void SimulatedBroker::pass(Millis time) {
   if (node_ != nullptr) loop_->advance(time);  // a stopped broker's leftover tasks must not run
 }
 
-SimulatedBroker::Appended SimulatedBroker::append(const TopicPartition& partition, const Buffer& batch) {
+SimulatedBroker::Appended SimulatedBroker::append(const TopicPartition& partition, const Buffer& batch,
+                                                  const broker::AppendParams& params) {
   Appended outcome{.error = Error(ErrorCode::RequestTimedOut)};
-  context().replicas.append(partition, batch, {.requiredAcks = -1, .timeout = Millis(0)},
-                            [&outcome](const broker::log::AppendResult& result) {
-                              outcome = {result.error, result.baseOffset, result.duplicate};
-                            });
+  context().replicas.append(partition, batch, params, [&outcome](const broker::log::AppendResult& result) {
+    outcome = {result.error, result.baseOffset, result.duplicate};
+  });
   return outcome;
 }
 
@@ -105,7 +108,7 @@ void SimulatedBroker::makeSegmentsTiny(const std::string& topic) {
   const broker::Partition* partition = context().replicas.find(TopicPartition{topic, 0});
   if (partition == nullptr) return;
   broker::log::LogConfig config = partition->log().config();
-  config.segmentBytes = 6000;
+  config.segmentBytes = config.compact && config.segmentMs < 1000 ? 600 : 6000;  // a busy cleaner needs many segments
   config.indexIntervalBytes = 200;
   context().replicas.setConfig(topic, config);
 }

@@ -10,6 +10,7 @@
 
 #include "config/broker_config.h"
 #include "node/node.h"
+#include "replica/replica_manager.h"
 #include "sim/disk/expected_log.h"
 #include "support/fakes/faulty_disk.h"
 #include "support/fakes/seeded_executor.h"
@@ -26,6 +27,7 @@ class SimulatedBroker {
     std::vector<std::string> directories = {};  ///< log.dirs
     std::string metadataDirectory = {};         ///< empty: not set
     Log log = {};
+    broker::config::BrokerConfig::Entries config = {};  ///< further settings
   };
   SimulatedBroker(test::FaultyDisk& disk, const Options& options);
   ~SimulatedBroker();
@@ -61,7 +63,8 @@ class SimulatedBroker {
     std::int64_t offset = -1;
     bool duplicate = false;
   };
-  [[nodiscard]] Appended append(const TopicPartition& partition, const Buffer& batch);
+  [[nodiscard]] Appended append(const TopicPartition& partition, const Buffer& batch,
+                                const broker::AppendParams& params = {.timeout = Millis(0)});
   [[nodiscard]] Result<ReadLog> readAll(const TopicPartition& partition);
   /// Sets a segment size far below the minimum that a topic's configuration allows.
   void makeSegmentsTiny(const std::string& topic);
@@ -75,6 +78,7 @@ class SimulatedBroker {
   std::optional<broker::config::BrokerConfig> config_;
   std::unique_ptr<test::VirtualLoop> loop_;
   std::unique_ptr<SeededExecutor> worker_;
+  std::unique_ptr<SeededExecutor> cleaner_;
   std::unique_ptr<broker::Node> node_;
 };
 

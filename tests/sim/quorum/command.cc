@@ -27,6 +27,9 @@ sim::RunSeed forSearch(Simulate simulate) {
     const Report report = simulate(seed, 0);
     totals.elections += report.elections;
     totals.records += report.committed;
+    totals.cleaningPasses += report.cleaningPasses;
+    totals.removedTombstones += report.removedTombstones;
+    totals.startOvers += report.startOvers;
     return report.violation;
   };
 }
@@ -44,7 +47,10 @@ int runCommand(int argc, char** argv, const std::string& name, Simulate simulate
                 {"--events", &events, "number of events to show for a failure"}});
   if (runsTwice) return runner.checkDeterminism([&](std::uint64_t seed) { return differenceOf(simulate, seed); });
   runner.describeTotals = [](const sim::Totals& totals) {
-    return fmt::format("{} elections, {} records committed", totals.elections.load(), totals.records.load());
+    const auto text = fmt::format("{} elections, {} records committed", totals.elections.load(), totals.records.load());
+    if (totals.cleaningPasses == 0) return text;
+    return fmt::format("{}, {} cleaning passes, {} tombstones removed, {} replicas started over", text,
+                       totals.cleaningPasses.load(), totals.removedTombstones.load(), totals.startOvers.load());
   };
   runner.explain = [&](std::uint64_t seed, const std::string&) {
     for (const std::string& event : simulate(seed, events).events) sim::printLine("    " + event);

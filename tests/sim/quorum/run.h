@@ -14,6 +14,9 @@ struct Report {
   std::deque<std::string> events = {};
   std::uint64_t elections = 0;
   std::uint64_t committed = 0;  ///< number of committed records
+  std::uint64_t cleaningPasses = 0;
+  std::uint64_t removedTombstones = 0;
+  std::uint64_t startOvers = 0;  ///< how often a replica of a compacted log dropped all its records
 };
 
 /// Keeps the last `events` events as text.

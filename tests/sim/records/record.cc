@@ -1,0 +1,35 @@
+#include "sim/records/record.h"
+
+#include <algorithm>
+
+#include "log/transaction_marker.h"
+
+namespace klamm::sim {
+
+Status decodeRecords(const record::RecordBatchView& batch, std::vector<Record>& records) {
+  KLAMM_TRY_ASSIGN(record::RecordReader reader, batch.records(0));
+  const record::BatchHeader& header = batch.header();
+  auto kind = header.isTransactional() ? Record::Kind::Transactional : Record::Kind::Plain;
+  if (const auto marker = broker::log::TransactionMarker::of(batch))
+    kind = marker->isCommit ? Record::Kind::Commit : Record::Kind::Abort;
+  for (record::RecordView one; reader.next(one);) {
+    records.push_back({one.offset, header.partitionLeaderEpoch, std::string(one.value ? asText(*one.value) : ""), kind,
+                       header.producerId, std::string(one.key ? asText(*one.key) : ""), !one.value, one.timestamp});
+  }
+  return reader.status();
+}
+
+Result<std::vector<Record>> readRecords(broker::log::PartitionLog& log, std::int64_t from) {
+  std::vector<Record> records;
+  KLAMM_TRY(
+      log.forEachBatch(from, [&](const record::RecordBatchView& batch) { return decodeRecords(batch, records); }));
+  std::erase_if(records, [from](const Record& one) { return one.offset < from; });
+  return records;
+}
+
+const Record* findRecord(const std::vector<Record>& records, std::int64_t offset) {
+  const auto found = std::ranges::lower_bound(records, offset, {}, &Record::offset);
+  return found != records.end() && found->offset == offset ? &*found : nullptr;
+}
+
+}  // namespace klamm::sim
