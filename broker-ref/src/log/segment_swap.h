@@ -16,7 +16,7 @@ namespace klamm::broker::log {
 ///     Commit          0.log.cleaned -> 0.log.swap, ...    once no ".cleaned" file is left, a restart finishes the swap
 ///     Retire          0.txnindex -> .deleted, ...         first, because the new segment may have none to overwrite it
 ///     Retire          0.log, 812.log -> .deleted, ...
-///     PublishLog      0.log.swap -> 0.log                 first, because Kafka deletes the files that a ".log.swap" covers
+///     PublishLog      0.log.swap -> 0.log                 first: Kafka deletes the files that a ".log.swap" covers
 ///     PublishIndexes  0.index.swap -> 0.index, ...
 ///
 /// Threading: value type.

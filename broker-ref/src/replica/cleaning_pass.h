@@ -15,7 +15,7 @@ namespace klamm::broker {
 
 /// Alternates between the cleaner's thread, which reads, writes and syncs, and the loop, which renames.
 ///
-///     flush -> checkpoint -> step -> ... a group is ready -> rename -> sync -> rename -> ... -> step -> ... -> finished
+///     flush -> checkpoint -> step -> ... a group is ready -> rename -> sync -> rename -> ... -> step -> finished
 ///
 /// The partition may be truncated, shortened or deleted between any two of these. The pass then ends and removes its
 /// files, but a swap that has begun is always finished. Threading: the loop.
