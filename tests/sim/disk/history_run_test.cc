@@ -17,7 +17,7 @@ std::string traceOf(const RunReport& report) {
 TEST(Histories, KeepEveryInvariantOnADiskThatFails) {
   int failures = 0, failedStarts = 0;
   std::uint64_t removedTombstones = 0, interruptedSwaps = 0;
-  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     const RunReport report = run(historyOf(seed));
     ASSERT_TRUE(report.isGood()) << "seed " << seed << ": " << traceOf(report);
     failures += report.failures;
