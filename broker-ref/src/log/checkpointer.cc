@@ -164,7 +164,7 @@ void Checkpointer::save(Executor& worker, Done done) {
     else
       log_.warn("{}", saved.error().context());
     dropHiddenSegments(saving->contents, saved.has_value());
-    if (saving->done) saving->done();
+    if (saving->done) saving->done(saved);
   };
   if (saving->contents.files.empty()) return finish(Status());
   for (const auto& [path, rows] : saving->contents.files) saved_.erase(path);  // unknown until the write completes

@@ -20,7 +20,7 @@ namespace klamm::broker::log {
 /// Threading: as LogManager.
 class Checkpointer {
  public:
-  using Done = InlineFunction<void(), 64>;
+  using Done = InlineFunction<void(const Status&), 64>;
 
   /// Reads the checkpoints into LogDirectory::partitions. Finds the partitions that were moved or taken away.
   Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log);

@@ -58,7 +58,11 @@ void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
       if (PartitionLog* log = findLog(logs_, flush->partitions[i])) log->flushed(flush->jobs[i]);
     if (flush->next) flushFrom(*flush->next, worker);
   };
-  worker.run([flush] { return FlushJob::runAll(flush->jobs); }, lifetime_.guard(finish));
+  const auto sync = [flush] {
+    for (FlushJob& job : flush->jobs) job.dropEpochsIfUnwritable();  // one full disk must not hold back the others
+    return FlushJob::runAll(flush->jobs);
+  };
+  worker.run(sync, lifetime_.guard(finish));
 }
 
 Status LogFlusher::closeLogs(const LogDirectory& directory) {

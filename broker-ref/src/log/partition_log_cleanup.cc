@@ -32,8 +32,7 @@ DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
   if (hasSegmentsBelow(logStartOffset_)) return section;
   // A snapshot lists only open transactions. After loading one, the last stable offset does not wait for the markers
   // below it to be committed.
-  const std::vector<std::int64_t>& snapshots = producers_->snapshotOffsets();
-  if (!snapshots.empty() && snapshots.back() > highWatermark_) return section;
+  if (producers_->restoredOffset() > highWatermark_) return section;
   std::uint64_t total = 0;
   std::uint64_t dirty = 0;
   bool isOverdue = false;

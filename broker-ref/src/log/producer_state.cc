@@ -214,12 +214,13 @@ std::int64_t ProducerStates::restore(std::int64_t from, std::int64_t offset) {
       producers_ = *std::move(decoded);
       for (const auto& [id, entry] : producers_)
         if (entry.currentTxnFirstOffset >= 0) transactions_.begin(entry.currentTxnFirstOffset);
-      lastSnapshotOffset_ = mapEndOffset_ = at;
+      restoredOffset_ = lastSnapshotOffset_ = mapEndOffset_ = at;
       return at;
     }
     if (text) (void)disk_.remove(snapshotPath(at));  // keep an unreadable file, which may be intact
     snapshots_.pop_back();
   }
+  restoredOffset_ = -1;
   lastSnapshotOffset_ = mapEndOffset_ = from;
   return from;
 }

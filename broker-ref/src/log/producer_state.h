@@ -126,6 +126,8 @@ class ProducerStates {
   /// Loads the newest readable snapshot at or below `offset`. Removes damaged and later snapshots. Returns the offset
   /// that the state covers, or `from` if there is no snapshot.
   [[nodiscard]] std::int64_t restore(std::int64_t from, std::int64_t offset);
+  /// Returns the offset of the snapshot that the last restore() loaded, or -1.
+  [[nodiscard]] std::int64_t restoredOffset() const noexcept { return restoredOffset_; }
   /// Adds earlier batches to producers that have only the one from the snapshot.
   void recall(const ProducerTail& tail);
   /// Writes `<mapEndOffset>.snapshot` unless it is already current. The next flush makes it durable. Recovery detects
@@ -160,6 +162,7 @@ class ProducerStates {
   OpenTransactions transactions_;
   std::int64_t mapEndOffset_ = 0;
   std::int64_t lastSnapshotOffset_ = -1;
+  std::int64_t restoredOffset_ = -1;
   std::vector<std::int64_t> snapshots_;  ///< ascending
   std::vector<std::string> unsynced_;    ///< paths
 };

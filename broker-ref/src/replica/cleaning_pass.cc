@@ -29,7 +29,10 @@ void CleaningPass::start() {
     postponed_ = flushed;
     if (flushed && partition != nullptr && partition->log().recoveryPoint() < end)
       postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its segments cannot be synced");
-    options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this] { timer_.setAfter({}); }));
+    options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this](const Status& saved) {
+      if (postponed_) postponed_ = saved;
+      timer_.setAfter({});
+    }));
   };
   if (find()->log().recoveryPoint() >= end) return saveCheckpoints({});
   options_.replicas.flush(partition_, lifetime_.guard(saveCheckpoints));

@@ -26,7 +26,9 @@ namespace {
   if (end < 0 || end >= log.logEndOffset())
     return fail(ErrorCode::CorruptMessage, fmt::format("the leader reports that the logs diverge at {}", leaderLogEnd));
   // After an unclean election, the records that replaced older ones may go. Only the leader still has those.
-  if (log.config().compact && end < log.highWatermark()) return startAt(log, leaderLogStart);
+  // A pass that has not finished yet stays below the high watermark.
+  if (end < log.cleanedUpTo() || (log.config().compact && end < log.highWatermark()))
+    return startAt(log, leaderLogStart);
   if (const Status cut = log.truncateTo(end); !cut) {
     log.takeOffline(cut.error());  // its producer state may be incomplete
     return fail(cut.error());

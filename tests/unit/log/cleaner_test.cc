@@ -97,6 +97,9 @@ TEST_F(Compaction, AnUncommittedMarkerDecidesNothingAfterARestart) {
   EXPECT_FALSE(restarted->dirtySection(kNow).isDue);
   restarted->setHighWatermark(3);
   EXPECT_TRUE(restarted->dirtySection(kNow).isDue);
+  ASSERT_FALSE(restarted.append(keyed("k=3")).error);
+  ASSERT_TRUE(restarted->roll(kNow));
+  EXPECT_TRUE(restarted->dirtySection(kNow).isDue) << "a lagging follower must not stop compaction";
 }
 
 TEST_F(Compaction, MarkerOutlivesData) {

@@ -163,6 +163,16 @@ TEST_F(Cleaning, AFullDiskLeavesTheOldSegments) {
   EXPECT_EQ(contentOf(host(0)), "1:a=2");
 }
 
+TEST_F(Cleaning, WaitsUntilTheCheckpointsAreSaved) {
+  write(host(0), {"a=1", "a=2"});
+  ASSERT_TRUE(host(0).flush());
+  disk_.setSpace(0);
+  thread_.hold = true;
+  startCleaner();
+  loop_.advance(config_.backoff);
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("offset-checkpoint")));
+}
+
 TEST_F(Cleaning, ObeysTheNumberOfThreadsAndTheRate) {
   for (const std::int32_t partition : {0, 1, 2}) write(host(partition), {"a=1", "a=2"});
   config_.threads = 0;
