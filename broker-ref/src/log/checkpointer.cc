@@ -13,6 +13,19 @@ constexpr const char* kStartOffsets = "/log-start-offset-checkpoint";
 constexpr const char* kHighWatermarks = "/replication-offset-checkpoint";
 constexpr const char* kCleanerOffsets = "/cleaner-offset-checkpoint";
 
+/// Drops segments although their log start offset could not be saved. Syncs between them, because a power loss must not
+/// restore a segment without the next, which may have its tombstones and markers.
+[[nodiscard]] Status dropInOrder(Disk& disk, PartitionLog& log, std::int64_t offset) {
+  KLAMM_TRY_ASSIGN(const auto entries, disk.list(log.directory()));
+  for (const DirectoryEntry& entry : entries) {
+    const auto base = offsetOfFileName(entry.name, ".log");
+    if (!base || *base > offset || !log.hasSegmentsBelow(*base)) continue;
+    KLAMM_TRY(disk.sync({&log.directory(), 1}));
+    KLAMM_TRY(log.dropSegmentsBelow(*base));
+  }
+  return {};
+}
+
 }  // namespace
 
 /// Checkpoints that wait to be written.
@@ -183,11 +196,12 @@ void Checkpointer::dropHiddenSegments(const Contents& contents, bool areSaved) {
   for (const auto& [partition, start] : contents.starts) {
     PartitionLog* log = findLog(logs_, partition);
     if (log == nullptr || log->failure()) continue;
-    std::int64_t limit = std::min(start, log->logStartOffset());
+    const std::int64_t limit = std::min(start, log->logStartOffset());
     // Once a segment is gone, only the snapshot that follows it knows its producers.
-    if (areSaved) limit = std::min(limit, log->producers().firstUnsyncedSnapshot() - 1);
-    if (const Status dropped = log->dropSegmentsBelow(limit); !dropped)
-      log_.warn("{}: {}", log->name(), dropped.error().context());
+    const Status dropped = areSaved
+                               ? log->dropSegmentsBelow(std::min(limit, log->producers().firstUnsyncedSnapshot() - 1))
+                               : dropInOrder(disk_, *log, limit);
+    if (!dropped) log_.warn("{}: {}", log->name(), dropped.error().context());
   }
 }
 

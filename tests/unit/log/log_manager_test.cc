@@ -297,6 +297,35 @@ TEST_F(LogManagerTest, DeletesSegmentsOnlyAfterTheLogStartOffsetIsCheckpointed) 
   EXPECT_EQ(disk.text("/data/log-start-offset-checkpoint"), "0\n1\norders 0 25\n");
 }
 
+TEST_F(LogManagerTest, APowerLossLeavesNoGapAmongTheSegmentsDroppedOnAFullDisk) {
+  for (std::uint64_t seed = 0; seed < 10; ++seed) {
+    klamm::test::FaultyDisk disk(seed);
+    const LogManager::Options options{
+        .disk = &disk, .directories = {"/data"}, .clock = &clock_, .random = random_.get()};
+    auto manager = *LogManager::open(options);
+    ASSERT_TRUE(manager->beginUse());
+    PartitionLog* log = *manager->openLog({"orders", 0}, kTopicId, {.segmentBytes = 400});
+    for (int i = 0; i < 10; ++i) ASSERT_FALSE(append(*log).error);
+    ASSERT_TRUE(log->flush());
+    ASSERT_TRUE(manager->saveCheckpointsNow());
+    ASSERT_TRUE(disk.sync(std::vector<std::string>{"/"}));
+    ASSERT_TRUE(log->advanceLogStartOffset(log->setHighWatermark(45)));
+    disk.fillUp(0);
+    manager->saveCheckpoints(worker_, {});
+    ASSERT_GT(log->firstSegmentOffset(), 30);
+    manager.reset();
+    disk.heal();
+    disk.losePower();
+    manager = *LogManager::open(options);
+    log = *manager->openLog({"orders", 0}, kTopicId, {});
+    std::int64_t next = log->logStartOffset();
+    ASSERT_TRUE(log->forEachBatch(next, [&](const record::RecordBatchView& batch) {
+      EXPECT_EQ(batch.header().baseOffset, std::exchange(next, batch.header().nextOffset())) << "seed " << seed;
+      return Status();
+    }));
+  }
+}
+
 TEST_F(LogManagerTest, RenamesTheDirectoryOfAnUnknownTopicAsStray) {
   MemoryDisk disk;
   const std::string longName(249, 'l');
