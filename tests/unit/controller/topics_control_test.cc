@@ -143,10 +143,10 @@ TEST_F(TopicsControl, ValidatesTopicConfigs) {
 
 TEST_F(TopicsControl, WarnsAboutASettingThatHasNoEffectYet) {
   auto wanted = topic("t");
-  wanted.configs.push_back({"cleanup.policy", "compact", {}});
+  wanted.configs.push_back({"local.retention.ms", "1000", {}});
   ASSERT_EQ(create(wanted), ErrorCode::None);
   ASSERT_EQ(warnings_.size(), 1U);
-  EXPECT_NE(warnings_[0].find("cleanup.policy=compact"), std::string::npos);
+  EXPECT_NE(warnings_[0].find("local.retention.ms=1000"), std::string::npos);
 }
 
 TEST_F(TopicsControlOfThree, SpreadsPartitionsAndRejectsMoreReplicasThanBrokers) {
