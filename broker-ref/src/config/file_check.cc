@@ -132,6 +132,17 @@ using Warnings = std::vector<std::string>;
   return {};
 }
 
+/// Only the finest unit that is set counts.
+[[nodiscard]] Status checkRetention(const BrokerConfig& config) {
+  for (const BrokerKey key :
+       {BrokerKey("log.retention.ms"), BrokerKey("log.retention.minutes"), BrokerKey("log.retention.hours")}) {
+    if (!config.isSet(key)) continue;
+    if (config.number(key) != 0) break;
+    return invalidValue(config.text(key), key, "it must be 1 or more, or -1 to keep records without a time limit");
+  }
+  return {};
+}
+
 [[nodiscard]] Status checkLimits(const BrokerConfig& config, Warnings& warnings) {
   constexpr BrokerKey kFetchWait("replica.fetch.wait.max.ms");
   for (const BrokerKey key : {BrokerKey("replica.socket.timeout.ms"), BrokerKey("replica.lag.time.max.ms")})
@@ -163,6 +174,7 @@ Status checkConsistency(const BrokerConfig& config, std::vector<std::string>& wa
   KLAMM_TRY(checkInterBrokerListener(config));
   if (isBroker(config)) KLAMM_TRY(checkAdvertisedNames(config));
   if (namesOtherNodes(config)) KLAMM_TRY(warnAboutDefaults(config, warnings));
+  KLAMM_TRY(checkRetention(config));
   return checkLimits(config, warnings);
 }
 

@@ -119,6 +119,13 @@ void inspectProducers(const StepContext& context) {
   admin.describeProducers({partition}).all.get();
 }
 
+void trimTopic(const StepContext& context) {
+  makeTopic(context);
+  Admin admin = adminOf(context);
+  admin.deleteRecords({{{context.fresh, 0}, RecordsToDelete::beforeOffset(0)}}).all.get();
+  (void)admin.listConfigResources({ConfigResource::Type::Broker}).get();
+}
+
 void consumeAssigned(const StepContext& context) {
   TextConsumer consumer(consumerConfig(context));
   consumer.assign({kPartition});
@@ -275,6 +282,7 @@ const std::vector<Step>& clientSteps() {
        [](const StepContext& context) { transact(context, kClientWithoutFeatures); }},
       {"inspect transactions", 3 * kCall, inspectTransactions},
       {"inspect producers", 3 * kCall, inspectProducers},
+      {"trim a topic", 3 * kCall, trimTopic},
   };
   return steps;
 }
