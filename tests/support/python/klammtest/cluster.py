@@ -221,6 +221,15 @@ log.dirs={self.data(node)}
     def replica(self, node, partition):
         return b"".join(path.read_bytes() for path in self.segments(node, partition))
 
+    def uncompacted_replicas(self, partition):
+        """Returns each node's batches from the highest active segment on. No cleaner has touched these."""
+        start = max(self.active_base_offset(node, partition) for node in self.nodes)
+        for node in self.nodes:
+            data, at = self.replica(node, partition), 0
+            while at < len(data) and int.from_bytes(data[at : at + 8], "big") < start:
+                at += 12 + int.from_bytes(data[at + 8 : at + 12], "big")
+            yield data[at:]
+
     def metadata_log(self, node):
         return self.replica(node, "__cluster_metadata-0")
 
@@ -253,11 +262,22 @@ log.dirs={self.data(node)}
         wait_until(lambda: all(map(in_sync, self.nodes)), "all replicas are in sync", seconds, self.log_tails)
 
     def await_equal_replicas(self, seconds=30):
-        """Waits until all nodes store the same bytes for every partition of every topic."""
+        """Waits until all nodes store the same bytes for every partition of every topic.
+
+        Each node compacts the internal topics at its own pace, so only their ends are compared.
+        """
         names = [f"{topic}-{number}" for topic, partitions in self.topics().items() for number, *_ in partitions]
 
+        def copies(name):
+            if name.startswith("__"):
+                return set(self.uncompacted_replicas(name))
+            return {self.replica(node, name) for node in self.nodes}
+
         def differing():
-            return [name for name in names if len({self.replica(node, name) for node in self.nodes}) > 1]
+            try:
+                return [name for name in names if len(copies(name)) > 1]
+            except FileNotFoundError as renamed:  # by a cleaner
+                return [renamed.filename]
 
         wait_until(lambda: not differing(), "the replicas are equal", seconds, differing)
 
