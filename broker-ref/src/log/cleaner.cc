@@ -25,6 +25,12 @@ constexpr std::size_t kMaxSegmentsPerGroup = 100;
   return std::min(static_cast<std::uint64_t>(config.segmentBytes), entries * interval);
 }
 
+/// Lets the cache misses of a batch's lookups overlap. One after another, they take most of a pass.
+void prefetchKeys(const OffsetMap& map, record::RecordReader records) {
+  for (record::RecordView record; records.next(record);)
+    if (record.key) map.prefetch(*record.key);
+}
+
 }  // namespace
 
 Cleaner::Cleaner(CleaningPlan plan, const Options& options)
@@ -94,6 +100,7 @@ Status Cleaner::mapBatch(const RecordBatchView& batch) {
     return {};
   KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(kMaxDecompressedBytes));
   if (header.isCompressed()) inflated_ += records.bytes().size();
+  prefetchKeys(map_, records);
   for (record::RecordView record; records.next(record);) {
     if (!record.key || record.offset < plan_.firstDirtyOffset || map_.put(*record.key, record.offset)) continue;
     endMap(record.offset);
@@ -163,6 +170,7 @@ Status Cleaner::copyBatch(const RecordBatchView& batch) {
 Result<BytesView> Cleaner::filterData(const RecordBatchView& batch) {
   const BatchHeader& header = batch.header();
   if (transactions_.abortOf(header) != nullptr) return BytesView();
+  if (!header.isCompressed()) prefetchKeys(map_, {header, batch.payload()});
   // A tombstone's time starts only when the values before it are gone.
   const auto horizon = header.lastOffset() < *mapEnd_ ? std::optional(deleteHorizon_) : std::nullopt;
   return filter_.filter(batch, horizon, [this, &header](const record::RecordView& record) {

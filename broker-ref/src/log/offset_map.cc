@@ -64,6 +64,14 @@ std::int64_t OffsetMap::get(BytesView key) const noexcept {
   return table.slots[table.find(hash)].offset;
 }
 
+void OffsetMap::prefetch(BytesView key) const noexcept {
+  const Hash hash = hashOf(key);
+  const std::vector<Slot>& slots = tables_[tableOf(hash)].slots;
+  const std::size_t at = scaleHash(hash.low, slots.size());
+  __builtin_prefetch(&slots[at]);
+  __builtin_prefetch(&slots[std::min(at + 3, slots.size() - 1)]);  // a search often reaches the next cache line
+}
+
 std::size_t OffsetMap::sizeInBytes() const noexcept {
   std::size_t slots = 0;
   for (const Table& table : tables_) slots += table.slots.size();

@@ -20,6 +20,8 @@ class OffsetMap {
   [[nodiscard]] bool put(BytesView key, std::int64_t offset);
   /// Returns the key's offset, or -1.
   [[nodiscard]] std::int64_t get(BytesView key) const noexcept;
+  /// Starts to load the key's slot into the processor's cache.
+  void prefetch(BytesView key) const noexcept;
   [[nodiscard]] std::size_t sizeInBytes() const noexcept;
 
  private:
