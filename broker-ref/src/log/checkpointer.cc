@@ -34,10 +34,17 @@ struct Checkpointer::Contents {
   std::map<TopicPartition, std::uint64_t> without = {};  ///< removed partitions that these checkpoints omit
   std::map<TopicPartition, std::int64_t> starts = {};    ///< log starts; once saved, earlier segments can be dropped
   std::uint64_t number = 0;                              ///< sequence number; a later set may already be queued
+  std::map<std::string, Error> failures = {};            ///< by log directory
 
-  [[nodiscard]] Status write(Disk& disk) const {
-    for (const auto& [path, rows] : files) KLAMM_TRY(disk.replace(path, asBytes(std::string_view(rows.text()))));
-    return {};
+  /// Returns the first failure. A full log directory does not keep the others from being written.
+  [[nodiscard]] Status write(Disk& disk) {
+    for (const auto& [path, rows] : files) {
+      const std::string directory = path.substr(0, path.rfind('/'));
+      if (failures.contains(directory)) continue;
+      if (const Status saved = disk.replace(path, asBytes(std::string_view(rows.text()))); !saved)
+        failures.emplace(directory, saved.error());
+    }
+    return failures.empty() ? Status() : fail(failures.begin()->second);
   }
 };
 
@@ -159,7 +166,7 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
 }
 
 Status Checkpointer::saveNow() {
-  const Contents contents = collect();
+  Contents contents = collect();
   KLAMM_TRY(contents.write(disk_));
   noteSaved(contents);
   return {};
@@ -176,8 +183,10 @@ void Checkpointer::save(Executor& worker, Done done) {
       noteSaved(saving->contents);
     else
       log_.warn("{}", saved.error().context());
-    dropHiddenSegments(saving->contents, saved.has_value());
-    if (saving->done) saving->done(saved);
+    for (LogDirectory& directory : directories_.all())
+      directory.checkpointFailure = saving->contents.failures[directory.path];
+    dropHiddenSegments(saving->contents);
+    if (saving->done) saving->done();
   };
   if (saving->contents.files.empty()) return finish(Status());
   for (const auto& [path, rows] : saving->contents.files) saved_.erase(path);  // unknown until the write completes
@@ -192,11 +201,12 @@ void Checkpointer::noteSaved(const Contents& contents) {
 }
 
 /// Runs even if the disk was too full to save the checkpoints, because nothing else would free space.
-void Checkpointer::dropHiddenSegments(const Contents& contents, bool areSaved) {
+void Checkpointer::dropHiddenSegments(const Contents& contents) {
   for (const auto& [partition, start] : contents.starts) {
     PartitionLog* log = findLog(logs_, partition);
     if (log == nullptr || log->failure()) continue;
     const std::int64_t limit = std::min(start, log->logStartOffset());
+    const bool areSaved = !logs_.at(partition).directory->checkpointFailure;
     // Once a segment is gone, only the snapshot that follows it knows its producers.
     const Status dropped = areSaved
                                ? log->dropSegmentsBelow(std::min(limit, log->producers().firstUnsyncedSnapshot() - 1))

@@ -20,7 +20,7 @@ namespace klamm::broker::log {
 /// Threading: as LogManager.
 class Checkpointer {
  public:
-  using Done = InlineFunction<void(const Status&), 64>;
+  using Done = InlineFunction<void(), 64>;
 
   /// Reads the checkpoints into LogDirectory::partitions. Finds the partitions that were moved or taken away.
   Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log);
@@ -39,7 +39,7 @@ class Checkpointer {
   [[nodiscard]] bool hasStaleEntries() const noexcept { return !stale_.empty(); }
 
   /// Writes the changed checkpoints on the worker, then drops the segments below the saved log start offsets. Calls
-  /// `done` on this thread, even after a failure.
+  /// `done` on this thread, even after a failure; see LogDirectory::checkpointFailure.
   void save(Executor& worker, Done done);
   /// Writes the changed checkpoints on this thread.
   [[nodiscard]] Status saveNow();
@@ -58,7 +58,7 @@ class Checkpointer {
   [[nodiscard]] Contents collect();
   void collect(LogDirectory& directory, Contents& all);
   void noteSaved(const Contents& contents);
-  void dropHiddenSegments(const Contents& contents, bool areSaved);
+  void dropHiddenSegments(const Contents& contents);
 
   Disk& disk_;
   DirectorySet& directories_;

@@ -38,6 +38,7 @@ struct LogDirectory {
   bool powerLost = true;              ///< the machine may have rebooted since its last use
   bool needsRecovery = false;         ///< one of its logs could not be opened or closed
   bool hasCleanerCheckpoint = false;  ///< the file is written only once a log here has been compacted
+  Error checkpointFailure = {};       ///< why the last Checkpointer::save() failed here, if it did
   std::unique_ptr<DirectoryLock> lock = {};
   std::map<TopicPartition, CheckpointedOffsets> partitions = {};  ///< those that have a partition directory here
 

@@ -105,7 +105,7 @@ void MetadataPublisher::step(Topic& topic) {
 /// After a crash, a recreated topic must not pick up the checkpoint entries of the deleted one.
 void MetadataPublisher::saveCheckpoints() {
   waiting_ = true;
-  context_.logs.saveCheckpoints(worker_, lifetime_.guard([this](const Status&) {
+  context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] {
     waiting_ = false;
     work();
   }));

@@ -59,9 +59,8 @@ class PartitionOpener {
   TopicPartition retried_ = {};  ///< the last offline partition retried in this round
   DirectoryReporter reporter_{context_.nodeId, context_.brokerEpoch, context_.controller, context_.loop};
   Lifetime lifetime_;
-  Timer retryTimer_{
-      context_.loop,
-      [this] { context_.logs.saveCheckpoints(worker_, lifetime_.guard([this](const Status&) { retryOffline(); })); }};
+  Timer retryTimer_{context_.loop,
+                    [this] { context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] { retryOffline(); })); }};
 };
 
 }  // namespace klamm::broker

@@ -29,8 +29,9 @@ void CleaningPass::start() {
     postponed_ = flushed;
     if (flushed && partition != nullptr && partition->log().recoveryPoint() < end)
       postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its segments cannot be synced");
-    options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this](const Status& saved) {
-      if (postponed_) postponed_ = saved;
+    options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this] {
+      const log::LogDirectory* directory = options_.logs.directoryOf(partition_);
+      if (directory != nullptr && directory->checkpointFailure) postponed_ = klamm::fail(directory->checkpointFailure);
       timer_.setAfter({});
     }));
   };

@@ -60,7 +60,7 @@ class LogCleanerManager {
   CleanerConfig config_;
   std::map<std::size_t, std::unique_ptr<CleaningPass>> passes_;  ///< by thread
   bool isSearching_ = false;
-  bool hasCleaned_ = false;  ///< since the last checkpoint that this class asked for
+  bool hasCleaned_ = false;  ///< since the last checkpoint that this class requested
   TimePoint throttledUntil_ = {};
   Timer timer_{options_.loop, [this] { search(); }};
   Lifetime lifetime_;

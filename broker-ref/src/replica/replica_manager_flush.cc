@@ -57,7 +57,7 @@ Error ReplicaManager::flushFailure(const Partition& partition) const {
 }
 
 void ReplicaManager::saveCheckpoints() {
-  logs_.saveCheckpoints(worker_, lifetime_.guard([this](const Status&) {
+  logs_.saveCheckpoints(worker_, lifetime_.guard([this] {
     if (housekeeping_.isSet()) checkpoints_.setAfter(options_.checkpointInterval);  // not after close()
   }));
 }

@@ -243,8 +243,7 @@ void ReplicaFetcher::syncTruncations() {
   options_.worker.run([&disk = options_.disk,
                        directories = std::exchange(truncatedDirectories_, {})] { return syncEnds(disk, directories); },
                       lifetime_.guard([this](const Status&) {  // a failed sync takes its directory offline
-                        options_.logs.saveCheckpoints(options_.worker,
-                                                      lifetime_.guard([this](const Status&) { fetch(); }));
+                        options_.logs.saveCheckpoints(options_.worker, lifetime_.guard([this] { fetch(); }));
                       }));
 }
 

@@ -323,7 +323,20 @@ TEST_F(LogManagerTest, APowerLossLeavesNoGapAmongTheSegmentsDroppedOnAFullDisk) 
       EXPECT_EQ(batch.header().baseOffset, std::exchange(next, batch.header().nextOffset())) << "seed " << seed;
       return Status();
     }));
+    EXPECT_LE(log->logStartOffset(), 45);
+    EXPECT_EQ(next, 50);
   }
+}
+
+TEST_F(LogManagerTest, ADirectoryThatCannotBeWrittenDoesNotHoldBackTheCheckpointsOfTheOthers) {
+  klamm::test::FaultyDisk disk(1);
+  auto manager =
+      *LogManager::open({.disk = &disk, .directories = {"/one", "/two"}, .clock = &clock_, .random = random_.get()});
+  disk.failCall(klamm::test::DiskCall::Write, "/one", 0);
+  manager->saveCheckpoints(worker_, {});
+  EXPECT_TRUE(manager->directories()[0].checkpointFailure);
+  EXPECT_FALSE(manager->directories()[1].checkpointFailure);
+  EXPECT_TRUE(disk.peek("/two/log-start-offset-checkpoint"));
 }
 
 TEST_F(LogManagerTest, RenamesTheDirectoryOfAnUnknownTopicAsStray) {
