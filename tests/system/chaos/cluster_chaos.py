@@ -44,6 +44,11 @@ RUN_LIMIT = 1800
 Event = collections.namedtuple("Event", "at kind node begins")
 
 
+def compacts(seed):
+    """The other seeds run without the cleaner, so that all bytes of their internal topics can be compared."""
+    return seed % 2 == 0
+
+
 def schedule(seed, seconds):
     """Returns rounds of events. Times count from the start of the round. No kind of fault repeats until all
     kinds have occurred."""
@@ -157,7 +162,7 @@ class Player:
                 load.finish()
             finally:
                 self.counts.update(load.counts)
-        self.cluster.await_equal_replicas(self.cluster.recovery_timeout)
+        self.cluster.await_equal_replicas(self.cluster.recovery_timeout, compacted=compacts(seed))
         self.supervise()
 
 
@@ -167,7 +172,8 @@ def run_inside(options):
     The disks vanish with the sandbox, so they are copied out on failure.
     """
     tempfile.tempdir = options.inside
-    cluster = (KafkaMachines if options.kafka else KlammMachines)(3, SETTINGS + "\n".join(options.broker))
+    settings = SETTINGS + ("" if compacts(options.seed) else "log.cleaner.threads=0\n")
+    cluster = (KafkaMachines if options.kafka else KlammMachines)(3, settings + "\n".join(options.broker))
     player = Player(cluster)
     try:
         player.play(options.seed, options.seconds, options.mutants)

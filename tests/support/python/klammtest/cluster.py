@@ -261,15 +261,15 @@ log.dirs={self.data(node)}
 
         wait_until(lambda: all(map(in_sync, self.nodes)), "all replicas are in sync", seconds, self.log_tails)
 
-    def await_equal_replicas(self, seconds=30):
+    def await_equal_replicas(self, seconds=30, compacted=False):
         """Waits until all nodes store the same bytes for every partition of every topic.
 
-        Each node compacts the internal topics at its own pace, so only their ends are compared.
+        With `compacted`, compares only the ends of the internal topics, which each node compacts at its own pace.
         """
         names = [f"{topic}-{number}" for topic, partitions in self.topics().items() for number, *_ in partitions]
 
         def copies(name):
-            if name.startswith("__"):
+            if compacted and name.startswith("__"):
                 return set(self.uncompacted_replicas(name))
             return {self.replica(node, name) for node in self.nodes}
 
