@@ -6,6 +6,7 @@ add_executable(bench-klamm clients/klamm_client.cc)
 klamm_compile_settings(bench-klamm)
 target_link_libraries(bench-klamm PRIVATE klamm::klamm Threads::Threads)
 add_custom_target(bench_programs DEPENDS bench-rdkafka bench-klamm)
+add_dependencies(bench_programs klamm-test-certificates)
 
 # Compares the producer's hand-optimized code with a plain version.
 add_executable(bench-producer-forms micro/producer_forms.cc)

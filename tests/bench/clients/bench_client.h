@@ -29,7 +29,7 @@ class Arguments {
   Arguments(int count, char** words) {
     if (count < 2)
       throw std::runtime_error(
-          "usage: PROGRAM produce|consume|latency|end-to-end|pace --bootstrap HOST:PORT --topic TOPIC --count N ...");
+          "usage: PROGRAM produce|consume|latency|end-to-end --bootstrap HOST:PORT --topic TOPIC ...");
     mode_ = words[1];
     for (int at = 2; at + 1 < count; at += 2) {
       const std::string_view name = words[at];
@@ -141,12 +141,6 @@ class Delays {
   std::vector<std::int64_t> due_;
   std::vector<std::int64_t> sent_;
 };
-
-inline void printThroughput(std::int64_t records, std::int64_t bytes, Clock::time_point start, Clock::time_point end) {
-  const double seconds = std::chrono::duration<double>(end - start).count();
-  std::printf("{\"records\": %lld, \"bytes\": %lld, \"seconds\": %.6f}\n", static_cast<long long>(records),
-              static_cast<long long>(bytes), seconds);
-}
 
 /// The body of main(). Returns the exit code.
 inline int runProgram(const char* name, int count, char** words, void (*run)(const Arguments&)) {

@@ -1,5 +1,5 @@
-// Measures what the perf tools cannot: fixed-size transactions, and our client's latency in microseconds. Latency is
-// measured on an open-loop schedule, from send to acknowledgement and from send to poll.
+// The benchmark's Klamm client. Produces with a callback per record, consumes with the ordinary poll, and measures
+// latency on an open-loop schedule.
 
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "bench_client.h"
+#include "throughput.h"
 #include "transaction_load.h"
 
 namespace klamm::bench {
@@ -33,6 +34,47 @@ Config configOf(const Arguments& arguments, const std::string& prefix) {
 
 void requireSent(std::int64_t failed) {
   if (failed > 0) throw std::runtime_error(std::to_string(failed) + " records could not be sent");
+}
+
+void assignAll(Consumer<BytesView, BytesView>& consumer, const Arguments& arguments) {
+  TopicPartitions partitions;
+  for (std::int32_t n = 0; n < arguments.numberOr("partitions", 1); ++n)
+    partitions.push_back({arguments.text("topic"), n});
+  consumer.assign(partitions);
+  consumer.seekToBeginning(partitions);
+}
+
+void produce(const Arguments& arguments) {
+  Throughput throughput(arguments);
+  TextProducer producer(configOf(arguments, ""));
+  const std::string& topic = arguments.text("topic");
+  const auto onResult = [&throughput](const RecordMetadata&, const Error& error) {
+    if (error) abandon(error.message());
+    throughput.acknowledge();
+  };
+  const auto send = [&](std::string_view key, std::string_view value) {
+    if (key.empty())
+      producer.send({.topic = topic, .value = value}, onResult);
+    else
+      producer.send({.topic = topic, .key = key, .value = value}, onResult);
+  };
+  throughput.run([&] { throughput.sendAll(send, [] {}); });
+}
+
+void consume(const Arguments& arguments) {
+  Throughput throughput(arguments);
+  throughput.run([&] {
+    Consumer<BytesView, BytesView> consumer(configOf(arguments, ""));
+    assignAll(consumer, arguments);
+    for (;;) {
+      std::int64_t records = 0, bytes = 0;
+      for (const auto& record : consumer.poll(Millis(100))) {
+        ++records;
+        bytes += record.value ? std::ssize(*record.value) : 0;
+      }
+      throughput.read(records, bytes);
+    }
+  });
 }
 
 void latency(const Arguments& arguments) {
@@ -63,11 +105,7 @@ void latency(const Arguments& arguments) {
 void readAll(const Arguments& arguments, std::int64_t warmup, std::int64_t total, std::atomic<bool>& ready,
              Delays& delays) {
   Consumer<BytesView, BytesView> consumer(configOf(arguments, "consumer."));
-  TopicPartitions partitions;
-  for (std::int32_t n = 0; n < arguments.numberOr("partitions", 1); ++n)
-    partitions.push_back({arguments.text("topic"), n});
-  consumer.assign(partitions);
-  consumer.seekToBeginning(partitions);
+  assignAll(consumer, arguments);
   const auto deadline = Clock::now() + std::chrono::seconds(100);
   for (std::int64_t seen = 0; seen < total && Clock::now() < deadline;) {
     for (const auto& record : consumer.poll(Millis(100))) {
@@ -107,14 +145,6 @@ void endToEnd(const Arguments& arguments) {
   delays.print();
 }
 
-/// Runs only the schedule, to measure the cost of pacing.
-void pace(const Arguments& arguments) {
-  const Schedule schedule(static_cast<double>(arguments.number("rate")));
-  const std::int64_t count = arguments.number("count") + arguments.numberOr("warmup", 0);
-  for (std::int64_t n = 0; n < count; ++n) static_cast<void>(schedule.await(n));
-  std::printf("{\"records\": %lld}\n", static_cast<long long>(count));
-}
-
 /// The producer of one TransactionLoad. Threading: one thread.
 class Writer {
  public:
@@ -146,14 +176,16 @@ class Writer {
 };
 
 void run(const Arguments& arguments) {
-  if (arguments.mode() == "latency")
+  if (arguments.mode() == "produce")
+    produce(arguments);
+  else if (arguments.mode() == "consume")
+    consume(arguments);
+  else if (arguments.mode() == "latency")
     latency(arguments);
   else if (arguments.mode() == "end-to-end")
     endToEnd(arguments);
   else if (arguments.mode() == "transactions")
     runTransactionLoads<Writer>(arguments);
-  else if (arguments.mode() == "pace")
-    pace(arguments);
   else
     throw std::runtime_error("unknown mode " + arguments.mode());
 }

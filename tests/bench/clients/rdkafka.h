@@ -39,7 +39,7 @@ struct PartitionList;
 inline constexpr int kProducer = 0, kConsumer = 1;
 inline constexpr std::int32_t kAnyPartition = -1;
 inline constexpr int kCopy = 2;
-inline constexpr int kQueueFull = -184, kPartitionEnd = -191;
+inline constexpr int kQueueFull = -184;
 
 using Delivered = void (*)(Client*, const Message*, void* opaque);
 
@@ -66,7 +66,6 @@ class Library {
     find("rd_kafka_topic_partition_list_destroy", destroyPartitions);
     find("rd_kafka_assign", assign);
     find("rd_kafka_queue_get_consumer", consumerQueue);
-    find("rd_kafka_queue_destroy", destroyQueue);
     find("rd_kafka_consume_batch_queue", consumeBatch);
     find("rd_kafka_consumer_poll", consumerPoll);
     find("rd_kafka_message_destroy", destroyMessage);
@@ -99,7 +98,6 @@ class Library {
   void (*destroyPartitions)(PartitionList*) = nullptr;
   int (*assign)(Client*, const PartitionList*) = nullptr;
   Queue* (*consumerQueue)(Client*) = nullptr;
-  void (*destroyQueue)(Queue*) = nullptr;
   std::ptrdiff_t (*consumeBatch)(Queue*, int millis, Message** messages, std::size_t size) = nullptr;
   Message* (*consumerPoll)(Client*, int millis) = nullptr;
   void (*destroyMessage)(Message*) = nullptr;

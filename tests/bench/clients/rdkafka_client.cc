@@ -1,12 +1,13 @@
-// The benchmark's librdkafka client. Produces with a callback per record, and consumes in batches or one message at a
-// time.
+// The benchmark's librdkafka client. Produces with a callback per record, and consumes in batches.
 
 #include <atomic>
 #include <exception>
+#include <span>
 #include <thread>
 
 #include "bench_client.h"
 #include "rdkafka.h"
+#include "throughput.h"
 #include "transaction_load.h"
 
 namespace klamm::bench {
@@ -92,25 +93,19 @@ void finish(Handle& handle, std::int64_t count) {
 }
 
 void produce(const Arguments& arguments) {
-  Payload payload(arguments.text("payload"));
-  const std::int64_t count = arguments.number("count");
-  const std::int64_t partitions = arguments.numberOr("partitions", 1);
-  const std::int64_t perPartition = arguments.numberOr("records-per-partition", 0);  // 0 uses the partitioner
-  std::int64_t bytes = 0;
-  const auto start = Clock::now();
-  Handle handle(arguments, rdkafka::kProducer, onDelivered);
+  Throughput throughput(arguments);
+  Handle handle(arguments, rdkafka::kProducer, [](rdkafka::Client*, const Message* message, void*) {
+    if (message->error != 0) abandon("librdkafka: delivery failed with error " + std::to_string(message->error));
+    static_cast<Throughput*>(message->opaque)->acknowledge();
+  });
   auto* topic = handle.library().newTopic(handle.get(), arguments.text("topic").c_str(), nullptr);
-  for (std::int64_t n = 0; n < count; ++n) {
-    const std::string& value = payload.next();
-    bytes += static_cast<std::int64_t>(value.size());
-    const auto partition =
-        perPartition > 0 ? static_cast<std::int32_t>(n / perPartition % partitions) : rdkafka::kAnyPartition;
-    send(handle, topic, partition, value, nullptr);
-    if (n % 1024 == 0) handle.library().poll(handle.get(), 0);
-  }
-  finish(handle, count);
-  printThroughput(deliveries.delivered, bytes, start, Clock::now());
-  handle.library().destroyTopic(topic);
+  const auto partition = static_cast<std::int32_t>(arguments.numberOr("partition", rdkafka::kAnyPartition));
+  throughput.run([&] {
+    throughput.sendAll([&](std::string_view key,
+                           const std::string& value) { send(handle, topic, partition, value, &throughput, key); },
+                       [&] { handle.library().poll(handle.get(), 0); });
+    handle.library().flush(handle.get(), -1);
+  });
 }
 
 void assignAll(Handle& handle, const Arguments& arguments) {
@@ -123,44 +118,25 @@ void assignAll(Handle& handle, const Arguments& arguments) {
   library.destroyPartitions(list);
 }
 
-/// Counts the records and bytes read so far. Any error ends the run.
-struct Read {
-  std::int64_t records = 0;
-  std::int64_t bytes = 0;
-  void take(Handle& handle, Message* message) {
-    if (message->error == 0) {
-      ++records;
-      bytes += static_cast<std::int64_t>(message->length);
-    } else if (message->error != rdkafka::kPartitionEnd) {
-      handle.fail(message->error);
-    }
-    handle.library().destroyMessage(message);
-  }
-};
-
 void consume(const Arguments& arguments) {
-  const std::int64_t count = arguments.number("count");
-  const bool oneByOne = arguments.numberOr("one", 0) != 0;
+  Throughput throughput(arguments);
   Handle handle(arguments, rdkafka::kConsumer);
-  const auto start = Clock::now();  // as in the perf tools: after creating the client, before the assignment
-  const auto deadline = start + std::chrono::seconds(100);
   assignAll(handle, arguments);
   auto& library = handle.library();
   auto* queue = library.consumerQueue(handle.get());
-  std::vector<Message*> messages(1000);
-  Read read;
-  while (read.records < count && Clock::now() < deadline) {
-    if (oneByOne) {
-      if (Message* message = library.consumerPoll(handle.get(), 100)) read.take(handle, message);
-      continue;
+  throughput.run([&] {
+    for (std::vector<Message*> messages(1000);;) {
+      const auto count = library.consumeBatch(queue, 100, messages.data(), messages.size());
+      if (count < 0) handle.fail(library.lastError());
+      std::size_t bytes = 0;
+      for (Message* message : std::span(messages.data(), static_cast<std::size_t>(count))) {
+        if (message->error != 0) handle.fail(message->error);
+        bytes += message->length;
+        library.destroyMessage(message);
+      }
+      throughput.read(count, static_cast<std::int64_t>(bytes));
     }
-    const auto got = library.consumeBatch(queue, 100, messages.data(), messages.size());
-    for (std::ptrdiff_t n = 0; n < got; ++n) read.take(handle, messages[static_cast<std::size_t>(n)]);
-  }
-  const auto end = Clock::now();
-  library.destroyQueue(queue);
-  library.closeConsumer(handle.get());
-  printThroughput(read.records, read.bytes, start, end);
+  });
 }
 
 /// Sends on schedule. Callbacks run on a separate thread, as they would in a latency-sensitive application.

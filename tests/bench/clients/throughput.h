@@ -1,0 +1,105 @@
+#pragma once
+// The measuring loop of the produce and consume modes, shared by the C++ clients. docs/bench/method.md describes it.
+
+#include <atomic>
+#include <ctime>
+#include <limits>
+#include <thread>
+
+#include "bench_client.h"
+
+namespace klamm::bench {
+
+/// Ends the process at once, because other threads may be blocked in the client.
+[[noreturn]] inline void abandon(std::string_view reason) {
+  std::fprintf(stderr, "%.*s\n", static_cast<int>(reason.size()), reason.data());
+  std::_Exit(1);
+}
+
+/// Counts the records that are acknowledged or read, and times a window in the steady state. Threading: thread-safe.
+class Throughput {
+ public:
+  explicit Throughput(const Arguments& arguments)
+      : arguments_(arguments), limit_(arguments.numberOr("count", std::numeric_limits<std::int64_t>::max())) {}
+
+  /// Calls send(key, value) until the run ends, and between() after each block. The key is empty without --keys.
+  template <class Send, class Between>
+  void sendAll(Send send, Between between) {
+    Payload payload(arguments_.text("payload"));
+    const bool hasKeys = arguments_.numberOr("keys", 0) != 0;
+    for (std::int64_t first = sent_.fetch_add(kBlock); first < limit_ && !isOver_; first = sent_.fetch_add(kBlock)) {
+      for (std::int64_t n = first; n < first + kBlock; ++n)
+        send(hasKeys ? std::string_view(reinterpret_cast<const char*>(&n), sizeof(n)) : std::string_view(),
+             payload.next());
+      between();
+    }
+  }
+  void acknowledge() noexcept { done_.fetch_add(1, std::memory_order_relaxed); }
+  /// Counts the records of one poll, whose values must have --size bytes each.
+  void read(std::int64_t records, std::int64_t bytes) {
+    if (bytes != records * size_) abandon("a value does not have the size given by --size");
+    done_.fetch_add(records, std::memory_order_relaxed);
+  }
+
+  /// Runs `work` on --threads threads, prints the window's figures, and exits without draining the client's buffer.
+  template <class Work>
+  [[noreturn]] void run(Work work) {
+    const Reading start = await(0, 0);
+    for (std::int64_t n = 0; n < arguments_.numberOr("threads", 1); ++n) {
+      std::thread([&work] {
+        try {
+          work();
+        } catch (const std::exception& error) {
+          abandon(error.what());
+        }
+      }).detach();
+    }
+    if (await(1, kFirstRecordMillis).records == 0) abandon("no record was acknowledged or read");
+    const Reading begin = await(limit_ / 4, arguments_.numberOr("warmup-millis", 300));
+    const Reading end = await(limit_, arguments_.numberOr("millis", 1000));
+    isOver_ = true;
+    print(end.records > begin.records ? begin : start, end);  // a very short run may end during its warm-up
+    std::_Exit(0);
+  }
+
+ private:
+  static constexpr std::int64_t kBlock = 1024, kFirstRecordMillis = 20'000;
+  struct Reading {
+    std::int64_t records;
+    Clock::time_point at;
+    std::clock_t cpu;
+  };
+
+  Reading await(std::int64_t records, std::int64_t millis) const {
+    const auto deadline = Clock::now() + std::chrono::milliseconds(millis);
+    while (done_ < records && Clock::now() < deadline) std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    return {done_, Clock::now(), std::clock()};
+  }
+
+  static double peakMegabytes() {
+    std::ifstream status("/proc/self/status");
+    double kibibytes = 0;
+    for (std::string word; status >> word;) {
+      if (word == "VmHWM:") status >> kibibytes;
+    }
+    return kibibytes * 1024 / 1e6;
+  }
+
+  void print(const Reading& begin, const Reading& end) const {
+    const auto records = static_cast<double>(end.records - begin.records);
+    std::printf("{\"rate\": %.0f, \"cpu_ns\": %.1f, \"memory_mb\": %.1f, \"done\": %lld, \"sent\": %lld}\n",
+                records / std::chrono::duration<double>(end.at - begin.at).count(),
+                static_cast<double>(end.cpu - begin.cpu) / CLOCKS_PER_SEC / records * 1e9, peakMegabytes(),
+                static_cast<long long>(end.records), static_cast<long long>(sent_));
+    std::fflush(stdout);
+  }
+
+  const Arguments& arguments_;
+  const std::int64_t limit_;
+  const std::int64_t size_ = arguments_.numberOr("size", 0);
+  std::atomic<bool> isOver_ = false;
+  std::atomic<std::int64_t> sent_ = 0;  // an upper bound
+  alignas(64) std::atomic<std::int64_t> done_ = 0;
+};
+
+}  // namespace klamm::bench
