@@ -1,6 +1,7 @@
 #include "producer/accumulator.h"
 
 #include <algorithm>
+#include <bit>
 #include <string>
 
 namespace klamm::producer {
@@ -13,6 +14,10 @@ constexpr std::size_t kRecordOverhead = 36;
 /// The maximum size of a batch before compression, unless batch.size is larger. Bigger batches overflow the CPU caches
 /// and use more memory without compressing better.
 constexpr std::size_t kMaxBytesToCompress = 2'000'000;
+constexpr std::size_t kMinChunkSize = 256;
+/// A batch expires as a whole, so its last record loses the time since its first. Growth may cost one part in this many
+/// of delivery.timeout.ms.
+constexpr int kGrowthTimeDivisor = 100;
 
 std::size_t upperSize(const detail::BytesRecord& record) noexcept {
   if (!record.headers.empty()) return record::maxRecordSize(record.key, record.value, record.headers);
@@ -30,7 +35,8 @@ Accumulator::Accumulator(const ProducerSettings& settings, const Clock& clock, R
       clock_(clock),
       random_(random),
       isCompressing_(settings.compression.type != compress::CompressionType::None),
-      pool_(std::make_shared<MemoryPool>(settings.bufferMemory, settings.batchSize)) {}
+      maxBatchSize_(settings.maxBatchSize()),
+      pool_(std::make_shared<MemoryPool>(settings.bufferMemory)) {}
 
 OpenBatches* Accumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
   // The topic may have been recreated with fewer partitions since this one was chosen.
@@ -63,15 +69,19 @@ OpenBatches* Accumulator::choose(Topic& topic, const PartitionTable& table, std:
   if (!acceptsRecords() || (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition))
       [[unlikely]]
     return {};
-  const Batch* batch = tryAppend(queue, record, size, callback);
-  return batch != nullptr ? appended(queue, *batch, partition < 0, size.record, false) : Appended();
+  Batch* const batch = batchWithRoom(queue, size.record);
+  if (batch == nullptr || !batch->builder.hasMemoryFor(size.record) || !write(queue, *batch, record, size, callback))
+      [[unlikely]]
+    return {};
+  return appended(queue, *batch, partition < 0, size.record, Memory::Same);
 }
 
 Result<Accumulator::Appended> Accumulator::append(Topic& topic, std::int32_t partition,
                                                   const detail::BytesRecord& record, SendCallback& callback,
                                                   TimePoint& deadline, std::optional<unsigned> pauses) {
   Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
-  std::unique_ptr<Batch> spare;
+  const std::size_t needed = record::BatchHeader::kSize + size.record;
+  record::BatchMemory spare;
   for (;;) {
     const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
     OpenBatches* const chosen = choose(topic, table, partition);
@@ -80,72 +90,84 @@ Result<Accumulator::Appended> Accumulator::append(Topic& topic, std::int32_t par
                   "topic '" + topic.name + "' was recreated without partition " + std::to_string(partition));
     }
     OpenBatches& queue = *chosen;
+    std::size_t wanted = 0;
     {
       const SpinGuard guard(queue.lock);
       if (!admits(pauses)) [[unlikely]]
         return fail(refusal());
       if (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition) continue;
-      const Batch* batch = tryAppend(queue, record, size, callback);
-      const bool opens = batch == nullptr && spare != nullptr && &spare->queue == &queue;
-      if (opens) {
-        if (!record.timestamp) size.timestamp = clock_.wallMillis();
-        if (callback) spare->pending.makeRoom(queue.lastPending);  // may throw, so do it before queuing the batch
-        if (!pushBatch(queue, std::move(spare), pauses)) return fail(refusal());
-        batch = tryAppend(queue, record, size, callback);
+      Batch* batch = batchWithRoom(queue, size.record);
+      const bool fits = batch != nullptr && batch->builder.hasMemoryFor(size.record);
+      if (!fits && batch != nullptr && !mayExtend(*batch, size.record)) batch = nullptr;
+      if (fits || spare.capacity >= needed) {
+        const Memory memory = fits ? Memory::Same : batch != nullptr ? Memory::Extended : Memory::NewBatch;
+        if (memory == Memory::Extended) batch->builder.extend(std::move(spare));
+        if (memory == Memory::NewBatch) {
+          if (!record.timestamp) size.timestamp = clock_.wallMillis();
+          batch = openBatch(queue, std::move(spare), static_cast<bool>(callback), pauses);
+          if (batch == nullptr) return fail(refusal());
+        }
+        if (!write(queue, *batch, record, size, callback))
+          return fail(ErrorCode::MessageTooLarge, "A record must be smaller than 2 GiB.");
+        return appended(queue, *batch, partition < 0, size.record, memory);
       }
-      if (batch != nullptr) return appended(queue, *batch, partition < 0, size.record, opens);
-      if (opens) return fail(ErrorCode::MessageTooLarge, "A record must be smaller than 2 GiB.");
+      wanted = std::max(needed, chunkSize(queue, batch));
     }
-    spare.reset();  // it may belong to the previous sticky partition
-    KLAMM_TRY_ASSIGN(spare, openBatch(queue, size.record, deadline));
+    KLAMM_TRY_ASSIGN(spare, takeMemory(wanted, deadline));
   }
 }
 
 /// Estimates the batch's size on the wire.
-std::size_t Accumulator::estimatedSize(const OpenBatches& queue, const record::BatchBuilder& builder) const noexcept {
-  return isCompressing_ ? builder.estimatedSize(queue.topic.ratio.load(std::memory_order_relaxed))
-                        : builder.sizeInBytes();
+std::size_t Accumulator::estimatedSize(const Batch& batch) const noexcept {
+  return isCompressing_ ? batch.builder.estimatedSize(batch.queue.topic.ratio.load(std::memory_order_relaxed))
+                        : batch.builder.sizeInBytes();
 }
 
-Batch* Accumulator::tryAppend(OpenBatches& queue, const detail::BytesRecord& record, const Size& size,
-                              SendCallback& callback) {
+bool Accumulator::fitsBatchSize(const Batch& batch, std::size_t recordSize) const noexcept {
+  return estimatedSize(batch) + recordSize <= settings_.batchSize &&
+         batch.builder.sizeInBytes() + recordSize <= std::max(settings_.batchSize, kMaxBytesToCompress);
+}
+
+Batch* Accumulator::batchWithRoom(OpenBatches& queue, std::size_t recordSize) const noexcept {
   if (queue.batches.empty()) return nullptr;
   Batch& batch = *queue.batches.back();
   if (!batch.is(BatchState::Open)) return nullptr;  // e.g. a batch awaiting retry
+  const std::size_t limit = std::min(maxBatchSize_, queue.topic.limit.ceiling());
+  if (batch.builder.sizeInBytes() + recordSize <= limit) [[likely]]
+    return &batch;
+  return batch.builder.empty() || (limit >= settings_.batchSize && fitsBatchSize(batch, recordSize)) ? &batch : nullptr;
+}
+
+bool Accumulator::mayExtend(const Batch& batch, std::size_t recordSize) const {
+  return batch.builder.empty() || fitsBatchSize(batch, recordSize) ||
+         clock_.now() - batch.createdAt <= settings_.deliveryTimeout / kGrowthTimeDivisor;
+}
+
+bool Accumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
+                        SendCallback& callback) {
   record::BatchBuilder& builder = batch.builder;
-  if (!builder.empty() && estimatedSize(queue, builder) + size.record > settings_.batchSize) return nullptr;
-  if (builder.capacity() < builder.sizeInBytes() + size.record) [[unlikely]] {
-    if (!enlarge(batch, size.record)) return nullptr;
-  }
   // The coarse clock may lag the precise clock that timestamped the first record.
   const std::int64_t timestamp =
       record.timestamp || builder.empty() ? size.timestamp : std::max(size.timestamp, builder.baseTimestamp());
   const std::int32_t index = builder.count();
   if (callback) batch.pending.makeRoom(queue.lastPending);
   if (!builder.append(timestamp, record.key, record.value, record.headers)) [[unlikely]]
-    return nullptr;
+    return false;
   if (callback)
     batch.pending.add(std::move(callback), {timestamp, index, sizeOrNull(record.key), sizeOrNull(record.value)});
-  return &batch;
-}
-
-bool Accumulator::enlarge(Batch& batch, std::size_t recordSize) {
-  const std::size_t needed = batch.builder.sizeInBytes() + recordSize;
-  const std::size_t limit = std::max(settings_.batchSize, kMaxBytesToCompress);
-  // Growing a batch never blocks. If it exceeds buffer.memory, the next new batch waits instead.
-  if (!batch.builder.empty() && (needed > limit || pool_->available() <= 0)) return false;
-  batch.builder.moveTo(pool_->memory(std::max(needed, std::min(limit, 2 * batch.builder.capacity()))));
-  batch.lease->resize(batch.builder.capacity());
   return true;
 }
 
-bool Accumulator::pushBatch(OpenBatches& queue, std::unique_ptr<Batch> batch, std::optional<unsigned> pauses) {
+Batch* Accumulator::openBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
+                              std::optional<unsigned> pauses) {
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
     queue.lastPending = full.pending.sizeInBytes();
     if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
   }
-  queue.batches.push_back(nullptr);  // allocate first, since it may throw
+  auto batch = std::make_unique<Batch>(queue, std::move(memory), clock_.now());
+  if (hasCallback) batch->pending.makeRoom(queue.lastPending);  // may throw, so do it before queuing the batch
+  queue.batches.push_back(nullptr);                             // allocate first, since it may throw
   try {
     batch->generation = outstanding_.begin();
   } catch (...) {
@@ -157,28 +179,30 @@ bool Accumulator::pushBatch(OpenBatches& queue, std::unique_ptr<Batch> batch, st
   if (!admits(pauses)) {
     outstanding_.end(batch->generation);
     queue.batches.pop_back();
-    return false;
+    return nullptr;
   }
   batch->order = queue.nextOrder;
   batch->orderSpan = kOrderSpan;
   queue.nextOrder += kOrderSpan;
   queue.batches.back() = std::move(batch);
-  return true;
+  return queue.batches.back().get();
 }
 
-Accumulator::Appended Accumulator::appended(OpenBatches& queue, const Batch& batch, bool sticky, std::size_t bytes,
-                                            bool newBatch) {
+Accumulator::Appended Accumulator::appended(OpenBatches& queue, Batch& batch, bool sticky, std::size_t bytes,
+                                            Memory memory) {
+  const bool newBatch = memory == Memory::NewBatch;
   Appended result{.newBatch = newBatch, .queue = &queue};
-  const bool isFull = estimatedSize(queue, batch.builder) >= settings_.batchSize;
-  if (newBatch || isFull) {
-    queue.updateReady(settings_.linger, settings_.batchSize,
-                      isCompressing_ ? queue.topic.ratio.load(std::memory_order_relaxed) : 1.0F);
+  const bool fills = !batch.isFilled && estimatedSize(batch) >= settings_.batchSize;
+  if (fills || memory != Memory::Same) [[unlikely]] {
+    result.grew = batch.isFilled;
+    batch.isFilled = batch.isFilled || fills;
+    queue.updateReady(settings_);
     if (!queue.listed) list(queue);
     // Order matters: either a concurrent flush finds the queue in the inbox, or we see the flush here.
     result.readyNow =
-        isFull || queue.batches.size() > 1 || settings_.linger == Duration::zero() || (newBatch && skipsLinger());
+        fills || (newBatch && (queue.batches.size() > 1 || settings_.linger == Duration::zero() || skipsLinger()));
   }
-  if (sticky) noteSticky(queue.topic, queue, bytes, isFull || newBatch);
+  if (sticky) noteSticky(queue.topic, queue, bytes, batch.isFilled || newBatch);
   return result;
 }
 
@@ -208,12 +232,11 @@ bool Accumulator::compressFilled(OpenBatches& queue) {
   if (at == queue.batches.end()) return false;  // it has expired, or the producer was closed
   (*at)->builder = std::move(builder);
   (*at)->moveTo(BatchState::Queued);
-  (*at)->lease->resize((*at)->builder.capacity());
   return true;
 }
 
 Status Accumulator::compress(record::BatchBuilder& builder) {
-  return builder.compress(settings_.compression, [this](std::size_t bytes) { return pool_->memory(bytes); });
+  return builder.compress(settings_.compression, [this](std::size_t bytes) { return pool_->overdraw(bytes); });
 }
 
 void Accumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) {
@@ -227,19 +250,24 @@ void Accumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes
   }
 }
 
-Result<std::unique_ptr<Batch>> Accumulator::openBatch(OpenBatches& queue, std::size_t recordSize, TimePoint& deadline) {
-  const std::size_t bytes = std::max(settings_.batchSize, record::BatchHeader::kSize + recordSize);
-  Result<MemoryPool::Lease> lease = pool_->take(bytes, MemoryPool::kNoWait);
-  if (!lease && lease.error().code() == ErrorCode::BufferExhausted) {
-    if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
-    const LingerSuspension hurry(*this);
-    if (onExhausted_) onExhausted_();
-    lease = pool_->take(bytes, deadline);
-  }
-  if (!lease) return fail(std::move(lease).error());
-  record::BatchMemory memory = pool_->memory(bytes);
-  lease->resize(memory.capacity);  // a reused chunk may be larger
-  return std::make_unique<Batch>(queue, std::move(memory), *std::move(lease), clock_.now());
+/// Doubles a batch's memory up to batch.size, and then adds batch.size at a time. While there is plenty of memory, a
+/// new batch starts with as much as the last one needed.
+std::size_t Accumulator::chunkSize(const OpenBatches& queue, const Batch* batch) const {
+  if (!settings_.adaptsBatchSize) return settings_.batchSize;
+  std::size_t size = batch != nullptr ? batch->builder.sizeInBytes() : queue.lastSize;
+  if (batch == nullptr && size > kMinChunkSize &&
+      2 * pool_->available() < static_cast<std::int64_t>(settings_.bufferMemory))
+    size = 0;
+  return std::min({std::bit_ceil(std::max(size, kMinChunkSize)), settings_.batchSize, settings_.bufferMemory});
+}
+
+Result<record::BatchMemory> Accumulator::takeMemory(std::size_t bytes, TimePoint& deadline) {
+  Result<record::BatchMemory> memory = pool_->take(bytes, MemoryPool::kNoWait);
+  if (memory || memory.error().code() != ErrorCode::BufferExhausted) return memory;
+  if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
+  const LingerSuspension hurry(*this);
+  if (onExhausted_) onExhausted_();
+  return pool_->take(bytes, deadline);
 }
 
 void Accumulator::list(OpenBatches& queue) noexcept {

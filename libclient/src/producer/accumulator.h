@@ -19,10 +19,13 @@
 namespace klamm::producer {
 
 /// The application's half of the producer. append() locks one partition, writes the record into its open batch and
-/// returns. It can block only when it needs memory from the pool for a new batch.
+/// returns. It can block only when it needs memory from the pool.
 ///
 ///     threads --append--> queue of a partition: [full][full][open]        sender takes from the left
 ///                           \-- newly non-empty queues --> inbox --> sender
+///
+/// A batch is ready at batch.size. If that key is not set, the batch stays open until the sender takes it or it reaches
+/// its topic's BatchLimit. It then takes its memory in chunks as it fills, and no record is moved.
 ///
 /// Threading: any thread.
 class Accumulator {
@@ -32,6 +35,7 @@ class Accumulator {
   struct Appended {
     bool newBatch = false;  ///< a batch was opened
     bool readyNow = false;  ///< a batch can be sent without lingering
+    bool grew = false;      ///< a batch that was already ready took more memory
     OpenBatches* queue = nullptr;
   };
   /// Appends a record. A `partition` of -1 selects the topic's sticky partition. Moves from `callback` only on success.
@@ -42,7 +46,7 @@ class Accumulator {
                                         SendCallback& callback, TimePoint& deadline,
                                         std::optional<unsigned> pauses = {});
   static constexpr TimePoint kNoDeadlineYet = TimePoint::min();
-  /// The fast path of append(). If no open batch has room, does nothing and returns a null queue.
+  /// The fast path of append(). If the record needs more memory, does nothing and returns a null queue.
   [[nodiscard]] Appended appendToOpen(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
                                       SendCallback& callback);
 
@@ -99,20 +103,26 @@ class Accumulator {
     std::int64_t timestamp;
     std::size_t record;
   };
-  /// Returns the batch that received the record, or null if no open batch has room.
-  [[nodiscard]] Batch* tryAppend(OpenBatches& queue, const detail::BytesRecord& record, const Size& size,
-                                 SendCallback& callback) KLAMM_REQUIRES(queue.lock);
-  [[nodiscard]] std::size_t estimatedSize(const OpenBatches& queue, const record::BatchBuilder& builder) const noexcept;
-  /// Grows an open batch. Returns false if it has reached the maximum size or the pool is empty.
-  [[nodiscard]] bool enlarge(Batch& batch, std::size_t recordSize);
-  /// Returns false if the accumulator no longer accepts records.
-  [[nodiscard]] bool pushBatch(OpenBatches& queue, std::unique_ptr<Batch> batch, std::optional<unsigned> pauses)
+  /// Returns the open batch if the record does not make it too large, or null. The batch may need more memory.
+  [[nodiscard]] Batch* batchWithRoom(OpenBatches& queue, std::size_t recordSize) const noexcept
       KLAMM_REQUIRES(queue.lock);
-  [[nodiscard]] Appended appended(OpenBatches& queue, const Batch& batch, bool sticky, std::size_t bytes, bool newBatch)
+  /// Returns true if the batch stays within batch.size with this record.
+  [[nodiscard]] bool fitsBatchSize(const Batch& batch, std::size_t recordSize) const noexcept;
+  [[nodiscard]] bool mayExtend(const Batch& batch, std::size_t recordSize) const;
+  /// Encodes the record into a batch that has the memory. Returns false if the record is too large for any batch.
+  [[nodiscard]] static bool write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
+                                  SendCallback& callback) KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] std::size_t estimatedSize(const Batch& batch) const noexcept;
+  /// Adds an empty batch to the queue. Returns null if the accumulator no longer accepts records.
+  [[nodiscard]] Batch* openBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
+                                 std::optional<unsigned> pauses) KLAMM_REQUIRES(queue.lock);
+  enum class Memory : std::uint8_t { Same, Extended, NewBatch };
+  [[nodiscard]] Appended appended(OpenBatches& queue, Batch& batch, bool sticky, std::size_t bytes, Memory memory)
       KLAMM_REQUIRES(queue.lock);
   void noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) KLAMM_REQUIRES(queue.lock);
-  [[nodiscard]] Result<std::unique_ptr<Batch>> openBatch(OpenBatches& queue, std::size_t recordSize,
-                                                         TimePoint& deadline);
+  /// Returns how much memory to take for `batch`, or for a new batch if that is null.
+  [[nodiscard]] std::size_t chunkSize(const OpenBatches& queue, const Batch* batch) const KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] Result<record::BatchMemory> takeMemory(std::size_t bytes, TimePoint& deadline);
   [[nodiscard]] bool admits(std::optional<unsigned> pauses) const noexcept {
     return acceptsRecords() && (!pauses || *pauses == pauseCount());
   }
@@ -124,6 +134,7 @@ class Accumulator {
   const Clock& clock_;
   Random& random_;
   const bool isCompressing_;
+  const std::size_t maxBatchSize_;
   std::atomic<int> waiting_ = 0;  ///< full batches waiting for compression
   TopicTable topics_;
   Outstanding outstanding_;

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,7 +15,6 @@
 #include "base/logging.h"
 #include "base/state_table.h"
 #include "base/uuid.h"
-#include "producer/memory_pool.h"
 #include "producer/pending_records.h"
 #include "record/batch_builder.h"
 
@@ -55,7 +55,7 @@ class ScopedCount {
 enum class BatchState : std::uint8_t { Open, Compressing, Queued, InFlight, Recalled, Done };
 
 ///     Open               -> Compressing   an application thread borrows the builder of a full batch
-///     Open, Compressing  -> Queued        the batch is part of a split, or the builder is back
+///     Open, Compressing  -> Queued        the batch is about to be split or is a part, or the builder is back
 ///     Open, Queued       -> InFlight      the sender drains it
 ///     InFlight           -> Recalled      an earlier batch is retried; if not yet written, this one is left out
 ///     InFlight, Recalled -> Queued        it returns to its queue, ahead of newer batches
@@ -76,24 +76,23 @@ inline constexpr auto kBatchStates = [] {
 /// the sequence fields. `builder` and `encoded` belong to the thread that drives the sender. Any thread may read the
 /// state.
 struct Batch {
-  Batch(OpenBatches& inQueue, record::BatchMemory memory, MemoryPool::Lease withLease, TimePoint now)
-      : queue(inQueue),
-        builder(std::move(memory)),
-        lease(std::make_shared<MemoryPool::Lease>(std::move(withLease))),
-        createdAt(now) {}
+  Batch(OpenBatches& inQueue, record::BatchMemory memory, TimePoint now)
+      : queue(inQueue), builder(std::move(memory)), createdAt(now) {}
 
   OpenBatches& queue;
   record::BatchBuilder builder;
-  std::shared_ptr<MemoryPool::Lease> lease;  ///< shared with the encoded bytes
+  bool isFilled = false;  ///< it has reached batch.size
   PendingRecords pending = {};
   TimePoint createdAt;
   std::uint64_t order = 0;  ///< position within the partition; gaps leave room for splitting
   std::uint64_t orderSpan = 1;
   std::uint64_t generation = 0;  ///< for flush()
 
-  Buffer encoded = {};
-  std::int32_t count = 0;  ///< record count; set when drained
-  std::size_t size = 0;    ///< actual or estimated size of `encoded`; set when drained
+  Parts encoded = {};
+  std::int32_t count = 0;     ///< record count; set when drained
+  std::size_t size = 0;       ///< actual or estimated size of `encoded`; set when drained
+  std::size_t plainSize = 0;  ///< size without compression; set when drained
+  bool isGrown = false;       ///< it has more records than batch.size allows; set when drained
   ProducerIdentity identity = {};
   std::int32_t baseSequence = record::kNoSequence;
   std::uint64_t number = 0;  ///< index among the partition's sequenced batches
@@ -101,10 +100,13 @@ struct Batch {
   std::int32_t encodedSequence = record::kNoSequence;
   bool sequenceReset = false;  ///< an epoch bump has given it a new sequence
   bool maybeWritten = false;   ///< an earlier attempt of this sequence may have been stored
+  /// If this is a part of a grown batch that may have been stored, the last sequence of that batch.
+  std::optional<std::int32_t> wholeEnd = {};
   ScopedCount awaitsCompression = {};
   std::int32_t attempts = 0;
   std::int32_t markerWaits = 0;  ///< attempts that only waited for the previous transaction; not limited by `retries`
   Error lastFailure = {};        ///< the reason for the last retry
+  TimePoint drainedAt = {};
   TimePoint retryAt = {};
   std::int32_t attemptedLeaderEpoch = -1;
   Uuid topicId = {};  ///< the topic id used in the last attempt

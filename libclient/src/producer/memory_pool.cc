@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
+#include <new>
 
 namespace klamm::producer {
 namespace {
@@ -13,45 +15,41 @@ namespace {
 constexpr std::size_t kFreeBytesToWake = std::size_t{512} * 1024;
 /// Waiters also poll at this interval, in case the wakeup threshold is never reached.
 constexpr Duration kRecheckInterval = Millis(5);
-/// How many of the newest free chunks to search for a fit. Without batching there are many small chunks.
+/// How many of the newest free chunks to search for a fit.
 constexpr std::ptrdiff_t kMaxChunksSearched = 64;
 
 }  // namespace
 
-MemoryPool::Lease& MemoryPool::Lease::operator=(Lease&& other) noexcept {
-  if (this != &other) {
-    release();
-    pool_ = std::move(other.pool_);
-    bytes_ = std::exchange(other.bytes_, 0);
+Result<record::BatchMemory> MemoryPool::take(std::size_t bytes, TimePoint deadline) {
+  Chunk chunk;
+  {
+    const MutexLock lock(mutex_);
+    KLAMM_TRY(reserve(bytes, deadline));
+    chunk = reuse(bytes);
   }
-  return *this;
+  return lend(std::move(chunk));
 }
 
-void MemoryPool::Lease::resize(std::size_t bytes) noexcept {
-  if (pool_ == nullptr || bytes == bytes_) return;
-  const MutexLock lock(pool_->mutex_);
-  pool_->available_ += static_cast<std::int64_t>(bytes_) - static_cast<std::int64_t>(bytes);
-  bytes_ = bytes;
-  pool_->grantInOrder();
+record::BatchMemory MemoryPool::overdraw(std::size_t bytes) {
+  Chunk chunk;
+  {
+    const MutexLock lock(mutex_);
+    available_ -= static_cast<std::int64_t>(bytes);
+    chunk = reuse(bytes);
+  }
+  return lend(std::move(chunk));
 }
 
-void MemoryPool::Lease::release() noexcept {
-  if (pool_ != nullptr && bytes_ != 0) pool_->give(bytes_);
-  pool_.reset();
-  bytes_ = 0;
-}
-
-Result<MemoryPool::Lease> MemoryPool::take(std::size_t bytes, TimePoint deadline) {
+Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   if (bytes > capacity_) {
     return fail(ErrorCode::MessageTooLarge,
                 fmt::format("The record needs {} bytes; buffer.memory is {}.", bytes, capacity_));
   }
   Waiter self{static_cast<std::int64_t>(bytes)};
-  const MutexLock lock(mutex_);
   if (closed_) return fail(ErrorCode::Closed, "the producer was closed");
   if (waiters_.empty() && available_ >= self.bytes) {
     available_ -= self.bytes;
-    return Lease(shared_from_this(), bytes);
+    return {};
   }
   if (deadline == kNoWait) return fail(ErrorCode::BufferExhausted, "buffer.memory is full");
   waiters_.push_back(&self);
@@ -60,7 +58,7 @@ Result<MemoryPool::Lease> MemoryPool::take(std::size_t bytes, TimePoint deadline
     if (!self.wake.waitUntil(mutex_, std::min(deadline, now + kRecheckInterval), ended)) grantInOrder();
   }
   if (!ended()) grantInOrder();  // earlier waiters may be queued only because nothing has woken them yet
-  if (self.granted) return Lease(shared_from_this(), bytes);
+  if (self.granted) return {};
   waiters_.erase(std::find(waiters_.begin(), waiters_.end(), &self));
   grantInOrder();  // the next waiter may need less
   if (closed_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
@@ -68,23 +66,28 @@ Result<MemoryPool::Lease> MemoryPool::take(std::size_t bytes, TimePoint deadline
               fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes));
 }
 
-record::BatchMemory MemoryPool::memory(std::size_t bytes) {
-  bytes = std::max(bytes, chunkSize_);
-  Chunk chunk;
-  {
-    const MutexLock lock(mutex_);
-    const auto fits = [bytes](const Chunk& one) { return one.capacity >= bytes && one.capacity / 2 < bytes; };
-    const auto end = std::next(chunks_.rbegin(), std::min(std::ssize(chunks_), kMaxChunksSearched));
-    const auto last = std::find_if(chunks_.rbegin(), end, fits);
-    if (last != end) {
-      chunk = std::move(*last);
-      chunks_.erase(std::next(last).base());
-      unused_ -= chunk.capacity;
-    } else {
-      makeRoom();
-    }
+MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
+  std::vector<Chunk>& similar = chunks_[std::bit_width(bytes)];
+  const auto end = std::next(similar.rbegin(), std::min(std::ssize(similar), kMaxChunksSearched));
+  const auto last = std::find_if(similar.rbegin(), end, [bytes](const Chunk& one) { return one.capacity >= bytes; });
+  if (last == end) {
+    makeRoom();
+    return {.capacity = bytes};
   }
-  if (chunk.bytes == nullptr) chunk = {std::unique_ptr<std::byte[]>(new std::byte[bytes]), bytes};
+  Chunk chunk = std::move(*last);
+  similar.erase(std::next(last).base());
+  unused_ -= chunk.capacity;
+  available_ -= static_cast<std::int64_t>(chunk.capacity - bytes);
+  return chunk;
+}
+
+record::BatchMemory MemoryPool::lend(Chunk chunk) {
+  try {
+    if (chunk.bytes == nullptr) chunk.bytes.reset(new std::byte[chunk.capacity]);
+  } catch (const std::bad_alloc&) {
+    recycle(nullptr, chunk.capacity);
+    throw;
+  }
   auto giveBack = [pool = shared_from_this(), capacity = chunk.capacity](std::byte* used) noexcept {
     pool->recycle(used, capacity);
   };
@@ -112,28 +115,26 @@ std::size_t MemoryPool::waiting() const {
   return waiters_.size();
 }
 
-void MemoryPool::give(std::size_t bytes) noexcept {
-  const MutexLock lock(mutex_);
-  available_ += static_cast<std::int64_t>(bytes);
-  if (available_ >= static_cast<std::int64_t>(std::min(kFreeBytesToWake, capacity_ / 16))) grantInOrder();
-}
-
 void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
   Chunk chunk{std::unique_ptr<std::byte[]>(bytes), capacity};
   const MutexLock lock(mutex_);
+  available_ += static_cast<std::int64_t>(capacity);
   // Used and cached memory together must not exceed buffer.memory.
-  if (closed_ || static_cast<std::int64_t>(unused_ + capacity) > available_) return;
+  const bool keeps = bytes != nullptr && !closed_ && static_cast<std::int64_t>(unused_ + capacity) <= available_;
+  if (available_ >= static_cast<std::int64_t>(std::min(kFreeBytesToWake, capacity_ / 16))) grantInOrder();
+  if (!keeps) return;
   try {
-    chunks_.push_back(std::move(chunk));
+    chunks_[std::bit_width(capacity)].push_back(std::move(chunk));
     unused_ += capacity;
   } catch (const std::bad_alloc&) {  // free the chunk instead
   }
 }
 
-void MemoryPool::makeRoom() {
-  auto kept = chunks_.begin();
-  while (kept != chunks_.end() && static_cast<std::int64_t>(unused_) > available_) unused_ -= (kept++)->capacity;
-  chunks_.erase(chunks_.begin(), kept);
+void MemoryPool::makeRoom() noexcept {
+  const auto isOver = [this]() KLAMM_REQUIRES(mutex_) { return static_cast<std::int64_t>(unused_) > available_; };
+  for (auto similar = chunks_.rbegin(); similar != chunks_.rend() && isOver(); ++similar) {
+    for (; !similar->empty() && isOver(); similar->pop_back()) unused_ -= similar->back().capacity;
+  }
 }
 
 void MemoryPool::grantInOrder() {

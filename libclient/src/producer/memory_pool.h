@@ -1,6 +1,7 @@
 #pragma once
 // Enforces buffer.memory and recycles batch memory.
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -19,38 +20,19 @@ namespace klamm::producer {
 ///
 ///     buffer.memory = 100, in use 90:   A needs 30 -> waits;  B needs 5 -> waits after A;  25 are freed -> A, then B
 ///
-/// A batch's memory counts as used until it has a response and the socket has released its bytes; see Lease.
+/// A batch's memory counts as used until it has a response and the socket has released its bytes.
 /// Threading: any thread.
 class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
  public:
-  /// Bytes borrowed from a pool and returned on destruction. Threading: value type.
-  class Lease {
-   public:
-    Lease() noexcept = default;
-    Lease(std::shared_ptr<MemoryPool> pool, std::size_t bytes) noexcept : pool_(std::move(pool)), bytes_(bytes) {}
-    Lease(Lease&& other) noexcept : pool_(std::move(other.pool_)), bytes_(std::exchange(other.bytes_, 0)) {}
-    Lease& operator=(Lease&& other) noexcept;
-    ~Lease() { release(); }
-    [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
-    /// Changes the leased size without blocking. A batch that compresses well grows beyond its initial size, then
-    /// shrinks when it is compressed.
-    void resize(std::size_t bytes) noexcept;
-    void release() noexcept;
-
-   private:
-    std::shared_ptr<MemoryPool> pool_;
-    std::size_t bytes_ = 0;
-  };
-
-  MemoryPool(std::size_t capacity, std::size_t chunkSize)
-      : capacity_(capacity), chunkSize_(chunkSize), available_(static_cast<std::int64_t>(capacity)) {}
+  explicit MemoryPool(std::size_t capacity) : capacity_(capacity), available_(static_cast<std::int64_t>(capacity)) {}
 
   static constexpr TimePoint kNoWait = TimePoint::min();
-  /// Leases `bytes`, waiting until `deadline` if necessary. kNoWait or a past deadline does not wait. Fails with
-  /// BufferExhausted on timeout, MessageTooLarge if `bytes` exceeds the capacity, and Closed after close().
-  [[nodiscard]] Result<Lease> take(std::size_t bytes, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
-  /// Returns at least `bytes` of memory, which is recycled automatically. Reuses the most recently freed chunk first.
-  [[nodiscard]] record::BatchMemory memory(std::size_t bytes) KLAMM_EXCLUDES(mutex_);
+  /// Returns at least `bytes` of memory, which counts as used until its last owner releases it. Reuses the most
+  /// recently freed chunk first. Waits until `deadline` if necessary; kNoWait or a past deadline does not wait. Fails
+  /// with BufferExhausted on timeout, MessageTooLarge if `bytes` exceeds the capacity, and Closed after close().
+  [[nodiscard]] Result<record::BatchMemory> take(std::size_t bytes, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  /// Like take(), but exceeds the capacity instead of waiting. For a copy of a batch whose memory is about to be freed.
+  [[nodiscard]] record::BatchMemory overdraw(std::size_t bytes) KLAMM_EXCLUDES(mutex_);
   /// Fails all current and future waits.
   void close() KLAMM_EXCLUDES(mutex_);
 
@@ -70,20 +52,23 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
     std::unique_ptr<std::byte[]> bytes = {};
     std::size_t capacity = 0;
   };
-  void give(std::size_t bytes) noexcept KLAMM_EXCLUDES(mutex_);
+  /// Counts `bytes` as used, waiting until `deadline` if necessary.
+  [[nodiscard]] Status reserve(std::size_t bytes, TimePoint deadline) KLAMM_REQUIRES(mutex_);
+  /// Returns a free chunk for `bytes` that are already counted. If there is none, the chunk has no memory yet.
+  [[nodiscard]] Chunk reuse(std::size_t bytes) noexcept KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] record::BatchMemory lend(Chunk chunk) KLAMM_EXCLUDES(mutex_);
   void recycle(std::byte* bytes, std::size_t capacity) noexcept KLAMM_EXCLUDES(mutex_);
-  /// Frees the oldest unused chunks until unused plus leased bytes fit in the capacity.
-  void makeRoom() KLAMM_REQUIRES(mutex_);
+  /// Frees unused chunks, the largest first, until unused plus used bytes fit in the capacity.
+  void makeRoom() noexcept KLAMM_REQUIRES(mutex_);
   void grantInOrder() KLAMM_REQUIRES(mutex_);
 
   const std::size_t capacity_;
-  const std::size_t chunkSize_;
   mutable Mutex mutex_;
   std::int64_t available_ KLAMM_GUARDED_BY(mutex_);
   bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
   std::deque<Waiter*> waiters_ KLAMM_GUARDED_BY(mutex_);
-  std::vector<Chunk> chunks_ KLAMM_GUARDED_BY(mutex_);
-  std::size_t unused_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< total size of the free chunks
+  std::array<std::vector<Chunk>, 65> chunks_ KLAMM_GUARDED_BY(mutex_);  ///< by the bit width of their capacity
+  std::size_t unused_ KLAMM_GUARDED_BY(mutex_) = 0;                     ///< total size of the free chunks
 };
 
 }  // namespace klamm::producer

@@ -24,6 +24,15 @@ constexpr std::int64_t kTouchMillis = 1000;
 /// Enough buffered data to keep a nearby broker busy while mostly staying in the CPU caches.
 constexpr std::int64_t kBackpressureBytes = std::int64_t{4} * 1024 * 1024;
 
+/// Returns how much buffered data makes send() wait for a busy broker. Grown batches need enough to fill each broker's
+/// requests twice: once in flight and once queued.
+std::int64_t backpressureBytes(const ProducerSettings& settings, std::size_t brokers) noexcept {
+  const std::size_t grown =
+      settings.growsBatches() ? 2 * brokers * std::min<std::size_t>(settings.maxInFlight, 64) * settings.maxBatchSize()
+                              : 0;
+  return std::max(kBackpressureBytes, static_cast<std::int64_t>(grown));
+}
+
 /// Returns Kafka's default partition for a keyed record.
 std::int32_t partitionOfKey(BytesView key, const PartitionTable& table) noexcept {
   return toPositive(murmur2(key)) % static_cast<std::int32_t>(table.queues.size());
@@ -127,6 +136,7 @@ Accumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& r
   const Result<Accumulator::Appended> appended = append(record, callback, pauses);
   if (appended) {
     if (appended->newBatch || appended->readyNow) afterAppend(*appended);
+    if (appended->grew && sendsOnCaller_) applyBackpressure(*appended->queue);
     return {};
   }
   Error error = failure();
@@ -266,9 +276,11 @@ void NetworkProducer::touch(Topic& topic) {
 }
 
 void NetworkProducer::applyBackpressure(const OpenBatches& queue) {
-  if (!queue.awaitsResponse() || settings_.maxBlock < BrokerFlow::kMaxWait || client_->loop().runsHere()) return;
+  BrokerFlow* const flow = queue.hints.broker.load();
+  if (flow == nullptr || !flow->isFull() || settings_.maxBlock < BrokerFlow::kMaxWait || client_->loop().runsHere())
+    return;
   const auto used = static_cast<std::int64_t>(settings_.bufferMemory) - accumulator_.pool().available();
-  if (used > kBackpressureBytes) static_cast<void>(queue.hints.broker.load()->awaitResponses());
+  if (used > backpressureBytes(settings_, sender_.brokerCount())) static_cast<void>(flow->awaitResponses());
 }
 
 [[gnu::noinline]] void NetworkProducer::afterAppend(const Accumulator::Appended& appended) noexcept {

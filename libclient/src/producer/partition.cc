@@ -1,19 +1,28 @@
 #include "producer/partition.h"
 
+#include "producer/topic.h"
+
 namespace klamm::producer {
 
-void OpenBatches::updateReady(Duration linger, std::size_t batchSize, float ratio) {
-  length.store(static_cast<std::uint32_t>(batches.size()), std::memory_order_relaxed);
+void OpenBatches::updateReady(const ProducerSettings& settings) {
+  const float ratio = topic.ratio.load(std::memory_order_relaxed);
+  std::size_t backlog = batches.size();
   std::int64_t at = kNever;
   if (!batches.empty()) {
     const Batch& first = *batches.front();
+    const std::size_t size = first.encoded.empty() ? first.builder.estimatedSize(ratio) : first.size;
     if (first.inRetry())
       at = first.retryAt.time_since_epoch().count();
-    else if (batches.size() > 1 || first.builder.estimatedSize(ratio) >= batchSize)
+    else if (batches.size() > 1 || size >= settings.batchSize)
       at = 0;
     else
-      at = (first.createdAt + linger).time_since_epoch().count();
+      at = (first.createdAt + settings.linger).time_since_epoch().count();
+    if (settings.growsBatches()) {  // assumes that the batches in between are as large as the first
+      backlog += (batches.size() - 1) * (size / settings.batchSize) +
+                 batches.back()->builder.estimatedSize(ratio) / settings.batchSize;
+    }
   }
+  length.store(static_cast<std::uint32_t>(backlog), std::memory_order_relaxed);
   // Sequentially consistent with BrokerFlow::isFull(), so a thread that fills a batch and one that frees a slot cannot
   // both miss each other.
   readyAt.store(at);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/clock.h"
@@ -13,6 +14,7 @@
 #include "producer/batch.h"
 #include "producer/broker_flow.h"
 #include "producer/sequences.h"
+#include "producer/settings.h"
 #include "producer/spin_lock.h"
 
 namespace klamm::producer {
@@ -47,13 +49,14 @@ struct OpenBatches {
   std::size_t stickyBytes KLAMM_GUARDED_BY(lock) = 0;  ///< bytes appended since this became the sticky partition
   std::uint64_t nextOrder KLAMM_GUARDED_BY(lock) = 0;
   std::size_t lastPending KLAMM_GUARDED_BY(lock) = 0;  ///< size of the last batch's callbacks, as a hint for the next
+  std::size_t lastSize KLAMM_GUARDED_BY(lock) = 0;     ///< size of the last batch, as a hint for the next
   bool listed KLAMM_GUARDED_BY(lock) = false;          ///< known to the sender
   OpenBatches* nextListed = nullptr;                   ///< link in the accumulator's inbox; guarded by the inbox lock
 
   static constexpr std::int64_t kNever = INT64_MAX;
   /// When the first batch may be sent, in steady clock nanoseconds. kNever if the queue is empty.
   std::atomic<std::int64_t> readyAt = kNever;
-  std::atomic<std::uint32_t> length = 0;
+  std::atomic<std::uint32_t> length = 0;  ///< the backlog, in batches of batch.size
   LeaderHints hints;
 
   /// Returns true if the broker is at its in-flight limit. Its next response will drive the sender.
@@ -62,9 +65,18 @@ struct OpenBatches {
     return flow != nullptr && flow->isFull();
   }
   /// Recomputes readyAt and length.
-  void updateReady(Duration linger, std::size_t batchSize, float ratio) KLAMM_REQUIRES(lock);
+  void updateReady(const ProducerSettings& settings) KLAMM_REQUIRES(lock);
   /// Inserts a batch by its order, so a retry precedes newer batches. If this throws, the caller keeps the batch.
   void insertInOrder(std::unique_ptr<Batch>&& batch) KLAMM_REQUIRES(lock);
+};
+
+/// A wait until the leader has replicated its log up to `end`. Threading: value type.
+struct ReplicationWait {
+  std::uint64_t order = 0;  ///< of the batch that waits
+  client::NodeId leader = -1;
+  std::int32_t leaderEpoch = -1;
+  std::int64_t end = -1;    ///< the leader's log end offset; -1 until known
+  TimePoint lookUpAt = {};  ///< max() while a lookup is in flight
 };
 
 /// A partition's leader and its in-flight batches. Threading: guarded by the sender's lock.
@@ -72,6 +84,10 @@ struct PartitionSendState {
   client::NodeId leader = -1;
   std::int32_t leaderEpoch = -1;
   std::size_t inFlight = 0;
+  bool isLastAlone = false;  ///< no batch may follow the last one until it has a response
+  bool wasDrained = false;   ///< the queue has had its turn, and goes to the end of the line
+  TimePoint acknowledgedAt = TimePoint::min();
+  std::optional<ReplicationWait> wait = {};  ///< nothing is sent while this is set
   PartitionSequences sequences = {};
   std::uint64_t transaction = 0;  ///< the last v1 transaction that the partition was added to
 };

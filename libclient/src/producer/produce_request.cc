@@ -3,15 +3,6 @@
 #include <map>
 
 namespace klamm::producer {
-namespace {
-
-/// Keeps a batch's lease alive as long as its bytes.
-struct CountedBytes {
-  Buffer bytes;
-  std::shared_ptr<MemoryPool::Lease> lease;
-};
-
-}  // namespace
 
 Status encodeBatch(Batch& batch, Accumulator& accumulator) {
   const ProducerSettings& settings = accumulator.settings();
@@ -26,13 +17,9 @@ Status encodeBatch(Batch& batch, Accumulator& accumulator) {
     Topic& topic = batch.queue.topic;
     const bool compresses = settings.compression.type != compress::CompressionType::None;
     batch.awaitsCompression.reset();
-    if (compresses && !batch.builder.isCompressed() && batch.count > 0) {
-      KLAMM_TRY(accumulator.compress(batch.builder));
-      if (batch.lease.use_count() == 1)
-        batch.lease->resize(batch.builder.capacity());  // the parts of a split batch share one lease
-    }
+    if (compresses && !batch.builder.isCompressed() && batch.count > 0) KLAMM_TRY(accumulator.compress(batch.builder));
     if (topic.resetRatio.exchange(false, std::memory_order_relaxed)) topic.compressionRatio.reset();
-    KLAMM_TRY_ASSIGN(batch.encoded, batch.builder.close(fields, compresses ? &topic.compressionRatio : nullptr));
+    KLAMM_TRY_ASSIGN(batch.encoded, batch.builder.closeInParts(fields, compresses ? &topic.compressionRatio : nullptr));
     if (compresses) topic.ratio.store(topic.compressionRatio.estimate(), std::memory_order_relaxed);
   } else if (rewrite) {
     batch.encoded =
@@ -43,11 +30,6 @@ Status encodeBatch(Batch& batch, Accumulator& accumulator) {
   batch.encodedIdentity = batch.identity;
   batch.encodedSequence = batch.baseSequence;
   batch.size = batch.encoded.size();
-  // The bytes count against buffer.memory as long as anything, such as a slow socket, holds them.
-  const BytesView view = batch.encoded.view();
-  const auto counted = std::make_shared<CountedBytes>();
-  *counted = {std::move(batch.encoded), batch.lease};
-  batch.encoded = Buffer(counted, view);
   return {};
 }
 
@@ -70,7 +52,7 @@ protocol::ProduceRequest buildProduceRequest(std::span<const std::unique_ptr<Bat
     }
     auto& partition = produce.topicData[place->second].partitionData.emplace_back();
     partition.index = batch->queue.partition;
-    partition.records = Parts(batch->encoded);
+    partition.records = batch->encoded;
   }
   return produce;
 }

@@ -19,6 +19,7 @@
 #include "producer/split.h"
 #include "producer/transaction_driver.h"
 #include "protocol/00_produce.h"
+#include "protocol/02_list_offsets.h"
 #include "protocol/22_init_producer_id.h"
 
 namespace klamm::producer {
@@ -31,6 +32,8 @@ namespace klamm::producer {
 /// A partition's batches are sent in record order, and a retry goes ahead of newer batches. With idempotence, the
 /// broker rejects a batch that overtakes another, and an acknowledgement is held until all earlier batches of its
 /// partition have a result. With one request in flight, no batch can overtake.
+///
+/// A grown batch must be as safe as one of batch.size; sender_splits.cc has the rules for that.
 ///
 /// The sender calls TransactionDriver directly instead of returning actions, because the order of these calls matters.
 /// A SendPermit is valid only if it is taken after the queues are collected. A failed batch must be reported to the
@@ -51,7 +54,7 @@ class Sender {
     BrokerFlow flow = {};
     TimePoint lastDrained;
     std::vector<OpenBatches*> ready = {};
-    std::size_t turn = 0;  ///< which queue was first in the last request
+    std::size_t turn = 0;  ///< the index in `ready` at which the next request starts
   };
   /// Batches in flight to one broker.
   struct Request {
@@ -70,12 +73,19 @@ class Sender {
       return sum;
     }
   };
+  /// A ListOffsets request for a ReplicationWait.
+  struct Lookup {
+    OpenBatches* queue = nullptr;
+    client::NodeId leader = -1;
+    protocol::ListOffsetsRequest request = {};
+  };
   using Completions = std::vector<Completion>;
   /// Work for the driver. Events add to it.
   struct Actions {
     std::set<const Topic*> topicsInUse = {};              ///< keep these topics in the metadata
     std::string metadataUpdate = {};                      ///< if not empty, refresh the metadata for this reason
     std::vector<std::shared_ptr<Request>> requests = {};  ///< encode and send these in order; from drain() only
+    std::vector<Lookup> lookups = {};                     ///< send these; from drain() only
     bool needsProducerId = false;                         ///< send InitProducerId; from drain() only
     Completions completions = {};                         ///< run these callbacks in order; never from drain()
   };
@@ -91,6 +101,7 @@ class Sender {
   /// Completes or requeues the request's batches.
   void onResponse(Request& request, const Result<protocol::ProduceResponse>& result, Actions& actions);
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions);
+  void onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions);
   /// Removes the batches with the given indexes from the request. The next tick() fails them.
   void onEncodingFailed(Request& request, std::vector<std::pair<std::size_t, Error>> failures);
   /// Records that there was no memory to send the request. Any response to it is ignored.
@@ -105,6 +116,7 @@ class Sender {
   /// they have taken its callbacks.
   [[nodiscard]] std::optional<Completion> takeRemaining(const Error& error);
 
+  [[nodiscard]] std::size_t brokerCount() const noexcept { return nodes_.size(); }
   [[nodiscard]] const SendMetrics& metrics() const noexcept { return metrics_; }
 
  private:
@@ -116,13 +128,17 @@ class Sender {
   void refreshActive();
   [[nodiscard]] bool isInTransaction(OpenBatches& queue);
   TimePoint examine(OpenBatches& queue, TimePoint now, bool hurry, Actions& actions);
-  [[nodiscard]] bool isEmpty(OpenBatches& queue);
+  /// Returns true if the queue leaves `active_`, because it is empty or has had its turn.
+  [[nodiscard]] bool leavesLine(OpenBatches& queue);
   TimePoint fillRequests(Node& node, TimePoint now, Actions& actions);
-  [[nodiscard]] std::shared_ptr<Request> nextRequest(Node& node, TimePoint now);
-  [[nodiscard]] std::unique_ptr<Batch> drainFirst(OpenBatches& queue, std::size_t room, bool isFirst, TimePoint now);
-  /// Returns true if the queue may start a request. While the window is full, a small batch that can still grow must
-  /// wait.
-  [[nodiscard]] bool mayStartRequest(const Node& node, OpenBatches& queue) const;
+  [[nodiscard]] std::shared_ptr<Request> nextRequest(Node& node, TimePoint now, TimePoint& next);
+  /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `room` prevents that.
+  [[nodiscard]] bool drainFirst(OpenBatches& queue, Request& request, std::size_t room, TimePoint now);
+  [[nodiscard]] bool mayDrainFirst(OpenBatches& queue, TimePoint now) const KLAMM_REQUIRES(queue.lock);
+  void onDrained(Batch& batch, TimePoint now);
+  /// Returns true if the queue may start a request. A batch that can still grow waits while the window of small
+  /// requests is full, and briefly after another request. Lowers `next` to the end of such a brief wait.
+  [[nodiscard]] bool mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now, TimePoint& next) const;
   [[nodiscard]] bool isMuted(const OpenBatches& queue) const;
   [[nodiscard]] std::size_t inFlightLimit(const Node& node, TimePoint now, TimePoint& next) const;
   void markSlow(Node& node, bool sent, TimePoint now);
@@ -134,9 +150,6 @@ class Sender {
   void retryUnsent(Actions& actions);
   void measure(const Request& request);
   void readResponse(Request& request, const protocol::ProduceResponse& response, Actions& actions);
-  [[nodiscard]] std::unique_ptr<Batch>* findBatch(Request& request,
-                                                  const protocol::ProduceResponse::TopicProduceResponse& topic,
-                                                  std::int32_t partition) const;
   void settleBatch(std::unique_ptr<Batch>&& batch,
                    const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
                    Actions& actions);
@@ -144,13 +157,13 @@ class Sender {
   void decide(std::unique_ptr<Batch>& batch,
               const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
               Actions& actions);
+  void noteAccepted(const Batch& batch);
   void succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions);
   void releaseHeld(Actions& actions);
   void failBatch(Batch& batch, Error error, bool maybeWritten, Actions& actions);
   /// Ends the batch and takes its callbacks.
   [[nodiscard]] Completion finishWith(Batch& batch, Error error) noexcept;
   void retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& actions);
-  [[nodiscard]] bool split(std::unique_ptr<Batch>& batch);
   void requeue(std::unique_ptr<Batch>&& batch);
   /// Makes drain() see batches that have returned to the queue.
   void noteReturned(OpenBatches& queue) KLAMM_REQUIRES(queue.lock);
@@ -164,6 +177,22 @@ class Sender {
   [[nodiscard]] Error describe(const Batch& batch, const Error& error) const;
   [[nodiscard]] Duration backoff(std::int32_t attempts);
 
+  // sender_splits.cc: keeps large batches from failing, duplicating or reordering records.
+  /// Sets the size fields of a batch that has never been sent.
+  void weigh(Batch& batch) const noexcept;
+  [[nodiscard]] bool goesAlone(const Batch& batch, TimePoint now) const noexcept;
+  /// Splits the queue's first batch, which has never been sent, to the size that its topic allows.
+  void cutFirst(OpenBatches& queue, Batch& first);
+  /// Splits a rejected batch if smaller ones may be accepted. Returns true if it did.
+  [[nodiscard]] bool splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error);
+  /// Queues the parts of `whole`. Returns their number, or 0 if it cannot be split.
+  [[nodiscard]] std::size_t split(Batch& whole, std::size_t limit);
+  void beginWait(std::unique_ptr<Batch>&& part, const Error& error, Actions& actions);
+  TimePoint continueWait(OpenBatches& queue, TimePoint now, Actions& actions);
+  /// Returns the part that the queue's ReplicationWait is for, or null if it has expired.
+  [[nodiscard]] Batch* waitingPart(OpenBatches& queue);
+  void succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& actions);
+
   Accumulator& accumulator_;
   const ProducerSettings& settings_;
   const client::NetworkClient& network_;
@@ -172,7 +201,7 @@ class Sender {
   const Log log_;
   TransactionDriver* const transactions_;  ///< null without transactional.id
 
-  std::vector<OpenBatches*> active_;  ///< non-empty queues
+  std::vector<OpenBatches*> active_;  ///< non-empty queues; those that have waited longest come first
   std::unordered_map<client::NodeId, std::unique_ptr<Node>> nodes_;
   std::vector<Node*> readyNodes_;
   std::vector<std::shared_ptr<Request>> inFlight_;

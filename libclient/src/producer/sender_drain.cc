@@ -10,8 +10,9 @@
 namespace klamm::producer {
 namespace {
 
-/// Approximate size of a Produce request without its batches. A request always has at least one batch, however large.
-constexpr std::size_t kRequestOverhead = 512;
+/// While a request is in flight, a batch that can still grow waits this long after it, or until linger.ms has passed.
+/// Otherwise a fast application would fill the broker's slots with small batches, and then wait a whole round trip.
+constexpr Millis kGrowthPause{1};
 constexpr std::int16_t kLastVersionByName = protocol::versions::produce_request::topic_data::kName.last;
 /// The first Produce version that implies transactions v2.
 constexpr std::int16_t kFirstVersionOfV2 = 12;
@@ -31,7 +32,10 @@ Sender::Sender(Accumulator& accumulator, const client::NetworkClient& network, c
 
 TimePoint Sender::drain(TimePoint now, Actions& actions) {
   TimePoint next = TimePoint::max();
-  for (Node* node : readyNodes_) node->ready.clear();
+  for (Node* node : readyNodes_) {
+    node->ready.clear();
+    node->turn = 0;
+  }
   readyNodes_.clear();
   if (settings_.idempotent && !fatal_) idempotence_.settle();
   refreshActive();
@@ -48,8 +52,8 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
 
 void Sender::refreshActive() {
   accumulator_.takeInbox(active_);
-  std::erase_if(active_,
-                [this](OpenBatches* queue) { return queue->readyAt.load() == OpenBatches::kNever && isEmpty(*queue); });
+  if (std::erase_if(active_, [this](OpenBatches* queue) { return leavesLine(*queue); }) > 0)
+    accumulator_.takeInbox(active_);
   if (transactions_ == nullptr || active_.empty()) return;
   // The transaction cannot end while we hold the lock, because its queued batches cannot complete.
   permit_ = transactions_->permit();
@@ -64,10 +68,14 @@ bool Sender::isInTransaction(OpenBatches& queue) {
   return true;
 }
 
-bool Sender::isEmpty(OpenBatches& queue) {
+bool Sender::leavesLine(OpenBatches& queue) {
+  const bool hadTurn = std::exchange(stateOf(queue).wasDrained, false);
+  if (!hadTurn && queue.readyAt.load() != OpenBatches::kNever) return false;
   const SpinGuard guard(queue.lock);
-  if (!queue.batches.empty()) return false;
-  queue.listed = false;
+  if (queue.batches.empty())
+    queue.listed = false;
+  else
+    accumulator_.list(queue);
   return true;
 }
 
@@ -78,21 +86,24 @@ TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions
     actions.metadataUpdate = "a partition with records to send has no leader";
     return TimePoint::max();  // a metadata update will drive again
   }
+  if (stateOf(queue).wait) return continueWait(queue, now, actions);
   if (isMuted(queue)) return TimePoint::max();  // the response will drive again
   if (transactions_ != nullptr && !isInTransaction(queue))
     return TimePoint::max();  // the coordinator's response will drive again
-  const TimePoint next = readyAt > now ? readyAt : TimePoint::max();
-  if (readyAt > now && !hurry) return next;
   std::unique_ptr<Node>& node = nodes_[stateOf(queue).leader];
   if (node == nullptr) node = std::make_unique<Node>(stateOf(queue).leader, settings_.maxInFlight, now);
-  queue.hints.broker.store(&node->flow);
+  // A broker without a free slot needs no timer: its next response will drive again.
+  const TimePoint next = readyAt > now && node->inFlight < settings_.maxInFlight ? readyAt : TimePoint::max();
+  if (readyAt > now && !hurry) return next;
+  if (queue.hints.broker.load() != &node->flow) queue.hints.broker.store(&node->flow);
   if (node->ready.empty()) readyNodes_.push_back(node.get());
   node->ready.push_back(&queue);
   return next;  // a batch in backoff waits even during a flush
 }
 
 bool Sender::isMuted(const OpenBatches& queue) const {
-  return settings_.maxInFlight == 1 && stateOf(queue).inFlight > 0;
+  const PartitionSendState& state = stateOf(queue);
+  return state.inFlight > 0 && (settings_.maxInFlight == 1 || state.isLastAlone);
 }
 
 std::size_t Sender::inFlightLimit(const Node& node, TimePoint now, TimePoint& next) const {
@@ -116,9 +127,10 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
   while (node.inFlight < limit) {
     makeRoom(inFlight_, 1);
     makeRoom(actions.requests, 1);
-    auto request = nextRequest(node, now);
+    auto request = nextRequest(node, now, next);
     if (request == nullptr) break;
     sent = true;
+    node.lastDrained = now;
     ++node.inFlight;
     if (request->bytes() < RequestWindow::kSmall) request->smallInFlight = ++node.smallInFlight;
     inFlight_.push_back(request);
@@ -130,34 +142,30 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
 }
 
 void Sender::markSlow(Node& node, bool sent, TimePoint now) {
-  if (sent) node.lastDrained = now;
   if (settings_.availabilityTimeout == Duration::zero()) return;
   const bool slow = !sent && now - node.lastDrained > settings_.availabilityTimeout;
   for (OpenBatches* queue : node.ready) queue->hints.slow.store(slow, std::memory_order_relaxed);
 }
 
-std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now) {
-  auto request = std::make_shared<Request>();
-  request->batches.reserve(node.ready.size());
-  std::size_t size = kRequestOverhead;
-  std::size_t first = node.turn++;
-  // A queue that may not start a request joins another queue's request. Otherwise its batch keeps growing until the
-  // next response.
-  for (std::size_t held = 0; !mayStartRequest(node, *node.ready[first % node.ready.size()]); ++first) {
-    if (++held == node.ready.size()) return nullptr;
+std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, TimePoint& next) {
+  const std::size_t count = node.ready.size();
+  // A queue that may not start a request joins another queue's request. Otherwise its batch keeps growing.
+  for (std::size_t held = 0; !mayStartRequest(node, *node.ready[node.turn % count], now, next); ++node.turn) {
+    if (++held == count) return nullptr;
   }
+  auto request = std::make_shared<Request>();
+  request->batches.reserve(count);
   if (settings_.idempotent) {  // nothing may throw once `request` is the only owner of a batch
     for (OpenBatches* queue : node.ready) makeRoom(stateOf(*queue).sequences.inFlight, 1);
   }
-  for (std::size_t i = 0; i < node.ready.size(); ++i) {
-    OpenBatches& queue = *node.ready[(first + i) % node.ready.size()];
-    const bool isFirst = request->batches.empty();
-    if (!isFirst && size >= settings_.maxRequestSize) break;
-    const std::size_t room = settings_.maxRequestSize > size ? settings_.maxRequestSize - size : 0;
-    auto batch = drainFirst(queue, room, isFirst, now);
-    if (batch == nullptr) continue;
-    size += batch->size;
-    request->batches.push_back(std::move(batch));
+  // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
+  std::size_t size = kRequestOverhead;
+  for (const std::size_t end = node.turn + count; node.turn < end; ++node.turn) {
+    const std::size_t before = request->batches.size();
+    const std::size_t room =
+        before == 0 ? SIZE_MAX : settings_.maxRequestSize - std::min(size, settings_.maxRequestSize);
+    if (!drainFirst(*node.ready[node.turn % count], *request, room, now)) break;
+    if (request->batches.size() > before) size += request->batches.back()->size;
   }
   if (request->batches.empty()) return nullptr;
   request->node = &node;
@@ -172,45 +180,71 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now) 
   return request;
 }
 
-bool Sender::mayStartRequest(const Node& node, OpenBatches& queue) const {
-  if (node.smallInFlight < node.window.size() || accumulator_.skipsLinger()) return true;
+bool Sender::mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now, TimePoint& next) const {
+  const bool isWindowFull = node.smallInFlight >= node.window.size();
+  const bool pauses = settings_.growsBatches() && node.inFlight > 0 && now < node.lastDrained + kGrowthPause;
+  if ((!isWindowFull && !pauses) || accumulator_.skipsLinger()) return true;
   const SpinGuard guard(queue.lock);
   if (queue.batches.size() != 1) return !queue.batches.empty();
   const Batch& only = *queue.batches.front();
-  return !only.is(BatchState::Open) || only.inRetry() ||
-         only.builder.estimatedSize(queue.topic.ratio.load(std::memory_order_relaxed)) >=
-             std::min(settings_.batchSize, RequestWindow::kSmall);
+  if (!only.is(BatchState::Open) || only.inRetry()) return true;
+  if (const TimePoint lingers = only.createdAt + settings_.linger; pauses && now < lingers) {
+    next = std::min({next, lingers, node.lastDrained + kGrowthPause});
+    return false;
+  }
+  return !isWindowFull || only.builder.estimatedSize(queue.topic.ratio.load(std::memory_order_relaxed)) >=
+                              std::min(settings_.batchSize, RequestWindow::kSmall);
 }
 
-std::unique_ptr<Batch> Sender::drainFirst(OpenBatches& queue, std::size_t room, bool isFirst, TimePoint now) {
-  if (isMuted(queue)) return nullptr;
-  std::unique_ptr<Batch> batch;
-  {
-    const SpinGuard guard(queue.lock);
-    if (queue.batches.empty()) return nullptr;
-    Batch& front = *queue.batches.front();
-    if (front.is(BatchState::Compressing)) return nullptr;  // the compressing thread will drive again
-    const float ratio = queue.topic.ratio.load(std::memory_order_relaxed);
-    if (front.inRetry() ? front.retryAt > now
-                        : TimePoint(Duration(queue.readyAt.load())) > now && !accumulator_.skipsLinger()) {
-      return nullptr;
-    }
-    if (settings_.idempotent && !idempotence_.mayDrain(stateOf(queue).sequences, front)) return nullptr;
-    const std::size_t size = front.encoded.empty() ? front.builder.estimatedSize(ratio) : front.size;
-    if (!isFirst && size > room) return nullptr;
-    batch = std::move(queue.batches.front());
-    queue.batches.pop_front();
-    batch->count = batch->recordCount();
-    batch->size = size;
-    batch->moveTo(BatchState::InFlight);
-    queue.lastPending = std::max(batch->pending.sizeInBytes(), queue.lastPending / 2);
-    queue.updateReady(settings_.linger, settings_.batchSize, ratio);
+bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now) const {
+  if (queue.batches.empty()) return false;
+  const Batch& first = *queue.batches.front();
+  if (first.is(BatchState::Compressing)) return false;  // the compressing thread will drive again
+  if (first.inRetry() ? first.retryAt > now
+                      : TimePoint(Duration(queue.readyAt.load())) > now && !accumulator_.skipsLinger()) {
+    return false;
   }
-  ++stateOf(queue).inFlight;
-  if (settings_.idempotent) idempotence_.onDrain(stateOf(queue).sequences, *batch);
-  batch->attemptedLeaderEpoch = stateOf(queue).leaderEpoch;
-  batch->topicId = queue.topic.id;
-  return batch;
+  return !settings_.idempotent || idempotence_.mayDrain(stateOf(queue).sequences, first);
+}
+
+bool Sender::drainFirst(OpenBatches& queue, Request& request, std::size_t room, TimePoint now) {
+  if (isMuted(queue)) return true;
+  for (bool mayCut = settings_.growsBatches();; mayCut = false) {
+    Batch* first = nullptr;
+    {
+      const SpinGuard guard(queue.lock);
+      if (!mayDrainFirst(queue, now)) return true;
+      first = queue.batches.front().get();
+      const bool isNew = first->encoded.empty();
+      if (isNew) weigh(*first);
+      if (!mayCut || !isNew || !first->isGrown || first->plainSize <= queue.topic.limit.allowed()) {
+        if (first->size > room) return false;
+        request.batches.push_back(std::move(queue.batches.front()));
+        queue.batches.pop_front();
+        first->count = first->recordCount();
+        first->moveTo(BatchState::InFlight);
+        queue.lastPending = std::max(first->pending.sizeInBytes(), queue.lastPending / 2);
+        queue.lastSize = first->plainSize;
+        queue.updateReady(settings_);
+        break;
+      }
+      if (first->is(BatchState::Open)) first->moveTo(BatchState::Queued);
+    }
+    cutFirst(queue, *first);
+  }
+  onDrained(*request.batches.back(), now);
+  return true;
+}
+
+void Sender::onDrained(Batch& batch, TimePoint now) {
+  PartitionSendState& state = stateOf(batch.queue);
+  ++state.inFlight;
+  state.wasDrained = true;
+  state.isLastAlone = goesAlone(batch, now);
+  if (settings_.idempotent) idempotence_.onDrain(state.sequences, batch);
+  batch.drainedAt = now;
+  batch.attemptedLeaderEpoch = state.leaderEpoch;
+  batch.topicId = batch.queue.topic.id;
 }
 
 void Sender::onEncodingFailed(Request& request, std::vector<std::pair<std::size_t, Error>> failures) {

@@ -53,12 +53,14 @@ void SenderDriver::driveOnce() {
   {
     const MutexLock lock(mutex_);
     next = sender_.drain(now, drained_);
+    brokerCount_.store(sender_.brokerCount(), std::memory_order_relaxed);
   }
   updateMetadata(drained_);
   for (auto& request : drained_.requests) {
     if (request != nullptr) submit(std::exchange(request, nullptr));
   }
   drained_.requests.clear();
+  for (; !drained_.lookups.empty(); drained_.lookups.pop_back()) lookUp(drained_.lookups.back());
   if (drained_.needsProducerId) requestProducerId();
   drained_.needsProducerId = false;
   if (transactions_ != nullptr) next = std::min(next, transactions_->drive());
@@ -147,6 +149,17 @@ void SenderDriver::requestProducerId() {
                   handle([&](Sender::Actions& actions) {
                     const MutexLock lock(mutex_);
                     sender_.onProducerId(result, actions);
+                  });
+                });
+}
+
+void SenderDriver::lookUp(const Sender::Lookup& lookup) {
+  network_.send(lookup.leader, client::Channel::General, protocol::ListOffsetsRequest(lookup.request),
+                {.timeout = settings_.requestTimeout},
+                [this, queue = lookup.queue](Result<protocol::ListOffsetsResponse> result) {
+                  handle([&](Sender::Actions& actions) {
+                    const MutexLock lock(mutex_);
+                    sender_.onLookup(*queue, result, actions);
                   });
                 });
 }

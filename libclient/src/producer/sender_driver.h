@@ -34,6 +34,8 @@ class SenderDriver {
   void failRemaining(const Error& error);
   /// Logs the failure of a record that has no callback, if it is the first.
   void reportUnobserved(std::string_view topic, const Error& error) noexcept;
+  /// Returns the number of brokers that have had records to send.
+  [[nodiscard]] std::size_t brokerCount() const noexcept { return brokerCount_.load(std::memory_order_relaxed); }
 
   // See Sender.
   void tick();
@@ -52,6 +54,7 @@ class SenderDriver {
   void encodeAndSend(const std::shared_ptr<Sender::Request>& request);
   void onResponse(Sender::Request& request, const Result<protocol::ProduceResponse>& result);
   void requestProducerId();
+  void lookUp(const Sender::Lookup& lookup);
   void applyLeaderHints(const protocol::ProduceResponse& response);
   void runCallbacks(Completion& completion) KLAMM_EXCLUDES(mutex_);
 
@@ -64,6 +67,7 @@ class SenderDriver {
   const WakeAt wakeAt_;
   TransactionDriver* const transactions_;  ///< null without transactional.id
   std::atomic<std::uint32_t> driveRequests_ = 0;
+  std::atomic<std::size_t> brokerCount_ = 0;
   std::atomic<bool> loggedUnobserved_ = false;
 
   mutable Mutex mutex_;

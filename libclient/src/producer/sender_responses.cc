@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
-#include <new>
+#include <tuple>
 
 #include "base/backoff.h"
 #include "client/cause.h"
@@ -34,6 +34,33 @@ Error transportError(const Error& error) {
 bool hasUnfinishedBatchBefore(const PartitionSendState& state, std::uint64_t order) {
   return !state.sequences.inFlight.empty() && state.sequences.inFlight.front()->order < order;
 }
+
+/// Finds a request's batches by partition. A request may have thousands, and the response may list them in any order.
+class BatchIndex {
+ public:
+  BatchIndex(Sender::Request& request, bool byId) {
+    entries_.reserve(request.batches.size());
+    for (auto& batch : request.batches) {
+      const OpenBatches& queue = batch->queue;
+      entries_.emplace_back(
+          Key{queue.partition, byId ? batch->topicId : Uuid(), byId ? "" : std::string_view(queue.topic.name)}, &batch);
+    }
+    std::sort(entries_.begin(), entries_.end());
+  }
+
+  /// Returns null if the request has no such batch, or no longer has it.
+  [[nodiscard]] std::unique_ptr<Batch>* find(const ProduceResponse::TopicProduceResponse& topic,
+                                             std::int32_t partition) const {
+    const Key key{partition, topic.name.empty() ? topic.topicId : Uuid(), topic.name};
+    const auto at =
+        std::partition_point(entries_.begin(), entries_.end(), [&key](const auto& entry) { return entry.first < key; });
+    return at != entries_.end() && at->first == key && *at->second != nullptr ? at->second : nullptr;
+  }
+
+ private:
+  using Key = std::tuple<std::int32_t, Uuid, std::string_view>;
+  std::vector<std::pair<Key, std::unique_ptr<Batch>*>> entries_;
+};
 
 }  // namespace
 
@@ -91,9 +118,10 @@ void Sender::readResponse(Request& request, const ProduceResponse& response, Act
     for (auto& batch : request.batches) settleBatch(std::move(batch), {.baseOffset = -1}, {}, actions);
     return;
   }
+  const BatchIndex index(request, !response.responses.empty() && response.responses.front().name.empty());
   for (const auto& topic : response.responses) {
     for (const auto& partitionResponse : topic.partitionResponses) {
-      std::unique_ptr<Batch>* batch = findBatch(request, topic, partitionResponse.index);
+      std::unique_ptr<Batch>* batch = index.find(topic, partitionResponse.index);
       if (batch == nullptr) {
         log_.warn("broker {} returned a partition that was not in the request: '{}'-{}", request.node->id, topic.name,
                   partitionResponse.index);
@@ -118,15 +146,6 @@ void Sender::readResponse(Request& request, const ProduceResponse& response, Act
   }
 }
 
-std::unique_ptr<Batch>* Sender::findBatch(Request& request, const ProduceResponse::TopicProduceResponse& topic,
-                                          std::int32_t partition) const {
-  for (auto& batch : request.batches) {
-    if (batch == nullptr || batch->queue.partition != partition) continue;
-    if (topic.name.empty() ? batch->topicId == topic.topicId : batch->queue.topic.name == topic.name) return &batch;
-  }
-  return nullptr;
-}
-
 void Sender::settleBatch(std::unique_ptr<Batch>&& batch,
                          const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
                          Actions& actions) {
@@ -145,11 +164,15 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
   if (reaction == client::Reaction::Accept) {
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
+    noteAccepted(*batch);
     return succeed(*batch, error ? -1 : partitionResponse.baseOffset, partitionResponse.logAppendTimeMs, actions);
   }
   if (reaction == client::Reaction::RefreshMetadata)
     actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
-  if (code == ErrorCode::MessageTooLarge && batch->count > 1 && split(batch)) return;
+  if (code == ErrorCode::RequestTimedOut) queue.topic.limit.onTimeout();
+  if (splitRejected(batch, code)) return;
+  if (code == ErrorCode::OutOfOrderSequenceNumber && IdempotentState::isStoredInWhole(stateOf(queue).sequences, *batch))
+    return beginWait(std::move(batch), error, actions);
   const bool inTime = clock_.now() - batch->createdAt < settings_.deliveryTimeout;
   const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
                                                                       partitionResponse.logStartOffset)
@@ -162,6 +185,15 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
   failBatch(*batch, describe(*batch, error), retriable, actions);
   actions.completions.back().recordErrors = std::move(recordErrors);
+}
+
+void Sender::noteAccepted(const Batch& batch) {
+  if (!settings_.growsBatches()) return;
+  const TimePoint now = clock_.now();
+  const double share = std::chrono::duration<double>(now - batch.drainedAt) / settings_.requestTimeout;
+  batch.queue.topic.limit.onAccepted(batch.plainSize, share, now);
+  stateOf(batch.queue).acknowledgedAt = now;
+  if (batch.wholeEnd) IdempotentState::forgetWhole(stateOf(batch.queue).sequences, batch);
 }
 
 void Sender::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions) {
@@ -259,27 +291,8 @@ void Sender::requeue(std::unique_ptr<Batch>&& batch) {
 }
 
 void Sender::noteReturned(OpenBatches& queue) {
-  queue.updateReady(settings_.linger, settings_.batchSize, queue.topic.ratio.load(std::memory_order_relaxed));
+  queue.updateReady(settings_);
   if (!queue.listed) accumulator_.list(queue);
-}
-
-bool Sender::split(std::unique_ptr<Batch>& batch) {
-  OpenBatches& queue = batch->queue;
-  std::vector<Batch*> parts;
-  try {
-    parts = splitBatch(*batch, settings_.batchSize);
-  } catch (const std::bad_alloc&) {  // no memory for a copy of its records, so the batch fails
-  }
-  if (parts.empty()) return false;
-  log_.warn("{}-{}: a batch of {} records ({} bytes) is too large for the broker; splitting it into {}",
-            queue.topic.name, queue.partition, batch->count, batch->size, parts.size());
-  queue.topic.resetRatio.store(true, std::memory_order_relaxed);
-  accumulator_.outstanding().addParts(batch->generation, parts.size() - 1);
-  if (settings_.idempotent) idempotence_.replace(stateOf(queue).sequences, *batch, parts);
-  batch.reset();
-  const SpinGuard guard(queue.lock);
-  noteReturned(queue);
-  return true;
 }
 
 void Sender::tick(Actions& actions) {
@@ -342,7 +355,7 @@ std::unique_ptr<Batch> Sender::failFirst(OpenBatches& queue, Error error, Action
   failBatch(*queue.batches.front(), std::move(error), queue.batches.front()->hasSequence(), actions);
   std::unique_ptr<Batch> failed = std::move(queue.batches.front());
   queue.batches.pop_front();
-  queue.updateReady(settings_.linger, settings_.batchSize, queue.topic.ratio.load(std::memory_order_relaxed));
+  queue.updateReady(settings_);
   return failed;
 }
 

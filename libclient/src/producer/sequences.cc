@@ -140,7 +140,20 @@ void IdempotentState::recallLaterBatches(PartitionSequences& partition, const Ba
 
 void IdempotentState::onNewTopic(PartitionSequences& partition) {
   partition.ackedProducerId = record::kNoProducerId;
+  for (Batch* batch : partition.inFlight) batch->wholeEnd.reset();
   if (!transactional_ && partition.identity.valid()) requestBump(partition);
+}
+
+bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
+  if (!part.wholeEnd || partition.unresolved || partition.rewrite || part.identity != partition.identity) return false;
+  return partition.isNext(part.baseSequence) ||
+         (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
+}
+
+void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {
+  for (Batch* other : partition.inFlight) {
+    if (other->number == part.number) other->wholeEnd.reset();
+  }
 }
 
 void IdempotentState::replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts) {
@@ -199,6 +212,7 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
     batch->baseSequence = partition.next;
     batch->sequenceReset = true;
     batch->maybeWritten = false;
+    batch->wholeEnd.reset();
     batch->number = partition.numbered++;
     partition.next = record::incrementSequence(partition.next, batch->count);
   }

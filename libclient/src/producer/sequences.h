@@ -96,6 +96,11 @@ class IdempotentState {
   /// any first sequence, so the next batch goes alone. Without transactions, the partition also restarts at the next
   /// epoch. Batches that may be written keep their sequences, because a request by name can reach either topic.
   void onNewTopic(PartitionSequences& partition);
+  /// Returns true if OutOfOrderSequenceNumber for this part can only mean that the leader has the whole batch: the
+  /// leader has every earlier sequence, and yet it expects another one.
+  [[nodiscard]] static bool isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept;
+  /// Records that the batch from which `part` came was not stored.
+  static void forgetWhole(PartitionSequences& partition, const Batch& part) noexcept;
   /// Replaces a split batch with its parts.
   void replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts);
 

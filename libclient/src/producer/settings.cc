@@ -98,9 +98,16 @@ compress::Compression compressionOf(const Config& config) {
 
 }  // namespace
 
+std::size_t ProducerSettings::maxBatchSize() const noexcept {
+  constexpr std::size_t usualLimit = 1'000'000;  // below the default max.message.bytes of every Kafka release
+  if (!growsBatches() || maxRequestSize < batchSize + kRequestOverhead) return batchSize;
+  return std::min(usualLimit, maxRequestSize - kRequestOverhead);
+}
+
 Result<ProducerSettings> producerSettings(const Config& config, const Log& log) {
   ProducerSettings settings;
   settings.batchSize = static_cast<std::size_t>(config.get(key::batchSize, kProducer));
+  settings.adaptsBatchSize = !config.has(key::batchSize.name);
   settings.linger = config.get(key::lingerMs, kProducer);
   settings.bufferMemory = static_cast<std::size_t>(config.get(key::bufferMemory, kProducer));
   settings.maxBlock = config.get(key::maxBlockMs, kProducer);

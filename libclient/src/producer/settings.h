@@ -15,9 +15,15 @@
 
 namespace klamm::producer {
 
+/// Approximate size of a Produce request without its batches. A request always has at least one batch, however large.
+inline constexpr std::size_t kRequestOverhead = 512;
+
 /// Defaults are Kafka's. Threading: value type.
 struct ProducerSettings {
-  std::size_t batchSize = 16384;
+  static constexpr std::size_t kDefaultBatchSize = 16384;
+
+  std::size_t batchSize = kDefaultBatchSize;
+  bool adaptsBatchSize = false;  ///< batch.size is not set, so a batch takes memory as it fills and may grow
   Duration linger = std::chrono::milliseconds(5);
   std::size_t bufferMemory = std::size_t{32} << 20;
   Duration maxBlock = std::chrono::minutes(1);
@@ -38,6 +44,11 @@ struct ProducerSettings {
   bool ignoreKeys = false;
   Duration availabilityTimeout = {};  ///< if zero, slow brokers are never skipped
   bool roundRobin = false;            ///< partitioner.class named Kafka's RoundRobinPartitioner
+
+  /// Returns true if a batch that waits may exceed batchSize. With acks=0 we would never learn that one was too large.
+  [[nodiscard]] bool growsBatches() const noexcept { return adaptsBatchSize && acks != Acks::None; }
+  /// Returns the size up to which a batch grows, in bytes before compression.
+  [[nodiscard]] std::size_t maxBatchSize() const noexcept;
 };
 
 /// Parses the settings and applies Kafka's rules for combinations of keys. Fails with InvalidClientConfig.

@@ -14,8 +14,7 @@ namespace {
 constexpr std::size_t kUnlimitedSize = std::numeric_limits<std::int32_t>::max();
 
 std::unique_ptr<Batch> newPart(const Batch& whole) {
-  auto part = std::make_unique<Batch>(whole.queue, record::BatchMemory(), MemoryPool::Lease(), whole.createdAt);
-  part->lease = whole.lease;
+  auto part = std::make_unique<Batch>(whole.queue, record::BatchMemory(), whole.createdAt);
   part->generation = whole.generation;
   part->moveTo(BatchState::Queued);
   part->topicId = whole.topicId;
@@ -40,6 +39,7 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
     part->number = whole.number;
     part->sequenceReset = whole.sequenceReset;
     part->maybeWritten = whole.maybeWritten;
+    if (whole.maybeWritten && (whole.isGrown || whole.wholeEnd)) part->wholeEnd = whole.lastSequence();
     if (whole.hasSequence()) {
       part->baseSequence = sequence;
       sequence = record::incrementSequence(sequence, part->count);
@@ -68,10 +68,12 @@ std::vector<Batch*> enqueue(Batch& whole, std::vector<std::unique_ptr<Batch>> ow
 
 }  // namespace
 
-std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit) {
+std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, Accumulator& accumulator) {
   std::vector<std::unique_ptr<Batch>> parts;
-  const auto view = record::RecordBatchView::parse(whole.encoded);
-  if (!view || whole.count < 2) return {};
+  const auto view =
+      record::RecordBatchView::parse(whole.encoded.empty() ? whole.builder.copy(accumulator.settings().compression.type)
+                                                           : record::joined(whole.encoded));
+  if (!view || view->header().count < 2) return {};
   auto reader = view->records(kUnlimitedSize);
   if (!reader) return {};
   // Produce at least two parts, even if batch.size exceeds the broker's limit.
@@ -83,7 +85,13 @@ std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit) {
     for (const record::RecordHeader& header : record.headers) headers.push_back(header);
     const std::size_t size = static_cast<std::size_t>(record.sizeInBytes);
     if (parts.empty() || !parts.back()->builder.hasRoomFor(size, limit)) parts.push_back(newPart(whole));
-    if (!parts.back()->builder.append(record.timestamp, record.key, record.value, headers)) return {};
+    record::BatchBuilder& builder = parts.back()->builder;
+    const std::size_t needed = record::maxRecordSize(record.key, record.value, headers);
+    if (!builder.hasMemoryFor(needed)) {
+      const std::size_t chunk = std::min(limit, ProducerSettings::kDefaultBatchSize);
+      builder.extend(accumulator.pool().overdraw(std::max(chunk, record::BatchHeader::kSize + needed)));
+    }
+    if (!builder.append(record.timestamp, record.key, record.value, headers)) return {};
   }
   if (!reader->status() || parts.size() < 2) return {};
   return enqueue(whole, std::move(parts));

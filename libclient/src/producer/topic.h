@@ -19,6 +19,7 @@
 #include "base/random.h"
 #include "base/uuid.h"
 #include "client/metadata.h"
+#include "producer/batch_limit.h"
 #include "producer/partition.h"
 #include "record/batch_builder.h"
 
@@ -73,6 +74,7 @@ struct Topic {
   std::atomic<float> ratio = 1.0F;                     ///< how well the records compress
   std::atomic<bool> resetRatio = false;                ///< a batch was too large in spite of its estimate
   std::atomic<std::int64_t> touchedAt = 0;             ///< wall clock milliseconds of the last Metadata::touch
+  BatchLimit limit;
 
   Uuid id = {};
   std::uint64_t metadataVersion = 0;

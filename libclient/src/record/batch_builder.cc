@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
 
 namespace klamm::record {
 namespace {
@@ -21,6 +22,33 @@ std::int16_t attributesOf(const BatchFields& fields) noexcept {
   if (fields.control) attributes |= BatchHeader::kControlFlag;
   return static_cast<std::int16_t>(attributes);
 }
+
+/// Writes `header`, with the CRC of the whole batch, to `to`. The first of `batch` starts there.
+void storeWithCrc(BatchHeader header, std::byte* to, const Parts& batch) noexcept {
+  header.store(to);
+  const std::vector<Part>& parts = batch.list();
+  header.crc = computeCrc(*std::get_if<Buffer>(&parts.front()));
+  for (std::size_t at = 1; at < parts.size(); ++at) header.crc = crc32c(*std::get_if<Buffer>(&parts[at]), header.crc);
+  header.store(to);
+}
+
+/// Lends this thread's scratch memory for a scope. Taking it out of the thread's slot makes it safe to block meanwhile:
+/// simulated threads share thread-local storage.
+class Scratch {
+ public:
+  explicit Scratch(std::vector<std::byte>& slot) noexcept : bytes(std::exchange(slot, {})), slot_(slot) {}
+  Scratch(const Scratch&) = delete;
+  Scratch& operator=(const Scratch&) = delete;
+  ~Scratch() {
+    constexpr std::size_t kept = 4 << 20;
+    if (bytes.capacity() <= kept) slot_ = std::move(bytes);
+  }
+
+  std::vector<std::byte> bytes;
+
+ private:
+  std::vector<std::byte>& slot_;
+};
 
 }  // namespace
 
@@ -48,15 +76,35 @@ std::size_t maxRecordSize(const std::optional<BytesView>& key, const std::option
 std::byte* BatchBuilder::grow(std::size_t needed) {
   const std::size_t larger =
       std::min(std::max({needed, memory_.capacity * 2, kMinMemory}), kMaxBatchSize + BatchHeader::kLogOverhead);
-  moveTo(BatchMemory::allocate(larger));
+  BatchMemory memory = BatchMemory::allocate(larger);
+  copyRecords(memory.bytes.get());
+  use(std::move(memory));
   return memory_.bytes.get() + size_;
 }
 
-void BatchBuilder::moveTo(BatchMemory memory) noexcept {
-  if (count_ != 0)
-    std::memcpy(memory.bytes.get() + BatchHeader::kSize, memory_.bytes.get() + BatchHeader::kSize,
-                size_ - BatchHeader::kSize);
+void BatchBuilder::use(BatchMemory memory) noexcept {
   memory_ = std::move(memory);
+  filled_.clear();
+  start_ = 0;
+}
+
+void BatchBuilder::extend(BatchMemory memory) {
+  if (count_ == 0) return use(std::move(memory));
+  filled_.emplace_back(memory_.bytes, BytesView(memory_.bytes.get(), size_ - start_));
+  memory_ = std::move(memory);
+  start_ = size_;
+}
+
+void BatchBuilder::copyRecords(std::byte* batch) const noexcept {
+  if (count_ == 0) return;
+  std::size_t at = BatchHeader::kSize;
+  const auto copyFrom = [&](BytesView bytes, bool hasHeader) {
+    if (hasHeader) bytes = bytes.subspan(BatchHeader::kSize);
+    std::memcpy(batch + at, bytes.data(), bytes.size());
+    at += bytes.size();
+  };
+  for (const Buffer& bytes : filled_) copyFrom(bytes, &bytes == filled_.data());
+  copyFrom({memory_.bytes.get(), size_ - start_}, filled_.empty());
 }
 
 bool BatchBuilder::appendControl(std::int64_t timestamp, ControlRecordType type, BytesView value) {
@@ -64,39 +112,42 @@ bool BatchBuilder::appendControl(std::int64_t timestamp, ControlRecordType type,
 }
 
 std::size_t BatchBuilder::compressedSize(float ratio) const noexcept {
-  if (isCompressed_) return size_;
+  if (isCompressed()) return size_;
   const auto records = static_cast<float>(size_ - BatchHeader::kSize);
   return BatchHeader::kSize + static_cast<std::size_t>(records * ratio * kSafetyFactor);
 }
 
 Status BatchBuilder::compress(Compression how, const MemorySource& source) {
-  thread_local std::vector<std::byte> spare;
-  // Move the buffer out of `spare` while it is in use. `source` may block, and simulated threads share thread-local
-  // storage.
-  std::vector<std::byte> compressed = std::exchange(spare, {});
-  compressed.clear();
-  const BytesView records(memory_.bytes.get() + BatchHeader::kSize, size_ - BatchHeader::kSize);
-  KLAMM_TRY(compress::compress(how, records, compressed));
-  const std::size_t size = BatchHeader::kSize + compressed.size();
-  if (source || size > memory_.capacity) {
-    BatchMemory memory = source ? source(size) : BatchMemory::allocate(size);
-    memory_ = std::move(memory);  // invalidates `records`
+  thread_local std::vector<std::byte> inputSlot;
+  thread_local std::vector<std::byte> outputSlot;
+  Scratch input(inputSlot);
+  Scratch output(outputSlot);
+  const std::byte* batch = memory_.bytes.get();
+  if (!filled_.empty()) {  // the codecs take one buffer
+    if (input.bytes.size() < size_) input.bytes.resize(size_);
+    copyRecords(input.bytes.data());
+    batch = input.bytes.data();
   }
-  std::memcpy(memory_.bytes.get() + BatchHeader::kSize, compressed.data(), compressed.size());
-  ratio_ = static_cast<float>(compressed.size()) / static_cast<float>(records.size());
-  isCompressed_ = true;
-  size_ = size;
-  constexpr std::size_t kept = 4 << 20;
-  if (compressed.capacity() <= kept) spare = std::move(compressed);
+  output.bytes.clear();
+  KLAMM_TRY(compress::compress(how, {batch + BatchHeader::kSize, size_ - BatchHeader::kSize}, output.bytes));
+  const std::size_t size = BatchHeader::kSize + output.bytes.size();
+  if (source || !filled_.empty() || size > memory_.capacity) use(source ? source(size) : BatchMemory::allocate(size));
+  std::memcpy(memory_.bytes.get() + BatchHeader::kSize, output.bytes.data(), output.bytes.size());
+  plainSize_ = std::exchange(size_, size);
   return {};
 }
 
-Result<Buffer> BatchBuilder::close(const BatchFields& fields, CompressionRatio* observed) {
+Status BatchBuilder::compressToClose(const BatchFields& fields, CompressionRatio* observed) {
   static_cast<void>(reserve(0));  // an empty batch needs memory for its header
-  if (fields.compression.type != CompressionType::None && count_ > 0) {
-    if (!isCompressed_) KLAMM_TRY(compress(fields.compression));
-    if (observed != nullptr) observed->observe(ratio_);
-  }
+  if (fields.compression.type == CompressionType::None || count_ == 0) return {};
+  if (!isCompressed()) KLAMM_TRY(compress(fields.compression));
+  if (observed != nullptr)
+    observed->observe(static_cast<float>(size_ - BatchHeader::kSize) /
+                      static_cast<float>(plainSize_ - BatchHeader::kSize));
+  return {};
+}
+
+BatchHeader BatchBuilder::headerFor(const BatchFields& fields) const noexcept {
   BatchHeader header;
   header.baseOffset = fields.baseOffset;
   header.batchLength = static_cast<std::int32_t>(size_ - BatchHeader::kLogOverhead);
@@ -109,9 +160,35 @@ Result<Buffer> BatchBuilder::close(const BatchFields& fields, CompressionRatio* 
   header.producerEpoch = fields.producerEpoch;
   header.baseSequence = fields.baseSequence;
   header.count = count_;
+  return header;
+}
 
+Buffer BatchBuilder::copy(CompressionType codec) const {
+  BatchMemory memory = BatchMemory::allocate(size_);
+  const std::span<std::byte> batch(memory.bytes.get(), size_);
+  copyRecords(batch.data());
+  headerFor({.compression = {isCompressed() ? codec : CompressionType::None, {}}}).store(batch.data());
+  updateCrc(batch);
+  return {std::move(memory.bytes), batch};
+}
+
+Result<Parts> BatchBuilder::closeInParts(const BatchFields& fields, CompressionRatio* observed) {
+  KLAMM_TRY(compressToClose(fields, observed));
+  Parts parts;
+  for (const Buffer& bytes : filled_) parts.add(Part(bytes));
+  parts.add(Part(Buffer(memory_.bytes, {memory_.bytes.get(), size_ - start_})));
+  // Nobody else has seen these bytes yet.
+  std::byte* const first = filled_.empty() ? memory_.bytes.get() : const_cast<std::byte*>(filled_.front().data());
+  storeWithCrc(headerFor(fields), first, parts);
+  *this = BatchBuilder();
+  return parts;
+}
+
+Result<Buffer> BatchBuilder::close(const BatchFields& fields, CompressionRatio* observed) {
+  KLAMM_TRY(compressToClose(fields, observed));
+  if (!filled_.empty()) static_cast<void>(grow(size_));
   const std::span<std::byte> batch(memory_.bytes.get(), size_);
-  header.store(batch.data());
+  headerFor(fields).store(batch.data());
   updateCrc(batch);
   Buffer buffer(std::move(memory_.bytes), batch);
   *this = BatchBuilder();
@@ -128,12 +205,30 @@ Buffer controlBatch(ControlRecordType type, BytesView value, std::int64_t timest
   return builder.close(control).value_or(Buffer());
 }
 
-Buffer withProducerState(const Buffer& batch, std::int64_t producerId, std::int16_t epoch, std::int32_t baseSequence) {
-  auto memory = std::make_shared_for_overwrite<std::byte[]>(batch.size());
-  const std::span<std::byte> bytes(memory.get(), batch.size());
-  std::memcpy(bytes.data(), batch.data(), batch.size());
-  setProducerState(bytes, producerId, epoch, baseSequence);
-  return {std::move(memory), bytes};
+Parts withProducerState(const Parts& batch, std::int64_t producerId, std::int16_t epoch, std::int32_t baseSequence) {
+  const std::vector<Part>& parts = batch.list();
+  const Buffer& first = std::get<Buffer>(parts.front());
+  BatchHeader header = BatchHeader::parse(first).value_or(BatchHeader());  // the batch is our own
+  header.producerId = producerId;
+  header.producerEpoch = epoch;
+  header.baseSequence = baseSequence;
+  const BatchMemory memory = BatchMemory::allocate(BatchHeader::kSize);
+  Parts changed(Buffer(memory.bytes, {memory.bytes.get(), memory.capacity}));
+  changed.add(Part(first.slice(BatchHeader::kSize)));
+  for (std::size_t at = 1; at < parts.size(); ++at) changed.add(parts[at]);
+  storeWithCrc(header, memory.bytes.get(), changed);
+  return changed;
+}
+
+Buffer joined(const Parts& batch) {
+  if (batch.list().size() < 2) return batch.buffer();
+  std::vector<std::byte> bytes;
+  bytes.reserve(batch.size());
+  for (const Part& part : batch.list()) {
+    const BytesView more = std::get<Buffer>(part);
+    bytes.insert(bytes.end(), more.begin(), more.end());
+  }
+  return Buffer::adopt(std::move(bytes));
 }
 
 }  // namespace klamm::record

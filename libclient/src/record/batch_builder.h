@@ -9,8 +9,10 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "base/buffer.h"
+#include "base/parts.h"
 #include "base/result.h"
 #include "record/batch_header.h"
 #include "record/control_record.h"
@@ -65,8 +67,9 @@ struct BatchFields {
 ///     memory: | 61 bytes left free | record 0 | record 1 | ...          | free ... capacity |
 ///                                                         ^ sizeInBytes()
 ///
-/// append() copies the key, value and headers. It allocates only when the memory is full, and then doubles it. close()
-/// compresses the records if requested and fills in the header.
+/// append() copies the key, value and headers. It allocates only when the memory is full, and then doubles it. An owner
+/// that calls extend() in time avoids both the allocation and the copy. close() compresses the records if requested and
+/// fills in the header.
 /// Threading: one thread, or under the owner's lock.
 class BatchBuilder {
  public:
@@ -93,9 +96,14 @@ class BatchBuilder {
                                 float compressionRatio = 1.0F) const noexcept {
     return count_ == 0 || estimatedSize(compressionRatio) + recordSize <= limit;
   }
-  [[nodiscard]] std::size_t capacity() const noexcept { return memory_.capacity; }
-  /// Moves the batch to `memory`, which must be larger than sizeInBytes().
-  void moveTo(BatchMemory memory) noexcept;
+  /// Returns the size that the batch has, or had, without compression.
+  [[nodiscard]] std::size_t plainSize() const noexcept { return isCompressed() ? plainSize_ : size_; }
+  /// Returns true if a record of `recordSize` bytes fits in the current memory.
+  [[nodiscard]] bool hasMemoryFor(std::size_t recordSize) const noexcept {
+    return size_ - start_ + recordSize <= memory_.capacity;
+  }
+  /// Writes further records to `memory`. Earlier records stay where they are.
+  void extend(BatchMemory memory);
   [[nodiscard]] std::int64_t baseTimestamp() const noexcept { return baseTimestamp_; }
   [[nodiscard]] std::int64_t maxTimestamp() const noexcept { return maxTimestamp_; }
 
@@ -104,11 +112,15 @@ class BatchBuilder {
   /// UnsupportedCompressionType and leaves the batch unchanged.
   using MemorySource = std::function<BatchMemory(std::size_t)>;
   [[nodiscard]] Status compress(Compression how, const MemorySource& source = {});
-  [[nodiscard]] bool isCompressed() const noexcept { return isCompressed_; }
+  [[nodiscard]] bool isCompressed() const noexcept { return plainSize_ != 0; }
 
   /// Compresses the records, writes the header and CRC, and returns the batch. Leaves the builder empty, with no
   /// memory. Reports the compression ratio to `observed`. Fails only if the codec does (UnsupportedCompressionType).
   [[nodiscard]] Result<Buffer> close(const BatchFields& fields, CompressionRatio* observed = nullptr);
+  /// Like close(), but does not copy an extended batch into one buffer.
+  [[nodiscard]] Result<Parts> closeInParts(const BatchFields& fields, CompressionRatio* observed = nullptr);
+  /// Returns a copy of the batch, to read its records. `codec` must be the one given to compress(), if that was called.
+  [[nodiscard]] Buffer copy(CompressionType codec) const;
 
  private:
   static constexpr std::size_t kMaxBatchSize = std::numeric_limits<std::int32_t>::max();
@@ -116,18 +128,24 @@ class BatchBuilder {
   [[nodiscard]] std::size_t compressedSize(float ratio) const noexcept;
   /// Makes room for `bytes` and returns where the next record starts.
   [[nodiscard]] std::byte* reserve(std::size_t bytes) {
-    const std::size_t needed = size_ + bytes;
-    return needed <= memory_.capacity ? memory_.bytes.get() + size_ : grow(needed);
+    return hasMemoryFor(bytes) ? memory_.bytes.get() + (size_ - start_) : grow(size_ + bytes);
   }
   [[nodiscard]] std::byte* grow(std::size_t needed);
+  /// Replaces all memory.
+  void use(BatchMemory memory) noexcept;
+  /// Copies the records to their place in a batch that starts at `batch`.
+  void copyRecords(std::byte* batch) const noexcept;
+  [[nodiscard]] Status compressToClose(const BatchFields& fields, CompressionRatio* observed);
+  [[nodiscard]] BatchHeader headerFor(const BatchFields& fields) const noexcept;
 
   BatchMemory memory_;
+  std::size_t start_ = 0;  ///< position of `memory_` in the batch
   std::size_t size_ = BatchHeader::kSize;
   std::int32_t count_ = 0;
   std::int64_t baseTimestamp_ = kNoTimestamp;
   std::int64_t maxTimestamp_ = kNoTimestamp;
-  bool isCompressed_ = false;
-  float ratio_ = 1.0F;  ///< compressed size / original size
+  std::size_t plainSize_ = 0;   ///< 0 until the batch is compressed
+  std::vector<Buffer> filled_;  ///< the bytes before `memory_`, starting with the header
 };
 
 [[gnu::always_inline]] inline bool BatchBuilder::append(std::int64_t timestamp, const std::optional<BytesView>& key,
@@ -168,8 +186,10 @@ class BatchBuilder {
 [[nodiscard]] Buffer controlBatch(ControlRecordType type, BytesView value, std::int64_t timestamp,
                                   const BatchFields& fields);
 
-/// Copies a batch with a new producer id, epoch and sequence. The original is unchanged, since it may be in flight.
-[[nodiscard]] Buffer withProducerState(const Buffer& batch, std::int64_t producerId, std::int16_t epoch,
-                                       std::int32_t baseSequence);
+/// Returns a batch with a new producer id, epoch and sequence. The original is unchanged, since it may be in flight.
+[[nodiscard]] Parts withProducerState(const Parts& batch, std::int64_t producerId, std::int16_t epoch,
+                                      std::int32_t baseSequence);
+/// Returns the bytes of a batch from closeInParts() in one buffer.
+[[nodiscard]] Buffer joined(const Parts& batch);
 
 }  // namespace klamm::record

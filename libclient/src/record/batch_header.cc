@@ -78,12 +78,4 @@ void setMaxTimestamp(std::span<std::byte> batch, TimestampType type, std::int64_
   updateCrc(batch);
 }
 
-void setProducerState(std::span<std::byte> batch, std::int64_t producerId, std::int16_t epoch,
-                      std::int32_t baseSequence) noexcept {
-  storeBigEndian(batch.data() + kProducerIdAt, producerId);
-  storeBigEndian(batch.data() + kProducerEpochAt, epoch);
-  storeBigEndian(batch.data() + kBaseSequenceAt, baseSequence);
-  updateCrc(batch);
-}
-
 }  // namespace klamm::record

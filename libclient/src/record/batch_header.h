@@ -118,9 +118,6 @@ inline void stampOffsets(std::byte* batch, std::int64_t baseOffset, std::int32_t
 }
 /// Sets maxTimestamp and the timestamp type. Recomputes the CRC if either changed.
 void setMaxTimestamp(std::span<std::byte> batch, TimestampType type, std::int64_t maxTimestamp) noexcept;
-/// Sets the producer id, epoch and base sequence, and recomputes the CRC.
-void setProducerState(std::span<std::byte> batch, std::int64_t producerId, std::int16_t epoch,
-                      std::int32_t baseSequence) noexcept;
 /// Recomputes and stores the CRC.
 void updateCrc(std::span<std::byte> batch) noexcept;
 /// Computes the CRC of a complete batch.

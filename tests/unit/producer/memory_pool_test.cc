@@ -17,34 +17,35 @@ void awaitWaiting(const MemoryPool& pool, std::size_t count) {
   while (pool.waiting() < count) std::this_thread::yield();
 }
 
-TEST(MemoryPool, DestroyingLeaseReturnsItsMemory) {
-  const auto pool = std::make_shared<MemoryPool>(100, 10);
+TEST(MemoryPool, MemoryCountsUntilItsLastOwnerReleasesIt) {
+  const auto pool = std::make_shared<MemoryPool>(100);
   {
-    auto lease = pool->take(60, MemoryPool::kNoWait);
-    ASSERT_TRUE(lease);
+    auto memory = pool->take(60, MemoryPool::kNoWait);
+    ASSERT_TRUE(memory);
     EXPECT_EQ(pool->available(), 40);
-    lease->resize(70);
-    EXPECT_EQ(pool->available(), 30);
+    const std::shared_ptr<std::byte> socket = std::move(memory->bytes);
+    const auto copy = pool->overdraw(70);
+    EXPECT_EQ(pool->available(), -30);
   }
   EXPECT_EQ(pool->available(), 100);
 }
 
 TEST(MemoryPool, DistinguishesExhaustedMemoryFromOversizedRecord) {
-  const auto pool = std::make_shared<MemoryPool>(100, 10);
-  const auto lease = pool->take(95, MemoryPool::kNoWait);
+  const auto pool = std::make_shared<MemoryPool>(100);
+  const auto memory = pool->take(95, MemoryPool::kNoWait);
   EXPECT_EQ(pool->take(10, MemoryPool::kNoWait).error().code(), ErrorCode::BufferExhausted);
   EXPECT_EQ(pool->take(10, systemClock().now() + 1ms).error().code(), ErrorCode::BufferExhausted);
   EXPECT_EQ(pool->take(101, MemoryPool::kNoWait).error().code(), ErrorCode::MessageTooLarge);
 }
 
 TEST(MemoryPool, ServesInArrivalOrderEvenWhenALaterOneNeedsLess) {
-  const auto pool = std::make_shared<MemoryPool>(100, 10);
+  const auto pool = std::make_shared<MemoryPool>(100);
   auto held = pool->take(90, MemoryPool::kNoWait);
   std::vector<int> order;
   Mutex mutex;
   const auto waitFor = [&](std::size_t bytes, int name) {
-    auto lease = pool->take(bytes, kFarAway);
-    ASSERT_TRUE(lease);
+    auto memory = pool->take(bytes, kFarAway);
+    ASSERT_TRUE(memory);
     const MutexLock lock(mutex);
     order.push_back(name);
   };
@@ -53,7 +54,7 @@ TEST(MemoryPool, ServesInArrivalOrderEvenWhenALaterOneNeedsLess) {
   std::thread small(waitFor, 5, 2);
   awaitWaiting(*pool, 2);
   EXPECT_EQ(pool->available(), 10) << "the 5-byte request fits, but should wait its turn";
-  held->release();
+  held->bytes.reset();
   large.join();
   small.join();
   EXPECT_EQ(order.size(), 2U);
@@ -61,7 +62,7 @@ TEST(MemoryPool, ServesInArrivalOrderEvenWhenALaterOneNeedsLess) {
 }
 
 TEST(MemoryPool, AWaiterThatGivesUpUnblocksLaterOnes) {
-  const auto pool = std::make_shared<MemoryPool>(100, 10);
+  const auto pool = std::make_shared<MemoryPool>(100);
   const auto held = pool->take(90, MemoryPool::kNoWait);
   std::thread large([&] { EXPECT_FALSE(pool->take(50, systemClock().now() + 50ms)); });
   awaitWaiting(*pool, 1);
@@ -70,40 +71,40 @@ TEST(MemoryPool, AWaiterThatGivesUpUnblocksLaterOnes) {
 }
 
 TEST(MemoryPool, WaiterGetsFreeMemoryBelowWakeupThreshold) {
-  const auto pool = std::make_shared<MemoryPool>(1'000'000, 1000);
+  const auto pool = std::make_shared<MemoryPool>(1'000'000);
   const auto held = pool->take(999'000, MemoryPool::kNoWait);
   auto little = pool->take(1000, MemoryPool::kNoWait);
   std::thread waiter([&] { EXPECT_TRUE(pool->take(1000, kFarAway)); });
   awaitWaiting(*pool, 1);
-  little->release();
+  little->bytes.reset();
   waiter.join();
 }
 
 TEST(MemoryPool, ANonBlockingCallerGetsFreeMemoryWhileAWaiterIsStillAsleep) {
-  const auto pool = std::make_shared<MemoryPool>(1'000'000, 1000);
+  const auto pool = std::make_shared<MemoryPool>(1'000'000);
   const auto held = pool->take(960'000, MemoryPool::kNoWait);
   auto little = pool->take(40'000, MemoryPool::kNoWait);
   std::thread waiter([&] { EXPECT_TRUE(pool->take(1000, kFarAway)); });
   awaitWaiting(*pool, 1);
-  little->release();
+  little->bytes.reset();
   EXPECT_TRUE(pool->take(1000, systemClock().now()));
   waiter.join();
 }
 
 TEST(MemoryPool, EvictsUnusedChunksOfOtherSizes) {
-  const auto pool = std::make_shared<MemoryPool>(1000, 10);
+  const auto pool = std::make_shared<MemoryPool>(1000);
   {
-    const auto small = pool->memory(100);
-    const auto large = pool->memory(600);
+    const auto small = pool->overdraw(100);
+    const auto large = pool->overdraw(600);
   }
   EXPECT_EQ(pool->unused(), 700U);
-  const auto lease = pool->take(700, MemoryPool::kNoWait);
-  const auto memory = pool->memory(250);
+  const auto first = pool->take(450, MemoryPool::kNoWait);
+  const auto second = pool->take(250, MemoryPool::kNoWait);
   EXPECT_EQ(pool->unused(), 100U) << "unused chunks should fit in the remaining 300 bytes";
 }
 
 TEST(MemoryPool, CloseFailsAllWaiters) {
-  const auto pool = std::make_shared<MemoryPool>(100, 10);
+  const auto pool = std::make_shared<MemoryPool>(100);
   const auto held = pool->take(100, MemoryPool::kNoWait);
   std::thread waiter([&] { EXPECT_EQ(pool->take(50, kFarAway).error().code(), ErrorCode::Closed); });
   awaitWaiting(*pool, 1);
@@ -113,41 +114,31 @@ TEST(MemoryPool, CloseFailsAllWaiters) {
 }
 
 TEST(MemoryPool, DoesNotReuseMemoryThatIsStillHeld) {
-  const auto pool = std::make_shared<MemoryPool>(100, 10);
-  record::BatchMemory memory = pool->memory(10);
+  const auto pool = std::make_shared<MemoryPool>(100);
+  record::BatchMemory memory = pool->overdraw(10);
   const std::byte* address = memory.bytes.get();
   const std::shared_ptr<std::byte> socket = memory.bytes;
   memory = {};
-  EXPECT_NE(pool->memory(10).bytes.get(), address) << "should not reuse memory that is still held";
+  EXPECT_NE(pool->overdraw(10).bytes.get(), address) << "should not reuse memory that is still held";
 }
 
 TEST(MemoryPool, ReusesMostRecentlyReleasedChunkOfSuitableSize) {
-  const auto pool = std::make_shared<MemoryPool>(1000, 10);
+  const auto pool = std::make_shared<MemoryPool>(1000);
   const std::byte* first = nullptr;
   const std::byte* last = nullptr;
   const std::byte* large = nullptr;
   {
-    const auto a = pool->memory(10);
-    const auto b = pool->memory(10);
-    const auto c = pool->memory(100);
+    const auto a = pool->overdraw(10);
+    const auto b = pool->overdraw(10);
+    const auto c = pool->overdraw(100);
     large = (first = a.bytes.get(), last = b.bytes.get(), c.bytes.get());
   }
-  const auto small = pool->memory(10);
+  const auto small = pool->overdraw(10);
   EXPECT_EQ(small.bytes.get(), first) << "should reuse the most recently released memory";
   EXPECT_EQ(small.capacity, 10U);
-  const auto other = pool->memory(100);
+  const auto other = pool->overdraw(100);
   EXPECT_EQ(other.bytes.get(), large);
-  EXPECT_EQ(pool->memory(10).bytes.get(), last);
-}
-
-TEST(MemoryPool, ShrinkingALeaseFreesMemoryForWaiters) {
-  const auto pool = std::make_shared<MemoryPool>(100, 10);
-  auto held = pool->take(90, MemoryPool::kNoWait);
-  std::thread waiter([&] { EXPECT_TRUE(pool->take(50, kFarAway)); });
-  awaitWaiting(*pool, 1);
-  held->resize(20);
-  waiter.join();
-  EXPECT_EQ(pool->available(), 80);
+  EXPECT_EQ(pool->overdraw(10).bytes.get(), last);
 }
 
 }  // namespace

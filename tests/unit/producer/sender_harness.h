@@ -136,7 +136,7 @@ class SenderHarness : public ::testing::Test {
     std::vector<SentBatch> batches;
     for (const auto& topic : taken.request.topicData) {
       for (const auto& partition : topic.partitionData) {
-        const auto view = record::RecordBatchView::parse(partition.records->buffer());
+        const auto view = record::RecordBatchView::parse(record::joined(*partition.records));
         EXPECT_TRUE(view && view->checkCrc());
         SentBatch batch{topic.name,
                         partition.index,

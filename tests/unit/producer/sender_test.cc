@@ -566,7 +566,7 @@ TEST_F(Sender, SendingThreadCompressesABatchWhenIoThreadFallsBehind) {
   sender->drive();
   accumulator->resumeLinger();
   for (const std::string& value : values) EXPECT_EQ(next().values, Strings{value});
-  EXPECT_EQ(accumulator->pool().available(), static_cast<std::int64_t>(settings.bufferMemory) - 4 * 1000)
+  EXPECT_LT(accumulator->pool().available(), static_cast<std::int64_t>(settings.bufferMemory))
       << "batches should count as used memory until they are answered";
 }
 

@@ -45,7 +45,7 @@ class Partitioning : public ::testing::Test {
     for (const auto& queue : topic.queues) {
       const SpinGuard guard(queue->lock);
       queue->batches.clear();
-      queue->updateReady(settings.linger, settings.batchSize, 1.0F);
+      queue->updateReady(settings);
     }
   }
 

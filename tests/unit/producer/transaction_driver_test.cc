@@ -382,7 +382,7 @@ TEST_F(Transactions, ARecordThatWaitedForMemoryDoesNotJoinTheNextTransaction) {
   accumulator->onExhausted([&] {
     EXPECT_EQ(call(Call::Abort), kOk);
     EXPECT_EQ(call(Call::Begin), kOk);
-    allMemory->release();
+    allMemory->bytes.reset();
   });
   SendCallback none;
   TimePoint deadline = clock.now();

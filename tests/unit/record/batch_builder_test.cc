@@ -114,7 +114,7 @@ TEST(BatchBuilder, UsesProvidedMemoryAndReleasesItWithLastBuffer) {
     appendForty(builder);
     ASSERT_LT(builder.sizeInBytes(), pool.size());
     batch = closed(builder, {.compression = {CompressionType::Zstd, {}}});
-    EXPECT_EQ(builder.capacity(), 0U);
+    EXPECT_FALSE(builder.hasMemoryFor(0));
     EXPECT_TRUE(builder.empty());
   }
   EXPECT_EQ(batch.data(), pool.data());
@@ -129,7 +129,7 @@ TEST(BatchBuilder, UsesProvidedMemoryAndReleasesItWithLastBuffer) {
 TEST(BatchBuilder, GrowsPastInitialCapacityWithoutLosingRecords) {
   BatchBuilder builder(BatchMemory::allocate(100));
   appendForty(builder);
-  EXPECT_GE(builder.capacity(), builder.sizeInBytes());
+  EXPECT_TRUE(builder.hasMemoryFor(0));
   EXPECT_EQ(toHex(closed(builder, {})), golden::kFortyNone);
 }
 
@@ -181,12 +181,32 @@ TEST(BatchBuilder, BuildsValidEmptyBatch) {
   EXPECT_EQ(describeAll(*batch).size(), 0U);
 }
 
+TEST(BatchBuilder, ExtendedBatchHasTheSameBytesHoweverItIsClosed) {
+  const auto build = [](bool extends) {
+    BatchBuilder builder;
+    for (int i = 0; i < 40; ++i) {
+      if (extends && !builder.hasMemoryFor(60)) builder.extend(BatchMemory::allocate(200));
+      EXPECT_TRUE(builder.append(i, std::nullopt, asBytes("the value of a record")));
+    }
+    return builder;
+  };
+  for (const CompressionType codec : {CompressionType::None, CompressionType::Lz4}) {
+    const BatchFields fields{.compression = {codec, {}}, .producerId = 5, .producerEpoch = 1, .baseSequence = 77};
+    const std::string expected = toHex(*build(false).close(fields));
+    EXPECT_EQ(toHex(*build(true).close(fields)), expected);
+    const Parts parts = *build(true).closeInParts({.compression = fields.compression});
+    EXPECT_EQ(parts.list().size() > 1, codec == CompressionType::None) << "only compression should copy the records";
+    EXPECT_EQ(toHex(joined(withProducerState(parts, 5, 1, 77))), expected);
+  }
+  EXPECT_EQ(toHex(build(true).copy(CompressionType::Lz4)), toHex(*build(false).close({})));
+}
+
 TEST(BatchBuilder, ProducerStateIsReplacedInACopy) {
   BatchBuilder builder;
   appendThree(builder);
   const Buffer old = closed(builder, {.producerId = 1, .producerEpoch = 0, .baseSequence = 10});
   const std::string before = toHex(old);
-  const auto batch = RecordBatchView::parse(withProducerState(old, 2, 7, 0));
+  const auto batch = RecordBatchView::parse(joined(withProducerState(old, 2, 7, 0)));
   EXPECT_EQ(toHex(old), before);
   EXPECT_TRUE(batch->checkCrc());
   EXPECT_EQ(batch->header().producerId, 2);

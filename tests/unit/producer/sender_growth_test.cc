@@ -1,0 +1,235 @@
+// Batches that grow because batch.size is not set.
+
+#include <algorithm>
+#include <numeric>
+
+#include "unit/producer/sender_harness.h"
+
+namespace klamm::producer {
+namespace {
+
+using protocol::ListOffsetsRequest;
+
+/// Records have 1,000 bytes, so that 16 fit in batch.size.
+class Growth : public SenderHarness {
+ protected:
+  Growth() {
+    settings.adaptsBatchSize = true;
+    settings.linger = 5ms;
+  }
+
+  /// Starts the producer and has one record acknowledged.
+  void open(std::size_t partitions = 1) {
+    start(std::vector<client::NodeId>(partitions, 1));
+    send("first");
+    if (settings.idempotent) respondToProducerId();
+    advance(5ms);
+    succeed(take());
+    results.clear();
+  }
+  /// Appends records while the sender does not run.
+  void fill(int records, std::int32_t partition = 0) {
+    for (int i = 0; i < records; ++i) ASSERT_TRUE(append(valueOf(sent++), partition));
+  }
+  Taken sendAll(int records) {
+    fill(records);
+    sender->drive();
+    return take();
+  }
+  [[nodiscard]] static std::string valueOf(int number) {
+    std::string value = std::to_string(number);
+    value.resize(1000, '.');
+    return value;
+  }
+  /// Plays a broker with max.message.bytes of `limit` until all is sent. Returns the size of each batch in records,
+  /// negated if it was rejected.
+  std::vector<int> serve(int limit = 2000) {
+    std::vector<int> sizes;
+    for (advance(200ms); waiting() > 0; advance(200ms)) {
+      Taken taken = take();
+      const std::vector<std::string> values = only(taken).values;
+      const int count = static_cast<int>(values.size());
+      sizes.push_back(count > limit ? -count : count);
+      if (count > limit) {
+        refuse(std::move(taken), ErrorCode::MessageTooLarge);
+        continue;
+      }
+      for (const std::string& value : values) EXPECT_EQ(value, valueOf(stored++));
+      succeed(std::move(taken), 1 + stored - count);
+    }
+    return sizes;
+  }
+  [[nodiscard]] std::ptrdiff_t resultsEndingIn(std::string_view end) const {
+    return std::count_if(results.begin(), results.end(), [end](const std::string& one) { return one.ends_with(end); });
+  }
+  /// A batch of 40 records loses its response and is then too large. Its first part is out of order.
+  void loseResponseAndLowerLimit() {
+    open();
+    sendAll(40).fail(ErrorCode::NetworkException);
+    advance(200ms);
+    refuse(take(), ErrorCode::MessageTooLarge);
+    refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  }
+  void answerLookup(std::int32_t replicaId, std::int64_t offset, ErrorCode error = ErrorCode::None) {
+    auto lookup = network.take<ListOffsetsRequest>();
+    EXPECT_EQ(lookup.request.replicaId, replicaId);
+    protocol::ListOffsetsResponse response;
+    response.topics.push_back({.name = "t", .partitions = {{.errorCode = error, .offset = offset}}});
+    lookup.respond(response);
+  }
+
+  int sent = 0;
+  int stored = 0;
+};
+
+TEST_F(Growth, ABacklogLeavesInBatchesThatQuadrupleUpToTheRequestSize) {
+  open();
+  fill(5000);
+  sender->drive();
+  const std::vector<int> sizes = serve();
+  EXPECT_EQ(sizes.front(), 64);
+  EXPECT_EQ(*std::max_element(sizes.begin(), sizes.end()), 990);
+  EXPECT_LT(sizes.size(), 30U);
+  EXPECT_EQ(stored, 5000);
+  EXPECT_EQ(accumulator->pool().available(), static_cast<std::int64_t>(settings.bufferMemory));
+}
+
+TEST_F(Growth, ABatchIsSentAtBatchSizeUnlessARequestHasJustLeft) {
+  open();
+  const auto sendBatchSize = [this] {
+    for (int i = 0; i < 17; ++i) send(valueOf(sent++));
+  };
+  sendBatchSize();
+  succeed(take());
+  sendBatchSize();
+  EXPECT_EQ(next().values.size(), 17U) << "nothing was in flight";
+  sendBatchSize();
+  sendBatchSize();
+  EXPECT_EQ(waiting(), 0U);
+  advance(1ms);
+  EXPECT_EQ(next().values.size(), 34U);
+}
+
+TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutAcknowledgements) {
+  EXPECT_EQ(settings.maxBatchSize(), 1'000'000U);
+  EXPECT_EQ(producerSettings(Config().set("batch.size", "16384"), {})->maxBatchSize(), 16384U);
+  EXPECT_EQ(producerSettings(Config().set("acks", "0"), {})->maxBatchSize(), 16384U);
+  EXPECT_EQ(producerSettings(Config().set("max.request.size", "100000"), {})->maxBatchSize(), 99'488U);
+}
+
+TEST_F(Growth, ASmallTopicLimitCostsOneRejection) {
+  open();
+  fill(5000);
+  sender->drive();
+  const std::vector<int> sizes = serve(100);
+  EXPECT_EQ(std::count_if(sizes.begin(), sizes.end(), [](int size) { return size < 0; }), 1);
+  EXPECT_EQ(stored, 5000);
+  EXPECT_EQ(results.size(), 5000U);
+  EXPECT_TRUE(warnings.empty());
+}
+
+TEST_F(Growth, WithoutIdempotenceNothingOvertakesAGrownBatch) {
+  settings.idempotent = false;
+  open();
+  succeed(sendAll(60));
+  stored = 60;
+  Taken grown = sendAll(50);
+  send(valueOf(sent++));
+  advance(100ms);
+  ASSERT_EQ(waiting(), 0U);
+  refuse(std::move(grown), ErrorCode::MessageTooLarge);
+  serve(20);
+  EXPECT_EQ(stored, 111);
+}
+
+TEST_F(Growth, AfterAnIdleTimeNothingOvertakesAGrownBatch) {
+  open();
+  succeed(sendAll(60));
+  for (const Duration idle : {Duration(1s), Duration(60s)}) {
+    advance(idle);
+    Taken grown = sendAll(50);
+    send("small");
+    advance(100ms);
+    EXPECT_EQ(waiting(), idle == 1s ? 1U : 0U);
+    succeed(std::move(grown));
+    succeed(take());
+  }
+}
+
+TEST_F(Growth, AStoredBatchThatIsThenTooLargeSucceedsOnceItIsReplicated) {
+  loseResponseAndLowerLimit();
+  answerLookup(-2, 41);
+  answerLookup(-1, 1);
+  EXPECT_TRUE(results.empty()) << "the followers do not have it yet";
+  advance(200ms);
+  answerLookup(-1, 41);
+  EXPECT_EQ(resultsEndingIn("@-1"), 40);
+  send("next");
+  advance(5ms);
+  const SentBatch batch = next();
+  EXPECT_EQ(batch.sequence, 41);
+  EXPECT_EQ(batch.epoch, 0);
+}
+
+TEST_F(Growth, AStoredBatchThatIsLostWithItsLeaderIsSentAgain) {
+  loseResponseAndLowerLimit();
+  answerLookup(-2, 41);
+  answerLookup(-1, -1, ErrorCode::FencedLeaderEpoch);
+  serve(16);
+  EXPECT_EQ(stored, 40);
+  EXPECT_EQ(resultsEndingIn("@-1"), 0);
+}
+
+TEST_F(Growth, ALogThatIsTooShortForTheBatchDoesNotAcknowledgeIt) {
+  loseResponseAndLowerLimit();
+  answerLookup(-2, 40);
+  advance(200ms);
+  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  advance(300ms);
+  serve(16);
+  EXPECT_EQ(stored, 40);
+}
+
+TEST_F(Growth, AnInvalidRecordFailsNoMoreRecordsThanBatchSizeHolds) {
+  open();
+  refuse(sendAll(60), ErrorCode::InvalidRecord);
+  refuse(take(), ErrorCode::InvalidRecord);
+  stored = 16;
+  serve();
+  EXPECT_EQ(resultsEndingIn("!INVALID_RECORD"), 16);
+  EXPECT_EQ(stored, 60);
+}
+
+TEST_F(Growth, AnOldBatchStopsGrowingSoThatNewRecordsDoNotExpireWithIt) {
+  start();
+  fill(17);
+  sender->tick();
+  advance(100s);
+  fill(100);
+  advance(21s);
+  EXPECT_GE(results.size(), 17U);
+  EXPECT_LE(results.size(), 17U + 16U);
+}
+
+TEST_F(Growth, TenThousandPartitionsFitInTheDefaultMemoryAndTakeTurns) {
+  constexpr std::size_t partitions = 10'000;
+  settings.maxInFlight = 1;
+  open(partitions);
+  for (std::size_t partition = 0; partition < partitions; ++partition) fill(1, static_cast<std::int32_t>(partition));
+  sender->drive();
+  advance(5ms);
+  std::set<std::int32_t> served;
+  while (served.size() < partitions) {
+    Taken taken = take();
+    const bool isLast = partitions - served.size() < 1000;
+    for (const SentBatch& batch : batchesOf(taken)) {
+      ASSERT_TRUE(served.insert(batch.partition).second || isLast) << batch.partition << " had a second turn";
+      fill(1, batch.partition);
+    }
+    clock.advance(5ms);
+    succeed(std::move(taken));
+  }
+}
+
+}  // namespace
+}  // namespace klamm::producer
