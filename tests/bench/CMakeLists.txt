@@ -1,12 +1,13 @@
-# Klamm and librdkafka clients for the ./dev bench measurements that the perf tools do not cover.
+# The Klamm and librdkafka clients of ./dev bench.
 add_executable(bench-rdkafka clients/rdkafka_client.cc)
 klamm_compile_settings(bench-rdkafka)
 target_link_libraries(bench-rdkafka PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
 add_executable(bench-klamm clients/klamm_client.cc)
 klamm_compile_settings(bench-klamm)
 target_link_libraries(bench-klamm PRIVATE klamm::klamm Threads::Threads)
-add_custom_target(bench_programs DEPENDS bench-rdkafka bench-klamm)
-add_dependencies(bench_programs klamm-test-certificates)
+add_custom_target(bench_clients DEPENDS bench-rdkafka bench-klamm klamm-test-certificates)
+add_custom_target(bench_programs)
+add_dependencies(bench_programs bench_clients)
 
 # Compares the producer's hand-optimized code with a plain version.
 add_executable(bench-producer-forms micro/producer_forms.cc)

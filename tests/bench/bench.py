@@ -1,38 +1,34 @@
 #!/usr/bin/env python3
-"""./dev bench: measures Klamm and every available peer, interleaved in one run.
+"""Measures Klamm and its peers in one run, and writes the page, plots and figures in docs/bench.
 
-Writes tables, plots and raw results.
+With CASE or --client, measures only those cells and keeps the others. Other commands: pairs, replication, transactions,
+cleaner, quorum and micro; each has its own --help.
 """
 import argparse
-import importlib.util
-import math
+import collections
+import contextlib
 import os
 import pathlib
 import re
-import shutil
 import signal
 import subprocess
 import sys
 import time
-import traceback
 
-from klammtest.kafka import KafkaCluster
 from klammtest.run import ROOT
 
 import cases
 import clients
-import goals
 import machine
-import micro
 import report
-from brokers import Brokers
-from latency import Latency
 from results import Results
-from startup import Startup
-from throughput import Context, Throughput, Wrong
+from runner import Runner
 
 DOCS, QUICK_OUT = ROOT / "docs" / "bench", ROOT / "build" / "bench-quick"
 IDLE_WAIT = 30
+SAMPLE_LIMIT = 120  # seconds, including the start of a broker, for a window of one second
+MAX_FAILURES = 2  # of one cell
+SLOW_STARTERS, SLOW_EVERY = (cases.JAVA, cases.KAFKA), 3  # a JVM takes part in every third round
 
 
 def positive(kind):
@@ -46,45 +42,30 @@ def positive(kind):
     return parse
 
 
+def parser_with_rounds(prog, description, rounds, minutes):
+    """Returns a parser for the options that measure() needs."""
+    parser = argparse.ArgumentParser(prog, description=description)
+    add = parser.add_argument
+    add("--rounds", type=positive(int), default=rounds, help="maximum number of rounds (%(default)s)")
+    add("--minutes", type=positive(float), default=minutes, help="time limit for all rounds (%(default)s)")
+    add("--seconds", type=positive(float), default=1, help="measured time of one sample (%(default)s)")
+    add("--busy-ok", action="store_true", help="measure even if the machine is busy")
+    add("--bin", default=ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs")
+    return parser
+
+
 def arguments():
-    parser = argparse.ArgumentParser(
-        prog="./dev bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
-    parser.add_argument("--list", action="store_true", help="print the names of the cases that would run")
-    parser.add_argument(
-        "--rounds", type=positive(int), default=report.ROUNDS, help="rounds of each case (default %(default)s)"
-    )
-    parser.add_argument(
-        "--seconds",
-        type=positive(float),
-        default=report.SECONDS,
-        help="approximate duration of one client's round (default %(default)s)",
-    )
-    parser.add_argument("--client", action="append", choices=cases.CLIENTS, help="this client only; may be repeated")
-    parser.add_argument(
-        "--broker",
-        action="append",
-        choices=[*cases.BROKERS, goals.ON_DISK],
-        help="this broker only, even for cases that normally skip it; may be repeated",
-    )
-    parser.add_argument(
-        "--append", action="store_true", help="add rounds to those in the results instead of replacing them"
-    )
-    parser.add_argument(
-        "--quick", action="store_true", help="run a few short cases to check the harness; the figures are meaningless"
-    )
-    parser.add_argument("--busy-ok", action="store_true", help="measure even if the machine is busy")
-    parser.add_argument(
-        "--report", action="store_true", help="measure nothing: write tables and plots from the results"
-    )
-    parser.add_argument("--out", default=DOCS, type=pathlib.Path, help="folder of the results (default docs/bench)")
-    parser.add_argument(
-        "--bin", default=ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs"
-    )
+    parser = parser_with_rounds("./dev bench", __doc__, rounds=5, minutes=11)
+    add = parser.add_argument
+    add("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
+    add("--list", action="store_true", help="print the cases that would run")
+    add("--client", action="append", choices=cases.CLIENTS, help="this client only; may be repeated")
+    add("--quick", action="store_true", help="check the harness with a few short cases; the figures are meaningless")
+    add("--report", action="store_true", help="measure nothing: write the page and plots from results.json")
+    add("--out", default=DOCS, type=pathlib.Path, help="folder of the results (default docs/bench)")
     options = parser.parse_args()
     if options.quick:
-        options.rounds, options.seconds, options.busy_ok, options.cases = 1, 0.3, True, options.cases or cases.QUICK
+        options.rounds, options.seconds, options.busy_ok = 1, 0.1, True
         options.out = QUICK_OUT if options.out == DOCS else options.out
     return options
 
@@ -120,191 +101,6 @@ def require_idle(busy_ok):
             )
 
 
-class Progress:
-    """Prints the current measurement and the time remaining."""
-
-    def __init__(self, steps):
-        self.steps, self.done, self.begin = steps, 0, time.monotonic()
-
-    def report(self, text):
-        self.done += 1
-        left = (time.monotonic() - self.begin) / self.done * (self.steps - self.done)
-        print(f"bench: {self.done}/{self.steps}, {left / 60:.0f} min left: {text}", file=sys.stderr, flush=True)
-
-
-def show(case, client, broker, sample):
-    if "rate" in sample:
-        return (
-            f"{case} {client} on {broker}: {sample['rate'] / 1e6:.2f} M/s, "
-            f"client {sample['client_cpu_ns'] or math.nan:.0f} ns, "
-            f"broker {sample['broker_cpu_ns']:.0f} ns, {sample['client_memory_mb']:.0f} MB"
-        )
-    return f"{case} {client} on {broker}: " + ", ".join(
-        f"{name} {figure:,.1f}" for name, figure in sample.items() if isinstance(figure, float)
-    )
-
-
-def runner_of(context, case):
-    return {"produce": Throughput, "consume": Throughput, "latency": Latency, "startup": Startup, "micro": micro.Micro}[
-        case.kind
-    ](context, case)
-
-
-def rounds_of(case, options):
-    return max(options.rounds, case.rounds if options.rounds > 2 else 0)
-
-
-def absences(found, bin_folder):
-    """Returns the missing components, each with a reason."""
-    absent = {client.name: client.absent for client in found if client.absent}
-    if absence_reason := clients.Java().absent:
-        absent[KafkaCluster.name] = absence_reason
-    if not (bin_folder / micro.PROGRAM).exists():
-        absent[micro.PROGRAM] = "not built: it needs Google Benchmark"
-    if importlib.util.find_spec("matplotlib") is None:
-        absent["matplotlib"] = "no plots"
-    return absent
-
-
-def needs(case, client, broker):
-    """Returns the components required to measure a cell."""
-    return {client.split()[0], broker, *([micro.PROGRAM] if case.kind == "micro" else [])}
-
-
-def in_short_form(client, broker):
-    """A Java client takes seconds to start, so the short form runs it against one broker only."""
-    return not (client.startswith("Java") and broker == "Apache Kafka")
-
-
-def cells_of(case, options, present):
-    requested = options.broker or (case.brokers if options.quick else case.usual)
-    brokers = [broker for broker in case.brokers if broker in requested]
-    return [
-        (client, broker)
-        for broker in brokers
-        for client in present
-        if client.name in case.clients
-        and not needs(case, client.name, broker) & set(options.absent)
-        and (not options.quick or in_short_form(client.name, broker))
-    ]
-
-
-def report_error(error, text):
-    print("bench: " + text, file=sys.stderr)
-    if not isinstance(error, Wrong):
-        traceback.print_exception(error)
-
-
-def give_up(context, broker):
-    """Discards a broker after a failure, so that the next cells get a fresh one."""
-    try:
-        context.brokers.release(broker)
-    except Exception as error:
-        report_error(error, f"{broker} could not be stopped: {error}")
-
-
-def end_of_case(context, case):
-    """Cleans up and returns any errors."""
-    try:
-        context.end_of_case()
-        return []
-    except Exception as error:
-        report_error(error, f"{case.name}: what it left could not be removed: {error}")
-        return [f"{case.name}: what it left could not be removed: {error}"]
-
-
-def run_case(context, case, options, present, progress):
-    """Runs every client and broker in each round, so that machine noise affects them equally. Returns any errors."""
-    runner, failed = runner_of(context, case), {}
-    cells = cells_of(case, options, present)
-    if not cells:
-        return []
-    for number in range(rounds_of(case, options)):
-        for client, broker in cells[number % len(cells) :] + cells[: number % len(cells)]:
-            if (client, broker) in failed:
-                continue
-            idle = (
-                0.0 if options.quick else require_idle(options.busy_ok)
-            )  # measuring it takes longer than a quick round
-            if number == 0 and not options.append:
-                context.results.forget(case.name, client.name, broker)
-            try:
-                sample = runner.round(client, broker)
-            except Exception as error:  # one failed cell must not abort an overnight run
-                failed[client, broker] = f"{case.name}: {client.name} on {broker}: {error}"
-                report_error(error, failed[client, broker])
-                give_up(context, broker)
-                continue
-            context.results.add(case.name, client.name, broker, {**sample, "round": number, "idle": idle})
-            progress.report(show(case.name, client.name, broker, sample))
-    return list(failed.values())
-
-
-def measure(options, selected, results):
-    found = [
-        client for client in clients.all_clients(options.bin) if not options.client or client.name in options.client
-    ]
-    by_name = {client.name: client for client in found}
-    options.absent = absences(found, options.bin)
-    for name, why in options.absent.items():
-        print(f"bench: {name}: absent ({why})", file=sys.stderr)
-    variants = [
-        clients.Variant(by_name[base], name, idempotent=idempotent)
-        for name, (base, idempotent) in cases.VARIANTS.items()
-        if base in by_name
-    ]
-    present = [client for client in [*found, *variants, clients.NoClient()] if not client.absent]
-    results.begin(
-        {
-            **machine.description(),
-            "commit": commit(),
-            "date": time.strftime("%Y-%m-%d"),
-            "versions": {client.name: client.version() for client in found if not client.absent},
-            "absent": options.absent,
-            "librdkafka_tuned": True,
-        }
-    )
-    brokers, wrong = Brokers(options.bin / "klamm-broker"), []
-    context = Context(brokers, results, clients.Klamm(options.bin), options.seconds, options.quick)
-    progress = Progress(sum(rounds_of(case, options) * len(cells_of(case, options, present)) for case in selected))
-    try:
-        for case in selected:
-            wrong += run_case(context, case, options, present, progress) + end_of_case(context, case)
-    finally:
-        try:
-            brokers.close()
-        finally:
-            context.stack.close()
-    return wrong
-
-
-def what_is_missing(results, selected, out):
-    """Checks that the short run produced the page, the plots, and a verified sample for each client and broker.
-
-    Outside CI, optional components that are not installed do not count as missing.
-    """
-    excused = set() if os.environ.get("CI") else set(results.runs[results.run]["absent"])
-    for case in selected:
-        for broker in case.brokers:
-            for client in (client for client in case.clients if in_short_form(client, broker)):
-                if not needs(case, client, broker) & excused and not any(
-                    one["verified"] for one in results.of(case.name, client, broker)
-                ):
-                    yield f"{case.name}: nothing from {client} on {broker}"
-    page = (out / "README.md").read_text()
-    for case in selected:
-        wanted = case.work.get("shown", case.name)
-        if wanted not in page and not (case.kind == "micro" and micro.PROGRAM in excused):
-            yield f"{wanted} is not in {out}/README.md"
-    pictures = list(out.glob("*.png"))
-    if (
-        "matplotlib" not in excused
-        and not pictures
-        or not all(picture.read_bytes().startswith(b"\x89PNG") for picture in pictures)
-    ):
-        yield f"no pictures in {out}"
-
-
 ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -322,27 +118,139 @@ def end_by_signals():
             signal.signal(one, terminated)
 
 
+@contextlib.contextmanager
+def time_limit(seconds):
+    def expire(*_):
+        raise RuntimeError(f"not finished after {seconds} s")
+
+    signal.signal(signal.SIGALRM, expire)
+    signal.alarm(seconds)
+    try:
+        yield
+    finally:
+        signal.alarm(0)
+
+
+class Rounds:
+    """Measures every case once per round, until the rounds or the time are used up. Threading: one thread."""
+
+    def __init__(self, runner, results, options):
+        self.runner, self.results, self.options = runner, results, options
+        self.begin, self.errors, self.failures, self.sampled = time.monotonic(), [], collections.Counter(), set()
+
+    def elapsed(self):
+        return time.monotonic() - self.begin
+
+    def log(self, text):
+        minutes, seconds = divmod(int(self.elapsed()), 60)
+        print(f"bench: {minutes}:{seconds:02} of {self.options.minutes:g} min, {text}", file=sys.stderr, flush=True)
+
+    def attempt(self, name, action):
+        """Returns whether the action succeeded. An error is recorded, because it must not end the run."""
+        try:
+            with time_limit(int(SAMPLE_LIMIT * max(1, self.options.seconds))):
+                action()
+            return True
+        except Exception as error:
+            self.errors.append(f"{name}: {type(error).__name__}: {error}")
+            self.log(f"FAILED: {self.errors[-1]}")
+            return False
+
+    def sample(self, case, subject, number):
+        def take():
+            sample = self.runner.sample(case, subject)
+            self.results.add(case, subject, sample)
+            self.sampled.add((case, subject))
+            figures = ", ".join(f"{field} {report.number(figure)}" for field, figure in sample.items())
+            self.log(f"round {number + 1}: {case.name} {subject}: {figures}")
+
+        if not self.attempt(f"{case.name} {subject}", take):
+            self.failures[case, subject] += 1
+            self.results.add_failure(case, subject)
+            self.attempt(f"{case.name}: stopping the broker", lambda: self.runner.recover(case))
+
+    def is_due(self, case, subject, number):
+        rests = subject in SLOW_STARTERS and number % SLOW_EVERY and (case, subject) in self.sampled
+        return not rests and self.failures[case, subject] < MAX_FAILURES
+
+    def run(self, cells):
+        """Takes {case: subjects}. A case's subjects run one after another, so that noise affects them equally."""
+        for number in range(self.options.rounds):
+            for case, subjects in cells.items():
+                if self.elapsed() > 60 * self.options.minutes:
+                    self.errors += [f"{case.name} and later cases: out of time"] if number == 0 else []
+                    return
+                due = [subject for subject in subjects if self.is_due(case, subject, number)]
+                first = number % max(1, len(due))
+                for subject in due[first:] + due[:first]:
+                    self.sample(case, subject, number)
+                if not self.attempt(f"{case.name}: deleting its topic", self.runner.end_case):
+                    self.attempt(f"{case.name}: stopping the broker", lambda: self.runner.recover(case))
+
+
+def measure(cells, found, results, options):
+    """Adds the samples to `results`, and returns the errors."""
+    results.begin(
+        {
+            "idle": require_idle(options.busy_ok),
+            "date": time.strftime("%Y-%m-%d"),
+            "commit": commit(),
+            **machine.description(),
+            "versions": {client.name: client.version() for client in found},
+        }
+    )
+    rounds = Rounds(Runner(options.bin, found, options.seconds), results, options)
+    try:
+        rounds.run(cells)
+    finally:
+        rounds.attempt("stopping the brokers", rounds.runner.close)
+    return rounds.errors
+
+
+def exit_code(errors):
+    for error in errors:
+        print(f"bench: FAILED: {error}", file=sys.stderr)
+    return 1 if errors else 0
+
+
+def measure_available(selected, results, options):
+    """Skips the peers that are not installed. That is an error only in CI."""
+    every = clients.all_clients(options.bin)
+    absent = {client.name: client.absent for client in every if client.absent}
+    for name, reason in absent.items():
+        print(f"bench: skipping {name}: {reason}", file=sys.stderr)
+    skipped = set(absent) | ({cases.KAFKA} if cases.JAVA in absent else set())
+    if options.client:
+        skipped |= {*cases.CLIENTS, *cases.START.subjects} - set(options.client)
+    cells = {
+        case: [subject for subject in case.subjects if subject not in skipped]
+        for case in selected
+        if case.broker != cases.KAFKA or cases.JAVA not in absent
+    }
+    errors = measure(cells, [client for client in every if not client.absent], results, options)
+    return errors + (list(absent.values()) if os.environ.get("CI") else [])
+
+
 def main():
     options = arguments()
-    selected = cases.chosen(cases.all_cases(), options.cases)
+    selected = cases.chosen(options.cases) or (cases.QUICK if options.quick else cases.ALL)
     if options.list:
-        signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # for `| head`
-        print("\n".join(case.name for case in selected))
+        print("\n".join(f"{case.name:32}{case.title}" for case in selected))
+        return 0
+    results = Results(options.out / "results.json", keep=options.report or options.cases or options.client)
+    if options.report:
+        if not results.cells:
+            sys.exit(f"bench: {results.path} has no results")
+        report.write(results, options.out)
         return 0
     machine.enter()
     end_by_signals()
-    if options.quick:
-        shutil.rmtree(options.out, ignore_errors=True)
-    results = Results(options.out / "results.json")
     try:
-        wrong = [] if options.report else measure(options, selected, results)
+        return exit_code(measure_available(selected, results, options))
     finally:
-        report.write(results, options.out)
-    if options.quick:
-        wrong += what_is_missing(results, selected, options.out)
-    for line in wrong:
-        print(f"bench: FAILED: {line}", file=sys.stderr)
-    return 1 if wrong else 0
+        if results.cells:
+            report.write(results, options.out)
+            print(report.goal_table(results))
 
 
 if __name__ == "__main__":

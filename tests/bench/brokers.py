@@ -1,46 +1,85 @@
-"""The brokers under test. Each is one process with a temporary data directory."""
+"""The brokers under test. Each is one node with a temporary data directory."""
 import contextlib
-import os
 import pathlib
 import shutil
 import tempfile
 import time
+import urllib.request
 
-from klammtest.broker import KlammBroker
-from klammtest.kafka import KafkaCluster, SmallKafkaCluster
+from klammtest.broker import KlammBroker, overrides
+from klammtest.cluster import ClusterError
+from klammtest.kafka import SmallKafkaCluster
+from klammtest.run import reserve_ports, run
 from klammtest.wire import ProtocolError, Wire, check
 
-import goals
+import cases
 import machine
+
+QUICK_DELETION = "log.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100"
 
 
 def data_folder():
     return pathlib.Path(tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk()))
 
 
-def create_broker(name, program, home, kind=KlammBroker):
+class TlsBroker(KlammBroker):
+    """Has a TLS listener for the clients under test, and a plain one for the harness."""
+
+    def listener_options(self):
+        run(self.program.with_name("klamm-test-certificates"), self.home)
+        self.tls_bootstrap, self.authority = f"127.0.0.1:{reserve_ports(1)[0]}", self.home / "ca.pem"
+        return overrides(
+            {
+                "listeners": f"PLAINTEXT://{self.bootstrap},SSL://{self.tls_bootstrap}",
+                "ssl.keystore.type": "PEM",
+                "ssl.keystore.location": self.home / "server.pem",
+            }
+        )
+
+
+class DelayingBroker(KlammBroker):
+    """Runs under `klamm cluster start`, whose fault endpoint delays the clients' messages."""
+
+    def command(self, node):
+        tool = self.program.with_name("klamm")
+        return [tool, "cluster", "start", "--config", self.config_file(node), "--fault-port", "0"]
+
+    def await_ready(self, node):
+        line = next((line for line in self.processes[node].stdout if line.startswith(b"faults ")), None)
+        if line is None:
+            raise ClusterError(f"the cluster did not start\n{self.log_tails()}")
+        self.url = line.split()[1].decode()
+
+    def inject(self, command):
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url, command.encode(), 30).close()
+
+    @contextlib.contextmanager
+    def round_trip(self, millis):
+        self.inject(f"delay clients 1 {millis // 2}ms")
+        yield
+        self.inject("heal")
+
+
+def create_broker(name, bin_folder, home):
     """Returns a broker that will run in its own session, so that this program can still delete topics after Ctrl-C."""
-    if name == KafkaCluster.name:
-        return SmallKafkaCluster(1, "log.segment.delete.delay.ms=100", home=home, start_new_session=True)
-    broker = kind(home=home, start_new_session=True, env={**os.environ, "TMPDIR": str(home)})
-    broker.program = program
+    if name == cases.KAFKA:
+        return SmallKafkaCluster(1, QUICK_DELETION, home=home, start_new_session=True)
+    kind = {cases.BROKER: KlammBroker, cases.WITH_TLS: TlsBroker, cases.WITH_DELAY: DelayingBroker}[name]
+    broker = kind(home=home, start_new_session=True)
+    broker.program = bin_folder / "klamm-broker"
     return broker
 
 
 class Brokers:
     """Starts each kind of broker on first use, and stops all of them at the end."""
 
-    def __init__(self, program):
-        self.program, self.folder, self.running = program, data_folder(), {}
+    def __init__(self, bin_folder):
+        self.bin, self.folder, self.running = bin_folder, data_folder(), {}
 
     def get(self, name):
         if name not in self.running:
-            home = self.folder / name.replace(" ", "-")
-            if name == goals.ON_DISK:
-                home = tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.REAL_DISK)
-            self.running[name] = create_broker(name, self.program, home)
+            self.running[name] = create_broker(name, self.bin, self.folder / name.replace(" ", "-"))
             self.running[name].start()
-            time.sleep(1.0)
         return self.running[name]
 
     def release(self, name):
@@ -87,10 +126,6 @@ class Topic:
     def delete(self):
         with Wire(self.broker.bootstrap) as wire:
             check(wire.delete(self.name, 30_000), f"DeleteTopics {self.name}")
-        deadline = time.monotonic() + 5
-        while any(self.broker.home.glob(f"**/{self.name}*")) and time.monotonic() < deadline:
-            time.sleep(0.05)
-
-
-def broker_cpu(broker):
-    return machine.process_cpu(broker.processes[1].pid)
+        deadline = time.monotonic() + 15
+        while any(self.broker.data().glob(f"{self.name}-*")) and time.monotonic() < deadline:
+            time.sleep(0.02)

@@ -1,131 +1,91 @@
-"""The cases of ./dev bench. Each has a workload, and the clients and brokers that run it."""
+"""The cases of ./dev bench."""
+import dataclasses
 import fnmatch
-import itertools
 
-import goals
-
-CLIENTS = ["klamm", "librdkafka", "Java", "franz-go"]
-BROKERS = ["klamm-broker", "Apache Kafka"]
-SIZES, CODECS = [10, 100, 1000], ["none", "lz4", "zstd", "gzip"]
+CLIENTS = OURS, LIBRDKAFKA, FRANZ, JAVA = "Klamm", "librdkafka", "franz-go", "Java"
+BROKER, KAFKA = "klamm-broker", "Apache Kafka"
+WITH_TLS, WITH_DELAY = "klamm-broker with TLS", "klamm-broker with a delay"
+LATENCY_RATE = 10_000  # records per second
 
 
-QUICK = [
-    "produce/100B/lz4/acks1/p1/pinned",
-    "produce/100B/none/p1/defaults",
-    "consume/100B/none/batch/p16/pinned",
-    "consume/100B/none/one/p1/defaults",
-    "idempotence/100B/pinned",
-    "latency/ack/1000/pinned",
-    "latency/end-to-end/1000/pinned",
-    "broker/start/temporary",
-    "broker/1000-idle-connections",
-    "micro/all",
-]
-
-
+@dataclasses.dataclass(frozen=True)
 class Case:
-    """One case. `work` holds the client's parameters, and `kind` selects the part of the harness that runs it.
+    name: str
+    title: str
+    mode: str  # a mode of the clients' programs, or a case of startup.py
+    subjects: tuple = CLIENTS  # the programs to compare, Klamm's first
+    broker: str = BROKER
+    size: int = 100
+    partitions: int = 1
+    keys: bool = False
+    threads: int = 1
+    round_trip: int = 0  # milliseconds
+    pinned: bool = False
+    acks: str = "1"  # for pinned cases; "all" includes idempotence
+    codec: str = "none"
 
-    It can run on any of `brokers`. Produce and consume cases use Apache Kafka only on request or for a goal, because
-    running all of them on both brokers takes two nights.
-    """
+    @property
+    def is_latency(self):
+        return self.mode in ("latency", "end-to-end")
 
-    def __init__(self, name, kind, clients=CLIENTS, brokers=BROKERS, rounds=0, **work):
-        self.name, self.kind, self.clients, self.brokers = name, kind, clients, brokers
-        self.usual = brokers if kind not in ("produce", "consume") or name in (goals.PLAIN, goals.READ) else brokers[:1]
-        self.rounds = rounds  # minimum number of rounds
-        self.work = {
-            "kind": kind,
-            "codec": "none",
-            "idempotent": False,
-            "one": False,
-            "partitions": 1,
-            "pinned": True,
-            "size": 100,
-            **work,
-        }
-
-
-def produce_cases():
-    for size, codec, idempotent, partitions in itertools.product(SIZES, CODECS, [False, True], [1, 16]):
-        name = f"produce/{size}B/{codec}/{'idempotent' if idempotent else 'acks1'}/p{partitions}"
-        yield Case(f"{name}/pinned", "produce", size=size, codec=codec, idempotent=idempotent, partitions=partitions)
-    for size, codec in itertools.product(SIZES, CODECS):
-        yield Case(f"produce/{size}B/{codec}/p1/defaults", "produce", size=size, codec=codec, pinned=False)
+    @property
+    def is_throughput(self):
+        return self.mode in ("produce", "consume")
 
 
-def consume_cases():
-    for size, codec, one, partitions, pinned in itertools.product(SIZES, CODECS, [False, True], [1, 16], [True, False]):
-        if partitions > 1 and not pinned:
-            continue
-        name = f"consume/{size}B/{codec}/{'one' if one else 'batch'}/p{partitions}/{'pinned' if pinned else 'defaults'}"
-        yield Case(name, "consume", size=size, codec=codec, one=one, partitions=partitions, pinned=pinned)
+def over_link(mode, millis):
+    title = f"{mode} 1,000 B, " + (f"{millis} ms round trip" if millis else "loopback")
+    broker = WITH_DELAY if millis else BROKER
+    return Case(f"{mode}/{millis}ms", title, mode, size=1000, round_trip=millis, broker=broker)
 
 
-def disk_cases():
-    yield Case(goals.DISK_PLAIN, "produce", brokers=[goals.ON_DISK])
-    yield Case(goals.DISK_READ, "consume", brokers=[goals.ON_DISK])
+def with_keys(size, partitions, threads=1):
+    name = f"keys/{size}B/p{partitions}"
+    title = f"produce {size:,} B with keys, {partitions:,} partition{'s' * (partitions > 1)}"
+    if threads > 1:
+        name, title = f"{name}/{threads}threads", f"{title}, {threads} threads"
+    return Case(name, title, "produce", size=size, partitions=partitions, keys=True, threads=threads)
 
 
-def latency_cases():
-    for rate in (1000, 10000):
-        yield Case(f"latency/ack/{rate}/pinned", "latency", mode="latency", rate=rate)
-        yield Case(f"latency/end-to-end/{rate}/pinned", "latency", mode="end-to-end", rate=rate)
+def moved(case, prefix, broker, where):
+    return dataclasses.replace(case, name=f"{prefix}/{case.name}", title=f"{case.title}, {where}", broker=broker)
 
 
-VARIANTS = {
-    "klamm acks=1": ("klamm", False),
-    "klamm idempotent": ("klamm", True),
-    "librdkafka acks=1": ("librdkafka", False),
-    "librdkafka idempotent": ("librdkafka", True),
-}
+PRODUCE = [over_link("produce", millis) for millis in (0, 2, 20)]
+CONSUME = [over_link("consume", millis) for millis in (0, 2, 20)]
+PARTITIONS = [with_keys(100, partitions) for partitions in (1, 100, 1000, 10_000)]
+LARGE = with_keys(1000, 1)
+LOOPBACK = [PARTITIONS[2], PARTITIONS[0], LARGE, with_keys(1000, 16, threads=4)]
+ROWS = [*PRODUCE[1:], *CONSUME[1:], *LOOPBACK]  # the cases with a goal against librdkafka
+TLS = moved(LARGE, "tls", WITH_TLS, "with TLS")
+ON_KAFKA = [moved(case, "kafka", KAFKA, "on Apache Kafka") for case in LOOPBACK]
+PINNED = [
+    Case("pinned/produce/100B", "produce 100 B, pinned", "produce", pinned=True),
+    Case("pinned/produce/1000B", "produce 1,000 B, pinned", "produce", pinned=True, size=1000),
+    Case("pinned/produce/lz4", "produce 100 B with lz4, pinned", "produce", pinned=True, codec="lz4"),
+    Case("pinned/consume/100B", "consume 100 B, pinned", "consume", pinned=True),
+]
+LATENCY = [
+    Case("latency/ack", f"send to acknowledgement at {LATENCY_RATE:,} records/s", "latency"),
+    Case("latency/end-to-end", f"send to poll at {LATENCY_RATE:,} records/s", "end-to-end"),
+]
+START = Case("broker/start", "start of one node", "start", subjects=(BROKER, KAFKA))
+IDLE = Case("broker/idle-partitions", "one replicated write", "idle-partitions", subjects=(BROKER,))
+
+ALL = list(dict.fromkeys([*ROWS, *PRODUCE, *CONSUME, TLS, *PINNED, *LATENCY, START, IDLE, *ON_KAFKA, *PARTITIONS]))
+QUICK = [PRODUCE[1], CONSUME[1], PARTITIONS[1], TLS, ON_KAFKA[3], PINNED[2], LATENCY[1], START, IDLE]
+
+# By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
+REASONS = {}
 
 
-def idempotence_cases():
-    for size in (100, 1000):
-        yield Case(f"idempotence/{size}B/pinned", "produce", clients=list(VARIANTS), rounds=11, size=size)
+def chosen(patterns):
+    """Returns the cases whose name matches a glob, or starts with a pattern and a slash."""
 
+    def fits(case, pattern):
+        return fnmatch.fnmatch(case.name, pattern) or case.name.startswith(pattern.rstrip("/") + "/")
 
-def broker_cases():
-    for name, brokers, work in (
-        ("start/temporary", BROKERS[:1], {"temporary": True}),
-        ("start/durable", BROKERS, {}),
-        ("start/1000-partitions", BROKERS, {"partitions_there": True}),
-        ("1000-idle-connections", BROKERS, {"connections": True}),
-    ):
-        yield Case(f"broker/{name}", "startup", clients=["none"], brokers=brokers, **work)
-
-
-def micro_cases():
-    yield Case("micro/all", "micro", clients=["none"], brokers=["none"], shown="record/encode/100")
-
-
-def all_cases():
-    return [
-        *produce_cases(),
-        *idempotence_cases(),
-        *consume_cases(),
-        *disk_cases(),
-        *latency_cases(),
-        *broker_cases(),
-        *micro_cases(),
-    ]
-
-
-def chosen(cases, patterns):
-    """Returns the cases whose name matches or starts with a pattern, or all cases if there are no patterns.
-
-    The pattern `goals` selects the cases used by the goals table.
-    """
-    if "goals" in patterns:
-        patterns = [pattern for pattern in patterns if pattern != "goals"] + goals.cases_used()
     for pattern in patterns:
-        if not any(fits(case, pattern) for case in cases):
+        if not any(fits(case, pattern) for case in ALL):
             raise SystemExit(f"bench: no case matches '{pattern}'; --list shows all")
-    return [case for case in cases if not patterns or any(fits(case, pattern) for pattern in patterns)]
-
-
-def fits(case, pattern):
-    return (
-        fnmatch.fnmatch(case.name, pattern) or case.name == pattern or case.name.startswith(pattern.rstrip("/") + "/")
-    )
+    return [case for case in ALL if any(fits(case, pattern) for pattern in patterns)]

@@ -23,9 +23,8 @@ import bench
 import machine
 import payload
 import startup
-from replication import cpu_seconds, ms_since
-from report import number
-from transactions import table
+from replication import ms_since
+from report import number, table
 
 SETTINGS = "log.cleaner.backoff.ms=100\nlog.cleaner.min.cleanable.ratio=0.01\n"
 KEY_SIZE, VALUE_SIZE = 10, 190
@@ -100,12 +99,12 @@ class Log:
             quiet_pause = self.probe_for(wire, quiet_seconds)
             pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")  # resets the peak memory
             memory, begin = machine.memory(pid, "VmRSS"), time.monotonic()
-            cpu, before = cpu_seconds(self.cluster), thread_cpu(self.cluster)
+            cpu, before = machine.cluster_cpu(self.cluster), thread_cpu(self.cluster)
             self.configure(wire, "cleanup.policy", "compact")
             pause = self.probe(wire, lambda: self.cluster.cleaned_offset(1, self.partition) >= self.end)
         after = thread_cpu(self.cluster)
         return {
-            "cleaning: CPU of the process (s)": cpu_seconds(self.cluster) - cpu,
+            "cleaning: CPU of the process (s)": machine.cluster_cpu(self.cluster) - cpu,
             "cleaning: CPU of its busiest thread (s)": max(after[thread] - before.get(thread, 0) for thread in after),
             "cleaning: elapsed time (s)": time.monotonic() - begin,
             "cleaning: extra memory (MB)": machine.memory(pid) - memory,
@@ -142,7 +141,7 @@ def start(cluster, idle_seconds):
         startup.first_acknowledged(wire)
     return {
         "no compacted topic: first response (ms)": responded,
-        "no compacted topic: idle memory (MB)": startup.at_idle(cluster, idle_seconds)["idle_memory_mb"],
+        "no compacted topic: idle memory (MB)": startup.idle_memory(cluster, 2 * idle_seconds),
         "no compacted topic: threads": len(thread_cpu(cluster)),
     }
 

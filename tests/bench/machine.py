@@ -3,6 +3,7 @@
 All sockets use the same congestion control, and no process pays for the first touch of a page.
 """
 import contextlib
+import ctypes
 import functools
 import mmap
 import os
@@ -142,9 +143,20 @@ def process_cpu(pid):
     return (int(fields[11]) + int(fields[12])) / TICKS
 
 
-def per_record(seconds, records):
-    """Returns nanoseconds per record, or None if the time is within the noise."""
-    return round(seconds / records * 1e9, 2) if seconds > 0 and records > 0 else None
+def cluster_cpu(cluster):
+    """Reads the nodes' CPU clocks (see clock_getcpuclockid(3)), because /proc has only 10 ms resolution."""
+    return sum(time.clock_gettime(~process.pid << 3 | 2) for process in cluster.processes.values())
+
+
+@contextlib.contextmanager
+def sharp_timers():
+    """Minimizes the timer slack of new child processes. The default would add up to 50 us to every latency."""
+    set_timer_slack = 29
+    ctypes.CDLL(None).prctl(set_timer_slack, 1, 0, 0, 0)
+    try:
+        yield
+    finally:
+        ctypes.CDLL(None).prctl(set_timer_slack, 0, 0, 0, 0)  # 0 restores the default
 
 
 def memory(pid, field="VmHWM"):
@@ -194,7 +206,6 @@ def description():
         "system": first_line("/etc/os-release", "PRETTY_NAME"),
         "congestion_control": congestion_of_new_connections(),
         "disk": disk_of_data(),
-        "real_disk": file_system(REAL_DISK),
     }
 
 

@@ -1,69 +1,51 @@
 #!/usr/bin/env python3
-"""Compares the client of this build with that of an older build: they take turns to produce and consume 100-byte
-records on this build's broker.
+"""Compares the client of this build with that of an older build. They take turns on this build's broker.
 
-Prints the median change over the pairs, and writes no files.
+Prints a table, and writes no files.
 """
-import argparse
-import contextlib
 import pathlib
-import statistics
+import sys
 
 import bench
 import cases
 import clients
 import goals
 import machine
-from brokers import Brokers
-from report import THROUGHPUT, spread
-from throughput import Context, Throughput
+import report
+from results import Results
+
+OLD, NEW = "old", "new"
 
 
-def compare(runner, old, new, pairs):
-    samples = {old: [], new: []}
-    for number in range(pairs):
-        for client in (old, new) if number % 2 else (new, old):
-            samples[client].append(runner.round(client, goals.HERE))
-    for title, field, scale in THROUGHPUT[:2]:
-        measured = [
-            (before[field], after[field])
-            for before, after in zip(samples[old], samples[new])
-            if before[field] and after[field]
-        ]
-        if not measured:
-            raise SystemExit("bench: the turns are too short to measure; raise --seconds")
-        before, after = (spread(figures, scale) for figures in zip(*measured))
-        changes = [100 * (second / first - 1) for first, second in measured]
-        print(
-            f"{runner.case.kind}, {title}: old {before}, new {after}: {statistics.median(changes):+.1f} %, "
-            f"higher in {sum(change > 0 for change in changes)} of {len(changes)} pairs",
-            flush=True,
-        )
+def rows(results, selected):
+    for case in selected:
+        for field in goals.COMPARED:
+            if ratio := results.ratio(case, NEW, OLD, field):
+                is_worse = goals.is_better(field, 1 / ratio)
+                change = "**worse**" if is_worse else "better" if goals.is_better(field, ratio) else "equal"
+                figures = (report.with_unit(results, case, build, field) for build in (OLD, NEW))
+                yield [case.title, report.FIELDS[field][0].partition(" (")[0], *figures, report.times(ratio), change]
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench pairs", description=__doc__)
-    parser.add_argument("old", type=pathlib.Path, metavar="FOLDER", help="folder with the older build's program klamm")
-    parser.add_argument("--pairs", type=bench.positive(int), default=11, help="default: %(default)s")
-    parser.add_argument("--seconds", type=bench.positive(float), default=0.7, help="length of a turn (%(default)s)")
-    parser.add_argument("--busy-ok", action="store_true", help="measure on a busy machine")
-    parser.add_argument(
-        "--bin", default=bench.ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of the new programs"
-    )
+    parser = bench.parser_with_rounds("./dev bench pairs", __doc__, rounds=11, minutes=3.5)
+    parser.add_argument("old", type=pathlib.Path, metavar="FOLDER", help="has the older build's klamm and bench-klamm")
+    parser.add_argument("cases", nargs="*", metavar="CASE", help="default: those with goals, pinned and latency")
     options = parser.parse_args()
-    old, new = clients.Klamm(options.old), clients.Klamm(options.bin)
-    if old.absent:
-        parser.error(f"{options.old} has no program named klamm")
-    old.name += " before"
+    builds = [clients.Klamm(options.old, OLD), clients.Klamm(options.bin, NEW)]
+    if builds[0].absent:
+        parser.error(f"{options.old} has no program named bench-klamm")
+    selected = cases.chosen(options.cases) or [*cases.ROWS, *cases.PINNED, *cases.LATENCY]
+    if any(case.subjects != cases.CLIENTS for case in selected):
+        parser.error("only the clients' cases can be compared")
     machine.enter()
     bench.end_by_signals()
-    bench.require_idle(options.busy_ok)
-    with contextlib.closing(Brokers(options.bin / "klamm-broker")) as brokers:
-        context = Context(brokers, None, new, options.seconds, quick=False)
-        with context.stack:
-            for case in cases.chosen(cases.all_cases(), [goals.PLAIN, goals.READ]):
-                compare(Throughput(context, case), old, new, options.pairs)
+    results = Results()
+    try:
+        return bench.exit_code(bench.measure({case: [OLD, NEW] for case in selected}, builds, results, options))
+    finally:
+        print(report.table(["case", "median", OLD, NEW, "ratio", ""], rows(results, selected)))
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -2,9 +2,7 @@
 
 All lines are distinct and have exactly the requested size.
 """
-import collections
 import json
-import math
 import random
 
 WORDS = (
@@ -18,9 +16,7 @@ SERVICES = ["checkout", "billing", "search", "catalog", "gateway", "auth", "mail
 
 
 def line(rng, moment, size):
-    """Returns one line of `size` bytes. If the usual fields do not fit, the line is a number in braces."""
-    if size < 40:
-        return f'{{"n":{rng.randrange(10 ** (size - 7), 10 ** (size - 6))}}}'
+    """Returns one line of `size` bytes, which must be at least 70."""
     fields = {"ts": moment, "level": rng.choice(LEVELS), "svc": rng.choice(SERVICES)}
     if size >= 300:
         fields.update(
@@ -35,16 +31,6 @@ def line(rng, moment, size):
     while len(text) < room:
         text += rng.choice(WORDS) + (f"={rng.randrange(10 ** 4)} " if rng.random() < 0.2 else " ")
     return json.dumps({**fields, "msg": text[:room]}, separators=(",", ":"))
-
-
-def strange(values, lines):
-    """Counts the values that random draws from `lines` cannot explain: unknown values and implausibly frequent ones."""
-    known, found = collections.Counter(lines), 0
-    for value, count in collections.Counter(values).items():
-        expected = len(values) * known[value] / len(lines)
-        bound = expected + 12 * math.sqrt(expected) + 12 if value in known else 0
-        found += max(0, count - int(bound))
-    return found
 
 
 def write(path, size, lines, seed=7):

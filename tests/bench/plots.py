@@ -1,75 +1,125 @@
-"""Draws one bar chart per workload, showing the median, minimum and maximum of the rounds."""
-import statistics
+"""Draws the page's pictures. Each states its conditions, so that it can stand alone."""
+import math
 import sys
 
-import goals
+import cases
+import machine
 
-COLOURS = {"klamm": "#1b7f5c", "librdkafka": "#c8502b", "Java": "#3d6fb4", "franz-go": "#8a6bb1"}
+STYLES = dict(zip(cases.CLIENTS, [("#0b8457", "o"), ("#d55e00", "s"), ("#8a6bb1", "^"), ("#3d7fc4", "D")]))
+DEFAULTS = "Default settings, but idempotent and without compression; a callback per record."
 
 
-def bars(axes, results, cases, broker, field, scale):
-    width = 0.8 / len(COLOURS)
-    for place, (client, colour) in enumerate(COLOURS.items()):
-        for at, case in enumerate(cases):
-            figures = [figure * scale for figure in results.figures(case, client, broker, field)]
-            if not figures:
-                continue
-            middle = statistics.median(figures)
-            error = [[middle - min(figures)], [max(figures) - middle]]
-            axes.bar(at + (place - 1.5) * width, middle, width, color=colour, yerr=error, capsize=2, label=client)
-    handles, labels = axes.get_legend_handles_labels()
-    once = dict(zip(labels, handles))
-    axes.legend(once.values(), once.keys(), fontsize=8)
-    axes.set_xticks(
-        range(len(cases)), ["/".join(case.split("/")[1:-1]) for case in cases], rotation=20, ha="right", fontsize=8
+def label(figure):
+    return f"{figure:,.0f}" if figure >= 10 else f"{figure:.2g}"
+
+
+def lines(axes, results, selected, names, scale):
+    """Draws each client's rate on a logarithmic axis, and writes Klamm's figures beside its points."""
+    for client, (colour, marker) in STYLES.items():
+        rates = [results.median(case, client, "rate") for case in selected]
+        points = [(at, rate * scale) for at, rate in enumerate(rates) if rate]
+        is_ours = client == cases.OURS
+        if points:
+            axes.plot(*zip(*points), color=colour, marker=marker, linewidth=2.6 if is_ours else 1.3, zorder=2 + is_ours)
+        for at, rate in points if is_ours else []:
+            axes.annotate(label(rate), (at, rate), (7, 5), textcoords="offset points", color=colour, weight="bold")
+    axes.set_yscale("log")
+    axes.margins(y=0.15)
+    axes.yaxis.get_major_locator().set_params(subs=(1, 2, 5), numticks=20)
+    axes.yaxis.set_major_formatter(lambda figure, _: label(figure))
+    axes.minorticks_off()
+    axes.set_xticks(range(len(names)), names)
+    axes.set_xlim(-0.2, len(names) - 0.65)
+    axes.grid(axis="y", color="0.9")
+
+
+def bars(axes, results, case, field, scale, title):
+    """Draws a bar for each client, with its figure. A cost that would dwarf the others is cut, and gets an arrow."""
+    figures = [(results.median(case, client, field) or 0) * scale for client in STYLES]
+    limit = math.inf if field == "rate" else 2 * sorted(figures)[-2] or math.inf
+    drawn = axes.bar(list(STYLES), [min(figure, limit) for figure in figures], color=[c for c, _ in STYLES.values()])
+    labels = [label(figure) + "\n↑" * (figure > limit) if figure else "" for figure in figures]
+    axes.bar_label(drawn, labels, fontsize=8)
+    axes.set(xticks=[], yticks=[])
+    axes.set_xlabel(title, fontsize=8)
+    axes.margins(y=0.25)
+    axes.spines["left"].set_visible(False)
+
+
+def round_trip(figure, results):
+    for axes, selected in zip(figure.subplots(1, 2), (cases.PRODUCE, cases.CONSUME)):
+        names = [f"{case.round_trip} ms round trip" if case.round_trip else "loopback" for case in selected]
+        lines(axes, results, selected, names, selected[0].size / 1e6)
+        axes.set(title=f"{selected[0].mode.title()}: higher is better", ylabel="MB/s (log scale)")
+    return f"{DEFAULTS} 1,000-byte records, one partition. The round trips are injected delays."
+
+
+def partitions(figure, results):
+    left, right = figure.subfigures(1, 2, width_ratios=(2, 3))
+    axes = left.subplots()
+    lines(axes, results, cases.PARTITIONS, [f"{case.partitions:,}" for case in cases.PARTITIONS], 1e-6)
+    axes.set(title="Produce 100 B with keys: higher is better", xlabel="partitions")
+    axes.set_ylabel("million records/s (log scale)")
+    shown = {
+        cases.PRODUCE[1]: "produce 1,000 B\n2 ms round trip",
+        cases.CONSUME[1]: "consume 1,000 B\n2 ms round trip",
+        cases.PARTITIONS[0]: "100 B with keys\n1 partition",
+        cases.PARTITIONS[2]: "100 B with keys\n1,000 partitions",
+    }
+    right.suptitle("Client CPU per record (ns): lower is better", fontsize="large")
+    for axes, (case, title) in zip(right.subplots(1, len(shown)), shown.items()):
+        bars(axes, results, case, "cpu_ns", 1, title)
+    return f"{DEFAULTS} Each group of bars has its own scale; ↑ marks a cut bar."
+
+
+def peak(figure, results):
+    left, right = figure.subfigures(1, 2, width_ratios=(2, 1))
+    left.suptitle("Pinned settings, million records/s: higher is better", fontsize="large")
+    for axes, case in zip(left.subplots(1, len(cases.PINNED)), cases.PINNED):
+        bars(axes, results, case, "rate", 1e-6, case.title.removesuffix(", pinned"))
+    right.suptitle("Median latency (µs): lower is better", fontsize="large")
+    for axes, case in zip(right.subplots(1, len(cases.LATENCY)), cases.LATENCY):
+        bars(axes, results, case, "p50_us", 1, case.title.partition(" at ")[0])
+    return (
+        "Loopback, one partition, acks=1. Pinned: 1 MB batches. Latency: linger.ms=0, 10,000 records/s. "
+        "Each group of bars has its own scale; ↑ marks a cut bar."
     )
-    axes.spines[["top", "right"]].set_visible(False)
 
 
-def picture(pyplot, results, cases, broker, path, title):
-    figure, (left, right) = pyplot.subplots(1, 2, figsize=(max(9, 1.6 * len(cases)), 4.2), constrained_layout=True)
-    bars(left, results, cases, broker, "rate", 1e-6)
-    left.set_title("records/s (millions): more is better", fontsize=9)
-    bars(right, results, cases, broker, "client_cpu_ns", 1)
-    right.set_title("client CPU per record (ns): less is better", fontsize=9)
-    right.set_yscale("log")
-    figure.suptitle(f"{title}; client and broker shared one machine", fontsize=10)
-    figure.savefig(path, dpi=110)
-    pyplot.close(figure)
+PICTURES = [
+    ("round-trip.png", "Rate against round trip, with default settings", round_trip, 3.5),
+    ("partitions.png", "Rate against partitions, and CPU per record, with default settings", partitions, 3.0),
+    ("peak.png", "Rate with pinned settings, and latency", peak, 2.3),
+]
+
+
+def add_caption(figure, run, text):
+    """Puts the legend and the conditions into a strip at the bottom."""
+    from matplotlib.lines import Line2D
+
+    names = [f"{client} {run['versions'].get(client, '')}" for client in STYLES]
+    handles = [Line2D([], [], color=colour, marker=marker) for colour, marker in STYLES.values()]
+    figure.legend(handles, names, loc="upper center", ncol=len(names), frameon=False, borderaxespad=0)
+    busy = " THE MACHINE WAS BUSY." if run["idle"] < machine.IDLE_WANTED else ""
+    disk = run["disk"].removesuffix(" of huge pages")  # not in every case
+    shared = f"Client and klamm-broker shared {run['processors']} cores ({run['model']}); data on {disk}."
+    figure.text(0.5, 0.05, f"{text}\n{shared} {run['date']}.{busy}", ha="center", fontsize=8, color="0.3")
 
 
 def draw(results, out):
     """Returns (file, title) of each picture that was drawn."""
     try:
         import matplotlib
+        from matplotlib.figure import Figure
     except ImportError:
         print("bench: matplotlib is absent: no plots", file=sys.stderr)
         return []
-    matplotlib.use("Agg")
-    from matplotlib import pyplot
-
-    drawn = []
-    for kind in ("produce", "consume"):
-        for broker in (goals.HERE, goals.THERE):
-            cases = [
-                case
-                for case in results.cases()
-                if case.startswith(kind + "/")
-                and case.endswith("/p1/pinned")
-                and results.figures(case, "klamm", broker, "rate")
-            ]
-            if not cases:
-                continue
-            file, title = (
-                f"{kind}-{broker.lower().replace(' ', '-')}.png",
-                f"{kind}, one partition, pinned settings, {broker}",
-            )
-            picture(pyplot, results, sorted(cases, key=place), broker, out / file, title)
-            drawn.append((file, title))
-    return drawn
-
-
-def place(case):
-    """Sorts by record size, then by the codec's CPU cost."""
-    words = case.split("/")
-    return int(words[1].rstrip("B")), ["none", "lz4", "zstd", "gzip"].index(words[2]), words[3:]
+    matplotlib.rcParams.update(
+        {"font.size": 9, "axes.spines.top": False, "axes.spines.right": False, "figure.constrained_layout.use": True}
+    )
+    for file, _, plot, height in PICTURES:
+        figure = Figure(figsize=(10, height))
+        body, caption = figure.subfigures(2, 1, height_ratios=(height - 0.6, 0.6))
+        add_caption(caption, results.runs[-1], plot(body, results))
+        figure.savefig(out / file, dpi=110)
+    return [(file, title) for file, title, *_ in PICTURES]

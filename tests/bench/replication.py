@@ -47,11 +47,6 @@ def topics(cluster, *words):
     klamm("topics", "--bootstrap-server", cluster.bootstrap, *words)
 
 
-def cpu_seconds(cluster):
-    """Reads the processes' CPU clocks (see clock_getcpuclockid(3)), because /proc has only 10 ms resolution."""
-    return sum(time.clock_gettime(~process.pid << 3 | 2) for process in cluster.processes.values())
-
-
 def end_offsets(cluster, topic, partitions):
     """Returns the high watermarks of the partitions that their leaders serve."""
     results = []
@@ -73,7 +68,7 @@ def produce(cluster, options, size, warm):
     topic, count = f"speed-{time.monotonic_ns()}", options.megabytes * 10**6 // size
     create(cluster, topic, 6)
     machine.use_huge_pages(True)
-    before = cpu_seconds(cluster)
+    before = machine.cluster_cpu(cluster)
     done = machine.run_measured(
         [
             BIN / "klamm",
@@ -95,7 +90,7 @@ def produce(cluster, options, size, warm):
         cluster.home,
         warm=warm,
     )
-    used = cpu_seconds(cluster) - before
+    used = machine.cluster_cpu(cluster) - before
     machine.use_huge_pages(False)
     if (stored := sum(end_offsets(cluster, topic, 6))) != count:
         raise AssertionError(f"{count} records were sent, {stored} are in the topic\n{done.errors}")

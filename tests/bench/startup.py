@@ -1,20 +1,19 @@
-"""Broker cases: the time to the first response and the first acknowledged record, and idle resource use."""
+"""The broker's cases: its start, its memory at rest, and the cost of a write beside idle partitions."""
 import contextlib
 import tempfile
 import time
 
-from klammtest.broker import KlammBroker
-from klammtest.kafka import KafkaCluster
-from klammtest.wire import ProtocolError, Wire
+from klammtest.broker import KlammCluster
+from klammtest.run import wait_until
+from klammtest.wire import ProtocolError, Wire, check, one_record_batch
 
 import machine
-from brokers import broker_cpu, create_broker
-from throughput import Wrong
+from brokers import create_broker, data_folder
 
 RETRY_EVERY, GIVE_UP = 0.0002, 60
-PARTITIONS, CONNECTIONS = 1000, 1000
 MAX_TAKEN = 512 * 2**20  # maximum memory that a starting JVM uses
 TOPIC = "first"
+IDLE_TOPICS, IDLE_PARTITIONS = 400, 4
 
 
 def first_response(broker):
@@ -29,7 +28,7 @@ def first_response(broker):
             except (OSError, ProtocolError):
                 wire.socket.close()
         time.sleep(RETRY_EVERY)
-    raise Wrong(f"{broker.name} does not respond after {GIVE_UP} s")
+    raise TimeoutError(f"{broker.name} does not respond after {GIVE_UP} s")
 
 
 def first_acknowledged(wire):
@@ -39,88 +38,57 @@ def first_acknowledged(wire):
         if wire.has_leaders(TOPIC) and wire.produce_one(TOPIC):
             return
         time.sleep(RETRY_EVERY)
-    raise Wrong(f"no record acknowledged after {GIVE_UP} s")
+    raise TimeoutError(f"no record acknowledged after {GIVE_UP} s")
 
 
-def at_idle(broker, seconds):
-    """Returns resident memory (MB) and CPU use (ms per second) after an idle period."""
-    time.sleep(min(3.0, seconds))
-    before = broker_cpu(broker)
+def idle_memory(broker, seconds):
+    """Returns the resident memory (MB) after an idle period."""
     time.sleep(seconds)
-    return {
-        "idle_memory_mb": round(machine.memory(broker.processes[1].pid, "VmRSS"), 2),
-        "idle_cpu_ms_per_s": round((broker_cpu(broker) - before) / seconds * 1000, 2),
-    }
+    return machine.memory(broker.processes[1].pid, "VmRSS")
 
 
-class TemporaryBroker(KlammBroker):
-    """Has no --data option, so it creates its own directory."""
-
-    def command(self, node):
-        return [self.program, *self.listener_options()]
-
-
-class Startup:
-    """Each round starts a fresh broker. Threading: one thread."""
-
-    def __init__(self, context, case):
-        self.context, self.work, self.begun = context, case.work, set()
-
-    def make(self, name):
-        home = tempfile.mkdtemp(prefix="klamm-bench-start-")  # on a real disk, because startup includes syncing
-        kind = TemporaryBroker if self.work.get("temporary") else KlammBroker
-        return create_broker(name, self.context.brokers.program, home, kind)
-
-    def round(self, client, name):
-        if name not in self.begun:  # the first start also reads the program from disk
-            self.begun.add(name)
-            self.once(client, name)
-        return self.once(client, name)
-
-    def once(self, _client, name):
-        with self.make(name) as broker:
-            return self.with_connections(broker) if self.work.get("connections") else self.start_and_idle(broker)
-
-    def prepare(self, broker):
-        """Sets up the state to start from: a formatted directory, or many partitions after a clean stop."""
-        if isinstance(broker, KafkaCluster):
+def start(name, bin_folder, warm, seconds):
+    """Starts a broker on an empty folder. The folder is on a real disk, because a start includes syncing."""
+    with create_broker(name, bin_folder, tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.REAL_DISK)) as broker:
+        if not broker.formats_itself:
             broker.format()
-        if self.work.get("partitions_there"):
-            broker.launch()
-            with first_response(broker) as wire:
-                wire.create_topics([TOPIC], PARTITIONS)
-                wire.produce_one(TOPIC)
-            broker.stop()
-
-    def start_and_idle(self, broker):
-        self.prepare(broker)
-        self.context.memory.begin(ahead=MAX_TAKEN if isinstance(broker, KafkaCluster) else 0)
+        warm.begin(ahead=MAX_TAKEN)
         begin = time.perf_counter()
         broker.launch()
         with first_response(broker) as wire:
             responded = time.perf_counter()
             first_acknowledged(wire)
-            acknowledged = time.perf_counter()
-        sample = {
-            "first_answer_ms": round((responded - begin) * 1000, 2),
-            "first_ack_ms": round((acknowledged - begin) * 1000, 2),
-            **at_idle(broker, self.context.seconds),
-        }
-        stopping = time.perf_counter()
-        broker.stop()
-        return {**sample, "stop_ms": round((time.perf_counter() - stopping) * 1000, 1), "verified": True}
+        return {"start_ms": (responded - begin) * 1000, "memory_mb": idle_memory(broker, seconds)}
 
-    def with_connections(self, broker):
-        self.prepare(broker)
-        broker.launch()
-        first_response(broker).socket.close()
-        alone = at_idle(broker, 1.0)
-        with contextlib.ExitStack() as stack:
-            for _ in range(CONNECTIONS):
-                stack.enter_context(Wire(broker.bootstrap)).api_versions()
-            idle = at_idle(broker, self.context.seconds)
-            still = Wire(broker.bootstrap)
-            still.api_versions()
-            still.socket.close()
-        grown = idle["idle_memory_mb"] - alone["idle_memory_mb"]
-        return {**idle, "connection_kb": round(grown * 1000 / CONNECTIONS, 2), "verified": True}
+
+def cpu_of_a_write(cluster, writes):
+    """Returns the microseconds of CPU that all nodes together spend on one write with acks=all."""
+    _, leader, _, _ = cluster.topics()[TOPIC][0]
+    with cluster.connect(leader) as wire:
+        wire.await_served(TOPIC, 1)
+        for _ in ("warm-up", "measurement"):
+            before = machine.cluster_cpu(cluster)
+            for _ in range(writes):
+                check(wire.produce(TOPIC, one_record_batch(), acks=-1), "Produce")
+        return (machine.cluster_cpu(cluster) - before) / writes * 1e6
+
+
+def create_replicated(cluster, topics, partitions):
+    with cluster.connect() as wire:
+        for topic in topics:
+            check(wire.create(topic, partitions, replicas=3), f"CreateTopics {topic}")
+    wait_until(lambda: all(topics[-1] in cluster.topics(node) for node in cluster.nodes), "all nodes know the topics")
+    cluster.await_in_sync()
+
+
+def idle_partitions(bin_folder, seconds):
+    machine.use_huge_pages(False)
+    with KlammCluster(3, home=data_folder(), start_new_session=True) as cluster:
+        cluster.program = bin_folder / "klamm-broker"
+        cluster.start()
+        writes = int(1000 * seconds)
+        create_replicated(cluster, [TOPIC], 1)
+        alone = cpu_of_a_write(cluster, writes)
+        create_replicated(cluster, [f"idle-{number}" for number in range(IDLE_TOPICS)], IDLE_PARTITIONS)
+        time.sleep(2 * seconds)  # lets the followers begin to fetch the new partitions
+        return {"alone_us": alone, "beside_us": cpu_of_a_write(cluster, writes)}

@@ -17,13 +17,12 @@ import sys
 import time
 
 import bench
+import cases
 import clients
-import goals
-import latency
 import machine
 import payload
-from brokers import Brokers, Topic, broker_cpu
-from report import spread
+from brokers import Brokers, Topic
+from report import spread, table
 
 Load = collections.namedtuple("Load", "ending records")
 STREAM, FLUSHED, LARGE, SMALL = LOADS = [
@@ -32,17 +31,16 @@ STREAM, FLUSHED, LARGE, SMALL = LOADS = [
     Load("commit", 1000),
     Load("commit", 1),
 ]
-WORK = {"codec": "none", "pinned": True, "idempotent": True}
+WORK = cases.Case("transactions", "", "produce", pinned=True, acks="all")
 TURNS = 150  # the length of a run divided by the length of a turn
 
 
 def command_of(client, bootstrap, payload_file):
-    settings = client.producer(WORK) if client.name == goals.PEER else clients.kafka_producer(WORK)
-    pairs = [f"{key}={value}" for key, value in settings.items()]
+    pairs = [f"{key}={value}" for key, value in client.settings(WORK).items()]
     if client.name == "Java":
-        return [*latency.java_program("TransactionClient"), payload_file, f"bootstrap.servers={bootstrap}", *pairs]
+        return [*clients.java_program("TransactionClient"), payload_file, f"bootstrap.servers={bootstrap}", *pairs]
     return [
-        *latency.program(client, "transactions"),
+        *client.command("transactions"),
         "--bootstrap",
         bootstrap,
         "--payload",
@@ -73,7 +71,7 @@ class Driver:
 
     def turn(self, load, seconds):
         with Topic(self.broker, next(self.topics), 1) as topic:
-            before = broker_cpu(self.broker)
+            before = machine.cluster_cpu(self.broker)
             self.process.stdin.write(
                 f"{topic.name} {load.ending} {load.records} {max(1, round(seconds * 1000))}\n".encode()
             )
@@ -82,7 +80,7 @@ class Driver:
             sample |= {
                 "rate": sample["groups"] / sample["seconds"],
                 "cpu_ns": sample["cpu"] / records * 1e9,
-                "broker_us": (broker_cpu(self.broker) - before) / sample["groups"] * 1e6,
+                "broker_us": (machine.cluster_cpu(self.broker) - before) / sample["groups"] * 1e6,
             }
             self.await_end_offset(
                 topic, (sample["groups"] + 1) * (load.records + (load.ending == "commit"))
@@ -117,16 +115,12 @@ def measure(drivers, seconds):
 
 
 def figures(samples, field):
-    return spread([sample[field] for sample in samples], 1)
+    return spread([sample[field] for sample in samples])
 
 
 def extra_cpu(samples, baseline):
     ratios = [one["cpu_ns"] / base["cpu_ns"] for one, base in zip(samples, baseline) if base["cpu_ns"] > 0]
     return f"{100 * (statistics.median(ratios) - 1):+.0f} %" if ratios else ""
-
-
-def table(titles, rows):
-    return "".join("| " + " | ".join(row) + " |\n" for row in [titles, ["---"] * len(titles), *rows])
 
 
 def tables(samples):
@@ -201,13 +195,13 @@ def main():
         if client.absent:
             sys.exit(f"bench: {client.absent}")
     idle = bench.require_idle(options.busy_ok)
-    with contextlib.closing(Brokers(options.bin / "klamm-broker")) as brokers, contextlib.ExitStack() as stack:
-        broker, payload_file = brokers.get(goals.THERE if options.kafka else goals.HERE), brokers.folder / "payload"
+    with contextlib.closing(Brokers(options.bin)) as brokers, contextlib.ExitStack() as stack:
+        broker, payload_file = brokers.get(cases.KAFKA if options.kafka else cases.BROKER), brokers.folder / "payload"
         payload.write(payload_file, 100, 4000)
         samples = measure([Driver(client, broker, payload_file, stack) for client in found], options.seconds)
     heading = f"## On {broker.name}\n\n"
     section = (
-        f"{heading}{conditions(found, idle, len(samples[goals.OURS][LARGE]), options.seconds / TURNS)}\n"
+        f"{heading}{conditions(found, idle, len(samples[cases.OURS][LARGE]), options.seconds / TURNS)}\n"
         f"{tables(samples)}\n"
     )
     print(section)

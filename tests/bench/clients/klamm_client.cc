@@ -23,12 +23,10 @@ struct Pending {
   Clock::time_point sent;
 };
 
-Config configOf(const Arguments& arguments, const std::string& prefix) {
+Config configOf(const Arguments& arguments) {
   Config config;
   config.set("bootstrap.servers", arguments.text("bootstrap"));
-  for (const auto& [key, value] : arguments.settings()) {
-    if (key.starts_with(prefix)) config.set(key.substr(prefix.size()), value);
-  }
+  for (const auto& [key, value] : arguments.settings()) config.set(key, value);
   return config;
 }
 
@@ -46,7 +44,7 @@ void assignAll(Consumer<BytesView, BytesView>& consumer, const Arguments& argume
 
 void produce(const Arguments& arguments) {
   Throughput throughput(arguments);
-  TextProducer producer(configOf(arguments, ""));
+  TextProducer producer(configOf(arguments));
   const std::string& topic = arguments.text("topic");
   const auto onResult = [&throughput](const RecordMetadata&, const Error& error) {
     if (error) abandon(error.message());
@@ -64,7 +62,7 @@ void produce(const Arguments& arguments) {
 void consume(const Arguments& arguments) {
   Throughput throughput(arguments);
   throughput.run([&] {
-    Consumer<BytesView, BytesView> consumer(configOf(arguments, ""));
+    Consumer<BytesView, BytesView> consumer(configOf(arguments));
     assignAll(consumer, arguments);
     for (;;) {
       std::int64_t records = 0, bytes = 0;
@@ -83,7 +81,7 @@ void latency(const Arguments& arguments) {
   const std::int64_t warmup = arguments.numberOr("warmup", 0);
   Delays delays(count);
   std::atomic<std::int64_t> failed = 0;
-  TextProducer producer(configOf(arguments, "producer."));
+  TextProducer producer(configOf(arguments));
   const Schedule schedule(static_cast<double>(arguments.number("rate")));
   for (std::int64_t n = 0; n < count + warmup; ++n) {
     const auto due = schedule.await(n);
@@ -104,7 +102,7 @@ void latency(const Arguments& arguments) {
 /// Reads all records. Each key holds the times at which the record was due and sent.
 void readAll(const Arguments& arguments, std::int64_t warmup, std::int64_t total, std::atomic<bool>& ready,
              Delays& delays) {
-  Consumer<BytesView, BytesView> consumer(configOf(arguments, "consumer."));
+  Consumer<BytesView, BytesView> consumer(Config().set("bootstrap.servers", arguments.text("bootstrap")));
   assignAll(consumer, arguments);
   const auto deadline = Clock::now() + std::chrono::seconds(100);
   for (std::int64_t seen = 0; seen < total && Clock::now() < deadline;) {
@@ -128,7 +126,7 @@ void endToEnd(const Arguments& arguments) {
   std::atomic<bool> ready = false;
   std::thread reader([&] { readAll(arguments, warmup, count + warmup, ready, delays); });
   ready.wait(false);
-  TextProducer producer(configOf(arguments, "producer."));
+  TextProducer producer(configOf(arguments));
   const Schedule schedule(static_cast<double>(arguments.number("rate")));
   for (std::int64_t n = 0; n < count + warmup; ++n) {
     const Pending one{schedule.await(n), Clock::now()};
@@ -166,7 +164,7 @@ class Writer {
 
  private:
   static Config configFor(const Arguments& arguments, const TransactionLoad& load) {
-    Config config = configOf(arguments, "");
+    Config config = configOf(arguments);
     if (load.transactional()) config.set("transactional.id", load.topic);
     return config;
   }

@@ -1,9 +1,11 @@
-// The franz-go client for ./dev bench. Produces with a callback per record, and polls one or many records at a time.
+// The franz-go client for ./dev bench. Produces with a callback per record, and consumes with PollFetches.
 package main
 
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -14,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -74,6 +77,13 @@ func (o benchOptions) producer() []kgo.Opt {
 	if linger, found := o.setting("linger-ms"); found {
 		options = append(options, kgo.ProducerLinger(time.Duration(linger)*time.Millisecond))
 	}
+	if file, found := o.settings["ca"]; found {
+		certificate, err := os.ReadFile(file)
+		fatal(err)
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(certificate)
+		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: roots}))
+	}
 	if o.settings["acks"] == "1" {
 		options = append(options, kgo.RequiredAcks(kgo.LeaderAck()))
 	}
@@ -91,61 +101,91 @@ func (o benchOptions) consumer() []kgo.Opt {
 	for partition := 0; partition < o.number("partitions"); partition++ {
 		offsets[int32(partition)] = kgo.NewOffset().At(0)
 	}
-	options := []kgo.Opt{kgo.SeedBrokers(o.values["bootstrap"]),
+	return []kgo.Opt{kgo.SeedBrokers(o.values["bootstrap"]),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.values["topic"]: offsets})}
-	if size, found := o.setting("fetch"); found {
-		options = append(options, kgo.FetchMaxPartitionBytes(int32(size)))
-	}
-	if size, found := o.setting("fetch-all"); found {
-		options = append(options, kgo.FetchMaxBytes(int32(size)))
-	}
-	return options
 }
 
-func printThroughput(records, bytes int, elapsed time.Duration) {
-	fmt.Printf("{\"records\": %d, \"bytes\": %d, \"seconds\": %.6f}\n", records, bytes, elapsed.Seconds())
+// throughput is the measuring loop of tests/bench/clients/throughput.h.
+type throughput struct {
+	over atomic.Bool
+	sent atomic.Int64
+	_    [64]byte
+	done atomic.Int64
+}
+
+type reading struct {
+	records, cpu int64
+	at           time.Time
+}
+
+func (t *throughput) await(records, millis int) reading {
+	deadline := time.Now().Add(time.Duration(millis) * time.Millisecond)
+	for t.done.Load() < int64(records) && time.Now().Before(deadline) {
+		time.Sleep(5 * time.Millisecond)
+	}
+	var usage syscall.Rusage
+	fatal(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return reading{t.done.Load(), usage.Utime.Nano() + usage.Stime.Nano(), time.Now()}
+}
+
+func (t *throughput) run(o benchOptions, work func()) {
+	start := t.await(0, 0)
+	for n := 0; n < o.number("threads"); n++ {
+		go work()
+	}
+	if t.await(1, 20_000).records == 0 {
+		fatal(fmt.Errorf("no record was acknowledged or read"))
+	}
+	begin := t.await(o.number("count")/4, o.number("warmup-millis"))
+	end := t.await(o.number("count"), o.number("millis"))
+	t.over.Store(true)
+	if end.records == begin.records {
+		begin = start
+	}
+	records := float64(end.records - begin.records)
+	fmt.Printf("{\"rate\": %.0f, \"cpu_ns\": %.1f, \"done\": %d, \"sent\": %d}\n",
+		records/end.at.Sub(begin.at).Seconds(), float64(end.cpu-begin.cpu)/records, end.records, t.sent.Load())
 }
 
 func benchProduce(ctx context.Context, o benchOptions) {
-	lines, count, size := o.payload(), o.number("count"), 0
-	random := rand.New(rand.NewSource(1))
-	start := time.Now()
+	const block = 1024
+	lines, limit, hasKeys, t := o.payload(), int64(o.number("count")), o.number("keys") != 0, &throughput{}
 	client, err := kgo.NewClient(o.producer()...)
 	fatal(err)
-	defer client.Close()
-	var delivered atomic.Int64
-	for n := 0; n < count; n++ {
-		line := lines[random.Intn(len(lines))]
-		size += len(line)
-		client.Produce(ctx, &kgo.Record{Value: line}, func(_ *kgo.Record, err error) {
-			fatal(err)
-			delivered.Add(1)
-		})
+	onResult := func(_ *kgo.Record, err error) {
+		fatal(err)
+		t.done.Add(1)
 	}
-	fatal(client.Flush(ctx))
-	printThroughput(int(delivered.Load()), size, time.Since(start))
+	t.run(o, func() {
+		random := rand.New(rand.NewSource(1))
+		for end := t.sent.Add(block); end-block < limit && !t.over.Load(); end = t.sent.Add(block) {
+			for n := end - block; n < end; n++ {
+				record := &kgo.Record{Value: lines[random.Intn(len(lines))]}
+				if hasKeys {
+					record.Key = binary.LittleEndian.AppendUint64(nil, uint64(n))
+				}
+				client.Produce(ctx, record, onResult)
+			}
+		}
+	})
 }
 
 func benchConsume(ctx context.Context, o benchOptions) {
-	count, records, size := o.number("count"), 0, 0
-	start := time.Now() // a client created with partitions starts reading immediately
+	size, t := o.number("size"), &throughput{}
 	client, err := kgo.NewClient(o.consumer()...)
 	fatal(err)
-	defer client.Close()
-	for records < count {
-		var fetches kgo.Fetches
-		if o.values["one"] == "1" {
-			fetches = client.PollRecords(ctx, 1)
-		} else {
-			fetches = client.PollFetches(ctx)
+	t.run(o, func() {
+		for {
+			fetches := client.PollFetches(ctx)
+			fatal(fetches.Err())
+			fetches.EachRecord(func(record *kgo.Record) {
+				if len(record.Value) != size {
+					fatal(fmt.Errorf("a value does not have the size given by --size"))
+				}
+			})
+			t.done.Add(int64(fetches.NumRecords()))
 		}
-		fatal(fetches.Err())
-		fetches.EachRecord(func(record *kgo.Record) {
-			records++
-			size += len(record.Value)
-		})
-	}
-	printThroughput(records, size, time.Since(start))
+	})
 }
 
 // delays holds latencies in nanoseconds, measured from when a record was due and from its send call.

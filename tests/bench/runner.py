@@ -1,0 +1,153 @@
+"""Takes and verifies one sample of a case."""
+import contextlib
+import dataclasses
+import itertools
+import json
+import time
+
+import cases
+import clients
+import machine
+import payload
+import startup
+from brokers import Brokers, Topic
+
+MAX_BYTES = 2_400_000_000  # of one sample; a faster client gets a shorter window
+PAYLOAD_BYTES = {False: 400_000, True: 2_000_000}  # more for a codec, so that a batch has few repeated lines
+FEW_PARTITIONS = 16  # more partitions are too slow to create for each sample, and too many files for huge pages
+LATENCY_FIELDS = ("p50_us", "p99_us")
+
+
+class Wrong(Exception):
+    """A client failed, or its count differs from the broker's."""
+
+
+def check_stored(result, stored):
+    """A producer exits with records in flight, so the topic may have more records than were acknowledged."""
+    if not result["done"] <= stored <= result["sent"]:
+        raise Wrong(f"{result['sent']} records sent and {result['done']} acknowledged, but {stored} in the topic")
+
+
+def settled(topic):
+    """Returns the number of records once the broker has appended the last requests of a client that has exited."""
+    before, now = None, topic.records()
+    while now != before:
+        time.sleep(0.02)
+        before, now = now, topic.records()
+    return now
+
+
+class Runner:
+    """Owns the brokers, and the topic that the samples of one case share. Threading: one thread."""
+
+    def __init__(self, bin_folder, found, seconds):
+        self.bin, self.clients, self.seconds = bin_folder, {client.name: client for client in found}, seconds
+        self.max_bytes = int(MAX_BYTES * min(1, seconds))
+        self.brokers, self.warm = Brokers(bin_folder), machine.WarmMemory(self.max_bytes * 5 // 4)
+        self.names, self.shared, self.stack = (f"bench{n}" for n in itertools.count()), None, contextlib.ExitStack()
+
+    def sample(self, case, subject):
+        if case == cases.START:
+            return startup.start(subject, self.bin, self.warm, self.seconds)
+        if case == cases.IDLE:
+            return startup.idle_partitions(self.bin, self.seconds)
+        broker, client = self.broker(case.broker), self.clients[subject]
+        machine.use_huge_pages(case.partitions <= FEW_PARTITIONS)
+        if case.mode == "consume":
+            return self.consume(case, client, self.shared_topic(case, broker))
+        if case.partitions > FEW_PARTITIONS:
+            return self.produce(case, client, self.shared_topic(case, broker))
+        with Topic(broker, next(self.names), case.partitions) as topic:
+            return (self.latency if case.is_latency else self.produce)(case, client, topic)
+
+    def end_case(self):
+        self.shared = None
+        self.stack.close()
+        self.warm.hold()
+
+    def recover(self, case):
+        """Discards the broker after a failure, so that the next sample gets a fresh one."""
+        try:
+            self.brokers.release(case.broker)
+        finally:
+            self.end_case()
+
+    def close(self):
+        self.brokers.close()
+
+    def broker(self, name):
+        is_new = name not in self.brokers.running
+        machine.use_huge_pages(False)
+        broker = self.brokers.get(name)
+        if is_new and name == cases.KAFKA:  # warms up its JIT compiler, with many small requests and then large ones
+            for case in (cases.PARTITIONS[1], dataclasses.replace(cases.LARGE, pinned=True)):
+                with Topic(broker, next(self.names), case.partitions) as topic:
+                    self.run(case, clients.Klamm(self.bin), topic, self.window(case, 1, 3))
+        return broker
+
+    def shared_topic(self, case, broker):
+        if self.shared is None:
+            self.shared = self.stack.enter_context(Topic(broker, next(self.names), case.partitions))
+            if case.mode == "consume":
+                filling = dataclasses.replace(case, mode="produce", pinned=True, round_trip=0)
+                self.run(filling, clients.Klamm(self.bin), self.shared, self.window(case, 0, 100))
+        return self.shared
+
+    def window(self, case, warm_up, length=1):
+        millis = 1000 * self.seconds
+        count = self.max_bytes // (case.size + 20)
+        return {"count": count, "warmup-millis": round(warm_up * millis), "millis": round(length * millis)}
+
+    def payload(self, case):
+        lines = PAYLOAD_BYTES[case.codec != "none"] // case.size
+        path = self.brokers.folder / f"payload-{case.size}-{lines}"
+        if not path.exists():
+            payload.write(path, case.size, lines)
+        return path
+
+    def run(self, case, client, topic, options):
+        """Runs a client's program. Returns the figures that it prints, and its peak memory."""
+        broker, settings = topic.broker, client.settings(case)
+        options = options | client.options(case) | {"bootstrap": broker.bootstrap, "topic": topic.name}
+        options |= {"payload": self.payload(case), "size": case.size, "partitions": case.partitions}
+        options |= {"keys": int(case.keys), "threads": case.threads}
+        if case.broker == cases.WITH_TLS:
+            options["bootstrap"], settings = broker.tls_bootstrap, settings | client.tls(broker.authority)
+        command = client.command(case.mode)
+        command += [word for name, value in options.items() for word in (f"--{name}", value)]
+        command += [word for key, value in settings.items() for word in ("--set", f"{key}={value}")]
+        warm = None if case.is_latency else self.warm
+        with broker.round_trip(case.round_trip) if case.round_trip else contextlib.nullcontext():
+            finished = machine.run_measured(command, self.brokers.folder, 30 + 5 * self.seconds, warm=warm)
+        if finished.code != 0:
+            raise Wrong(f"exit code {finished.code}: {finished.errors[-600:]} {finished.out[-300:]}")
+        return {"memory_mb": finished.peak} | json.loads(finished.out.strip().splitlines()[-1])
+
+    def throughput(self, case, client, topic):
+        warm_up = max(client.warm_up, 1 if case.partitions > FEW_PARTITIONS else 0)
+        result = self.run(case, client, topic, self.window(case, warm_up))
+        return result, {field: result[field] for field in ("rate", "cpu_ns", "memory_mb")}
+
+    def produce(self, case, client, topic):
+        before, cpu = topic.records(), machine.cluster_cpu(topic.broker)
+        result, sample = self.throughput(case, client, topic)
+        cpu, stored = machine.cluster_cpu(topic.broker) - cpu, settled(topic) - before
+        check_stored(result, stored)
+        if case.round_trip:  # the process that we started is only the node's parent
+            return sample
+        return sample | {"broker_us_per_mb": cpu * 1e6 / (stored * case.size / 1e6)}
+
+    def consume(self, case, client, topic):
+        result, sample = self.throughput(case, client, topic)
+        if result["done"] > topic.records():
+            raise Wrong(f"{result['done']} records read, but only {topic.records()} in the topic")
+        return sample
+
+    def latency(self, case, client, topic):
+        count = int(cases.LATENCY_RATE * self.seconds)
+        options = {"rate": cases.LATENCY_RATE, "count": count, "warmup": int(count * max(1, client.warm_up))}
+        with machine.sharp_timers():
+            result = self.run(case, client, topic, options)
+        if (result["records"], topic.records()) != (count, count + options["warmup"]):
+            raise Wrong(f"{result['records']} of {count} records timed; {topic.records()} stored, with the warm-up")
+        return {field: result[field] for field in LATENCY_FIELDS}
