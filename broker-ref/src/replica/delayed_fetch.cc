@@ -11,14 +11,25 @@ constexpr std::size_t kReadInPlace = 100;
 }  // namespace
 
 DelayedFetch::DelayedFetch(ReplicaManager& manager, Purgatory::Id id, const FetchParams& params,
-                           std::vector<FetchPartition> wanted, FetchCallback done)
+                           std::vector<FetchPartition> wanted, FetchCallback done, LatePartitions* late)
     : manager_(manager),
       id_(id),
       params_(params),
       deadline_(params.maxWait <= Millis(0) ? TimePoint::min() : manager.loop_.now() + params.maxWait),
-      done_(std::move(done)) {
+      done_(std::move(done)),
+      late_(late),
+      hasReadable_(late != nullptr) {
+  if (late_ != nullptr) late_->fetch = id;
   partitions_.reserve(wanted.size());
+  add(std::move(wanted));
+}
+
+void DelayedFetch::add(std::vector<FetchPartition> wanted) {
   for (FetchPartition& one : wanted) partitions_.push_back({.error = one.rejection, .wanted = std::move(one)});
+}
+
+void DelayedFetch::addLate() {
+  if (late_ != nullptr) add(std::exchange(late_->wanted, {}));
 }
 
 bool DelayedFetch::readNext() {
@@ -27,9 +38,13 @@ bool DelayedFetch::readNext() {
     bytes_ = totalAppended_ = arrived_ = 0;
     mustRespond_ = isLimited_ = isUncommitted_ = false;
   }
-  if (next_ == partitions_.size()) return false;
-  FetchedPartition& partition = partitions_[next_++];
-  if (partition.wanted.rejection != ErrorCode::None) return next_ < partitions_.size();
+  if (next_ < partitions_.size()) read(partitions_[next_++]);
+  addLate();
+  return next_ < partitions_.size();
+}
+
+void DelayedFetch::read(FetchedPartition& partition) {
+  if (partition.wanted.rejection != ErrorCode::None) return;
   hasReadable_ = true;
   // The first batch found is returned in full, regardless of the limits (KIP-74). Otherwise a consumer with a small
   // limit would never get past a large batch.
@@ -43,7 +58,6 @@ bool DelayedFetch::readNext() {
   isUncommitted_ |= found.isUncommitted;
   found.wanted = std::move(partition.wanted);
   partition = std::move(found);
-  return next_ < partitions_.size();
 }
 
 void DelayedFetch::readAll() {
@@ -72,6 +86,7 @@ bool DelayedFetch::mayBeEnough() const noexcept {
 
 bool DelayedFetch::tryComplete() {
   if (!mayBeEnough()) return false;
+  addLate();
   isRereading_ = partitions_.size() > kReadInPlace;
   if (isRereading_) return true;
   readAll();
@@ -80,6 +95,7 @@ bool DelayedFetch::tryComplete() {
 
 void DelayedFetch::expire() {
   endWait();
+  addLate();
   isRereading_ = partitions_.size() > kReadInPlace;
   if (isRereading_) return;
   readAll();

@@ -19,7 +19,7 @@ namespace klamm::broker {
 class DelayedFetch final : public DelayedOperation {
  public:
   DelayedFetch(ReplicaManager& manager, Purgatory::Id id, const FetchParams& params, std::vector<FetchPartition> wanted,
-               FetchCallback done);
+               FetchCallback done, LatePartitions* late);
 
   [[nodiscard]] Purgatory::Id id() const noexcept { return id_; }
   [[nodiscard]] TimePoint deadline() const noexcept { return deadline_; }
@@ -41,7 +41,10 @@ class DelayedFetch final : public DelayedOperation {
   void left(std::unique_ptr<DelayedOperation> self) override;
 
  private:
+  void read(FetchedPartition& partition);
   void readAll();
+  void add(std::vector<FetchPartition> wanted);
+  void addLate();
 
   ReplicaManager& manager_;
   Purgatory::Id id_;
@@ -49,6 +52,7 @@ class DelayedFetch final : public DelayedOperation {
   TimePoint deadline_;
   std::vector<FetchedPartition> partitions_;
   FetchCallback done_;
+  LatePartitions* late_;  ///< may be null
 
   // State of the current or most recent read.
   std::size_t next_ = 0;

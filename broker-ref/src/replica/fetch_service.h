@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "image/cluster_image.h"
@@ -29,13 +30,18 @@ struct FetchResult {
 };
 
 /// Expands the session, resolves the topics, reads or waits, and leaves out what the client already knows.
+///
+/// A session does not read a partition whose reader has reached the end, until the ReplicaManager reports a change. The
+/// partition then joins the session's waiting fetch, if there is one.
 /// Threading: the loop.
 class FetchService {
  public:
   using Done = InlineFunction<void(FetchResult), 64>;
 
-  FetchService(ReplicaManager& replicas, std::size_t sessionSlots, net::Loop& loop, Slices& slices, Random& random)
-      : replicas_(replicas), loop_(loop), slices_(slices), sessions_(sessionSlots, random) {}
+  FetchService(ReplicaManager& replicas, std::size_t sessionSlots, net::Loop& loop, Slices& slices, Random& random);
+  ~FetchService();
+  FetchService(const FetchService&) = delete;
+  FetchService& operator=(const FetchService&) = delete;
 
   /// Calls `done` once, possibly before it returns.
   void fetch(FetchCall call, Done done);
@@ -43,12 +49,15 @@ class FetchService {
  private:
   struct Running;
   void read(const std::shared_ptr<Running>& running);
-  [[nodiscard]] FetchResult finish(FetchContext& session, std::vector<FetchedPartition> partitions);
+  [[nodiscard]] FetchResult finish(Running& running, std::vector<FetchedPartition> partitions);
+  void onWoken(const WokenPartition& woken);
 
   ReplicaManager& replicas_;
   net::Loop& loop_;
   Slices& slices_;
   FetchSessions sessions_;
+  /// The unfinished fetch of each session that has idle partitions.
+  std::unordered_map<std::int32_t, std::weak_ptr<Running>> running_;
 };
 
 }  // namespace klamm::broker

@@ -25,11 +25,6 @@ std::size_t forgottenIn(const protocol::FetchRequest& request) noexcept {
   return count;
 }
 
-constexpr std::int32_t nextEpoch(std::int32_t epoch) noexcept {
-  if (epoch < 0) return kFinalEpoch;
-  return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
-}
-
 SessionPartitionKey keyOf(const Uuid& id, const std::string& name, std::int32_t partition, bool usesTopicIds) {
   return usesTopicIds ? SessionPartitionKey{id, {}, partition} : SessionPartitionKey{{}, name, partition};
 }
@@ -89,43 +84,83 @@ std::size_t SessionPartitionKeyHash::operator()(const SessionPartitionKey& key) 
          (static_cast<std::size_t>(key.partition) * 0x9E3779B97F4A7C15ULL);
 }
 
-void FetchSessions::Session::put(const SessionPartition& partition) {
-  const auto found = byKey.find(partition.key);
-  if (found == byKey.end()) {
-    order.push_back(partition);
-    byKey.emplace(partition.key, std::prev(order.end()));
-    return;
+void FetchSessions::Session::moveToEnd(Entry& entry) {
+  active.erase(entry.turn);
+  entry.turn = ++lastTurn;
+  active.emplace_hint(active.end(), entry.turn, &entry);
+}
+
+void FetchSessions::put(Session& session, const SessionPartition& position) {
+  const auto [place, isNew] = session.entries.try_emplace(position.key, Entry{position});
+  Entry& entry = place->second;
+  if (isNew) return session.moveToEnd(entry);
+  wake(session, entry);
+  const SessionPartition before = std::exchange(entry.position, position);
+  entry.position.sentHighWatermark = before.sentHighWatermark;
+  entry.position.sentLogStartOffset = before.sentLogStartOffset;
+}
+
+void FetchSessions::forget(Session& session, const SessionPartitionKey& key) {
+  const auto found = session.entries.find(key);
+  if (found == session.entries.end()) return;
+  wake(session, found->second);
+  session.active.erase(found->second.turn);
+  session.entries.erase(found);
+}
+
+void FetchSessions::close(std::int32_t id) {
+  const auto found = sessions_.find(id);
+  if (found == sessions_.end()) return;
+  wakeAll(*found->second);
+  sessions_.erase(found);
+}
+
+void FetchSessions::setIdle(const FetchContext& context, const SessionPartitionKey& key, Partition& replica) {
+  if (context.kind != FetchContext::Kind::Incremental) return;
+  Session& session = *sessions_.at(context.sessionId);
+  const auto found = session.entries.find(key);
+  if (found == session.entries.end() || !idle_[&replica].emplace(session.id, &found->second).second) return;
+  found->second.idleReplica = &replica;
+  session.active.erase(found->second.turn);
+}
+
+void FetchSessions::wake(Session& session, Entry& entry) {
+  Partition* replica = std::exchange(entry.idleReplica, nullptr);
+  if (replica == nullptr) return;
+  const auto readers = idle_.find(replica);
+  readers->second.erase(session.id);
+  if (readers->second.empty()) idle_.erase(readers);
+  session.active.emplace(entry.turn, &entry);
+  if (onWoken_) onWoken_({*replica, entry.position, session.id, session.reader.replicaId, session.lastUsed});
+}
+
+void FetchSessions::wake(const Partition& replica) {
+  for (auto readers = idle_.find(&replica); readers != idle_.end(); readers = idle_.find(&replica)) {
+    const auto [id, entry] = *readers->second.begin();
+    wake(*sessions_.at(id), *entry);
   }
-  SessionPartition& held = *found->second;
-  held.fetchOffset = partition.fetchOffset;
-  held.maxBytes = partition.maxBytes;
-  held.currentLeaderEpoch = partition.currentLeaderEpoch;
-  held.lastFetchedEpoch = partition.lastFetchedEpoch;
-  held.logStartOffset = partition.logStartOffset;
-  held.highWatermark = partition.highWatermark;
 }
 
-void FetchSessions::Session::forget(const SessionPartitionKey& key) {
-  const auto found = byKey.find(key);
-  if (found == byKey.end()) return;
-  order.erase(found->second);
-  byKey.erase(found);
+void FetchSessions::wakeAll(Session& session) {
+  for (auto& [key, entry] : session.entries) wake(session, entry);
 }
 
-FetchContext FetchSessions::begin(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now) {
+FetchContext FetchSessions::begin(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now,
+                                  const SessionReader& reader) {
   if (partitionsIn(request) + forgottenIn(request) > kMaxFetchPartitions)
     return {.kind = FetchContext::Kind::Failed, .error = ErrorCode::InvalidRequest};
   if (request.sessionEpoch != kInitialEpoch && request.sessionEpoch != kFinalEpoch)
-    return beginIncremental(request, usesTopicIds, now);
-  if (request.sessionId != kNoSession) sessions_.erase(request.sessionId);
-  FetchContext context;
+    return beginIncremental(request, usesTopicIds, now, reader);
+  close(request.sessionId);
+  FetchContext context{.isFollower = reader.replicaId >= 0};
   context.kind = request.sessionEpoch == kFinalEpoch ? FetchContext::Kind::Sessionless : FetchContext::Kind::Full;
   context.usesTopicIds = usesTopicIds;
   context.partitions = withoutRepeats(partitionsOf(request, usesTopicIds));
   return context;
 }
 
-FetchContext FetchSessions::beginIncremental(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now) {
+FetchContext FetchSessions::beginIncremental(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now,
+                                             const SessionReader& reader) {
   FetchContext context{.usesTopicIds = usesTopicIds};
   const auto reject = [&](ErrorCode error) {
     context.kind = FetchContext::Kind::Failed;
@@ -137,27 +172,34 @@ FetchContext FetchSessions::beginIncremental(const protocol::FetchRequest& reque
   Session& session = *found->second;
   if (session.epoch != request.sessionEpoch) return reject(ErrorCode::InvalidFetchSessionEpoch);
   if (session.usesTopicIds != usesTopicIds) return reject(ErrorCode::FetchSessionTopicIdError);
-  if (session.order.size() + partitionsIn(request) >
+  if (session.entries.size() + partitionsIn(request) >
       2 * kMaxSessionPartitions) {  // doubled because the request may repeat every partition in the session
-    sessions_.erase(found);
+    close(session.id);
     return reject(ErrorCode::FetchSessionIdNotFound);  // the client starts over and gets no session
   }
-  for (const SessionPartition& partition : partitionsOf(request, usesTopicIds)) session.put(partition);
+  if (reader != session.reader || now >= session.rereadAt) {
+    wakeAll(session);
+    session.reader = reader;
+    session.rereadAt = now + kRereadInterval;
+  }
+  for (const SessionPartition& partition : partitionsOf(request, usesTopicIds)) put(session, partition);
   for (const auto& topic : request.forgottenTopicsData)
     for (const std::int32_t partition : topic.partitions)
-      session.forget(keyOf(topic.topicId, topic.topic, partition, usesTopicIds));
-  if (session.order.empty()) {
-    sessions_.erase(found);
+      forget(session, keyOf(topic.topicId, topic.topic, partition, usesTopicIds));
+  if (session.entries.empty()) {
+    close(session.id);
     context.partitions =
         withoutRepeats(partitionsOf(request, usesTopicIds));  // a request may both list and forget a partition
     return context;
   }
   session.lastUsed = now;
-  session.epoch = nextEpoch(session.epoch);
+  session.epoch = nextSessionEpoch(session.epoch);
   context.kind = FetchContext::Kind::Incremental;
   context.sessionId = session.id;
   context.sessionEpoch = session.epoch;
-  context.partitions.assign(session.order.begin(), session.order.end());
+  context.hasIdle = session.active.size() < session.entries.size();
+  context.partitions.reserve(session.active.size());
+  for (const auto& [turn, entry] : session.active) context.partitions.push_back(entry->position);
   return context;
 }
 
@@ -176,22 +218,23 @@ bool FetchSessions::report(const FetchContext& context, const SessionPartitionKe
                            const PartitionOutcome& result) {
   if (context.sessionId == kNoSession) return true;
   Session& session = *sessions_.at(context.sessionId);
-  const auto held = session.byKey.find(key);
-  if (held == session.byKey.end()) return true;
+  const auto held = session.entries.find(key);
+  if (held == session.entries.end()) return true;
   const bool isFull = context.kind == FetchContext::Kind::Full;
-  const bool isIncluded = isFull || hasChanged(*held->second, result);
-  remember(*held->second, result);
-  if (result.hasRecords && !isFull) session.order.splice(session.order.end(), session.order, held->second);
+  const bool isIncluded = isFull || hasChanged(held->second.position, result);
+  remember(held->second.position, result);
+  if (result.hasRecords && !isFull) session.moveToEnd(held->second);
   return isIncluded;
 }
 
 std::int32_t FetchSessions::create(const FetchContext& context, TimePoint now) {
   if (context.partitions.size() > kMaxSessionPartitions || slots_ == 0) return kNoSession;
-  if (sessions_.size() >= slots_ && !makeRoom(context.partitions.size(), now)) return kNoSession;
+  if (sessions_.size() >= slots_ && !makeRoom(context, now)) return kNoSession;
   auto session = std::make_unique<Session>();
   session->usesTopicIds = context.usesTopicIds;
+  session->isFollower = context.isFollower;
   session->created = session->lastUsed = now;
-  for (const SessionPartition& partition : context.partitions) session->put(partition);
+  for (const SessionPartition& partition : context.partitions) put(*session, partition);
   do {
     session->id = static_cast<std::int32_t>(random_.below(std::numeric_limits<std::int32_t>::max() - 1ULL)) + 1;
   } while (sessions_.contains(session->id));
@@ -200,28 +243,26 @@ std::int32_t FetchSessions::create(const FetchContext& context, TimePoint now) {
   return id;
 }
 
-bool FetchSessions::makeRoom(std::size_t newSize, TimePoint now) {
-  auto stalest = sessions_.end();
-  auto smallest = sessions_.end();  // the smallest session that is old enough to evict
-  for (auto place = sessions_.begin(); place != sessions_.end(); ++place) {
-    const Session& session = *place->second;
-    if (stalest == sessions_.end() || session.lastUsed < stalest->second->lastUsed) stalest = place;
-    if (session.lastUsed - session.created <= kEvictableAfter) continue;
-    if (smallest == sessions_.end() || session.order.size() < smallest->second->order.size()) smallest = place;
+bool FetchSessions::makeRoom(const FetchContext& context, TimePoint now) {
+  const Session* stalest = nullptr;
+  const Session* victim = nullptr;  // the lowest-ranking session that this fetch may replace
+  std::pair lowestRank(context.isFollower, context.partitions.size());
+  for (const auto& [id, session] : sessions_) {
+    if (stalest == nullptr || session->lastUsed < stalest->lastUsed) stalest = session.get();
+    const bool isOld = session->lastUsed - session->created > kEvictableAfter;
+    const std::pair rank(session->isFollower, session->entries.size());
+    if (rank >= lowestRank || !(isOld || (context.isFollower && !session->isFollower))) continue;
+    lowestRank = rank;
+    victim = session.get();
   }
-  if (stalest == sessions_.end()) return false;
-  if (now - stalest->second->lastUsed > kEvictableAfter) {
-    sessions_.erase(stalest);
-    return true;
-  }
-  if (smallest == sessions_.end() || newSize <= smallest->second->order.size()) return false;
-  sessions_.erase(smallest);
-  return true;
+  if (stalest != nullptr && now - stalest->lastUsed > kEvictableAfter) victim = stalest;
+  if (victim != nullptr) close(victim->id);
+  return victim != nullptr;
 }
 
 std::size_t FetchSessions::partitionCount() const noexcept {
   std::size_t sum = 0;
-  for (const auto& [id, session] : sessions_) sum += session->order.size();
+  for (const auto& [id, session] : sessions_) sum += session->entries.size();
   return sum;
 }
 

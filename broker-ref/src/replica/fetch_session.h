@@ -4,10 +4,11 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
-#include <list>
+#include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -16,6 +17,13 @@
 #include "protocol/01_fetch.h"
 
 namespace klamm::broker {
+
+class Partition;
+
+/// Returns the epoch of the request that follows an incremental fetch with `epoch`.
+[[nodiscard]] constexpr std::int32_t nextSessionEpoch(std::int32_t epoch) noexcept {
+  return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
+}
 
 /// Identifies a partition in a fetch: by topic id since version 13, by name before that.
 struct SessionPartitionKey {
@@ -54,6 +62,25 @@ struct PartitionOutcome {
   bool redirects = false;  ///< names a preferred read replica
 };
 
+/// The properties of a request that affect what a read at the log end returns.
+struct SessionReader {
+  std::int16_t version = 0;
+  std::int32_t replicaId = -1;
+  std::int64_t replicaEpoch = -1;
+  bool isOtherProcess = false;
+  bool hasNearerBrokers = false;
+  friend bool operator==(const SessionReader&, const SessionReader&) = default;
+};
+
+/// A partition that is no longer idle in a session.
+struct WokenPartition {
+  Partition& replica;
+  const SessionPartition& position;
+  std::int32_t sessionId;
+  std::int32_t replicaId;
+  TimePoint lastFetch;  ///< the arrival of the last fetch that skipped it
+};
+
 /// One fetch in progress.
 struct FetchContext {
   enum class Kind { Failed, Sessionless, Full, Incremental };
@@ -62,7 +89,9 @@ struct FetchContext {
   std::int32_t sessionId = 0;
   std::int32_t sessionEpoch = 0;  ///< the session must still have this epoch when the response is built
   bool usesTopicIds = false;
-  std::vector<SessionPartition> partitions = {};  ///< all partitions to read, in order
+  bool isFollower = false;
+  bool hasIdle = false;                           ///< the session has more partitions than `partitions`
+  std::vector<SessionPartition> partitions = {};  ///< the partitions to read, in order
 };
 
 /// The session fields of a response.
@@ -81,8 +110,13 @@ struct SessionOutcome {
 ///     4711, -1                full, closes the session and creates no new one
 ///     0, -1                   full without a session
 ///
+/// An incremental fetch reads only the active partitions, so its cost does not depend on the idle ones.
+///
+///     active --setIdle()--> idle --wake(), a request lists it, another reader, or kRereadInterval--> active
+///
 /// A full cache evicts a session that has been idle for two minutes. Failing that, a larger fetch replaces a smaller
-/// session that has been in use for over two minutes. Otherwise the fetch gets no session (id 0), which clients accept.
+/// session that has been in use for over two minutes. A follower outranks any consumer, and need not wait to replace
+/// one. Otherwise the fetch gets no session (id 0), which clients accept.
 /// Threading: the loop.
 class FetchSessions {
  public:
@@ -91,41 +125,71 @@ class FetchSessions {
   /// A larger fetch gets no session, because finding the changes takes longer than sending everything again.
   static constexpr std::size_t kMaxSessionPartitions = 20'000;
 
-  FetchSessions(std::size_t slots, Random& random) : slots_(slots), random_(random) {}
+  /// Idle partitions are read this often anyway. A change without a wake() is then late, but not lost.
+  static constexpr Duration kRereadInterval = std::chrono::seconds(10);
+
+  /// Called whenever a partition stops being idle, also if it leaves its session. Must not call FetchSessions.
+  using OnWoken = std::function<void(const WokenPartition&)>;
+
+  FetchSessions(std::size_t slots, Random& random, OnWoken onWoken = {})
+      : slots_(slots), random_(random), onWoken_(std::move(onWoken)) {}
 
   void setSlots(std::size_t slots) noexcept { slots_ = slots; }
   /// Reads the request's session fields and partitions.
-  [[nodiscard]] FetchContext begin(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now);
+  [[nodiscard]] FetchContext begin(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now,
+                                   const SessionReader& reader = {});
   /// Creates a session for a full fetch, or validates the session of an incremental fetch. On success, call report()
   /// for each partition before any other call.
   [[nodiscard]] SessionOutcome finish(FetchContext& context, TimePoint now);
   /// Remembers a partition's result, and returns whether the response must include it.
   [[nodiscard]] bool report(const FetchContext& context, const SessionPartitionKey& key,
                             const PartitionOutcome& result);
+  /// Leaves a reported partition out of the session's next fetches. Has no effect unless the fetch is incremental.
+  /// Call wake() before `replica` is destroyed.
+  void setIdle(const FetchContext& context, const SessionPartitionKey& key, Partition& replica);
+  /// Makes a partition active in all sessions.
+  void wake(const Partition& replica);
 
   [[nodiscard]] std::size_t size() const noexcept { return sessions_.size(); }
   [[nodiscard]] std::size_t partitionCount() const noexcept;
 
  private:
+  struct Entry {
+    SessionPartition position = {};
+    /// The place in the read order. A partition that returns records moves to the end, so that none starves.
+    std::uint64_t turn = 0;
+    Partition* idleReplica = nullptr;  ///< null while it is active
+  };
   struct Session {
     std::int32_t id = 0;
     std::int32_t epoch = 1;
     bool usesTopicIds = false;
+    bool isFollower = false;
+    SessionReader reader = {};
     TimePoint created = {};
     TimePoint lastUsed = {};
-    /// A partition that returns records moves to the end, so that every partition gets its turn.
-    std::list<SessionPartition> order = {};
-    std::unordered_map<SessionPartitionKey, std::list<SessionPartition>::iterator, SessionPartitionKeyHash> byKey = {};
-    void put(const SessionPartition& partition);
-    void forget(const SessionPartitionKey& key);
+    TimePoint rereadAt = {};
+    std::uint64_t lastTurn = 0;
+    std::unordered_map<SessionPartitionKey, Entry, SessionPartitionKeyHash> entries = {};
+    std::map<std::uint64_t, Entry*> active = {};  ///< by turn
+    void moveToEnd(Entry& entry);
   };
-  [[nodiscard]] FetchContext beginIncremental(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now);
+  [[nodiscard]] FetchContext beginIncremental(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now,
+                                              const SessionReader& reader);
   [[nodiscard]] std::int32_t create(const FetchContext& context, TimePoint now);
-  [[nodiscard]] bool makeRoom(std::size_t newSize, TimePoint now);
+  [[nodiscard]] bool makeRoom(const FetchContext& context, TimePoint now);
+  void close(std::int32_t id);
+  void put(Session& session, const SessionPartition& position);
+  void forget(Session& session, const SessionPartitionKey& key);
+  void wake(Session& session, Entry& entry);
+  void wakeAll(Session& session);
 
   std::size_t slots_;
   Random& random_;
+  OnWoken onWoken_;
   std::unordered_map<std::int32_t, std::unique_ptr<Session>> sessions_;
+  /// The idle entries, by replica and session id.
+  std::unordered_map<const Partition*, std::map<std::int32_t, Entry*>> idle_;
 };
 
 }  // namespace klamm::broker

@@ -67,6 +67,14 @@ bool InSyncReplicas::onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd,
   return true;
 }
 
+void InSyncReplicas::onSkippedFetch(std::int32_t broker, std::int64_t offset, TimePoint time) noexcept {
+  for (Follower& follower : followers_) {
+    if (follower.last.broker != broker || follower.last.offset != offset || follower.state != State::InSync) continue;
+    follower.last.time = std::max(follower.last.time, time);
+    follower.caughtUpAt = std::max(follower.caughtUpAt, time);
+  }
+}
+
 bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag) {
   std::vector<std::int32_t> lagging;
   for (Follower& follower : followers_) {
@@ -94,6 +102,12 @@ std::int64_t InSyncReplicas::replicatedEnd(std::int64_t leaderEnd) const noexcep
   for (const Follower& follower : followers_)
     if (follower.state != State::Lagging) end = std::min(end, follower.last.offset);
   return end;
+}
+
+bool InSyncReplicas::isInSyncAt(std::int32_t broker, std::int64_t offset) const noexcept {
+  return std::any_of(followers_.begin(), followers_.end(), [&](const Follower& one) {
+    return one.state == State::InSync && one.last.broker == broker && one.last.offset == offset;
+  });
 }
 
 bool InSyncReplicas::hasFetchedAfter(TimePoint time) const noexcept {

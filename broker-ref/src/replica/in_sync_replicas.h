@@ -63,6 +63,8 @@ class InSyncReplicas {
   void assign(const std::vector<std::int32_t>& replicas, const std::vector<std::int32_t>& isr, TimePoint now);
   /// Records a fetch. Returns true if it triggers an ISR proposal because the follower has reached `requiredEnd`.
   [[nodiscard]] bool onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd, std::int64_t requiredEnd);
+  /// Records that a follower was still at the log end, `offset`, in a fetch at `time` that skipped this partition.
+  void onSkippedFetch(std::int32_t broker, std::int64_t offset, TimePoint time) noexcept;
   /// Proposes to drop the followers that have lagged for longer than `maxLag`. Returns false if there are none.
   [[nodiscard]] bool dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag);
   /// Call when the controller rejects the proposal.
@@ -73,6 +75,8 @@ class InSyncReplicas {
   [[nodiscard]] const std::optional<std::vector<Member>>& proposal() const noexcept { return proposal_; }
   /// Returns the lowest end offset among the replicas that the high watermark waits for.
   [[nodiscard]] std::int64_t replicatedEnd(std::int64_t leaderEnd) const noexcept;
+  /// Returns true if `broker` is an in-sync follower whose last fetch was at `offset`.
+  [[nodiscard]] bool isInSyncAt(std::int32_t broker, std::int64_t offset) const noexcept;
   /// Returns true if an in-sync follower has fetched after `time`.
   [[nodiscard]] bool hasFetchedAfter(TimePoint time) const noexcept;
   /// Returns the lowest log start offset in the ISR.

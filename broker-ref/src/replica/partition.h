@@ -109,6 +109,9 @@ class Partition {
   /// Hides records below `offset`; -1 means the high watermark. Returns the new log start offset.
   [[nodiscard]] Result<std::int64_t> deleteRecordsBefore(std::int64_t offset);
   [[nodiscard]] CompactionState& compaction() noexcept { return compaction_; }
+  /// Returns the number that the ReplicaManager gave to the last change that a fetch can see.
+  [[nodiscard]] std::uint64_t lastChange() const noexcept { return lastChange_; }
+  void setLastChange(std::uint64_t number) noexcept { lastChange_ = number; }
 
   /// Returns the start offset of the leader's epoch. Clients get no end offset until the high watermark reaches it.
   [[nodiscard]] std::int64_t epochStartOffset() const noexcept { return epochStartOffset_; }
@@ -132,6 +135,7 @@ class Partition {
   PartitionAssignment assignment_;
   log::PartitionLog& log_;
   std::int64_t epochStartOffset_ = 0;
+  std::uint64_t lastChange_ = 0;
   InSyncReplicas inSync_;
   CompactionState compaction_;
   std::vector<std::shared_ptr<PartitionListener>> listeners_;

@@ -8,6 +8,11 @@ void Purgatory::add(Id id, std::unique_ptr<DelayedOperation> operation, std::vec
   waiting_.emplace(id, Waiting{.operation = std::move(operation), .keys = std::move(keys), .deadline = deadline});
 }
 
+void Purgatory::watch(Id id, Key key) {
+  const auto found = waiting_.find(id);
+  if (found != waiting_.end() && watchers_[key].insert(id).second) found->second.keys.push_back(key);
+}
+
 std::vector<Purgatory::Id> Purgatory::watching(Key key) const {
   const auto found = watchers_.find(key);
   return found == watchers_.end() ? std::vector<Id>() : std::vector<Id>(found->second.begin(), found->second.end());

@@ -44,6 +44,8 @@ class Purgatory {
   [[nodiscard]] Id newId() noexcept { return nextId_++; }
   /// Watches `keys` until `deadline`. The caller has tried the operation already.
   void add(Id id, std::unique_ptr<DelayedOperation> operation, std::vector<Key> keys, TimePoint deadline);
+  /// Adds a key to an operation, if it is waiting.
+  void watch(Id id, Key key);
   /// Returns the operations that watch `key`, oldest first.
   [[nodiscard]] std::vector<Id> watching(Key key) const;
   /// Tries to complete an operation after an event on one of its keys. `bytes` is the amount of new data.

@@ -156,6 +156,8 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   const std::int32_t epoch = partition.leaderEpoch();
   const bool led = partition.isLeader();
   partition.log().setConfig(config);  // the controller has chosen this ISR with this min.insync.replicas
+  if (replication_ != nullptr) replication_->onChanging(partition);
+  markChanged(partition);  // also if apply() fails
   KLAMM_TRY(partition.apply(assignment, loop_.now()));
   if (replication_ != nullptr && replicas.size() > 1 && (partition.leaderEpoch() != epoch || partition.isLeader()))
     replication_->onLeaderChanged(partition);
@@ -184,6 +186,7 @@ void ReplicaManager::drop(const TopicPartition& partition) {
   partitions_.erase(found);
   index_.remove(*gone);
   flushSchedulers_.erase(gone.get());
+  if (replication_ != nullptr) replication_->onChanging(*gone);
   gone->resign();
   expireAll(*gone);
 }
@@ -270,6 +273,7 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
     done(std::move(result));
     return true;
   }
+  markChanged(*partition);  // at once, because a lag check may run before the followers are woken
   const std::uint64_t stored = partition->log().bytesAppended() - before;  // 0: a duplicate
   const auto committed = mayAcknowledge(*partition, params.requiredAcks, result.lastOffset + 1);
   if (committed && *committed) {
@@ -341,8 +345,10 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
 }
 
 void ReplicaManager::onWriteFailed(const Partition& partition, const Error& error) {
-  if (replication_ != nullptr && error.code() == ErrorCode::KafkaStorageError)
-    replication_->onUnwritable(partition.assignment(), partition.log().config());
+  if (error.code() != ErrorCode::KafkaStorageError) return;
+  // Reads may fail too, and a handover depends on the time of the followers' last fetches.
+  if (Partition* hosted = find(partition.topicPartition())) markChanged(*hosted);
+  if (replication_ != nullptr) replication_->onUnwritable(partition.assignment(), partition.log().config());
 }
 
 bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& cursor) {
@@ -437,6 +443,7 @@ void ReplicaManager::awaitLowWatermark(const TopicPartition& where, std::int64_t
 void ReplicaManager::close() {
   purgatory_.expireAll();
   for (auto& [name, partition] : partitions_) partition->resign();
+  for (auto& [name, partition] : partitions_) markChanged(*partition);
   flushSchedulers_.clear();
   checkpoints_.cancel();
   partitions_.clear();
@@ -444,7 +451,13 @@ void ReplicaManager::close() {
   housekeeping_.cancel();
 }
 
+void ReplicaManager::markChanged(Partition& partition) {
+  partition.setLastChange(++changes_);
+  if (onChange_) onChange_(partition);
+}
+
 void ReplicaManager::progressed(Partition& partition, std::uint64_t bytes) {
+  markChanged(partition);
   std::vector<Purgatory::Id> waiting = purgatory_.watching(&partition);
   if (waiting.empty()) return;
   slices_.run([this, waiting = std::move(waiting), next = std::size_t{0}, bytes]() mutable {
@@ -453,7 +466,8 @@ void ReplicaManager::progressed(Partition& partition, std::uint64_t bytes) {
   });
 }
 
-void ReplicaManager::expireAll(const Partition& partition) {
+void ReplicaManager::expireAll(Partition& partition) {
+  markChanged(partition);
   std::vector<Purgatory::Id> waiting = purgatory_.watching(&partition);
   if (waiting.empty()) return;
   slices_.run([this, waiting = std::move(waiting), next = std::size_t{0}]() mutable {

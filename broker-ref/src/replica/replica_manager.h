@@ -96,9 +96,16 @@ struct FetchedPartition {
   bool isLimited = false;           ///< the size limits cut the read short
   bool isUncommitted = false;       ///< the log extends past what this reader may see
   std::uint64_t totalAppended = 0;  ///< bytes that were ever appended to the partition
+  std::uint64_t lastChange = 0;     ///< see Partition::lastChange()
   std::int32_t preferredReadReplica = -1;
   bool isUrgent = false;  ///< must be sent without waiting for records
   FetchPartition wanted = {};
+};
+
+/// Partitions that join a fetch after it has started.
+struct LatePartitions {
+  Purgatory::Id fetch = 0;                  ///< set by the fetch, for ReplicaManager::watch()
+  std::vector<FetchPartition> wanted = {};  ///< the fetch takes them when it next reads
 };
 
 using FetchCallback = InlineFunction<void(std::vector<FetchedPartition>), 64>;
@@ -122,6 +129,8 @@ class ReplicationListener {
   virtual ~ReplicationListener() = default;
   /// Called when the leader epoch changes, or when the replicas of a partition that this broker leads may have changed.
   virtual void onLeaderChanged(const Partition& partition) = 0;
+  /// Called before a replica gets a new assignment, is deleted or goes offline.
+  virtual void onChanging(const Partition& partition) = 0;
   /// Called when the partition proposes a new ISR.
   virtual void onProposal(const Partition& partition) = 0;
   /// Called when this broker's replica cannot be opened or written, for example on a full disk.
@@ -186,7 +195,7 @@ class ReplicaManager {
   /// For each partition that this broker leads, proposes to drop the followers that have lagged for longer than
   /// `maxLag`. Checks a few partitions after `cursor` and advances it. Returns false at the end.
   bool dropLaggingFollowers(Duration maxLag, TopicPartition& cursor);
-  /// Wakes the consumers of a follower whose log or high watermark has advanced.
+  /// Wakes the consumers of a follower whose log or high watermark has changed.
   void onFollowed(Partition& partition, std::uint64_t bytes) {
     scheduleFlush(partition);
     progressed(partition, bytes);
@@ -201,8 +210,16 @@ class ReplicaManager {
   /// Unless `requiredAcks` is 0, the response also waits for any flush that flush.messages requires.
   /// Returns false if the worker has to check the batch first; a later append could then overtake it.
   bool append(const TopicPartition& partition, const Buffer& batches, const AppendParams& params, AppendCallback done);
-  /// Reads, waiting up to maxWait for minBytes. Errors are returned immediately.
-  Purgatory::Id fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done);
+  /// Reads, waiting up to maxWait for minBytes. Errors are returned immediately. `late`, if set, must stay valid until
+  /// `done` is called.
+  Purgatory::Id fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done,
+                      LatePartitions* late = nullptr);
+  /// Lets a late partition wake a waiting fetch.
+  void watch(Purgatory::Id fetch, const Partition& partition) { purgatory_.watch(fetch, &partition); }
+  /// Returns the partition if repeating the read has no effect until the partition changes, and otherwise null.
+  [[nodiscard]] Partition* findIfIdle(const FetchParams& params, const FetchedPartition& read);
+  /// `listener` learns of each change that a fetch can see, before waiting requests do. That includes the removal.
+  void setChangeListener(std::function<void(const Partition&)> listener) { onChange_ = std::move(listener); }
   /// Completes a waiting fetch now with whatever is available.
   void endWait(Purgatory::Id fetch);
   /// Implements ListOffsets for one partition. Takes a timestamp or a special negative value. The offset is -1 if
@@ -251,9 +268,11 @@ class ReplicaManager {
   /// Advances the high watermarks after follower fetches, and wakes the requests that wait for them.
   void wakeAfterFollowers();
   void onAppended(Partition& partition, std::uint64_t bytes);
+  /// Tells the fetch sessions to read the partition again. progressed() and expireAll() call it.
+  void markChanged(Partition& partition);
   /// Tries to complete the requests that wait on the partition.
   void progressed(Partition& partition, std::uint64_t bytes = 0);
-  void expireAll(const Partition& partition);
+  void expireAll(Partition& partition);
   [[nodiscard]] Status open(const PartitionAssignment& assignment, const log::LogConfig& config);
   /// Forgets a partition and completes its waiting requests.
   void drop(const TopicPartition& partition);
@@ -284,6 +303,8 @@ class ReplicaManager {
   std::unordered_map<Purgatory::Id, DelayedFetch*> reading_;  ///< fetches that are being read in slices
   ProducerIds producerIds_;
   ReplicationListener* replication_ = nullptr;
+  std::function<void(const Partition&)> onChange_;
+  std::uint64_t changes_ = 0;
   std::vector<TopicPartition> wokenByFollowers_;
   std::vector<TopicPartition> startMoved_;  ///< partitions whose low watermark a follower has raised
   ReplicationThrottle leaderThrottle_{"leader"};

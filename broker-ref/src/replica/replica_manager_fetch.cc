@@ -29,9 +29,10 @@ struct ReplicaManager::Reading {
   void postponed() { manager->reading_.emplace(fetch->id(), fetch.get()); }
 };
 
-Purgatory::Id ReplicaManager::fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done) {
+Purgatory::Id ReplicaManager::fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done,
+                                    LatePartitions* late) {
   const Purgatory::Id id = purgatory_.newId();
-  auto fetch = std::make_unique<DelayedFetch>(*this, id, params, std::move(wanted), std::move(done));
+  auto fetch = std::make_unique<DelayedFetch>(*this, id, params, std::move(wanted), std::move(done), late);
   if (purgatory_.size() >= options_.maxWaitingFetches && !params.mayJoinIsr) fetch->endWait();
   read(std::move(fetch));
   return id;
@@ -56,6 +57,17 @@ void ReplicaManager::settle(std::unique_ptr<DelayedFetch> fetch) {
 void ReplicaManager::endWait(Purgatory::Id fetch) {
   if (purgatory_.expireOne(fetch)) return;
   if (const auto reading = reading_.find(fetch); reading != reading_.end()) reading->second->endWait();
+}
+
+Partition* ReplicaManager::findIfIdle(const FetchParams& params, const FetchedPartition& read) {
+  // A redirection depends on the followers' progress, which is not reported as a change.
+  if (!matchesLog(read) || read.isUrgent || !params.nearerBrokers.empty()) return nullptr;
+  Partition* partition = find(read.wanted.partition);
+  if (partition == nullptr || partition->lastChange() != read.lastChange) return nullptr;
+  const std::int64_t end = partition->logEndOffset();
+  if (read.wanted.fetchOffset != end || read.highWatermark != end) return nullptr;
+  // A follower outside the ISR joins it only when its fetch is read.
+  return params.replicaId < 0 || partition->inSync().isInSyncAt(params.replicaId, end) ? partition : nullptr;
 }
 
 FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchPartition& wanted, std::uint64_t budget,
@@ -83,7 +95,8 @@ FetchedPartition ReplicaManager::readLog(Partition& partition, const FetchPartit
                           .lastStableOffset = log.lastStableOffset(),
                           .logStartOffset = log.logStartOffset(),
                           .isUncommitted = log.highWatermark() < log.logEndOffset(),
-                          .totalAppended = log.bytesAppended()};
+                          .totalAppended = log.bytesAppended(),
+                          .lastChange = partition.lastChange()};
   if (wanted.lastFetchedEpoch) {
     const log::EpochEntry end = log.leaderEpochs().endOffsetFor(*wanted.lastFetchedEpoch, log.logEndOffset());
     if (end.epoch < 0) return rejected(ErrorCode::OffsetOutOfRange);

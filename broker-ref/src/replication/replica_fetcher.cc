@@ -18,8 +18,8 @@ constexpr Millis kThrottleCheck{250};
 constexpr int kPartitionsPerStep = 128;
 constexpr int kFailuresUntilWarning = 12;
 
-/// The cost of a Fetch grows with its partition count, so new partitions and retries start together, in rounds. The
-/// interval between rounds also grows with the count: 1 ms for up to 32 partitions, 128 ms for 4,000.
+/// The cost of a full Fetch grows with its partition count, so new partitions and retries start together, in rounds.
+/// The interval between rounds also grows with the count: 1 ms for up to 32 partitions, 128 ms for 4,000.
 [[nodiscard]] TimePoint nextRound(TimePoint earliest, std::size_t partitions) {
   const Duration interval = Millis(std::min<std::size_t>(std::bit_ceil((partitions + 31) / 32), 128));
   return earliest + interval - earliest.time_since_epoch() % interval;
@@ -54,8 +54,10 @@ ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
 void ReplicaFetcher::add(const Partition& partition) {
   if (wasEmptied(partition, options_.logs)) truncatedDirectories_.push_back(partition.log().directory());
   const TimePoint start = nextRound(options_.loop.now(), partitions_.size());
-  partitions_[{partition.topicId(), partition.topicPartition().partition}] = {.leaderEpoch = partition.leaderEpoch(),
-                                                                              .notBefore = start};
+  const Key key = keyOf(partition);
+  partitions_[key] = {.leaderEpoch = partition.leaderEpoch(), .notBefore = start};
+  session_.remove(key);
+  session_.mark(key);
   failures_ = 0;
   nextDue_ = std::min(nextDue_, start);
   timer_.setAt(start);  // postponed again if more partitions are added
@@ -64,6 +66,15 @@ void ReplicaFetcher::add(const Partition& partition) {
 Partition* ReplicaFetcher::find(const Key& key, const Following& following) const {
   Partition* partition = options_.replicas.find(key.topicId, key.partition);
   return partition != nullptr && partition->leaderEpoch() == following.leaderEpoch ? partition : nullptr;
+}
+
+Partition* ReplicaFetcher::findOrDrop(const Key& key) {
+  const auto found = partitions_.find(key);
+  if (found == partitions_.end()) return nullptr;
+  if (Partition* partition = find(key, found->second)) return partition;
+  partitions_.erase(found);
+  session_.remove(key);
+  return nullptr;
 }
 
 Duration ReplicaFetcher::backoff(int& failures) const {
@@ -88,22 +99,21 @@ bool ReplicaFetcher::addPartitions(Draft& draft) {
   const bool hasConsumers = !options_.config.text("replica.selector.class").empty();
   const ReplicationThrottle& throttle = options_.replicas.followerThrottle();
   const TimePoint throttledUntil = std::min<TimePoint>(throttle.readyAt(), now + kThrottleCheck);
-  auto at = partitions_.upper_bound(draft.last);
   for (int i = 0; i < kPartitionsPerStep; ++i) {
-    if (at == partitions_.end() && !std::exchange(draft.hasWrapped, true)) at = partitions_.begin();
-    if (at == partitions_.end() || (draft.hasWrapped && firstServed_ < at->first)) return false;
-    draft.last = at->first;
-    Partition* partition = find(at->first, at->second);
-    if (partition == nullptr) {
-      at = partitions_.erase(at);
-      continue;
-    }
-    auto& [key, following] = *at++;
-    const bool isSlowed = throttle.covers(partition->topicPartition()) && !partition->isInSync(options_.brokerId);
+    if (draft.visited == draft.keys.size()) return false;
+    const Key key = draft.keys[draft.visited++];
+    Partition* partition = findOrDrop(key);
+    if (partition == nullptr) continue;
+    Following& following = partitions_.at(key);
+    const bool isInSync = partition->isInSync(options_.brokerId);
+    if (isInSync && following.hasMatched) following.mayMissDeletions = false;  // no response may follow its joining
+    const bool isSlowed = !isInSync && throttle.covers(partition->topicPartition());
     const TimePoint due = isSlowed ? std::max(following.notBefore, throttledUntil) : following.notBefore;
-    following.isRequested = due <= now;
-    if (!following.isRequested) {
-      nextDue_ = std::min(nextDue_, due);
+    const bool isListed = due <= now && session_.list(key);
+    if (isSlowed || !isListed) session_.mark(key);
+    if (!isListed) {
+      session_.remove(key);
+      nextDue_ = std::min(nextDue_, std::max(due, now));
       continue;
     }
     if (partition->awaitsFlush()) unflushed_.emplace(key, partition->topicPartition());
@@ -123,29 +133,47 @@ void ReplicaFetcher::fetch() {
   kStates.move(state_, State::Fetching);
   if (!truncatedDirectories_.empty()) return syncTruncations();
   nextDue_ = TimePoint::max();
-  const std::int32_t burstBytes = options_.replicas.followerThrottle().burstBytes();
-  options_.slices.run(lifetime_.guard([this, draft = Draft{firstServed_, burstBytes}]() mutable {
+  if (session_.isFull() || options_.loop.now() >= reviewAt_) {
+    reviewAt_ = options_.loop.now() + FetchSessions::kRereadInterval;
+    for (const auto& [key, following] : partitions_) session_.mark(key);
+  }
+  Draft draft{session_.takeChanged(firstServed_), options_.replicas.followerThrottle().burstBytes()};
+  options_.slices.run(lifetime_.guard([this, draft = std::move(draft)]() mutable {
     if (addPartitions(draft)) return true;
-    send(std::move(draft.request));
+    finish(draft);
     return false;
   }));
 }
 
-void ReplicaFetcher::send(protocol::FetchRequest request) {
+void ReplicaFetcher::finish(Draft& draft) {
+  if (!truncatedDirectories_.empty() || !unflushed_.empty() || options_.brokerEpoch < 0)
+    for (const Key& key : draft.keys) session_.mark(key);
   if (!truncatedDirectories_.empty()) return syncTruncations();  // an emptied log was added between two slices
   if (!unflushed_.empty()) return flushLogs();
   timer_.cancel();
   kStates.move(state_, State::Idle);
-  if (request.topics.empty()) {
+  if (session_.isEmpty()) {
+    resetSession();
     if (nextDue_ != TimePoint::max()) timer_.setAt(nextDue_);
     return;
   }
-  const config::BrokerConfig& config = options_.config;
   if (options_.brokerEpoch < 0) return timer_.setAfter(backoff(failures_));
-  // After an interrupted long poll, the next Fetch does not wait and cannot be interrupted. This guarantees progress.
+  send(std::move(draft.request));
+}
+
+/// The first Fetch does not wait and cannot be interrupted. This guarantees progress, and the leader is not left with
+/// a session whose id never arrived here.
+void ReplicaFetcher::resetSession() {
+  session_.reset();
+  mayPoll_ = false;
+}
+
+void ReplicaFetcher::send(protocol::FetchRequest request) {
+  const config::BrokerConfig& config = options_.config;
   const bool polls = std::exchange(mayPoll_, true);
   const Millis wait = std::min(Millis(config.number("replica.fetch.wait.max.ms")),
                                std::chrono::ceil<Millis>(std::max<Duration>(nextDue_ - options_.loop.now(), {})));
+  session_.fill(request);
   request.replicaState = {options_.brokerId, options_.brokerEpoch};
   request.maxWaitMs = polls ? static_cast<std::int32_t>(wait.count()) : 0;
   request.minBytes = static_cast<std::int32_t>(config.number("replica.fetch.min.bytes"));
@@ -159,13 +187,14 @@ void ReplicaFetcher::send(protocol::FetchRequest request) {
 }
 
 void ReplicaFetcher::onResponse(Result<protocol::FetchResponse> response) {
-  if (response && response->errorCode != ErrorCode::None) response = fail(response->errorCode);
+  if (response && !session_.onResponse(*response)) response = fail(response->errorCode);
   if (!response) {
-    mayPoll_ = state_ != State::Interrupted;
+    const bool wasInterrupted = state_ == State::Interrupted;
+    resetSession();
     kStates.move(state_, State::Idle);
     if (failures_ == kFailuresUntilWarning)
       options_.log.warn("cannot fetch from broker {}: {}", leader_, describeFailure(response.error()));
-    return timer_.setAfter(mayPoll_ ? backoff(failures_) : Duration());
+    return timer_.setAfter(wasInterrupted ? Duration() : backoff(failures_));
   }
   failures_ = 0;
   isServed_ = false;
@@ -184,14 +213,17 @@ void ReplicaFetcher::onResponse(Result<protocol::FetchResponse> response) {
 
 void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched) {
   const auto found = partitions_.find(key);
-  if (found == partitions_.end() || !std::exchange(found->second.isRequested, false)) return;
+  if (found == partitions_.end() || !session_.contains(key)) return;
+  session_.mark(key);
   Following& following = found->second;
   Partition* partition = find(key, following);
   if (partition == nullptr) return;
   const std::int64_t committed = partition->highWatermark();
+  const std::int64_t start = partition->logStartOffset();
   if (partition->isInSync(options_.brokerId) || isBlank(partition->log())) following.mayMissDeletions = false;
   const auto followed = follow(partition->log(), following.leaderEpoch, following.hasMatched, fetched,
                                options_.loop.clock().wallMillis(), following.mayMissDeletions);
+  if (!followed || *followed != Followed::Appended) session_.remove(key);
   if (!followed) {
     if (following.failures == kFailuresUntilWarning)
       options_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_,
@@ -212,7 +244,8 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
     options_.log.info("{}: copying it again, because broker {} has compacted records that this replica lacks",
                       partition->log().name(), leader_);
   }
-  if (bytes > 0 || partition->highWatermark() > committed) options_.replicas.onFollowed(*partition, bytes);
+  const bool hasMoved = partition->highWatermark() != committed || partition->logStartOffset() != start;
+  if (bytes > 0 || hasMoved || !following.hasMatched) options_.replicas.onFollowed(*partition, bytes);
 }
 
 void ReplicaFetcher::noteTruncation(const log::PartitionLog& log, std::int64_t committed) {

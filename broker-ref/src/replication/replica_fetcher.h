@@ -10,6 +10,7 @@
 #include "base/state_table.h"
 #include "config/broker_config.h"
 #include "replica/follower.h"
+#include "replica/follower_session.h"
 #include "replica/replica_manager.h"
 #include "replication/peer_client.h"
 #include "work/timer.h"
@@ -19,6 +20,9 @@ namespace klamm::broker {
 /// Keeps one Fetch in flight for all partitions that follow this leader. Skips a partition while it backs off after an
 /// error, and drops it when its leader epoch changes or it is deleted. Syncs truncations before the next Fetch,
 /// and also the records that flush.messages requires.
+///
+/// Within a fetch session, it looks only at the partitions that the last response named, that were passed to add() or
+/// review(), or that wait for a backoff or a throttle.
 ///
 /// Threading: the loop.
 class ReplicaFetcher {
@@ -52,36 +56,42 @@ class ReplicaFetcher {
   ReplicaFetcher(Options options, std::int32_t leader);
 
   void add(const Partition& partition);
+  /// Checks before the next Fetch whether the partition still follows this leader, and whether it is in sync.
+  void review(const Partition& partition) { session_.mark(keyOf(partition)); }
 
  private:
-  struct Key {
-    Uuid topicId;
-    std::int32_t partition = 0;
-    friend auto operator<=>(const Key&, const Key&) = default;
-  };
+  using Key = FollowerSession::Key;
   struct Following {
     std::int32_t leaderEpoch = -1;
-    bool isRequested = false;  ///< included in the in-flight Fetch, in this epoch
     TimePoint notBefore = {};
     int failures = 0;
     bool hasMatched = false;       ///< the log is known to be a prefix of this leader's
     bool mayMissDeletions = true;  ///< see follow()
   };
-  /// A Fetch that is built in slices. It starts after firstServed_ and wraps around.
+  /// A Fetch that is built in slices.
   struct Draft {
-    Key last;                     ///< the partition that was visited last
+    std::vector<Key> keys;        ///< the partitions to visit
     std::int32_t burstBytes = 0;  ///< remaining byte budget for throttled partitions
-    bool hasWrapped = false;
+    std::size_t visited = 0;
     protocol::FetchRequest request = {};
   };
 
+  [[nodiscard]] static Key keyOf(const Partition& partition) {
+    return {partition.topicId(), partition.topicPartition().partition};
+  }
   /// Returns null if the replica is no longer a follower in this epoch.
   [[nodiscard]] Partition* find(const Key& key, const Following& following) const;
   void wake();
   void fetch();
   /// Adds the next few partitions that are due. Returns false once all have been visited.
   [[nodiscard]] bool addPartitions(Draft& draft);
+  /// Returns the replica, or drops the partition and returns null if it no longer follows this leader.
+  [[nodiscard]] Partition* findOrDrop(const Key& key);
+  /// Sends the draft, unless something must happen first.
+  void finish(Draft& draft);
   void send(protocol::FetchRequest request);
+  /// Starts over with a new session.
+  void resetSession();
   void onResponse(Result<protocol::FetchResponse> response);
   void apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched);
   void noteTruncation(const log::PartitionLog& log, std::int64_t committed);
@@ -93,6 +103,8 @@ class ReplicaFetcher {
   Options options_;
   std::int32_t leader_;
   std::map<Key, Following> partitions_;
+  FollowerSession session_;
+  TimePoint reviewAt_ = {};  ///< when all partitions are visited again
   /// The next Fetch starts after this partition. Only the first partition with records may get an oversized batch.
   Key firstServed_ = {};
   bool isServed_ = false;  ///< the current response has returned records for a partition
@@ -100,7 +112,7 @@ class ReplicaFetcher {
   std::map<Key, TopicPartition> unflushed_;  ///< partitions whose fetch offset would confirm too many unsynced records
   TimePoint nextDue_ = TimePoint::max();     ///< earliest time at which a skipped partition is due
   State state_ = State::Idle;
-  bool mayPoll_ = true;
+  bool mayPoll_ = false;
   int failures_ = 0;
   Timer timer_;
   Lifetime lifetime_;

@@ -33,6 +33,11 @@ void Replication::onLeaderChanged(const Partition& partition) {
   fetcher->add(partition);
 }
 
+void Replication::onChanging(const Partition& partition) {
+  const auto fetcher = fetchers_.find(partition.assignment().leader);
+  if (fetcher != fetchers_.end()) fetcher->second->review(partition);
+}
+
 void Replication::checkLag() {
   lagTimer_.setAfter(kLagCheckInterval);
   leaver_.expireHandovers();

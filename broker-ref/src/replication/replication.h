@@ -23,6 +23,7 @@ class Replication final : private ReplicationListener {
 
  private:
   void onLeaderChanged(const Partition& partition) override;
+  void onChanging(const Partition& partition) override;
   void onProposal(const Partition& partition) override;
   void onUnwritable(const PartitionAssignment& assignment, const log::LogConfig& config) override;
   void checkLag();

@@ -10,7 +10,7 @@ import time
 from klammtest import harness
 from klammtest.broker import MixedCluster
 from klammtest.harness import SystemTest
-from klammtest.wire import Wire
+from klammtest.wire import Wire, one_record_batch
 
 THEIRS = 3
 SETTINGS = """broker.heartbeat.interval.ms=500
@@ -57,6 +57,24 @@ class MixedQuorumTest(SystemTest):
             quorum.start(1)
             quorum.start(2)
             quorum.await_in_sync(20)
+
+    def test_kafka_and_klamm_replicate_each_other_in_fetch_sessions(self):
+        with MixedCluster(2, "replica.fetch.wait.max.ms=20\nmin.insync.replicas=2\n") as cluster:
+            cluster.kafkas.add(2)
+            cluster.start()
+            with cluster.connect(1) as ours, cluster.connect(2) as theirs:
+
+                def commits(wire, partition):
+                    return wire.produce("copied", one_record_batch(b"x"), partition, acks=-1) == 0
+
+                self.assertEqual(ours.create("copied", 6, replicas=2), 0)
+                leaders = {}
+                for partition in range(6):
+                    self.wait_until(lambda: commits(ours, partition) or commits(theirs, partition), "a first write")
+                    leaders[partition] = ours if commits(ours, partition) else theirs
+                self.assertEqual(len(set(leaders.values())), 2)
+                for partition in [*range(6)] * 10:  # each partition is idle between its writes
+                    self.assertTrue(commits(leaders[partition], partition), cluster.log_tails())
 
     def is_followed(self, quorum):
         """Returns whether both followers have nearly caught up."""

@@ -210,6 +210,15 @@ TEST_F(FetchSessionTest, ALargerFetchEvictsASmallerSessionInUseForTwoMinutes) {
   EXPECT_EQ(sessions_.size(), 3U);
 }
 
+TEST_F(FetchSessionTest, AFollowerEvictsEvenALargerAndRecentConsumerButNoRecentFollower) {
+  for (int i = 0; i < 3; ++i) ASSERT_NE(open({{0, 10}, {1, 10}}), 0);
+  const auto follow = [this] {
+    return finish(sessions_.begin(request(0, 0, {{0, 10}}), false, at(1), {.replicaId = 2}), {}, at(1)).sessionId;
+  };
+  for (int i = 0; i < 3; ++i) EXPECT_NE(follow(), 0);
+  EXPECT_EQ(follow(), 0);
+}
+
 TEST_F(FetchSessionTest, AWaitingFetchFailsIfItsSessionIsReplaced) {
   const std::int32_t id = open({{0, 10}});
   const FetchContext waiting = sessions_.begin(request(id, 1, {}), false, at(1));
