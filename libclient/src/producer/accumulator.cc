@@ -250,15 +250,16 @@ void Accumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes
   }
 }
 
-/// Doubles a batch's memory up to batch.size, and then adds batch.size at a time. While there is plenty of memory, a
+/// Doubles a batch's memory up to 16 KiB, and then adds that much at a time. While there is plenty of memory, a
 /// new batch starts with as much as the last one needed.
 std::size_t Accumulator::chunkSize(const OpenBatches& queue, const Batch* batch) const {
-  if (!settings_.adaptsBatchSize) return settings_.batchSize;
+  if (!settings_.reservesIncrementally) return settings_.batchSize;
   std::size_t size = batch != nullptr ? batch->builder.sizeInBytes() : queue.lastSize;
   if (batch == nullptr && size > kMinChunkSize &&
       2 * pool_->available() < static_cast<std::int64_t>(settings_.bufferMemory))
     size = 0;
-  return std::min({std::bit_ceil(std::max(size, kMinChunkSize)), settings_.batchSize, settings_.bufferMemory});
+  return std::min({std::bit_ceil(std::max(size, kMinChunkSize)), settings_.batchSize,
+                   ProducerSettings::kDefaultBatchSize, settings_.bufferMemory});
 }
 
 Result<record::BatchMemory> Accumulator::takeMemory(std::size_t bytes, TimePoint& deadline) {

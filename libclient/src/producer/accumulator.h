@@ -25,7 +25,7 @@ namespace klamm::producer {
 ///                           \-- newly non-empty queues --> inbox --> sender
 ///
 /// A batch is ready at batch.size. If that key is not set, the batch stays open until the sender takes it or it reaches
-/// its topic's BatchLimit. It then takes its memory in chunks as it fills, and no record is moved.
+/// its topic's BatchLimit. A batch takes its memory in chunks, so growing moves no record.
 ///
 /// Threading: any thread.
 class Accumulator {

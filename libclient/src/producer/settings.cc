@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/text.h"
+
 namespace klamm::producer {
 namespace {
 
@@ -108,6 +110,10 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
   ProducerSettings settings;
   settings.batchSize = static_cast<std::size_t>(config.get(key::batchSize, kProducer));
   settings.adaptsBatchSize = !config.has(key::batchSize.name);
+  settings.reservesIncrementally =
+      config.has(key::bufferMemoryAllocationStrategy.name)
+          ? lowerCase(config.get(key::bufferMemoryAllocationStrategy, kProducer)) == "incremental"
+          : settings.adaptsBatchSize;
   settings.linger = config.get(key::lingerMs, kProducer);
   settings.bufferMemory = static_cast<std::size_t>(config.get(key::bufferMemory, kProducer));
   settings.maxBlock = config.get(key::maxBlockMs, kProducer);

@@ -23,7 +23,8 @@ struct ProducerSettings {
   static constexpr std::size_t kDefaultBatchSize = 16384;
 
   std::size_t batchSize = kDefaultBatchSize;
-  bool adaptsBatchSize = false;  ///< batch.size is not set, so a batch takes memory as it fills and may grow
+  bool adaptsBatchSize = false;        ///< batch.size is not set
+  bool reservesIncrementally = false;  ///< a batch takes its memory as it fills, instead of batchSize at once
   Duration linger = std::chrono::milliseconds(5);
   std::size_t bufferMemory = std::size_t{32} << 20;
   Duration maxBlock = std::chrono::minutes(1);

@@ -14,7 +14,7 @@ using protocol::ListOffsetsRequest;
 class Growth : public SenderHarness {
  protected:
   Growth() {
-    settings.adaptsBatchSize = true;
+    settings.adaptsBatchSize = settings.reservesIncrementally = true;
     settings.linger = 5ms;
   }
 
@@ -115,6 +115,25 @@ TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutAcknowledgements) {
   EXPECT_EQ(producerSettings(Config().set("batch.size", "16384"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("acks", "0"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("max.request.size", "100000"), {})->maxBatchSize(), 99'488U);
+}
+
+TEST_F(Growth, TheAllocationStrategyDecidesHowMuchANewBatchReserves) {
+  const auto reserved = [this](const Config& config) {
+    settings = *producerSettings(config, {});
+    Accumulator other(settings, clock, *random);
+    Topic& topic = other.topics().findOrAdd("t");
+    sender->applyTopic(topic, *metadata.snapshot());
+    SendCallback none;
+    TimePoint deadline = clock.now();
+    EXPECT_TRUE(other.append(topic, 0, {.topic = "t"}, none, deadline));
+    return static_cast<std::int64_t>(settings.bufferMemory) - other.pool().available();
+  };
+  start();
+  const std::string strategy = "buffer.memory.allocation.strategy";
+  EXPECT_EQ(reserved(Config()), 256);
+  EXPECT_EQ(reserved(Config().set(strategy, "full")), 16384);
+  EXPECT_EQ(reserved(Config().set("batch.size", "50000")), 50000);
+  EXPECT_EQ(reserved(Config().set("batch.size", "50000").set(strategy, "INCREMENTAL")), 256);
 }
 
 TEST_F(Growth, ASmallTopicLimitCostsOneRejection) {
