@@ -15,13 +15,17 @@ constexpr std::size_t kRecordOverhead = 36;
 /// and use more memory without compressing better.
 constexpr std::size_t kMaxBytesToCompress = 2'000'000;
 constexpr std::size_t kMinChunkSize = 256;
-/// A batch expires as a whole, so its last record loses the time since its first. Growth may cost one part in this many
-/// of delivery.timeout.ms.
+/// A batch grows for one part in this many of delivery.timeout.ms.
 constexpr int kGrowthTimeDivisor = 100;
 
 std::size_t upperSize(const detail::BytesRecord& record) noexcept {
   if (!record.headers.empty()) return record::maxRecordSize(record.key, record.value, record.headers);
   return kRecordOverhead + (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+}
+
+/// Returns null if the queue's last batch accepts no records, e.g. because it awaits a retry.
+Batch* openBatchOf(OpenBatches& queue) noexcept KLAMM_REQUIRES(queue.lock) {
+  return !queue.batches.empty() && queue.batches.back()->is(BatchState::Open) ? queue.batches.back().get() : nullptr;
 }
 
 std::int32_t sizeOrNull(const std::optional<BytesView>& bytes) noexcept {
@@ -35,7 +39,6 @@ Accumulator::Accumulator(const ProducerSettings& settings, const Clock& clock, R
       clock_(clock),
       random_(random),
       isCompressing_(settings.compression.type != compress::CompressionType::None),
-      maxBatchSize_(settings.maxBatchSize()),
       pool_(std::make_shared<MemoryPool>(settings.bufferMemory)) {}
 
 OpenBatches* Accumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
@@ -69,9 +72,9 @@ OpenBatches* Accumulator::choose(Topic& topic, const PartitionTable& table, std:
   if (!acceptsRecords() || (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition))
       [[unlikely]]
     return {};
-  Batch* const batch = batchWithRoom(queue, size.record);
-  if (batch == nullptr || !batch->builder.hasMemoryFor(size.record) || !write(queue, *batch, record, size, callback))
-      [[unlikely]]
+  Batch* const batch = openBatchOf(queue);
+  if (batch == nullptr || !hasRoom(*batch, size.record) || !batch->builder.hasMemoryFor(size.record) ||
+      !write(queue, *batch, record, size, callback)) [[unlikely]]
     return {};
   return appended(queue, *batch, partition < 0, size.record, Memory::Same);
 }
@@ -96,15 +99,16 @@ Result<Accumulator::Appended> Accumulator::append(Topic& topic, std::int32_t par
       if (!admits(pauses)) [[unlikely]]
         return fail(refusal());
       if (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition) continue;
-      Batch* batch = batchWithRoom(queue, size.record);
+      Batch* batch = openBatchOf(queue);
+      if (batch != nullptr) batch->sizeLimit = sizeLimit(queue, *batch);
+      if (batch != nullptr && !hasRoom(*batch, size.record)) batch = nullptr;
       const bool fits = batch != nullptr && batch->builder.hasMemoryFor(size.record);
-      if (!fits && batch != nullptr && !mayExtend(*batch, size.record)) batch = nullptr;
       if (fits || spare.capacity >= needed) {
         const Memory memory = fits ? Memory::Same : batch != nullptr ? Memory::Extended : Memory::NewBatch;
         if (memory == Memory::Extended) batch->builder.extend(std::move(spare));
         if (memory == Memory::NewBatch) {
           if (!record.timestamp) size.timestamp = clock_.wallMillis();
-          batch = openBatch(queue, std::move(spare), static_cast<bool>(callback), pauses);
+          batch = addBatch(queue, std::move(spare), static_cast<bool>(callback), pauses);
           if (batch == nullptr) return fail(refusal());
         }
         if (!write(queue, *batch, record, size, callback))
@@ -123,24 +127,32 @@ std::size_t Accumulator::estimatedSize(const Batch& batch) const noexcept {
                         : batch.builder.sizeInBytes();
 }
 
-bool Accumulator::fitsBatchSize(const Batch& batch, std::size_t recordSize) const noexcept {
-  return estimatedSize(batch) + recordSize <= settings_.batchSize &&
-         batch.builder.sizeInBytes() + recordSize <= std::max(settings_.batchSize, kMaxBytesToCompress);
+bool Accumulator::hasRoom(const Batch& batch, std::size_t recordSize) const noexcept {
+  const std::size_t size = batch.builder.sizeInBytes() + recordSize;
+  if (size <= batch.sizeLimit || batch.builder.empty()) [[likely]]
+    return true;
+  return isCompressing_ && batch.sizeLimit >= settings_.batchSize &&
+         estimatedSize(batch) + recordSize <= settings_.batchSize &&
+         size <= std::max(settings_.batchSize, kMaxBytesToCompress);
 }
 
-Batch* Accumulator::batchWithRoom(OpenBatches& queue, std::size_t recordSize) const noexcept {
-  if (queue.batches.empty()) return nullptr;
-  Batch& batch = *queue.batches.back();
-  if (!batch.is(BatchState::Open)) return nullptr;  // e.g. a batch awaiting retry
-  const std::size_t limit = std::min(maxBatchSize_, queue.topic.limit.ceiling());
-  if (batch.builder.sizeInBytes() + recordSize <= limit) [[likely]]
-    return &batch;
-  return batch.builder.empty() || (limit >= settings_.batchSize && fitsBatchSize(batch, recordSize)) ? &batch : nullptr;
-}
-
-bool Accumulator::mayExtend(const Batch& batch, std::size_t recordSize) const {
-  return batch.builder.empty() || fitsBatchSize(batch, recordSize) ||
-         clock_.now() - batch.createdAt <= settings_.deliveryTimeout / kGrowthTimeDivisor;
+std::size_t Accumulator::sizeLimit(const OpenBatches& queue, const Batch& batch) const {
+  const std::size_t ceiling = std::min(settings_.maxBatchSize(), queue.topic.limit.ceiling());
+  if (ceiling <= settings_.batchSize) return ceiling;
+  // A batch expires as a whole, so its last record loses the time since its first.
+  if (clock_.now() - batch.createdAt > settings_.deliveryTimeout / kGrowthTimeDivisor) return settings_.batchSize;
+  if (!settings_.idempotent) {
+    // A grown batch then travels alone, so it must carry more than the requests that it displaces.
+    const std::size_t usual = queue.topic.ungrownSize(settings_.batchSize);
+    const std::size_t window = settings_.maxInFlight * usual;
+    const bool isBehind = queue.batches.size() >= settings_.maxInFlight || queue.lastSize > window ||
+                          batch.builder.sizeInBytes() > usual;
+    if (ceiling <= window || !isBehind) return settings_.batchSize;
+  }
+  if (!isCompressing_) return ceiling;
+  // Only a closed batch can be compressed, so the open ones must leave most of the memory free.
+  const std::size_t partitions = queue.topic.table.load(std::memory_order_acquire)->queues.size();
+  return std::clamp(settings_.bufferMemory / (4 * partitions), settings_.batchSize, ceiling);
 }
 
 bool Accumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
@@ -158,8 +170,8 @@ bool Accumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRec
   return true;
 }
 
-Batch* Accumulator::openBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
-                              std::optional<unsigned> pauses) {
+Batch* Accumulator::addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
+                             std::optional<unsigned> pauses) {
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
     queue.lastPending = full.pending.sizeInBytes();
@@ -181,6 +193,7 @@ Batch* Accumulator::openBatch(OpenBatches& queue, record::BatchMemory memory, bo
     queue.batches.pop_back();
     return nullptr;
   }
+  batch->sizeLimit = std::min(settings_.batchSize, queue.topic.limit.ceiling());
   batch->order = queue.nextOrder;
   batch->orderSpan = kOrderSpan;
   queue.nextOrder += kOrderSpan;
@@ -236,7 +249,18 @@ bool Accumulator::compressFilled(OpenBatches& queue) {
 }
 
 Status Accumulator::compress(record::BatchBuilder& builder) {
-  return builder.compress(settings_.compression, [this](std::size_t bytes) { return pool_->overdraw(bytes); });
+  record::CompressionScratch scratch;
+  const auto exchange = [&](bool isFull) {  // with the first slot that is full, or empty
+    const MutexLock lock(scratchMutex_);
+    const auto slot = std::find_if(scratch_.begin(), scratch_.end(),
+                                   [isFull](const auto& one) { return (one.output.capacity() != 0) == isFull; });
+    if (slot != scratch_.end()) std::swap(*slot, scratch);
+  };
+  exchange(true);
+  const auto source = [this](std::size_t bytes) { return pool_->overdraw(bytes); };
+  Status status = builder.compress(settings_.compression, source, scratch);
+  if (scratch.isWorthKeeping()) exchange(false);
+  return status;
 }
 
 void Accumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) {

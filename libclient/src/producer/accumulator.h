@@ -1,6 +1,7 @@
 #pragma once
 // Collects records by encoding them into one open batch per partition.
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -103,18 +104,16 @@ class Accumulator {
     std::int64_t timestamp;
     std::size_t record;
   };
-  /// Returns the open batch if the record does not make it too large, or null. The batch may need more memory.
-  [[nodiscard]] Batch* batchWithRoom(OpenBatches& queue, std::size_t recordSize) const noexcept
-      KLAMM_REQUIRES(queue.lock);
-  /// Returns true if the batch stays within batch.size with this record.
-  [[nodiscard]] bool fitsBatchSize(const Batch& batch, std::size_t recordSize) const noexcept;
-  [[nodiscard]] bool mayExtend(const Batch& batch, std::size_t recordSize) const;
+  /// Returns true if the record does not make the batch too large. The batch may need more memory for it.
+  [[nodiscard]] bool hasRoom(const Batch& batch, std::size_t recordSize) const noexcept;
+  /// Returns how large the queue's open batch may grow now, in bytes before compression.
+  [[nodiscard]] std::size_t sizeLimit(const OpenBatches& queue, const Batch& batch) const KLAMM_REQUIRES(queue.lock);
   /// Encodes the record into a batch that has the memory. Returns false if the record is too large for any batch.
   [[nodiscard]] static bool write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
                                   SendCallback& callback) KLAMM_REQUIRES(queue.lock);
   [[nodiscard]] std::size_t estimatedSize(const Batch& batch) const noexcept;
   /// Adds an empty batch to the queue. Returns null if the accumulator no longer accepts records.
-  [[nodiscard]] Batch* openBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
+  [[nodiscard]] Batch* addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
                                  std::optional<unsigned> pauses) KLAMM_REQUIRES(queue.lock);
   enum class Memory : std::uint8_t { Same, Extended, NewBatch };
   [[nodiscard]] Appended appended(OpenBatches& queue, Batch& batch, bool sticky, std::size_t bytes, Memory memory)
@@ -134,7 +133,6 @@ class Accumulator {
   const Clock& clock_;
   Random& random_;
   const bool isCompressing_;
-  const std::size_t maxBatchSize_;
   std::atomic<int> waiting_ = 0;  ///< full batches waiting for compression
   TopicTable topics_;
   Outstanding outstanding_;
@@ -143,6 +141,9 @@ class Accumulator {
   std::atomic<int> lingerSuspensions_ = 0;
   static constexpr unsigned kClosed = 1, kPaused = 2, kOnePause = 4;
   std::atomic<unsigned> gate_ = 0;  ///< one word, so that an append checks both bits at once
+  Mutex scratchMutex_;
+  /// Shared, because any of a thousand application threads may compress now and then.
+  std::array<record::CompressionScratch, 8> scratch_ KLAMM_GUARDED_BY(scratchMutex_);
   Mutex inboxMutex_;
   /// An intrusive list, so that adding a queue cannot fail. Once a record is in a batch, it must be sent.
   OpenBatches* inboxFirst_ KLAMM_GUARDED_BY(inboxMutex_) = nullptr;

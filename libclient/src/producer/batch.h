@@ -81,6 +81,7 @@ struct Batch {
 
   OpenBatches& queue;
   record::BatchBuilder builder;
+  std::size_t sizeLimit = 0;  ///< while it is open; reconsidered whenever a record does not fit
   bool isFilled = false;  ///< it has reached batch.size
   PendingRecords pending = {};
   TimePoint createdAt;

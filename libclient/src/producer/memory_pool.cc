@@ -17,6 +17,8 @@ constexpr std::size_t kFreeBytesToWake = std::size_t{512} * 1024;
 constexpr Duration kRecheckInterval = Millis(5);
 /// How many of the newest free chunks to search for a fit.
 constexpr std::ptrdiff_t kMaxChunksSearched = 64;
+/// Unused chunks beyond this many bytes give way to chunks of other sizes.
+constexpr std::int64_t kSpareBytes = std::int64_t{2} << 20;
 
 }  // namespace
 
@@ -71,7 +73,7 @@ MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
   const auto end = std::next(similar.rbegin(), std::min(std::ssize(similar), kMaxChunksSearched));
   const auto last = std::find_if(similar.rbegin(), end, [bytes](const Chunk& one) { return one.capacity >= bytes; });
   if (last == end) {
-    makeRoom();
+    makeRoom(bytes);
     return {.capacity = bytes};
   }
   Chunk chunk = std::move(*last);
@@ -130,8 +132,10 @@ void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
   }
 }
 
-void MemoryPool::makeRoom() noexcept {
-  const auto isOver = [this]() KLAMM_REQUIRES(mutex_) { return static_cast<std::int64_t>(unused_) > available_; };
+void MemoryPool::makeRoom(std::size_t bytes) noexcept {
+  const std::int64_t kept =
+      std::min(available_, std::max(kSpareBytes, static_cast<std::int64_t>(unused_) - static_cast<std::int64_t>(bytes)));
+  const auto isOver = [&]() KLAMM_REQUIRES(mutex_) { return static_cast<std::int64_t>(unused_) > kept; };
   for (auto similar = chunks_.rbegin(); similar != chunks_.rend() && isOver(); ++similar) {
     for (; !similar->empty() && isOver(); similar->pop_back()) unused_ -= similar->back().capacity;
   }

@@ -30,7 +30,7 @@ std::int64_t backpressureBytes(const ProducerSettings& settings, std::size_t bro
   const std::size_t grown =
       settings.growsBatches() ? 2 * brokers * std::min<std::size_t>(settings.maxInFlight, 64) * settings.maxBatchSize()
                               : 0;
-  return std::max(kBackpressureBytes, static_cast<std::int64_t>(grown));
+  return std::max(kBackpressureBytes, static_cast<std::int64_t>(std::min(grown, settings.bufferMemory / 4 * 3)));
 }
 
 /// Returns Kafka's default partition for a keyed record.

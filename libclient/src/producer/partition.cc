@@ -13,7 +13,7 @@ void OpenBatches::updateReady(const ProducerSettings& settings) {
     const std::size_t size = first.encoded.empty() ? first.builder.estimatedSize(ratio) : first.size;
     if (first.inRetry())
       at = first.retryAt.time_since_epoch().count();
-    else if (batches.size() > 1 || size >= settings.batchSize)
+    else if (batches.size() > 1 || first.isFilled || size >= settings.batchSize)
       at = 0;
     else
       at = (first.createdAt + settings.linger).time_since_epoch().count();

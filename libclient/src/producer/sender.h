@@ -181,6 +181,8 @@ class Sender {
   /// Sets the size fields of a batch that has never been sent.
   void weigh(Batch& batch) const noexcept;
   [[nodiscard]] bool goesAlone(const Batch& batch, TimePoint now) const noexcept;
+  /// Returns the size before compression up to which a grown batch is sent whole.
+  [[nodiscard]] std::size_t allowedSize(const Topic& topic) const noexcept;
   /// Splits the queue's first batch, which has never been sent, to the size that its topic allows.
   void cutFirst(OpenBatches& queue, Batch& first);
   /// Splits a rejected batch if smaller ones may be accepted. Returns true if it did.

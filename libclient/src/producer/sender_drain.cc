@@ -217,7 +217,7 @@ bool Sender::drainFirst(OpenBatches& queue, Request& request, std::size_t room, 
       first = queue.batches.front().get();
       const bool isNew = first->encoded.empty();
       if (isNew) weigh(*first);
-      if (!mayCut || !isNew || !first->isGrown || first->plainSize <= queue.topic.limit.allowed()) {
+      if (!mayCut || !isNew || !first->isGrown || first->plainSize <= allowedSize(queue.topic)) {
         if (first->size > room) return false;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();

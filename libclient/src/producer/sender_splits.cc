@@ -68,8 +68,13 @@ std::size_t Sender::split(Batch& whole, std::size_t limit) {
   return parts.size();
 }
 
+std::size_t Sender::allowedSize(const Topic& topic) const noexcept {
+  if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
+  return std::max(topic.limit.allowed(), topic.ungrownSize(settings_.batchSize));
+}
+
 void Sender::cutFirst(OpenBatches& queue, Batch& first) {
-  if (split(first, queue.topic.limit.allowed()) == 0) return;
+  if (split(first, allowedSize(queue.topic)) == 0) return;
   std::unique_ptr<Batch> whole;  // freed after the lock is released
   const SpinGuard guard(queue.lock);
   whole = std::move(queue.batches.front());

@@ -83,13 +83,13 @@ std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, Accumulator& acc
   while (reader->next(record)) {
     headers.clear();
     for (const record::RecordHeader& header : record.headers) headers.push_back(header);
-    const std::size_t size = static_cast<std::size_t>(record.sizeInBytes);
-    if (parts.empty() || !parts.back()->builder.hasRoomFor(size, limit)) parts.push_back(newPart(whole));
+    const std::size_t size = record::maxRecordSize(record.key, record.value, headers);
+    if (parts.empty() || !parts.back()->builder.hasRoomFor(static_cast<std::size_t>(record.sizeInBytes), limit)) parts.push_back(newPart(whole));
     record::BatchBuilder& builder = parts.back()->builder;
-    const std::size_t needed = record::maxRecordSize(record.key, record.value, headers);
-    if (!builder.hasMemoryFor(needed)) {
-      const std::size_t chunk = std::min(limit, ProducerSettings::kDefaultBatchSize);
-      builder.extend(accumulator.pool().overdraw(std::max(chunk, record::BatchHeader::kSize + needed)));
+    if (!builder.hasMemoryFor(size)) {
+      const std::size_t rest = limit - std::min(limit, builder.sizeInBytes());
+      const std::size_t chunk = std::min(record::BatchHeader::kSize + rest, ProducerSettings::kDefaultBatchSize);
+      builder.extend(accumulator.pool().overdraw(std::max(chunk, record::BatchHeader::kSize + size)));
     }
     if (!builder.append(record.timestamp, record.key, record.value, headers)) return {};
   }

@@ -33,6 +33,12 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
   table.store(tables.back().get(), std::memory_order_release);
 }
 
+std::size_t Topic::ungrownSize(std::size_t batchSize) const noexcept {
+  constexpr float margin = 1.1F;  // more than the builder's, so that this size never counts as grown
+  const float share = std::clamp(ratio.load(std::memory_order_relaxed) * margin, 0.01F, 1.0F);
+  return static_cast<std::size_t>(static_cast<float>(batchSize) / share);
+}
+
 Topic* TopicTable::findSlowPath(std::string_view name, std::atomic<Topic*>& slot) noexcept {
   const MutexLock lock(mutex_);
   const auto at = topics_.find(name);

@@ -84,6 +84,8 @@ struct Topic {
   /// Old tables are kept because other threads may still be reading them.
   std::vector<std::unique_ptr<const PartitionTable>> tables = {};
 
+  /// Estimates how many bytes of records compress to `batchSize`. Any thread may call it.
+  [[nodiscard]] std::size_t ungrownSize(std::size_t batchSize) const noexcept;
   /// Updates partitions and leaders. Requires the sender's lock. `nearNodes` are the brokers in the producer's rack.
   void apply(const client::TopicMetadata& metadata, std::uint64_t version,
              const std::set<client::NodeId>& nearNodes = {});

@@ -32,24 +32,6 @@ void storeWithCrc(BatchHeader header, std::byte* to, const Parts& batch) noexcep
   header.store(to);
 }
 
-/// Lends this thread's scratch memory for a scope. Taking it out of the thread's slot makes it safe to block meanwhile:
-/// simulated threads share thread-local storage.
-class Scratch {
- public:
-  explicit Scratch(std::vector<std::byte>& slot) noexcept : bytes(std::exchange(slot, {})), slot_(slot) {}
-  Scratch(const Scratch&) = delete;
-  Scratch& operator=(const Scratch&) = delete;
-  ~Scratch() {
-    constexpr std::size_t kept = 4 << 20;
-    if (bytes.capacity() <= kept) slot_ = std::move(bytes);
-  }
-
-  std::vector<std::byte> bytes;
-
- private:
-  std::vector<std::byte>& slot_;
-};
-
 }  // namespace
 
 BatchMemory BatchMemory::allocate(std::size_t capacity) {
@@ -117,22 +99,19 @@ std::size_t BatchBuilder::compressedSize(float ratio) const noexcept {
   return BatchHeader::kSize + static_cast<std::size_t>(records * ratio * kSafetyFactor);
 }
 
-Status BatchBuilder::compress(Compression how, const MemorySource& source) {
-  thread_local std::vector<std::byte> inputSlot;
-  thread_local std::vector<std::byte> outputSlot;
-  Scratch input(inputSlot);
-  Scratch output(outputSlot);
+Status BatchBuilder::compress(Compression how, const MemorySource& source, CompressionScratch& scratch) {
+  auto& [input, output] = scratch;
   const std::byte* batch = memory_.bytes.get();
   if (!filled_.empty()) {  // the codecs take one buffer
-    if (input.bytes.size() < size_) input.bytes.resize(size_);
-    copyRecords(input.bytes.data());
-    batch = input.bytes.data();
+    if (input.size() < size_) input.resize(size_);
+    copyRecords(input.data());
+    batch = input.data();
   }
-  output.bytes.clear();
-  KLAMM_TRY(compress::compress(how, {batch + BatchHeader::kSize, size_ - BatchHeader::kSize}, output.bytes));
-  const std::size_t size = BatchHeader::kSize + output.bytes.size();
+  output.clear();
+  KLAMM_TRY(compress::compress(how, {batch + BatchHeader::kSize, size_ - BatchHeader::kSize}, output));
+  const std::size_t size = BatchHeader::kSize + output.size();
   if (source || !filled_.empty() || size > memory_.capacity) use(source ? source(size) : BatchMemory::allocate(size));
-  std::memcpy(memory_.bytes.get() + BatchHeader::kSize, output.bytes.data(), output.bytes.size());
+  std::memcpy(memory_.bytes.get() + BatchHeader::kSize, output.data(), output.size());
   plainSize_ = std::exchange(size_, size);
   return {};
 }
@@ -140,7 +119,12 @@ Status BatchBuilder::compress(Compression how, const MemorySource& source) {
 Status BatchBuilder::compressToClose(const BatchFields& fields, CompressionRatio* observed) {
   static_cast<void>(reserve(0));  // an empty batch needs memory for its header
   if (fields.compression.type == CompressionType::None || count_ == 0) return {};
-  if (!isCompressed()) KLAMM_TRY(compress(fields.compression));
+  if (!isCompressed()) {
+    thread_local CompressionScratch scratch;
+    const Status compressed = compress(fields.compression, {}, scratch);
+    if (!scratch.isWorthKeeping()) scratch = {};
+    KLAMM_TRY(compressed);
+  }
   if (observed != nullptr)
     observed->observe(static_cast<float>(size_ - BatchHeader::kSize) /
                       static_cast<float>(plainSize_ - BatchHeader::kSize));

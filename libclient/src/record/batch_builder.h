@@ -44,6 +44,14 @@ class CompressionRatio {
   float ratio_ = 1.0F;
 };
 
+/// Working memory for BatchBuilder::compress(), worth keeping for the next batch. Threading: one thread at a time.
+struct CompressionScratch {
+  std::vector<std::byte> input = {};
+  std::vector<std::byte> output = {};
+
+  [[nodiscard]] bool isWorthKeeping() const noexcept { return std::max(input.capacity(), output.capacity()) <= 4 << 20; }
+};
+
 /// Header fields that are set when a batch is closed.
 struct BatchFields {
   Compression compression = {};
@@ -111,7 +119,7 @@ class BatchBuilder {
   /// `source` is given, the output goes to its memory and the old memory is released. A codec failure gives
   /// UnsupportedCompressionType and leaves the batch unchanged.
   using MemorySource = std::function<BatchMemory(std::size_t)>;
-  [[nodiscard]] Status compress(Compression how, const MemorySource& source = {});
+  [[nodiscard]] Status compress(Compression how, const MemorySource& source, CompressionScratch& scratch);
   [[nodiscard]] bool isCompressed() const noexcept { return plainSize_ != 0; }
 
   /// Compresses the records, writes the header and CRC, and returns the batch. Leaves the builder empty, with no

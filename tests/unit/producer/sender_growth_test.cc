@@ -147,18 +147,32 @@ TEST_F(Growth, ASmallTopicLimitCostsOneRejection) {
   EXPECT_TRUE(warnings.empty());
 }
 
-TEST_F(Growth, WithoutIdempotenceNothingOvertakesAGrownBatch) {
+TEST_F(Growth, WithoutIdempotenceOnlyABacklogGrowsAndNothingOvertakesIt) {
   settings.idempotent = false;
   open();
-  succeed(sendAll(60));
-  stored = 60;
-  Taken grown = sendAll(50);
+  fill(4 * 16 + 50);
+  sender->drive();
+  advance(5ms);
+  for (; stored < 4 * 16; stored += 16) {
+    Taken usual = take();
+    ASSERT_EQ(only(usual).values.size(), 16U);
+    succeed(std::move(usual));
+  }
+  Taken grown = take();
   send(valueOf(sent++));
   advance(100ms);
   ASSERT_EQ(waiting(), 0U);
   refuse(std::move(grown), ErrorCode::MessageTooLarge);
   serve(20);
-  EXPECT_EQ(stored, 111);
+  EXPECT_EQ(stored, sent);
+}
+
+TEST_F(Growth, WithCompressionOpenBatchesLeaveMostOfTheMemoryFree) {
+  settings.compression.type = compress::CompressionType::Lz4;
+  open(100);
+  fill(100);
+  const SpinGuard guard(lastAppended.queue->lock);
+  EXPECT_EQ(lastAppended.queue->batches.size(), 2U) << "100 such batches would take more than a quarter";
 }
 
 TEST_F(Growth, AfterAnIdleTimeNothingOvertakesAGrownBatch) {
