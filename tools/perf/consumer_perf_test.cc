@@ -29,7 +29,7 @@ constexpr Option kConsumerPerfOptions[] = {
     {"print-metrics", Takes::Nothing, "", "Print the metrics of the consumer."},
     {"hide-header", Takes::Nothing, "", "Do not print the names of the columns."},
     {"date-format", Takes::Value, "PATTERN", "How times are printed (default yyyy-MM-dd HH:mm:ss:SSS)."},
-    {"fetch-size", Takes::Value, "BYTES", "max.partition.fetch.bytes (default 1048576)."},
+    {"fetch-size", Takes::Value, "BYTES", "max.partition.fetch.bytes (default: grows from 1048576)."},
     {"socket-buffer-size", Takes::Value, "BYTES", "receive.buffer.bytes (default 2097152)."},
     {"command-property", Takes::Value, "KEY=VALUE", "A consumer setting."},
     {"command-config", Takes::Value, "FILE", "A .properties file with consumer settings."},
@@ -115,7 +115,7 @@ PropertyMap consumerProperties(const Arguments& arguments) {
   const auto number = std::chrono::system_clock::now().time_since_epoch().count() / 1000 % 100000;
   mergeOption(properties, arguments, "group", "group.id", fmt::format("perf-consumer-{}", number));
   mergeOption(properties, arguments, "socket-buffer-size", "receive.buffer.bytes", "2097152");
-  mergeOption(properties, arguments, "fetch-size", "max.partition.fetch.bytes", "1048576");
+  mergeOption(properties, arguments, "fetch-size", "max.partition.fetch.bytes", "");
   properties["auto.offset.reset"] = arguments.has("from-latest") ? "latest" : "earliest";
   return properties;
 }

@@ -471,12 +471,14 @@ void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   options.timeout = settings_.group.requestTimeout * (request.ahead ? 2 : 1) + settings_.fetch.maxWait;
   if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
   const bool catchesUp = &fetcher == &catchUpFetcher_;
+  FetchCall::Started started;
   FetchCall::Seen seen;
   if (!catchesUp) {
+    started = lifetime_.guard([this, node = request.node] { fetcher_.firstBytesArrived(node, parts_.clock.now()); });
     seen = lifetime_.guard([this, node = request.node](const FetchPreview& preview) { fetchBegun(node, preview); });
   }
   auto call = std::make_unique<FetchCall>(
-      std::move(request.body), options, std::move(seen),
+      std::move(request.body), options, std::move(started), std::move(seen),
       lifetime_.guard(
           [this, &fetcher, node = request.node, sentAt = parts_.clock.now()](Result<protocol::FetchResponse> response) {
             fetched(fetcher, node, sentAt, std::move(response));

@@ -90,6 +90,7 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config) {
   settings.fetch.minBytes = config.get(key::fetchMinBytes, kConsumer);
   settings.fetch.maxBytes = config.get(key::fetchMaxBytes, kConsumer);
   settings.fetch.partitionMaxBytes = config.get(key::maxPartitionFetchBytes, kConsumer);
+  if (!config.has(key::maxPartitionFetchBytes.name)) settings.fetch.growthBudget = FetchGrowth::kBudget;
   settings.fetch.maxWait = config.get(key::fetchMaxWaitMs, kConsumer);
   settings.fetch.checkCrcs = config.get(key::checkCrcs, kConsumer);
   settings.fetch.readCommitted = config.get(key::isolationLevel, kConsumer) == "read_committed";

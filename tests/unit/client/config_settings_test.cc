@@ -95,6 +95,7 @@ void add(Fields& fields, const consumer::ConsumerSettings& consumer) {
   FIELD(fetch, minBytes);
   FIELD(fetch, maxBytes);
   FIELD(fetch, partitionMaxBytes);
+  FIELD(fetch, growthBudget);
   FIELD(fetch, maxWait);
   FIELD(fetch, checkCrcs);
   FIELD(fetch, readCommitted);
@@ -273,7 +274,7 @@ const std::vector<Wire> kWires = {
     {kConsumer, "group.instance.id", "i", {"group.instanceId"}},
     {kConsumer, "heartbeat.interval.ms", "1", {"group.heartbeatInterval"}},
     {kConsumer, "isolation.level", "read_committed", {"fetch.readCommitted"}},
-    {kConsumer, "max.partition.fetch.bytes", "1", {"fetch.partitionMaxBytes"}},
+    {kConsumer, "max.partition.fetch.bytes", "1", {"fetch.growthBudget", "fetch.partitionMaxBytes"}},
     {kConsumer, "max.poll.interval.ms", "1", {"group.maxPollInterval"}},
     {kConsumer, "max.poll.records", "1", {"consumer.maxPollRecords"}},
     {kConsumer,

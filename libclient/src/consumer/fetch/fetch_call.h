@@ -11,20 +11,28 @@
 
 namespace klamm::consumer {
 
-/// Reports the offsets at which a response will end as soon as they are known, often well before it is complete.
-/// Threading: see Call. `seen` and the callback run on the I/O thread.
+/// Reports when a large response starts to arrive. Then reports the offsets at which it will end as soon as they are
+/// known, often well before it is complete. Set both `started` and `seen`, or neither.
+/// Threading: see Call. All callbacks run on the I/O thread.
 class FetchCall final : public client::TypedCall<protocol::FetchRequest> {
  public:
+  using Started = std::function<void()>;
   using Seen = std::function<void(const FetchPreview&)>;
 
-  FetchCall(protocol::FetchRequest request, const client::CallOptions& options, Seen seen,
+  FetchCall(protocol::FetchRequest request, const client::CallOptions& options, Started started, Seen seen,
             client::ResponseCallback<protocol::FetchRequest> callback)
-      : TypedCall(options, std::move(callback)), request_(std::move(request)), seen_(std::move(seen)) {}
+      : TypedCall(options, std::move(callback)),
+        request_(std::move(request)),
+        started_(std::move(started)),
+        seen_(std::move(seen)) {}
 
   [[nodiscard]] Result<const protocol::FetchRequest*> request(std::int16_t) override { return &request_; }
   void begun(BytesView front, std::int16_t version) override {
     if (!seen_) return;
-    if (!preview_) preview_.emplace(version);
+    if (!preview_) {
+      preview_.emplace(version);
+      started_();
+    }
     const FetchPreview::Progress progress = preview_->look(front);
     if (progress == FetchPreview::Progress::NotYet) return;
     const Seen seen = std::exchange(seen_, nullptr);
@@ -33,6 +41,7 @@ class FetchCall final : public client::TypedCall<protocol::FetchRequest> {
 
  private:
   protocol::FetchRequest request_;
+  Started started_;
   Seen seen_;
   std::optional<FetchPreview> preview_;
 };

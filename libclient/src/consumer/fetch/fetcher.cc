@@ -63,9 +63,10 @@ void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
   if (state.readFrom != state.topicId) plan.requested.firstReads[*state.name] = state.incarnation;
   const std::int64_t offset = promised(node, state);
   const bool ahead = offset != state.nextFetch;
+  const std::int32_t limit = limitOf(state);
   // Keep at most two responses per partition in memory, whether or not we fetch ahead.
-  if (state.bufferedBytes > (ahead ? 0 : static_cast<std::size_t>(settings_.partitionMaxBytes))) plan.held = true;
-  plan.targets[*state.name] = {topic->id, offset, settings_.partitionMaxBytes,
+  if (state.bufferedBytes > (ahead ? 0 : static_cast<std::size_t>(limit))) plan.held = true;
+  plan.targets[*state.name] = {topic->id, offset, limit,
                                state.position.leaderEpoch >= 0 ? state.position.leaderEpoch : partition->leaderEpoch};
   plan.requested.partitions[*state.name] = {state.name, state.incarnation, offset, fromReplica, ahead};
 }
@@ -119,7 +120,7 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
       continue;
     }
     plan.requested.plannedIn = plans_;
-    plan.requested.sentAt = now;
+    plan.requested.sentAt = plan.requested.awaitedSince = now;
     inFlight_[node] = std::move(plan.requested);
     requests.push_back(makeRequest(node, plan.targets));
   }
@@ -167,6 +168,10 @@ Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requ
   return result;
 }
 
+void Fetcher::firstBytesArrived(client::NodeId node, TimePoint now) {
+  if (const auto request = inFlight_.find(node); request != inFlight_.end()) request->second.firstBytesAt = now;
+}
+
 bool Fetcher::begun(client::NodeId node, const FetchPreview& preview) {
   const auto fetches = inFlight_.find(node);
   if (fetches == inFlight_.end() || arriving_.count(node) != 0) return false;
@@ -194,6 +199,14 @@ std::optional<Fetcher::InFlight> Fetcher::takeOldest(client::NodeId node) {
   return std::nullopt;
 }
 
+FetchTiming Fetcher::measure(client::NodeId node, const InFlight& request, TimePoint now) {
+  if (const auto next = inFlight_.find(node); next != inFlight_.end()) next->second.awaitedSince = now;
+  const TimePoint firstBytesAt = request.firstBytesAt.value_or(now);
+  return {.wait = firstBytesAt - request.awaitedSince,
+          .transfer = now - firstBytesAt,
+          .roundTrip = roundTrips_[node].add(firstBytesAt - request.sentAt)};
+}
+
 Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now) {
   Digest result;
   const bool begun = arriving_.count(node) != 0;
@@ -207,6 +220,7 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
     return result;
   }
   nodeRetryAt_.erase(node);
+  result.timing = measure(node, *requested, now);
   if (!begun && !session.onResponse(*response)) {
     // Replace an evicted session immediately, but back off if a full request also fails.
     if (session.isFull()) nodeRetryAt_[node] = now + settings_.retryBackoff;
@@ -258,11 +272,14 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
   if (result.lostNode >= 0) {  // fall back from an unresponsive follower to the leader
     for (auto& [name, state] : subscriptions.partitions()) {
       if (state.preferredReplica == result.lostNode) state.preferredReplica = -1;
+      state.grownLimit = 0;  // the link may have become too slow for a large response
     }
   }
   for (const auto& [name, incarnation] : result.firstReads) {
     if (PartitionState* state = subscriptions.find(name, incarnation)) state->readFrom = state->topicId;
   }
+  const bool adapts = settings_.growthBudget > 0 && main_ == nullptr;
+  Samples samples;
   for (PartitionResult& one : result.partitions) {
     PartitionState* state = subscriptions.find(*one.name, one.incarnation);
     if (state == nullptr || !fits(one, *state)) continue;  // the position has jumped
@@ -278,16 +295,41 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
       state->preferredUntil = now + settings_.metadataMaxAge;
     }
     if (!one.records) continue;
-    if (one.records->nextFetch() == state->nextFetch && one.records->sound()) {
-      state->retryAt = now + settings_.retryBackoff;  // all batches precede the fetch offset; avoid a busy loop
-      continue;
-    }
-    state->nextFetch = one.records->nextFetch();
-    state->bufferedBytes += one.records->sizeInBytes();
-    state->blocked = !one.records->sound();
-    buffer.push_back(std::move(one.records));
+    FetchGrowth::Sample sample{
+        .bytes = one.records->sizeInBytes(), .applicationKeepsUp = state->bufferedBytes == 0, .timing = result.timing};
+    applyRecords(one, *state, buffer, now);
+    sample.isBehind = isBehind(*state);
+    if (adapts && (sample.isBehind || limitOf(*state) > settings_.partitionMaxBytes))
+      samples.emplace_back(state, sample);
   }
+  if (!samples.empty()) adaptLimits(samples, subscriptions);
   return refresh;
+}
+
+void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {
+  if (result.records->nextFetch() == state.nextFetch && result.records->sound()) {
+    state.retryAt = now + settings_.retryBackoff;  // all batches precede the fetch offset; avoid a busy loop
+    return;
+  }
+  state.nextFetch = result.records->nextFetch();
+  state.bufferedBytes += result.records->sizeInBytes();
+  state.blocked = !result.records->sound();
+  buffer.push_back(std::move(result.records));
+}
+
+bool Fetcher::isBehind(const PartitionState& state) const noexcept {
+  return state.nextFetch < (settings_.readCommitted ? state.lastStableOffset : state.highWatermark);
+}
+
+/// A limit changes together with the fetch offset, so it adds no partition to an incremental request.
+void Fetcher::adaptLimits(const Samples& samples, SubscriptionState& subscriptions) const {
+  std::size_t sharers = 0;
+  // A paused partition keeps its share while it has records buffered. No other limit covers those.
+  for (const auto& [name, state] : subscriptions.partitions()) {
+    if (state.paused ? state.bufferedBytes > 0 : isBehind(state)) ++sharers;
+  }
+  const FetchGrowth growth(settings_.partitionMaxBytes, std::min(settings_.growthBudget, settings_.maxBytes));
+  for (const auto& [state, sample] : samples) state->grownLimit = growth.next(limitOf(*state), sample, sharers);
 }
 
 void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {

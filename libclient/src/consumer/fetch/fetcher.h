@@ -1,6 +1,7 @@
 #pragma once
 // Decides when to fetch each partition and from which broker, and applies the responses.
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -8,12 +9,14 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/result.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
+#include "consumer/fetch/fetch_growth.h"
 #include "consumer/fetch/fetch_preview.h"
 #include "consumer/fetch/fetch_session.h"
 #include "consumer/fetch/fetched_partition.h"
@@ -30,6 +33,7 @@ struct FetchSettings {
   std::int32_t minBytes = 1;                               ///< fetch.min.bytes
   std::int32_t maxBytes = 50 * 1024 * 1024;                ///< fetch.max.bytes of a request; see Fetcher
   std::int32_t partitionMaxBytes = 1024 * 1024;            ///< max.partition.fetch.bytes
+  std::int32_t growthBudget = 0;                           ///< see FetchGrowth; 0 keeps partitionMaxBytes fixed
   Duration maxWait = std::chrono::milliseconds(500);       ///< fetch.max.wait.ms
   bool checkCrcs = true;                                   ///< check.crcs
   bool readCommitted = false;                              ///< isolation.level
@@ -44,9 +48,10 @@ struct FetchSettings {
 /// The next request is sent as soon as a response's batch headers are known, while its records are still buffered. With
 /// begun(), that can be before the response is complete. The broker, I/O thread and application then work in parallel.
 ///
-/// Fetching from a broker pauses while any of its partitions has more than max.partition.fetch.bytes buffered. Fetching
-/// only the others would start a long poll without that partition. All fetching pauses while unpaused partitions have
-/// fetch.max.bytes buffered. Memory limits thus decide when to fetch, but never favour a broker:
+/// A partition's limit is max.partition.fetch.bytes, unless FetchGrowth has raised it. Fetching from a broker pauses
+/// while any of its partitions has more than its limit buffered. Fetching only the others would start a long poll
+/// without that partition. All fetching pauses while unpaused partitions have fetch.max.bytes buffered. Memory limits
+/// thus decide when to fetch, but never favour a broker:
 ///
 ///     buffered, one partition:   [response 1: being read][response 2] | hold      until response 1 is drained
 ///     begun, nothing buffered:   [response 3: arriving] <-- [request 4]
@@ -106,7 +111,10 @@ class Fetcher {
     FirstReads firstReads = {};     ///< those without an error, even if the response omits them as idle
     client::NodeId lostNode = -1;   ///< the broker whose response was lost, or -1
     bool wantsNewMetadata = false;  ///< a top-level error suggests stale metadata
+    FetchTiming timing = {};
   };
+  /// Notes that the first bytes of a response have arrived. Optional for a response that arrives in one piece.
+  void firstBytesArrived(client::NodeId node, TimePoint now);
   /// Handles the start of a response. Returns true if the next request to `node` need not wait for the rest.
   [[nodiscard]] bool begun(client::NodeId node, const FetchPreview& preview);
   [[nodiscard]] Digest digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now);
@@ -128,6 +136,8 @@ class Fetcher {
   struct InFlight {
     std::uint64_t plannedIn = 0;
     TimePoint sentAt = {};
+    TimePoint awaitedSince = {};  ///< when it was sent, or when the previous response ended if that was later
+    std::optional<TimePoint> firstBytesAt = {};
     FirstReads firstReads = {};
     std::map<TopicPartition, RequestedPartition> partitions = {};
     /// The partitions in response order, once the response has begun. The pointers survive a move.
@@ -138,6 +148,7 @@ class Fetcher {
     InFlight requested = {};
     bool held = false;
   };
+  using Samples = std::vector<std::pair<PartitionState*, FetchGrowth::Sample>>;
 
   void planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now,
                      std::map<client::NodeId, NodePlan>& plans);
@@ -147,6 +158,13 @@ class Fetcher {
   [[nodiscard]] Request makeRequest(client::NodeId node, const FetchTargets& targets);
   [[nodiscard]] std::int64_t promised(client::NodeId node, const PartitionState& state) const;
   [[nodiscard]] std::optional<InFlight> takeOldest(client::NodeId node);
+  [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept {
+    return std::max(state.grownLimit, settings_.partitionMaxBytes);
+  }
+  [[nodiscard]] FetchTiming measure(client::NodeId node, const InFlight& request, TimePoint now);
+  [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept;
+  void adaptLimits(const Samples& samples, SubscriptionState& subscriptions) const;
+  void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
   [[nodiscard]] static bool fits(PartitionResult& result, const PartitionState& state);
   [[nodiscard]] PartitionResult digestPartition(const RequestedPartition& requested,
                                                 protocol::FetchResponse::PartitionData& data) const;
@@ -161,6 +179,7 @@ class Fetcher {
   std::map<client::NodeId, InFlight> inFlight_;
   std::map<client::NodeId, InFlight> arriving_;  ///< partially received; these precede inFlight_
   std::map<client::NodeId, TimePoint> nodeRetryAt_;
+  std::map<client::NodeId, RoundTripEstimate> roundTrips_;
   std::uint64_t plans_ = 0;  ///< number of calls of plan()
   bool held_ = false;
   bool metadataMissing_ = false;

@@ -147,6 +147,7 @@ void SubscriptionState::jump(PartitionState& state) {
   ++state.incarnation;
   state.plannedIn = 0;
   state.bufferedBytes = 0;
+  state.grownLimit = 0;
   state.blocked = false;
   state.retryAt = {};
 }

@@ -78,6 +78,7 @@ struct PartitionState {
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
   std::uint64_t incarnation = 0;
   std::size_t bufferedBytes = 0;
+  std::int32_t grownLimit = 0;  ///< replaces max.partition.fetch.bytes if it is larger; see FetchGrowth
   ResetPolicy resetTo = {};
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;

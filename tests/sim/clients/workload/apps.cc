@@ -45,10 +45,11 @@ void configureReader(Draw& draw, App& app) {
   choose(draw, app, "fetch.max.wait.ms", {"50", "100", "500", "500", "500"});
   choose(draw, app, "fetch.min.bytes", {"1000", "1", "1", "1"});
   choose(draw, app, "fetch.max.bytes", {"1000", "10000", "52428800", "52428800"});
-  choose(draw, app, "max.partition.fetch.bytes", {"100", "5000", "1048576", "1048576"});
+  choose(draw, app, "max.partition.fetch.bytes", {"100", "5000", "1048576", ""});
   // If the maximum fetch size were below the minimum, the broker would always wait.
   const auto isUsual = [&app](const char* key) { return app.config[key].value == app.config[key].usual; };
-  if (!isUsual("fetch.max.bytes") || !isUsual("max.partition.fetch.bytes")) app.config["fetch.min.bytes"] = {"1", "1"};
+  const bool fetchesLarge = isUsual("max.partition.fetch.bytes") || app.has("max.partition.fetch.bytes", "1048576");
+  if (!isUsual("fetch.max.bytes") || !fetchesLarge) app.config["fetch.min.bytes"] = {"1", "1"};
   choose(draw, app, "max.poll.records", {"1", "10", "500", "500"});
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "consumer/fetch/fetch_growth.h"
+
 namespace klamm::sim {
 namespace {
 
@@ -52,7 +54,10 @@ void checkFetchBudget(Context& context, const App& reader, const FetchSession& s
     all += bytes;
     maximum = std::max(maximum, bytes);
   }
-  if (all != 0 && (maximum > reader.bytes("max.partition.fetch.bytes") || all > 2 * reader.bytes("fetch.max.bytes")))
+  const std::size_t partitionLimit = reader.has("max.partition.fetch.bytes", "")
+                                         ? consumer::FetchGrowth::kBudget
+                                         : reader.bytes("max.partition.fetch.bytes");
+  if (all != 0 && (maximum > partitionLimit || all > 2 * reader.bytes("fetch.max.bytes")))
     context.reportViolation("a consumer fetches though its buffer is full",
                             fmt::format("{}: {} bytes, {} of one partition", reader.name, all, maximum));
 }

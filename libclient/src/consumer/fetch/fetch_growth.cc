@@ -1,0 +1,34 @@
+#include "consumer/fetch/fetch_growth.h"
+
+#include <algorithm>
+
+namespace klamm::consumer {
+namespace {
+
+/// Below this, a larger response saves less than its cache misses cost.
+constexpr Duration kShortestRoundTrip = std::chrono::milliseconds(1);
+/// How fast an estimate follows a route that has become longer.
+constexpr Duration kDriftPerSample = std::chrono::microseconds(5);
+
+std::size_t wantedLimit(std::size_t limit, const FetchGrowth::Sample& sample) noexcept {
+  if (!sample.isBehind) return std::min(limit, 2 * sample.bytes);
+  const FetchTiming& timing = sample.timing;
+  // If the transfer dominates, the link is full. A larger response would only come closer to request.timeout.ms.
+  if (timing.roundTrip < kShortestRoundTrip || timing.wait < timing.transfer / 4) return limit / 2;
+  return timing.wait > timing.transfer / 2 && sample.applicationKeepsUp ? 2 * limit : limit;
+}
+
+}  // namespace
+
+Duration RoundTripEstimate::add(Duration sample) noexcept {
+  shortest_ = std::min(sample, shortest_.value_or(sample) + kDriftPerSample);
+  return *shortest_;
+}
+
+std::int32_t FetchGrowth::next(std::int32_t limit, const Sample& sample, std::size_t sharers) const noexcept {
+  const std::size_t share = static_cast<std::size_t>(budget_) / std::max<std::size_t>(sharers, 1);
+  const std::size_t wanted = wantedLimit(static_cast<std::size_t>(limit), sample);
+  return std::max(initial_, static_cast<std::int32_t>(std::min(wanted, share)));
+}
+
+}  // namespace klamm::consumer
