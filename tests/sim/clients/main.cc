@@ -64,9 +64,8 @@ int traceSeed(std::uint64_t seed, const Arguments& arguments) {
 }
 
 bool compresses(const Plan& plan) {
-  return std::any_of(plan.apps.begin(), plan.apps.end(), [](const App& app) {
-    return app.kind == AppKind::Writer && !app.has("compression.type", "none");
-  });
+  return std::any_of(plan.apps.begin(), plan.apps.end(),
+                     [](const App& app) { return app.kind == AppKind::Writer && app.compresses(); });
 }
 
 /// Runs each seed twice. Also prints a hash to compare with other machines, whose codecs may write other bytes.
@@ -90,7 +89,9 @@ int runSeeds(Runner& runner, const Arguments& arguments) {
   if (arguments.continues) std::ifstream(kNextSeedFile) >> runner.seeds.first;
   if (arguments.hours > 0) runner.timeLimit = std::chrono::seconds(static_cast<std::int64_t>(arguments.hours * 3600));
   runner.describeTotals = [](const Totals& totals) {
-    return fmt::format("{} requests, {} records", totals.requests.load(), totals.records.load());
+    return fmt::format("{} requests, {} records, {} batches too large, {} of them already stored",
+                       totals.requests.load(), totals.records.load(), totals.tooLarge.load(),
+                       totals.storedTooLarge.load());
   };
   if (!arguments.isBrief)
     runner.explain = [&](std::uint64_t seed, const std::string& violation) {

@@ -70,6 +70,8 @@ std::string runClients(std::uint64_t seed, Totals& totals) {
   const Report report = run(plan, stacks);
   totals.requests += report.requests;
   totals.records += report.records;
+  totals.tooLarge += report.tooLarge;
+  totals.storedTooLarge += report.storedTooLarge;
   if (report.isGood() && seed % kTwiceOnceIn == 0 && run(plan, stacks).fingerprint != report.fingerprint)
     return "two runs of one seed differ";
   return report.violation;

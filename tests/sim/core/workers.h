@@ -15,6 +15,8 @@ struct Totals {
   std::atomic<std::uint64_t> runs = 0;
   std::atomic<std::uint64_t> requests = 0;
   std::atomic<std::uint64_t> records = 0;
+  std::atomic<std::uint64_t> tooLarge = 0;  ///< batches
+  std::atomic<std::uint64_t> storedTooLarge = 0;
   std::atomic<std::uint64_t> elections = 0;
   std::atomic<std::uint64_t> starts = 0;
   std::atomic<std::uint64_t> failedStarts = 0;

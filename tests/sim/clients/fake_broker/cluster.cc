@@ -51,7 +51,7 @@ void Cluster::notifyBrokers() {
 /// The old leader's unreplicated records are either lost or already on the new leader.
 void Cluster::lead(Partition& partition, int leader) {
   partition.leader = leader;
-  ++partition.epoch;
+  partition.log->endEpoch(partition.epoch++);
   if (world_.scenarioRandom().below(2) == 0)
     partition.log->truncate();
   else
@@ -85,7 +85,8 @@ void Cluster::grow(const Image& image, Topic& topic, int partitions) {
 
 void Cluster::createTopic(const std::string& name, int partitions) {
   auto next = edit();
-  Topic& topic = next->topics[name] = {.name = name, .id = Uuid::random(world_.scenarioRandom())};
+  Topic& topic = next->topics[name] = {
+      .name = name, .id = Uuid::random(world_.scenarioRandom()), .maxMessageBytes = settings_.maxMessageBytes};
   grow(*next, topic, partitions);
   world_.trace().logEvent("topic {} is created with {} partitions, id {}", name, partitions, topic.id.toString());
   publish(std::move(next));
@@ -97,6 +98,15 @@ void Cluster::addPartitions(const std::string& name, int more) {
   if (topic == next->topics.end()) return;
   grow(*next, topic->second, more);
   world_.trace().logEvent("topic {} gets {} more partitions", name, more);
+  publish(std::move(next));
+}
+
+void Cluster::setMaxMessageBytes(const std::string& name, std::size_t bytes) {
+  auto next = edit();
+  const auto topic = next->topics.find(name);
+  if (topic == next->topics.end()) return;
+  topic->second.maxMessageBytes = bytes;
+  world_.trace().logEvent("topic {} gets max.message.bytes={}", name, bytes);
   publish(std::move(next));
 }
 
@@ -195,7 +205,8 @@ void Cluster::thaw(int id) {
 void Cluster::replicate(const Uuid& topic, std::int32_t index) {
   const Partition* partition = image_->partition(topic, index);
   const auto within = static_cast<std::uint64_t>(settings_.replicatesWithin.count()) + 1;
-  world_.in(Duration(static_cast<std::int64_t>(world_.scenarioRandom().below(within))),
+  const Duration delay(static_cast<std::int64_t>(world_.scenarioRandom().below(within)));
+  world_.at(std::max(world_.now(), stalledUntil_) + delay,
             [this, topic, index, epoch = partition->epoch, upTo = partition->log->end()] {
               const Partition* now = image_->partition(topic, index);
               if (now == nullptr || now->epoch != epoch) return;

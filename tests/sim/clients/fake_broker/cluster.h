@@ -35,6 +35,7 @@ class Cluster {
     Duration noticesWithin = milliseconds(300);   ///< maximum delay until a silent broker loses its leaderships
     bool hasSessions = true;                      ///< whether brokers support fetch sessions
     bool hasRacks = false;                        ///< broker N is in rack N
+    std::size_t maxMessageBytes = kDefaultMaxMessageBytes;  ///< of new topics
   };
   Cluster(World& world, Network& network, Settings settings);
 
@@ -42,6 +43,7 @@ class Cluster {
   void createTopic(const std::string& name, int partitions);
   void deleteTopic(const std::string& name);
   void addPartitions(const std::string& name, int more);
+  void setMaxMessageBytes(const std::string& name, std::size_t bytes);
   void moveLeader(const std::string& topic, std::int32_t partition);
   void moveCoordinator();
 
@@ -65,6 +67,12 @@ class Cluster {
 
   /// Replicates the current log contents, unless the leader changes first.
   void replicate(const Uuid& topic, std::int32_t partition);
+  /// Keeps the followers from fetching new records until this time.
+  void stallReplication(TimePoint until) noexcept { stalledUntil_ = std::max(stalledUntil_, until); }
+  /// Called for each batch in a Produce request, before any check.
+  std::function<void(const Request&, BytesView batch)> onBatch = [](const Request&, BytesView) {};
+  /// Called, if set, after a leader has accepted a batch and before it responds.
+  std::function<void(const Request&, std::int32_t partition, std::size_t bytes)> onAccepted = {};
   /// Called for each stored offset.
   std::function<void(const CommitSeen&)> onCommit = [](const CommitSeen&) {};
   /// Called for each frame that a client writes to a connection.
@@ -91,6 +99,7 @@ class Cluster {
   std::shared_ptr<const Image> image_;
   std::vector<std::unique_ptr<Broker>> brokers_;
   Groups groups_;
+  TimePoint stalledUntil_ = {};
   std::int64_t lastProducerId_ = 1000;
 };
 

@@ -14,6 +14,7 @@
 namespace klamm::sim {
 
 inline constexpr int kNoBroker = -1;
+inline constexpr std::size_t kDefaultMaxMessageBytes = 1'048'588;
 
 struct Partition {
   int leader = kNoBroker;
@@ -25,6 +26,7 @@ struct Partition {
 struct Topic {
   std::string name = {};
   Uuid id = {};
+  std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
   std::vector<Partition> partitions = {};
 };
 

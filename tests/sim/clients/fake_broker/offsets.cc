@@ -7,12 +7,15 @@ namespace {
 
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
+/// With this replica id, any replica responds, and the latest offset is its log end offset.
+constexpr std::int32_t kDebuggingReplica = -2;
 
 }  // namespace
 
 void Broker::onListOffsets(const RequestPtr& request) {
   const auto body = request->body<protocol::ListOffsetsRequest>();
   if (!body) return request->from()->reset(body.error().message());
+  const bool isDebugging = body->replicaId == kDebuggingReplica;
   protocol::ListOffsetsResponse response;
   for (const auto& topic : body->topics) {
     auto& out = response.topics.emplace_back();
@@ -21,11 +24,13 @@ void Broker::onListOffsets(const RequestPtr& request) {
       auto& result = out.partitions.emplace_back();
       result.partitionIndex = one.partitionIndex;
       const Led led = this->led(image_->topic(topic.name), one.partitionIndex, one.currentLeaderEpoch, false);
-      result.errorCode = led.error == ErrorCode::None ? injectedError(request->api()) : led.error;
+      const bool asFollower = isDebugging && led.error == ErrorCode::NotLeaderOrFollower;
+      result.errorCode = led.error == ErrorCode::None || asFollower ? injectedError(request->api()) : led.error;
       if (result.errorCode != ErrorCode::None) continue;
       const PartitionLog& log = *led.partition->log;
+      const PartitionLog::Offsets offsets = log.offsetsIn(led.partition->epoch);
       if (one.timestamp == kLatest)
-        result.offset = log.highWatermark();
+        result.offset = isDebugging && !asFollower ? offsets.end : offsets.highWatermark;
       else if (one.timestamp == kEarliest)
         result.offset = log.start();
       result.leaderEpoch = log.epochAt(result.offset, led.partition->epoch);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -32,6 +33,22 @@ class PartitionLog {
   /// gap. `isAbandoned` means that the batch's connection is closed.
   [[nodiscard]] Appended append(BytesView batch, std::int32_t leaderEpoch, bool isAbandoned);
   void replicate(std::int64_t upTo) noexcept { highWatermark_ = std::max(highWatermark_, std::min(upTo, end_)); }
+  /// Notes a batch that exceeded max.message.bytes. An earlier or later attempt may still be in the log.
+  void rejectAsTooLarge(BytesView batch) { tooLarge_.insert(record::computeCrc(batch)); }
+  [[nodiscard]] bool wasTooLarge(const Batch& batch) const { return tooLarge_.contains(batch.header.crc); }
+  [[nodiscard]] std::size_t tooLargeBatches() const noexcept { return tooLarge_.size(); }
+
+  struct Offsets {
+    std::int64_t end = 0;
+    std::int64_t highWatermark = 0;
+  };
+  /// Called before a leader is replaced. Its offsets no longer move.
+  void endEpoch(std::int32_t epoch) { deposed_[epoch] = {end_, highWatermark_}; }
+  /// Returns the offsets as the leader of this epoch sees them.
+  [[nodiscard]] Offsets offsetsIn(std::int32_t epoch) const {
+    const auto at = deposed_.find(epoch);
+    return at == deposed_.end() ? Offsets{end_, highWatermark_} : at->second;
+  }
   /// Truncates to the high watermark.
   void truncate();
   /// Notes a batch that a deposed leader accepted. It never reaches the log.
@@ -64,7 +81,9 @@ class PartitionLog {
 
   std::vector<Batch> batches_;
   std::vector<Buffer> lost_;
-  std::set<std::uint32_t> outOfOrder_;  ///< checksums of rejected batches
+  std::set<std::uint32_t> outOfOrder_;       ///< checksums of rejected batches
+  std::set<std::uint32_t> tooLarge_;         ///< the same
+  std::map<std::int32_t, Offsets> deposed_;  ///< by leader epoch
   std::int64_t end_ = 0;
   std::int64_t highWatermark_ = 0;
 };

@@ -56,6 +56,7 @@ void Broker::finish(Production& production) {
 
 void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_t topicAt, std::size_t partitionAt,
                        const Buffer& batch) {
+  cluster_.onBatch(*production->request, batch.view());
   auto& out = production->response.responses[topicAt];
   auto& result = out.partitionResponses[partitionAt];
   const bool byId = production->request->version() >= 13;
@@ -70,6 +71,10 @@ void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_
           {.nodeId = leader, .host = Cluster::hostOf(leader), .port = Cluster::kPort});
   }
   if (result.errorCode != ErrorCode::None) return;
+  if (batch.size() > topic->maxMessageBytes) {  // Kafka checks this before it looks for a duplicate
+    result.errorCode = ErrorCode::MessageTooLarge;
+    return led.partition->log->rejectAsTooLarge(batch.view());
+  }
   const bool deposed = isDeposed(topic->id, result.index);  // if so, this write will be lost
   const PartitionLog::Appended appended =
       deposed ? PartitionLog::Appended{ErrorCode::None, led.partition->log->end()}
@@ -83,7 +88,9 @@ void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_
     unreplicated_.push_back(std::make_shared<Unreplicated>(Unreplicated{
         production, topicAt, partitionAt, topic->id, result.index, led.partition->epoch, led.partition->log->end()}));
   }
-  if (!deposed) cluster_.replicate(topic->id, result.index);
+  if (deposed) return;
+  if (cluster_.onAccepted) cluster_.onAccepted(*production->request, result.index, batch.size());
+  cluster_.replicate(topic->id, result.index);
 }
 
 void Broker::settleProduced() {

@@ -28,7 +28,7 @@ void configureWriter(Draw& draw, App& app) {
   app.config["enable.idempotence"] = {isIdempotent ? "true" : "false", isIdempotent ? "true" : "false"};
   choose(draw, app, "max.in.flight.requests.per.connection", {"1", "2", "5", "5"});
   choose(draw, app, "linger.ms", {"0", "0", "100", "1000", "5", "5"});
-  choose(draw, app, "batch.size", {"0", "200", "1000", "16384", "16384"});
+  choose(draw, app, "batch.size", {"0", "200", "1000", "16384", ""});
   choose(draw, app, "buffer.memory", {"20000", "100000", "33554432", "33554432"});
   choose(draw, app, "max.block.ms", {"100", "3000", "9223372036854775807", "60000", "60000"});
   choose(draw, app, "delivery.timeout.ms", {"5000", "10000", "120000"});

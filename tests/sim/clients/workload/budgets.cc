@@ -22,9 +22,7 @@ std::size_t bytesBetween(const PartitionLog& log, std::int64_t from, std::int64_
 
 // The size of compressed records cannot be seen from outside.
 SendBudget::SendBudget(Context& context, const App& app)
-    : context_(context),
-      app_(app),
-      limit_(app.has("compression.type", "none") ? app.bytes("buffer.memory") : SIZE_MAX) {}
+    : context_(context), app_(app), limit_(app.compresses() ? SIZE_MAX : app.bytes("buffer.memory")) {}
 
 void SendBudget::hold(Sent& sent) {
   sent.isHeld = true;
@@ -39,6 +37,13 @@ void SendBudget::hold(Sent& sent) {
 
 void SendBudget::release(const Sent& sent) noexcept {
   if (sent.isHeld) *held_ -= sent.value.size();
+}
+
+/// The producer can only estimate the size of a compressed batch.
+void checkBatchSize(Context& context, const App& writer, BytesView batch) {
+  if (writer.growsBatches() || writer.compresses() || batch.size() <= writer.batchSize()) return;
+  if (record::BatchHeader::parse(batch)->count > 1)
+    context.reportViolation("a batch exceeds batch.size", fmt::format("{}: {} bytes", writer.name, batch.size()));
 }
 
 /// The consumer may fetch while less than fetch.max.bytes is buffered and one more response is arriving.

@@ -20,6 +20,9 @@ class SendBudget {
   std::shared_ptr<std::size_t> held_ = std::make_shared<std::size_t>(0);  ///< bytes
 };
 
+/// Checks that a batch exceeds batch.size only if the writer lets its batches grow.
+void checkBatchSize(Context& context, const App& writer, BytesView batch);
+
 /// Checks how far a reader fetches ahead of what its application has consumed.
 void checkFetchBudget(Context& context, const App& reader, const FetchSession& session);
 

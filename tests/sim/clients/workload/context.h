@@ -21,6 +21,7 @@ struct Context {
   ClientHistory history = {};
   int activeWriters = 0;
   bool isShortOfMemory = false;  ///< some allocations inside send() fail
+  bool wantsFlood = false;       ///< a fault has begun that needs large batches
   Millis writtenAt{0};           ///< when the last writer ended
   std::string violation = {};    ///< the first violated invariant
 

@@ -3,6 +3,8 @@
 #include <functional>
 #include <utility>
 
+#include "sim/clients/workload/draw.h"
+
 namespace klamm::sim {
 namespace {
 
@@ -29,6 +31,40 @@ void moveSome(Cluster& cluster, std::uint64_t bits) {
   for (std::int32_t i = 0; i < partitions; ++i) {
     if (((bits >> (i % 32)) & 1) != 0) cluster.moveLeader(Context::kTopic, i);
   }
+}
+
+/// Lowers the limit once a larger batch is stored, and makes the producer retry that batch.
+void rejectRetry(Context& context, const Fault& fault) {
+  context.cluster.onAccepted = [&context, &fault, draw = std::make_shared<Draw>(fault.seed), isDone = false](
+                                   const Request& request, std::int32_t partition, std::size_t bytes) mutable {
+    if (isDone || bytes <= fault.limit || draw->once(2)) return;
+    isDone = true;
+    Cluster& cluster = context.cluster;
+    const auto soon = [&] {
+      return std::min(context.world.now() + draw->time(0, 800), World::start() + fault.isOverAt());
+    };
+    cluster.setMaxMessageBytes(Context::kTopic, fault.limit);
+    // The broker may first store the batches that follow.
+    context.world.in(std::chrono::microseconds(draw->one({0, 0, 500})),
+                     [from = request.from()] { from->reset("Connection reset by peer"); });
+    const TimePoint stalledUntil = draw->once(3) ? context.world.now() : soon();
+    cluster.stallReplication(stalledUntil);
+    if (draw->once(3)) return;
+    context.world.at(std::min(stalledUntil, soon()),
+                     [&cluster, partition] { cluster.moveLeader(Context::kTopic, partition); });
+  };
+}
+
+FaultActions withLowerLimit(Context& context, const Fault& fault) {
+  return {[&context, &fault] {
+            context.wantsFlood = true;
+            if (fault.kind == FaultKind::RejectRetry) return rejectRetry(context, fault);
+            context.cluster.setMaxMessageBytes(Context::kTopic, fault.limit);
+          },
+          [&context] {
+            context.cluster.onAccepted = {};
+            context.cluster.setMaxMessageBytes(Context::kTopic, context.plan.maxMessageBytes);
+          }};
 }
 
 FaultActions actionsOf(Context& context, const Fault& fault) {
@@ -81,6 +117,9 @@ FaultActions actionsOf(Context& context, const Fault& fault) {
       return {[&cluster, more = 1 + static_cast<int>(bits % 3)] { cluster.addPartitions(Context::kTopic, more); }};
     case FaultKind::NoMemory:
       return {[&context] { context.isShortOfMemory = true; }, [&context] { context.isShortOfMemory = false; }};
+    case FaultKind::LowerLimit:
+    case FaultKind::RejectRetry:
+      return withLowerLimit(context, fault);
   }
   return {};
 }

@@ -29,6 +29,14 @@ const Sent* recordAt(const std::vector<Records>& logs, std::int32_t partition, s
 }
 
 bool isIdempotent(const App& app) { return app.has("enable.idempotence", "true"); }
+
+/// Returns true if no request with this record can fail, unless its batch has grown past the topic's limit.
+bool isUndisturbed(const Plan& plan, const Sent& sent) {
+  const auto isHarmless = [](const Fault& one) { return one.kind == FaultKind::LowerLimit; };
+  return sent.at - World::start() >= plan.brokersLearnWithin && !plan.mayRejectSmallBatchOf(*sent.app) &&
+         std::all_of(plan.faults.begin(), plan.faults.end(), isHarmless);
+}
+
 /// Without idempotence, only acknowledged records keep their order. A broker may handle a broken connection's remaining
 /// requests after those of the next connection.
 bool keepsOrder(const Sent& sent) {
@@ -38,14 +46,17 @@ bool keepsOrder(const Sent& sent) {
 }
 
 /// Returns the invariant that a log's next record violates, or null. `last` has the highest number of each writer.
-const char* violationOfNext(Sent* sent, std::map<std::string, int>& last) {
+const char* violationOfNext(const Plan& plan, Sent* sent, std::map<std::string, int>& last) {
   if (sent == nullptr) return "a record was invented";
   if (sent->isRejected) return "a record that send() rejected was written";
-  if (std::exchange(sent->isInLog, true))
-    return isIdempotent(*sent->app) ? "an idempotent producer wrote a record twice" : nullptr;
+  if (std::exchange(sent->isInLog, true)) {
+    if (isIdempotent(*sent->app)) return sent->mayRepeat ? nullptr : "an idempotent producer wrote a record twice";
+    return isUndisturbed(plan, *sent) ? "a record was written twice without a fault" : nullptr;
+  }
   int& before = last[sent->writer];
   before = std::max(before, sent->number);
-  return sent->number < before && keepsOrder(*sent) ? "records changed their order" : nullptr;
+  return sent->number < before && (keepsOrder(*sent) || isUndisturbed(plan, *sent)) ? "records changed their order"
+                                                                                    : nullptr;
 }
 
 /// The producer believed that such a batch was not written, and may have resent it under a new epoch, as Java does.
@@ -54,12 +65,27 @@ bool isLateCopy(const PartitionLog& log, std::int64_t offset) {
   return std::partition_point(log.batches().begin(), log.batches().end(), isBefore)->isLateCopy;
 }
 
+/// If a batch that has not grown is stored and its retry is too large, the producer starts a new epoch, as Java does.
+/// It then writes that batch again, and those that were in flight after it.
+void markRepeatable(const PartitionLog& stored, const Records& log) {
+  std::set<std::pair<std::int64_t, std::int16_t>> abandoned;
+  for (const PartitionLog::Batch& batch : stored.batches()) {
+    const Records records(log.begin() + batch.header.baseOffset, log.begin() + batch.header.nextOffset());
+    if (records.front() == nullptr) continue;
+    const std::pair epoch(batch.header.producerId, batch.header.producerEpoch);
+    const bool isGrown = records.front()->app->growsBatches() && batch.bytes.size() > kDefaultBatchSize;
+    if (!isGrown && stored.wasTooLarge(batch)) abandoned.insert(epoch);
+    if (abandoned.contains(epoch)) mark(records, &Sent::mayRepeat);
+  }
+}
+
 void checkLog(Context& context, std::size_t partition, const Records& log) {
   const PartitionLog& stored = *context.cluster.image().topic(Context::kTopic)->partitions[partition].log;
+  markRepeatable(stored, log);
   std::map<std::string, int> last;
   for (std::size_t offset = 0; offset < log.size(); ++offset) {
     if (log[offset] != nullptr && isLateCopy(stored, static_cast<std::int64_t>(offset))) continue;
-    const char* invariant = violationOfNext(log[offset], last);
+    const char* invariant = violationOfNext(context.plan, log[offset], last);
     if (invariant == nullptr) continue;
     const std::string name = log[offset] == nullptr ? "a record" : log[offset]->name();
     return context.reportViolation(invariant, fmt::format("{} at offset {} of partition {}", name, offset, partition));
@@ -87,12 +113,14 @@ bool mayBeLost(Context& context, const Sent& sent) {
   if (sent.isLostWithLeader) return true;
   if (sent.app->has("acks", "1")) return false;
   const auto concernsLeaders = [](const Fault& one) {
-    return one.kind != FaultKind::MoveCoordinator && one.kind != FaultKind::NoMemory;
+    return one.kind != FaultKind::MoveCoordinator && one.kind != FaultKind::NoMemory &&
+           one.kind != FaultKind::LowerLimit;
   };
   const auto& faults = context.plan.faults;
   const bool isEarly = sent.at - World::start() < context.plan.brokersLearnWithin;
   readFrames(context.history);
-  return sent.hasLeftClient && (isEarly || std::any_of(faults.begin(), faults.end(), concernsLeaders));
+  return sent.hasLeftClient && (isEarly || context.plan.mayRejectSmallBatchOf(*sent.app) ||
+                                std::any_of(faults.begin(), faults.end(), concernsLeaders));
 }
 
 void checkAcknowledged(Context& context, const std::vector<Records>& logs) {

@@ -13,7 +13,7 @@ bool endsBroker(const Fault& one) {
 }
 
 void addFaults(Draw& draw, Plan& plan) {
-  const auto anyKind = [&] { return static_cast<FaultKind>(draw.from(0, kFaultKinds - 1)); };
+  const auto anyKind = [&] { return static_cast<FaultKind>(draw.from(0, kCommonFaultKinds - 1)); };
   const FaultKind kinds[] = {anyKind(), anyKind()};
   const int count = draw.from(0, 4);
   for (int i = 0; i < count; ++i) {
@@ -28,7 +28,49 @@ void addFaults(Draw& draw, Plan& plan) {
   if (gone != plan.faults.end() && plan.brokers >= 3 && draw.once(3)) gone->isForever = true;
 }
 
+/// Returns a max.message.bytes that any single record fits into.
+std::size_t anyLimit(Draw& draw) {
+  constexpr int base = kDefaultBatchSize;
+  return static_cast<std::size_t>(draw.one(
+      {draw.from(4096, base), base, draw.from(base, 60'000), draw.from(base, 60'000), draw.from(60'000, 300'000)}));
+}
+
+void configureForFloods(Draw& draw, const Plan& plan, App& writer) {
+  writer.config["batch.size"].value = draw.once(6) ? std::to_string(kDefaultBatchSize) : "";
+  if (!draw.once(4)) writer.config["buffer.memory"].value = writer.config["buffer.memory"].usual;
+  if (!writer.has("acks", "0")) return;
+  // Such a writer never learns the limit, so it would lose records and connections until the end.
+  writer.config["compression.type"].value = "none";
+  if (plan.maxMessageBytes < kDefaultBatchSize) writer.config["batch.size"] = {"4096", "4096"};
+}
+
+void addFloods(Draw& draw, Plan& plan) {
+  plan.hasFloods = true;
+  if (draw.once(3)) plan.maxMessageBytes = anyLimit(draw);
+  std::erase_if(plan.apps, [](const App& app) { return app.kind == AppKind::Member || app.kind == AppKind::Manager; });
+  for (App& app : plan.apps) {
+    if (app.kind == AppKind::Writer) configureForFloods(draw, plan, app);
+  }
+  if (draw.once(2)) plan.faults.clear();
+  const FaultKind kind = draw.once(3) ? FaultKind::LowerLimit : FaultKind::RejectRetry;
+  for (int count = draw.one({0, 1, 1, 1, 2, 2}); count > 0; --count) {
+    plan.faults.push_back({.kind = kind,
+                           .at = draw.time(300, 1500),
+                           .lasts = draw.time(100, 1500),
+                           .seed = draw.nextSeed(),
+                           .limit = std::min(plan.maxMessageBytes, anyLimit(draw))});
+  }
+}
+
 }  // namespace
+
+bool Plan::mayRejectSmallBatchOf(const App& writer) const {
+  std::size_t lowest = maxMessageBytes;
+  for (const Fault& one : faults) lowest = std::min(lowest, one.limit);
+  // A compressed batch may turn out much larger than the producer estimated.
+  if (writer.compresses()) return lowest < kDefaultMaxMessageBytes;
+  return lowest < writer.batchSize();
+}
 
 bool Plan::hasSilentDeath() const {
   const auto isSilentEnd = [](const Fault& one) { return one.isForever && one.kind != FaultKind::Crash; };
@@ -89,6 +131,7 @@ Plan planOf(std::uint64_t seed) {
   addApps(draw, plan);
   addFaults(draw, plan);
   plan.writesUntilDeadline = draw.once(5);
+  if (seed % 10 == 8 || seed >= 1'000'000'000) addFloods(draw, plan);
   return plan;
 }
 

@@ -9,8 +9,12 @@
 
 #include "base/clock.h"
 #include "base/time_limit.h"
+#include "sim/clients/fake_broker/image.h"
 
 namespace klamm::sim {
+
+/// If batch.size is not set, a larger batch has grown.
+inline constexpr std::size_t kDefaultBatchSize = 16384;
 
 enum class FaultKind : std::uint8_t {
   Crash,            ///< a broker exits and restarts
@@ -29,8 +33,11 @@ enum class FaultKind : std::uint8_t {
   Recreate,       ///< the topic is deleted and created again
   AddPartitions,  ///< the topic grows
   NoMemory,       ///< some allocations of the clients fail
+  // Only in plans with floods.
+  LowerLimit,   ///< the topic's max.message.bytes drops for a while
+  RejectRetry,  ///< the same, just after a larger batch is stored; its response is lost, and replication may stall
 };
-inline constexpr std::size_t kFaultKinds = static_cast<std::size_t>(FaultKind::NoMemory) + 1;
+inline constexpr std::size_t kCommonFaultKinds = static_cast<std::size_t>(FaultKind::NoMemory) + 1;
 
 /// A fault. Its details come from its own `seed`, so dropping other faults does not change it. Threading: value type.
 struct Fault {
@@ -38,7 +45,8 @@ struct Fault {
   Millis at{0};
   Millis lasts{0};
   std::uint64_t seed = 0;
-  bool isForever = false;  ///< the broker never returns
+  bool isForever = false;                       ///< the broker never returns
+  std::size_t limit = kDefaultMaxMessageBytes;  ///< max.message.bytes during the fault
   /// Returns the time from which the cluster works again.
   [[nodiscard]] Millis isOverAt() const { return isForever ? at : at + lasts; }
 };
@@ -72,6 +80,11 @@ struct App {
     const auto at = config.find(key);
     return at != config.end() && at->second.value == value;
   }
+  [[nodiscard]] std::size_t batchSize() const {
+    return has("batch.size", "") ? kDefaultBatchSize : bytes("batch.size");
+  }
+  [[nodiscard]] bool growsBatches() const { return has("batch.size", "") && !has("acks", "0"); }
+  [[nodiscard]] bool compresses() const { return !has("compression.type", "none"); }
 };
 
 /// Threading: value type.
@@ -87,6 +100,8 @@ struct Plan {
   Millis works{2000};             ///< writers write for at least this long
   /// If true, writers continue until the recovery deadline. Otherwise they stop as soon as everything works again.
   bool writesUntilDeadline = false;
+  bool hasFloods = false;  ///< writers sometimes send hundreds of KB at once
+  std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
   std::vector<App> apps = {};
   std::vector<Fault> faults = {};
 
@@ -96,6 +111,9 @@ struct Plan {
     }
     return false;
   }
+  /// Returns true if the topic may reject a batch of this writer that has not grown. The producer then acts like
+  /// Java's.
+  [[nodiscard]] bool mayRejectSmallBatchOf(const App& writer) const;
   /// Returns true if a broker disappears permanently without closing its connections. Clients notice only by timing
   /// out.
   [[nodiscard]] bool hasSilentDeath() const;
@@ -117,7 +135,8 @@ struct Plan {
   [[nodiscard]] Millis groupRecovery() const;
 };
 
-/// Each run has at most two fault kinds, which finds more bugs than using all of them.
+/// Each run has at most two common fault kinds, which finds more bugs than using all of them. A seed that ends in 8 has
+/// floods and size limits, and so does every seed from 1,000,000,000 on.
 [[nodiscard]] Plan planOf(std::uint64_t seed);
 
 }  // namespace klamm::sim

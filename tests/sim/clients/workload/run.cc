@@ -1,5 +1,6 @@
 #include "sim/clients/workload/run.h"
 
+#include <utility>
 #include <vector>
 
 #include "record/batch_builder.h"
@@ -49,6 +50,11 @@ void startApps(Context& context, GroupHistory& group) {
 /// Installs the checks of requests.
 void watchRequests(Context& context) {
   const auto& apps = context.plan.apps;
+  context.cluster.onBatch = [&context](const Request& request, BytesView batch) {
+    for (const App& app : context.plan.apps) {
+      if (app.name == request.client()) checkBatchSize(context, app, batch);
+    }
+  };
   if (context.plan.has(FaultKind::Recreate)) return;  // these checks would need the deleted logs
   if (std::any_of(apps.begin(), apps.end(), [](const App& app) { return app.has("acks", "0"); }))
     context.cluster.onWritten = [&context](const Buffer& frame) { context.history.frames.push_back(frame); };
@@ -62,10 +68,13 @@ void watchRequests(Context& context) {
 /// The library caches batch memory per OS thread. Fill that cache first, so that earlier runs cannot change which
 /// allocation fails.
 void keepMemory() {
-  constexpr std::size_t kMoreThanAnyBatch = 100'000;
+  static bool isKept = false;
+  if (std::exchange(isKept, true)) return;
+  constexpr std::size_t kMoreThanAnyBatch = 2'000'000;
   const std::vector<std::byte> value(kMoreThanAnyBatch);
   record::BatchBuilder builder;
   (void)builder.append(0, std::nullopt, value);
+  builder.extend(record::BatchMemory::allocate(1));  // a batch in several chunks needs a second buffer
   (void)builder.compress({.type = compress::CompressionType::Snappy});
 }
 
@@ -83,7 +92,8 @@ struct Running {
             .learnsWithin = plan.brokersLearnWithin,
             .noticesWithin = plan.controllerNoticesWithin,
             .hasSessions = plan.hasSessions,
-            .hasRacks = plan.hasRacks};
+            .hasRacks = plan.hasRacks,
+            .maxMessageBytes = plan.maxMessageBytes};
   }
 
   World world;
@@ -100,6 +110,16 @@ void checkEnd(Context& context, GroupHistory& group, World::End end) {
   if (end == World::End::TooBusy) return context.reportViolation("threads are in a livelock", context.world.whoWaits());
   checkLogs(context);
   if (!context.isOver() && !context.plan.has(FaultKind::Recreate)) group.checkCommitted(Member::kGroup);
+}
+
+void countTooLarge(const Cluster& cluster, Report& report) {
+  const Topic* topic = cluster.image().topic(Context::kTopic);
+  if (topic == nullptr) return;
+  for (const Partition& partition : topic->partitions) {
+    report.tooLarge += partition.log->tooLargeBatches();
+    for (const PartitionLog::Batch& batch : partition.log->batches())
+      if (partition.log->wasTooLarge(batch)) ++report.storedTooLarge;
+  }
 }
 
 }  // namespace
@@ -122,6 +142,7 @@ Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
   Report report{.violation = context.violation, .fingerprint = world.trace().fingerprint(), .took = world.sinceStart()};
   for (const auto& broker : cluster.brokers()) report.requests += broker->requests();
   report.records = context.history.sent.size();
+  countTooLarge(cluster, report);
   if (report.isGood()) return report;
   // A failed run leaves threads stopped in the middle of calls, holding locks, so it cannot be destroyed.
   static_cast<void>(running.release());

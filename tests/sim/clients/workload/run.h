@@ -16,6 +16,8 @@ struct Report {
   Millis took{0};  ///< elapsed virtual time
   std::uint64_t requests = 0;
   std::size_t records = 0;
+  std::size_t tooLarge = 0;        ///< batches that exceeded max.message.bytes
+  std::size_t storedTooLarge = 0;  ///< those that another attempt stored
   [[nodiscard]] bool isGood() const noexcept { return violation.empty(); }
 };
 

@@ -1,6 +1,8 @@
 #include "sim/clients/workload/sending_thread.h"
 
+#include <cstring>
 #include <new>
+#include <utility>
 
 namespace klamm::sim {
 namespace {
@@ -10,11 +12,17 @@ constexpr std::uint64_t kAllocations = 40;
 /// Bugs rarely appear long after a fault, so send less during quiet periods.
 constexpr Millis kBusyFor{1000};
 constexpr int kCalmer = 5;
+/// Floods end with the faults, or at this time if that is later. Their backlog is then gone before the recovery
+/// deadline.
+constexpr Millis kFloodsUntil{800};
+constexpr int kMaxRandomFloods = 2;
+constexpr std::uint64_t kMaxPadding = 3000;
 
 }  // namespace
 
 void SendingThread::workWhile(const std::function<bool()>& shouldContinue) {
   while (shouldContinue() && !context_.isOver()) {
+    if (isFloodDue()) sendFlood();
     sendBurst();
     if (random_->below(20) == 0) flush(deliveryTimeout_);
     const Millis pause(random_->below(10) == 0 ? random_->below(1000) : random_->below(100));
@@ -29,9 +37,30 @@ void SendingThread::sendBurst() {
     sendOne(random_->below(2) == 0 ? -1 : static_cast<std::int32_t>(random_->below(partitions)));
 }
 
-Sent& SendingThread::nextRecord(std::int32_t partition) {
-  std::string value = std::to_string(context_.history.sent.size());
-  value.append(random_->below(8) == 0 ? random_->below(3000) : random_->below(50), '.');
+bool SendingThread::isFloodDue() {
+  if (!context_.plan.hasFloods || context_.world.sinceStart() > std::max(context_.calmAt, kFloodsUntil)) return false;
+  return std::exchange(context_.wantsFlood, false) || (random_->below(4) == 0 && ++floods_ <= kMaxRandomFloods);
+}
+
+void SendingThread::sendFlood() {
+  const auto partition =
+      static_cast<std::int32_t>(random_->below(static_cast<std::uint64_t>(context_.plan.partitions)));
+  const std::uint64_t maxCount = app_.growsBatches() && random_->below(3) == 0 ? 300 : 60;
+  const std::uint64_t pauseOnceIn = random_->below(2) == 0 ? maxCount : 15;
+  for (auto count = 10 + random_->below(maxCount); count > 0 && !context_.isOver(); --count) {
+    std::string padding(kMaxPadding - random_->below(1000), '.');
+    // Otherwise no compressed batch would reach a limit.
+    for (std::size_t at = 1; app_.compresses() && at + 8 <= padding.size(); at += 10) {
+      const std::uint64_t noise = random_->next();
+      std::memcpy(&padding[at], &noise, sizeof noise);
+    }
+    send(partition, padding);
+    if (random_->below(pauseOnceIn) == 0) context_.world.sleep(std::chrono::microseconds(random_->below(2000)));
+  }
+}
+
+Sent& SendingThread::nextRecord(std::int32_t partition, const std::string& padding) {
+  std::string value = std::to_string(context_.history.sent.size()) + padding;
   open_.insert(++count_);
   return context_.history.sent.emplace_back(Sent{.app = &app_,
                                                  .writer = name_,
@@ -42,7 +71,11 @@ Sent& SendingThread::nextRecord(std::int32_t partition) {
 }
 
 void SendingThread::sendOne(std::int32_t partition) {
-  Sent& sent = nextRecord(partition);
+  send(partition, std::string(random_->below(8) == 0 ? random_->below(kMaxPadding) : random_->below(50), '.'));
+}
+
+void SendingThread::send(std::int32_t partition, const std::string& padding) {
+  Sent& sent = nextRecord(partition, padding);
   SimProducer::Record record{.topic = Context::kTopic, .value = sent.value};
   if (partition >= 0) record.partition = partition;
   if (partition < 0 && random_->below(2) == 0) record.key = std::to_string(random_->below(10));
@@ -102,6 +135,8 @@ bool SendingThread::lacksMetadata(const Sent& sent) const {
 }
 
 void SendingThread::checkResult(const Sent& sent) {
+  if (sent.error.code() == ErrorCode::MessageTooLarge)
+    context_.reportViolation("a record fails because its batch is too large", sent.name());
   const auto waited = context_.world.now() - sent.at - context_.world.suspendedFor();
   if (waited > maxBlock_ + deliveryTimeout_ + Context::kSlack)
     context_.reportViolation("a result comes later than delivery.timeout.ms", sent.name());

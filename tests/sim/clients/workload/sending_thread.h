@@ -44,7 +44,11 @@ class SendingThread {
 
  private:
   void sendBurst();
-  [[nodiscard]] Sent& nextRecord(std::int32_t partition);
+  [[nodiscard]] bool isFloodDue();
+  /// Sends enough to one partition for its batches to grow.
+  void sendFlood();
+  void send(std::int32_t partition, const std::string& padding);
+  [[nodiscard]] Sent& nextRecord(std::int32_t partition, const std::string& padding);
   void onRejected(Sent& sent, const Error& error);
   void onResult(Sent& sent, const RecordMetadata& where, const Error& error);
   [[nodiscard]] bool lacksMetadata(const Sent& sent) const;
@@ -61,6 +65,7 @@ class SendingThread {
   const Millis deliveryTimeout_;
   int count_ = 0;
   int failures_ = 0;
+  int floods_ = 0;
   std::set<int> open_;  ///< records without a result
 };
 
