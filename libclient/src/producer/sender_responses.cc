@@ -71,6 +71,7 @@ void Sender::onResponse(Request& request, const Result<ProduceResponse>& result,
     request.node->flow.onResponse(request.bytes());
     if (request.smallInFlight > 0)
       request.node->window.onResponse(clock_.now() - request.sentAt, request.smallInFlight);
+    if (transactions_ != nullptr) transactions_->onProduced(request.sentAt);
     readResponse(request, *result, actions);
   } else {
     const Error error = transportError(result.error());

@@ -134,10 +134,14 @@ bool TransactionCore::inTransaction() const noexcept {
          state_ == State::Abortable;
 }
 
-SendPermit TransactionCore::permit() {
+SendPermit TransactionCore::permit(TimePoint now) {
   if (state_ == State::Fatal || state_ == State::Abortable) return {.dropWith = error_};
   if (state_ == State::Aborting) return {.dropWith = {kDroppedRecord, "the transaction was aborted"}};
   if (needsFeatures_ || needsEpoch_) return {};
+  if (now < pause_.endsAt()) {
+    permitRetryAt_ = pause_.endsAt();
+    return {};
+  }
   if (v2_) transaction_.started = true;  // the leader adds the partition
   return {.identity = identity_, .v2 = v2_, .transaction = number_};
 }
@@ -288,7 +292,10 @@ void TransactionCore::onSuccess(const TransactionRequest& request, const Transac
       return;
     case Kind::Commit:
     case Kind::Abort:
-      if (v2_) identity_ = response.identity;
+      if (v2_) {
+        identity_ = response.identity;
+        pause_.onEnded(attempt_.startedAt, now);
+      }
       return endTransaction(now);
   }
 }

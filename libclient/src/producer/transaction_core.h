@@ -7,11 +7,13 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/state_table.h"
 #include "producer/batch.h"
+#include "producer/marker_pause.h"
 #include "producer/settings.h"
 
 namespace klamm::producer {
@@ -123,7 +125,11 @@ class TransactionCore {
   [[nodiscard]] const Error& lastFailure() const noexcept { return attempt_.lastFailure; }
 
   /// Call this only while batches are queued.
-  [[nodiscard]] SendPermit permit();
+  [[nodiscard]] SendPermit permit(TimePoint now);
+  /// Returns when to ask again if permit() has made batches wait for a MarkerPause since the last call. Otherwise
+  /// returns TimePoint::max().
+  [[nodiscard]] TimePoint takePermitRetry() noexcept { return std::exchange(permitRetryAt_, TimePoint::max()); }
+  void onProduced(TimePoint sentAt, TimePoint now) noexcept { pause_.onProduced(sentAt, now); }
   /// Returns true if the partition is part of this v1 transaction. Otherwise schedules a request to add it.
   [[nodiscard]] bool addPartition(TopicPartition partition);
   /// Handles the permanent failure of a record. `leavesGap` is true if it had a sequence.
@@ -190,6 +196,8 @@ class TransactionCore {
   std::uint64_t number_ = 1;
   Transaction transaction_;
   Attempt attempt_;
+  MarkerPause pause_;
+  TimePoint permitRetryAt_ = TimePoint::max();
 };
 
 }  // namespace klamm::producer

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -67,12 +68,14 @@ void TransactionDriver::close(TimePoint deadline) {
 TimePoint TransactionDriver::drive() {
   Request request;
   std::uint64_t attempt = 0;
+  TimePoint permitRetry;
   {
     const MutexLock lock(mutex_);
     const TimePoint now = clock_.now();
     request = core_.poll(now, accumulator_.outstanding().empty());
     publish();
-    if (request == nullptr) return core_.nextPoll();
+    permitRetry = core_.takePermitRetry();
+    if (request == nullptr) return std::min(permitRetry, core_.nextPoll());
     attempt = attempt_;
   }
   try {
@@ -81,7 +84,7 @@ TimePoint TransactionDriver::drive() {
     onResponse(attempt, {.error = ErrorCode::NetworkException});
     throw;
   }
-  return TimePoint::max();
+  return permitRetry;
 }
 
 void TransactionDriver::send(const Request& request, std::uint64_t attempt) {
@@ -130,7 +133,12 @@ Error TransactionDriver::lastFailure() const {
 
 SendPermit TransactionDriver::permit() {
   const MutexLock lock(mutex_);
-  return core_.permit();
+  return core_.permit(clock_.now());
+}
+
+void TransactionDriver::onProduced(TimePoint sentAt) {
+  const MutexLock lock(mutex_);
+  core_.onProduced(sentAt, clock_.now());
 }
 
 bool TransactionDriver::addPartition(TopicPartition partition) {

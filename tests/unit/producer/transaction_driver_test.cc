@@ -120,6 +120,25 @@ TEST_F(Transactions, V2CommitsWithTwoRequestsAndDoesNotLinger) {
   EXPECT_EQ(waiting(), 0U);
 }
 
+TEST_F(Transactions, V2PausesAfterACommitOnceTheBrokerHasHeldTwoTransactions) {
+  open(2);
+  produce();
+  for (int i = 0; i < 2; ++i) {
+    endAndBegin(Call::Commit);
+    send("held");
+    ASSERT_EQ(waiting(), 1U);
+    advance(20ms);
+    respondToProduce();
+  }
+  endAndBegin(Call::Commit);
+  send("early");
+  EXPECT_EQ(call(Call::Commit), kPending);
+  EXPECT_EQ(waiting(), 0U);
+  advance(MarkerPause::kStep);
+  EXPECT_THAT(respondToProduce(), ::testing::StartsWith("7/6/"));
+  EXPECT_EQ(respondToEnd(), "v5 to 10: commit epoch 6");
+}
+
 TEST_F(Transactions, V1AddsEachPartitionOncePerTransactionAndKeepsItsSequences) {
   open(1);
   append("a", 0);
