@@ -3,6 +3,7 @@
 //   requests all topics
 // * Creates a missing topic if both client and broker allow it, and waits for it for up to a second. Then it returns
 //   UNKNOWN_TOPIC_OR_PARTITION and lets the client retry, as Kafka does at once
+// * Waits for up to 300 ms if a leader in the response seems to have just died; see FailoverWait
 // * A topic that is named twice is listed once
 // * controllerId is this broker. Kafka also returns an arbitrary live broker
 // Version notes:
@@ -19,6 +20,7 @@
 
 #include "controller/topics_control.h"
 #include "handlers/cluster_view.h"
+#include "handlers/failover_wait.h"
 #include "handlers/older_errors.h"
 #include "protocol/field_versions.h"
 
@@ -38,7 +40,8 @@ struct Metadata {
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const bool creates = mayCreate(context, request);
-    return (creates ? createMissing : describe)(context, std::move(request), std::move(reply));
+    if (creates) return createMissing(context, std::move(request), std::move(reply));
+    return describe(context, std::move(request), std::move(reply));
   }
 
   static Steps createMissing(Context context, Request request, Reply<Response> reply) {
@@ -52,12 +55,16 @@ struct Metadata {
       co_yield {};
     }
     Steps rest = describe(context, std::move(request), std::move(reply));
-    broker.topicCreator.create(missing,
-                               [&broker, steps = std::move(rest)]() mutable { broker.slices.run(std::move(steps)); });
+    broker.topicCreator.create(missing, resumer(broker, std::move(rest)));
   }
 
-  static Steps describe(Context context, Request request, Reply<Response> reply) {
+  [[nodiscard]] static InlineFunction<void(), 64> resumer(BrokerContext& broker, Steps rest) {
+    return [&broker, steps = std::move(rest)]() mutable { broker.slices.run(std::move(steps)); };
+  }
+
+  static Steps describe(Context context, Request request, Reply<Response> reply, bool mayWait = true) {
     const auto image = context.broker.image;
+    FailoverWait* failovers = mayWait ? context.broker.failovers : nullptr;
     Response response = describeCluster(context, request);
     const bool isAll = wantsAll(context, request);
     std::set<std::pair<Uuid, std::string_view>> listed;
@@ -76,6 +83,10 @@ struct Metadata {
       if (topic == nullptr) continue;
       Topic& out = response.topics.emplace_back(describeTopic(context, request, *topic));
       for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+        if (const std::int32_t leader = topic->partitions[index].leader; failovers && failovers->suspects(leader)) {
+          Steps again = describe(context, std::move(request), std::move(reply), false);
+          co_return failovers->await(leader, resumer(context.broker, std::move(again)));
+        }
         describePartition(context, *image, *topic, index, out.partitions.emplace_back());
         if ((index + 1) % kPartitionsPerStep == 0) co_yield {};
       }

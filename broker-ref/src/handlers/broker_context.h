@@ -21,6 +21,7 @@
 namespace klamm::broker {
 
 class Executor;
+class FailoverWait;
 class ReplicaManager;
 class FetchService;
 class TransactionGate;
@@ -83,6 +84,8 @@ struct BrokerContext {
   controller::QuorumController* quorum = nullptr;
   /// The epoch that the controller has granted to this process, or -1. The one in the image may be another process's.
   std::int64_t brokerEpoch = -1;
+  /// Null on controller listeners, and if no other node can join.
+  FailoverWait* failovers = nullptr;
 
   /// Returns a broker's advertised address for this listener, or nullopt.
   [[nodiscard]] std::optional<net::Endpoint> addressOf(std::int32_t broker, std::string_view listener) const;

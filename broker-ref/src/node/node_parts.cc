@@ -184,6 +184,17 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
   startup->publish(std::move(image), std::move(delta), std::move(applied));
 }
 
+void NodeParts::imageApplied() {
+  if (!startup->isLive()) {
+    const Status secure = controller::checkStoredSecurity(*context->image, options.config, nodeId);
+    if (!secure) return fail(secure.error());
+  }
+  if (cleaner) cleaner->configure(cleanerConfig());
+  if (proxy) proxy->imageChanged();
+  if (failovers) failovers->update();
+  if (lifecycle) startup->imageApplied(*lifecycle);
+}
+
 void NodeParts::wire() {
   ReplicaManager::Options replicaOptions;
   replicaOptions.brokerId = nodeId;
@@ -227,15 +238,7 @@ void NodeParts::wire() {
                                                                incarnation, options.caughtUp, options.live});
   if (channel) wirePeers();
   if (quorum.isBroker) wireCleanup();
-  publisher->onApplied([this] {
-    if (!startup->isLive()) {
-      const Status secure = controller::checkStoredSecurity(*context->image, options.config, nodeId);
-      if (!secure) return fail(secure.error());
-    }
-    if (cleaner) cleaner->configure(cleanerConfig());
-    if (proxy) proxy->imageChanged();
-    if (lifecycle) startup->imageApplied(*lifecycle);
-  });
+  publisher->onApplied([this] { imageApplied(); });
   controller->images().onPublished([this](auto image, auto delta, auto applied) {
     publish(std::move(image), std::move(delta), std::move(applied));
   });
@@ -277,6 +280,12 @@ void NodeParts::wirePeers() {
     brokerWatch = std::make_unique<BrokerWatch>(
         BrokerWatch::Options{*controller, *brokerPeers, options.loop, context->brokerEpoch, sessionTimeout});
   }
+  failovers = std::make_unique<FailoverWait>(options.loop, context->image);
+  context->failovers = failovers.get();
+  brokerPeers->network().onLost(lifetime.guard([this](std::int32_t id) {
+    if (brokerWatch) brokerWatch->wake();
+    failovers->onConnectionLost(id);
+  }));
   controller->onLeaderChanged([this] {
     channel->leaderChanged();
     if (lifecycle) lifecycle->leaderChanged();

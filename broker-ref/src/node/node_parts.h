@@ -8,6 +8,7 @@
 #include "base/lifetime.h"
 #include "controller/quorum_controller.h"
 #include "coordinator/group_coordinator.h"
+#include "handlers/failover_wait.h"
 #include "log/log_manager.h"
 #include "log/storage.h"
 #include "node/auto_topic_creator.h"
@@ -78,7 +79,8 @@ struct NodeParts {
   std::unique_ptr<BrokerContext> controllerContext;
   std::unique_ptr<MetadataPublisher> publisher;
   std::unique_ptr<StartupGate> startup;
-  std::unique_ptr<Replication> replication;  ///< this and the next are null without a channel
+  std::unique_ptr<FailoverWait> failovers;  ///< this and the next two are null without a channel
+  std::unique_ptr<Replication> replication;
   std::unique_ptr<BrokerWatch> brokerWatch;
   std::unique_ptr<RetentionChecker> retention;  ///< this and the next are null unless the node is a broker
   std::unique_ptr<LogCleanerManager> cleaner;
@@ -99,6 +101,7 @@ struct NodeParts {
   void makeLifecycles();
   void publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
                MetadataPublisher::Done applied);
+  void imageApplied();
   void fail(const Error& error);
 };
 

@@ -16,9 +16,7 @@ constexpr auto kChannel = client::Channel::General;
 
 }  // namespace
 
-BrokerWatch::BrokerWatch(const Options& options) : options_(options), timer_(options.loop, [this] { check(); }) {
-  options_.peers.network().onLost([this] { wake(); });
-}
+BrokerWatch::BrokerWatch(const Options& options) : options_(options), timer_(options.loop, [this] { check(); }) {}
 
 void BrokerWatch::check() {
   const auto image = options_.controller.image();

@@ -29,9 +29,8 @@ class BrokerWatch {
   };
 
   explicit BrokerWatch(const Options& options);
-  ~BrokerWatch() { options_.peers.network().onLost({}); }
 
-  /// Call when the brokers or the active controller have changed.
+  /// Call when the brokers or the active controller have changed, or a connection to a broker is lost.
   void wake() { timer_.setAfter({}); }
 
  private:

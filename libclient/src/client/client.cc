@@ -25,7 +25,7 @@ namespace {
 class IoClient final : public Client {
  public:
   IoClient(ClientSettings settings, Log log) : settings_(std::move(settings)), log_(std::move(log)) {
-    network_.onLost([this] { metadata_.requestUpdate("a connection was lost"); });
+    network_.onLost([this](NodeId) { metadata_.requestUpdate("a connection was lost"); });
   }
   ~IoClient() override { IoClient::close(); }
 

@@ -116,7 +116,7 @@ std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id) const {
 
 void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
   if (node >= 0) {
-    if (onLost_ && reason.code() != ErrorCode::Cancelled) onLost_();
+    if (onLost_ && reason.code() != ErrorCode::Cancelled) onLost_(node);
     return;
   }
   MutexLock lock(mutex_);

@@ -41,7 +41,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
 
   /// Sets a hook for failed or lost connections to known brokers, which suggest stale metadata. With acks=0, closing
   /// the connection is a broker's only way to signal that it is not the leader. Set it before the loop runs.
-  void onLost(std::function<void()> lost) { onLost_ = std::move(lost); }
+  void onLost(std::function<void(NodeId)> lost) { onLost_ = std::move(lost); }
 
   /// Fails all calls with `reason` before returning, and closes the connections. Later calls fail immediately.
   void shutDown(const Error& reason = ErrorCode::Closed);
@@ -79,7 +79,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   net::Transport& transport_;
   Random& random_;
   const Log log_;
-  std::function<void()> onLost_;
+  std::function<void(NodeId)> onLost_;
 
   mutable Mutex mutex_;
   std::map<NodeId, Broker> brokers_ KLAMM_GUARDED_BY(mutex_);

@@ -78,23 +78,13 @@ TEST_F(Operator, ACopyNeverEvictsALiveBrokerAndGivesUp) {
 
 TEST_F(Operator, AFetchWithAnInventedEpochDoesNotHideTheRealFollower) {
   createTopic({1, 2});
-  const auto process = std::make_shared<quorum_sim::Process>();
-  quorum_sim::ProcessLoop loop(cluster.events, process);
-  const auto transport = cluster.network.makeTransport(Network::kClients, loop, process);
-  broker::PeerClient peer({transport.get(), cluster.random.get()});
-  peer.learn(1, {"host", Network::brokerPort(1)});
   protocol::FetchRequest request;
   request.replicaState = {2, std::numeric_limits<std::int64_t>::max()};
   request.topics.emplace_back().topicId = replica(1).topicId();
   request.topics.back().partitions.emplace_back();
-  peer.send(1, client::Channel::Fetch, request, {}, [](const auto&) {});
-  cluster.pass(100ms);
+  EXPECT_TRUE(RawClient(cluster, 1).call(request));
   produce(1, "goes on");
   EXPECT_THAT(acknowledged, ElementsAre("goes on"));
-  peer.close();
-  process->isAlive = false;
-  cluster.network.endProcess(*process);
-  cluster.events.dropDead();
 }
 
 TEST_F(Operator, AnUnregisteredBrokerStops) {

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "controller/quorum_controller.h"
+#include "replication/peer_client.h"
 #include "sim/cluster/invariants.h"
 
 namespace klamm::cluster_sim {
@@ -21,6 +22,37 @@ inline const broker::config::BrokerConfig::Entries kBusyCleaner{{"log.roll.ms", 
                                                                 {"log.cleaner.backoff.ms", "50"},
                                                                 {"log.cleaner.min.cleanable.ratio", "0"},
                                                                 {"log.cleaner.delete.retention.ms", "0"}};
+
+/// Sends single requests to one broker, without retries.
+class RawClient {
+ public:
+  RawClient(Cluster& cluster, std::int32_t id) : cluster_(cluster), id_(id) {
+    peer_.learn(id, {"host", static_cast<std::uint16_t>(Network::brokerPort(id))});
+  }
+  ~RawClient() {
+    peer_.close();
+    process_->isAlive = false;
+    cluster_.network.endProcess(*process_);
+    cluster_.events.dropDead();
+  }
+  /// Lets time pass until the response arrives.
+  template <class Request>
+  auto call(Request request) {
+    const auto response = std::make_shared<std::optional<Result<typename Request::Response>>>();
+    peer_.send(id_, client::Channel::General, std::move(request), {},
+               [response](Result<typename Request::Response> received) { response->emplace(std::move(received)); });
+    EXPECT_TRUE(cluster_.await([&] { return response->has_value(); }));
+    return response->value();
+  }
+
+ private:
+  Cluster& cluster_;
+  std::int32_t id_;
+  std::shared_ptr<quorum_sim::Process> process_ = std::make_shared<quorum_sim::Process>();
+  quorum_sim::ProcessLoop loop_{cluster_.events, process_};
+  std::unique_ptr<net::Transport> transport_ = cluster_.network.makeTransport(Network::kClients, loop_, process_);
+  broker::PeerClient peer_{{transport_.get(), cluster_.random.get()}};
+};
 
 /// Brokers 1 to 3 and controllers 4 to 6, or three nodes with both roles.
 class Schedule : public testing::Test {
