@@ -39,6 +39,9 @@ Result<std::optional<BatchScanner::Found>> BatchScanner::next() {
   auto header = BatchHeader::parse(head);
   if (!header)
     return fail(ErrorCode::CorruptMessage, fmt::format("at position {}: {}", position_, header.error().context()));
+  if (header->baseOffset < 0 || header->baseOffset > kMaxOffset)  // no checksum covers this field
+    return fail(ErrorCode::CorruptMessage,
+                fmt::format("at position {}: invalid offset {}", position_, header->baseOffset));
   const std::size_t size = header->sizeInBytes();
   if (size > end_ - position_) return std::nullopt;
   if (mode_ == kWholeBatches) {

@@ -313,7 +313,6 @@ Result<std::int64_t> Segment::readNextOffset() {
   const OffsetPosition last = offsets_.lookup(std::numeric_limits<std::int64_t>::max());
   std::uint64_t end = last.position;
   KLAMM_TRY(forEachHeader(last.position, [&](const BatchHeader& header, std::uint64_t position) {
-    if (header.baseOffset > kMaxOffset) return false;  // no checksum covers this field
     next = header.nextOffset();
     end = position + header.sizeInBytes();
     return true;
