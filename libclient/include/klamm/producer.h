@@ -46,9 +46,10 @@ struct ProducerOptions {
 ///     producer.flush();
 ///
 /// send() copies the record into its partition's open batch and returns. The producer sends the batch when it reaches
-/// batch.size or after linger.ms. It retries transient failures until delivery.timeout.ms expires. With idempotence
-/// (the default), retries by this producer never duplicate or reorder records. Unsent and unacknowledged batches use
-/// at most buffer.memory. When that is full, send() blocks for up to max.block.ms.
+/// batch.size or after linger.ms. If batch.size is not set, a batch grows while it waits. The producer retries
+/// transient failures until delivery.timeout.ms expires. With idempotence (the default), retries by this producer
+/// never duplicate or reorder records. Unsent and unacknowledged batches use at most buffer.memory. When that is full,
+/// send() blocks for up to max.block.ms.
 ///
 /// Callbacks for a partition's successful records run in send order. A failure is reported as soon as it is known, so
 /// its callback may run before the callbacks of earlier records.

@@ -145,8 +145,8 @@ std::size_t Accumulator::sizeLimit(const OpenBatches& queue, const Batch& batch)
     // A grown batch then travels alone, so it must carry more than the requests that it displaces.
     const std::size_t usual = queue.topic.ungrownSize(settings_.batchSize);
     const std::size_t window = settings_.maxInFlight * usual;
-    const bool isBehind = queue.batches.size() >= settings_.maxInFlight || queue.lastSize > window ||
-                          batch.builder.sizeInBytes() > usual;
+    const bool isBehind =
+        queue.batches.size() >= settings_.maxInFlight || queue.lastSize > window || batch.builder.sizeInBytes() > usual;
     if (ceiling <= window || !isBehind) return settings_.batchSize;
   }
   if (!isCompressing_) return ceiling;

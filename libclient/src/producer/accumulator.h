@@ -114,7 +114,7 @@ class Accumulator {
   [[nodiscard]] std::size_t estimatedSize(const Batch& batch) const noexcept;
   /// Adds an empty batch to the queue. Returns null if the accumulator no longer accepts records.
   [[nodiscard]] Batch* addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
-                                 std::optional<unsigned> pauses) KLAMM_REQUIRES(queue.lock);
+                                std::optional<unsigned> pauses) KLAMM_REQUIRES(queue.lock);
   enum class Memory : std::uint8_t { Same, Extended, NewBatch };
   [[nodiscard]] Appended appended(OpenBatches& queue, Batch& batch, bool sticky, std::size_t bytes, Memory memory)
       KLAMM_REQUIRES(queue.lock);

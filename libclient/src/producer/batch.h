@@ -82,7 +82,7 @@ struct Batch {
   OpenBatches& queue;
   record::BatchBuilder builder;
   std::size_t sizeLimit = 0;  ///< while it is open; reconsidered whenever a record does not fit
-  bool isFilled = false;  ///< it has reached batch.size
+  bool isFilled = false;      ///< it has reached batch.size
   PendingRecords pending = {};
   TimePoint createdAt;
   std::uint64_t order = 0;  ///< position within the partition; gaps leave room for splitting

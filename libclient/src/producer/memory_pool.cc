@@ -133,8 +133,8 @@ void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
 }
 
 void MemoryPool::makeRoom(std::size_t bytes) noexcept {
-  const std::int64_t kept =
-      std::min(available_, std::max(kSpareBytes, static_cast<std::int64_t>(unused_) - static_cast<std::int64_t>(bytes)));
+  const std::int64_t kept = std::min(
+      available_, std::max(kSpareBytes, static_cast<std::int64_t>(unused_) - static_cast<std::int64_t>(bytes)));
   const auto isOver = [&]() KLAMM_REQUIRES(mutex_) { return static_cast<std::int64_t>(unused_) > kept; };
   for (auto similar = chunks_.rbegin(); similar != chunks_.rend() && isOver(); ++similar) {
     for (; !similar->empty() && isOver(); similar->pop_back()) unused_ -= similar->back().capacity;

@@ -58,7 +58,8 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   [[nodiscard]] Chunk reuse(std::size_t bytes) noexcept KLAMM_REQUIRES(mutex_);
   [[nodiscard]] record::BatchMemory lend(Chunk chunk) KLAMM_EXCLUDES(mutex_);
   void recycle(std::byte* bytes, std::size_t capacity) noexcept KLAMM_EXCLUDES(mutex_);
-  /// Frees unused chunks, the largest first, before `bytes` are allocated. Unused plus used bytes then fit in the capacity.
+  /// Frees unused chunks, the largest first, before `bytes` are allocated. Unused plus used bytes then fit in the
+  /// capacity.
   void makeRoom(std::size_t bytes) noexcept KLAMM_REQUIRES(mutex_);
   void grantInOrder() KLAMM_REQUIRES(mutex_);
 

@@ -185,8 +185,8 @@ class Sender {
   [[nodiscard]] std::size_t allowedSize(const Topic& topic) const noexcept;
   /// Splits the queue's first batch, which has never been sent, to the size that its topic allows.
   void cutFirst(OpenBatches& queue, Batch& first);
-  /// Splits a rejected batch if smaller ones may be accepted. Returns true if it did.
-  [[nodiscard]] bool splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error);
+  /// Splits a rejected batch if smaller ones may be accepted. Returns true if it took the batch.
+  [[nodiscard]] bool splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actions& actions);
   /// Queues the parts of `whole`. Returns their number, or 0 if it cannot be split.
   [[nodiscard]] std::size_t split(Batch& whole, std::size_t limit);
   void beginWait(std::unique_ptr<Batch>&& part, const Error& error, Actions& actions);

@@ -171,9 +171,12 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   if (reaction == client::Reaction::RefreshMetadata)
     actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
   if (code == ErrorCode::RequestTimedOut) queue.topic.limit.onTimeout();
-  if (splitRejected(batch, code)) return;
-  if (code == ErrorCode::OutOfOrderSequenceNumber && IdempotentState::isStoredInWhole(stateOf(queue).sequences, *batch))
-    return beginWait(std::move(batch), error, actions);
+  if (splitRejected(batch, code, actions)) return;
+  if (code == ErrorCode::OutOfOrderSequenceNumber) {
+    const PartitionSequences& sequences = stateOf(queue).sequences;
+    if (IdempotentState::isStoredInWhole(sequences, *batch)) return beginWait(std::move(batch), error, actions);
+    if (IdempotentState::isInDoubt(sequences, *batch)) return failBatch(*batch, describe(*batch, error), true, actions);
+  }
   const bool inTime = clock_.now() - batch->createdAt < settings_.deliveryTimeout;
   const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
                                                                       partitionResponse.logStartOffset)

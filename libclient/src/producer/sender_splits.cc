@@ -82,7 +82,7 @@ void Sender::cutFirst(OpenBatches& queue, Batch& first) {
   queue.updateReady(settings_);
 }
 
-bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error) {
+bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actions& actions) {
   const bool isTooLarge =
       error == ErrorCode::MessageTooLarge || (batch->isGrown && error == ErrorCode::RecordListTooLarge);
   // One invalid record fails its whole batch, which must not cost more records than batch.size would.
@@ -96,7 +96,11 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error) {
     limit = queue.topic.limit.allowed();
   }
   const std::size_t parts = split(*batch, limit);
-  if (parts == 0) return false;
+  if (parts == 0 && !batch->isGrown) return false;
+  if (parts == 0) {  // out of memory
+    retry(std::move(batch), Error(error), actions);
+    return true;
+  }
   if (batch->isGrown) {
     log_.info("{}-{}: the broker rejected a batch of {} bytes ({}); splitting it into {}", queue.topic.name,
               queue.partition, batch->size, errorName(error), parts);
@@ -147,7 +151,10 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResp
   const Batch* const part = waitingPart(queue);
   ReplicationWait wait = *std::exchange(state.wait, std::nullopt);
   if (part == nullptr) return;
-  if (offset < 0) {
+  // A deposed leader may keep answering, with a high watermark that never moves.
+  const bool isStale = state.leader != wait.leader || state.leaderEpoch != wait.leaderEpoch ||
+                       clock_.now() - part->drainedAt >= settings_.requestTimeout;
+  if (offset < 0 || isStale) {
     actions.metadataUpdate = "an offset lookup failed";
   } else if (wait.end < 0 && lacksWhole(state.sequences, *part, offset)) {
     IdempotentState::forgetWhole(state.sequences, *part);

@@ -150,6 +150,10 @@ bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const
          (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
 }
 
+bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept {
+  return part.wholeEnd && (partition.unresolved || (partition.rewrite && partition.isNext(part.baseSequence)));
+}
+
 void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {
   for (Batch* other : partition.inFlight) {
     if (other->number == part.number) other->wholeEnd.reset();

@@ -99,6 +99,9 @@ class IdempotentState {
   /// Returns true if OutOfOrderSequenceNumber for this part can only mean that the leader has the whole batch: the
   /// leader has every earlier sequence, and yet it expects another one.
   [[nodiscard]] static bool isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept;
+  /// Returns true if OutOfOrderSequenceNumber for this part has two explanations, because an earlier batch was
+  /// abandoned or the topic was recreated. A new sequence could then duplicate its records.
+  [[nodiscard]] static bool isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept;
   /// Records that the batch from which `part` came was not stored.
   static void forgetWhole(PartitionSequences& partition, const Batch& part) noexcept;
   /// Replaces a split batch with its parts.

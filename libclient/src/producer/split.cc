@@ -84,7 +84,8 @@ std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, Accumulator& acc
     headers.clear();
     for (const record::RecordHeader& header : record.headers) headers.push_back(header);
     const std::size_t size = record::maxRecordSize(record.key, record.value, headers);
-    if (parts.empty() || !parts.back()->builder.hasRoomFor(static_cast<std::size_t>(record.sizeInBytes), limit)) parts.push_back(newPart(whole));
+    if (parts.empty() || !parts.back()->builder.hasRoomFor(static_cast<std::size_t>(record.sizeInBytes), limit))
+      parts.push_back(newPart(whole));
     record::BatchBuilder& builder = parts.back()->builder;
     if (!builder.hasMemoryFor(size)) {
       const std::size_t rest = limit - std::min(limit, builder.sizeInBytes());

@@ -49,7 +49,9 @@ struct CompressionScratch {
   std::vector<std::byte> input = {};
   std::vector<std::byte> output = {};
 
-  [[nodiscard]] bool isWorthKeeping() const noexcept { return std::max(input.capacity(), output.capacity()) <= 4 << 20; }
+  [[nodiscard]] bool isWorthKeeping() const noexcept {
+    return std::max(input.capacity(), output.capacity()) <= 4 << 20;
+  }
 };
 
 /// Header fields that are set when a batch is closed.

@@ -213,6 +213,35 @@ TEST_F(Growth, AStoredBatchThatIsLostWithItsLeaderIsSentAgain) {
   EXPECT_EQ(resultsEndingIn("@-1"), 0);
 }
 
+TEST_F(Growth, ALeaderWhoseHighWatermarkNeverMovesIsAskedToStoreTheBatchAgain) {
+  loseResponseAndLowerLimit();
+  answerLookup(-2, 41);
+  answerLookup(-1, 1);
+  advance(30s);
+  answerLookup(-1, 1);
+  serve(16);
+  EXPECT_EQ(stored, 40);
+}
+
+TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
+  open();
+  succeed(sendAll(60));
+  Taken old = sendAll(17);
+  advance(5s);
+  Taken grown = sendAll(40);
+  advance(116s);
+  old.fail(ErrorCode::NetworkException);
+  grown.fail(ErrorCode::NetworkException);
+  advance(200ms);
+  refuse(take(), ErrorCode::MessageTooLarge);
+  for (advance(200ms); waiting() > 0; advance(200ms)) {
+    Taken part = take();
+    ASSERT_EQ(only(part).epoch, 0);
+    refuse(std::move(part), ErrorCode::OutOfOrderSequenceNumber);
+  }
+  EXPECT_EQ(results.size(), 60U + 17U + 40U);
+}
+
 TEST_F(Growth, ALogThatIsTooShortForTheBatchDoesNotAcknowledgeIt) {
   loseResponseAndLowerLimit();
   answerLookup(-2, 40);

@@ -80,8 +80,9 @@ TEST(BatchBuilder, EarlyCompressionBuildsSameBatchInProvidedMemory) {
   appendForty(ahead);
   BatchMemory given;
   CompressionScratch scratch;
-  ASSERT_TRUE(ahead.compress({CompressionType::Zstd, {}},
-                             [&given](std::size_t bytes) { return given = BatchMemory::allocate(bytes); }, scratch));
+  ASSERT_TRUE(ahead.compress(
+      {CompressionType::Zstd, {}}, [&given](std::size_t bytes) { return given = BatchMemory::allocate(bytes); },
+      scratch));
   EXPECT_TRUE(ahead.isCompressed());
   EXPECT_EQ(ahead.estimatedSize(0.5F), ahead.sizeInBytes()) << "the estimate should be exact after compression";
   const BatchFields fields{

@@ -75,7 +75,7 @@ void keepMemory() {
   record::BatchBuilder builder;
   (void)builder.append(0, std::nullopt, value);
   builder.extend(record::BatchMemory::allocate(1));  // a batch in several chunks needs a second buffer
-  (void)builder.compress({.type = compress::CompressionType::Snappy});
+  (void)builder.close({.compression = {.type = compress::CompressionType::Snappy}});
 }
 
 /// The complete state of a run.
