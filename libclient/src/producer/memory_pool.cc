@@ -69,7 +69,7 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
 }
 
 MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
-  std::vector<Chunk>& similar = chunks_[std::bit_width(bytes)];
+  std::vector<Chunk>& similar = chunks_[static_cast<std::size_t>(std::bit_width(bytes))];
   const auto end = std::next(similar.rbegin(), std::min(std::ssize(similar), kMaxChunksSearched));
   const auto last = std::find_if(similar.rbegin(), end, [bytes](const Chunk& one) { return one.capacity >= bytes; });
   if (last == end) {
@@ -126,7 +126,7 @@ void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
   if (available_ >= static_cast<std::int64_t>(std::min(kFreeBytesToWake, capacity_ / 16))) grantInOrder();
   if (!keeps) return;
   try {
-    chunks_[std::bit_width(capacity)].push_back(std::move(chunk));
+    chunks_[static_cast<std::size_t>(std::bit_width(capacity))].push_back(std::move(chunk));
     unused_ += capacity;
   } catch (const std::bad_alloc&) {  // free the chunk instead
   }

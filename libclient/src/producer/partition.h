@@ -90,6 +90,12 @@ struct PartitionSendState {
   std::optional<ReplicationWait> wait = {};  ///< nothing is sent while this is set
   PartitionSequences sequences = {};
   std::uint64_t transaction = 0;  ///< the last v1 transaction that the partition was added to
+
+  /// Ends a wait for a former leader. A lookup that is in flight must return first.
+  void dropStaleWait() noexcept {
+    if (wait && wait->lookUpAt != TimePoint::max() && (wait->leader != leader || wait->leaderEpoch != leaderEpoch))
+      wait.reset();
+  }
 };
 
 }  // namespace klamm::producer

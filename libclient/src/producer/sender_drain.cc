@@ -86,6 +86,7 @@ TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions
     actions.metadataUpdate = "a partition with records to send has no leader";
     return TimePoint::max();  // a metadata update will drive again
   }
+  stateOf(queue).dropStaleWait();
   if (stateOf(queue).wait) return continueWait(queue, now, actions);
   if (isMuted(queue)) return TimePoint::max();  // the response will drive again
   if (transactions_ != nullptr && !isInTransaction(queue))

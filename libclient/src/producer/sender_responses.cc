@@ -187,7 +187,7 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
-  failBatch(*batch, describe(*batch, error), retriable, actions);
+  failBatch(*batch, describe(*batch, error), retriable || batch->wholeEnd.has_value(), actions);
   actions.completions.back().recordErrors = std::move(recordErrors);
 }
 

@@ -18,6 +18,13 @@ bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
   return distance != 0 && distance < 0x40000000U;
 }
 
+/// Returns true if the broker has acknowledged the sequence before `part`, or one after the batch that it came from.
+bool hasNoGapBefore(const PartitionSequences& partition, const Batch& part) noexcept {
+  if (part.identity != partition.identity) return false;
+  return partition.isNext(part.baseSequence) ||
+         (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
+}
+
 }  // namespace
 
 bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
@@ -141,17 +148,18 @@ void IdempotentState::recallLaterBatches(PartitionSequences& partition, const Ba
 void IdempotentState::onNewTopic(PartitionSequences& partition) {
   partition.ackedProducerId = record::kNoProducerId;
   for (Batch* batch : partition.inFlight) batch->wholeEnd.reset();
-  if (!transactional_ && partition.identity.valid()) requestBump(partition);
+  if (transactional_ || !partition.identity.valid()) return;
+  requestBump(partition);
+  partition.isRecreated = true;
 }
 
 bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
-  if (!part.wholeEnd || partition.unresolved || partition.rewrite || part.identity != partition.identity) return false;
-  return partition.isNext(part.baseSequence) ||
-         (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
+  if (!part.wholeEnd || partition.unresolved || partition.isRecreated) return false;
+  return hasNoGapBefore(partition, part);
 }
 
 bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept {
-  return part.wholeEnd && (partition.unresolved || (partition.rewrite && partition.isNext(part.baseSequence)));
+  return part.wholeEnd && (partition.unresolved || (partition.isRecreated && hasNoGapBefore(partition, part)));
 }
 
 void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {
@@ -221,7 +229,7 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
     partition.next = record::incrementSequence(partition.next, batch->count);
   }
   partition.unresolved.reset();
-  partition.rewrite = false;
+  partition.rewrite = partition.isRecreated = false;
 }
 
 }  // namespace klamm::producer

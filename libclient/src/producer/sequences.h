@@ -29,6 +29,7 @@ struct PartitionSequences {
   std::optional<std::int32_t> unresolved = {};
   std::int64_t ackedProducerId = record::kNoProducerId;  ///< producer id of the last acknowledged batch, in any epoch
   bool rewrite = false;                                  ///< restart the sequences at the next epoch
+  bool isRecreated = false;                              ///< the rewrite is due to a new topic with the same name
 
   /// Returns true if `sequence` directly follows the last acknowledged one.
   [[nodiscard]] bool isNext(std::int32_t sequence) const noexcept;

@@ -42,6 +42,7 @@ class GrowingFetches : public ::testing::Test {
     std::int64_t end = kFarAway;
     std::int64_t otherEnd = 0;  ///< the high watermark of partition 1, for which the response has no room
     bool polls = true;
+    std::size_t valueSize = 10;
   };
 
   void start(std::int32_t budget = 8000, std::int32_t maxBytes = 50000) {
@@ -63,17 +64,17 @@ class GrowingFetches : public ::testing::Test {
   }
   const protocol::FetchRequest& request() { return **call().request(kWithNames); }
 
-  /// Returns one record of partition 0. Returns that partition's limit in the next request.
-  std::int32_t respond(const Response& how) {
+  static protocol::FetchResponse responseWith(std::int32_t partition, Parts records, std::int64_t end) {
     protocol::FetchResponse response;
     response.sessionId = 1;
-    auto& topic = response.responses.emplace_back();
-    topic.topic = "t";
-    topic.partitions.resize(2);
-    topic.partitions[0].highWatermark = how.end;
-    topic.partitions[0].records = Parts(makeBatch({.baseOffset = offset_++}));
-    topic.partitions[1].partitionIndex = 1;
-    topic.partitions[1].highWatermark = how.otherEnd;
+    response.responses.push_back({.topic = "t", .partitions = {{.partitionIndex = partition, .highWatermark = end}}});
+    response.responses[0].partitions[0].records = std::move(records);
+    return response;
+  }
+  /// Returns one record of partition 0. Returns that partition's limit in the next request.
+  std::int32_t respond(const Response& how) {
+    auto response = responseWith(0, Parts(makeBatch({.baseOffset = offset_++, .valueSize = how.valueSize})), how.end);
+    response.responses[0].partitions.push_back({.partitionIndex = 1, .highWatermark = how.otherEnd});
     fixture_->clock.advance(how.wait);
     call().begun(frameOf(response, kWithNames).view().first(8), kWithNames);
     fixture_->clock.advance(how.transfer);
@@ -115,7 +116,30 @@ TEST_F(GrowingFetches, ShareFetchMaxBytesWithPartitionsThatGotNoRecords) {
   EXPECT_EQ(request().maxBytes, 6000);
 }
 
-TEST_F(GrowingFetches, StartOverAfterALostResponse) {
+TEST_F(GrowingFetches, GiveTheirShareBackWhenIdle) {
+  start();
+  for (int i = 0; i < 3; ++i) respond({});
+  EXPECT_EQ(respond({.end = offset_ + 1, .valueSize = 5000}), 8000);
+  const auto respondToOther = [this, offset = std::int64_t{0}]() mutable {
+    fixture_->clock.advance(600ms);
+    take().respond(responseWith(1, Parts(makeBatch({.baseOffset = offset++})), kFarAway));
+    (void)fixture_->poll();
+    return request().topics.at(0).partitions.at(0).partitionMaxBytes;
+  };
+  EXPECT_EQ(respondToOther(), 4000);
+  EXPECT_EQ(respondToOther(), 1000);
+}
+
+TEST_F(GrowingFetches, ReachTheApplicationInPiecesOfTheUsualSize) {
+  start();
+  Parts batches;
+  for (std::int64_t offset = 0; offset < 5; ++offset)
+    batches.add(Parts(makeBatch({.baseOffset = offset, .valueSize = 500})));
+  take().respond(responseWith(0, record::joined(batches), kFarAway));
+  for (const std::size_t records : {2U, 2U, 1U}) EXPECT_EQ(fixture_->poll().size(), records);
+}
+
+TEST_F(GrowingFetches, StartOverAfterATimeout) {
   start();
   EXPECT_EQ(respond({}), 2000);
   take().fail(ErrorCode::RequestTimedOut);

@@ -70,6 +70,14 @@ class Growth : public SenderHarness {
     refuse(take(), ErrorCode::MessageTooLarge);
     refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
   }
+  /// Plays a broker that has the whole batch. No part may come back with a new sequence.
+  void refuseAllParts() {
+    for (advance(200ms); waiting() > 0; advance(200ms)) {
+      Taken part = take();
+      ASSERT_EQ(only(part).epoch, 0);
+      refuse(std::move(part), ErrorCode::OutOfOrderSequenceNumber);
+    }
+  }
   void answerLookup(std::int32_t replicaId, std::int64_t offset, ErrorCode error = ErrorCode::None) {
     auto lookup = network.take<ListOffsetsRequest>();
     EXPECT_EQ(lookup.request.replicaId, replicaId);
@@ -234,12 +242,35 @@ TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
   grown.fail(ErrorCode::NetworkException);
   advance(200ms);
   refuse(take(), ErrorCode::MessageTooLarge);
-  for (advance(200ms); waiting() > 0; advance(200ms)) {
-    Taken part = take();
-    ASSERT_EQ(only(part).epoch, 0);
-    refuse(std::move(part), ErrorCode::OutOfOrderSequenceNumber);
-  }
+  refuseAllParts();
   EXPECT_EQ(results.size(), 60U + 17U + 40U);
+}
+
+TEST_F(Growth, PartsThatMayBeStoredBehindAFailedPartAreNotWrittenAgain) {
+  open();
+  sendAll(40).fail(ErrorCode::NetworkException);
+  advance(200ms);
+  refuse(take(), ErrorCode::MessageTooLarge);
+  refuse(take(), ErrorCode::InvalidTimestamp);
+  refuseAllParts();
+  EXPECT_EQ(results.size(), 40U);
+}
+
+TEST_F(Growth, AStoredBatchSucceedsAlthoughALaterOneHasFailed) {
+  open();
+  succeed(sendAll(60), 1);
+  Taken grown = sendAll(40);
+  send("too large");
+  advance(5ms);
+  Taken later = take();
+  refuse(std::move(grown), ErrorCode::RequestTimedOut);
+  refuse(std::move(later), ErrorCode::MessageTooLarge);
+  advance(200ms);
+  refuse(take(), ErrorCode::MessageTooLarge);
+  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  answerLookup(-2, 101);
+  answerLookup(-1, 101);
+  EXPECT_EQ(resultsEndingIn("@-1"), 40);
 }
 
 TEST_F(Growth, ALogThatIsTooShortForTheBatchDoesNotAcknowledgeIt) {

@@ -361,9 +361,12 @@ void NetworkConsumer::putBack(const detail::FetchedRecords& unseen, const Fetche
 
 Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
                                    FetchedPartition*& fetched) {
+  // A grown response is handed out in pieces. A slow application could otherwise exceed max.poll.interval.ms.
+  const FetchSettings& fetch = settings_.fetch;
+  const std::size_t maxBytes = fetch.growthBudget > 0 ? static_cast<std::size_t>(fetch.partitionMaxBytes) : SIZE_MAX;
   bool freed = false;
   Error error;
-  while (out.count < settings_.maxPollRecords && !error) {
+  for (bool isCut = false; out.count < settings_.maxPollRecords && !error && !isCut;) {
     {
       const MutexLock lock(shared_->mutex);
       fetched = pickFetched(freed);
@@ -379,13 +382,15 @@ Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDe
     const std::size_t partitions = out.partitions.size();
     const std::size_t count = out.count;
     const std::uint64_t bytes = taken.bytesTaken();
-    const Status status = taken.take(settings_.maxPollRecords - count, out, decoder);
+    const Status status = taken.take(settings_.maxPollRecords - count, out, decoder, maxBytes);
     bool current = false;
     {
       const MutexLock lock(shared_->mutex);
       const std::uint64_t more = taken.bytesTaken() - bytes;
       fetched = nullptr;
+      const bool hasMore = !taken.drained();
       current = settle(taken, freed);
+      isCut = current && hasMore && status;
       if (current) {
         shared_->metrics.bytes += more;
         shared_->metrics.records += out.count - count;

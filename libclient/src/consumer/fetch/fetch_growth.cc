@@ -26,9 +26,12 @@ Duration RoundTripEstimate::add(Duration sample) noexcept {
 }
 
 std::int32_t FetchGrowth::next(std::int32_t limit, const Sample& sample, std::size_t sharers) const noexcept {
-  const std::size_t share = static_cast<std::size_t>(budget_) / std::max<std::size_t>(sharers, 1);
   const std::size_t wanted = wantedLimit(static_cast<std::size_t>(limit), sample);
-  return std::max(initial_, static_cast<std::int32_t>(std::min(wanted, share)));
+  return std::max(initial_, static_cast<std::int32_t>(std::min(wanted, static_cast<std::size_t>(share(sharers)))));
+}
+
+std::int32_t FetchGrowth::share(std::size_t sharers) const noexcept {
+  return static_cast<std::int32_t>(static_cast<std::size_t>(budget_) / std::max<std::size_t>(sharers, 1));
 }
 
 }  // namespace klamm::consumer

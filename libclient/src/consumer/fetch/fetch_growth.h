@@ -39,8 +39,10 @@ class RoundTripEstimate {
 /// Threading: immutable.
 class FetchGrowth {
  public:
-  /// The default budget, in bytes per round of fetches.
-  static constexpr std::int32_t kBudget = 8 * 1024 * 1024;
+  /// The default budget, in bytes per round of fetches. With its headers, a response still fits in the FramePool.
+  static constexpr std::int32_t kBudget = (8 * 1024 - 128) * 1024;
+  /// A partition that has caught up loses its grown limit after this long without records.
+  static constexpr Duration kIdleTime = std::chrono::seconds(1);
 
   /// What one response showed about one partition.
   struct Sample {
@@ -55,6 +57,8 @@ class FetchGrowth {
 
   /// Returns the limit for the partition's next fetch. `sharers` is the number of partitions that share the budget.
   [[nodiscard]] std::int32_t next(std::int32_t limit, const Sample& sample, std::size_t sharers) const noexcept;
+  /// Returns the highest limit that one of `sharers` partitions may have.
+  [[nodiscard]] std::int32_t share(std::size_t sharers) const noexcept;
 
  private:
   std::int32_t initial_;

@@ -148,14 +148,18 @@ bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, d
   return isWhole;
 }
 
-Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder,
+                              std::size_t maxBytes) {
   const std::size_t firstRun = out.runs.size();
   const std::size_t before = out.count;
   const std::int64_t from = position_;
   bool isRejected = false;
+  std::size_t opened = 0;
   while (out.count - before < limit && !drained_ && !damage_) {
     if (!inBatch_) {
+      if (opened >= maxBytes && position_ < nextFetch_) break;
       nextBatch();
+      if (inBatch_) opened += header_.sizeInBytes();
       continue;
     }
     isRejected = !takeRun(limit - (out.count - before), out, decoder);

@@ -217,6 +217,7 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
     session.failed();
     nodeRetryAt_[node] = now + settings_.retryBackoff;
     result.lostNode = node;
+    result.timedOut = response.error().code() == ErrorCode::RequestTimedOut;
     return result;
   }
   nodeRetryAt_.erase(node);
@@ -272,7 +273,7 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
   if (result.lostNode >= 0) {  // fall back from an unresponsive follower to the leader
     for (auto& [name, state] : subscriptions.partitions()) {
       if (state.preferredReplica == result.lostNode) state.preferredReplica = -1;
-      state.grownLimit = 0;  // the link may have become too slow for a large response
+      if (result.timedOut) state.grownLimit = 0;  // the link may have become too slow for a large response
     }
   }
   for (const auto& [name, incarnation] : result.firstReads) {
@@ -302,7 +303,7 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
     if (adapts && (sample.isBehind || limitOf(*state) > settings_.partitionMaxBytes))
       samples.emplace_back(state, sample);
   }
-  if (!samples.empty()) adaptLimits(samples, subscriptions);
+  if (!samples.empty()) adaptLimits(samples, subscriptions, now);
   return refresh;
 }
 
@@ -321,15 +322,19 @@ bool Fetcher::isBehind(const PartitionState& state) const noexcept {
   return state.nextFetch < (settings_.readCommitted ? state.lastStableOffset : state.highWatermark);
 }
 
-/// A limit changes together with the fetch offset, so it adds no partition to an incremental request.
-void Fetcher::adaptLimits(const Samples& samples, SubscriptionState& subscriptions) const {
+void Fetcher::adaptLimits(const Samples& samples, SubscriptionState& subscriptions, TimePoint now) const {
+  for (const auto& [state, sample] : samples) state->adaptedAt = now;
   std::size_t sharers = 0;
-  // A paused partition keeps its share while it has records buffered. No other limit covers those.
-  for (const auto& [name, state] : subscriptions.partitions()) {
-    if (state.paused ? state.bufferedBytes > 0 : isBehind(state)) ++sharers;
+  for (auto& [name, state] : subscriptions.partitions()) {
+    // A paused partition keeps its share while it has records buffered. No other limit covers those.
+    const bool isBusy = state.paused ? state.bufferedBytes > 0 : isBehind(state);
+    if (!isBusy && now - state.adaptedAt > FetchGrowth::kIdleTime) state.grownLimit = 0;
+    if (isBusy || state.grownLimit > settings_.partitionMaxBytes) ++sharers;
   }
   const FetchGrowth growth(settings_.partitionMaxBytes, std::min(settings_.growthBudget, settings_.maxBytes));
   for (const auto& [state, sample] : samples) state->grownLimit = growth.next(limitOf(*state), sample, sharers);
+  const std::int32_t share = growth.share(sharers);
+  for (auto& [name, state] : subscriptions.partitions()) state.grownLimit = std::min(state.grownLimit, share);
 }
 
 void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {

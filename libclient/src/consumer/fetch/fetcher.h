@@ -106,10 +106,11 @@ class Fetcher {
   struct Digest {
     std::vector<PartitionResult> partitions = {};
     std::vector<client::LeaderHint> hints = {};
-    std::vector<Node> nodes = {};   ///< addresses that came with the hints
-    std::size_t bytes = 0;          ///< total size of the record batches
-    FirstReads firstReads = {};     ///< those without an error, even if the response omits them as idle
-    client::NodeId lostNode = -1;   ///< the broker whose response was lost, or -1
+    std::vector<Node> nodes = {};  ///< addresses that came with the hints
+    std::size_t bytes = 0;         ///< total size of the record batches
+    FirstReads firstReads = {};    ///< those without an error, even if the response omits them as idle
+    client::NodeId lostNode = -1;  ///< the broker whose response was lost, or -1
+    bool timedOut = false;
     bool wantsNewMetadata = false;  ///< a top-level error suggests stale metadata
     FetchTiming timing = {};
   };
@@ -163,7 +164,7 @@ class Fetcher {
   }
   [[nodiscard]] FetchTiming measure(client::NodeId node, const InFlight& request, TimePoint now);
   [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept;
-  void adaptLimits(const Samples& samples, SubscriptionState& subscriptions) const;
+  void adaptLimits(const Samples& samples, SubscriptionState& subscriptions, TimePoint now) const;
   void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
   [[nodiscard]] static bool fits(PartitionResult& result, const PartitionState& state);
   [[nodiscard]] PartitionResult digestPartition(const RequestedPartition& requested,

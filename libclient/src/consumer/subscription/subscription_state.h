@@ -79,6 +79,7 @@ struct PartitionState {
   std::uint64_t incarnation = 0;
   std::size_t bufferedBytes = 0;
   std::int32_t grownLimit = 0;  ///< replaces max.partition.fetch.bytes if it is larger; see FetchGrowth
+  TimePoint adaptedAt = {};     ///< when a response last decided grownLimit
   ResetPolicy resetTo = {};
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;
