@@ -165,6 +165,7 @@ bool Accumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRec
   if (callback) batch.pending.makeRoom(queue.lastPending);
   if (!builder.append(timestamp, record.key, record.value, record.headers)) [[unlikely]]
     return false;
+  builder.prefetch();
   if (callback)
     batch.pending.add(std::move(callback), {timestamp, index, sizeOrNull(record.key), sizeOrNull(record.value)});
   return true;

@@ -76,6 +76,10 @@ inline constexpr auto kBatchStates = [] {
 /// the sequence fields. `builder` and `encoded` belong to the thread that drives the sender. Any thread may read the
 /// state.
 struct Batch {
+ private:
+  std::atomic<BatchState> state_ = BatchState::Open;  // first, to share a cache line with what an append needs
+
+ public:
   Batch(OpenBatches& inQueue, record::BatchMemory memory, TimePoint now)
       : queue(inQueue), builder(std::move(memory)), createdAt(now) {}
 
@@ -122,9 +126,6 @@ struct Batch {
   [[nodiscard]] std::int32_t lastSequence() const noexcept {
     return record::incrementSequence(baseSequence, count - 1);
   }
-
- private:
-  std::atomic<BatchState> state_ = BatchState::Open;
 };
 
 /// A batch's result, to be passed to its callbacks with no locks held. Threading: one thread.

@@ -65,6 +65,7 @@ class PendingRecords {
   void add(SendCallback&& callback, const Record& record) noexcept {
     const SendCallback::Table* const table = callback.table();
     callback.moveTo(place(table, record));
+    if (capacity_ - size_ > 64) __builtin_prefetch(bytes_.get() + size_ + 64, 1);  // see BatchBuilder::prefetch()
   }
   /// Calls `each(const Record&, Callback)` for every entry, in order.
   template <class Each>

@@ -112,6 +112,12 @@ class BatchBuilder {
   [[nodiscard]] bool hasMemoryFor(std::size_t recordSize) const noexcept {
     return size_ - start_ + recordSize <= memory_.capacity;
   }
+  /// Starts loading the memory of the next record. A producer that alternates between many batches would wait for it.
+  void prefetch() const noexcept {
+    if (!hasMemoryFor(129)) return;
+    __builtin_prefetch(memory_.bytes.get() + (size_ - start_) + 64, 1);
+    __builtin_prefetch(memory_.bytes.get() + (size_ - start_) + 128, 1);
+  }
   /// Writes further records to `memory`. Earlier records stay where they are.
   void extend(BatchMemory memory);
   [[nodiscard]] std::int64_t baseTimestamp() const noexcept { return baseTimestamp_; }
