@@ -120,7 +120,7 @@ TEST_F(GrowingFetches, GiveTheirShareBackWhenIdle) {
   start();
   for (int i = 0; i < 3; ++i) respond({});
   EXPECT_EQ(respond({.end = offset_ + 1, .valueSize = 5000}), 8000);
-  const auto respondToOther = [this, offset = std::int64_t{0}]() mutable {
+  auto respondToOther = [this, offset = std::int64_t{0}]() mutable {
     fixture_->clock.advance(600ms);
     take().respond(responseWith(1, Parts(makeBatch({.baseOffset = offset++})), kFarAway));
     (void)fixture_->poll();
