@@ -66,6 +66,8 @@ void add(Fields& fields, const client::ClientSettings& client) {
 
 void add(Fields& fields, const producer::ProducerSettings& producer) {
   FIELD(producer, batchSize);
+  FIELD(producer, adaptsBatchSize);
+  FIELD(producer, reservesIncrementally);
   FIELD(producer, linger);
   fields["producer.transactionalId"] = producer.transactionalId.value_or("none");
   fields["producer.transactionTimeout"] = std::to_string(producer.transactionTimeout.count());
@@ -237,7 +239,11 @@ const std::vector<Wire> kWires = {
     {kProducer, "partitioner.rack.aware", "true", {"producer.rack"}, {{"client.rack", "r"}}},
     {kProducer, "client.rack", "r", {"producer.rack"}, {{"partitioner.rack.aware", "true"}, {"client.rack", "q"}}},
     {kProducer, "acks", "1", {"producer.acks", "producer.idempotent"}},
-    {kProducer, "batch.size", "1", {"producer.batchSize"}},
+    {kProducer,
+     "batch.size",
+     "1",
+     {"producer.adaptsBatchSize", "producer.batchSize", "producer.reservesIncrementally"}},
+    {kProducer, "buffer.memory.allocation.strategy", "full", {"producer.reservesIncrementally"}},
     {kProducer, "linger.ms", "6", {"producer.linger"}},
     {kProducer, "buffer.memory", "1", {"producer.bufferMemory"}},
     {kProducer, "max.block.ms", "1", {"producer.maxBlock"}},
