@@ -28,7 +28,7 @@ DOCS, QUICK_OUT = ROOT / "docs" / "bench", ROOT / "build" / "bench-quick"
 IDLE_WAIT = 30
 SAMPLE_LIMIT = 120  # seconds, including the start of a broker, for a window of one second
 MAX_FAILURES = 2  # of one cell
-SLOW_STARTERS, SLOW_EVERY = (cases.JAVA, cases.KAFKA), 3  # a JVM takes part in every third round
+SLOW_STARTERS, SLOW_EVERY = (cases.JAVA, cases.KAFKA), 2  # a JVM takes part in every second round
 
 
 def positive(kind):
@@ -55,7 +55,7 @@ def parser_with_rounds(prog, description, rounds, minutes):
 
 
 def arguments():
-    parser = parser_with_rounds("./dev bench", __doc__, rounds=5, minutes=11)
+    parser = parser_with_rounds("./dev bench", __doc__, rounds=5, minutes=13)
     add = parser.add_argument
     add("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
     add("--list", action="store_true", help="print the cases that would run")

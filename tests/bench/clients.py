@@ -105,7 +105,7 @@ class Librdkafka(Client):
             return {"enable.idempotence": "true"}
         settings = super().settings(case)
         settings["queue.buffering.max.kbytes"] = settings.pop("buffer.memory") // 1024
-        return settings
+        return settings | {"queue.buffering.max.messages": 1_000_000}
 
     def tls(self, authority):
         return {"security.protocol": "SSL", "ssl.ca.location": authority}

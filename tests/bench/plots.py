@@ -120,6 +120,6 @@ def draw(results, out):
     for file, _, plot, height in PICTURES:
         figure = Figure(figsize=(10, height))
         body, caption = figure.subfigures(2, 1, height_ratios=(height - 0.6, 0.6))
-        add_caption(caption, results.runs[-1], plot(body, results))
+        add_caption(caption, results.runs_in_use()[0], plot(body, results))
         figure.savefig(out / file, dpi=110)
     return [(file, title) for file, title, *_ in PICTURES]

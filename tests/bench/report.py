@@ -11,7 +11,7 @@ from cases import BROKER, KAFKA, LIBRDKAFKA, OURS
 FIELDS = {
     "rate": ("records/s", "is faster"),
     "cpu_ns": ("client CPU per record (ns)", "needs less CPU per record"),
-    "memory_mb": ("memory (MB)", "needs less memory"),
+    "memory_mb": ("memory (MB)", None),
     "broker_us_per_mb": ("broker CPU per MB (µs)", None),
     "p50_us": ("p50 (µs)", "has a lower median latency"),
     "p99_us": ("p99 (µs)", "has a lower p99 latency"),
@@ -58,6 +58,27 @@ def conditions(run):
     return f"{run['date']}, commit {run['commit']}, {run['processors']} × {run['model']}; {versions}.{busy}"
 
 
+def caveats(results):
+    """Says if the figures are not those of one complete run."""
+    runs = len(results.runs_in_use())
+    cells = [results.cells.get((case.name, subject)) for case in cases.ALL for subject in case.subjects]
+    gaps = sum(cell is None or "failures" in cell for cell in cells)
+    mixed = f" **The figures come from {runs} runs.**" if runs > 1 else ""
+    return mixed + (f" **{gaps} of {len(cells)} cells are missing or had a failure.**" if gaps else "")
+
+
+def memory_wins(results):
+    """Returns one sentence for all cases in which a peer needs less memory."""
+    wins = [
+        f"`{case.name}` ({peer}, {number(results.median(case, peer, field))} against "
+        f"{number(results.median(case, case.subjects[0], field))} MB)"
+        for case in cases.ALL
+        for field, peer in goals.wins(results, case)
+        if field == "memory_mb"
+    ]
+    return [f"- A peer needs less memory in {', '.join(wins)}."] if wins else []
+
+
 def peer_wins(results):
     """Yields a sentence for each case in which a peer wins."""
     for case in cases.ALL:
@@ -65,10 +86,12 @@ def peer_wins(results):
             f"{peer} {FIELDS[field][1]} ({with_unit(results, case, peer, field)} against "
             f"{with_unit(results, case, case.subjects[0], field)})"
             for field, peer in goals.wins(results, case)
+            if field != "memory_mb"
         ]
         if clauses:
             title = case.title[0].upper() + case.title[1:]
             yield f"- {title}: {'; '.join(clauses)}. {cases.REASONS.get(case.name, '')}".rstrip()
+    yield from memory_wins(results)
     for load, ours, kafka in broker_cpu(results):
         if goals.is_better("broker_us_per_mb", kafka / ours):
             yield f"- {load}: {KAFKA} needs less CPU per MB ({number(kafka)} µs against {number(ours)} µs)."
@@ -105,7 +128,7 @@ def page(results, pictures):
     return f"""# Klamm compared with its peers
 {GENERATED}
 
-Clients and brokers shared one machine. {conditions(results.runs[-1])}
+Clients and brokers shared one machine. {conditions(results.runs_in_use()[0])}{caveats(results)}
 See the [goals and all figures](figures.md), the [method](method.md), and the pages on [replication](replication.md),
 [transactions](transactions.md) and [compaction](cleaner.md).
 
@@ -141,6 +164,7 @@ def goal_table(results):
 2. Not slower than any peer. The column compares Klamm's rate with the fastest peer's.
 3. At most {goals.MAX_MEMORY_MB} MB of client memory.
 4. A replicated write beside 1,600 idle partitions takes at most twice the CPU of one without: {verdict} {times(cost)}
+5. The pinned cases and the latency are not slower than in the last build; see [the method](method.md#against-an-older-build).
 
 {table(titles, (goal_row(results, case) for case in [*cases.ROWS, cases.TLS, *cases.ON_KAFKA]))}"""
 

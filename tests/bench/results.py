@@ -44,6 +44,11 @@ class Results:
         new.write_text(f'{{"runs": [\n{runs}\n], "cells": [\n{cells}\n]}}\n')
         os.replace(new, self.path)
 
+    def runs_in_use(self):
+        """Returns the runs that the cells come from, the busiest first."""
+        used = {cell["run"] for cell in self.cells.values()} or {len(self.runs) - 1}
+        return sorted((self.runs[index] for index in used), key=lambda run: run["idle"])
+
     def figures(self, case, subject, field):
         return self.cells.get((case.name, subject), {}).get(field, [])
 

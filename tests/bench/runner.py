@@ -52,7 +52,7 @@ class Runner:
         if case == cases.IDLE:
             return startup.idle_partitions(self.bin, self.seconds)
         broker, client = self.broker(case.broker), self.clients[subject]
-        machine.use_huge_pages(case.partitions <= FEW_PARTITIONS)
+        machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.is_latency)
         if case.mode == "consume":
             return self.consume(case, client, self.shared_topic(case, broker))
         if case.partitions > FEW_PARTITIONS:
@@ -80,9 +80,11 @@ class Runner:
         machine.use_huge_pages(False)
         broker = self.brokers.get(name)
         if is_new and name == cases.KAFKA:  # warms up its JIT compiler, with many small requests and then large ones
-            for case in (cases.PARTITIONS[1], dataclasses.replace(cases.LARGE, pinned=True)):
+            ours = clients.Klamm(self.bin)
+            loads = [(cases.PARTITIONS[1], ours), (dataclasses.replace(cases.LARGE, pinned=True), ours)]
+            for case, client in [(cases.PARTITIONS[1], self.clients.get(cases.LIBRDKAFKA, ours)), *loads]:
                 with Topic(broker, next(self.names), case.partitions) as topic:
-                    self.run(case, clients.Klamm(self.bin), topic, self.window(case, 1, 3))
+                    self.run(case, client, topic, self.window(case, 1, 3))
         return broker
 
     def shared_topic(self, case, broker):

@@ -89,6 +89,13 @@ class Figures(WithResults):
         self.results.begin(RUN | {"idle": 40})
         self.assertIn("busy", report.page(self.results, []))
 
+    def test_a_partial_rerun_does_not_hide_a_busy_run_or_missing_cells(self):
+        for idle, case in ((40, FIRST), (100, SECOND)):
+            self.results.begin(RUN | {"idle": idle})
+            self.results.add(case, OURS, {"rate": 1})
+        for words in ("busy", "from 2 runs", "cells are missing"):
+            self.assertIn(words, report.page(self.results, []))
+
     def test_lost_and_surplus_records_are_detected(self):
         runner.check_stored({"done": 5, "sent": 5}, 5)
         for stored in (4, 8):
