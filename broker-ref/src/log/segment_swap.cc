@@ -32,12 +32,13 @@ constexpr const char* kSwappedFiles[] = {".txnindex", ".timeindex", ".index", ".
   segment.takeExisting(size, 0);
   std::int64_t end = base + 1;
   std::uint64_t scanned = 0;
-  KLAMM_TRY(segment.forEachHeader(0, [&](const record::BatchHeader& header, std::uint64_t) {
+  const Status read = segment.forEachHeader(0, [&](const record::BatchHeader& header, std::uint64_t) {
     if (header.baseOffset < base || header.baseOffset - base > INT32_MAX) return false;
     end = header.nextOffset();
     scanned += header.sizeInBytes();
     return true;
-  }));
+  });
+  if (!read && read.error().code() != ErrorCode::CorruptMessage) return fail(read.error());
   if (scanned == size) return end;
   return fail(ErrorCode::CorruptMessage,
               fmt::format("{} is damaged at position {}. Nothing was changed. Restore the partition from a backup, or, "

@@ -152,7 +152,7 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResp
   ReplicationWait wait = *std::exchange(state.wait, std::nullopt);
   if (part == nullptr) return;
   // A deposed leader may keep answering, with a high watermark that never moves.
-  if (offset < 0 || clock_.now() - part->drainedAt >= settings_.requestTimeout) {
+  if (offset < 0 || (offset < wait.end && clock_.now() - part->drainedAt >= settings_.requestTimeout)) {
     actions.metadataUpdate = "an offset lookup failed";
   } else if (wait.end < 0 && lacksWhole(state.sequences, *part, offset)) {
     IdempotentState::forgetWhole(state.sequences, *part);

@@ -18,13 +18,6 @@ bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
   return distance != 0 && distance < 0x40000000U;
 }
 
-/// Returns true if the broker has acknowledged the sequence before `part`, or one after the batch that it came from.
-bool hasNoGapBefore(const PartitionSequences& partition, const Batch& part) noexcept {
-  if (part.identity != partition.identity) return false;
-  return partition.isNext(part.baseSequence) ||
-         (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
-}
-
 }  // namespace
 
 bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
@@ -154,12 +147,14 @@ void IdempotentState::onNewTopic(PartitionSequences& partition) {
 }
 
 bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
-  if (!part.wholeEnd || partition.unresolved || partition.isRecreated) return false;
-  return hasNoGapBefore(partition, part);
+  if (!part.wholeEnd || partition.unresolved || partition.isRecreated || part.identity != partition.identity)
+    return false;
+  return partition.isNext(part.baseSequence) ||
+         (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
 }
 
 bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept {
-  return part.wholeEnd && (partition.unresolved || (partition.isRecreated && hasNoGapBefore(partition, part)));
+  return part.wholeEnd && (partition.unresolved || partition.isRecreated);
 }
 
 void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {

@@ -134,7 +134,7 @@ TEST_F(GrowingFetches, ReachTheApplicationInPiecesOfTheUsualSize) {
   start();
   Parts batches;
   for (std::int64_t offset = 0; offset < 5; ++offset)
-    batches.add(Parts(makeBatch({.baseOffset = offset, .valueSize = 500})));
+    batches.add(Parts(makeBatch({.baseOffset = offset, .valueSize = 400})));
   take().respond(responseWith(0, record::joined(batches), kFarAway));
   for (const std::size_t records : {2U, 2U, 1U}) EXPECT_EQ(fixture_->poll().size(), records);
 }

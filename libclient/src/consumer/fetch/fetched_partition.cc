@@ -154,10 +154,11 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
   const std::size_t before = out.count;
   const std::int64_t from = position_;
   bool isRejected = false;
-  std::size_t opened = 0;
+  std::size_t opened = inBatch_ ? header_.sizeInBytes() : 0;
   while (out.count - before < limit && !drained_ && !damage_) {
     if (!inBatch_) {
-      if (opened >= maxBytes && position_ < nextFetch_) break;
+      // Assume that the next batch is as large as the last.
+      if (position_ > from && opened + header_.sizeInBytes() > maxBytes && position_ < nextFetch_) break;
       nextBatch();
       if (inBatch_) opened += header_.sizeInBytes();
       continue;

@@ -58,8 +58,8 @@ class FetchedPartition {
   void beginAt(std::int64_t offset) noexcept { position_ = std::max(position_, offset); }
   /// Adds up to `limit` records to `out` as one PartitionRun, which is empty if the position only passed hidden
   /// batches. Returns an error, for the record at position(), only if it added nothing. No more records follow after
-  /// damage or once drained. A record that `decoder` rejects is offered again in the next call. Opens no further
-  /// batch once those that it has opened add up to `maxBytes`.
+  /// damage or once drained. A record that `decoder` rejects is offered again in the next call. Stops at the
+  /// end of a batch if another would bring the batches of this call to more than about `maxBytes`.
   [[nodiscard]] Status take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder = nullptr,
                             std::size_t maxBytes = SIZE_MAX);
   /// Returns the decompressed size of the records taken so far.

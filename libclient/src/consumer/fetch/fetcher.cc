@@ -273,7 +273,7 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
   if (result.lostNode >= 0) {  // fall back from an unresponsive follower to the leader
     for (auto& [name, state] : subscriptions.partitions()) {
       if (state.preferredReplica == result.lostNode) state.preferredReplica = -1;
-      if (result.timedOut) state.grownLimit = 0;  // the link may have become too slow for a large response
+      state.grownLimit = result.timedOut ? 0 : state.grownLimit / 2;  // large responses may be the cause
     }
   }
   for (const auto& [name, incarnation] : result.firstReads) {
