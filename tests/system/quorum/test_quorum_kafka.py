@@ -19,6 +19,13 @@ metadata.log.max.record.bytes.between.snapshots=2000
 """
 
 
+def make_kafka_the_only_controller(quorum):
+    for node in quorum.controller_ports:
+        quorum.configure(node, f"controller.quorum.voters={THEIRS}@{quorum.controller_address(THEIRS)}\n")
+    for node in quorum.nodes:
+        quorum.configure(node, f"process.roles=broker\nlisteners=PLAINTEXT://{quorum.address(node)}\n")
+
+
 class MixedQuorumTest(SystemTest):
     @classmethod
     def setUpClass(cls):
@@ -39,10 +46,7 @@ class MixedQuorumTest(SystemTest):
     def test_moved_and_lost_partitions_return_under_kafkas_controller(self):
         with MixedCluster(2, controllers=1) as quorum:
             kept, retired = quorum.data(1), quorum.data(1).with_name("retired")
-            for node in quorum.controller_ports:
-                quorum.configure(node, f"controller.quorum.voters={THEIRS}@{quorum.controller_address(THEIRS)}\n")
-            for node in quorum.nodes:
-                quorum.configure(node, f"process.roles=broker\nlisteners=PLAINTEXT://{quorum.address(node)}\n")
+            make_kafka_the_only_controller(quorum)
             quorum.configure(1, f"log.dirs={kept},{retired}\n")
             quorum.start(THEIRS, 1, 2)
             with quorum.connect(1) as wire:
@@ -59,9 +63,10 @@ class MixedQuorumTest(SystemTest):
             quorum.await_in_sync(20)
 
     def test_kafka_and_klamm_replicate_each_other_in_fetch_sessions(self):
-        with MixedCluster(2, "replica.fetch.wait.max.ms=20\nmin.insync.replicas=2\n") as cluster:
+        with MixedCluster(2, "replica.fetch.wait.max.ms=20\nmin.insync.replicas=2\n", controllers=1) as cluster:
+            make_kafka_the_only_controller(cluster)
             cluster.kafkas.add(2)
-            cluster.start()
+            cluster.start(THEIRS, 1, 2)
             with cluster.connect(1) as ours, cluster.connect(2) as theirs:
 
                 def commits(wire, partition):
