@@ -37,13 +37,15 @@ constexpr int kFailuresUntilWarning = 12;
   return disk.sync(paths);
 }
 
-/// Returns true if the log was emptied for a fresh copy. After a crash, its old checkpoints would hide the copied
-/// records.
-[[nodiscard]] bool wasEmptied(const Partition& partition, const log::LogManager& logs) {
+/// Returns true if the checkpoints point past the log's end: it was emptied for a fresh copy, or the broker died right
+/// after a truncation. After another crash, they would hide the copied records or exempt them from recovery.
+[[nodiscard]] bool hasStaleCheckpoints(const Partition& partition, const log::LogManager& logs) {
   const log::LogDirectory* directory = logs.directoryOf(partition.topicPartition());
-  if (partition.logEndOffset() > 0 || directory == nullptr) return false;
+  if (directory == nullptr) return false;
   const auto saved = directory->partitions.find(partition.topicPartition());
-  return saved != directory->partitions.end() && (saved->second.logStart || saved->second.recoveryPoint > 0);
+  if (saved == directory->partitions.end()) return false;
+  return saved->second.recoveryPoint > partition.logEndOffset() ||
+         (saved->second.logStart && partition.logEndOffset() == 0);
 }
 
 }  // namespace
@@ -52,7 +54,7 @@ ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
     : options_(std::move(options)), leader_(leader), timer_(options_.loop, [this] { wake(); }) {}
 
 void ReplicaFetcher::add(const Partition& partition) {
-  if (wasEmptied(partition, options_.logs)) truncatedDirectories_.push_back(partition.log().directory());
+  if (hasStaleCheckpoints(partition, options_.logs)) truncatedDirectories_.push_back(partition.log().directory());
   const TimePoint start = nextRound(options_.loop.now(), partitions_.size());
   const Key key = keyOf(partition);
   partitions_[key] = {.leaderEpoch = partition.leaderEpoch(), .notBefore = start};
