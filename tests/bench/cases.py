@@ -76,7 +76,7 @@ ALL = list(dict.fromkeys([*ROWS, *PRODUCE, *CONSUME, TLS, *PINNED, *LATENCY, STA
 QUICK = [PRODUCE[1], CONSUME[1], PARTITIONS[1], TLS, ON_KAFKA[3], PINNED[2], LATENCY[1], START, IDLE]
 
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
-REASONS = {}
+REASONS = {LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely."}
 
 
 def chosen(patterns):
