@@ -164,7 +164,7 @@ def goal_table(results):
 2. Not slower than any peer. The column compares Klamm's rate with the fastest peer's.
 3. At most {goals.MAX_MEMORY_MB} MB of client memory.
 4. A replicated write beside 1,600 idle partitions takes at most twice the CPU of one without: {verdict} {times(cost)}
-5. The pinned cases and the latency are not slower than in the last build; see [the method](method.md#against-an-older-build).
+5. The pinned cases and the latency are not slower than in [an older build](method.md#against-an-older-build).
 
 {table(titles, (goal_row(results, case) for case in [*cases.ROWS, cases.TLS, *cases.ON_KAFKA]))}"""
 
