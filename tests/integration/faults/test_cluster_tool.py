@@ -29,7 +29,8 @@ class ClusterTool(unittest.TestCase):
 
     def printed(self, word):
         """Returns the last word of the next line that starts with `word`."""
-        return next(line for line in self.tool.stdout if line.startswith(word)).split()[-1]
+        line = next((line for line in self.tool.stdout if line.startswith(word)), None)
+        return line.split()[-1] if line else self.fail(f"the tool ended without '{word}': {self.tool.stderr.read()}")
 
     def request(self, method, body=None, path="/", **headers):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
