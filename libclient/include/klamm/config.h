@@ -7,6 +7,7 @@
 #include <klamm/config_keys.h>
 #include <klamm/exceptions.h>
 #include <klamm/logging.h>
+#include <klamm/oauth_bearer.h>
 
 #include <chrono>
 #include <concepts>
@@ -100,11 +101,13 @@ class Config {
   Config& set(ConfigKey<T> key, std::type_identity_t<T> value) &;
   /// Refused, because any text would convert to true.
   Config& set(ConfigKey<bool> key, const char* value) & = delete;
-  /// Copies all settings from `other`, including its logger. Values in `other` take precedence.
+  /// Copies all settings from `other`, including its callbacks. Values in `other` take precedence.
   Config& merge(const Config& other) &;
   /// Sends log lines at or above `threshold` to `sink`. A null sink disables logging. By default, warnings and errors
   /// go to standard error.
   Config& setLogger(LogSink sink, LogLevel threshold = LogLevel::Info) &;
+  /// Takes the tokens for sasl.mechanism=OAUTHBEARER from `callback`, instead of the sasl.oauthbearer.* keys.
+  Config& setOAuthBearerTokenCallback(OAuthBearerTokenCallback callback) &;
 
   /// On a temporary, these return a value instead of a reference that would outlive it.
   Config set(std::string_view name, const ConfigValue& value) && { return std::move(set(name, value)); }
@@ -113,6 +116,7 @@ class Config {
   Config set(ConfigKey<bool> key, const char* value) && = delete;
   Config merge(const Config& other) && { return std::move(merge(other)); }
   Config setLogger(LogSink sink, LogLevel threshold = LogLevel::Info) &&;
+  Config setOAuthBearerTokenCallback(OAuthBearerTokenCallback callback) &&;
 
   /// Returns the text set for a key, or std::nullopt if the key is not set.
   [[nodiscard]] std::optional<std::string> find(std::string_view name) const;
@@ -126,6 +130,7 @@ class Config {
   [[nodiscard]] bool hasLogger() const noexcept { return hasLogger_; }
   [[nodiscard]] const LogSink& logSink() const noexcept { return sink_; }
   [[nodiscard]] LogLevel logThreshold() const noexcept { return threshold_; }
+  [[nodiscard]] const OAuthBearerTokenCallback& oauthBearerTokenCallback() const noexcept { return tokenCallback_; }
 
   /// Like set(), but returns the error instead of throwing.
   [[nodiscard]] Error trySet(std::string_view name, std::string_view value);
@@ -136,6 +141,7 @@ class Config {
   [[nodiscard]] std::optional<std::string> textOf(std::string_view name, ClientKind client) const;
 
   Map properties_;
+  OAuthBearerTokenCallback tokenCallback_;
   LogSink sink_;
   LogLevel threshold_ = LogLevel::Info;
   bool hasLogger_ = false;
@@ -169,6 +175,10 @@ Config Config::set(ConfigKey<T> key, std::type_identity_t<T> value) && {
 
 inline Config Config::setLogger(LogSink sink, LogLevel threshold) && {
   return std::move(setLogger(std::move(sink), threshold));
+}
+
+inline Config Config::setOAuthBearerTokenCallback(OAuthBearerTokenCallback callback) && {
+  return std::move(setOAuthBearerTokenCallback(std::move(callback)));
 }
 
 template <class T>

@@ -79,6 +79,7 @@ Config& Config::set(std::string_view name, const ConfigValue& value) & {
 Config& Config::merge(const Config& other) & {
   for (const auto& [name, value] : other.properties_) properties_.insert_or_assign(name, value);
   if (other.hasLogger_) setLogger(other.sink_, other.threshold_);
+  if (other.tokenCallback_) tokenCallback_ = other.tokenCallback_;
   return *this;
 }
 
@@ -86,6 +87,11 @@ Config& Config::setLogger(LogSink sink, LogLevel threshold) & {
   sink_ = std::move(sink);
   threshold_ = threshold;
   hasLogger_ = true;
+  return *this;
+}
+
+Config& Config::setOAuthBearerTokenCallback(OAuthBearerTokenCallback callback) & {
+  tokenCallback_ = std::move(callback);
   return *this;
 }
 

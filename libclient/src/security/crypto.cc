@@ -1,0 +1,100 @@
+#include "security/crypto.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+
+#include <algorithm>
+#include <new>
+
+namespace klamm::security {
+namespace {
+
+const EVP_MD* algorithmOf(Hash hash) { return hash == Hash::Sha256 ? EVP_sha256() : EVP_sha512(); }
+std::string emptyDigest(Hash hash) { return std::string(hash == Hash::Sha256 ? 32 : 64, '\0'); }
+
+/// OpenSSL gives a null pointer other meanings than "no bytes".
+const unsigned char* input(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data());
+}
+unsigned char* output(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
+int lengthOf(std::string_view text) { return static_cast<int>(text.size()); }
+
+void requireSuccess(bool succeeded) {
+  if (!succeeded) throw std::bad_alloc();
+}
+
+bool isBase64Digit(char c) {
+  return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '+' || c == '/';
+}
+
+}  // namespace
+
+std::string digest(Hash hash, std::string_view data) {
+  std::string result = emptyDigest(hash);
+  requireSuccess(EVP_Digest(input(data), data.size(), output(result), nullptr, algorithmOf(hash), nullptr) == 1);
+  return result;
+}
+
+std::string hmac(Hash hash, std::string_view key, std::string_view data) {
+  std::string result = emptyDigest(hash);
+  requireSuccess(
+      HMAC(algorithmOf(hash), input(key), lengthOf(key), input(data), data.size(), output(result), nullptr) != nullptr);
+  return result;
+}
+
+std::string pbkdf2(Hash hash, std::string_view password, std::string_view salt, std::int32_t iterations) {
+  std::string key = emptyDigest(hash);
+  requireSuccess(PKCS5_PBKDF2_HMAC(reinterpret_cast<const char*>(input(password)), lengthOf(password), input(salt),
+                                   lengthOf(salt), iterations, algorithmOf(hash), lengthOf(key), output(key)) == 1);
+  return key;
+}
+
+std::string randomBytes(std::size_t count) {
+  std::string bytes(count, '\0');
+  requireSuccess(RAND_bytes(output(bytes), lengthOf(bytes)) == 1);
+  return bytes;
+}
+
+/// Compares digests, so that the time does not reveal a secret's length either.
+bool secretsEqual(std::string_view a, std::string_view b) {
+  const std::string first = digest(Hash::Sha256, a);
+  const std::string second = digest(Hash::Sha256, b);
+  return CRYPTO_memcmp(first.data(), second.data(), first.size()) == 0;
+}
+
+std::string toBase64(std::string_view bytes) {
+  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
+  text.resize(static_cast<std::size_t>(EVP_EncodeBlock(output(text), input(bytes), lengthOf(bytes))));
+  return text;
+}
+
+std::optional<std::string> fromBase64(std::string_view text) {
+  if (text.size() % 4 == 0) text.remove_suffix(text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0);
+  if (text.size() % 4 == 1 || !std::all_of(text.begin(), text.end(), isBase64Digit)) return std::nullopt;
+  std::string padded(text);
+  padded.resize((text.size() + 3) / 4 * 4, 'A');
+  std::string bytes(padded.size() / 4 * 3, '\0');
+  if (EVP_DecodeBlock(output(bytes), input(padded), lengthOf(padded)) < 0) return std::nullopt;
+  bytes.resize(text.size() * 3 / 4);
+  return bytes;
+}
+
+std::string toBase64Url(std::string_view bytes) {
+  std::string text = toBase64(bytes);
+  std::erase(text, '=');
+  std::replace(text.begin(), text.end(), '+', '-');
+  std::replace(text.begin(), text.end(), '/', '_');
+  return text;
+}
+
+std::optional<std::string> fromBase64Url(std::string_view text) {
+  if (text.find_first_of("+/") != std::string_view::npos) return std::nullopt;
+  std::string standard(text);
+  std::replace(standard.begin(), standard.end(), '-', '+');
+  std::replace(standard.begin(), standard.end(), '_', '/');
+  return fromBase64(standard);
+}
+
+}  // namespace klamm::security

@@ -1,0 +1,31 @@
+#pragma once
+// The primitives of logins, from OpenSSL. Bytes are passed as strings. Threading: any thread.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace klamm::security {
+
+enum class Hash : std::uint8_t { Sha256, Sha512 };
+
+// These throw std::bad_alloc if OpenSSL fails, for which it has no other reason.
+[[nodiscard]] std::string digest(Hash hash, std::string_view data);
+[[nodiscard]] std::string hmac(Hash hash, std::string_view key, std::string_view data);
+/// Returns a key as long as the hash's digest. Requires `iterations` >= 1.
+[[nodiscard]] std::string pbkdf2(Hash hash, std::string_view password, std::string_view salt, std::int32_t iterations);
+/// Returns unpredictable bytes, for nonces and salts.
+[[nodiscard]] std::string randomBytes(std::size_t count);
+/// Compares secrets in a time that does not depend on where they differ.
+[[nodiscard]] bool secretsEqual(std::string_view a, std::string_view b);
+
+[[nodiscard]] std::string toBase64(std::string_view bytes);
+/// Returns nullopt unless `text` is base64. Padding is optional.
+[[nodiscard]] std::optional<std::string> fromBase64(std::string_view text);
+/// Uses the URL alphabet without padding, as JWTs do.
+[[nodiscard]] std::string toBase64Url(std::string_view bytes);
+[[nodiscard]] std::optional<std::string> fromBase64Url(std::string_view text);
+
+}  // namespace klamm::security

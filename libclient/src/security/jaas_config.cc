@@ -1,0 +1,139 @@
+#include "security/jaas_config.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace klamm::security {
+namespace {
+
+/// Splits the text as Java's StreamTokenizer does with Kafka's settings.
+class JaasScanner {
+ public:
+  explicit JaasScanner(std::string_view text) : text_(text) {}
+
+  [[nodiscard]] bool atEnd() {
+    skipBlanks();
+    return at_ == text_.size();
+  }
+
+  [[nodiscard]] bool take(char symbol) {
+    if (atEnd() || text_[at_] != symbol) return false;
+    ++at_;
+    return true;
+  }
+
+  /// Reads a word or a quoted string. `what` names it in the error.
+  [[nodiscard]] Result<std::string> text(std::string_view what) {
+    if (atEnd()) return expected(what);
+    if (text_[at_] == '"' || text_[at_] == '\'') return quoted();
+    const std::size_t start = at_;
+    while (at_ < text_.size() && isWordCharacter(text_[at_])) ++at_;
+    if (at_ == start) return expected(what);
+    return std::string(text_.substr(start, at_ - start));
+  }
+
+  [[nodiscard]] tl::unexpected<Error> expected(std::string_view what) const {
+    return fail(ErrorCode::InvalidClientConfig,
+                fmt::format("sasl.jaas.config: expected {} at character {}; the form is "
+                            "LOGIN_MODULE required NAME=\"VALUE\" ...;",
+                            what, at_ + 1));
+  }
+
+ private:
+  static bool isWordCharacter(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           static_cast<unsigned char>(c) >= 0x80 || std::string_view("._-$*").find(c) != std::string_view::npos;
+  }
+
+  void skipPast(std::string_view end, std::size_t from) {
+    const std::size_t found = text_.find(end, from);
+    at_ = found == std::string_view::npos ? text_.size() : found + end.size();
+  }
+
+  void skipBlanks() {
+    while (at_ < text_.size()) {
+      if (static_cast<unsigned char>(text_[at_]) <= ' ')
+        ++at_;
+      else if (text_.substr(at_).starts_with("/*"))
+        skipPast("*/", at_ + 2);
+      else if (text_.substr(at_).starts_with("//"))
+        skipPast("\n", at_ + 2);
+      else
+        return;
+    }
+  }
+
+  Result<std::string> quoted() {
+    const char quote = text_[at_++];
+    std::string value;
+    while (at_ < text_.size() && text_[at_] != '\n' && text_[at_] != '\r') {
+      const char c = text_[at_++];
+      if (c == quote) return value;
+      if (c == '\\' && at_ < text_.size())
+        appendEscaped(value);
+      else
+        value += c;
+    }
+    return expected("a closing quote");
+  }
+
+  void appendEscaped(std::string& value) {
+    const auto isOctal = [](char c) { return c >= '0' && c <= '7'; };
+    const char first = text_[at_++];
+    if (!isOctal(first)) {
+      const std::size_t known = std::string_view("abfnrtv").find(first);
+      value += known == std::string_view::npos ? first : "\a\b\f\n\r\t\v"[known];
+      return;
+    }
+    unsigned code = static_cast<unsigned>(first - '0');
+    for (int more = first <= '3' ? 2 : 1; more > 0 && at_ < text_.size() && isOctal(text_[at_]); --more)
+      code = code * 8 + static_cast<unsigned>(text_[at_++] - '0');
+    if (code >= 0x80) value += static_cast<char>(0xC0 | (code >> 6));  // UTF-8
+    value += static_cast<char>(code >= 0x80 ? 0x80 | (code & 0x3F) : code);
+  }
+
+  std::string_view text_;
+  std::size_t at_ = 0;
+};
+
+}  // namespace
+
+Result<JaasConfig> JaasConfig::parse(std::string_view text) {
+  constexpr std::string_view kFlags[] = {"required", "requisite", "sufficient", "optional"};
+  JaasScanner scanner(text);
+  JaasConfig config;
+  KLAMM_TRY_ASSIGN(config.module, scanner.text("a login module"));
+  KLAMM_TRY_ASSIGN(const std::string flag, scanner.text("the word required"));
+  if (std::find(std::begin(kFlags), std::end(kFlags), lowerCase(flag)) == std::end(kFlags))
+    return scanner.expected("the word required");
+  while (!scanner.take(';')) {
+    KLAMM_TRY_ASSIGN(std::string name, scanner.text("an option or a semicolon"));
+    if (!scanner.take('=')) return scanner.expected("an equals sign");
+    KLAMM_TRY_ASSIGN(config.options[std::move(name)], scanner.text("a value in quotes"));
+  }
+  if (!scanner.atEnd()) return scanner.expected("only one login module, but more follows");
+  return config;
+}
+
+std::string_view JaasConfig::moduleName() const noexcept {
+  return std::string_view(module).substr(module.rfind('.') + 1);
+}
+
+std::optional<std::string> JaasConfig::option(std::string_view name) const {
+  const auto found = options.find(name);
+  return found == options.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::string jaasQuoted(std::string_view value) {
+  std::string text = "\"";
+  for (const char c : value) {
+    if (c == '"' || c == '\\' || c == '\n' || c == '\r') text += '\\';
+    text += c == '\n' ? 'n' : c == '\r' ? 'r' : c;
+  }
+  return text + '"';
+}
+
+}  // namespace klamm::security
