@@ -145,6 +145,10 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
     how.counts = {};  // limits for clients must not lock out the cluster's nodes
   else if (options.config.isSet("controller.listener.names"))
     how.peerListener = config::interBrokerListenerOf(options.config);
+  for (server::ListenerConfig& listener : listeners)
+    KLAMM_TRY(server::enableMechanisms(
+        listener, options.config,
+        {.scramUsers = [](auto, const auto&) { return std::nullopt; }, .clock = &loop->clock(), .log = log}));
   how.listeners = std::move(listeners);
   if (options.logRequests) how.requests = options.log;
   how.hook = hook.get();
@@ -227,8 +231,11 @@ Status Broker::run(const std::string& voters) {
   const std::string listener = config::interBrokerListenerOf(options_.config);
   const bool hasPeers = options_.config.isSet("controller.listener.names");
   auto brokerTls = server::tlsTo(options_.config, hasPeers ? listener : std::string());
-  // A controller only watches the brokers' ports, which also works without TLS.
+  KLAMM_TRY_ASSIGN(auto sasl, server::saslToControllers(options_.config, parts.log));
+  auto brokerSasl = server::saslToBrokers(options_.config, hasPeers ? listener : std::string(), parts.log);
+  // A controller only watches the brokers' ports, which also works without TLS and without a login.
   if (!brokerTls && parts.server) return klamm::fail(brokerTls.error());
+  if (!brokerSasl && parts.server) return klamm::fail(brokerSasl.error());
   KLAMM_TRY_ASSIGN(parts.node, Node::start({.config = options_.config,
                                             .disk = *parts.disk,
                                             .worker = *parts.worker,
@@ -247,6 +254,8 @@ Status Broker::run(const std::string& voters) {
                                             .tls = std::move(tls),
                                             .brokerListener = listener,
                                             .brokerTls = brokerTls.value_or(nullptr),
+                                            .sasl = std::move(sasl),
+                                            .brokerSasl = brokerSasl.value_or(nullptr),
                                             .clusterId = options_.clusterId,
                                             .caughtUp = [this] { acceptClients(); },
                                             .live = [this] { setLive(); }}));

@@ -27,12 +27,12 @@ READ_INDIRECTLY = {
 }
 NAMED_WITHOUT_EFFECT = {
     "config.providers",  # only makes the broker reject placeholders
-    "sasl.server.max.receive.size",  # no listener can use SASL
 }
 
 
 def main():
-    paths = [*SOURCES.rglob("*"), ROOT / "libclient" / "src" / "net" / "tls" / "settings.cc"]
+    client = ROOT / "libclient" / "src"
+    paths = [*SOURCES.rglob("*"), *(client / "security").rglob("*"), client / "net" / "tls" / "settings.cc"]
     code = "".join(path.read_text() for path in paths if path.suffix in (".h", ".cc") and path.name not in NOT_READERS)
     table = (SOURCES / "config" / "config.def").read_text()
     rows = ROW.findall(table)

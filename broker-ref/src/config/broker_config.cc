@@ -10,8 +10,12 @@ namespace {
 constexpr std::string_view kListenerPrefix = "listener.name.";
 constexpr std::string_view kRackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-[[nodiscard]] std::string keyFor(std::string_view listener, std::string_view key) {
-  return listener.empty() ? std::string(key) : fmt::format("{}{}.{}", kListenerPrefix, lowerCase(listener), key);
+constexpr std::string_view kMechanismPrefixes[] = {"gssapi", "oauthbearer", "plain", "scram-sha-256", "scram-sha-512"};
+
+[[nodiscard]] std::string keyFor(const ScopedKey& scoped) {
+  if (scoped.listener.empty()) return std::string(scoped.key);
+  return fmt::format("{}{}.{}{}{}", kListenerPrefix, scoped.listener, scoped.mechanism,
+                     scoped.mechanism.empty() ? "" : ".", scoped.key);
 }
 
 [[nodiscard]] Status checkEntry(const ConfigRow& row, const std::string& value) {
@@ -27,14 +31,19 @@ ScopedKey scopeOf(std::string_view key) {
   const std::size_t dot = key.find('.', kListenerPrefix.size());
   if (!key.starts_with(kListenerPrefix) || dot == std::string_view::npos || dot == kListenerPrefix.size())
     return {.key = key};
-  return {lowerCase(key.substr(kListenerPrefix.size(), dot - kListenerPrefix.size())), key.substr(dot + 1)};
+  ScopedKey scoped{lowerCase(key.substr(kListenerPrefix.size(), dot - kListenerPrefix.size())), key.substr(dot + 1)};
+  for (const std::string_view mechanism : kMechanismPrefixes) {
+    if (lowerCase(scoped.key.substr(0, mechanism.size() + 1)) != fmt::format("{}.", mechanism)) continue;
+    return {scoped.listener, scoped.key.substr(mechanism.size() + 1), std::string(mechanism)};
+  }
+  return scoped;
 }
 
 Result<BrokerConfig> BrokerConfig::make(const Entries& entries) {
   BrokerConfig config;
   for (const auto& [key, value] : entries) {
     const ScopedKey scoped = scopeOf(key);
-    config.entries_.insert_or_assign(keyFor(scoped.listener, scoped.key), value);
+    config.entries_.insert_or_assign(keyFor(scoped), value);
   }
   for (auto& [key, value] : config.entries_) {
     const ConfigRow* row = findBrokerRow(scopeOf(key).key);
@@ -64,15 +73,25 @@ bool BrokerConfig::flag(BrokerKey key) const {
 
 bool BrokerConfig::contains(std::string_view key, std::string_view value) const {
   const ScopedKey scoped = scopeOf(key);
-  const auto found = entries_.find(keyFor(scoped.listener, scoped.key));
+  const auto found = entries_.find(keyFor(scoped));
   const ConfigRow* row = findBrokerRow(scoped.key);
   return found != entries_.end() && found->second == (row == nullptr ? std::string(value) : plainValue(*row, value));
 }
 
 std::optional<std::string_view> BrokerConfig::listenerOverride(std::string_view listener, std::string_view key) const {
-  const auto found = entries_.find(keyFor(listener, key));
+  const auto found = entries_.find(keyFor({lowerCase(listener), key}));
   if (found == entries_.end()) return std::nullopt;
   return found->second;
+}
+
+std::optional<std::string> BrokerConfig::forListener(std::string_view listener, std::string_view mechanism,
+                                                     std::string_view key) const {
+  const std::string name = lowerCase(listener);
+  for (const ScopedKey& scoped : {ScopedKey{name, key, lowerCase(mechanism)}, ScopedKey{name, key}, ScopedKey{{}, key}})
+    if (const auto found = entries_.find(keyFor(scoped)); found != entries_.end()) return found->second;
+  const ConfigRow* row = findBrokerRow(key);
+  if (row == nullptr || row->defaultValue == nullptr) return std::nullopt;
+  return row->defaultValue;
 }
 
 std::vector<std::string> BrokerConfig::list(BrokerKey key) const { return splitList(text(key)); }

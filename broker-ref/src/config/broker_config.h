@@ -37,6 +37,10 @@ class BrokerConfig {
   [[nodiscard]] bool contains(std::string_view key, std::string_view value) const;
   /// Returns the value of "listener.name.<listener>.<key>", if set. It overrides `key` for this listener.
   [[nodiscard]] std::optional<std::string_view> listenerOverride(std::string_view listener, std::string_view key) const;
+  /// Returns the first of "listener.name.<listener>.<mechanism>.<key>", "listener.name.<listener>.<key>", `key` and its
+  /// default. The SASL mechanism may be empty.
+  [[nodiscard]] std::optional<std::string> forListener(std::string_view listener, std::string_view mechanism,
+                                                       std::string_view key) const;
   /// Returns the entries from the file and the command line, including unknown keys. Listener names are in lower case.
   [[nodiscard]] const std::map<std::string, std::string, std::less<>>& entries() const noexcept { return entries_; }
   void set(BrokerKey key, std::string value);
@@ -45,10 +49,11 @@ class BrokerConfig {
   std::map<std::string, std::string, std::less<>> entries_;
 };
 
-/// The parts of "listener.name.<listener>.<key>".
+/// The parts of "listener.name.<listener>.<key>" or "listener.name.<listener>.<mechanism>.<key>".
 struct ScopedKey {
   std::string listener = {};  ///< in lower case; empty if the key has no such prefix
   std::string_view key = {};
+  std::string mechanism = {};  ///< in lower case, or empty
 };
 [[nodiscard]] ScopedKey scopeOf(std::string_view key);
 

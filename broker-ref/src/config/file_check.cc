@@ -92,6 +92,25 @@ using Warnings = std::vector<std::string>;
   return invalidValue(config.text(key), key, "it must not be a controller listener");
 }
 
+/// Other nodes are usually configured alike, so they could not log in to this one.
+[[nodiscard]] Status checkPeerMechanism(const BrokerConfig& config, const std::string& listener, BrokerKey key) {
+  KLAMM_TRY_ASSIGN(const std::string protocol, protocolOf(config, listener));
+  const std::vector<std::string> enabled = mechanismsOf(config, listener);
+  if (!protocol.starts_with("SASL") || std::count(enabled.begin(), enabled.end(), config.text(key)) != 0) return {};
+  return invalidValue(config.text(key), key,
+                      fmt::format("it must be one of the sasl.enabled.mechanisms of the listener {}: {}", listener,
+                                  fmt::join(enabled, ", ")));
+}
+
+[[nodiscard]] Status checkPeerMechanisms(const BrokerConfig& config) {
+  const std::vector<std::string> controllers = controllerListenerNamesOf(config);
+  if (controllers.empty()) return {};  // no other node can join
+  if (isController(config))
+    KLAMM_TRY(checkPeerMechanism(config, controllers.front(), "sasl.mechanism.controller.protocol"));
+  if (!isBroker(config)) return {};
+  return checkPeerMechanism(config, interBrokerListenerOf(config), "sasl.mechanism.inter.broker.protocol");
+}
+
 /// A broker may advertise a controller listener that it does not have, so that all nodes can share the key.
 [[nodiscard]] Status checkAdvertisedNames(const BrokerConfig& config) {
   KLAMM_TRY_ASSIGN(const Listeners listeners, brokerListenersOf(config));
@@ -172,6 +191,7 @@ Status checkConsistency(const BrokerConfig& config, std::vector<std::string>& wa
   KLAMM_TRY(checkListeners(config));
   KLAMM_TRY(checkControllerListeners(config, warnings));
   KLAMM_TRY(checkInterBrokerListener(config));
+  KLAMM_TRY(checkPeerMechanisms(config));
   if (isBroker(config)) KLAMM_TRY(checkAdvertisedNames(config));
   if (namesOtherNodes(config)) KLAMM_TRY(warnAboutDefaults(config, warnings));
   KLAMM_TRY(checkRetention(config));

@@ -13,26 +13,42 @@
 namespace klamm::broker::config {
 namespace {
 
-/// Says for each listener that the node serves or connects to, by its name in lower case, whether it uses TLS.
-using TlsByListener = std::map<std::string, bool>;
+/// The security protocol of each listener that the node serves or connects to, by its name in lower case.
+using Protocols = std::map<std::string, std::string>;
 
-[[nodiscard]] Result<TlsByListener> tlsByListener(const BrokerConfig& config) {
+[[nodiscard]] Result<Protocols> protocolsOf(const BrokerConfig& config) {
   KLAMM_TRY_ASSIGN(const auto listeners, allListenersOf(config));
   std::vector<std::string> names = controllerListenerNamesOf(config);
   if (!names.empty()) names.resize(1);  // nodes connect only to the first
   for (const Listener& listener : listeners) names.push_back(listener.name);
-  TlsByListener tls;
+  Protocols protocols;
   for (const std::string& name : names) {
-    KLAMM_TRY_ASSIGN(tls[lowerCase(name)], usesTls(config, name));
+    KLAMM_TRY_ASSIGN(protocols[lowerCase(name)], protocolOf(config, name));
   }
-  return tls;
+  return protocols;
 }
 
-/// Returns false for an ssl.* key that no TLS listener reads.
-[[nodiscard]] bool applies(const ScopedKey& scoped, const TlsByListener& tls) {
-  return !scoped.key.starts_with("ssl.") || std::any_of(tls.begin(), tls.end(), [&](const auto& listener) {
-    return listener.second && (scoped.listener.empty() || scoped.listener == listener.first);
+[[nodiscard]] bool isSaslKey(std::string_view key) {
+  return key.starts_with("sasl.") || key == "connections.max.reauth.ms";
+}
+
+/// Returns false for a key of TLS or SASL that no listener with such a protocol reads.
+[[nodiscard]] bool applies(const ScopedKey& scoped, const Protocols& protocols) {
+  const bool isSasl = isSaslKey(scoped.key);
+  if (!isSasl && !scoped.key.starts_with("ssl.")) return true;
+  return std::any_of(protocols.begin(), protocols.end(), [&](const auto& listener) {
+    const auto& [name, protocol] = listener;
+    if (!scoped.listener.empty() && scoped.listener != name) return false;
+    if (scoped.listener.empty() && scoped.key == "ssl.client.auth") return protocol == "SSL";
+    return isSasl ? protocol.starts_with("SASL") : protocol.ends_with("SSL");
   });
+}
+
+[[nodiscard]] bool isReadInScope(const ScopedKey& scoped) {
+  if (scoped.listener.empty()) return true;
+  if (scoped.key.starts_with("sasl.mechanism.") || scoped.key == "sasl.server.max.receive.size") return false;
+  if (scoped.mechanism.empty()) return isSaslKey(scoped.key) || scoped.key.starts_with("ssl.");
+  return isSaslKey(scoped.key) && scoped.key != "sasl.enabled.mechanisms";
 }
 
 /// Returns true if a value asks for nothing beyond what the broker does anyway.
@@ -61,21 +77,21 @@ using TlsByListener = std::map<std::string, bool>;
 }
 
 [[nodiscard]] bool isIgnored(const ConfigRow& row, const ScopedKey& scoped, std::string_view value,
-                             const TlsByListener& tls) {
+                             const Protocols& protocols) {
   if (value.empty() || row.acts == Acts::NotNeeded) return false;
   if (row.acts == Acts::Rejected) return !isStandard(row, value);
-  const bool isReadPerListener = row.name.starts_with("ssl.");
-  return row.acts == Acts::NotYet || !applies(scoped, tls) || (!scoped.listener.empty() && !isReadPerListener);
+  return row.acts == Acts::NotYet || !applies(scoped, protocols) || !isReadInScope(scoped);
 }
 
 }  // namespace
 
 Status checkSecurity(const BrokerConfig& config) {
-  KLAMM_TRY_ASSIGN(const TlsByListener tls, tlsByListener(config));
+  KLAMM_TRY_ASSIGN(const Protocols protocols, protocolsOf(config));
   for (const auto& [key, value] : config.entries()) {
     const ScopedKey scoped = scopeOf(key);
     const ConfigRow* row = findBrokerRow(scoped.key);
-    if (row == nullptr || row->acts != Acts::Rejected || isStandard(*row, value) || !applies(scoped, tls)) continue;
+    if (row == nullptr || row->acts != Acts::Rejected || isStandard(*row, value) || !applies(scoped, protocols))
+      continue;
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("{}={} is not supported yet, and would not protect the cluster. To run without this "
                             "protection, remove the setting",
@@ -85,21 +101,22 @@ Status checkSecurity(const BrokerConfig& config) {
 }
 
 void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& warnings) {
-  TlsByListener tls = tlsByListener(config).value_or(TlsByListener());
+  Protocols protocols = protocolsOf(config).value_or(Protocols());
   const std::string brokerListener = interBrokerListenerOf(config);  // a controller connects to it to watch brokers
-  if (const auto uses = usesTls(config, brokerListener)) tls.try_emplace(lowerCase(brokerListener), *uses);
+  if (const auto protocol = protocolOf(config, brokerListener))
+    protocols.try_emplace(lowerCase(brokerListener), *protocol);
   std::vector<std::string_view> ignored;
   for (const auto& [key, value] : config.entries()) {
     const ScopedKey scoped = scopeOf(key);
     const ConfigRow* row = findBrokerRow(scoped.key);
-    if (!scoped.listener.empty() && !tls.contains(scoped.listener)) {
+    if (!scoped.listener.empty() && !protocols.contains(scoped.listener)) {
       warnings.push_back(fmt::format("configuration key {} is ignored: no listener has the name {} (see listeners)",
                                      key, scoped.listener));
     } else if (row == nullptr && !isFreeForm(key)) {
       const std::string_view nearest = nearestName(brokerRows(), key);
       warnings.push_back(fmt::format("unknown configuration key {} is ignored{}", key,
                                      nearest.empty() ? std::string() : fmt::format("; did you mean {}?", nearest)));
-    } else if (row == nullptr || isIgnored(*row, scoped, value, tls)) {
+    } else if (row == nullptr || isIgnored(*row, scoped, value, protocols)) {
       ignored.push_back(key);
     } else if (isForControllers(key) && !isController(config)) {
       warnings.push_back(fmt::format("{} has no effect without the controller role: set it on the controllers", key));
@@ -115,7 +132,7 @@ bool isUnsupportedProtection(std::string_view key) {
 
 bool isSecurityKey(std::string_view key) {
   key = scopeOf(key).key;
-  return isUnsupportedProtection(key) || key.starts_with("ssl.") || key.starts_with("sasl.") ||
+  return isUnsupportedProtection(key) || key.starts_with("ssl.") || isSaslKey(key) ||
          key.find(".sasl.") != std::string_view::npos || key == "listeners" || key == "listener.security.protocol.map";
 }
 

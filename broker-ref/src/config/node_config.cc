@@ -205,13 +205,8 @@ Result<std::string> protocolOf(const BrokerConfig& config, const std::string& li
                   listener));
 }
 
-Result<bool> usesTls(const BrokerConfig& config, const std::string& listener) {
-  KLAMM_TRY_ASSIGN(const std::string protocol, protocolOf(config, listener));
-  if (!protocol.starts_with("SASL")) return protocol == "SSL";
-  return fail(ErrorCode::InvalidConfig,
-              fmt::format("listener {} uses SASL, which this broker does not support: map it to PLAINTEXT or SSL in "
-                          "listener.security.protocol.map",
-                          listener));
+std::vector<std::string> mechanismsOf(const BrokerConfig& config, const std::string& listener) {
+  return splitDistinct(config.forListener(listener, {}, "sasl.enabled.mechanisms").value_or(""));
 }
 
 Result<std::map<std::string, std::uint64_t>> connectionOverridesOf(const BrokerConfig& config) {

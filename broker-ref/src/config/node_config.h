@@ -57,8 +57,8 @@ struct Voter {
 [[nodiscard]] std::string interBrokerListenerOf(const BrokerConfig& config);
 /// Returns PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. Fails if the protocol map is malformed or lacks the listener.
 [[nodiscard]] Result<std::string> protocolOf(const BrokerConfig& config, const std::string& listener);
-/// Returns true for SSL and false for PLAINTEXT. Fails for the protocols that the broker does not support.
-[[nodiscard]] Result<bool> usesTls(const BrokerConfig& config, const std::string& listener);
+/// Returns the listener's sasl.enabled.mechanisms.
+[[nodiscard]] std::vector<std::string> mechanismsOf(const BrokerConfig& config, const std::string& listener);
 /// Returns max.connections.per.ip.overrides.
 [[nodiscard]] Result<std::map<std::string, std::uint64_t>> connectionOverridesOf(const BrokerConfig& config);
 

@@ -1,5 +1,5 @@
 // SaslHandshake: v0-1
-// * No listener supports SASL yet, so this returns IllegalSaslState (34), as Kafka does on a non-SASL listener
+// * SaslServerAuthenticator handles logins. Any handshake that gets here is out of place: IllegalSaslState (34)
 
 #include "protocol/17_sasl_handshake.h"
 

@@ -1,5 +1,5 @@
 // SaslAuthenticate: v0-2
-// * No listener supports SASL yet, so this returns IllegalSaslState (34), as Kafka does on a non-SASL listener
+// * SaslServerAuthenticator handles logins. Any request that gets here is out of place: IllegalSaslState (34)
 
 #include "protocol/36_sasl_authenticate.h"
 

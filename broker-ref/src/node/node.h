@@ -19,6 +19,10 @@
 #include "raft/quorum_messages.h"
 #include "work/executor.h"
 
+namespace klamm::security {
+struct SaslSettings;
+}
+
 namespace klamm::broker {
 
 struct NodeParts;
@@ -62,6 +66,8 @@ class Node {
     std::shared_ptr<const net::TlsContext> tls = {};  ///< for connections to other nodes; null means plaintext
     std::string brokerListener = "PLAINTEXT";         ///< the listener used to reach other brokers
     std::shared_ptr<const net::TlsContext> brokerTls = {};
+    std::shared_ptr<const security::SaslSettings> sasl = {};  ///< for logins to controllers, if they need one
+    std::shared_ptr<const security::SaslSettings> brokerSasl = {};
     /// Used to format empty directories. If it is empty, only a standalone node formats them, with a new id.
     std::string clusterId = {};
     /// Called once, on the loop, when a member of a cluster has read the metadata. It must accept clients from then on.

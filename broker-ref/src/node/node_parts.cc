@@ -92,7 +92,7 @@ Status NodeParts::openQuorum() {
   if (!quorum.isController || !quorum.ownListeners.empty()) {
     channel = std::make_unique<ControllerChannel>(ControllerChannel::Options{
         .peers = {options.transport, &options.random, nodeId, identity.clusterId, options.tls, quorum.requestTimeout,
-                  quorum.bootstrapServers},
+                  quorum.bootstrapServers, options.sasl},
         .requestTimeout = quorum.requestTimeout,
         .listener = quorum.listener,
         .ownListeners = quorum.ownListeners,
@@ -209,8 +209,12 @@ void NodeParts::wire() {
   fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slices,
                                            options.random);
   if (channel) {
-    brokerPeers = std::make_unique<PeerClient>(
-        PeerClient::Options{options.transport, &options.random, nodeId, identity.clusterId, options.brokerTls});
+    brokerPeers = std::make_unique<PeerClient>(PeerClient::Options{.transport = options.transport,
+                                                                   .random = &options.random,
+                                                                   .nodeId = nodeId,
+                                                                   .clusterId = identity.clusterId,
+                                                                   .tls = options.brokerTls,
+                                                                   .sasl = options.brokerSasl});
   }
   transactions = std::make_unique<TransactionServices>(TransactionServices::Options{
       contextPointer, nodeId, options.config, *replicas, options.loop, options.random, options.log, brokerPeers.get()});

@@ -16,6 +16,7 @@ namespace {
   settings.reconnectBackoff = settings.reconnectBackoffMax = Millis(20);
   settings.rebootstrap = false;
   settings.tls = options.tls;
+  settings.sasl = options.sasl;
   settings.bootstrap = options.bootstrapServers;
   return settings;
 }

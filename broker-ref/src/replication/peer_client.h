@@ -37,6 +37,7 @@ class PeerClient {
     std::shared_ptr<const net::TlsContext> tls = {};
     Duration connectTimeout = std::chrono::seconds(2);
     std::vector<net::Endpoint> bootstrapServers = {};  ///< nodes -1, -2, ...
+    std::shared_ptr<const security::SaslSettings> sasl = {};
   };
   using AddressOf = std::function<std::optional<net::Endpoint>(std::int32_t broker)>;
 

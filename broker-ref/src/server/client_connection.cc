@@ -23,6 +23,8 @@ constexpr std::size_t kMaxApiVersionsBytes = std::size_t{64} * 1024;
 constexpr std::size_t kMaxOverlapping = 16;
 /// Time for a connection beyond the limits to send its first request.
 constexpr auto kTimeToIdentify = std::chrono::seconds(2);
+/// Time for a client to read why its login failed.
+constexpr auto kTimeToRefuse = std::chrono::seconds(1);
 
 [[nodiscard]] bool isProduce(const Buffer& frame) {
   return frame.size() >= 2 &&
@@ -115,14 +117,16 @@ class ClientConnection::Target final : public FrameTarget {
   bool hasAdmitted_ = false;
 };
 
-ClientConnection::ClientConnection(Server& server, std::string listener, SecurityProtocol protocol,
+ClientConnection::ClientConnection(Server& server, const ListenerConfig& listener,
                                    const std::shared_ptr<net::Connection>& connection)
     : server_(&server),
       connection_(connection),
-      listener_(std::move(listener)),
+      listener_(listener.name),
       ip_(connection->remote().host),
-      protocol_(protocol),
-      opened_(server.transport_.loop().now()) {}
+      protocol_(listener.protocol),
+      opened_(server.transport_.loop().now()) {
+  if (authenticates(protocol_)) sasl_.emplace(listener.mechanisms);
+}
 
 void ClientConnection::onFrame(net::Connection& connection, Buffer frame) {
   if (server_ == nullptr) return;
@@ -180,13 +184,47 @@ void ClientConnection::onPeerEnded(net::Connection& connection) {
 }
 
 void ClientConnection::serveFrame(net::Connection& connection, const Buffer& frame) {
+  if (std::exchange(awaitsBroker_, false)) {
+    const auto first = protocol::parseRequest(frame);
+    if (!first || !server_->admitPeer(*this, first->header.clientId.value_or(""))) return closeAsExcess();
+  }
+  if (stage_ == Stage::Negotiating) enter(connection, sasl_ ? Stage::Authenticating : Stage::Ready);
+  if (sasl_ && authenticate(connection, frame)) return;
   auto request = protocol::parseRequest(frame);
   if (!request) return connection.close(request.error());
-  if (awaitsBroker_) {
-    if (!server_->admitPeer(*this, request->header.clientId.value_or(""))) return closeAsExcess();
-    awaitsBroker_ = false;
-  }
   serveRequest(connection, *std::move(request));
+}
+
+void ClientConnection::enter(net::Connection& connection, Stage stage) {
+  if (stage == stage_) return;
+  if (stage_ == Stage::Ready) stageBegan_ = received_;
+  kStages.move(stage_, stage);
+  connection.setMaxFrame(limitsOf(stage_, protocol_, server_->options_.limits).maxFrame);
+}
+
+bool ClientConnection::authenticate(net::Connection& connection, const Buffer& frame) {
+  auto verdict = sasl_->onFrame(frame, received_, server_->transport_.loop().clock());
+  if (!verdict.isHandled) return false;
+  if (verdict.failure) {
+    refuseLater(std::move(verdict.response), std::move(verdict.failure));
+    return true;
+  }
+  enter(connection, sasl_->isLoggedIn() ? Stage::Ready : Stage::Authenticating);
+  if (!verdict.response.empty()) (void)connection.send(std::move(verdict.response));
+  requestDone();
+  return true;
+}
+
+/// The delay slows down guessing. The request stays pending, so nothing more is read.
+void ClientConnection::refuseLater(Parts response, Error failure) {
+  net::Loop& loop = server_->transport_.loop();
+  const auto refusal = std::make_shared<std::pair<Parts, Error>>(std::move(response), std::move(failure));
+  loop.schedule(loop.now() + server_->options_.limits.failureDelay, [weak = connection_, refusal, &loop] {
+    const auto connection = weak.lock();
+    if (connection == nullptr) return;
+    if (!refusal->first.empty()) (void)connection->send(std::move(refusal->first));
+    connection->closeWhenSent(std::move(refusal->second), loop.now() + kTimeToRefuse);
+  });
 }
 
 void ClientConnection::serveRequest(net::Connection& connection, protocol::RequestFrame request) {
@@ -199,11 +237,6 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
     if (request.api->key == protocol::ApiKey::ApiVersions) return rejectApiVersions(connection, request);
     return connection.close(Error(ErrorCode::UnsupportedVersion, fmt::format("{} request with unsupported version {}",
                                                                              request.api->name, request.version())));
-  }
-  const Stage next = stageAfterRequest(stage_, protocol_);
-  if (next != stage_) {
-    kStages.move(stage_, next);
-    connection.setMaxFrame(limitsOf(stage_, protocol_, server_->options_.limits).maxFrame);
   }
   if (request.api->key == protocol::ApiKey::ApiVersions) noteSoftware(request);
   auto target = std::make_shared<Target>(shared_from_this(), server_->transport_.loop(), server_->options_.requests,
@@ -236,7 +269,10 @@ RequestContext ClientConnection::contextOf(const net::Connection& connection,
                                            const protocol::RequestFrame& request) const {
   RequestContext context;
   context.listener = listener_;
-  if (!connection.peerSubject().empty()) context.principal.name = connection.peerSubject();
+  if (sasl_)
+    context.principal.name = sasl_->user().value_or(context.principal.name);
+  else if (!connection.peerSubject().empty())
+    context.principal.name = connection.peerSubject();
   context.remote = connection.remote();
   context.local = connection.local();
   context.clientId = request.header.clientId.value_or("");
@@ -283,6 +319,7 @@ void ClientConnection::onClosed(net::Connection&, const Error& reason) {
   if (!quiet) server_->log_.warn("closed connection from {} on listener {}: {}", ip_, listener_, reason.message());
   Server* server = server_;
   server_ = nullptr;
+  sasl_.reset();  // the server owns its mechanisms
   server->forget(*this, ip_);
   if (auto ended = std::exchange(clientEnded_, {})) ended();
 }
@@ -296,13 +333,15 @@ void ClientConnection::checkIdle(TimePoint now) {
   const ConnectionLimits& limits = server_->options_.limits;
   if (now - connection->lastActive() >= limits.idle)
     return connection->close(Error(ErrorCode::RequestTimedOut, "idle for longer than connections.max.idle.ms"));
-  if (stage_ != Stage::Ready && now - opened_ >= limitsOf(stage_, protocol_, limits).deadline) {
-    connection->close(Error(ErrorCode::RequestTimedOut, "timed out waiting for a request"));
+  if (stage_ != Stage::Ready && now - stageBegan_ >= limitsOf(stage_, protocol_, limits).deadline) {
+    connection->close(
+        Error(ErrorCode::RequestTimedOut, sasl_ ? "the login took too long" : "timed out waiting for a request"));
   }
 }
 
 void ClientConnection::shutDown(TimePoint deadline) {
   server_ = nullptr;
+  sasl_.reset();
   sendQueued();
   if (const auto connection = connection_.lock())
     connection->closeWhenSent(Error(ErrorCode::Cancelled, "the broker is shutting down"), deadline);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "authentication/sasl_server_authenticator.h"
 #include "net/transport.h"
 #include "protocol/frame.h"
 #include "server/handler_table.h"
@@ -16,6 +17,7 @@
 namespace klamm::broker::server {
 
 class Server;
+struct ListenerConfig;
 
 /// Reads a frame, serves it, sends the response and then reads the next. Bad input closes only this connection.
 ///
@@ -23,14 +25,15 @@ class Server;
 ///                                |
 ///                               yes --> handler --> a response now, or later from its ResponseTarget --> next frame
 ///
+/// On a SASL listener, the authenticator sees each frame first.
+///
 /// Only Produce requests overlap: while one waits for the followers, the next ones are appended, so that a single fetch
 /// carries them all. Responses keep their order, and any other request waits until all are sent.
 ///
 /// Threading: the loop. Any thread may respond through a ResponseTarget.
 class ClientConnection final : public net::ConnectionHandler, public std::enable_shared_from_this<ClientConnection> {
  public:
-  ClientConnection(Server& server, std::string listener, SecurityProtocol protocol,
-                   const std::shared_ptr<net::Connection>& connection);
+  ClientConnection(Server& server, const ListenerConfig& listener, const std::shared_ptr<net::Connection>& connection);
 
   void onFrame(net::Connection& connection, Buffer frame) override;
   void onDrained(net::Connection& connection) override;
@@ -54,6 +57,10 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   friend class Target;
 
   void serveFrame(net::Connection& connection, const Buffer& frame);
+  /// Returns true if the frame was part of a login, or was refused for the lack of one.
+  [[nodiscard]] bool authenticate(net::Connection& connection, const Buffer& frame);
+  void refuseLater(Parts response, Error failure);
+  void enter(net::Connection& connection, Stage stage);
   void serveRequest(net::Connection& connection, protocol::RequestFrame request);
   void rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request);
   void noteSoftware(const protocol::RequestFrame& request);
@@ -74,6 +81,8 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   SecurityProtocol protocol_;
   Stage stage_ = Stage::Negotiating;
   TimePoint opened_;
+  TimePoint stageBegan_ = opened_;
+  std::optional<authentication::SaslServerAuthenticator> sasl_;
   std::string excess_;  ///< the limit that this connection exceeds, if any
   bool awaitsBroker_ = false;
   std::string softwareName_;

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/text.h"
 #include "config/node_config.h"
 
 namespace klamm::broker::server {
@@ -15,14 +16,41 @@ namespace {
   return {host};
 }
 
+[[nodiscard]] SecurityProtocol protocolNamed(std::string_view name) {
+  if (name.starts_with("SASL")) return name == "SASL_SSL" ? SecurityProtocol::SaslSsl : SecurityProtocol::SaslPlaintext;
+  return name == "SSL" ? SecurityProtocol::Ssl : SecurityProtocol::Plaintext;
+}
+
+/// The protocol map of a controller need not know the brokers' listener.
+[[nodiscard]] std::string protocolOrNone(const config::BrokerConfig& config, const std::string& listener) {
+  return config::protocolOf(config, listener).value_or("");
+}
+
+[[nodiscard]] tl::unexpected<Error> mechanismError(std::string_view listener, std::string_view mechanism,
+                                                   const Error& error) {
+  return fail(ErrorCode::InvalidConfig,
+              fmt::format("listener {}, SASL mechanism {}: {}", listener, mechanism, error.context()));
+}
+
+[[nodiscard]] Result<std::shared_ptr<const security::SaslSettings>> saslTo(const config::BrokerConfig& config,
+                                                                           const std::string& listener,
+                                                                           config::BrokerKey key, const Log& log) {
+  if (!protocolOrNone(config, listener).starts_with("SASL")) return nullptr;
+  const std::string mechanism(config.text(key));
+  const auto value = [&](std::string_view name) { return config.forListener(listener, mechanism, name); };
+  auto made = security::saslSettings({mechanism, value, {}, log});
+  if (made) return made;
+  return mechanismError(listener, fmt::format("{} ({})", mechanism, key.row().name), made.error());
+}
+
 [[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsOf(const config::BrokerConfig& config,
                                                                    const std::string& listener, net::TlsRole role) {
+  const bool usesSasl = protocolOrNone(config, listener).starts_with("SASL");
   const auto value = [&](std::string_view key) -> std::optional<std::string> {
-    if (const auto own = config.listenerOverride(listener, key)) return std::string(*own);
-    if (const auto given = config.entries().find(key); given != config.entries().end()) return given->second;
-    const config::ConfigRow* row = config::findBrokerRow(key);
-    if (row == nullptr || row->defaultValue == nullptr) return std::nullopt;
-    return std::string(row->defaultValue);
+    // KIP-684: a SASL listener asks for certificates only if its own key says so.
+    if (usesSasl && key == "ssl.client.auth")
+      return std::string(config.listenerOverride(listener, key).value_or("none"));
+    return config.forListener(listener, {}, key);
   };
   auto made = net::makeTlsContext(value, role, ErrorCode::InvalidConfig);
   if (!made) return fail(ErrorCode::InvalidConfig, fmt::format("listener {}: {}", listener, made.error().context()));
@@ -35,9 +63,9 @@ namespace {
   for (const config::Listener& listener : listeners) {
     ListenerConfig one{.name = listener.name, .hosts = hostsToBind(listener.bound.host), .port = listener.bound.port};
     if (listener.advertised) one.advertised = net::Endpoint{listener.advertised->host, listener.advertised->port};
-    KLAMM_TRY_ASSIGN(const bool isTls, config::usesTls(config, listener.name));
-    if (isTls) {
-      one.protocol = SecurityProtocol::Ssl;
+    KLAMM_TRY_ASSIGN(const std::string protocol, config::protocolOf(config, listener.name));
+    one.protocol = protocolNamed(protocol);
+    if (protocol.ends_with("SSL")) {
       KLAMM_TRY_ASSIGN(one.tls, tlsOf(config, listener.name, net::TlsRole::Server));
     }
     prepared.push_back(std::move(one));
@@ -64,9 +92,36 @@ Result<std::shared_ptr<const net::TlsContext>> tlsToControllers(const config::Br
 }
 
 Result<std::shared_ptr<const net::TlsContext>> tlsTo(const config::BrokerConfig& config, const std::string& listener) {
-  // The protocol map of a controller need not know the brokers' listener.
-  if (config::protocolOf(config, listener).value_or("") != "SSL") return nullptr;
+  if (!protocolOrNone(config, listener).ends_with("SSL")) return nullptr;
   return tlsOf(config, listener, net::TlsRole::Client);
+}
+
+Status enableMechanisms(ListenerConfig& listener, const config::BrokerConfig& config,
+                        authentication::MechanismInputs services) {
+  if (!authenticates(listener.protocol)) return {};
+  for (const std::string& name : config::mechanismsOf(config, listener.name)) {
+    services.mechanism = name;
+    services.lookUp = [&](std::string_view key) { return config.forListener(listener.name, name, key); };
+    auto made = authentication::makeMechanism(services);
+    if (!made) return mechanismError(listener.name, name + " (sasl.enabled.mechanisms)", made.error());
+    const auto maxSession = parseDecimal<std::int64_t>(services.lookUp("connections.max.reauth.ms").value_or(""));
+    listener.mechanisms.push_back({name, *std::move(made), Millis(maxSession.value_or(0))});
+  }
+  if (!listener.mechanisms.empty()) return {};
+  return fail(ErrorCode::InvalidConfig,
+              fmt::format("listener {} uses SASL, but sasl.enabled.mechanisms is empty", listener.name));
+}
+
+Result<std::shared_ptr<const security::SaslSettings>> saslToControllers(const config::BrokerConfig& config,
+                                                                        const Log& log) {
+  const auto names = config::controllerListenerNamesOf(config);
+  if (names.empty()) return nullptr;
+  return saslTo(config, names.front(), "sasl.mechanism.controller.protocol", log);
+}
+
+Result<std::shared_ptr<const security::SaslSettings>> saslToBrokers(const config::BrokerConfig& config,
+                                                                    const std::string& listener, const Log& log) {
+  return saslTo(config, listener, "sasl.mechanism.inter.broker.protocol", log);
 }
 
 }  // namespace klamm::broker::server

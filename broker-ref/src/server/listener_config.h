@@ -1,5 +1,5 @@
 #pragma once
-// Turns the configured listeners into addresses to bind and TLS contexts.
+// Turns the configured listeners into addresses to bind, TLS contexts and SASL mechanisms.
 
 #include <cstdint>
 #include <memory>
@@ -7,10 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "authentication/mechanisms.h"
+#include "authentication/sasl_server_authenticator.h"
 #include "base/result.h"
 #include "config/broker_config.h"
 #include "net/tls/context.h"
 #include "net/transport.h"
+#include "security/sasl_settings.h"
 #include "server/stage.h"
 
 namespace klamm::broker::server {
@@ -23,11 +26,12 @@ struct ListenerConfig {
   std::uint16_t port = 0;
   std::optional<net::Endpoint> advertised = {};     ///< without a host: the one that the client connected to
   std::shared_ptr<const net::TlsContext> tls = {};  ///< for SSL: certificate, key and client authentication
+  std::vector<authentication::EnabledMechanism> mechanisms = {};  ///< for SASL; see enableMechanisms()
 };
 
 /// Returns the listeners for clients and brokers: those not in controller.listener.names. An empty host binds all
 /// addresses. "localhost", or no `listeners` setting, binds 127.0.0.1 and ::1. "listener.name.<lowercase name>.ssl.*"
-/// overrides "ssl.*". Fails if a listener is malformed or unmapped, uses SASL or has an unreadable key store.
+/// overrides "ssl.*". Fails if a listener is malformed or unmapped, or has an unreadable key store.
 [[nodiscard]] Result<std::vector<ListenerConfig>> listenersOf(const config::BrokerConfig& config);
 /// Returns the listeners in controller.listener.names, if any.
 [[nodiscard]] Result<std::vector<ListenerConfig>> controllerListenersOf(const config::BrokerConfig& config);
@@ -36,5 +40,16 @@ struct ListenerConfig {
 /// Returns the TLS context for connecting to this listener on other nodes, or null for plaintext.
 [[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsTo(const config::BrokerConfig& config,
                                                                    const std::string& listener);
+
+/// Creates the mechanisms of a SASL listener. `services` provides everything but their names and settings.
+[[nodiscard]] Status enableMechanisms(ListenerConfig& listener, const config::BrokerConfig& config,
+                                      authentication::MechanismInputs services);
+/// Returns the credentials for connecting to controllers, or null if their first listener does not use SASL.
+[[nodiscard]] Result<std::shared_ptr<const security::SaslSettings>> saslToControllers(
+    const config::BrokerConfig& config, const Log& log);
+/// Returns the credentials for connecting to this listener on other brokers, or null if it does not use SASL.
+[[nodiscard]] Result<std::shared_ptr<const security::SaslSettings>> saslToBrokers(const config::BrokerConfig& config,
+                                                                                  const std::string& listener,
+                                                                                  const Log& log);
 
 }  // namespace klamm::broker::server

@@ -142,7 +142,7 @@ std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig&
     log_.warn("rejected connection from {} on listener {}: {}", ip, listener.name, excess);
     return nullptr;
   }
-  auto client = std::make_shared<ClientConnection>(*this, listener.name, listener.protocol, connection);
+  auto client = std::make_shared<ClientConnection>(*this, listener, connection);
   client->number = ++accepted_;
   connections_.emplace(client->number, client);
   if (!excess.empty()) awaitIdentity(*client, std::move(excess));

@@ -10,6 +10,7 @@ ConnectionLimits ConnectionLimits::from(const config::BrokerConfig& config) {
   limits.maxFrameUnauthenticated = static_cast<std::size_t>(config.number("sasl.server.max.receive.size"));
   const Millis idle(config.number("connections.max.idle.ms"));
   limits.idle = withinLimit(idle < Millis(0) ? Millis::max() : idle);
+  limits.failureDelay = Millis(config.number("connection.failed.authentication.delay.ms"));
   return limits;
 }
 

@@ -19,13 +19,14 @@ enum class SecurityProtocol : std::int16_t { Plaintext = 0, Ssl = 1, SaslPlainte
 ///     Negotiating    -> Ready            the first request on a plain or TLS listener
 ///     Negotiating    -> Authenticating   the first request on a SASL listener
 ///     Authenticating -> Ready            the client has authenticated
+///     Ready          -> Authenticating   the client renews its session
 enum class Stage : std::uint8_t { Negotiating, Authenticating, Ready };
 inline constexpr StateTable<Stage, 3> kStages = {
     "ClientConnection",
     {
         {Stage::Negotiating, "Negotiating", {Stage::Authenticating, Stage::Ready}},
         {Stage::Authenticating, "Authenticating", {Stage::Ready}},
-        {Stage::Ready, "Ready", {}},
+        {Stage::Ready, "Ready", {Stage::Authenticating}},
     },
 };
 
@@ -41,6 +42,7 @@ struct ConnectionLimits {
   std::size_t maxFrameUnauthenticated = 512 * 1024;  ///< sasl.server.max.receive.size
   Duration idle = std::chrono::minutes(10);          ///< connections.max.idle.ms
   Duration authentication = std::chrono::seconds(30);
+  Duration failureDelay = Millis(100);  ///< connection.failed.authentication.delay.ms
 
   [[nodiscard]] static ConnectionLimits from(const config::BrokerConfig& config);
 };
@@ -55,12 +57,6 @@ struct ConnectionLimits {
   if (stage == Stage::Ready) return {limits.maxFrame, Duration::max()};
   if (!authenticates(protocol)) return {limits.maxFrame, limits.idle};
   return {limits.maxFrameUnauthenticated, limits.authentication};
-}
-
-/// Returns the connection's stage after a request.
-[[nodiscard]] constexpr Stage stageAfterRequest(Stage stage, SecurityProtocol protocol) noexcept {
-  if (stage == Stage::Negotiating) return authenticates(protocol) ? Stage::Authenticating : Stage::Ready;
-  return stage;
 }
 
 }  // namespace klamm::broker::server

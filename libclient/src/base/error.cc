@@ -61,6 +61,8 @@ bool Error::fatal() const noexcept {
     case ErrorCode::FencedInstanceId:
     case ErrorCode::UnsupportedVersion:
     case ErrorCode::SaslAuthenticationFailed:
+    case ErrorCode::UnsupportedSaslMechanism:
+    case ErrorCode::IllegalSaslState:
     case ErrorCode::TlsFailed:
     case ErrorCode::BootstrapResolutionFailed:
     case ErrorCode::Closed:

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "client/cause.h"
+#include "client/reaction.h"
 #include "protocol/field_versions.h"
 #include "protocol/frame.h"
 
@@ -25,6 +26,12 @@ constexpr Millis kSlow{900};
 constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator"};
 
 Error noResponse() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
+
+Error withLoginAdvice(const Error& reason, const ClientSettings& settings) {
+  return {reason.code(),
+          fmt::format("{} at the first request; if the broker requires a login, set security.protocol={}",
+                      causeOf(reason), settings.tls ? "SASL_SSL" : "SASL_PLAINTEXT")};
+}
 
 ConnectionState::Timing timingOf(const ClientSettings& settings) {
   return {{settings.reconnectBackoff, settings.reconnectBackoffMax},
@@ -81,6 +88,9 @@ void BrokerConnection::submit(Submission submission) {
       endings.push_back({std::move(submission.call),
                          Error(ErrorCode::NetworkException, "too many requests are waiting for one broker")});
     } else {
+      // Without the pending login, the call would be in flight, and its timeout would restart after a held request.
+      if (now >= logInAgainAt_)
+        submission.timeoutAt = std::max(now, inFlight_.heldUntil()) + submission.call->options().timeout;
       waiting_.push_back(std::move(submission));
       try {
         wakeByLocked(nextWakeLocked());
@@ -128,7 +138,8 @@ bool BrokerConnection::failing() const {
 // ---- Sending -------------------------------------------------------------------------------------------------------
 
 bool BrokerConnection::canSendLocked(TimePoint now) const {
-  return state_.isReady() && inFlight_.size() < owner_.settings().maxInFlight && throttledUntil_ <= now;
+  return state_.isReady() && inFlight_.size() < owner_.settings().maxInFlight && throttledUntil_ <= now &&
+         now < logInAgainAt_;
 }
 
 /// Runs under the lock so that the in-flight order matches the wire order.
@@ -192,6 +203,7 @@ void BrokerConnection::drive() {
   Endings endings;
   bool connectNow = false;
   bool late = false;
+  bool logInNow = false;
   {
     MutexLock lock(mutex_);
     if (closed_) return;
@@ -203,9 +215,11 @@ void BrokerConnection::drive() {
     if (!late) {
       flushLocked(now, endings);
       connectNow = (wanted_ || !waiting_.empty()) && state_.mayConnect(now);
+      logInNow = mustLogInAgainLocked(now) && throttledUntil_ <= now;
     }
   }
   if (late) lost(noResponse());
+  if (logInNow) logIn();
   if (connectNow) startConnecting(endings);
   {
     MutexLock lock(mutex_);
@@ -231,7 +245,7 @@ void BrokerConnection::expireWaitingLocked(TimePoint now, Endings& endings) {
 bool BrokerConnection::closeIdleLocked(TimePoint now) {
   const Duration idle = owner_.settings().connectionsMaxIdle;
   if (idle <= Duration::zero() || !state_.isReady() || inFlight_.size() != 0 || !waiting_.empty()) return false;
-  if (now - socket_->lastActive() < idle) return false;
+  if (isLoggingIn_ || now - socket_->lastActive() < idle) return false;
   owner_.log().debug("connection to broker closed: idle");
   state_.retired();
   std::exchange(socket_, nullptr)->close(Error(ErrorCode::Cancelled, "idle"));
@@ -248,8 +262,10 @@ TimePoint BrokerConnection::nextWakeLocked() const {
   TimePoint when = std::min(inFlight_.nextExpiry(), negotiationDeadline_);
   if (!waiting_.empty()) when = std::min(when, earliestWaitingLocked());
   const Duration idle = owner_.settings().connectionsMaxIdle;
+  if (isLoggingIn_) return when;
   if (state_.isReady()) {
-    if (!waiting_.empty() && inFlight_.size() < owner_.settings().maxInFlight) when = std::min(when, throttledUntil_);
+    const std::size_t limit = owner_.loop().now() < logInAgainAt_ ? owner_.settings().maxInFlight : 1;
+    if (!waiting_.empty() && inFlight_.size() < limit) when = std::min(when, throttledUntil_);
     if (idle > Duration::zero())
       when = std::min(when, std::max(socket_->lastActive() + idle, owner_.loop().now() + Millis(1)));
   } else if (state_.state() == ConnectionState::State::Disconnected && (wanted_ || !waiting_.empty())) {
@@ -268,6 +284,7 @@ void BrokerConnection::startConnecting(Endings& endings) {
   MutexLock lock(mutex_);
   if (closed_ || state_.state() != ConnectionState::State::Disconnected) return;
   wanted_ = false;
+  host_ = endpoint->host;
   net::ConnectionOptions options;
   options.socket = {settings.sendBuffer, settings.receiveBuffer, settings.loopbackCongestion};
   options.maxFrame = kMaxFrameBeforeReady;
@@ -282,11 +299,16 @@ void BrokerConnection::startConnecting(Endings& endings) {
 
 /// Warns about a slow connection attempt, because an unreachable address can take a long time to fail.
 void BrokerConnection::reportSlow(const net::Connection* attempt) {
+  bool awaitsCredential = false;
   {
     MutexLock lock(mutex_);
     if (socket_.get() != attempt || state_.isReady()) return;
+    awaitsCredential = isLoggingIn_ && inFlight_.size() == 0;
   }
-  owner_.log().warn("cannot reach {} yet: no response", address());
+  if (awaitsCredential)
+    owner_.log().warn("{}{} yet: the provider of the token or ticket has not responded", kCannotLogIn, address());
+  else
+    owner_.log().warn("cannot reach {} yet: no response", address());
 }
 
 void BrokerConnection::onOpen(net::Connection& connection) {
@@ -361,15 +383,21 @@ void BrokerConnection::onVersions(const Buffer& frame) {
     if (socket_ != socket) return;
     const TimePoint now = owner_.loop().now();
     versions_ = std::move(versions);
-    state_.ready();
-    lastFailure_ = Error();
-    negotiationDeadline_ = TimePoint::max();
     if (response->throttleTimeMs > 0) throttledUntil_ = now + Millis(response->throttleTimeMs);
-    socket->setMaxFrame(owner_.settings().maxResponse);
-    flushLocked(now, endings);
-    wakeByLocked(nextWakeLocked());
+    logInAgainAt_ = TimePoint::max();
+    if (owner_.logins() == nullptr) becomeReadyLocked(now, endings);
   }
+  if (owner_.logins() != nullptr) logIn();
   finish(std::move(endings));
+}
+
+void BrokerConnection::becomeReadyLocked(TimePoint now, Endings& endings) {
+  if (!state_.isReady()) state_.ready();
+  lastFailure_ = Error();
+  negotiationDeadline_ = TimePoint::max();
+  socket_->setMaxFrame(owner_.settings().maxResponse);
+  flushLocked(now, endings);
+  wakeByLocked(nextWakeLocked());
 }
 
 // ---- Responses and losses (loop thread) ----------------------------------------------------------------------------
@@ -379,7 +407,7 @@ void BrokerConnection::onFrame(net::Connection& connection, Buffer frame) {
   {
     MutexLock lock(mutex_);
     if (socket_.get() != &connection) return;
-    if (state_.isReady()) {
+    if (state_.isReady() || isLoggingIn_) {
       const auto id = protocol::correlationIdOf(frame);
       request = id ? inFlight_.takeMatching(*id) : Result<InFlightRequests::Request>(fail(id.error()));
       if (!request) return socket_->close(request.error());
@@ -406,6 +434,7 @@ void BrokerConnection::onFrameBegun(net::Connection& connection, BytesView front
 
 void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffer& frame) {
   const Call::Outcome outcome = request.call->decode(frame, request.version);
+  hasResponded_ = true;
   Endings endings;
   {
     MutexLock lock(mutex_);
@@ -416,7 +445,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
       socket_->close(outcome.broken);
     else
       flushLocked(now, endings);
-    if (!waiting_.empty() && throttledUntil_ > now) wakeByLocked(throttledUntil_);
+    if ((!waiting_.empty() && throttledUntil_ > now) || mustLogInAgainLocked(now)) wakeByLocked(throttledUntil_);
   }
   request.call->complete();
   finish(std::move(endings));
@@ -430,21 +459,36 @@ void BrokerConnection::onClosed(net::Connection& connection, const Error& reason
   lost(reason);
 }
 
-void BrokerConnection::lost(const Error& reason) {
+void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const {
+  if (reason.context().starts_with(kCannotLogIn))
+    owner_.log().warn("{}", reason.context());
+  else if (wasLoggingIn && reason.code() != ErrorCode::Cancelled)
+    owner_.log().warn("{}{}: {}", kCannotLogIn, address(), whyUnreachable(reason));
+  else if (wasReady)
+    owner_.log().info("broker {}: disconnected: {}", name(), reason.message());
+  else if (reason.code() != ErrorCode::Cancelled)
+    owner_.log().warn("cannot reach {}: {}", address(), whyUnreachable(reason));
+}
+
+void BrokerConnection::lost(Error reason) {
   Endings endings;
   std::vector<Submission> elsewhere;
   bool wasReady = false;
+  bool wasLoggingIn = false;
+  bool mayNeedLogin = false;
   {
     MutexLock lock(mutex_);
     if (!socket_ || closed_) return;
     wasReady = state_.isReady();
+    wasLoggingIn = isLoggingIn_;
+    // This is all that a SASL listener does to a client that does not log in.
+    mayNeedLogin = wasReady && node_ < 0 && !hasResponded_ && inFlight_.size() > 0 &&
+                   owner_.settings().sasl == nullptr && reason.code() == ErrorCode::NetworkException;
+    if (mayNeedLogin) reason = withLoginAdvice(reason, owner_.settings());
     lostLocked(reason, owner_.loop().now(), endings, elsewhere);
     lastFailure_ = wasReady ? Error() : reason;
   }
-  if (wasReady)
-    owner_.log().info("broker {}: disconnected: {}", name(), reason.message());
-  else if (reason.code() != ErrorCode::Cancelled)
-    owner_.log().warn("cannot reach {}: {}", address(), whyUnreachable(reason));
+  logLoss(reason, wasReady && !mayNeedLogin, wasLoggingIn);
   owner_.connectionLost(node_, reason);
   finish(std::move(endings));
   for (Submission& one : elsewhere) owner_.submitElsewhere(std::move(one));
@@ -458,6 +502,8 @@ void BrokerConnection::lostLocked(const Error& reason, TimePoint now, Endings& e
   socket_->close(reason);
   socket_.reset();
   state_.disconnected(now, owner_.random());
+  if (std::exchange(isLoggingIn_, false)) state_.loginFailed(now);
+  logInAgainAt_ = TimePoint::max();
   negotiationDeadline_ = TimePoint::max();
   throttledUntil_ = {};
   const bool keepsReason = reason.fatal() || reason.code() == ErrorCode::NetworkException;

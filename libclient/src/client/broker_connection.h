@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/mutex.h"
@@ -16,6 +17,11 @@
 #include "client/in_flight.h"
 #include "client/node_versions.h"
 #include "net/transport.h"
+
+namespace klamm::security {
+class LoginManager;
+class SaslClient;
+}  // namespace klamm::security
 
 namespace klamm::client {
 
@@ -39,6 +45,8 @@ class ConnectionOwner {
   [[nodiscard]] virtual net::Loop& loop() = 0;
   [[nodiscard]] virtual net::Transport& transport() = 0;
   [[nodiscard]] virtual Random& random() = 0;
+  /// Returns null if connections need no login.
+  [[nodiscard]] virtual security::LoginManager* logins() = 0;
   [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node) const = 0;
   /// Returns the cluster id that the node must confirm, or nullopt to skip the check.
   [[nodiscard]] virtual std::optional<std::string> clusterToConfirm(NodeId node) const = 0;
@@ -51,11 +59,13 @@ class ConnectionOwner {
   virtual void submitElsewhere(Submission submission) = 0;
 };
 
-/// Connects on demand, negotiates versions and sends requests within the in-flight limit and the broker's quotas.
+/// Connects on demand, negotiates versions, logs in, and sends requests within the in-flight limit and the quotas.
 /// Matches responses to requests, enforces deadlines and reconnects after a failure.
 ///
 ///     submit --ready and free--> in flight --> response --> decode, call back
 ///        \-----else--> waiting --drive()--/
+///
+/// When a session is about to end, new calls wait until those in flight have their responses and the login is renewed.
 ///
 /// drive() handles all timing. It runs on the loop whenever a deadline, backoff or throttle expires.
 ///
@@ -86,6 +96,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
     Error error;  ///< if unset, complete() with the decoded response
   };
   using Endings = std::vector<Ended>;
+  static constexpr std::string_view kCannotLogIn = "cannot log in to ";
 
   [[nodiscard]] bool canSendLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
   void sendLocked(Submission submission, Endings& endings) KLAMM_REQUIRES(mutex_);
@@ -105,9 +116,16 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
                          std::vector<Submission>& elsewhere);
   void giveUpWaiting(const Error& why, Endings& endings) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
-  void lost(const Error& reason);
+  void lost(Error reason);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
+  void becomeReadyLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] bool mustLogInAgainLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
+  void logIn() KLAMM_EXCLUDES(mutex_);
+  void authenticate(const std::weak_ptr<net::Connection>& socket, std::unique_ptr<security::SaslClient> client);
+  void sendLoginRequest(const std::shared_ptr<net::Connection>& socket, std::unique_ptr<Call> call);
+  void onLoggedIn(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime);
+  void logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const;
   void onResponse(InFlightRequests::Request request, const Buffer& frame);
   void finish(Endings endings);
   void reportSlow(const net::Connection* attempt);
@@ -130,12 +148,17 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   std::int16_t negotiationVersion_ KLAMM_GUARDED_BY(mutex_) = 0;
   TimePoint negotiationDeadline_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
   TimePoint throttledUntil_ KLAMM_GUARDED_BY(mutex_) = {};
+  bool isLoggingIn_ KLAMM_GUARDED_BY(mutex_) = false;
+  TimePoint logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
   bool wanted_ KLAMM_GUARDED_BY(mutex_) = false;  ///< connect() was called and has not succeeded yet
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::optional<Error> closed_ KLAMM_GUARDED_BY(mutex_);
   TimePoint armedFor_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();  ///< drive() will run no later than this
 
-  net::TimerId timer_ = 0;  ///< loop thread only
+  // Loop thread only.
+  net::TimerId timer_ = 0;
+  std::string host_;           ///< of the current socket
+  bool hasResponded_ = false;  ///< the broker has ever responded to more than ApiVersions
 };
 
 }  // namespace klamm::client

@@ -15,6 +15,10 @@
 #include "client/network_client.h"
 #include "net/transport.h"
 
+namespace klamm::security {
+struct SaslSettings;
+}
+
 namespace klamm::client {
 
 /// Values of Kafka's configuration keys, already parsed; defaults are Kafka's.
@@ -43,8 +47,9 @@ struct ClientSettings {
   bool allowAutoTopicCreation = true;                             ///< allow.auto.create.topics, in Metadata requests
   int sendBuffer = -1;     ///< send.buffer.bytes, if set; Linux autotuning outperforms Kafka's fixed 128 KiB default
   int receiveBuffer = -1;  ///< receive.buffer.bytes, if set
-  std::size_t maxResponse = std::size_t{1} << 30;   ///< largest response accepted
-  std::shared_ptr<const net::TlsContext> tls = {};  ///< built from ssl.* if security.protocol=SSL
+  std::size_t maxResponse = std::size_t{1} << 30;           ///< largest response accepted
+  std::shared_ptr<const net::TlsContext> tls = {};          ///< built from ssl.* for SSL and SASL_SSL
+  std::shared_ptr<const security::SaslSettings> sasl = {};  ///< built from sasl.* for SASL_PLAINTEXT and SASL_SSL
   /// See net::SocketOptions. Avoids BBR, which is the default on some systems and halves loopback throughput.
   std::string loopbackCongestion = "cubic";
 };

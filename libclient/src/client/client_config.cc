@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "base/text.h"
 #include "client/config_table.h"
 #include "net/tls/context.h"
+#include "security/sasl_settings.h"
 
 namespace klamm::client {
 namespace {
@@ -20,24 +22,24 @@ std::string_view threadKind(ClientKind client) noexcept {
   return "client";
 }
 
-/// Returns null for PLAINTEXT.
-Result<std::shared_ptr<const net::TlsContext>> tlsOf(const Config& config, ClientKind client) {
-  std::string protocol = config.get(klamm::config::securityProtocol, client);
-  for (char& c : protocol) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  }
-  if (protocol == "PLAINTEXT") return nullptr;
-  if (protocol != "SSL") {
-    return fail(ErrorCode::InvalidClientConfig,
-                fmt::format("security.protocol={}: SASL is not supported yet; use PLAINTEXT or SSL", protocol));
-  }
+Status configureSecurity(const Config& config, ClientKind client, ClientSettings& settings) {
+  const std::string protocol = lowerCase(config.get(klamm::config::securityProtocol, client));
   const auto value = [&](std::string_view key) -> std::optional<std::string> {
     if (auto set = config.find(key)) return set;
     const ConfigRow* row = findConfig(key, client);
     if (row == nullptr || row->defaultValue == nullptr) return std::nullopt;
     return std::string(row->defaultValue);
   };
-  return net::makeTlsContext(value, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
+  if (protocol.ends_with("ssl")) {
+    KLAMM_TRY_ASSIGN(settings.tls, net::makeTlsContext(value, net::TlsRole::Client, ErrorCode::InvalidClientConfig));
+  }
+  if (protocol.starts_with("sasl")) {
+    KLAMM_TRY_ASSIGN(settings.sasl, security::saslSettings({config.get(klamm::config::saslMechanism, client), value,
+                                                            config.oauthBearerTokenCallback(), logOf(config)}));
+  } else if (config.has(klamm::config::saslJaasConfig.name) || config.oauthBearerTokenCallback()) {
+    logOf(config).warn("the SASL settings are ignored: set security.protocol to SASL_SSL or SASL_PLAINTEXT to log in");
+  }
+  return {};
 }
 
 /// Source: CommonClientConfigs.postProcessReconnectBackoffConfigs and warnDisablingExponentialBackoff.
@@ -88,7 +90,7 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   settings.bootstrapResolveTimeout = config.get(key::bootstrapResolveTimeoutMs, client);
   if (config.has(key::sendBufferBytes.name)) settings.sendBuffer = config.get(key::sendBufferBytes, client);
   if (config.has(key::receiveBufferBytes.name)) settings.receiveBuffer = config.get(key::receiveBufferBytes, client);
-  KLAMM_TRY_ASSIGN(settings.tls, tlsOf(config, client));
+  KLAMM_TRY(configureSecurity(config, client, settings));
   if (client != ClientKind::Producer) settings.apiTimeout = config.get(key::defaultApiTimeoutMs, client);
   if (client == ClientKind::Admin) settings.retries = config.get(key::retries, client);
   if (client == ClientKind::Producer) settings.metadataMaxIdle = config.get(key::metadataMaxIdleMs, client);

@@ -21,7 +21,6 @@ struct ForeignKey {
   std::string_view harmless = {};  ///< the values that match Klamm's behaviour
 };
 
-constexpr std::string_view kNoSasl = "SASL is not supported yet";
 constexpr std::string_view kAskBrokers = "the client always asks each broker for its versions";
 constexpr std::string_view kSetLogger = "Config::setLogger() controls logging";
 constexpr std::string_view kBothInPem = "with ssl.keystore.type=PEM, and put the key and the certificate in one file";
@@ -68,15 +67,15 @@ constexpr ForeignKey kForeignKeys[] = {
     {"ssl.engine.location", "", "OpenSSL engines are not supported", kAll},
     {"enable.ssl.certificate.verification", "",
      "certificates are always verified, so put the broker's authority in ssl.truststore.location", kAll, "true"},
-    {"sasl.mechanisms", "sasl.mechanism", "(SASL is not supported yet)", kAll},
-    {"sasl.username", "", kNoSasl, kAll},
-    {"sasl.password", "", kNoSasl, kAll},
-    {"sasl.kerberos.principal", "", kNoSasl, kAll},
-    {"sasl.kerberos.keytab", "", kNoSasl, kAll},
+    {"sasl.mechanisms", "sasl.mechanism", "", kAll},
+    {"sasl.username", "sasl.jaas.config", "with the option username", kAll},
+    {"sasl.password", "sasl.jaas.config", "with the option password", kAll},
+    {"sasl.kerberos.principal", "sasl.jaas.config", "with the option principal", kAll},
+    {"sasl.kerberos.keytab", "sasl.jaas.config", "with the options useKeyTab and keyTab", kAll},
     {"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id", "", kAll},
     {"sasl.oauthbearer.client.secret", "sasl.oauthbearer.client.credentials.client.secret", "", kAll},
-    {"sasl.oauthbearer.config", "", kNoSasl, kAll},
-    {"sasl.oauthbearer.method", "", kNoSasl, kAll, "default"},
+    {"sasl.oauthbearer.config", "sasl.jaas.config", "with the options of OAuthBearerLoginModule", kAll},
+    {"sasl.oauthbearer.method", "", "sasl.oauthbearer.token.endpoint.url alone selects OIDC", kAll, "default, oidc"},
     // librdkafka: producer
     {"request.required.acks", "acks", "", kProducer, "-1, all"},
     {"message.timeout.ms", "delivery.timeout.ms", "", kProducer},

@@ -77,8 +77,6 @@ constexpr ClassKey kClassKeys[] = {
     {"security.providers", "", "Java's security providers are not supported"},
     {"ssl.engine.factory.class", "", "Klamm always uses OpenSSL for TLS"},
     {"sasl.login.class", "", "Java's login modules are not supported"},
-    {"sasl.login.callback.handler.class", "", "Java's callback handlers are not supported"},
-    {"sasl.client.callback.handler.class", "", "Java's callback handlers are not supported"},
 };
 
 Status checkClass(const ClassKey& key, const std::string& value) {

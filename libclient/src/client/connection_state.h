@@ -1,6 +1,7 @@
 #pragma once
 // The state machine of a broker connection.
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/backoff.h"
@@ -17,7 +18,7 @@ namespace klamm::client {
 ///     Negotiating                    -> Ready          ready()
 ///     Connecting, Negotiating, Ready -> Disconnected   disconnected() or retired()
 ///
-/// TLS is part of Connecting; SASL belongs between Negotiating and Ready. Every disconnect starts a backoff. A failure
+/// TLS is part of Connecting; the SASL login is part of Negotiating. Every disconnect starts a backoff. A failure
 /// before Ready increases both the backoff and the next setup timeout. Reaching Ready resets them.
 ///
 /// Threading: one thread at a time.
@@ -64,6 +65,11 @@ class ConnectionState {
     if (state_ != State::Ready) ++failures_;
     kStates.move(state_, State::Disconnected);
     retryAt_ = now + timing_.reconnect.after(failures_, random);
+  }
+  /// Follows disconnected(). Logins cost the broker more than connections do, so their backoff has a minimum.
+  void loginFailed(TimePoint now) noexcept {
+    constexpr ExponentialBackoff kMinimum{Millis(100), Millis(800)};
+    if (failures_ > 0) retryAt_ = std::max(retryAt_, now + kMinimum.after(failures_));
   }
   /// Records an idle close, which does not count as a failure and needs no backoff.
   void retired() noexcept { kStates.move(state_, State::Disconnected); }

@@ -56,6 +56,13 @@ TimePoint InFlightRequests::nextExpiry() const noexcept {
   return next;
 }
 
+TimePoint InFlightRequests::heldUntil() const noexcept {
+  TimePoint until = {};
+  for (const Request& one : requests_)
+    if (one.call->options().mayBeHeld) until = std::max(until, one.stalledAt);
+  return until;
+}
+
 std::vector<std::unique_ptr<Call>> InFlightRequests::abandonExpired(TimePoint now) {
   std::vector<std::unique_ptr<Call>> expired;
   for (Request& one : requests_) {

@@ -33,6 +33,8 @@ class InFlightRequests {
   [[nodiscard]] TimePoint nextExpiry() const noexcept;
   /// Returns the calls whose deadline has passed. Their requests stay in flight, and the responses are discarded.
   [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonExpired(TimePoint now);
+  /// Returns the time until which the broker may hold a request (CallOptions::mayBeHeld). It may be in the past.
+  [[nodiscard]] TimePoint heldUntil() const noexcept;
   /// Gives every request its full timeout again.
   void restartTimeouts(TimePoint now) noexcept;
   /// Removes and returns the oldest call, or null if there is none.

@@ -148,6 +148,8 @@ Stored storedAfter(ErrorCode code) noexcept {
 
 Reaction reactionTo(ApiKey api, ErrorCode code) noexcept {
   if (code == ErrorCode::None) return Accept;
+  // As in Java, accepted records wait for a login to succeed again, until delivery.timeout.ms.
+  if (api == ApiKey::Produce && isLoginFailure(code)) return RefreshMetadata;
   for (const Row& row : kReactions) {
     if (row.api == api && row.code == code) return row.reaction;
   }
@@ -160,7 +162,7 @@ Reaction reactionTo(ApiKey api, ErrorCode code) noexcept {
     if (const CodeRow* row = find(kCoordinatorCodeRows, code)) return row->reaction;
   }
   if (const CodeRow* row = find(kCommonRows, code)) return row->reaction;
-  const bool isFromBroker = static_cast<std::int16_t>(code) >= -1;
+  const bool isFromBroker = static_cast<std::int16_t>(code) >= -1 && !isLoginFailure(code);
   if (isFromBroker && retriesUnexpected(api)) return RefreshMetadata;
   return isRetriable(code) ? Retry : Fail;
 }

@@ -37,6 +37,12 @@ enum class Reaction : std::uint8_t {
   return isRetriableFailure(reactionTo(api, code));
 }
 
+/// Returns true if one side has refused a SASL login.
+[[nodiscard]] constexpr bool isLoginFailure(ErrorCode code) noexcept {
+  return code == ErrorCode::SaslAuthenticationFailed || code == ErrorCode::UnsupportedSaslMechanism ||
+         code == ErrorCode::IllegalSaslState;
+}
+
 /// Whether a batch is in the log, as far as an idempotent producer can tell from a Produce response.
 enum class Stored : std::uint8_t {
   Maybe,        ///< this attempt or an earlier one may be in the log

@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "security/login_manager.h"
+
 namespace klamm::client {
 namespace {
 
@@ -21,6 +23,8 @@ SocketNetworkClient::SocketNetworkClient(const ClientSettings& settings, net::Tr
       transport_(transport),
       random_(random),
       log_(std::move(log)),
+      logins_(settings.sasl ? std::make_unique<security::LoginManager>(settings.sasl, transport.loop(), random, log_)
+                            : nullptr),
       names_(settings.bootstrap.size(), settings.bootstrapResolveTimeout) {
   MutexLock lock(mutex_);
   addBootstrapLocked();
@@ -295,6 +299,7 @@ void SocketNetworkClient::shutDown(const Error& reason) {
       if (connection) connection->shutDown(reason);
     }
   }
+  if (logins_) logins_->shutDown();
 }
 
 }  // namespace klamm::client

@@ -51,6 +51,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] net::Loop& loop() override { return transport_.loop(); }
   [[nodiscard]] net::Transport& transport() override { return transport_; }
   [[nodiscard]] Random& random() override { return random_; }
+  [[nodiscard]] security::LoginManager* logins() override { return logins_.get(); }
   [[nodiscard]] std::optional<net::Endpoint> endpointOf(NodeId node) const override;
   [[nodiscard]] std::optional<std::string> clusterToConfirm(NodeId node) const override;
   void connectionLost(NodeId node, const Error& reason) override;
@@ -80,6 +81,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   Random& random_;
   const Log log_;
   std::function<void(NodeId)> onLost_;
+  const std::unique_ptr<security::LoginManager> logins_;
 
   mutable Mutex mutex_;
   std::map<NodeId, Broker> brokers_ KLAMM_GUARDED_BY(mutex_);

@@ -147,6 +147,10 @@ void writeTexts(Seeds& seeds) {
   seeds.write("properties", "broker",
               "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n"
               "log.dirs=/tmp/x\nlog.retention.hours=168\nunknown.key=1\n! other comment\nkey\\ with\\=signs = v\n");
+  seeds.write("sasl", "jaas", "a.b.Module required /* c */ username=\"a\\101\" password='b' // d\n useKeyTab=true;");
+  seeds.write("sasl", "plain", std::string("user\0user\0secret", 16));
+  seeds.write("sasl", "scram-client", "n,a=user,n=user,r=a,x=1\nc=biws,r=ab,p=" + std::string(43, 'A') + "=");
+  seeds.write("sasl", "scram-server", "r=ab,s=c2FsdA==,i=4096\nv=" + std::string(43, 'A') + "=");
   seeds.write("command_line", "topics",
               "--topic\norders\n--partitions=3\n--list\n--property\nkey.separator=:\n--state\n--zookeeper\nx");
   seeds.write(

@@ -7,10 +7,12 @@
 #include "broker.h"
 #include "integration/embedded/every_version_fixture.h"
 #include "protocol/01_fetch.h"
+#include "protocol/17_sasl_handshake.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
 #include "protocol/33_alter_configs.h"
+#include "protocol/36_sasl_authenticate.h"
 #include "protocol/37_create_partitions.h"
 #include "protocol/44_incremental_alter_configs.h"
 #include "protocol/52_vote.h"
@@ -34,6 +36,8 @@ namespace {
 const std::set<ApiKey> kSentApis{
     ApiKey::Fetch,
     ApiKey::ApiVersions,
+    ApiKey::SaslHandshake,
+    ApiKey::SaslAuthenticate,
     ApiKey::CreateTopics,
     ApiKey::DeleteTopics,
     ApiKey::AlterConfigs,
@@ -94,6 +98,11 @@ class ControllerVersions : public EveryVersionFixture {
   std::string directory_ = std::filesystem::temp_directory_path() / ("klamm-controller-" + std::to_string(::getpid()));
   std::unique_ptr<Broker> node_;
 };
+
+TEST_F(ControllerVersions, OfSaslIsRejectedOnAPlainListener) {
+  EXPECT_EQ(sendPlain<SaslHandshakeRequest>().errorCode, ErrorCode::IllegalSaslState);
+  EXPECT_EQ(sendPlain<SaslAuthenticateRequest>().errorCode, ErrorCode::IllegalSaslState);
+}
 
 TEST_F(ControllerVersions, QuorumApis) {
   const auto vote =

@@ -51,9 +51,10 @@ TEST(FileCheck, RejectsSecuritySettingsThatDoNotWork) {
                           "listener.name.ssl.ssl.engine.factory.class", "listener.name.ssl.principal.builder.class"})
     follow({kTls + Entries{{key, "x"}}, std::string(key) + "=x is not supported", {{key, ""}}});
   follow({{{"delegation.token.secret.key", "x"}}, "key=[hidden]", {{"delegation.token.secret.key", ""}}});
-  follow({kBrokerOnly + Entries{{"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL"}},
-          "listener CONTROLLER uses SASL",
-          {{"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"}}});
+  follow({kBrokerOnly + Entries{{"listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
+                                {"listener.name.plaintext.sasl.enabled.mechanisms", "PLAIN"}},
+          "sasl.mechanism.inter.broker.protocol: it must be one of",
+          {{"sasl.mechanism.inter.broker.protocol", "PLAIN"}}});
   follow({kBrokerOnly + kTls,  // the controller listener must not be plaintext by accident
           "add CONTROLLER:PLAINTEXT or CONTROLLER:SSL",
           {{"listener.security.protocol.map", "PLAINTEXT: PLAINTEXT, SSL : SSL, CONTROLLER:SSL"}}});

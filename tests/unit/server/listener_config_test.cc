@@ -65,7 +65,6 @@ TEST(ListenerConfig, RejectsMalformedInputWithASpecificError) {
   EXPECT_NE(rejection({{"listeners", "OTHER://:1"}}).find("no entry in listener.security.protocol.map"),
             std::string::npos);
   EXPECT_NE(rejection({{"listeners", "PLAINTEXT://:1,PLAINTEXT://:2"}}).find("appears twice"), std::string::npos);
-  EXPECT_NE(rejection({{"listeners", "SASL_SSL://:1"}}).find("uses SASL"), std::string::npos);
   EXPECT_NE(rejection({{"advertised.listeners", "PLAINTEXT://0.0.0.0:1"}}).find("nonroutable"), std::string::npos);
   EXPECT_NE(rejection({{"controller.listener.names", "PLAINTEXT"}}).find("no listener for clients"), std::string::npos);
 }

@@ -193,7 +193,7 @@ void ClassicMembership::backOff(TimePoint now) {
 void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response,
                                    TimePoint now) {
   if (!response && (client::reactionTo(ApiKey::Heartbeat, response.error().code()) == Reaction::FindCoordinator ||
-                    response.error().code() == ErrorCode::TlsFailed))
+                    isAuthenticationFailure(response.error())))
     loseCoordinator();
   if (heartbeat_.end(ticket)) {
     onHeartbeat(std::move(response), now);
@@ -448,7 +448,7 @@ void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
 void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint now) {
   const auto* heartbeat = response ? std::get_if<protocol::HeartbeatResponse>(&*response) : nullptr;
   if (heartbeat == nullptr) {
-    if (!response && response.error().code() == ErrorCode::TlsFailed) reportFailure(response.error());
+    if (!response && isAuthenticationFailure(response.error())) reportFailure(response.error());
     nextHeartbeat_ = now + settings_.retryBackoff;
     return;
   }

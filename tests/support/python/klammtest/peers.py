@@ -15,6 +15,7 @@ from .run import PEERS, ROOT
 SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
+KAFKA_PYTHON = "kafka-python==3.0.13"
 KAFKAJS = "kafkajs@2.2.4"
 # Versions of the formatters differ in their output, so Debian's would not do on both releases.
 CLANG_FORMAT = "clang-format==23.1.5"
@@ -57,6 +58,11 @@ def confluent():
 def aiokafka():
     """Returns a Python that has aiokafka."""
     return install("aiokafka", AIOKAFKA) / "python3"
+
+
+def kafka_python():
+    """Returns a Python that has kafka-python."""
+    return install("kafka-python", KAFKA_PYTHON) / "python3"
 
 
 def kafkajs():
@@ -223,6 +229,7 @@ FETCHERS = {
     "kafka": apache_kafka,
     "confluent": confluent,
     "aiokafka": aiokafka,
+    "kafkapython": kafka_python,
     "franz": franz,
     "streams": java_peers,
     "kafkajs": kafkajs,

@@ -1,0 +1,86 @@
+// The part of BrokerConnection that logs in: after the versions are known, and again before a session ends (KIP-368).
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "client/broker_connection.h"
+#include "client/cause.h"
+#include "client/reaction.h"
+#include "client/sasl_client_authenticator.h"
+#include "security/login_manager.h"
+
+namespace klamm::client {
+
+/// An idle connection waits for its next request: brokers accept a handshake even after the session has ended.
+bool BrokerConnection::mustLogInAgainLocked(TimePoint now) const {
+  return state_.isReady() && !isLoggingIn_ && now >= logInAgainAt_ && !waiting_.empty() && inFlight_.size() == 0;
+}
+
+void BrokerConnection::logIn() {
+  std::weak_ptr<net::Connection> socket;
+  {
+    MutexLock lock(mutex_);
+    if (!socket_) return;
+    socket = socket_;
+    isLoggingIn_ = true;
+    negotiationDeadline_ = owner_.loop().now() + owner_.settings().requestTimeout;
+    wakeByLocked(negotiationDeadline_);
+  }
+  auto begun = [weak = weak_from_this(), socket](Result<std::unique_ptr<security::SaslClient>> client) {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    if (!client) return self->onLoggedIn(socket.lock(), fail(client.error()));
+    self->authenticate(socket, *std::move(client));
+  };
+  owner_.logins()->begin(this, host_, std::move(begun));
+}
+
+void BrokerConnection::authenticate(const std::weak_ptr<net::Connection>& socket,
+                                    std::unique_ptr<security::SaslClient> client) {
+  const std::weak_ptr<BrokerConnection> weak = weak_from_this();
+  auto send = [weak, socket](std::unique_ptr<Call> call) {
+    if (const auto self = weak.lock()) self->sendLoginRequest(socket.lock(), std::move(call));
+  };
+  auto done = [weak, socket](const Result<Millis>& lifetime) {
+    if (const auto self = weak.lock()) self->onLoggedIn(socket.lock(), lifetime);
+  };
+  std::make_shared<SaslClientAuthenticator>(
+      SaslClientAuthenticator::Options{owner_.logins()->mechanism(), std::move(client),
+                                       owner_.settings().requestTimeout, std::move(send), std::move(done)})
+      ->start();
+}
+
+void BrokerConnection::sendLoginRequest(const std::shared_ptr<net::Connection>& socket, std::unique_ptr<Call> call) {
+  Endings endings;
+  {
+    MutexLock lock(mutex_);
+    if (!socket || socket != socket_) return;
+    sendLocked({std::move(call), negotiationDeadline_}, endings);
+  }
+  finish(std::move(endings));
+}
+
+void BrokerConnection::onLoggedIn(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime) {
+  Endings endings;
+  bool isRenewal = false;
+  {
+    MutexLock lock(mutex_);
+    if (!socket || socket != socket_) return;
+    isRenewal = state_.isReady();
+    if (lifetime) {
+      // As in Java, the next login is due after 85 to 95% of the session.
+      const TimePoint now = owner_.loop().now();
+      const auto perMille = static_cast<std::int64_t>(850 + owner_.random().below(100));
+      logInAgainAt_ = *lifetime > Millis(0) ? now + Duration(*lifetime) / 1000 * perMille : TimePoint::max();
+      isLoggingIn_ = false;
+      becomeReadyLocked(now, endings);
+    }
+  }
+  if (lifetime) return finish(std::move(endings));
+  // A new connection may succeed where a renewal fails, for example with a token for another principal.
+  const ErrorCode code = isRenewal ? ErrorCode::NetworkException : lifetime.error().code();
+  lost(Error(code, fmt::format("{}{}: {}", kCannotLogIn, address(), causeOf(lifetime.error()))));
+}
+
+}  // namespace klamm::client

@@ -1,0 +1,83 @@
+#include "client/sasl_client_authenticator.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/time_limit.h"
+#include "base/utf8.h"
+#include "client/reaction.h"
+#include "protocol/17_sasl_handshake.h"
+#include "protocol/36_sasl_authenticate.h"
+
+namespace klamm::client {
+namespace {
+
+/// No mechanism needs more than four.
+constexpr int kMaxRounds = 10;
+constexpr std::size_t kMaxQuoted = 500;
+
+/// The peer is not trusted yet, and its text ends up in logs and on terminals.
+std::string printableText(std::string_view text) {
+  std::string shown = readUtf8(text.substr(0, kMaxQuoted));
+  std::replace_if(shown.begin(), shown.end(), [](unsigned char c) { return c < ' ' || c == 0x7F; }, ' ');
+  return shown;
+}
+
+/// Any other error code stands for a broker that cannot check logins at the moment.
+ErrorCode loginErrorOf(ErrorCode code) { return isLoginFailure(code) ? code : ErrorCode::NetworkException; }
+
+Error handshakeError(const std::string& mechanism, const protocol::SaslHandshakeResponse& response) {
+  const ErrorCode code = response.errorCode;
+  if (code == ErrorCode::IllegalSaslState)
+    return {code, "the broker expects no login there: set security.protocol to PLAINTEXT or SSL, or use another port"};
+  if (code != ErrorCode::UnsupportedSaslMechanism)
+    return {loginErrorOf(code), fmt::format("the broker refused the SASL handshake: {}", errorSentence(code))};
+  return {code, fmt::format("the broker does not accept {}: set sasl.mechanism to one of {}", mechanism,
+                            printableText(fmt::format("{}", fmt::join(response.mechanisms, ", "))))};
+}
+
+}  // namespace
+
+void SaslClientAuthenticator::start() {
+  auto onResponse = [self = shared_from_this()](const Result<protocol::SaslHandshakeResponse>& response) {
+    const Options& options = self->options_;
+    if (!response) return options.done(fail(response.error()));
+    if (response->errorCode != ErrorCode::None) return options.done(fail(handshakeError(options.mechanism, *response)));
+    self->authenticate(options.client->firstMessage());
+  };
+  // After version 0, the messages would have no Kafka framing.
+  options_.send(makeCall(protocol::SaslHandshakeRequest{options_.mechanism},
+                         {.timeout = options_.timeout, .minVersion = 1}, std::move(onResponse)));
+}
+
+void SaslClientAuthenticator::authenticate(const std::string& message) {
+  if (++rounds_ > kMaxRounds)
+    return options_.done(fail(ErrorCode::SaslAuthenticationFailed, "the broker does not complete the login"));
+  auto onResponse = [self = shared_from_this()](const Result<protocol::SaslAuthenticateResponse>& response) {
+    const Options& options = self->options_;
+    if (!response) return options.done(fail(response.error()));
+    if (response->errorCode == ErrorCode::None)
+      return self->onChallenge(response->authBytes.text(), withinLimit(Millis(response->sessionLifetimeMs)));
+    std::string why = options.client->refusal();
+    if (why.empty()) why = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
+    options.done(fail(loginErrorOf(response->errorCode),
+                      fmt::format("the broker refused the {} login: {}", options.mechanism, printableText(why))));
+  };
+  options_.send(makeCall(protocol::SaslAuthenticateRequest{Buffer::copyOf(message)}, {.timeout = options_.timeout},
+                         std::move(onResponse)));
+}
+
+void SaslClientAuthenticator::onChallenge(std::string_view challenge, Millis lifetime) {
+  const auto next = options_.client->respond(challenge);
+  if (!next) {
+    return options_.done(fail(next.error().code(), fmt::format("the client refused the broker's {} response: {}",
+                                                               options_.mechanism, next.error().context())));
+  }
+  if (*next) return authenticate(**next);
+  options_.done(std::max(lifetime, Millis(0)));
+}
+
+}  // namespace klamm::client

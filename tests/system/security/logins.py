@@ -1,0 +1,113 @@
+"""Lets each client log in with a Java client's properties, and gives either broker a SASL listener."""
+import base64
+import json
+import re
+import tempfile
+import urllib.request
+
+from klammtest import peers
+from klammtest.kafka import java_tool
+from klammtest.run import PEERS, klamm, reserve_ports, run
+
+MODULES = {
+    "PLAIN": "org.apache.kafka.common.security.plain.PlainLoginModule",
+    "SCRAM": "org.apache.kafka.common.security.scram.ScramLoginModule",
+    "OAUTHBEARER": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+    "GSSAPI": "com.sun.security.auth.module.Krb5LoginModule",
+}
+
+
+def jaas(mechanism, **options):
+    words = "".join(f' {name}="{value}"' for name, value in options.items())
+    return f"{MODULES[mechanism.split('-')[0]]} required{words};"
+
+
+def properties(mechanism, **options):
+    """Returns a client's settings. `options` are those of the JAAS login module."""
+    settings = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": mechanism}
+    return settings | {"sasl.jaas.config": jaas(mechanism, **options)}
+
+
+def lines(settings):
+    return "".join(f"{key}={value}\n" for key, value in settings.items())
+
+
+def properties_file(settings):
+    """Returns a context manager for a temporary file, whose path is its `name`."""
+    file = tempfile.NamedTemporaryFile("w", suffix=".properties")
+    file.write(lines(settings))
+    file.flush()
+    return file
+
+
+def add_listeners(cluster, listeners, protocol="SASL_PLAINTEXT"):
+    """Adds listeners, given as {NAME: {key without the listener's prefix: value}}, to node 1 before it starts.
+
+    Returns {NAME: address}. PLAINTEXT and CONTROLLER stay open, for the test's own requests.
+    """
+    addresses = {name: f"localhost:{port}" for name, port in zip(listeners, reserve_ports(len(listeners)))}
+    own = ",".join([f"PLAINTEXT://{cluster.address(1)}", *(f"{name}://{at}" for name, at in addresses.items())])
+    protocols = ["PLAINTEXT:PLAINTEXT", "CONTROLLER:PLAINTEXT", *(f"{name}:{protocol}" for name in listeners)]
+    settings = {
+        "listeners": f"{own},CONTROLLER://{cluster.controller_address(1)}",
+        "advertised.listeners": own,
+        "listener.security.protocol.map": ",".join(protocols),
+    }
+    for name, keys in listeners.items():
+        settings |= {f"listener.name.{name.lower()}.{key}": value for key, value in keys.items()}
+    cluster.configure(1, lines(settings))
+    return addresses
+
+
+def fetch_token(url, client_id, secret, scope):
+    credentials = base64.b64encode(f"{client_id}:{secret}".encode()).decode()
+    body = "grant_type=client_credentials" + (f"&scope={scope}" if scope else "")
+    request = urllib.request.Request(url, body.encode(), {"Authorization": f"Basic {credentials}"})
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as response:
+        return json.load(response)["access_token"]
+
+
+def as_json(settings):
+    """Returns what the clients without Java's keys read: the JAAS options, `mechanism` and possibly `token`."""
+    login = dict(re.findall(r'(\w+)="([^"]*)"', settings.get("sasl.jaas.config", "")))
+    login["mechanism"] = settings["sasl.mechanism"]
+    if url := settings.get("sasl.oauthbearer.token.endpoint.url"):
+        prefix = "sasl.oauthbearer.client.credentials.client"
+        login["token"] = fetch_token(
+            url,
+            settings.get(f"{prefix}.id", login.get("clientId")),
+            settings.get(f"{prefix}.secret", login.get("clientSecret")),
+            settings.get("sasl.oauthbearer.scope", login.get("scope")),
+        )
+    return json.dumps(login).encode()
+
+
+def verifiable(tool):
+    def produce(address, topic, settings, count, **options):
+        with properties_file(settings) as file:
+            words = ["--bootstrap-server", address, "--topic", topic, "--command-config", file.name]
+            return tool(*words, "--max-messages", count, "--throughput", 10, **options)
+
+    return produce
+
+
+def python_peer(name, interpreter):
+    def produce(address, topic, settings, count, **options):
+        script = peers.SOURCES / "login.py"
+        return run(interpreter(), script, name, address, topic, count, data=as_json(settings), **options)
+
+    return produce
+
+
+def franz(address, topic, settings, count, **options):
+    return run(PEERS / "franz", "login", address, topic, count, data=as_json(settings), **options)
+
+
+# Each takes (address, topic, settings, count, options of run()), and sends `count` records, ten a second.
+ours = verifiable(lambda *words, **options: klamm("verifiable-producer", *words, **options))
+FOREIGN = {
+    "java": verifiable(lambda *words, **options: java_tool("kafka-verifiable-producer", *words, **options)),
+    "librdkafka": python_peer("librdkafka", peers.confluent),
+    "franz-go": franz,
+    "kafka-python": python_peer("kafka-python", peers.kafka_python),
+}
