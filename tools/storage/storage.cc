@@ -14,6 +14,7 @@
 #include "protocol/features.h"
 #include "raft/format.h"
 #include "storage/plan.h"
+#include "storage/scram_users.h"
 
 namespace klamm::tools {
 namespace {
@@ -33,17 +34,17 @@ constexpr Option kStorageOptions[] = {
     {"no-initial-controllers", Takes::Nothing, "", "format: the node joins a quorum, or its voters are static.", 'N'},
     {"initial-controllers", Takes::Value, "ID@HOST:PORT:DIRECTORY,...",
      "format: the voters of a new cluster, the same on all of them.", 'I'},
-};
-
-constexpr RetiredOption kUnsupported[] = {
-    {"add-scram", "--add-scram is not supported: Klamm's broker has no SASL yet"},
-    {"S", "--add-scram is not supported: Klamm's broker has no SASL yet"},
+    {"add-scram", Takes::Value, "MECHANISM=[name=USER,password=PASSWORD]",
+     "format: a user that the cluster starts with, for SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated. Add "
+     "iterations=N "
+     "or salt=BASE64 to choose them. With a salt, saltedpassword=BASE64 can replace the password.",
+     'S'},
 };
 
 constexpr Verb kStorageVerbs[] = {
     {"format", "Format a node's directories.",
      "config cluster-id ignore-formatted release-version feature standalone no-initial-controllers "
-     "initial-controllers"},
+     "initial-controllers add-scram"},
     {"info", "Show which cluster and node the directories belong to.", "config"},
     {"random-uuid", "Print a new id for a cluster or a directory.", ""},
     {"version-mapping", "Show the feature levels that belong to a release.", "release-version"},
@@ -58,7 +59,7 @@ constexpr Command kStorageCommand = {
     "  klamm storage format --config server.properties --cluster-id MkU3OEVBNTcwNTJENDM2Qg --standalone\n"
     "  klamm storage info --config server.properties\n",
     kStorageOptions,
-    kUnsupported,
+    {},
     false,
     kStorageVerbs};
 
@@ -86,12 +87,17 @@ void warnAboutTheBroker(const config::BrokerConfig& node) {
         config::metadataDirectoryOf(node));
 }
 
-/// Describes the initial metadata in the format of Kafka's tool.
+/// Describes the initial metadata in the format of Kafka's tool, but without the users' keys.
 std::string metadataText(const raft::InitialMetadata& metadata) {
   std::string records;
   for (const auto& [name, level] : raft::storedLevels(metadata))
     records += fmt::format("{}ApiMessageAndVersion(FeatureLevelRecord(name='{}', featureLevel={}) at version 0)",
                            records.empty() ? "" : ", ", name, level);
+  for (const auto& user : metadata.users)
+    records += fmt::format(
+        ", ApiMessageAndVersion(UserScramCredentialRecord(name='{}', mechanism={}, salt=[hidden], "
+        "storedKey=[hidden], serverKey=[hidden], iterations={}) at version 0)",
+        user.name, user.mechanism, user.iterations);
   return fmt::format(
       "Bootstrap metadata: BootstrapMetadata(records=[{}], metadataVersionLevel={}, source=format command)\n", records,
       metadata.levels.find(protocol::kMetadataVersionFeature)->second);
@@ -109,7 +115,11 @@ void format(const Arguments& arguments) {
   const std::int32_t nodeId = orThrow(config::nodeIdOf(node));
   const std::string clusterId = arguments.required("cluster-id");
   const QuorumPlan quorum = planQuorum(arguments, node, Uuid::random(systemRandom()));
-  const raft::InitialMetadata metadata{planLevels(arguments, quorum.isDynamic), quorum.voters};
+  raft::InitialMetadata metadata{planLevels(arguments, quorum.isDynamic), quorum.voters};
+  const std::int16_t level = metadata.levels.find(protocol::kMetadataVersionFeature)->second;
+  metadata.users = planUsers(arguments, level);
+  if (!metadata.users.empty() && !config::isController(node))
+    say("warning: --add-scram has no effect on a node that is not a controller");
 
   const std::vector<std::string> paths = directoriesOf(node);
   const std::string metadataPath = config::metadataDirectoryOf(node);
@@ -124,8 +134,7 @@ void format(const Arguments& arguments) {
   if (empty.empty()) return print("All of the log directories are already formatted.\n");
 
   print(metadataText(metadata));
-  const std::string_view release =
-      protocol::findMetadataVersion(metadata.levels.find(protocol::kMetadataVersionFeature)->second)->name;
+  const std::string_view release = protocol::findMetadataVersion(level)->name;
   for (const std::string& path : empty) {
     raft::DirectoryFormat how{{clusterId, nodeId, Uuid::random(systemRandom())}, {}};
     std::string_view kind = "data directory";

@@ -14,6 +14,7 @@
 #include "protocol/44_incremental_alter_configs.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
+#include "protocol/51_alter_user_scram_credentials.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/56_alter_partition.h"
 #include "protocol/57_update_features.h"
@@ -46,6 +47,7 @@ inline auto& entriesOf(protocol::DeleteTopicsResponse& response) { return respon
 inline auto& entriesOf(protocol::CreatePartitionsResponse& response) { return response.results; }
 inline auto& entriesOf(protocol::AlterConfigsResponse& response) { return response.responses; }
 inline auto& entriesOf(protocol::IncrementalAlterConfigsResponse& response) { return response.responses; }
+inline auto& entriesOf(protocol::AlterUserScramCredentialsResponse& response) { return response.results; }
 template <class Response>
   requires requires(Response response) { response.errorCode; }
 std::span<Response> entriesOf(Response& response) {

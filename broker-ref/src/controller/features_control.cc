@@ -12,6 +12,7 @@
 #include "protocol/features.h"
 #include "protocol/records/config_record.h"
 #include "protocol/records/feature_level_record.h"
+#include "protocol/records/user_scram_credential_record.h"
 #include "raft/quorum_core.h"
 #include "work/shortened.h"
 
@@ -114,9 +115,15 @@ constexpr std::int16_t kReversibleLevel = 31;
 
 Result<RecordList> bootstrapRecords(const ControlContext& context, const std::vector<Buffer>& formatted) {
   RecordList records;
+  RecordList users;
   if (context.image.featureLevel(image::kMetadataVersion) != 0) return records;
   for (const Buffer& value : formatted) {
     KLAMM_TRY_ASSIGN(const protocol::MetadataFrame frame, protocol::parseMetadataFrame(value));
+    if (frame.type == protocol::UserScramCredentialRecord::kApiKey) {
+      KLAMM_TRY_ASSIGN(const auto user, protocol::decodeMetadata<protocol::UserScramCredentialRecord>(frame));
+      KLAMM_TRY(users.add(user, 0));
+      continue;
+    }
     if (frame.type != protocol::FeatureLevelRecord::kApiKey) {
       context.log.warn("ignoring a bootstrap record of unsupported type {}", frame.type);
       continue;
@@ -129,10 +136,12 @@ Result<RecordList> bootstrapRecords(const ControlContext& context, const std::ve
                        chosen.featureLevel);
     if (level > 0) KLAMM_TRY(addLevel(context, records, chosen.name, level));
   }
-  if (!records.empty()) return records;
-  KLAMM_TRY(addLevel(context, records, image::kMetadataVersion, image::kMetadataLevel));
-  KLAMM_TRY(addLevel(context, records, image::kTransactionVersion, image::kTransactionLevel));
-  if (!context.quorum->isSoleVoter()) KLAMM_TRY(addLevel(context, records, image::kElrVersion, 1));
+  if (records.empty()) {
+    KLAMM_TRY(addLevel(context, records, image::kMetadataVersion, image::kMetadataLevel));
+    KLAMM_TRY(addLevel(context, records, image::kTransactionVersion, image::kTransactionLevel));
+    if (!context.quorum->isSoleVoter()) KLAMM_TRY(addLevel(context, records, image::kElrVersion, 1));
+  }
+  records.add(std::move(users));
   return records;
 }
 

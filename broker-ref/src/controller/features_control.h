@@ -10,8 +10,8 @@
 namespace klamm::broker::controller {
 
 /// Returns the first records of a cluster, or none if the image already has feature levels. `formatted` holds the
-/// levels chosen at format time; each is limited to what this broker supports. If it is empty, a cluster with several
-/// voters enables eligible leader replicas.
+/// SCRAM users and the levels chosen at format time; each level is limited to what this broker supports. If it has no
+/// levels, a cluster with several voters enables eligible leader replicas.
 [[nodiscard]] Result<RecordList> bootstrapRecords(const ControlContext& context, const std::vector<Buffer>& formatted);
 
 /// Applies a request's feature updates atomically. Every registered node must support a new level. kraft.version is

@@ -8,6 +8,7 @@
 #include "controller/quorum_description.h"
 #include "controller/reassignment.h"
 #include "controller/replication_control.h"
+#include "controller/scram_control.h"
 #include "controller/topics_control.h"
 #include "protocol/records/abort_transaction_record.h"
 

@@ -68,6 +68,13 @@ std::vector<std::int32_t> ClusterImage::liveBrokers() const {
   return live;
 }
 
+const ScramCredential* ClusterImage::scramCredential(std::int8_t mechanism, std::string_view user) const {
+  const auto credentials = scramUsers_->find(user);
+  if (credentials == scramUsers_->end()) return nullptr;
+  const auto found = credentials->second.find(mechanism);
+  return found == credentials->second.end() ? nullptr : &found->second;
+}
+
 const ConfigMap& ClusterImage::configs(const ConfigResource& resource) const noexcept {
   static const ConfigMap kNone;
   const auto found = configs_.find(resource);

@@ -105,6 +105,16 @@ struct ConfigResource {
 
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
 
+/// What a server stores in place of a user's password (RFC 5802).
+struct ScramCredential {
+  std::string salt = {};
+  std::string storedKey = {};
+  std::string serverKey = {};
+  std::int32_t iterations = 0;
+};
+/// Credentials by user name, then by mechanism: 1 is SCRAM-SHA-256 and 2 is SCRAM-SHA-512. Each user has at least one.
+using ScramUsers = std::map<std::string, std::map<std::int8_t, ScramCredential>, std::less<>>;
+
 /// Returns whether this is one of Kafka's internal topics, which are protected from accidental writes.
 [[nodiscard]] bool isInternalTopic(std::string_view name) noexcept;
 
@@ -145,6 +155,10 @@ class ClusterImage {
     return configs_;
   }
 
+  [[nodiscard]] const ScramUsers& scramUsers() const noexcept { return *scramUsers_; }
+  /// Returns null if the user has no credential for this mechanism.
+  [[nodiscard]] const ScramCredential* scramCredential(std::int8_t mechanism, std::string_view user) const;
+
   /// Returns the finalized levels, omitting features at level 0.
   [[nodiscard]] const std::map<std::string, std::int16_t>& features() const noexcept { return features_; }
   [[nodiscard]] std::int16_t featureLevel(std::string_view feature) const {
@@ -152,7 +166,7 @@ class ClusterImage {
     return found == features_.end() ? std::int16_t{0} : found->second;
   }
   [[nodiscard]] std::int64_t nextProducerId() const noexcept { return nextProducerId_; }
-  /// Returns the Apache Kafka records that this broker ignores (ACLs, quotas, credentials), in order. Snapshots
+  /// Returns the Apache Kafka records that this broker ignores (ACLs, quotas, tokens), in order. Snapshots
   /// preserve them.
   [[nodiscard]] const std::vector<Buffer>& foreignRecords() const noexcept { return foreignRecords_; }
 
@@ -168,6 +182,7 @@ class ClusterImage {
   std::vector<Buffer> foreignRecords_;
   std::map<ConfigResource, std::shared_ptr<const ConfigMap>> configs_;
   std::map<std::string, std::int16_t> features_;
+  std::shared_ptr<const ScramUsers> scramUsers_ = std::make_shared<ScramUsers>();
   std::int64_t nextProducerId_ = 0;
 };
 

@@ -19,10 +19,12 @@
 #include "protocol/records/register_broker_record.h"
 #include "protocol/records/register_controller_record.h"
 #include "protocol/records/remove_topic_record.h"
+#include "protocol/records/remove_user_scram_credential_record.h"
 #include "protocol/records/topic_record.h"
 #include "protocol/records/unfence_broker_record.h"
 #include "protocol/records/unregister_broker_record.h"
 #include "protocol/records/unregister_controller_record.h"
+#include "protocol/records/user_scram_credential_record.h"
 
 namespace klamm::broker::image {
 namespace {
@@ -58,6 +60,7 @@ struct ImageBuilder::State {
   std::map<ConfigResource, std::shared_ptr<const ConfigMap>> configs = {};
   std::set<ConfigResource> changedConfigs = {};
   std::map<std::string, std::int16_t> features = {};
+  std::optional<ScramUsers> scramUsers = {};  ///< unset while they equal those of the base
   std::int64_t nextProducerId = 0;
   std::int64_t offset = -1;
   bool brokersChanged = false;
@@ -243,6 +246,24 @@ struct Replayer {
     return {};
   }
 
+  [[nodiscard]] ScramUsers& scramUsers() {
+    return state.scramUsers ? *state.scramUsers : state.scramUsers.emplace(base.scramUsers());
+  }
+
+  Status operator()(const protocol::UserScramCredentialRecord& record) {
+    scramUsers()[record.name][record.mechanism] = {std::string(record.salt.text()),
+                                                   std::string(record.storedKey.text()),
+                                                   std::string(record.serverKey.text()), record.iterations};
+    return {};
+  }
+
+  Status operator()(const protocol::RemoveUserScramCredentialRecord& record) {
+    auto& credentials = scramUsers()[record.name];
+    credentials.erase(record.mechanism);
+    if (credentials.empty()) scramUsers().erase(record.name);
+    return {};
+  }
+
   Status operator()(const protocol::FeatureLevelRecord& record) {
     if (record.featureLevel == 0)
       state.features.erase(record.name);
@@ -322,7 +343,8 @@ Status ImageBuilder::replay(const Buffer& record, std::int64_t offset) {
         replayer.dispatch<TopicRecord, PartitionRecord, PartitionChangeRecord, RemoveTopicRecord, ConfigRecord,
                           RegisterBrokerRecord, BrokerRegistrationChangeRecord, FeatureLevelRecord, ProducerIdsRecord,
                           FenceBrokerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord, ClearElrRecord,
-                          RegisterControllerRecord, UnregisterControllerRecord>(frame, record);
+                          RegisterControllerRecord, UnregisterControllerRecord, UserScramCredentialRecord,
+                          RemoveUserScramCredentialRecord>(frame, record);
     if (!replayed)
       return fail(replayed.error().code(), fmt::format("offset {}: {}", offset, replayed.error().context()));
   }
@@ -370,6 +392,8 @@ std::pair<std::shared_ptr<const ClusterImage>, ImageDelta> ImageBuilder::finish(
   image->foreignRecords_ = std::move(state_->foreignRecords);
   image->configs_ = std::move(state_->configs);
   image->features_ = std::move(state_->features);
+  image->scramUsers_ =
+      state_->scramUsers ? std::make_shared<const ScramUsers>(*std::move(state_->scramUsers)) : base_->scramUsers_;
   image->nextProducerId_ = state_->nextProducerId;
   image->offset_ = state_->offset;
   image->epoch_ = epoch;
@@ -380,6 +404,7 @@ void ImageBuilder::startOver() {
   auto empty = std::make_unique<State>();
   for (const auto& topic : base_->topics()) empty->removed.insert(topic->id);
   for (const auto& [resource, values] : base_->configs_) empty->changedConfigs.insert(resource);
+  empty->scramUsers.emplace();
   empty->brokersChanged = empty->featuresChanged = true;
   state_ = std::move(empty);
   beforeTransaction_.reset();

@@ -10,6 +10,7 @@
 #include "protocol/records/register_broker_record.h"
 #include "protocol/records/register_controller_record.h"
 #include "protocol/records/topic_record.h"
+#include "protocol/records/user_scram_credential_record.h"
 #include "protocol/stored_record.h"
 
 namespace klamm::broker::image {
@@ -91,6 +92,22 @@ template <class Record, class Node>
   return {};
 }
 
+[[nodiscard]] Status addScramUsers(const ClusterImage& image, Records& records) {
+  for (const auto& [user, credentials] : image.scramUsers()) {
+    for (const auto& [mechanism, credential] : credentials) {
+      protocol::UserScramCredentialRecord record;
+      record.name = user;
+      record.mechanism = mechanism;
+      record.salt = Buffer::copyOf(asBytes(credential.salt));
+      record.storedKey = Buffer::copyOf(asBytes(credential.storedKey));
+      record.serverKey = Buffer::copyOf(asBytes(credential.serverKey));
+      record.iterations = credential.iterations;
+      KLAMM_TRY(add(records, record));
+    }
+  }
+  return {};
+}
+
 [[nodiscard]] Status addConfigs(const ClusterImage& image, Records& records) {
   for (const auto& [resource, values] : image.allConfigs()) {
     for (const auto& [name, value] : *values) {
@@ -112,6 +129,7 @@ Result<std::vector<Buffer>> recordsOf(const ClusterImage& image) {
   KLAMM_TRY(addFeatures(image, records));
   KLAMM_TRY(addNodes(image, records));
   for (const auto& topic : image.topics()) KLAMM_TRY(addTopic(*topic, records));
+  KLAMM_TRY(addScramUsers(image, records));
   KLAMM_TRY(addConfigs(image, records));
   if (image.nextProducerId() > 0) {
     protocol::ProducerIdsRecord record;

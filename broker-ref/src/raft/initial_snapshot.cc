@@ -28,6 +28,10 @@ Result<std::string> initialSnapshot(const InitialMetadata& metadata, std::int64_
     KLAMM_TRY_ASSIGN(const Buffer value, protocol::encodeMetadata(record, 0));
     snapshot.records.push_back(value);
   }
+  for (const protocol::UserScramCredentialRecord& user : metadata.users) {
+    KLAMM_TRY_ASSIGN(const Buffer value, protocol::encodeMetadata(user, 0));
+    snapshot.records.push_back(value);
+  }
   return encodeSnapshot(snapshot, nowMillis);
 }
 

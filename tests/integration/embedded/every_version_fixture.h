@@ -16,6 +16,7 @@
 #include "protocol/43_elect_leaders.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
+#include "protocol/51_alter_user_scram_credentials.h"
 #include "protocol/57_update_features.h"
 #include "protocol/64_unregister_broker.h"
 #include "protocol/80_add_raft_voter.h"
@@ -122,6 +123,9 @@ class EveryVersionFixture : public testing::Test {
     const auto unknownType = [](auto& request, std::int16_t version) { request.electionType = version > 0 ? 2 : 0; };
     EXPECT_EQ(sendAll<ElectLeadersRequest>(unknownType).errorCode, ErrorCode::InvalidRequest);
     EXPECT_EQ(sendPlain<ListPartitionReassignmentsRequest>().errorCode, ErrorCode::None);
+    const auto deleteUser = [](auto& request, std::int16_t) { request.deletions.push_back({"absent", 1}); };
+    EXPECT_EQ(sendAll<AlterUserScramCredentialsRequest>(deleteUser).results.at(0).errorCode,
+              ErrorCode::ResourceNotFound);
     const auto nameVoter = [](auto& request, std::int16_t) {
       request.clusterId = std::nullopt;
       request.voterId = 2;

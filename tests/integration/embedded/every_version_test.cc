@@ -45,6 +45,7 @@
 #include "protocol/44_incremental_alter_configs.h"
 #include "protocol/46_list_partition_reassignments.h"
 #include "protocol/47_offset_delete.h"
+#include "protocol/50_describe_user_scram_credentials.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/60_describe_cluster.h"
 #include "protocol/61_describe_producers.h"
@@ -103,6 +104,8 @@ const std::set<ApiKey> kSentApis{
     ApiKey::AlterPartitionReassignments,
     ApiKey::ListPartitionReassignments,
     ApiKey::OffsetDelete,
+    ApiKey::DescribeUserScramCredentials,
+    ApiKey::AlterUserScramCredentials,
     ApiKey::DescribeQuorum,
     ApiKey::DescribeCluster,
     ApiKey::UnregisterBroker,
@@ -268,6 +271,7 @@ TEST_F(EveryVersion, OfAdminApis) {
     }
   }
   sendAll<ListConfigResourcesRequest>([](ListConfigResourcesRequest&, std::int16_t) {});
+  EXPECT_EQ(sendPlain<DescribeUserScramCredentialsRequest>().errorCode, ErrorCode::None);
   const auto deleted = sendAll<DeleteTopicsRequest>([](DeleteTopicsRequest& request, std::int16_t version) {
     if (version >= 6)
       request.topics.emplace_back().name = "made6";

@@ -222,16 +222,21 @@ class StorageToolTest(SystemTest):
     def steady(self, text):
         """Normalizes the output, because Kafka formats the folders in hash table order."""
         text = re.sub(r"-(kafka|klamm)\b", "", text)
+        text = re.sub(r"(salt|Key)=\[[-\d, ]+]", r"\1=[hidden]", text)
         text = re.sub(r"directory.id=\S{22}|\"voterDirectoryId\":\"\S{22}\"", "ID", text)
         return sorted(re.sub(r"already formatted: \S+|/[ab] is already", "FOLDER is already", text).splitlines())
 
     def test_folders_are_formatted_as_in_kafka(self):
         static = "controller.quorum.voters=5@127.0.0.1:9093"
         voters = ["--initial-controllers", f"5@127.0.0.1:9093:{DIRECTORY},6@example.com:9094:07R5amHmR32VDA6jHkGbTA"]
+        users = ["-S", 'SCRAM-SHA-256=[name=ann,password="se=cret",salt=c2FsdA==,iterations=5000]']
+        users += ["--add-scram", "SCRAM-SHA-512=[name=bob,saltedpassword=c2VjcmV0,salt=cGVwcGVy]"]
         cases = [
             ("standalone", {}, ["--standalone"]),
             ("voters", {}, voters),
             ("joins", {}, ["-N"]),
+            ("users", {}, ["-s", *users]),
+            ("early", {}, ["-s", "-r", "3.4", *users]),
             ("static", {"quorum": static}, []),
             ("broker", {"roles": "broker"}, []),
             ("missing", {}, []),

@@ -5,10 +5,13 @@
 
 #include <filesystem>
 
+#include "controller/scram_control.h"
 #include "image/features.h"
 #include "image/image_writer.h"
 #include "protocol/records/begin_transaction_record.h"
 #include "protocol/records/topic_record.h"
+#include "raft/format.h"
+#include "raft/scram_record.h"
 #include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker::controller {
@@ -188,6 +191,27 @@ TEST_F(QuorumControllerTest, RecoversItsStateAndStartsANewEpochAfterACrash) {
   EXPECT_EQ(image->features().at("metadata.version"), 33);
   EXPECT_FALSE(image->broker(1)->fenced);
   EXPECT_EQ(image->broker(1)->epoch, controller_->brokerEpoch());
+}
+
+TEST_F(QuorumControllerTest, CommitsTheFormattedUsersOnlyOnce) {
+  directory_ += "/formatted";
+  const raft::InitialMetadata initial{.users = {raft::scramRecord("ann", security::Hash::Sha512, "secret")}};
+  ASSERT_TRUE(raft::formatDirectory(log::systemDisk(), directory_, {{"cluster", 1, Uuid{5, 1}}, initial}, 0));
+  reopen();
+  EXPECT_EQ(controller_->image()->featureLevel(image::kMetadataVersion), image::kMetadataLevel);
+  for (const auto& image : {bootstrapImage(metadata_->initialRecords()).value(), controller_->image()}) {
+    EXPECT_EQ(image->scramCredential(1, "ann"), nullptr);
+    const image::ScramCredential* stored = image->scramCredential(2, "ann");
+    ASSERT_NE(stored, nullptr);
+    const std::string salted =
+        security::saltedPassword(security::Hash::Sha512, "secret", stored->salt, stored->iterations);
+    EXPECT_EQ(stored->serverKey, security::hmac(security::Hash::Sha512, salted, "Server Key"));
+  }
+  controller_->alterUserScramCredentials({.deletions = {{"ann", 2}}}, [](const auto&) {});
+  worker_.runAll();
+  reopen();
+  EXPECT_TRUE(controller_->image()->scramUsers().empty());
+  directory_ = std::filesystem::path(directory_).parent_path();
 }
 
 TEST_F(QuorumControllerTest, DoesNotReuseProducerIdsAfterACrash) {

@@ -15,6 +15,7 @@
 #include "protocol/records/register_broker_record.h"
 #include "protocol/records/remove_topic_record.h"
 #include "protocol/records/topic_record.h"
+#include "protocol/records/user_scram_credential_record.h"
 
 namespace klamm::broker::image {
 namespace {
@@ -248,6 +249,16 @@ TEST_F(ImageBuilderTest, RebuildsTheImageFromASnapshot) {
   EXPECT_EQ(delta.removedTopics[0]->id, kPayments);
   EXPECT_EQ(delta.changedTopics.size(), 2U);
   EXPECT_EQ(delta.changedConfigs.size(), 1U) << "the setting of topic 'orders' should be removed";
+}
+
+TEST_F(ImageBuilderTest, KeepsScramUsersUntilASnapshotLacksThem) {
+  ImageBuilder first(twoTopics());
+  ASSERT_TRUE(replay(first, protocol::UserScramCredentialRecord{"ann", 1}));
+  const auto unchanged = ImageBuilder(first.finish(3).first).finish(3).first;
+  EXPECT_NE(unchanged->scramCredential(1, "ann"), nullptr);
+  ImageBuilder restarted(unchanged);
+  restarted.startOver();
+  EXPECT_TRUE(restarted.finish(4).first->scramUsers().empty());
 }
 
 TEST_F(ImageBuilderTest, RejectsADamagedLog) {

@@ -4,6 +4,7 @@
 
 #include "common/tools.h"
 #include "storage/plan.h"
+#include "storage/scram_users.h"
 
 namespace klamm::tools {
 namespace {
@@ -38,8 +39,39 @@ TEST(StorageOptions, AcceptKafkasShortOptions) {
   EXPECT_EQ(arguments.all("feature"), (Words{"a=1", "b=1"}));
 }
 
-TEST(StorageOptions, RejectAddScram) {
-  EXPECT_TRUE(complaint([] { return parse({"format", "-S", "x"}); }).starts_with("--add-scram is not supported"));
+auto usersIn(const std::string& option, std::int16_t level = 33) {
+  return planUsers(parse({"format", "-S", option}), level);
+}
+
+TEST(StorageUsers, GetARandomSaltUnlessTheyHaveOne) {
+  const auto given = usersIn(R"(SCRAM-SHA-512=[name="ann",password=a=b,salt=c2FsdA==,iterations=5000])").at(0);
+  EXPECT_EQ(std::tuple(given.name, given.mechanism, given.salt.text(), given.iterations),
+            std::tuple("ann", 2, "salt", 5000));
+  const std::string plain = "SCRAM-SHA-256=[name=ann,password=secret]";
+  EXPECT_NE(usersIn(plain).at(0).salt.text(), usersIn(plain).at(0).salt.text());
+  EXPECT_THROW(usersIn(plain, 10), ToolError);
+}
+
+TEST(StorageUsers, ErrorsNeverQuoteThePassword) {
+  for (const auto& [option, reason] : std::map<std::string, std::string>{
+           {"secret", "Failed to find equals sign"},
+           {"ann:secret==", "mechanism is not supported"},
+           {"SCRAM-SHA-256=name=ann,password=secret", "to start with ["},
+           {"SCRAM-SHA-256=[name=ann,password=secret", "to end with ]"},
+           {"SCRAM-SHA-256=[name=ann,password=top,secret]", "No equals sign"},
+           {"SCRAM-SHA-256=[name=ann,password=top,secret=]", "Unknown SCRAM configurations"},
+           {"SCRAM-SHA-256=[password=secret]", "supply 'name'"},
+           {"SCRAM-SHA-256=[name=ann]", "supply one of"},
+           {"SCRAM-SHA-256=[name=ann,password=]", "must not be empty"},
+           {"SCRAM-SHA-256=[name=ann,saltedpassword=secret]", "supply 'salt'"},
+           {"SCRAM-SHA-256=[name=ann,saltedpassword=secret!,salt=c2FsdA==]", "Failed to decode"},
+           {"SCRAM-SHA-256=[name=ann,iterations=4096;password=secret,password=x]", "Failed to parse"},
+           {"SCRAM-SHA-256=[name=ann,password=secret,iterations=4095]", "must be >= 4096"},
+           {"SCRAM-SHA-256=[name=ann,password=secret,iterations=16385]", "must be <= 16384"}}) {
+    const std::string message = complaint([text = option] { return usersIn(text); });
+    EXPECT_NE(message.find(reason), std::string::npos) << message;
+    EXPECT_EQ(message.find("secret"), std::string::npos) << message;
+  }
 }
 
 TEST(StorageVoters, AreParsedAndSortedById) {
