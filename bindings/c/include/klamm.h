@@ -83,6 +83,7 @@ extern "C" {
 
 typedef struct klamm_error klamm_error_t;
 typedef struct klamm_config klamm_config_t;
+typedef struct klamm_token klamm_token_t;
 typedef struct klamm_partitions klamm_partitions_t;
 typedef struct klamm_producer klamm_producer_t;
 typedef struct klamm_deliveries klamm_deliveries_t;
@@ -135,6 +136,23 @@ KLAMM_API int32_t klamm_config_load(klamm_config_t* config, const char* path, kl
  * error. */
 KLAMM_API int32_t klamm_config_set_log(klamm_config_t* config, int32_t threshold, klamm_log_fn log, void* user,
                                        klamm_error_t** error);
+
+/* Provides a token for sasl.mechanism=OAUTHBEARER by calling klamm_token_set() or klamm_token_set_failure(). `token`
+ * is valid until it returns. A client calls it before its first login and before each token expires. It runs on a
+ * separate thread and may block, but closing the client waits for it. Must not call the client. Clients that share it
+ * may call it at the same time. */
+typedef void (*klamm_token_fn)(klamm_token_t* token, void* user);
+
+/* Takes tokens from `callback` instead of the sasl.oauthbearer.* keys. NULL removes the callback. */
+KLAMM_API int32_t klamm_config_set_token_callback(klamm_config_t* config, klamm_token_fn callback, void* user,
+                                                  klamm_error_t** error);
+/* Sets the token, usually a JWT, and the timestamp at which it expires. */
+KLAMM_API int32_t klamm_token_set(klamm_token_t* token, const char* value, int64_t expires_at, klamm_error_t** error);
+/* Adds a SASL extension (KIP-342), such as logicalCluster. */
+KLAMM_API int32_t klamm_token_set_extension(klamm_token_t* token, const char* name, const char* value,
+                                            klamm_error_t** error);
+/* Says why there is no token. The client keeps its current one, and calls again after sasl.login.retry.backoff.ms. */
+KLAMM_API int32_t klamm_token_set_failure(klamm_token_t* token, const char* message, klamm_error_t** error);
 
 /* ---- Lists of partitions ----------------------------------------------------------------------------------------- */
 

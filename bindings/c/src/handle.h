@@ -18,6 +18,7 @@ enum class Kind : std::uint32_t {
   Admin,
   Topics,
   GroupMetadata,
+  Token,
 };
 
 /// Threading: immutable.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "authentication/oauth.h"
 #include "base/text.h"
 #include "security/plain.h"
 #include "security/sasl_settings.h"
@@ -48,6 +49,7 @@ constexpr MechanismRow kMechanisms[] = {
     {"PLAIN", makePlain},
     {"SCRAM-SHA-256", makeScram},
     {"SCRAM-SHA-512", makeScram},
+    {"OAUTHBEARER", makeOAuthBearer},
 };
 
 }  // namespace

@@ -1,11 +1,15 @@
 """Tests the C library from Python, on klamm-broker and on Apache Kafka (KLAMM_TEST_CLUSTER)."""
+import base64
 import ctypes
+import os
 import pathlib
 import threading
 import time
+import unittest
 from ctypes import byref, c_int32, c_int64, c_size_t, c_void_p, string_at
 
 from klammtest import harness
+from klammtest.broker import KlammBroker, overrides
 
 import klamm_ctypes as klamm
 
@@ -204,6 +208,37 @@ class CtypesTest(harness.SystemTest):
         with self.assertRaises(klamm.Error) as raised:
             self.poll(consumer, 60_000)
         self.assertEqual((raised.exception.name, raised.exception.code), ("WAKEUP", -1001))
+
+    @unittest.skipUnless(os.environ.get("KLAMM_TEST_CLUSTER", "klamm") == "klamm", "it starts its own broker")
+    def test_token_callback_is_called_again_after_a_failure(self):
+        broker = KlammBroker()
+        self.addCleanup(broker.close)
+        settings = {"listeners": f"SASL_PLAINTEXT://{broker.bootstrap}", "sasl.enabled.mechanisms": "OAUTHBEARER"}
+        broker.listener_options = lambda: overrides(settings)
+        broker.start()
+        parts = (b'{"alg": "none"}', b'{"sub": "alice", "exp": 4e9}', b"")
+        jwt, calls = b".".join(base64.urlsafe_b64encode(part).strip(b"=") for part in parts), []
+
+        @ctypes.CFUNCTYPE(None, c_void_p, c_void_p)
+        def provide(token, user):
+            calls.append(user)
+            klamm.call("token_set", c_void_p(token), jwt, c_int64(2**63 - 1))
+            klamm.call("token_set_extension", c_void_p(token), b"pool", b"p")
+            if len(calls) == 1:
+                klamm.call("token_set_failure", c_void_p(token), b"the vault is sealed")
+
+        config = self.config(
+            bootstrap_servers=broker.bootstrap, security_protocol="SASL_PLAINTEXT", sasl_mechanism="OAUTHBEARER"
+        )
+        klamm.call("config_set_token_callback", config, provide, c_void_p(7))
+        producer = klamm.made("producer_new", config, None)
+        try:
+            self.produce(producer, b"t", [b"a"])
+            klamm.call("producer_flush", producer)
+        finally:
+            klamm.producer_free(producer)
+        self.assertEqual(calls, [7, 7])
+        self.assertGreater(broker.segments(1, "t-0")[0].stat().st_size, 0)
 
     def test_errors_describe_the_problem(self):
         with self.assertRaisesRegex(klamm.Error, "linger.ms"):

@@ -37,7 +37,7 @@ def kafka_python(bootstrap, login):
     if "password" in login:
         settings |= {"sasl_plain_username": login["username"], "sasl_plain_password": login["password"]}
     if "token" in login:
-        from kafka.sasl.oauth import AbstractTokenProvider
+        from kafka.net.sasl.oauth import AbstractTokenProvider
 
         class Provider(AbstractTokenProvider):
             def token(self):

@@ -17,6 +17,7 @@ CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 KAFKAJS = "kafkajs@2.2.4"
+OIDC = "oauth2-mock-server@7.2.1"  # later versions need a newer Node.js than Debian 12 has
 # Versions of the formatters differ in their output, so Debian's would not do on both releases.
 CLANG_FORMAT = "clang-format==23.1.5"
 BLACK = "black==23.1.0"
@@ -65,23 +66,22 @@ def kafka_python():
     return install("kafka-python", KAFKA_PYTHON) / "python3"
 
 
-def kafkajs():
-    """Returns the folder for NODE_PATH."""
+def npm_install(name, package):
+    """Installs a package from npm into its own folder, and returns the folder for NODE_PATH."""
 
     def fetch(folder):
-        run(
-            "npm",
-            "install",
-            "--loglevel=error",
-            "--ignore-scripts",
-            "--no-audit",
-            "--no-fund",
-            "--prefix",
-            folder,
-            KAFKAJS,
-        )
+        quiet = ["--loglevel=error", "--no-audit", "--no-fund"]
+        run("npm", "install", *quiet, "--ignore-scripts", "--prefix", folder, package)
 
-    return fetch_once("kafkajs", KAFKAJS, fetch) / "node_modules"
+    return fetch_once(name, package, fetch) / "node_modules"
+
+
+def kafkajs():
+    return npm_install("kafkajs", KAFKAJS)
+
+
+def oidc():
+    return npm_install("oidc", OIDC)
 
 
 def streams_jar():
@@ -233,6 +233,7 @@ FETCHERS = {
     "franz": franz,
     "streams": java_peers,
     "kafkajs": kafkajs,
+    "oidc": oidc,
     "linters": formatters,
 }
 

@@ -1,0 +1,61 @@
+// The application's callback for OAUTHBEARER tokens.
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+#include "config.h"
+#include "error.h"
+
+/// Implements klamm_token_t. Threading: one thread at a time.
+struct klamm_token : klamm::c::Handle<klamm::c::Kind::Token> {
+  klamm::OAuthBearerToken token = {};
+  std::optional<std::string> failure = "it did not call klamm_token_set()";
+};
+
+using namespace klamm;
+
+int32_t klamm_config_set_token_callback(klamm_config_t* config, klamm_token_fn callback, void* user,
+                                        klamm_error_t** error) {
+  return c::guarded(config, error, [&]() -> Error {
+    const auto call = [callback, user] {
+      klamm_token result;
+      callback(&result, user);
+      if (result.failure) throw std::runtime_error(*result.failure);
+      return std::move(result.token);
+    };
+    config->config.setOAuthBearerTokenCallback(callback == nullptr ? OAuthBearerTokenCallback() : call);
+    return {};
+  });
+}
+
+int32_t klamm_token_set(klamm_token_t* token, const char* value, int64_t expires_at, klamm_error_t** error) {
+  return c::guarded(token, error, [&]() -> Error {
+    if (value == nullptr || expires_at <= 0) return c::illegalArgument("value is NULL, or expires_at is not positive");
+    constexpr Millis kLatest = std::chrono::duration_cast<Millis>(std::chrono::system_clock::duration::max());
+    token->token.value = value;
+    token->token.expiresAt = std::chrono::system_clock::time_point(std::min(Millis(expires_at), kLatest));
+    token->failure.reset();
+    return {};
+  });
+}
+
+int32_t klamm_token_set_extension(klamm_token_t* token, const char* name, const char* value, klamm_error_t** error) {
+  return c::guarded(token, error, [&]() -> Error {
+    if (name == nullptr || value == nullptr) return c::illegalArgument("name or value is NULL");
+    token->token.extensions.insert_or_assign(name, value);
+    return {};
+  });
+}
+
+int32_t klamm_token_set_failure(klamm_token_t* token, const char* message, klamm_error_t** error) {
+  return c::guarded(token, error, [&]() -> Error {
+    if (message == nullptr) return c::illegalArgument("the message is NULL");
+    token->failure = message;
+    return {};
+  });
+}

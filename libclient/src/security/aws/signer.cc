@@ -1,0 +1,91 @@
+#include "security/aws/signer.h"
+
+#include <fmt/format.h>
+
+#include <ctime>
+
+#include "security/crypto.h"
+
+namespace klamm::security {
+namespace {
+
+std::string hexOf(std::string_view bytes) {
+  std::string text;
+  for (const char byte : bytes) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return text;
+}
+
+std::string hexDigest(std::string_view text) { return hexOf(digest(Hash::Sha256, text)); }
+
+/// Signs for one service, region and time.
+class Signer {
+ public:
+  Signer(const AwsCredentials& credentials, std::string_view service, std::string_view region, std::int64_t now) {
+    const std::time_t seconds = now / 1000;
+    std::tm utc{};
+    ::gmtime_r(&seconds, &utc);
+    const std::string day = fmt::format("{:04}{:02}{:02}", utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday);
+    time_ = fmt::format("{}T{:02}{:02}{:02}Z", day, utc.tm_hour, utc.tm_min, utc.tm_sec);
+    scope_ = fmt::format("{}/{}/{}/aws4_request", day, region, service);
+    credential_ = credentials.accessKeyId + '/' + scope_;
+    key_ = "AWS4" + credentials.secretAccessKey;
+    for (const std::string_view part : {std::string_view(day), region, service, std::string_view("aws4_request")})
+      key_ = hmac(Hash::Sha256, key_, part);
+  }
+
+  [[nodiscard]] const std::string& time() const noexcept { return time_; }
+  [[nodiscard]] const std::string& credential() const noexcept { return credential_; }
+  [[nodiscard]] std::string sign(std::string_view canonicalRequest) const {
+    return hexOf(hmac(Hash::Sha256, key_,
+                      fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time_, scope_, hexDigest(canonicalRequest))));
+  }
+
+ private:
+  std::string time_;
+  std::string scope_;
+  std::string credential_;
+  std::string key_;
+};
+
+}  // namespace
+
+std::string mskToken(const AwsCredentials& credentials, std::string_view region, std::int64_t now) {
+  const Signer signer(credentials, "kafka-cluster", region, now);
+  const std::string host = fmt::format("kafka.{}.amazonaws.com", region);
+  const std::string query = fmt::format(
+      "Action=kafka-cluster%3AConnect&X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential={}&X-Amz-Date={}"
+      "&X-Amz-Expires=900",
+      urlEncoded(signer.credential()), signer.time());
+  const std::string session =
+      credentials.sessionToken.empty() ? "" : "&X-Amz-Security-Token=" + urlEncoded(credentials.sessionToken);
+  // The signature covers the sorted parameters. The URL has them in the order of AWS's signer.
+  const std::string signature = signer.sign(
+      fmt::format("GET\n/\n{}{}&X-Amz-SignedHeaders=host\nhost:{}\n\nhost\n{}", query, session, host, hexDigest("")));
+  return toBase64Url(fmt::format("https://{}/?{}&X-Amz-SignedHeaders=host{}&X-Amz-Signature={}&User-Agent=klamm", host,
+                                 query, session, signature));
+}
+
+void signStsRequest(HttpRequest& request, const AwsCredentials& credentials, std::string_view region,
+                    std::int64_t now) {
+  const Signer signer(credentials, "sts", region, now);
+  const std::string_view url = request.url;
+  const std::string_view address = url.substr(url.find("//") + 2);
+  const std::string_view host = address.substr(0, address.find('/'));
+  const std::string_view path = host == address ? "/" : address.substr(host.size());
+  std::string names;
+  std::string lines;
+  const auto add = [&](std::string_view name, std::string_view value) {
+    names.append(names.empty() ? "" : ";").append(name);
+    lines += fmt::format("{}:{}\n", name, value);
+    request.headers.push_back(fmt::format("{}: {}", name, value));
+  };
+  add("host", host);
+  add("x-amz-date", signer.time());
+  if (!credentials.sessionToken.empty()) add("x-amz-security-token", credentials.sessionToken);
+  const std::string signature =
+      signer.sign(fmt::format("{}\n{}\n\n{}\n{}\n{}", request.method, path, lines, names, hexDigest(request.body)));
+  request.headers.push_back(fmt::format("Authorization: AWS4-HMAC-SHA256 Credential={}, SignedHeaders={}, Signature={}",
+                                        signer.credential(), names, signature));
+}
+
+}  // namespace klamm::security

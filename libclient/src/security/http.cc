@@ -1,0 +1,104 @@
+#include "security/http.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <fstream>
+#include <system_error>
+
+#include "base/text.h"
+#include "security/curl.h"
+
+namespace klamm::security {
+
+ErrorCode HttpResponse::errorCode() const noexcept {
+  const bool isFinal = (status >= 300 && status <= 415 && status != 408) || status == 501 || status == 505;
+  return isFinal ? ErrorCode::SaslAuthenticationFailed : ErrorCode::NetworkException;
+}
+
+Result<HttpResponse> sendHttp(const HttpRequest& request, const std::atomic<bool>& cancelled) {
+  Result<HttpResponse> response = sendWithCurl(request, cancelled);
+  if (response) return response;
+  return fail(response.error().code(),
+              fmt::format("the request to {} failed: {}", printableUrl(request.url), response.error().context()));
+}
+
+Result<HttpRequest> requestFor(std::string_view key, const std::string& url, const JaasConfig& jaas, const Log& log) {
+  const bool isHttps = lowerCase(url).starts_with("https://");
+  if (!isHttps && !lowerCase(url).starts_with("http://"))
+    return fail(ErrorCode::InvalidClientConfig, fmt::format("{} must be an https:, http: or file: URL", key));
+  KLAMM_TRY(loadCurl());
+  HttpRequest request{.url = url};
+  if (!isHttps) return request;
+  const auto option = [&](std::string_view name) {
+    return name.ends_with("store.type") ? jaas.option(name).value_or("JKS") : jaas.option(name);
+  };
+  auto tls = net::tlsSettings(option, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
+  if (!tls) return fail(tls.error().code(), "sasl.jaas.config: " + tls.error().context());
+  if (!tls->checkHost || !tls->cipherSuites.empty()) {  // Java ignores them too
+    log.warn("ssl.cipher.suites and ssl.endpoint.identification.algorithm in sasl.jaas.config have no effect on {}",
+             printableUrl(url));
+  }
+  request.tls = *std::move(tls);
+  return request;
+}
+
+Result<std::string> readSmallFile(const std::string& path, ErrorCode code) {
+  std::ifstream file(path, std::ios::binary);
+  std::string text;
+  char part[4096];
+  while (file.read(part, sizeof(part)) || file.gcount() > 0) {
+    text.append(part, static_cast<std::size_t>(file.gcount()));
+    if (text.size() > kMaxFetchedBytes) return fail(code, fmt::format("{} is larger than 1 MiB", path));
+  }
+  if (file.is_open() && !file.bad()) return text;
+  return fail(code, fmt::format("cannot read {}: {}", path, std::generic_category().message(errno)));
+}
+
+std::optional<std::string> pathOfFileUrl(std::string_view url) {
+  if (!lowerCase(url).starts_with("file:")) return std::nullopt;
+  url.remove_prefix(url.find(':') + 1);
+  if (url.starts_with("//")) url.remove_prefix(std::min(url.find('/', 2), url.size()));
+  std::string path;
+  for (std::size_t at = 0; at < url.size(); ++at) {
+    unsigned byte = 0;
+    const char* digits = url.data() + at + 1;
+    const bool isEscape =
+        url[at] == '%' && at + 2 < url.size() && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
+    path += isEscape ? static_cast<char>(byte) : url[at];
+    if (isEscape) at += 2;
+  }
+  return path;
+}
+
+std::string urlEncoded(std::string_view text) {
+  std::string result;
+  for (const char c : text) {
+    const bool isAlphanumeric = (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
+    if (isAlphanumeric || c == '-' || c == '_' || c == '.' || c == '~')
+      result += c;
+    else
+      result += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+  }
+  return result;
+}
+
+std::string printableUrl(std::string_view url) {
+  std::string text(url.substr(0, url.find_first_of("?#")));
+  const std::size_t slashes = text.find("//");
+  if (slashes == std::string::npos) return text;
+  const std::size_t at = text.rfind('@', text.find('/', slashes + 2));
+  if (at != std::string::npos && at > slashes) text.erase(slashes + 2, at - slashes - 1);
+  return text;
+}
+
+std::string printableText(std::string_view text) {
+  constexpr std::size_t kMaxLength = 400;
+  std::string line(text.substr(0, kMaxLength));
+  std::replace_if(line.begin(), line.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
+  return text.size() > kMaxLength ? line + "..." : line;
+}
+
+}  // namespace klamm::security

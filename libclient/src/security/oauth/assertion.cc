@@ -1,0 +1,127 @@
+#include "security/oauth/assertion.h"
+
+#include <fmt/format.h>
+#include <openssl/ec.h>
+#include <openssl/pem.h>
+
+#include <memory>
+#include <new>
+#include <optional>
+#include <string_view>
+
+#include "base/text.h"
+#include "net/tls/openssl.h"
+#include "security/crypto.h"
+#include "security/http.h"
+#include "security/oauth/jwt.h"
+#include "security/oauth/settings.h"
+
+namespace klamm::security {
+namespace {
+
+unsigned char* bytesOf(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
+
+Result<net::KeyOwner> signingKey(const AssertionSettings& settings, ErrorCode code) {
+  if (settings.keyFile.empty()) {
+    return fail(code,
+                "an assertion needs sasl.oauthbearer.assertion.private.key.file or sasl.oauthbearer.assertion.file");
+  }
+  KLAMM_TRY_ASSIGN(const std::string pem, readSmallFile(settings.keyFile, code));
+  const net::BioOwner bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  std::string passphrase = settings.passphrase;  // never null, so that OpenSSL does not prompt
+  net::KeyOwner key(PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, passphrase.data()));
+  ERR_clear_error();
+  if (!key && pem.find("ENCRYPTED") != std::string::npos) {
+    return fail(code, fmt::format("cannot decrypt {}; check sasl.oauthbearer.assertion.private.key.passphrase",
+                                  settings.keyFile));
+  }
+  if (!key) return fail(code, fmt::format("{} has no private key in PEM format", settings.keyFile));
+  const bool fits = settings.algorithm == "ES256"
+                        ? EVP_PKEY_is_a(key.get(), "EC") == 1 && EVP_PKEY_get_bits(key.get()) == 256
+                        : EVP_PKEY_is_a(key.get(), "RSA") == 1;
+  if (fits) return key;
+  return fail(code, fmt::format("the key in {} does not fit sasl.oauthbearer.assertion.algorithm={}", settings.keyFile,
+                                settings.algorithm));
+}
+
+/// Converts an ECDSA signature from OpenSSL's DER to the two numbers of 32 bytes that ES256 requires.
+std::string fixedWidthSignature(std::string der) {
+  constexpr int kWidth = 32;
+  const unsigned char* at = bytesOf(der);
+  const std::unique_ptr<ECDSA_SIG, net::OpenSslFree<&ECDSA_SIG_free>> numbers(
+      d2i_ECDSA_SIG(nullptr, &at, static_cast<long>(der.size())));
+  if (!numbers) throw std::bad_alloc();
+  std::string signature(std::size_t{2} * kWidth, '\0');
+  BN_bn2binpad(ECDSA_SIG_get0_r(numbers.get()), bytesOf(signature), kWidth);
+  BN_bn2binpad(ECDSA_SIG_get0_s(numbers.get()), bytesOf(signature) + kWidth, kWidth);
+  return signature;
+}
+
+std::optional<std::string> signatureOf(std::string text, EVP_PKEY* key) {
+  const std::unique_ptr<EVP_MD_CTX, net::OpenSslFree<&EVP_MD_CTX_free>> context(EVP_MD_CTX_new());
+  std::string signature(static_cast<std::size_t>(EVP_PKEY_get_size(key)), '\0');
+  std::size_t size = signature.size();
+  if (!context || EVP_DigestSignInit(context.get(), nullptr, EVP_sha256(), nullptr, key) != 1 ||
+      EVP_DigestSign(context.get(), bytesOf(signature), &size, bytesOf(text), text.size()) != 1) {
+    ERR_clear_error();
+    return std::nullopt;
+  }
+  signature.resize(size);
+  return EVP_PKEY_is_a(key, "EC") == 1 ? fixedWidthSignature(signature) : signature;
+}
+
+Status applyTemplate(const std::string& path, Json& header, Json& claims, ErrorCode code) {
+  KLAMM_TRY_ASSIGN(const std::string text, readSmallFile(path, code));
+  const Json parts = parseObject(text);
+  const Json& moreHeader = memberOf(parts, "header");
+  const Json& moreClaims = memberOf(parts, "payload");
+  const auto isValid = [](const Json& part) { return part.is_null() || part.is_object(); };
+  if (parts.is_null() || !isValid(moreHeader) || !isValid(moreClaims))
+    return fail(code, fmt::format(R"({} must be JSON of the form {{"header": {{...}}, "payload": {{...}}}})", path));
+  if (moreHeader.is_object()) header.update(moreHeader);
+  if (moreClaims.is_object()) claims.update(moreClaims);
+  return {};
+}
+
+}  // namespace
+
+AssertionSettings AssertionSettings::from(const LookUp& lookUp) {
+  return {settingOf(lookUp, "sasl.oauthbearer.assertion.file"),
+          lowerCase(settingOf(lookUp, "sasl.oauthbearer.assertion.algorithm")) == "es256" ? "ES256" : "RS256",
+          settingOf(lookUp, "sasl.oauthbearer.assertion.private.key.file"),
+          settingOf(lookUp, "sasl.oauthbearer.assertion.private.key.passphrase"),
+          settingOf(lookUp, "sasl.oauthbearer.assertion.template.file"),
+          settingOf(lookUp, "sasl.oauthbearer.assertion.claim.aud"),
+          settingOf(lookUp, "sasl.oauthbearer.assertion.claim.iss"),
+          settingOf(lookUp, "sasl.oauthbearer.assertion.claim.sub"),
+          numberOf(lookUp, "sasl.oauthbearer.assertion.claim.exp.seconds", 300),
+          numberOf(lookUp, "sasl.oauthbearer.assertion.claim.nbf.seconds", 60),
+          isEnabled(lookUp, "sasl.oauthbearer.assertion.claim.jti.include")};
+}
+
+/// As in Kafka, the template overrides the configured claims, and the times and the algorithm override the template.
+Result<std::string> makeAssertion(const AssertionSettings& settings, std::int64_t now, ErrorCode code) {
+  if (!settings.file.empty()) {
+    KLAMM_TRY_ASSIGN(const std::string text, readSmallFile(settings.file, code));
+    return std::string(trimmed(text));
+  }
+  KLAMM_TRY_ASSIGN(const net::KeyOwner key, signingKey(settings, code));
+  Json header = Json::object();
+  Json claims = Json::object();
+  if (!settings.audience.empty()) claims["aud"] = settings.audience;
+  if (!settings.issuer.empty()) claims["iss"] = settings.issuer;
+  if (!settings.subject.empty()) claims["sub"] = settings.subject;
+  if (!settings.templateFile.empty()) KLAMM_TRY(applyTemplate(settings.templateFile, header, claims, code));
+  header["alg"] = settings.algorithm;
+  header["typ"] = "JWT";
+  claims["iat"] = now / 1000;
+  claims["exp"] = now / 1000 + settings.lifetimeSeconds;
+  claims["nbf"] = now / 1000 - settings.backdatedSeconds;
+  if (settings.hasId) claims["jti"] = toBase64Url(randomBytes(16));
+  const std::string signedPart = signedPartOf(header, claims);
+  const auto signature = signatureOf(signedPart, key.get());
+  if (!signature) return fail(code, fmt::format("cannot sign with the key in {}", settings.keyFile));
+  return signedPart + '.' + toBase64Url(*signature);
+}
+
+}  // namespace klamm::security

@@ -1,0 +1,48 @@
+#pragma once
+// JSON Web Tokens (RFC 7519), without the check of their signatures. Threading: any thread.
+//
+//     base64url(header) . base64url(claims) . base64url(signature)
+
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "security/sasl.h"
+
+namespace klamm::security {
+
+/// Never copy, compare or print a peer's JSON: those operations recurse, and its depth has no limit.
+using Json = nlohmann::json;
+
+/// Returns null unless `text` is a JSON object.
+[[nodiscard]] Json parseObject(std::string_view text);
+/// Returns an object's member, or null.
+[[nodiscard]] const Json& memberOf(const Json& object, std::string_view name);
+/// Returns an object's member if it is a string, and otherwise "".
+[[nodiscard]] std::string textOf(const Json& object, std::string_view name);
+/// Returns true if `value` is the string `wanted`, or an array that contains it.
+[[nodiscard]] bool isOrContains(const Json& value, std::string_view wanted);
+
+/// Its errors have the code SaslAuthenticationFailed, complete the sentence "the token ...", and never quote the token.
+struct Jwt {
+  Json header;
+  Json claims;
+  bool isSigned = false;
+
+  [[nodiscard]] static Result<Jwt> parse(std::string_view token);
+
+  /// Returns a claim such as "exp" in milliseconds since 1970, or nullopt unless it is a number. The year is limited to
+  /// 2100, so that durations cannot overflow.
+  [[nodiscard]] std::optional<std::int64_t> time(std::string_view claim) const;
+  /// Returns the user and the expiry. Fails if one is missing.
+  [[nodiscard]] Result<Identity> identity(std::string_view subjectClaim) const;
+  /// Fails if a scope is blank or repeated, as Kafka's validators do.
+  [[nodiscard]] Status checkScopes(std::string_view scopeClaim) const;
+};
+
+/// Returns a token's first two parts, which the signature covers.
+[[nodiscard]] std::string signedPartOf(const Json& header, const Json& claims);
+
+}  // namespace klamm::security
