@@ -28,7 +28,7 @@ else()
   set_source_files_properties(${src}/faults/http.cc PROPERTIES COMPILE_OPTIONS "${KLAMM_HTTPLIB_CFLAGS_OTHER}" SKIP_PRECOMPILE_HEADERS ON)
   set(httplib PkgConfig::KLAMM_HTTPLIB)
 endif()
-klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server PRIVATE ${httplib})
+klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_client PRIVATE ${httplib})
 klamm_optimize_less(klamm_faults)
 get_target_property(httplib_type ${httplib} TYPE)
 if(TARGET httplib::httplib AND httplib_type STREQUAL "INTERFACE_LIBRARY")  # header-only

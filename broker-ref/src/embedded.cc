@@ -13,14 +13,17 @@
 #include <vector>
 
 #include "async_log.h"
+#include "authentication/local_security.h"
 #include "base/logging.h"
 #include "base/process.h"
 #include "broker.h"
 #include "config/file_check.h"
+#include "config/node_config.h"
 #include "faults/http.h"
 #include "faults/injector.h"
 #include "log/disk.h"
 #include "log/meta_properties.h"
+#include "raft/format.h"
 
 namespace klamm::broker {
 
@@ -43,6 +46,7 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
     [[nodiscard]] bool isRunning() const noexcept { return broker && !broker->hasFailed(); }
   };
   EmbeddedOptions options;
+  authentication::LocalSecurity security;
   std::unique_ptr<AsyncLog> lines;  ///< null without a sink
   Log log;
   std::string directory;
@@ -75,6 +79,8 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   [[nodiscard]] bool isCluster() const noexcept { return nodes.size() > 1; }
   [[nodiscard]] std::string voters() const;
   void setUpFaults();
+  [[nodiscard]] config::BrokerConfig::Entries settingsOf(const Node& node) const;
+  [[nodiscard]] Status storeUsers(const config::BrokerConfig& config, bool durable) const;
   [[nodiscard]] Status bind(Node& node);
   void run();
   static void waitUntilLive(const std::vector<Node*>& started);
@@ -101,6 +107,14 @@ namespace {
     throwError(
         Error(ErrorCode::IoFailed, fmt::format("cannot create a temporary directory from the template {}", name)));
   return name;
+}
+
+[[nodiscard]] authentication::LocalSecurity securityOf(const EmbeddedOptions& options) {
+  auto security = authentication::LocalSecurity::make({options.users, options.acls, options.tls});
+  if (!security) throwError(security.error());
+  if (!security->isPlaintext() && options.config.contains("listeners"))
+    throwError(Error(ErrorCode::InvalidConfig, "users and tls choose the listeners, so listeners cannot be set too"));
+  return *std::move(security);
 }
 
 /// Returns the cluster id stored in the directories, or a new id.
@@ -131,6 +145,11 @@ class Embedded::State::Control final : public faults::Nodes {
   std::optional<net::Endpoint> address(Slot slot) override {
     const MutexLock lock(cluster_.mutex);
     return node(slot).broker ? std::optional(node(slot).broker->address()) : std::nullopt;
+  }
+
+  Result<config::BrokerConfig> settings(Slot slot) override {
+    const MutexLock lock(cluster_.mutex);
+    return config::BrokerConfig::make(cluster_.settingsOf(node(slot)));
   }
 
   Status start(Slot slot) override {
@@ -204,9 +223,8 @@ std::string Embedded::State::voters() const {
   return voters;
 }
 
-Status Embedded::State::bind(Node& node) {
-  node.awaitStop();
-  const std::string client = fmt::format("PLAINTEXT://localhost:{}", node.port);
+config::BrokerConfig::Entries Embedded::State::settingsOf(const Node& node) const {
+  const std::string client = fmt::format("{}://localhost:{}", security.protocol(), node.port);
   config::BrokerConfig::Entries entries{{"listeners", client}, {"log.dirs", node.directory}};
   if (isCluster()) {
     entries = {{"listeners", fmt::format("{},CONTROLLER://localhost:{}", client, node.controllerPort)},
@@ -217,21 +235,37 @@ Status Embedded::State::bind(Node& node) {
       entries.insert(entries.end(),
                      {{"offsets.topic.replication.factor", "2"}, {"transaction.state.log.replication.factor", "2"}});
   }
+  for (const auto& setting : security.nodeSettings()) entries.emplace_back(setting);
   for (const auto& [key, value] : options.config)
     entries.emplace_back(key, key == "listeners" ? withPort(value, node.port) : value);
+  return entries;
+}
+
+Status Embedded::State::storeUsers(const config::BrokerConfig& config, bool durable) const {
+  if (security.users().empty()) return {};
+  KLAMM_TRY_ASSIGN(const std::int32_t id, config::nodeIdOf(config));
+  const log::MetaProperties owner{isCluster() ? clusterId : clusterIdIn(config::logDirectoriesOf(config)), id,
+                                  Uuid::random(systemRandom())};
+  return raft::formatWithUsers(*log::makeSystemDisk(durable), config::metadataDirectoryOf(config), owner,
+                               security.users(), systemClock().wallMillis());
+}
+
+Status Embedded::State::bind(Node& node) {
+  node.awaitStop();
   std::vector<std::string> warnings;
-  auto config = config::makeChecked(entries, warnings);
+  auto config = config::makeChecked(settingsOf(node), warnings);
   if (!config) return fail(config.error());
   if (!std::exchange(hasWarned, true))
     for (const std::string& warning : warnings) log.warn("{}", warning);
   const bool isKept = !temporary || options.config.contains("log.dirs") || options.config.contains("metadata.log.dir");
-  auto bound = Broker::bind({.config = *std::move(config),
+  auto bound = Broker::bind({.config = *config,
                              .log = log,
                              .logRequests = options.logRequests,
                              .durable = isKept,
                              .clusterId = clusterId,
                              .faults = {&*board, static_cast<Slot>(node.id)}});
   if (!bound) return fail(bound.error());
+  KLAMM_TRY(storeUsers(*config, isKept));
   node.broker = *std::move(bound);
   node.port = node.broker->address().port;
   node.controllerPort = node.broker->controllerAddress().port;
@@ -312,6 +346,7 @@ Embedded Embedded::start(EmbeddedOptions options) {
                                        kMaxBrokers)));
   }
   auto state = std::make_unique<State>();
+  state->security = securityOf(options);
   state->options = std::move(options);
   if (state->options.log) {
     state->lines = std::make_unique<AsyncLog>(state->options.log, AsyncLog::AtEnd::WaitForSink);
@@ -347,6 +382,12 @@ std::string Embedded::bootstrapServers() const {
   for (const State::Node& node : state_->nodes)
     servers += fmt::format("{}127.0.0.1:{}", servers.empty() ? "" : ",", node.port);
   return servers;
+}
+std::map<std::string, std::string> Embedded::clientProperties(const std::string& user) const {
+  auto settings = state_->security.clientSettings(user);
+  if (!settings) throwError(settings.error());
+  settings->emplace("bootstrap.servers", bootstrapServers());
+  return *std::move(settings);
 }
 std::uint16_t Embedded::port() const noexcept {
   const MutexLock lock(state_->mutex);

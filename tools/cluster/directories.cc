@@ -4,12 +4,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
 #include <memory>
 #include <optional>
 #include <set>
@@ -156,7 +156,15 @@ int nodesIn(const std::filesystem::path& directory) {
   return count;
 }
 
-std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count) {
+void writePrivateFile(const std::filesystem::path& path, std::string_view text) {
+  ::unlink(path.c_str());
+  const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  const bool isWritten = descriptor >= 0 && ::write(descriptor, text.data(), text.size()) == std::ssize(text);
+  if (descriptor < 0 || ::close(descriptor) != 0 || !isWritten) throw ToolError("cannot write " + path.string());
+}
+
+std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count, std::string_view listener,
+                                   std::string_view more) {
   std::vector<ClusterNode> nodes;
   for (int id = 1; id <= count; ++id)
     nodes.push_back({.id = id,
@@ -172,20 +180,19 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int c
   for (int i = 0; i < count; ++i)
     voters += fmt::format("{}{}@127.0.0.1:{}", i == 0 ? "" : ",", i + 1, ports[static_cast<std::size_t>(2 * i)]);
   for (int i = 0; i < count; ++i) {
-    std::ofstream file(nodes[static_cast<std::size_t>(i)].file);
-    file << fmt::format(
+    std::string text = fmt::format(
         "process.roles=broker,controller\nnode.id={}\ncontroller.quorum.voters={}\n"
-        "listeners=PLAINTEXT://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n"
+        "listeners={}://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n"
         "log.dirs={}\n",
-        i + 1, voters, ports[static_cast<std::size_t>(2 * i + 1)], ports[static_cast<std::size_t>(2 * i)],
+        i + 1, voters, listener, ports[static_cast<std::size_t>(2 * i + 1)], ports[static_cast<std::size_t>(2 * i)],
         std::filesystem::absolute(directory / fmt::format("node-{}", i + 1)).string());
     if (count < 3) {  // the defaults are meant for three brokers
-      file << fmt::format(
+      text += fmt::format(
           "offsets.topic.replication.factor={0}\ntransaction.state.log.replication.factor={0}\n"
           "transaction.state.log.min.isr={0}\n",
           count);
     }
-    if (!file.flush()) throw ToolError("cannot write " + nodes[static_cast<std::size_t>(i)].file);
+    writePrivateFile(nodes[static_cast<std::size_t>(i)].file, text.append(more));
   }
   return nodes;
 }

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/processes.h"
@@ -24,7 +25,11 @@ class ClusterLock {
 /// Returns the number of nodes in the directory, or 0 if it has none yet.
 [[nodiscard]] int nodesIn(const std::filesystem::path& directory);
 /// Writes a file for each node. Reuses existing files, so that a restarted cluster keeps its addresses.
-[[nodiscard]] std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count);
+/// `listener` is the name of the clients' listener, and `more` has further lines for each file.
+[[nodiscard]] std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count,
+                                                 std::string_view listener = "PLAINTEXT", std::string_view more = {});
+/// Writes a file that only its owner may read, since it may hold secrets.
+void writePrivateFile(const std::filesystem::path& path, std::string_view text);
 [[nodiscard]] std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files);
 /// Checks that the nodes can start, and returns the cluster's id. Formats the controllers of a new dynamic quorum.
 [[nodiscard]] std::string prepareDirectories(const std::vector<ClusterNode>& nodes);

@@ -13,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/properties.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
 
@@ -148,6 +149,14 @@ std::optional<net::Endpoint> Processes::address(Slot node) {
   const MutexLock lock(mutex_);
   const Process& process = processes_[node - 1];
   return process.node.isBroker ? parseEndpoint(process.address) : std::nullopt;
+}
+
+Result<broker::config::BrokerConfig> Processes::settings(Slot node) {
+  const MutexLock lock(mutex_);
+  KLAMM_TRY_ASSIGN(const Properties properties, Properties::load(processes_[node - 1].node.file));
+  broker::config::BrokerConfig::Entries entries;
+  for (const Properties::Entry& entry : properties.entries()) entries.emplace_back(entry.key, entry.value);
+  return broker::config::BrokerConfig::make(entries);
 }
 
 Status Processes::start(Slot node) {

@@ -33,6 +33,7 @@ class Processes final : public broker::faults::Nodes {
 
   NodeState state(Slot node) override;
   std::optional<net::Endpoint> address(Slot node) override;
+  Result<broker::config::BrokerConfig> settings(Slot node) override;
   Status start(Slot node) override;
   Status stop(Slot node) override;
   void kill(Slot node) override;

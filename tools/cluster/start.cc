@@ -16,6 +16,7 @@
 
 #include "cluster/directories.h"
 #include "cluster/processes.h"
+#include "cluster/secured.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "faults/http.h"
@@ -30,6 +31,9 @@ constexpr Option kStartOptions[] = {
     {"data", Takes::Value, "DIRECTORY",
      "Keep the data here, in node-1, node-2, ... By default, data is deleted at exit."},
     {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
+    {"user", Takes::Value, "NAME:PASSWORD", "Require a login with PLAIN or SCRAM, and add this user. May be repeated."},
+    {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
+    {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
     {"fault-port", Takes::Value, "PORT", "Accept fault commands over HTTP on this port of 127.0.0.1; 0 picks one."},
     {"scenario", Takes::Value, "FILE", "Run the fault commands in this file once the cluster is ready."},
 };
@@ -40,6 +44,7 @@ constexpr Command kStartCommand = {
     "[-n N] [--data DIRECTORY] | --config a.properties b.properties c.properties",
     "  klamm cluster start -n 3                     three nodes, data deleted at exit\n"
     "  klamm cluster start -n 3 --data ./cluster    three nodes, data kept\n"
+    "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
     "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
     "  klamm cluster start --config 1.properties 2.properties 3.properties\n",
     kStartOptions,
@@ -54,14 +59,17 @@ namespace faults = broker::faults;
 std::atomic<bool> stopRequested = false;
 void onSignal(int) { stopRequested = true; }
 
-/// Prints one line for scripts and, on a terminal, a command to try next.
-void printBootstrap(const std::string& servers) {
+/// Prints lines for scripts and, on a terminal, a command to try next.
+void printBootstrap(const std::string& servers, const std::vector<ClusterNode>& nodes) {
+  std::vector<std::string> files;
+  if (!nodes.front().data.empty()) files = clientFilesIn(std::filesystem::path(nodes.front().file).parent_path());
+  for (const std::string& file : files) print("client " + file + "\n");
   print("bootstrap " + servers + "\n");
   if (!isTerminal(1)) return;
   print(fmt::format(
-      "\nIn another terminal:\n  klamm topics --bootstrap-server {} --create --topic orders --partitions 3\n"
+      "\nIn another terminal:\n  klamm topics --bootstrap-server {}{} --create --topic orders --partitions 3\n"
       "Ctrl-C stops the cluster.\n\n",
-      servers));
+      servers, files.empty() ? "" : " --command-config " + files.front()));
 }
 
 /// Returns true when all nodes are ready, and false if a node ends or a signal arrives first.
@@ -78,7 +86,7 @@ bool startAll(Processes& processes, std::size_t count) {
 int runPlain(const std::vector<ClusterNode>& nodes) {
   Processes processes(nodes, prepareDirectories(nodes), -1);
   if (!startAll(processes, nodes.size())) return stopRequested ? 0 : 1;
-  printBootstrap(processes.bootstrapServers());
+  printBootstrap(processes.bootstrapServers(), nodes);
   std::size_t ended = 0;
   while (!stopRequested && ended < nodes.size()) {
     std::this_thread::sleep_for(kWatchInterval);
@@ -106,7 +114,7 @@ int runWithFaults(const std::vector<ClusterNode>& nodes, const Arguments& argume
   const auto endpoint =
       port ? orThrow(faults::HttpEndpoint::open(injector, static_cast<std::uint16_t>(*port))) : nullptr;
   if (endpoint) print("faults " + endpoint->url() + "\n");
-  printBootstrap(servers);
+  printBootstrap(servers, nodes);
   if (file) {
     const auto output = injector.run(scenario);
     if (output) print(*output + "scenario done\n");
@@ -153,6 +161,11 @@ int run(const std::vector<ClusterNode>& nodes, const Arguments& arguments) {
   return arguments.has("fault-port") || arguments.has("scenario") ? runWithFaults(nodes, arguments) : runPlain(nodes);
 }
 
+int runIn(const std::string& directory, int count, const Arguments& arguments) {
+  const bool isSecured = asksForSecurity(arguments);
+  return run(isSecured ? makeSecuredFiles(directory, count, arguments) : makeFiles(directory, count), arguments);
+}
+
 }  // namespace
 
 const Command& clusterStartCommand() noexcept { return kStartCommand; }
@@ -163,7 +176,7 @@ int startCluster(const std::vector<std::string>& words, const std::string& calle
   if (arguments->has("config")) {
     std::vector<std::string> files = arguments->all("config");
     files.insert(files.end(), arguments->words().begin(), arguments->words().end());
-    arguments->rejectTogether("config", std::array<std::string_view, 2>{"nodes", "data"});
+    arguments->rejectTogether("config", std::array<std::string_view, 5>{"nodes", "data", "user", "acls", "tls"});
     return run(givenFiles(files), *arguments);
   }
   if (!arguments->words().empty()) throw UsageError("unknown argument: " + arguments->words().front());
@@ -179,10 +192,12 @@ int startCluster(const std::vector<std::string>& words, const std::string& calle
     if (existing != 0 && requested && *requested != existing)
       throw ToolError(
           fmt::format("{} holds a cluster of {} nodes: omit --nodes, or use another directory", *data, existing));
-    return run(makeFiles(*data, existing != 0 ? existing : count), *arguments);
+    if (existing != 0 && asksForSecurity(*arguments))
+      throw ToolError(*data + " holds a cluster, which keeps its users and settings: omit --user, --acls and --tls");
+    return runIn(*data, existing != 0 ? existing : count, *arguments);
   }
   const TemporaryDirectory temporary;
-  return run(makeFiles(temporary.path(), count), *arguments);
+  return runIn(temporary.path(), count, *arguments);
 }
 
 }  // namespace klamm::tools

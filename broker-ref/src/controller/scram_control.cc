@@ -42,10 +42,14 @@ namespace {
 
 }  // namespace
 
-Result<std::shared_ptr<const image::ClusterImage>> bootstrapImage(const std::vector<Buffer>& formatted) {
-  image::ImageBuilder builder(std::make_shared<image::ClusterImage>());
-  for (const Buffer& value : formatted) KLAMM_TRY(builder.replay(value, -1));
-  return builder.finish(-1).first;
+Result<std::shared_ptr<const image::ClusterImage>> imageOnDisk(raft::MetadataLog& metadata) {
+  image::ImageBuilder logged(std::make_shared<image::ClusterImage>());
+  KLAMM_TRY(metadata.replay(
+      [&](const Buffer& value, std::int64_t offset, std::int32_t) { return logged.replay(value, offset); }));
+  if (auto image = logged.finish(-1).first; !image->features().empty()) return image;
+  image::ImageBuilder formatted(std::make_shared<image::ClusterImage>());
+  for (const Buffer& value : metadata.initialRecords()) KLAMM_TRY(formatted.replay(value, -1));
+  return formatted.finish(-1).first;
 }
 
 void ScramChange::note(std::string_view user, Result<RecordList> change) {

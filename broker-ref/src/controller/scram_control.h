@@ -9,14 +9,13 @@
 
 #include "controller/control.h"
 #include "protocol/51_alter_user_scram_credentials.h"
+#include "raft/metadata_log.h"
 
 namespace klamm::broker::controller {
 
-/// Returns an image with the users that a directory was formatted with. Pass MetadataLog::initialRecords().
-///
-/// Controllers that log in to each other with SCRAM need these credentials to form the quorum that commits them. Use
-/// this image only while the committed one is empty (its offset() is -1), because a user may have been deleted since.
-[[nodiscard]] Result<std::shared_ptr<const image::ClusterImage>> bootstrapImage(const std::vector<Buffer>& formatted);
+/// Returns an image of everything in this node's log, committed or not. If the cluster has never run, it has the users
+/// that the directory was formatted with. Use it only until an image commits, because it may be out of date.
+[[nodiscard]] Result<std::shared_ptr<const image::ClusterImage>> imageOnDisk(raft::MetadataLog& metadata);
 
 /// Implements AlterUserScramCredentials. A user that appears twice is rejected, even with different mechanisms.
 /// Threading: one thread.

@@ -4,13 +4,16 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "client/socket_network_client.h"
+#include "config/node_config.h"
 #include "protocol/03_metadata.h"
 #include "protocol/43_elect_leaders.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
-#include "protocol/frame.h"
+#include "server/listener_config.h"
 
 namespace klamm::broker::faults {
 namespace {
@@ -23,6 +26,7 @@ constexpr Millis kShortestRequest{100};
 struct Peer {
   net::Endpoint address;
   TimePoint deadline;
+  Result<config::BrokerConfig> config;
 };
 
 [[nodiscard]] tl::unexpected<Error> notReady(const Command& command, std::string_view reason) {
@@ -30,37 +34,37 @@ struct Peer {
               fmt::format("partition {}-{} {}", command.topic, command.partition, reason));
 }
 
-/// Sends one frame on a new connection and waits for the response on the calling thread.
-[[nodiscard]] Result<Buffer> roundTrip(const Peer& broker, Parts frame) {
-  struct Receiver final : net::ConnectionHandler {
-    explicit Receiver(net::Loop& running) : loop(running) {}
-    void onFrame(net::Connection&, Buffer received) override {
-      response = std::move(received);
-      loop.stop();
-    }
-    void onClosed(net::Connection&, const Error&) override { loop.stop(); }
-    net::Loop& loop;
-    Buffer response;
-  };
-  const auto loop = net::makeLoop();
-  const auto transport = net::makeTransport(*loop);
-  const auto receiver = std::make_shared<Receiver>(*loop);
-  const TimePoint now = loop->now();
-  const auto deadline = std::clamp<TimePoint>(broker.deadline, now + kShortestRequest, now + Millis(kRequestTimeoutMs));
-  KLAMM_TRY(transport->connect(broker.address, {}, deadline, receiver)->send(std::move(frame)));
-  (void)loop->schedule(deadline, [&loop] { loop->stop(); });
-  loop->run();
-  if (!receiver->response.empty()) return receiver->response;
-  return fail(ErrorCode::NetworkException, broker.address.toString() + " does not respond to a plaintext request");
+/// Connects as another broker would to the listener that Nodes::address() names.
+[[nodiscard]] Result<client::ClientSettings> settingsFor(const Peer& broker) {
+  KLAMM_TRY_ASSIGN(const config::BrokerConfig config, broker.config);
+  KLAMM_TRY_ASSIGN(const auto listeners, config::brokerListenersOf(config));
+  client::ClientSettings settings{.bootstrap = {broker.address}, .clientId = std::string(kInjectorClientId)};
+  KLAMM_TRY_ASSIGN(settings.tls, server::tlsTo(config, listeners.front().name));
+  KLAMM_TRY_ASSIGN(settings.sasl, server::saslToBrokers(config, listeners.front().name, {}));
+  return settings;
 }
 
+/// Sends one request on a new connection and waits for the response on the calling thread.
 template <class Request>
 [[nodiscard]] Result<typename Request::Response> sendRequest(const Peer& broker, const Request& request) {
-  const std::int16_t version = protocol::apiInfo(Request::kApiKey).stableVersions.last;
-  KLAMM_TRY_ASSIGN(Parts frame, protocol::encodeRequest(request, version, 0, std::string(kInjectorClientId)));
-  KLAMM_TRY_ASSIGN(const Buffer received, roundTrip(broker, std::move(frame)));
-  KLAMM_TRY_ASSIGN(const auto parsed, protocol::parseResponse(received, Request::kApiKey, version));
-  auto response = protocol::decode<typename Request::Response>(parsed.body, version);
+  constexpr client::NodeId kOnlyNode = -1;
+  KLAMM_TRY_ASSIGN(const client::ClientSettings settings, settingsFor(broker));
+  const auto loop = net::makeLoop();
+  const auto transport = net::makeTransport(*loop);
+  client::SocketNetworkClient network(settings, *transport, systemRandom(), {});
+  const TimePoint now = loop->now();
+  const auto deadline = std::clamp<TimePoint>(broker.deadline, now + kShortestRequest, now + Millis(kRequestTimeoutMs));
+  Result<typename Request::Response> response;
+  network.send(kOnlyNode, client::Channel::General, request, {.deadline = deadline}, [&](auto received) {
+    response = std::move(received);
+    loop->post([&] {
+      network.shutDown();
+      loop->stop();
+    });
+  });
+  loop->run();
+  if (!response && response.error().retriable())
+    return fail(ErrorCode::NetworkException, broker.address.toString() + " does not respond");
   if (!response || response->errorCode == ErrorCode::None) return response;
   return fail(response->errorCode,
               fmt::format("{} failed with {}", Request::kInfo.name, errorName(response->errorCode)));
@@ -97,7 +101,7 @@ template <class Request>
 
 [[nodiscard]] std::optional<Peer> servingBroker(Nodes& nodes, Slot slot, TimePoint deadline) {
   const auto address = nodes.state(slot) == NodeState::Serving ? nodes.address(slot) : std::nullopt;
-  return address ? std::optional(Peer{*address, deadline}) : std::nullopt;
+  return address ? std::optional(Peer{*address, deadline, nodes.settings(slot)}) : std::nullopt;
 }
 
 [[nodiscard]] bool hasCutLink(const Board& board, Slot slot) {

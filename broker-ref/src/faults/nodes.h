@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "config/broker_config.h"
 #include "faults/board.h"
 #include "net/transport.h"
 
@@ -18,6 +19,8 @@ class Nodes {
   [[nodiscard]] virtual NodeState state(Slot node) = 0;
   /// Returns where clients reach a node, or nullopt if it is not a broker.
   [[nodiscard]] virtual std::optional<net::Endpoint> address(Slot node) = 0;
+  /// Returns the node's configuration, which has the certificates and credentials for requests to it.
+  [[nodiscard]] virtual Result<config::BrokerConfig> settings(Slot node) = 0;
   /// Does not wait until the node serves clients.
   [[nodiscard]] virtual Status start(Slot node) = 0;
   [[nodiscard]] virtual Status stop(Slot node) = 0;

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "controller/configs_control.h"
+#include "controller/scram_control.h"
 #include "node/node_parts.h"
+#include "raft/scram_record.h"
 
 namespace klamm::broker {
 namespace {
@@ -72,6 +74,21 @@ Result<std::unique_ptr<Node>> Node::start(Options options) {
   parts->takeFailures();
   if (parts->failure) return fail(*parts->failure);
   return std::unique_ptr<Node>(new Node(std::move(parts)));
+}
+
+/// Controllers must log in to each other before anything can be committed (KAFKA-15513). Until then, they use the
+/// credentials on their own disks.
+std::optional<security::ScramCredential> Node::scramCredential(security::Hash hash, std::string_view user) {
+  std::shared_ptr<const image::ClusterImage> users = parts_->controllerContext->image;
+  if (!users->features().empty()) {
+    parts_->imageOnDisk.reset();
+  } else {
+    if (!parts_->imageOnDisk) parts_->imageOnDisk = controller::imageOnDisk(*parts_->metadata).value_or(users);
+    users = parts_->imageOnDisk;
+  }
+  const image::ScramCredential* found = users->scramCredential(raft::scramMechanismOf(hash), user);
+  if (found == nullptr) return std::nullopt;
+  return security::ScramCredential{found->salt, found->storedKey, found->serverKey, found->iterations};
 }
 
 bool Node::isLive() const noexcept { return parts_->startup->isLive(); }

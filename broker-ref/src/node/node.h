@@ -17,11 +17,9 @@
 #include "net/loop.h"
 #include "net/transport.h"
 #include "raft/quorum_messages.h"
+#include "security/sasl_settings.h"
+#include "security/scram.h"
 #include "work/executor.h"
-
-namespace klamm::security {
-struct SaslSettings;
-}
 
 namespace klamm::broker {
 
@@ -82,6 +80,9 @@ class Node {
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
+
+  /// Returns a user's stored credential, for a login to any listener.
+  [[nodiscard]] std::optional<security::ScramCredential> scramCredential(security::Hash hash, std::string_view user);
 
   /// Returns true once this node's broker may serve clients.
   [[nodiscard]] bool isLive() const noexcept;

@@ -3,6 +3,10 @@
 #include <fmt/format.h>
 
 #include <filesystem>
+#include <utility>
+
+#include "log/storage.h"
+#include "raft/scram_record.h"
 
 namespace klamm::broker::raft {
 
@@ -39,6 +43,18 @@ Status formatDirectory(log::Disk& disk, const std::string& path, const Directory
     KLAMM_TRY(disk.sync({&path, 1}));
   }
   return log::writeMetaProperties(disk, path, format.owner, nowMillis);
+}
+
+Status formatWithUsers(log::Disk& disk, const std::string& path, const log::MetaProperties& owner,
+                       const std::map<std::string, std::string>& passwords, std::int64_t nowMillis) {
+  KLAMM_TRY_ASSIGN(const bool isFormatted, disk.exists(log::metaPropertiesPath(path)));
+  if (isFormatted) return {};
+  KLAMM_TRY(log::checkStorage(disk, {path}, owner.nodeId));
+  InitialMetadata metadata;
+  for (const auto& [user, password] : passwords)
+    for (const security::Hash hash : {security::Hash::Sha256, security::Hash::Sha512})
+      metadata.users.push_back(scramRecord(user, hash, password));
+  return formatDirectory(disk, path, {owner, std::move(metadata)}, nowMillis);
 }
 
 }  // namespace klamm::broker::raft

@@ -2,6 +2,7 @@
 // Formatting the directories of a node, as kafka-storage format does.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -32,5 +33,10 @@ struct DirectoryFormat {
 /// Creates the directory if necessary and writes the snapshot. Writes meta.properties last, since it marks completion.
 [[nodiscard]] Status formatDirectory(log::Disk& disk, const std::string& path, const DirectoryFormat& format,
                                      std::int64_t nowMillis);
+
+/// Formats a controller's metadata directory with default levels, and with both kinds of SCRAM credential for each of
+/// the `passwords`, which are by user name. Does nothing if the directory is already formatted.
+[[nodiscard]] Status formatWithUsers(log::Disk& disk, const std::string& path, const log::MetaProperties& owner,
+                                     const std::map<std::string, std::string>& passwords, std::int64_t nowMillis);
 
 }  // namespace klamm::broker::raft

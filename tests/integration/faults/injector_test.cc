@@ -11,6 +11,7 @@ class HungNode : public testing::Test, public Nodes {
  protected:
   NodeState state(Slot) override { return nodeState; }
   std::optional<net::Endpoint> address(Slot) override { return listener->local(); }
+  Result<config::BrokerConfig> settings(Slot) override { return config::BrokerConfig(); }
   Status start(Slot) override { return {}; }
   Status stop(Slot) override { return {}; }
   void kill(Slot) override {}

@@ -59,6 +59,21 @@ class ClusterTool(unittest.TestCase):
         self.assertEqual(self.tool.wait(20), 0)
         self.assertRaises(ProcessLookupError, os.kill, node, 0)
 
+    def test_a_secured_cluster_keeps_its_secrets_and_its_users(self):
+        data = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for options in (("--user", "admin:hunter2\\", "--user", "bob:b:c", "--acls", "--tls"), ()):
+            self.start("--data", data, *options, scenario="move-leader t 0 2", nodes=("-n", "2"))
+            node = self.printed("ready")
+            admin, bob, server = self.printed("client"), self.printed("client"), self.printed("bootstrap")
+            topics = [BIN / "klamm", "topics", "--bootstrap-server", server, "--command-config"]
+            subprocess.run([*topics, admin, "--create", "--if-not-exists", "--topic=t", "--replication-factor=2"], check=True)
+            self.printed("scenario done")
+            self.assertEqual(subprocess.check_output([*topics, bob, "--list"]).strip(), b"")
+            self.assertNotIn(b"hunter2", pathlib.Path(f"/proc/{node}/cmdline").read_bytes())
+            self.assertEqual({file.stat().st_mode & 0o77 for file in data.glob("*.properties")}, {0})
+            self.tool.terminate()
+            self.assertEqual(self.tool.wait(20), 0)
+
     def test_a_failing_scenario_stops_the_cluster(self):
         self.start(scenario="heal\nawait-held Produce timeout=1ms")
         self.assertIn("line 2: 0 of 1 Produce requests are being held", self.tool.communicate()[1])

@@ -13,7 +13,7 @@ import time
 from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
-from klammtest.run import klamm
+from klammtest.run import klamm, port_in_use, wait_until
 from klammtest.wire import ProtocolError, Wire, array, text
 
 import logins
@@ -75,7 +75,7 @@ class Logins:
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster = cls.make_cluster()
+        cls.cluster = cls.make_cluster(1, "offsets.topic.replication.factor=1")
         cls.addClassCleanup(cls.cluster.close)
         cls.at = logins.add_listeners(cls.cluster, LISTENERS)
         cls.cluster.format(flags=ADD_SCRAM)
@@ -250,6 +250,55 @@ class KlammLogins(Logins, SystemTest):
         words = ["--describe", "--all", "--entity-type", "brokers", "--entity-name", 1]
         self.assertNotIn(PASSWORD.encode(), self.tool("configs", "LOGIN", alice("PLAIN"), *words).stdout)
         self.assertEqual(re.findall("no effect.*", self.cluster.log_text()), [])
+
+
+class BetweenNodes(SystemTest):
+    @staticmethod
+    def settings(password):
+        return logins.lines(
+            {
+                "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+                "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512",
+                "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
+                "sasl.mechanism.controller.protocol": "SCRAM-SHA-512",
+                "sasl.jaas.config": logins.jaas("SCRAM", username="alice", password=password),
+                "connections.max.reauth.ms": SESSION * 1000,
+            }
+        )
+
+    def test_ScramOnControllers(self):
+        """After the password has changed, the credentials from formatting must neither be needed nor count."""
+        cluster = self.enterContext(KlammCluster(3, self.settings(PASSWORD)))
+
+        def tool(name, password, *words, **options):
+            with logins.properties_file(alice("SCRAM-SHA-256", password)) as file:
+                return klamm(name, "-b", cluster.bootstrap, "--command-config", file.name, *words, **options)
+
+        cluster.format(flags=ADD_SCRAM)
+        cluster.start()
+        tool("topics", PASSWORD, "--create", "--topic=t", "--replication-factor=3", "--config=min.insync.replicas=3")
+        tool("console-producer", PASSWORD, "--topic=t", data=b"a\n")
+        for name in reversed(MECHANISMS[1:]):
+            change = f"--add-config={name}=[password=new]"
+            tool("configs", PASSWORD, "--alter", "--entity-type=users", "--entity-name=alice", change)
+        wait_until(lambda: len({cluster.metadata_log(node) for node in cluster.nodes}) == 1, "all nodes have it")
+        cluster.kill()
+        for node in cluster.nodes:
+            cluster.configure(node, self.settings("new"))
+        cluster.launch(1)
+        wait_until(lambda: port_in_use(cluster.controller_ports[1]), "the controller listens")
+        with SaslWire(cluster.controller_address(1)) as wire:
+            self.assertEqual(wire.authenticate(wire.scram_final())[0], FAILED)
+        cluster.start(2, 3)
+        cluster.await_ready(1)
+        tool("console-producer", "new", "--topic=t", data=b"b\n")
+
+    def test_a_node_with_a_wrong_password_says_so(self):
+        cluster = self.enterContext(KlammCluster(2, self.settings("guess-1")))
+        cluster.format(flags=ADD_SCRAM)
+        for node in cluster.nodes:
+            cluster.launch(node)
+        wait_until(lambda: "the broker refused the SCRAM" in cluster.log_text(), "an error", 10, cluster.log_tails)
 
 
 if __name__ == "__main__":

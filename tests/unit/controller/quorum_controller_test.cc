@@ -199,7 +199,7 @@ TEST_F(QuorumControllerTest, CommitsTheFormattedUsersOnlyOnce) {
   ASSERT_TRUE(raft::formatDirectory(log::systemDisk(), directory_, {{"cluster", 1, Uuid{5, 1}}, initial}, 0));
   reopen();
   EXPECT_EQ(controller_->image()->featureLevel(image::kMetadataVersion), image::kMetadataLevel);
-  for (const auto& image : {bootstrapImage(metadata_->initialRecords()).value(), controller_->image()}) {
+  for (const auto& image : {imageOnDisk(*metadata_).value(), controller_->image()}) {
     EXPECT_EQ(image->scramCredential(1, "ann"), nullptr);
     const image::ScramCredential* stored = image->scramCredential(2, "ann");
     ASSERT_NE(stored, nullptr);

@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/broker/faults.h>
+#include <klamm/config.h>
 #include <klamm/logging.h>
 
 #include <cstdint>
@@ -21,7 +22,7 @@ struct EmbeddedOptions {
   /// Number of nodes, 1 to 9. Each node is both a broker and a controller.
   int brokers = 1;
   /// Kafka broker settings, such as {"num.partitions", "3"}. `listeners`, `log.dirs` and `node.id` are set for you.
-  /// start() rejects a security setting that does not work yet, such as `authorizer.class.name`. Other settings without
+  /// start() rejects a security setting that does not work yet, such as `principal.builder.class`. Other settings without
   /// effect are named in the log.
   std::map<std::string, std::string> config = {};
   /// Directory for the data. A cluster uses the subdirectories "node-1", "node-2" and so on. If empty, a temporary
@@ -36,6 +37,13 @@ struct EmbeddedOptions {
   bool logRequests = false;
   /// If set, accepts fault commands over HTTP on this port of 127.0.0.1, from any local user. 0 picks a free port.
   std::optional<std::uint16_t> faultPort = {};
+  /// Passwords by user name. If there are any, clients must log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. A data
+  /// directory that has been used before keeps its SCRAM credentials.
+  std::map<std::string, std::string> users = {};
+  /// Turns on ACLs. The user "admin", who must exist, may do everything. Others may do only what an ACL allows.
+  bool acls = false;
+  /// Turns on TLS, with a generated certificate for localhost.
+  bool tls = false;
 };
 
 /// Runs brokers on background threads until they are stopped or destroyed.
@@ -60,6 +68,15 @@ class Embedded final : public Faults {
 
   /// Returns the addresses of all nodes, as a value for `bootstrap.servers`.
   [[nodiscard]] std::string bootstrapServers() const;
+  /// Returns what a client needs to connect: the addresses, the certificate, and the PLAIN login of `user`. Throws
+  /// InvalidConfigurationException unless `user` is in EmbeddedOptions::users, or both are empty.
+  [[nodiscard]] Config clientConfig(const std::string& user = {}) const {
+    Config config;
+    for (const auto& [key, value] : clientProperties(user)) config.set(key, value);
+    return config;
+  }
+  /// Returns the same as clientConfig(), for programs that use another client library.
+  [[nodiscard]] std::map<std::string, std::string> clientProperties(const std::string& user = {}) const;
   /// Returns the port of the first node.
   [[nodiscard]] std::uint16_t port() const noexcept;
   /// Returns the directory that holds the data.

@@ -84,7 +84,7 @@ class Faults {
   /// attempt.
   [[nodiscard]] int leader(std::string_view topic, int partition, std::chrono::milliseconds timeout = kTimeout);
   /// Makes a replica the leader and the preferred leader of a partition, waiting until it is in sync. This call and
-  /// leader() require the first listener of each broker to be plaintext.
+  /// leader() connect to the first listener of each broker, with that broker's own credentials.
   void moveLeader(std::string_view topic, int partition, int node, std::chrono::milliseconds timeout = kTimeout);
 
   /// Responds to the next requests of an API with `error`, without applying them.

@@ -1,5 +1,5 @@
 #pragma once
-// Smart pointers for OpenSSL objects. Private to this directory.
+// Smart pointers for OpenSSL objects. Private to this directory and to security/.
 
 #include <openssl/bio.h>
 #include <openssl/err.h>

@@ -1,0 +1,89 @@
+#include "cluster/secured.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/directories.h"
+#include "server_config/server_config.h"
+
+#ifdef KLAMM_WITH_BROKER
+#include "authentication/local_security.h"
+#include "raft/format.h"
+#endif
+
+namespace klamm::tools {
+
+bool asksForSecurity(const Arguments& arguments) {
+  return arguments.has("user") || arguments.has("acls") || arguments.has("tls");
+}
+
+std::vector<std::string> clientFilesIn(const std::filesystem::path& directory) {
+  std::vector<std::string> files;
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+    if (entry.path().filename().string().starts_with("client") && entry.path().extension() == ".properties")
+      files.push_back(entry.path().string());
+  }
+  std::sort(files.begin(), files.end());
+  return files;
+}
+
+#ifdef KLAMM_WITH_BROKER
+namespace {
+
+using broker::authentication::LocalSecurity;
+
+LocalSecurity securityFrom(const Arguments& arguments) {
+  LocalSecurity::Options options{.acls = arguments.has("acls"), .tls = arguments.has("tls")};
+  for (const std::string& user : arguments.all("user")) {
+    const std::size_t colon = user.find(':');
+    if (colon == std::string::npos || user.find('/') < colon)
+      throw UsageError("--user must be NAME:PASSWORD, with no slash in the name");
+    if (!options.users.emplace(user.substr(0, colon), user.substr(colon + 1)).second)
+      throw UsageError(fmt::format("--user names {} twice", user.substr(0, colon)));
+  }
+  return orThrow(LocalSecurity::make(std::move(options)));
+}
+
+std::string propertiesText(const LocalSecurity::Settings& settings) {
+  std::string text;
+  for (const auto& [key, value] : settings) {
+    text += key + "=";
+    for (const char& c : value) text += c == '\n' ? "\\n" : c == '\\' ? "\\\\" : std::string_view(&c, 1);
+    text += '\n';
+  }
+  return text;
+}
+
+}  // namespace
+
+std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, int count,
+                                          const Arguments& arguments) {
+  const LocalSecurity security = securityFrom(arguments);
+  const std::vector<ClusterNode> nodes =
+      makeFiles(directory, count, security.protocol(), propertiesText(security.nodeSettings()));
+  if (!security.certificate().empty()) writePrivateFile(directory / "certificate.pem", security.certificate());
+  if (security.users().empty()) {
+    writePrivateFile(directory / "client.properties", propertiesText(orThrow(security.clientSettings(""))));
+    return nodes;
+  }
+  for (const auto& [user, password] : security.users()) {
+    writePrivateFile(directory / fmt::format("client-{}.properties", user),
+                     propertiesText(orThrow(security.clientSettings(user))));
+  }
+  const std::string clusterId = Uuid::random(systemRandom()).toString();
+  for (const ClusterNode& node : nodes) {
+    orThrow(broker::raft::formatWithUsers(broker::log::systemDisk(), node.data,
+                                          {clusterId, node.id, Uuid::random(systemRandom())}, security.users(),
+                                          systemClock().wallMillis()));
+  }
+  return nodes;
+}
+#else
+std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path&, int, const Arguments&) {
+  throw ToolError("a secured cluster needs a build of klamm that includes the broker");
+}
+#endif
+
+}  // namespace klamm::tools

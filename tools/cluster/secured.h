@@ -1,0 +1,20 @@
+#pragma once
+// The options --user, --acls and --tls of `klamm cluster start`. All functions throw ToolError or UsageError.
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "cluster/processes.h"
+#include "common/arguments.h"
+
+namespace klamm::tools {
+
+[[nodiscard]] bool asksForSecurity(const Arguments& arguments);
+/// Writes the files of a new secured cluster and those of its clients, and formats the nodes with the users.
+[[nodiscard]] std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, int count,
+                                                        const Arguments& arguments);
+/// Returns the properties files for the clients of the cluster in `directory`, sorted.
+[[nodiscard]] std::vector<std::string> clientFilesIn(const std::filesystem::path& directory);
+
+}  // namespace klamm::tools
