@@ -93,7 +93,7 @@ auto SaslServerAuthenticator::duringSession(const Buffer& frame, TimePoint now) 
     const auto request = expectRequest(ApiKey::SaslHandshake, frame);
     return request ? handshake(*request) : refuse(request.error());
   }
-  if (now <= sessionEnd_) return {};
+  if (!hasExpired(now)) return {};
   return refuse({ErrorCode::IllegalSaslState, fmt::format("the session of {} has expired", shortened(*user_))});
 }
 

@@ -53,6 +53,8 @@ class SaslServerAuthenticator {
   [[nodiscard]] Verdict onFrame(const Buffer& frame, TimePoint now, const Clock& clock);
 
   [[nodiscard]] bool isLoggedIn() const noexcept { return state_ == State::LoggedIn; }
+  [[nodiscard]] bool hasBegun() const noexcept { return mechanism_ != nullptr; }
+  [[nodiscard]] bool hasExpired(TimePoint now) const noexcept { return now > sessionEnd_; }
   /// Returns nullopt until the first login.
   [[nodiscard]] const std::optional<std::string>& user() const noexcept { return user_; }
 

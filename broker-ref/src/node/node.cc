@@ -80,7 +80,7 @@ Result<std::unique_ptr<Node>> Node::start(Options options) {
 /// credentials on their own disks.
 std::optional<security::ScramCredential> Node::scramCredential(security::Hash hash, std::string_view user) {
   std::shared_ptr<const image::ClusterImage> users = parts_->controllerContext->image;
-  if (!users->features().empty()) {
+  if (!users->features().empty() && parts_->controller->images().committedEnd() > parts_->committedAtStart) {
     parts_->imageOnDisk.reset();
   } else {
     if (!parts_->imageOnDisk) parts_->imageOnDisk = controller::imageOnDisk(*parts_->metadata).value_or(users);

@@ -76,6 +76,7 @@ Status NodeParts::openMetadata() {
   how.log = options.log;
   KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(how));
   logs->setMetadataLog(&metadata->partitionLog());
+  committedAtStart = metadata->snapshot().offset;
   if (quorum.isSoleVoter() && metadata->end().offset == 0 && how.wasUsed) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
@@ -92,7 +93,7 @@ Status NodeParts::openQuorum() {
   if (!quorum.isController || !quorum.ownListeners.empty()) {
     channel = std::make_unique<ControllerChannel>(ControllerChannel::Options{
         .peers = {options.transport, &options.random, nodeId, identity.clusterId, options.tls, quorum.requestTimeout,
-                  quorum.bootstrapServers, options.sasl},
+                  quorum.bootstrapServers, options.sasl, options.log},
         .requestTimeout = quorum.requestTimeout,
         .listener = quorum.listener,
         .ownListeners = quorum.ownListeners,
@@ -214,7 +215,7 @@ void NodeParts::wire() {
                                                                    .nodeId = nodeId,
                                                                    .clusterId = identity.clusterId,
                                                                    .tls = options.brokerTls,
-                                                                   .sasl = options.brokerSasl});
+                                                                   .sasl = options.brokerSasl, .log = options.log});
   }
   transactions = std::make_unique<TransactionServices>(TransactionServices::Options{
       contextPointer, nodeId, options.config, *replicas, options.loop, options.random, options.log, brokerPeers.get()});

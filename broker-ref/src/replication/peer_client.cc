@@ -21,6 +21,13 @@ namespace {
   return settings;
 }
 
+[[nodiscard]] Log loginFailuresTo(const Log& log) {
+  const auto forward = [log](LogLevel, std::string_view line) {
+    if (line.starts_with("cannot log in") || line.starts_with("cannot renew")) log.warn("{}", line);
+  };
+  return Log(forward, LogLevel::Warn);
+}
+
 /// A failed request has the connection's error in its message.
 [[nodiscard]] bool isOtherNode(const Error& error) {
   return error.message().find(errorName(ErrorCode::RebootstrapRequired)) != std::string::npos;
@@ -37,7 +44,7 @@ std::string describeFailure(const Error& error) {
 }
 
 PeerClient::PeerClient(const Options& options)
-    : settings_(settingsFor(options)), network_(settings_, *options.transport, *options.random, {}) {
+    : settings_(settingsFor(options)), network_(settings_, *options.transport, *options.random, loginFailuresTo(options.log)) {
   network_.setClusterId(options.clusterId);
 }
 

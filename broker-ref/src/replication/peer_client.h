@@ -38,6 +38,7 @@ class PeerClient {
     Duration connectTimeout = std::chrono::seconds(2);
     std::vector<net::Endpoint> bootstrapServers = {};  ///< nodes -1, -2, ...
     std::shared_ptr<const security::SaslSettings> sasl = {};
+    Log log = {};  ///< gets only the failures of logins; the callers report the others
   };
   using AddressOf = std::function<std::optional<net::Endpoint>(std::int32_t broker)>;
 

@@ -135,7 +135,7 @@ void ClientConnection::onFrame(net::Connection& connection, Buffer frame) {
   received_ = loop.now();
   busy_ = true;
   serving_ = true;
-  if (queued_.empty() || isProduce(frame))
+  if (queued_.empty() || (isProduce(frame) && !(sasl_ && sasl_->hasExpired(received_))))
     serveFrame(connection, frame);
   else
     deferred_ = std::move(frame);
@@ -334,8 +334,9 @@ void ClientConnection::checkIdle(TimePoint now) {
   if (now - connection->lastActive() >= limits.idle)
     return connection->close(Error(ErrorCode::RequestTimedOut, "idle for longer than connections.max.idle.ms"));
   if (stage_ != Stage::Ready && now - stageBegan_ >= limitsOf(stage_, protocol_, limits).deadline) {
-    connection->close(
-        Error(ErrorCode::RequestTimedOut, sasl_ ? "the login took too long" : "timed out waiting for a request"));
+    // Cancelled is not logged. Controllers watch a broker's port without logging in.
+    const ErrorCode code = sasl_ && !sasl_->hasBegun() ? ErrorCode::Cancelled : ErrorCode::RequestTimedOut;
+    connection->close(Error(code, sasl_ ? "the login took too long" : "timed out waiting for a request"));
   }
 }
 

@@ -163,6 +163,8 @@ void BrokerConnection::flushLocked(TimePoint now, Endings& endings) {
   while (!waiting_.empty() && canSendLocked(now)) {
     Submission first = std::move(waiting_.front());
     waiting_.pop_front();
+    first.timeoutAt = std::min(first.timeoutAt, now + first.call->options().timeout);  // submit() may have extended it
+    wakeByLocked(first.timeoutAt);
     sendLocked(std::move(first), endings);
   }
 }
@@ -470,7 +472,7 @@ void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggi
     owner_.log().warn("cannot reach {}: {}", address(), whyUnreachable(reason));
 }
 
-void BrokerConnection::lost(Error reason) {
+void BrokerConnection::lost(Error reason, bool keepsWaiting) {
   Endings endings;
   std::vector<Submission> elsewhere;
   bool wasReady = false;
@@ -485,7 +487,12 @@ void BrokerConnection::lost(Error reason) {
     mayNeedLogin = wasReady && node_ < 0 && !hasResponded_ && inFlight_.size() > 0 &&
                    owner_.settings().sasl == nullptr && reason.code() == ErrorCode::NetworkException;
     if (mayNeedLogin) reason = withLoginAdvice(reason, owner_.settings());
+    auto kept = keepsWaiting ? std::optional(std::exchange(waiting_, {})) : std::nullopt;
     lostLocked(reason, owner_.loop().now(), endings, elsewhere);
+    if (kept) {
+      waiting_.swap(*kept);
+      wakeByLocked(nextWakeLocked());
+    }
     lastFailure_ = wasReady ? Error() : reason;
   }
   logLoss(reason, wasReady && !mayNeedLogin, wasLoggingIn);

@@ -116,7 +116,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
                          std::vector<Submission>& elsewhere);
   void giveUpWaiting(const Error& why, Endings& endings) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
-  void lost(Error reason);
+  /// With `keepsWaiting`, the unsent calls wait for the next connection.
+  void lost(Error reason, bool keepsWaiting = false);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
   void becomeReadyLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);

@@ -181,9 +181,9 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
                                                                       partitionResponse.logStartOffset)
                                               : client::isRetriableFailure(reaction);
-  if (retriable && inTime && batch->attempts - batch->markerWaits < settings_.retries && !fatal_) {
-    return retry(std::move(batch), error, actions);
-  }
+  if (client::isLoginFailure(code)) ++batch->refusedLogins;
+  const bool hasRetries = batch->attempts - batch->markerWaits - batch->refusedLogins < settings_.retries;
+  if (retriable && inTime && hasRetries && !fatal_) return retry(std::move(batch), error, actions);
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));

@@ -267,8 +267,8 @@ class BetweenNodes(SystemTest):
         )
 
     def test_ScramOnControllers(self):
-        """After the password has changed, the credentials from formatting must neither be needed nor count."""
-        cluster = self.enterContext(KlammCluster(3, self.settings(PASSWORD)))
+        """After the password has changed, the credentials from formatting or a snapshot must neither be needed nor count."""
+        cluster = self.enterContext(KlammCluster(3, self.settings(PASSWORD) + "metadata.log.max.snapshot.interval.ms=1"))
 
         def tool(name, password, *words, **options):
             with logins.properties_file(alice("SCRAM-SHA-256", password)) as file:
@@ -278,6 +278,11 @@ class BetweenNodes(SystemTest):
         cluster.start()
         tool("topics", PASSWORD, "--create", "--topic=t", "--replication-factor=3", "--config=min.insync.replicas=3")
         tool("console-producer", PASSWORD, "--topic=t", data=b"a\n")
+        wait_until(lambda: all(map(cluster.snapshots, cluster.nodes)), "each node has a snapshot")
+        cluster.kill()
+        for node in cluster.nodes:
+            cluster.configure(node, "metadata.log.max.snapshot.interval.ms=3600000\n")
+        cluster.start()
         for name in reversed(MECHANISMS[1:]):
             change = f"--add-config={name}=[password=new]"
             tool("configs", PASSWORD, "--alter", "--entity-type=users", "--entity-name=alice", change)
@@ -294,10 +299,9 @@ class BetweenNodes(SystemTest):
         tool("console-producer", "new", "--topic=t", data=b"b\n")
 
     def test_a_node_with_a_wrong_password_says_so(self):
-        cluster = self.enterContext(KlammCluster(2, self.settings("guess-1")))
+        cluster = self.enterContext(KlammCluster(0, self.settings("guess-1"), controllers=2))
         cluster.format(flags=ADD_SCRAM)
-        for node in cluster.nodes:
-            cluster.launch(node)
+        cluster.start()
         wait_until(lambda: "the broker refused the SCRAM" in cluster.log_text(), "an error", 10, cluster.log_tails)
 
 

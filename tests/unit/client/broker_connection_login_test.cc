@@ -85,8 +85,7 @@ TEST_F(Login, ShortSessionStillCarriesARequest) {
 TEST_F(Login, ShortSessionThatCannotBeRenewedGetsOneNewConnection) {
   FakeConnection& connection = idleConnection();
   loop_.advance(10s);
-  send(kAnyNode, "a");
-  client_->retain({{.id = 1, .host = "one", .port = 1}});
+  send(1, "a");
   finishLogin(connection, refusal_);
   EXPECT_EQ(ended_, Ended());
   loop_.advance(100ms);

@@ -165,7 +165,8 @@ void ClassicMembership::coordinatorFound(TimePoint now) {
 
 void ClassicMembership::coordinatorFailed(const Error& why, TimePoint now) {
   mayJoin_ = false;
-  if (why.retriable() || why.code() == ErrorCode::RequestTimedOut)
+  if (isAuthenticationFailure(why) && state_ != State::Out) reportFailure(why);  // as in Java, the generation stays
+  if (why.retriable() || why.code() == ErrorCode::RequestTimedOut || isAuthenticationFailure(why))
     backOff(now);
   else if (state_ != State::Out)
     failFatally(why);
