@@ -148,7 +148,10 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
   for (server::ListenerConfig& listener : listeners)
     KLAMM_TRY(server::enableMechanisms(
         listener, options.config,
-        {.scramUsers = [this](security::Hash hash, const std::string& user) { return node->scramCredential(hash, user); }, .clock = &loop->clock(), .log = log}));
+        {.scramUsers = [this](security::Hash hash,
+                              const std::string& user) { return node->scramCredential(hash, user); },
+         .clock = &loop->clock(),
+         .log = log}));
   how.listeners = std::move(listeners);
   if (options.logRequests) how.requests = options.log;
   how.hook = hook.get();

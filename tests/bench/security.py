@@ -109,7 +109,9 @@ def record_rows(rounds, records):
 
 def start_milliseconds(folder):
     began = time.perf_counter()
-    with subprocess.Popen([folder / "klamm-broker", "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as node:
+    with subprocess.Popen(
+        [folder / "klamm-broker", "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+    ) as node:
         node.stdout.readline()
         took = time.perf_counter() - began
         node.terminate()

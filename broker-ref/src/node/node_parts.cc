@@ -215,7 +215,8 @@ void NodeParts::wire() {
                                                                    .nodeId = nodeId,
                                                                    .clusterId = identity.clusterId,
                                                                    .tls = options.brokerTls,
-                                                                   .sasl = options.brokerSasl, .log = options.log});
+                                                                   .sasl = options.brokerSasl,
+                                                                   .log = options.log});
   }
   transactions = std::make_unique<TransactionServices>(TransactionServices::Options{
       contextPointer, nodeId, options.config, *replicas, options.loop, options.random, options.log, brokerPeers.get()});

@@ -88,7 +88,7 @@ struct NodeParts {
                           controller->expire(options.loop.now());
                           armController();
                         }};
-  std::int64_t committedAtStart = 0;  ///< the end of the snapshot that the node started with
+  std::int64_t committedAtStart = 0;                       ///< the end of the snapshot that the node started with
   std::shared_ptr<const image::ClusterImage> imageOnDisk;  ///< see Node::scramCredential()
   std::optional<Error> failure;
   std::shared_ptr<DiskFailures> failures = std::make_shared<DiskFailures>();

@@ -44,7 +44,8 @@ std::string describeFailure(const Error& error) {
 }
 
 PeerClient::PeerClient(const Options& options)
-    : settings_(settingsFor(options)), network_(settings_, *options.transport, *options.random, loginFailuresTo(options.log)) {
+    : settings_(settingsFor(options)),
+      network_(settings_, *options.transport, *options.random, loginFailuresTo(options.log)) {
   network_.setClusterId(options.clusterId);
 }
 

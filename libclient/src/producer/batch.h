@@ -109,9 +109,9 @@ struct Batch {
   std::optional<std::int32_t> wholeEnd = {};
   ScopedCount awaitsCompression = {};
   std::int32_t attempts = 0;
-  std::int32_t markerWaits = 0;  ///< attempts that only waited for the previous transaction; not limited by `retries`
+  std::int32_t markerWaits = 0;    ///< attempts that only waited for the previous transaction; not limited by `retries`
   std::int32_t refusedLogins = 0;  ///< attempts that were never sent; not limited by `retries` either
-  Error lastFailure = {};        ///< the reason for the last retry
+  Error lastFailure = {};          ///< the reason for the last retry
   TimePoint drainedAt = {};
   TimePoint retryAt = {};
   std::int32_t attemptedLeaderEpoch = -1;

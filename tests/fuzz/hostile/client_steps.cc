@@ -185,6 +185,14 @@ const std::vector<Step>& clientSteps() {
       {"consume, in a group", kRecords + 3 * 100ms + 2 * kCall + kClose, consumeInGroup},
       {"consume, from an epoch", kRecords + kClose, consumeFromAnEpoch},
       {"list and describe topics", 3 * kCall, listAndDescribe},
+      {"log in", kCall,
+       [](const StepContext& context) {
+         const Config login{{"default.api.timeout.ms", text(context, kCall)},
+                            {"security.protocol", "SASL_PLAINTEXT"},
+                            {"sasl.mechanism", "PLAIN"},
+                            {"sasl.jaas.config", "M required username=a password=b;"}};
+         (void)Admin(clientConfig(context).merge(login)).listTopics().get();
+       }},
       {"createTopics", kCall,
        [](const StepContext& context) {
          adminOf(context).createTopics({{.name = context.fresh, .partitions = 1, .replicationFactor = 1}}).all.get();

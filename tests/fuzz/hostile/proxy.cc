@@ -1,7 +1,9 @@
 #include "fuzz/hostile/proxy.h"
 
 #include "fuzz/hostile/claims.h"
+#include "protocol/17_sasl_handshake.h"
 #include "protocol/18_api_versions.h"
+#include "protocol/36_sasl_authenticate.h"
 #include "protocol/frame.h"
 #include "support/fixtures/filled.h"
 #include "support/fixtures/random_message.h"
@@ -87,10 +89,15 @@ void Proxy::pumpRequests(Link& link) {
     if (!request || request->api == nullptr) break;
     const Link::PendingRequest pending{request->api, request->version(), request->header.correlationId,
                                        request->header.clientId == kClientWithoutFeatures};
-    if (forged_.contains(pending.api->key)) {
+    const bool isLogin = pending.api->key == ApiKey::SaslHandshake || pending.api->key == ApiKey::SaslAuthenticate;
+    if (isLogin || forged_.contains(pending.api->key)) {
       // This could overtake pending responses, but clients send forged APIs one request at a time.
       AnyMessage made(*pending.api->response);
       Filled(pending.version, *pending.api->response).fill({made.get().object, pending.api->response->ops});
+      if (pending.api->key == ApiKey::SaslHandshake)
+        static_cast<SaslHandshakeResponse*>(made.get().object)->errorCode = ErrorCode::None;
+      if (pending.api->key == ApiKey::SaslAuthenticate)
+        static_cast<SaslAuthenticateResponse*>(made.get().object)->errorCode = ErrorCode::None;
       const ResponseHeader header{.correlationId = pending.correlationId};
       const ProxiedResponse response{
           pending.api, pending.version,

@@ -39,7 +39,7 @@ using Tamper = std::function<bool(const ProxiedResponse& response)>;
 
 /// Forwards each request to the broker at `brokerPort`, and each response to `tamper`. It replaces the broker's port
 /// with its own in responses, so that clients cannot bypass it. For the APIs in `forged`, which the broker lacks, it
-/// advertises support and responds itself, with every field set.
+/// advertises support and responds itself, with every field set. It also accepts every login itself.
 ///
 /// Threading: a thread per direction of each connection; `tamper` is called from many.
 class Proxy {

@@ -66,7 +66,9 @@ class ClusterTool(unittest.TestCase):
             node = self.printed("ready")
             admin, bob, server = self.printed("client"), self.printed("client"), self.printed("bootstrap")
             topics = [BIN / "klamm", "topics", "--bootstrap-server", server, "--command-config"]
-            subprocess.run([*topics, admin, "--create", "--if-not-exists", "--topic=t", "--replication-factor=2"], check=True)
+            subprocess.run(
+                [*topics, admin, "--create", "--if-not-exists", "--topic=t", "--replication-factor=2"], check=True
+            )
             self.printed("scenario done")
             self.assertEqual(subprocess.check_output([*topics, bob, "--list"]).strip(), b"")
             self.assertNotIn(b"hunter2", pathlib.Path(f"/proc/{node}/cmdline").read_bytes())

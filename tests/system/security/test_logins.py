@@ -268,7 +268,9 @@ class BetweenNodes(SystemTest):
 
     def test_ScramOnControllers(self):
         """After the password has changed, the credentials from formatting or a snapshot must neither be needed nor count."""
-        cluster = self.enterContext(KlammCluster(3, self.settings(PASSWORD) + "metadata.log.max.snapshot.interval.ms=1"))
+        cluster = self.enterContext(
+            KlammCluster(3, self.settings(PASSWORD) + "metadata.log.max.snapshot.interval.ms=1")
+        )
 
         def tool(name, password, *words, **options):
             with logins.properties_file(alice("SCRAM-SHA-256", password)) as file:

@@ -380,6 +380,16 @@ TEST_F(ClassicMembershipTest, ResetsBackoffAfterSuccessfulJoin) {
   EXPECT_LE(failToJoin(), 120ms);
 }
 
+TEST_F(ClassicMembershipTest, KeepsItsPartitionsWhenALoginIsRefused) {
+  becomeStable();
+  member_->coordinatorFailed(ErrorCode::SaslAuthenticationFailed, now_);
+  (void)poll();
+  EXPECT_EQ(takeEvents(), std::vector<Kind>{Kind::Fail});
+  member_->coordinatorFound(now_);
+  now_ += 4s;
+  EXPECT_EQ(expect<HeartbeatRequest>().memberId, "me");
+}
+
 TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
   for (const ErrorCode code :
        {ErrorCode::GroupAuthorizationFailed, ErrorCode::InconsistentGroupProtocol, ErrorCode::InvalidSessionTimeout,

@@ -22,8 +22,8 @@ struct EmbeddedOptions {
   /// Number of nodes, 1 to 9. Each node is both a broker and a controller.
   int brokers = 1;
   /// Kafka broker settings, such as {"num.partitions", "3"}. `listeners`, `log.dirs` and `node.id` are set for you.
-  /// start() rejects a security setting that does not work yet, such as `principal.builder.class`. Other settings without
-  /// effect are named in the log.
+  /// start() rejects a security setting that does not work yet, such as `principal.builder.class`. Other settings
+  /// without effect are named in the log.
   std::map<std::string, std::string> config = {};
   /// Directory for the data. A cluster uses the subdirectories "node-1", "node-2" and so on. If empty, a temporary
   /// directory is created, and removed by the destructor.
