@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "base/process.h"
+#include "config/authorizer_config.h"
 #include "config/node_config.h"
 #include "faults/decorators.h"
 #include "handlers/handler.h"
@@ -132,6 +133,7 @@ struct Broker::Parts {
   [[nodiscard]] Result<std::unique_ptr<server::Server>> bind(std::vector<server::ListenerConfig> listeners,
                                                              const server::HandlerTable& table,
                                                              BrokerContext*& context);
+  [[nodiscard]] Status startControllerServer();
   void closeServers();
   void shutDown();
   void stopWhenDrained(TimePoint deadline);
@@ -158,6 +160,14 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
   auto made = std::make_unique<server::Server>(*transport, table, broker, std::move(how), log);
   KLAMM_TRY(made->bind());
   return made;
+}
+
+/// With an authorizer, only early.start.listeners open now.
+Status Broker::Parts::startControllerServer() {
+  if (!controllerServer) return {};
+  controllerServer->setAuthorizer(controllerContext->authorizer);
+  KLAMM_TRY_ASSIGN(const auto access, config::authorizerOf(options.config));
+  return access ? controllerServer->startEarly(access->earlyListeners) : controllerServer->start();
 }
 
 /// Runs on the loop. Hands leadership over to other nodes, then completes the waiting requests before the connections
@@ -260,22 +270,31 @@ Status Broker::run(const std::string& voters) {
                                             .sasl = std::move(sasl),
                                             .brokerSasl = brokerSasl.value_or(nullptr),
                                             .clusterId = options_.clusterId,
-                                            .caughtUp = [this] { acceptClients(); },
+                                            .aclsLoaded = [this] { acceptOnControllerListeners(); },
+                                            .caughtUp = [this] { acceptOn(*parts_->server); },
                                             .live = [this] { setLive(); }}));
   parts.context = &parts.node->context();
   parts.controllerContext = &parts.node->controllerContext();
-  if (parts.controllerServer) KLAMM_TRY(parts.controllerServer->start());
+  KLAMM_TRY(parts.startControllerServer());
+  if (parts.server) parts.server->setAuthorizer(parts.context->authorizer);
   if (parts.node->isLive()) KLAMM_TRY(parts.server->start());
   if (parts.node->isLive() || !parts.server) setLive();
   thread_ = startThread([parts = parts_.get()] { parts->loop->run(); });
   return {};
 }
 
-void Broker::acceptClients() {
-  if (const Status started = parts_->server->start(); !started) {
+void Broker::acceptOn(server::Server& server) {
+  if (const Status started = server.start(); !started) {
     parts_->log.error("stopping the broker: {}", started.error().context());
     fail(started.error());
   }
+}
+
+/// Posts the work, because the node may not have finished starting.
+void Broker::acceptOnControllerListeners() {
+  (void)parts_->loop->post([this] {
+    if (parts_->controllerServer && !parts_->stopping) acceptOn(*parts_->controllerServer);
+  });
 }
 
 void Broker::setLive() {

@@ -20,6 +20,10 @@
 
 namespace klamm::broker {
 
+namespace server {
+class Server;
+}
+
 struct BrokerOptions {
   config::BrokerConfig config = {};
   Log log = {};
@@ -81,7 +85,8 @@ class Broker {
   struct Parts;
   explicit Broker(BrokerOptions options);
   [[nodiscard]] Status open();
-  void acceptClients();
+  void acceptOn(server::Server& server);
+  void acceptOnControllerListeners();
   void setLive();
   void endLoop();
   void fail(const Error& error);

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "base/text.h"
+#include "config/authorizer_config.h"
 #include "config/node_config.h"
 #include "config/throttle_rates.h"
 
@@ -87,6 +88,7 @@ using Protocols = std::map<std::string, std::string>;
 
 Status checkSecurity(const BrokerConfig& config) {
   KLAMM_TRY_ASSIGN(const Protocols protocols, protocolsOf(config));
+  KLAMM_TRY(authorizerOf(config));
   for (const auto& [key, value] : config.entries()) {
     const ScopedKey scoped = scopeOf(key);
     const ConfigRow* row = findBrokerRow(scoped.key);
@@ -112,6 +114,8 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
     if (!scoped.listener.empty() && !protocols.contains(scoped.listener)) {
       warnings.push_back(fmt::format("configuration key {} is ignored: no listener has the name {} (see listeners)",
                                      key, scoped.listener));
+    } else if (isAuthorizerKey(key)) {
+      if (config.text("authorizer.class.name").empty()) ignored.push_back(key);
     } else if (row == nullptr && !isFreeForm(key)) {
       const std::string_view nearest = nearestName(brokerRows(), key);
       warnings.push_back(fmt::format("unknown configuration key {} is ignored{}", key,

@@ -302,9 +302,8 @@ void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) 
   if (!ignored.empty())
     log.warn("these settings in the cluster's metadata have no effect: {}",
              shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength));
-  // Apache Kafka ignores ACLs too, unless authorizer.class.name is set. That key stops this broker.
   if (!image.foreignRecords().empty())
-    log.warn("the cluster's metadata holds ACLs, quotas or credentials: they are kept, but not enforced");
+    log.warn("the cluster's metadata holds quotas or credentials: they are kept, but not enforced");
 }
 
 void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, const config::BrokerConfig& file,

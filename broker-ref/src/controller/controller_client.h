@@ -8,6 +8,8 @@
 #include "base/inline_function.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
+#include "protocol/30_create_acls.h"
+#include "protocol/31_delete_acls.h"
 #include "protocol/33_alter_configs.h"
 #include "protocol/37_create_partitions.h"
 #include "protocol/43_elect_leaders.h"
@@ -42,6 +44,8 @@ template <class Request>
 }
 
 // These return the parts of a response that carry error codes.
+inline auto& entriesOf(protocol::CreateAclsResponse& response) { return response.results; }
+inline auto& entriesOf(protocol::DeleteAclsResponse& response) { return response.filterResults; }
 inline auto& entriesOf(protocol::CreateTopicsResponse& response) { return response.topics; }
 inline auto& entriesOf(protocol::DeleteTopicsResponse& response) { return response.responses; }
 inline auto& entriesOf(protocol::CreatePartitionsResponse& response) { return response.results; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "controller/acls_control.h"
 #include "controller/configs_control.h"
 #include "controller/features_control.h"
 #include "controller/quorum_description.h"

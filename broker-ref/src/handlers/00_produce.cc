@@ -80,10 +80,11 @@ struct Pending {
 };
 
 /// Returns the error that applies to the whole topic, or None.
-ErrorCode validateTopic(const Context& context, const image::TopicImage* topic, bool byId) {
-  if (topic == nullptr) return byId ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition;
-  if (!context.request.allows(Operation::Write, ResourceType::Topic, topic->name))
+ErrorCode validateTopic(const Context& context, const image::TopicImage* topic, std::string_view name, bool byId) {
+  if (topic == nullptr && byId) return ErrorCode::UnknownTopicId;
+  if (!context.request.allows(Operation::Write, ResourceType::Topic, byId ? topic->name : name))
     return ErrorCode::TopicAuthorizationFailed;
+  if (topic == nullptr) return ErrorCode::UnknownTopicOrPartition;
   constexpr std::string_view kAdminClient = "__admin_client";
   if (image::isInternalTopic(topic->name) && context.request.clientId != kAdminClient)
     return ErrorCode::InvalidTopicException;
@@ -98,10 +99,22 @@ Result<record::RecordBatchView> parseBatch(const Context& context, const Request
   const record::BatchHeader& header = batch.header();
   if (header.compressionId() == static_cast<int>(record::CompressionType::Zstd) && context.version() < kZstd)
     return fail(ErrorCode::UnsupportedCompressionType);
-  const auto& id = request.transactionalId;
-  if (header.isTransactional() && !(id && context.request.allows(Operation::Write, ResourceType::TransactionalId, *id)))
-    return fail(ErrorCode::TransactionalIdAuthorizationFailed);
+  if (header.isTransactional() && !request.transactionalId) return fail(ErrorCode::TransactionalIdAuthorizationFailed);
   return batch;
+}
+
+/// Returns true if the request has a transactional batch, and a transactional id that the client may not use.
+bool isForbiddenTransaction(const Context& context, const Request& request) {
+  const auto& id = request.transactionalId;
+  if (!id || context.request.holds(Operation::Write, ResourceType::TransactionalId, *id)) return false;
+  for (const auto& topic : request.topicData) {
+    for (const auto& partition : topic.partitionData) {
+      const auto batch = log::onlyBatch(partition.records ? partition.records->buffer() : Buffer());
+      if (batch && batch->header().isTransactional())
+        return !context.request.allows(Operation::Write, ResourceType::TransactionalId, *id);
+    }
+  }
+  return false;
 }
 
 /// Translates the TransactionGate's error into one that a producer using this version understands.
@@ -159,7 +172,8 @@ class Appending {
     out.topicId = requested.topicId;
     const bool byId = protocol::versions::produce_request::topic_data::kTopicId.contains(pending_->context.version());
     topic_ = byId ? pending_->image->topic(requested.topicId) : pending_->image->topic(requested.name);
-    rejected_ = validateTopic(pending_->context, topic_, byId);
+    rejected_ = isForbidden_ ? ErrorCode::TransactionalIdAuthorizationFailed
+                             : validateTopic(pending_->context, topic_, requested.name, byId);
   }
 
   void append(const Request::PartitionProduceData& data) {
@@ -203,6 +217,7 @@ class Appending {
 
   std::shared_ptr<Pending> pending_;
   Request request_;
+  bool isForbidden_ = isForbiddenTransaction(pending_->context, request_);
   TopicCursor cursor_;
   const image::TopicImage* topic_ = nullptr;
   ErrorCode rejected_ = ErrorCode::None;

@@ -69,8 +69,9 @@ struct Responder {
   Response response = {};
 
   [[nodiscard]] bool mayRead(std::string_view topic) const {
-    if (replicaId == kConsumer) return context.request.allows(Operation::Read, ResourceType::Topic, topic);
-    return replicaId < 0 || context.request.allows(Operation::ClusterAction, ResourceType::Cluster, "kafka-cluster");
+    if (replicaId >= 0) return allowsOnCluster(context, Operation::ClusterAction);
+    return topic.empty() ? context.request.holds(Operation::Read, ResourceType::Topic, topic)  // an unknown id
+                         : context.request.allows(Operation::Read, ResourceType::Topic, topic);
   }
 
   /// Stops waiting as soon as the client disconnects.

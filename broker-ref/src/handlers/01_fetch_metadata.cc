@@ -26,9 +26,23 @@ protocol::FetchResponse responseForVersion(std::int16_t version, const raft::Fet
   return wire;
 }
 
+/// Old versions have an error code only in each partition.
+protocol::FetchResponse denyEach(const protocol::FetchRequest& request) {
+  protocol::FetchResponse response;
+  for (const auto& topic : request.topics) {
+    response.responses.emplace_back().topic = topic.topic;
+    for (const auto& partition : topic.partitions)
+      response.responses.back().partitions.push_back({partition.partition, ErrorCode::ClusterAuthorizationFailed});
+  }
+  return response;
+}
+
 struct FetchMetadata {
   using Request = protocol::FetchRequest;
   static void handle(Context& context, const Request& request, Reply<Request::Response> reply) {
+    if (!protocol::versions::fetch_response::kErrorCode.contains(context.version()) &&
+        !allowsOnCluster(context, Operation::ClusterAction))
+      return reply(denyEach(request));
     if (isRejected(context, request, reply)) return;
     const auto maxBytes = static_cast<std::size_t>(std::clamp(request.maxBytes, 0, raft::kFetchMaxBytes));
     const std::chrono::milliseconds wait(std::clamp(request.maxWaitMs, 0, kMaxMillis));

@@ -55,7 +55,7 @@ struct Metadata {
       co_yield {};
     }
     Steps rest = describe(context, std::move(request), std::move(reply));
-    broker.topicCreator.create(missing, resumer(broker, std::move(rest)));
+    broker.topicCreator.create(missing, resumer(broker, std::move(rest)), &context.request);
   }
 
   [[nodiscard]] static InlineFunction<void(), 64> resumer(BrokerContext& broker, Steps rest) {
@@ -72,13 +72,14 @@ struct Metadata {
       co_yield {};
       const image::TopicImage* topic = nullptr;
       if (isAll) {
-        if (mayDescribe(context, image->topics()[i]->name)) topic = image->topics()[i].get();
+        if (context.request.holds(Operation::Describe, ResourceType::Topic, image->topics()[i]->name))
+          topic = image->topics()[i].get();
       } else if (const Requested& requested = (*request.topics)[i]; listed.insert(keyOf(requested)).second) {
-        const auto found = find(context, *image, requested);
+        const auto found = find(context, *image, requested, mayCreate(context, request));
         if (found)
           topic = *found;
         else
-          response.topics.push_back(reject(requested, found.error().code()));
+          response.topics.push_back(reject(context, request, requested, found.error().code()));
       }
       if (topic == nullptr) continue;
       Topic& out = response.topics.emplace_back(describeTopic(context, request, *topic));
@@ -113,10 +114,10 @@ struct Metadata {
     if (!requested.name || !requested.topicId.isZero()) return false;
     const std::string& name = *requested.name;
     if (context.broker.image->topic(name) != nullptr) return false;
-    const bool isAllowed =
-        context.request.allows(server::Operation::Create, server::ResourceType::Cluster, kClusterName) ||
-        context.request.allows(server::Operation::Create, server::ResourceType::Topic, name);
-    return isAllowed && mayDescribe(context, name) && context.broker.topicCreator.check(name) == ErrorCode::None;
+    const bool isAllowed = context.request.holds(Operation::Describe, ResourceType::Topic, name) &&
+                           (holdsOnCluster(context, Operation::Create) ||
+                            context.request.holds(Operation::Create, ResourceType::Topic, name));
+    return isAllowed && context.broker.topicCreator.check(name) == ErrorCode::None;
   }
 
   /// Identifies a requested topic by its id, or by its name if the id is zero.
@@ -126,27 +127,35 @@ struct Metadata {
   }
 
   [[nodiscard]] static Result<const image::TopicImage*> find(const Context& context, const image::ClusterImage& image,
-                                                             const Requested& requested) {
+                                                             const Requested& requested, bool creates) {
     const bool byId = !requested.topicId.isZero();
     if ((byId || !requested.name) && context.version() < kTopicsById) return fail(ErrorCode::InvalidRequest);
     if (byId) {
       const image::TopicImage* topic = image.topic(requested.topicId);
-      if (topic == nullptr || !mayDescribe(context, topic->name)) return fail(ErrorCode::UnknownTopicId);
+      if (topic == nullptr) return fail(ErrorCode::UnknownTopicId);
+      if (!mayDescribe(context, topic->name)) return fail(ErrorCode::TopicAuthorizationFailed);
       return topic;
     }
     if (!requested.name) return fail(ErrorCode::InvalidTopicException);
     if (!mayDescribe(context, *requested.name)) return fail(ErrorCode::TopicAuthorizationFailed);
     if (const image::TopicImage* topic = image.topic(*requested.name)) return topic;
+    if (creates && !holdsOnCluster(context, Operation::Create) &&
+        !context.request.allows(Operation::Create, ResourceType::Topic, *requested.name))
+      return fail(ErrorCode::TopicAuthorizationFailed);
     const ErrorCode bad = context.broker.topicCreator.check(*requested.name);
     return fail(bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition);
   }
 
-  [[nodiscard]] static Topic reject(const Requested& requested, ErrorCode error) {
+  [[nodiscard]] static Topic reject(const Context& context, const Request& request, const Requested& requested,
+                                    ErrorCode error) {
     Topic rejected;
     rejected.errorCode = error;
     rejected.name = requested.name;
     rejected.topicId = requested.topicId;
-    rejected.isInternal = requested.name && image::isInternalTopic(*requested.name);
+    if (!requested.name || error == ErrorCode::TopicAuthorizationFailed) return rejected;
+    rejected.isInternal = image::isInternalTopic(*requested.name);
+    if (request.includeTopicAuthorizedOperations && requested.topicId.isZero())
+      rejected.topicAuthorizedOperations = authorizedOperations(context.request, ResourceType::Topic, *requested.name);
     return rejected;
   }
 

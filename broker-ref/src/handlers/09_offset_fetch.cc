@@ -2,6 +2,7 @@
 // * Returns committed offsets, or -1 where there is none. Unknown groups and partitions are not errors
 // * requireStable (v7) returns UNSTABLE_OFFSET_COMMIT for offsets in an open transaction
 // * A duplicate group is listed once, and so is a duplicate partition that has an offset
+// * A request for all topics omits those that the client may not describe
 // Version notes:
 // * v2: null topics selects all topics with offsets; a group error is at the top level instead of in each partition
 // * v5: leader epochs
@@ -72,6 +73,7 @@ struct PendingFetch {
   struct Part {
     std::size_t group = 0;        ///< index in the response
     bool continuesTopic = false;  ///< its first topic continues the previous part's last topic
+    bool wantsAll = false;        ///< the request names no topics
   };
   Reply<OffsetFetchResponse> reply;
   std::int16_t version = 0;
@@ -136,7 +138,8 @@ struct OffsetFetch {
       Group& part = parts.emplace_back();
       part.groupId = group.groupId;
       part.topics = group.topics ? std::optional(std::vector<Topic>()) : std::nullopt;
-      pending.parts.push_back({.group = pending.groups.size() - 1, .continuesTopic = continuesTopic});
+      pending.parts.push_back(
+          {.group = pending.groups.size() - 1, .continuesTopic = continuesTopic, .wantsAll = !group.topics});
       room = kPartitionsPerPart;
     }
 
@@ -200,7 +203,7 @@ struct OffsetFetch {
     }
     if (context.version() < protocol::versions::offset_fetch_response::kErrorCode.first && request.topics)
       pending->named = *std::move(request.groups.front().topics);
-    fetch(context.broker, std::move(splitter.parts), request.requireStable, pending);
+    fetch(context, std::move(splitter.parts), request.requireStable, pending);
   }
 
   /// Looks up the name of a topic that is requested by id. Returns why the topic is rejected, or None.
@@ -214,19 +217,25 @@ struct OffsetFetch {
     return isAllowed ? ErrorCode::None : ErrorCode::TopicAuthorizationFailed;
   }
 
-  static void fetch(BrokerContext& broker, std::vector<Group> parts, bool requireStable,
+  static void fetch(const Context& context, std::vector<Group> parts, bool requireStable,
                     const std::shared_ptr<PendingFetch>& pending) {
-    auto merge = [pending, &compute = broker.compute](Groups reported) {
+    auto merge = [pending, context](Groups reported) {
+      for (std::size_t i = 0; i < reported.size(); ++i) {
+        if (!pending->parts[i].wantsAll) continue;
+        std::erase_if(reported[i].topics, [&](const auto& topic) {
+          return !context.request.holds(Operation::Describe, ResourceType::Topic, topic.name);
+        });
+      }
       constexpr std::size_t kPartsInPlace = 4;  // merging more is slow, so the compute worker does it
       if (reported.size() <= kPartsInPlace) return pending->finish(std::move(reported));
-      compute.run(
+      context.broker.compute.run(
           [pending, reported = std::move(reported)]() mutable -> Status {
             pending->finish(std::move(reported));
             return {};
           },
           [](const Status&) {});
     };
-    broker.groups.fetchOffsets(std::move(parts), std::move(merge), requireStable);
+    context.broker.groups.fetchOffsets(std::move(parts), std::move(merge), requireStable);
   }
 };
 

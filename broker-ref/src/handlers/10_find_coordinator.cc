@@ -23,6 +23,9 @@ enum KeyType : std::int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
   return keyType == kGroup ? coordinator::kOffsetsTopic : coordinator::kTransactionsTopic;
 }
 [[nodiscard]] bool isServed(std::int8_t keyType) { return keyType == kGroup || keyType == kTransaction; }
+[[nodiscard]] ResourceType resourceOf(std::int8_t keyType) {
+  return keyType == kGroup ? ResourceType::Group : ResourceType::TransactionalId;
+}
 
 struct FindCoordinator {
   using Request = protocol::FindCoordinatorRequest;
@@ -33,10 +36,14 @@ struct FindCoordinator {
     if (!protocol::versions::find_coordinator_request::kCoordinatorKeys.contains(context.version()))
       request.coordinatorKeys = {std::move(request.key)};
     const std::string_view topic = topicOf(request.keyType);
-    const bool topicMissing = isServed(request.keyType) && context.broker.image->topic(topic) == nullptr;
+    const auto isAllowed = [&](const std::string& key) {
+      return context.request.holds(Operation::Describe, resourceOf(request.keyType), key);
+    };
+    const bool needsTopic = isServed(request.keyType) && context.broker.image->topic(topic) == nullptr &&
+                            std::any_of(request.coordinatorKeys.begin(), request.coordinatorKeys.end(), isAllowed);
     Steps steps = findAll(context, std::move(request), std::move(reply));
     Slices& slices = context.broker.slices;
-    if (!topicMissing) return slices.run(std::move(steps));
+    if (!needsTopic) return slices.run(std::move(steps));
     context.broker.topicCreator.create({std::string(topic)},
                                        [&slices, steps = std::move(steps)]() mutable { slices.run(std::move(steps)); });
   }
@@ -79,8 +86,7 @@ struct FindCoordinator {
                           const std::string& key) {
     if (!isServed(keyType))
       return reject(key, ErrorCode::InvalidRequest, "This broker coordinates only groups and transactions.");
-    const auto resource = keyType == kGroup ? server::ResourceType::Group : server::ResourceType::TransactionalId;
-    if (!requester.allows(server::Operation::Describe, resource, key)) {
+    if (!requester.allows(Operation::Describe, resourceOf(keyType), key)) {
       const ErrorCode denied =
           keyType == kGroup ? ErrorCode::GroupAuthorizationFailed : ErrorCode::TransactionalIdAuthorizationFailed;
       return reject(key, denied, std::string(errorSentence(denied)));

@@ -11,6 +11,7 @@
 #include <functional>
 #include <iterator>
 
+#include "handlers/collected.h"
 #include "handlers/group_request.h"
 
 namespace klamm::broker::handlers {
@@ -23,40 +24,29 @@ struct DescribeGroups {
 
   static void prepare(Request& request) { dropRepeated(request.groups, std::identity()); }
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    auto response = std::make_shared<Response>();
+    const auto collected = Collected<Response>::make(std::move(reply));
     std::vector<std::string> allowed;
     allowed.reserve(request.groups.size());
     for (std::string& group : request.groups) {
-      if (mayDescribe(context, group)) {
+      if (mayDescribe(context, group))
         allowed.push_back(std::move(group));
-        continue;
-      }
-      response->groups.emplace_back();
-      response->groups.back().groupId = std::move(group);
-      response->groups.back().errorCode = ErrorCode::GroupAuthorizationFailed;
+      else
+        collected->response.groups.push_back(
+            {.errorCode = ErrorCode::GroupAuthorizationFailed, .groupId = std::move(group)});
     }
-    const std::int32_t operations =
-        request.includeAuthorizedOperations ? allOperations() : Group().authorizedOperations;
-    context.broker.groups.describe(requestInfo(context), std::move(allowed),
-                                   [reply = std::move(reply), response, operations](std::vector<Group> groups) mutable {
-                                     for (Group& group : groups)
-                                       if (group.errorCode == ErrorCode::None) group.authorizedOperations = operations;
-                                     if (response->groups.empty())
-                                       response->groups = std::move(groups);
-                                     else
-                                       std::move(groups.begin(), groups.end(), std::back_inserter(response->groups));
-                                     reply(std::move(*response));
-                                   });
-  }
-
-  /// Returns the allowed group operations, one bit each. There are no ACLs yet, so all are allowed.
-  static std::int32_t allOperations() {
-    std::int32_t bits = 0;
-    for (const auto operation : {server::Operation::Read, server::Operation::Delete, server::Operation::Describe,
-                                 server::Operation::DescribeConfigs, server::Operation::AlterConfigs}) {
-      bits |= 1 << static_cast<int>(operation);
-    }
-    return bits;
+    auto respond = [context, collected,
+                    withOperations = request.includeAuthorizedOperations](std::vector<Group> groups) {
+      for (Group& group : groups)
+        if (withOperations && group.errorCode == ErrorCode::None)
+          group.authorizedOperations = authorizedOperations(context.request, ResourceType::Group, group.groupId);
+      auto& all = collected->response.groups;
+      if (all.empty())
+        all = std::move(groups);
+      else
+        std::move(groups.begin(), groups.end(), std::back_inserter(all));
+      collected->finishOne();
+    };
+    context.broker.groups.describe(requestInfo(context), std::move(allowed), std::move(respond));
   }
 };
 

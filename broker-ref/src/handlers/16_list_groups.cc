@@ -19,14 +19,11 @@ struct ListGroups {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     // A client without Describe on the cluster sees only the groups that it may describe.
-    const bool seesAll =
-        context.request.allows(server::Operation::Describe, server::ResourceType::Cluster, "kafka-cluster");
-    context.broker.groups.list(request, [reply = std::move(reply), seesAll,
-                                         requester = std::make_shared<const server::RequestContext>(context.request)](
-                                            Response response) mutable {
+    const bool seesAll = holdsOnCluster(context, Operation::Describe);
+    context.broker.groups.list(request, [context, reply = std::move(reply), seesAll](Response response) mutable {
       if (!seesAll) {
         std::erase_if(response.groups, [&](const Response::ListedGroup& group) {
-          return !requester->allows(server::Operation::Describe, server::ResourceType::Group, group.groupId);
+          return !context.request.holds(Operation::Describe, ResourceType::Group, group.groupId);
         });
       }
       reply(response);

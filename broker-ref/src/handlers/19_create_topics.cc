@@ -4,7 +4,7 @@
 // * Checks settings against Kafka's full table, and logs a warning for any that has no effect yet
 // Version notes:
 // * v4: -1 partitions and -1 replicas stand for the broker's defaults (KIP-464)
-// * v5: the response carries partitions, replicas and settings (KIP-525)
+// * v5: the response carries partitions, replicas and settings (KIP-525), if the client has DescribeConfigs
 // * v7: the response also carries the topic id
 
 #include "protocol/19_create_topics.h"
@@ -19,27 +19,45 @@ struct CreateTopics {
   using Response = protocol::CreateTopicsResponse;
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    const bool everywhere =
-        context.request.allows(server::Operation::Create, server::ResourceType::Cluster, kClusterName);
+    const bool everywhere = holdsOnCluster(context, Operation::Create);
     auto rejected = takeRejected(
         request.topics,
-        [&](const auto& topic) { return everywhere || mayAlterTopic(context, server::Operation::Create, topic.name); },
-        [](const auto& topic) {
+        [&](const auto& topic) {
+          return everywhere ? Error() : checkTopicAccess(context, Operation::Create, topic.name);
+        },
+        [](const auto& topic, const Error& error) {
           Response::CreatableTopicResult result;
           result.name = topic.name;
-          result.errorCode = ErrorCode::TopicAuthorizationFailed;
+          result.errorCode = error.code();
           result.errorMessage = "Authorization failed.";
           return result;
         });
-    context.broker.controller.createTopics(
-        std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
-          append(response.topics, std::move(rejected));
-          reply(std::move(response));
-        });
+    auto respond = [context, reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+      for (auto& topic : response.topics) hideSettings(context, topic);
+      append(response.topics, std::move(rejected));
+      reply(std::move(response));
+    };
+    context.broker.controller.createTopics(std::move(request), std::move(respond));
+  }
+
+  static void hideSettings(const Context& context, Response::CreatableTopicResult& topic) {
+    if (topic.errorCode != ErrorCode::None ||
+        context.request.holds(Operation::DescribeConfigs, ResourceType::Topic, topic.name))
+      return;
+    topic.topicConfigErrorCode = ErrorCode::TopicAuthorizationFailed;
+    topic.numPartitions = topic.replicationFactor = -1;
+    topic.configs.emplace();
   }
 };
 
 }  // namespace
+
+void createTopicsFor(BrokerContext& broker, server::RequestContext client, protocol::CreateTopicsRequest request,
+                     controller::Done<protocol::CreateTopicsResponse> done) {
+  client.api = protocol::ApiKey::CreateTopics;
+  client.apiVersion = protocol::apiInfo(client.api).stableVersions.last;
+  forwardToController<CreateTopics>({broker, client}, std::move(request), std::move(done));
+}
 
 KLAMM_HANDLER(CreateTopics)
 

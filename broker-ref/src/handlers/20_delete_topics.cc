@@ -1,11 +1,13 @@
 // DeleteTopics: v1-6
 // * Responds when the deletion is committed. The files are removed later
+// * Without Describe, a client learns neither whether a name exists nor the name that belongs to an id
 // Version notes:
 // * v5: error messages
 // * v6: topics by name or by id
 
 #include "protocol/20_delete_topics.h"
 
+#include "controller/quorum_controller.h"
 #include "handlers/forward.h"
 #include "protocol/field_versions.h"
 
@@ -24,7 +26,10 @@ struct DeleteTopics {
       for (std::string& name : request.topicNames) request.topics.push_back({.name = std::move(name)});
       request.topicNames.clear();
     }
-    auto rejected = takeRejected(request.topics, [&](const Topic& topic) { return mayDelete(context, topic); }, reject);
+    const bool everywhere = holdsOnCluster(context, Operation::Delete);
+    auto rejected = takeRejected(
+        request.topics, [&](const Topic& topic) { return everywhere ? Error() : check(context, topic); },
+        [&](const Topic& topic, const Error& error) { return reject(context, topic, error); });
     context.broker.controller.deleteTopics(
         std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
           append(response.responses, std::move(rejected));
@@ -33,18 +38,33 @@ struct DeleteTopics {
   }
 
  private:
-  static bool mayDelete(const Context& context, const Topic& topic) {
-    if (topic.name) return mayAlterTopic(context, server::Operation::Delete, *topic.name);
-    const image::TopicImage* known = context.broker.image->topic(topic.topicId);
-    return known == nullptr ||
-           mayAlterTopic(context, server::Operation::Delete, known->name);  // The controller rejects an unknown id.
+  /// A new controller has not yet published all topics that its predecessor has created.
+  static const image::ClusterImage& latestImage(const Context& context) {
+    return *(context.broker.quorum != nullptr ? context.broker.quorum->images().working() : context.broker.image);
   }
 
-  static Response::DeletableTopicResult reject(const Topic& topic) {
+  static Error check(const Context& context, const Topic& topic) {
+    const bool byId = !topic.topicId.isZero();
+    if (byId == topic.name.has_value()) return {};  // the controller rejects both or neither
+    const image::ClusterImage& image = latestImage(context);
+    if (byId) {
+      const image::TopicImage* known = image.topic(topic.topicId);
+      return known == nullptr ? Error(ErrorCode::UnknownTopicId)
+                              : checkTopicAccess(context, Operation::Delete, known->name);
+    }
+    if (Error denied = checkTopicAccess(context, Operation::Describe, *topic.name)) return denied;
+    if (image.topic(*topic.name) == nullptr) return Error(ErrorCode::UnknownTopicOrPartition);
+    return checkTopicAccess(context, Operation::Delete, *topic.name);
+  }
+
+  static Response::DeletableTopicResult reject(const Context& context, const Topic& topic, const Error& error) {
     Response::DeletableTopicResult result;
     result.name = topic.name;
     result.topicId = topic.topicId;
-    result.errorCode = ErrorCode::TopicAuthorizationFailed;
+    controller::setError(result, error);
+    const image::TopicImage* known = latestImage(context).topic(topic.topicId);
+    if (known != nullptr && context.request.holds(Operation::Describe, ResourceType::Topic, known->name))
+      result.name = known->name;
     return result;
   }
 };

@@ -1,5 +1,5 @@
 // InitProducerId: v0-5
-// * Gives an idempotent producer an unused id with epoch 0
+// * Gives an idempotent producer an unused id with epoch 0. It needs Write on some topic, or IdempotentWrite (KIP-679)
 // * With a transactional id, fences the earlier producers and aborts their open transaction
 // * Waits up to a second for a block of ids. Then it returns COORDINATOR_LOAD_IN_PROGRESS, as Kafka does at once
 // Version notes:
@@ -80,13 +80,17 @@ struct InitProducerId {
   }
 
   static ErrorCode validate(const Context& context, const Request& request) {
-    if ((request.producerId == -1) != (request.producerEpoch == -1)) return ErrorCode::InvalidRequest;
-    if (request.transactionalId)
-      return mayTransact(context, *request.transactionalId) ? ErrorCode::None
-                                                            : ErrorCode::TransactionalIdAuthorizationFailed;
-    const bool allowed =
-        context.request.allows(server::Operation::IdempotentWrite, server::ResourceType::Cluster, "kafka-cluster");
-    return allowed ? ErrorCode::None : ErrorCode::ClusterAuthorizationFailed;
+    if (request.transactionalId && !mayTransact(context, *request.transactionalId))
+      return ErrorCode::TransactionalIdAuthorizationFailed;
+    if (!request.transactionalId && !mayWriteIdempotently(context)) return ErrorCode::ClusterAuthorizationFailed;
+    return (request.producerId == -1) != (request.producerEpoch == -1) ? ErrorCode::InvalidRequest : ErrorCode::None;
+  }
+
+  static bool mayWriteIdempotently(const Context& context) {
+    const server::RequestContext& client = context.request;
+    return holdsOnCluster(context, Operation::IdempotentWrite) ||
+           client.authorizer->allowsAny(client, Operation::Write, ResourceType::Topic) ||
+           allowsOnCluster(context, Operation::IdempotentWrite);  // logs the denial
   }
 };
 

@@ -4,7 +4,7 @@
 
 #include "protocol/23_offset_for_leader_epoch.h"
 
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 #include "replica/replica_manager.h"
 
 namespace klamm::broker::handlers {
@@ -19,10 +19,11 @@ struct OffsetForLeaderEpoch {
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     Response response;
+    const bool isBroker = holdsOnCluster(context, Operation::ClusterAction);
     for (const auto& topic : request.topics) {
       auto& out = response.topics.emplace_back();
       out.topic = topic.topic;
-      const bool isAllowed = context.request.allows(Operation::Describe, ResourceType::Topic, topic.topic);
+      const bool isAllowed = isBroker || context.request.allows(Operation::Describe, ResourceType::Topic, topic.topic);
       for (const auto& requested : topic.partitions) {
         auto& result = out.partitions.emplace_back();
         result.partition = requested.partition;

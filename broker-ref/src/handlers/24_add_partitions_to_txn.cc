@@ -129,7 +129,7 @@ struct AddPartitionsToTxn {
 
   static void handle(Context& context, AddPartitionsToTxnRequest request, Reply<AddPartitionsToTxnResponse> reply) {
     if (!isBatched(context.version())) makeBatched(request);
-    if (!isBatched(context.version()) || isFromBroker(context))
+    if (!isBatched(context.version()) || allowsOnCluster(context, Operation::ClusterAction))
       return serveLocally(context, std::move(request), std::move(reply));
     AddPartitionsToTxnResponse denied;
     denied.errorCode = ErrorCode::ClusterAuthorizationFailed;

@@ -29,8 +29,7 @@ struct WriteTxnMarkers {
 
   static Steps appendAll(Context context, Request request, std::shared_ptr<Collected<Response>> collected) {
     const bool isAllowed =
-        isFromBroker(context) ||
-        context.request.allows(server::Operation::Alter, server::ResourceType::Cluster, "kafka-cluster");
+        holdsOnCluster(context, Operation::Alter) || allowsOnCluster(context, Operation::ClusterAction);
     for (const auto& marker : request.markers) {
       auto& result = collected->response.markers.emplace_back();
       result.producerId = marker.producerId;

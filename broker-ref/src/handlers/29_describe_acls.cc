@@ -1,9 +1,11 @@
 // DescribeAcls: v1-3
-// * There is no authorizer yet, so this returns SECURITY_DISABLED, like a Kafka broker without one
+// * Lists the ACLs that match a filter, grouped by resource pattern, from this node's metadata
+// * Without an authorizer, this returns SECURITY_DISABLED
 
 #include "protocol/29_describe_acls.h"
 
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
+#include "image/acl_image.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -12,11 +14,27 @@ struct DescribeAcls {
   using Request = protocol::DescribeAclsRequest;
   using Response = protocol::DescribeAclsResponse;
 
-  static Response handle(Context&, const Request&) {
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    if (rejectsUnless(Operation::Describe, context, reply)) co_return;
     Response response;
-    response.errorCode = ErrorCode::SecurityDisabled;
-    response.errorMessage = "No Authorizer is configured on the broker";
-    return response;
+    if (context.request.authorizer == nullptr) {
+      response.errorCode = ErrorCode::SecurityDisabled;
+      response.errorMessage = "No Authorizer is configured on the broker";
+      co_return reply(response);
+    }
+    const auto image = context.broker.image;
+    const auto filter = image::AclFilter::from(request);
+    const image::Acl* last = nullptr;
+    for (const auto& acl : image->acls().all()) {
+      co_yield {};
+      if (!filter.matches(*acl)) continue;
+      if (last == nullptr || last->type != acl->type || last->pattern != acl->pattern || last->name != acl->name)
+        acl->writePattern(response.resources.emplace_back());
+      acl->writeEntry(response.resources.back().acls.emplace_back());
+      last = acl.get();
+    }
+    co_yield Steps::finishOn(context.broker.compute);
+    reply(response);
   }
 };
 

@@ -1,31 +1,13 @@
 // CreateAcls: v1-3
-// * There is no authorizer yet: each ACL is rejected with SECURITY_DISABLED, as in Kafka without an authorizer
+// * Responds when the ACLs are committed and this broker enforces them. Creating an ACL that exists succeeds
+// * Without an authorizer, each ACL is rejected with SECURITY_DISABLED
 
-#include "protocol/30_create_acls.h"
-
-#include "handlers/handler.h"
+#include "handlers/acl_change.h"
 
 namespace klamm::broker::handlers {
-namespace {
 
-struct CreateAcls {
-  using Request = protocol::CreateAclsRequest;
-  using Response = protocol::CreateAclsResponse;
-
-  static Steps handle(Context context, Request request, Reply<Response> reply) {
-    Response response;
-    while (response.results.size() < request.creations.size()) {
-      auto& result = response.results.emplace_back();
-      result.errorCode = ErrorCode::SecurityDisabled;
-      result.errorMessage = "No Authorizer is configured.";
-      co_yield {};
-    }
-    co_yield Steps::finishOn(context.broker.compute);
-    reply(response);
-  }
-};
-
-}  // namespace
+using CreateAcls = AclChange<protocol::CreateAclsRequest, &protocol::CreateAclsRequest::creations,
+                             &controller::ControllerClient::createAcls>;
 
 KLAMM_HANDLER(CreateAcls)
 

@@ -14,7 +14,7 @@
 
 #include "config/throttle_rates.h"
 #include "controller/effective_config.h"
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -77,6 +77,9 @@ struct DescribeConfigs {
   }
 
   static Result<std::vector<controller::EffectiveConfig>> find(const Context& context, const Requested& requested) {
+    const ErrorCode denied =
+        checkConfigAccess(context, Operation::DescribeConfigs, requested.resourceType, requested.resourceName);
+    if (denied != ErrorCode::None) return fail(denied, std::string(errorSentence(denied)));
     const controller::ConfigView view(context.broker.config, *context.broker.image, context.broker.nodeId);
     switch (static_cast<image::ConfigResourceType>(requested.resourceType)) {
       case image::ConfigResourceType::Topic:
@@ -93,10 +96,6 @@ struct DescribeConfigs {
   static Result<std::vector<controller::EffectiveConfig>> findTopic(const Context& context,
                                                                     const controller::ConfigView& view,
                                                                     const std::string& name) {
-    if (!context.request.allows(server::Operation::DescribeConfigs, server::ResourceType::Topic, name)) {
-      return fail(ErrorCode::TopicAuthorizationFailed,
-                  "Not authorized to describe the configuration of topic '" + name + "'.");
-    }
     if (context.broker.image->topic(name) == nullptr) {
       const ErrorCode bad = context.broker.topicCreator.check(name);
       return fail(bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition,
@@ -108,9 +107,6 @@ struct DescribeConfigs {
   static Result<std::vector<controller::EffectiveConfig>> findBroker(const Context& context,
                                                                      const controller::ConfigView& view,
                                                                      const std::string& name) {
-    if (!context.request.allows(server::Operation::DescribeConfigs, server::ResourceType::Cluster, "kafka-cluster")) {
-      return fail(ErrorCode::ClusterAuthorizationFailed, "Not authorized to describe broker configurations.");
-    }
     if (!name.empty() && name != std::to_string(context.broker.nodeId)) {
       return fail(ErrorCode::InvalidRequest, "Unexpected broker id, expected " + std::to_string(context.broker.nodeId) +
                                                  " or empty string, but received " + name);

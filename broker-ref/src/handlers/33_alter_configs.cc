@@ -6,20 +6,8 @@
 #include "handlers/forward.h"
 
 namespace klamm::broker::handlers {
-namespace {
 
-struct AlterConfigs {
-  using Request = protocol::AlterConfigsRequest;
-  using Response = protocol::AlterConfigsResponse;
-
-  static void handle(Context& context, Request request, Reply<Response> reply) {
-    alterConfigs(context, std::move(request), std::move(reply), [&](Request allowed, auto done) {
-      context.broker.controller.alterConfigs(std::move(allowed), std::move(done));
-    });
-  }
-};
-
-}  // namespace
+using AlterConfigs = ConfigAlteration<protocol::AlterConfigsRequest, &controller::ControllerClient::alterConfigs>;
 
 KLAMM_HANDLER(AlterConfigs)
 

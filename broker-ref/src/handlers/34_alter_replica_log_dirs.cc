@@ -23,13 +23,15 @@ struct AlterReplicaLogDirs {
     for (const log::LogDirectory& directory : context.broker.logs.directories())
       if (directory.holdsPartitions) byPath[absolutePathOf(directory)] = &directory;
     Response response;
+    const bool isAllowed = allowsOnCluster(context, Operation::Alter);
     for (const auto& requested : request.dirs) {
       const log::LogDirectory* target = byPath.contains(requested.path) ? byPath.at(requested.path) : nullptr;
       for (const auto& topic : requested.topics) {
         auto& out = response.results.emplace_back();
         out.topicName = topic.name;
         for (const std::int32_t index : topic.partitions) {
-          out.partitions.push_back({index, check(context, {topic.name, index}, target)});
+          out.partitions.push_back(
+              {index, isAllowed ? check(context, {topic.name, index}, target) : ErrorCode::ClusterAuthorizationFailed});
           co_yield {};
         }
         co_yield {};
@@ -42,8 +44,6 @@ struct AlterReplicaLogDirs {
 
   [[nodiscard]] static ErrorCode check(const Context& context, const TopicPartition& partition,
                                        const log::LogDirectory* target) {
-    if (!context.request.allows(server::Operation::Alter, server::ResourceType::Cluster, kClusterName))
-      return ErrorCode::ClusterAuthorizationFailed;
     if (target == nullptr) return ErrorCode::LogDirNotFound;
     if (!target->online) return ErrorCode::KafkaStorageError;
     if (const log::LogDirectory* current = context.broker.logs.directoryOf(partition)) {

@@ -25,11 +25,8 @@ struct DescribeLogDirs {
   using DirectoryResult = Response::DescribeLogDirsResult;
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
+    if (rejectsUnless(Operation::Describe, context, reply)) co_return;
     Response response;
-    if (!context.request.allows(server::Operation::Describe, server::ResourceType::Cluster, kClusterName)) {
-      response.errorCode = ErrorCode::ClusterAuthorizationFailed;
-      co_return reply(response);
-    }
     for (const log::LogDirectory& directory : context.broker.logs.directories())
       if (directory.holdsPartitions) describe(directory, response);  // a separate metadata.log.dir comes last
     std::set<std::pair<std::string_view, std::int32_t>> wanted;

@@ -14,11 +14,11 @@ struct CreatePartitions {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     auto rejected = takeRejected(
-        request.topics, [&](const auto& topic) { return mayAlterTopic(context, server::Operation::Alter, topic.name); },
-        [](const auto& topic) {
+        request.topics, [&](const auto& topic) { return checkTopicAccess(context, Operation::Alter, topic.name); },
+        [](const auto& topic, const Error& error) {
           Response::CreatePartitionsTopicResult result;
           result.name = topic.name;
-          result.errorCode = ErrorCode::TopicAuthorizationFailed;
+          result.errorCode = error.code();
           return result;
         });
     context.broker.controller.createPartitions(

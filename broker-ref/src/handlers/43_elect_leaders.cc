@@ -22,9 +22,11 @@ struct ElectLeaders {
       reply(isOld && response.errorCode != ErrorCode::None ? rejectEach(requested, response.errorCode)
                                                            : std::move(response));
     };
-    Response rejected;
-    rejected.errorCode = checkClusterChange(context, request);
-    if (rejected.errorCode != ErrorCode::None) return respond(std::move(rejected));
+    if (const ErrorCode error = checkClusterChange(context, request); error != ErrorCode::None) {
+      Response rejected = rejectEach(request.topicPartitions.value_or(Topics()), error);
+      rejected.errorCode = error;
+      return respond(std::move(rejected));
+    }
     context.broker.controller.electLeaders(std::move(request), std::move(respond));
   }
 

@@ -6,20 +6,9 @@
 #include "handlers/forward.h"
 
 namespace klamm::broker::handlers {
-namespace {
 
-struct IncrementalAlterConfigs {
-  using Request = protocol::IncrementalAlterConfigsRequest;
-  using Response = protocol::IncrementalAlterConfigsResponse;
-
-  static void handle(Context& context, Request request, Reply<Response> reply) {
-    alterConfigs(context, std::move(request), std::move(reply), [&](Request allowed, auto done) {
-      context.broker.controller.incrementalAlterConfigs(std::move(allowed), std::move(done));
-    });
-  }
-};
-
-}  // namespace
+using IncrementalAlterConfigs =
+    ConfigAlteration<protocol::IncrementalAlterConfigsRequest, &controller::ControllerClient::incrementalAlterConfigs>;
 
 KLAMM_HANDLER(IncrementalAlterConfigs)
 

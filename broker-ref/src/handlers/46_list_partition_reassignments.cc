@@ -12,8 +12,7 @@ struct ListPartitionReassignments {
   using Response = Request::Response;
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    if (!context.request.allows(server::Operation::Describe, server::ResourceType::Cluster, kClusterName))
-      return reply(Response{.errorCode = ErrorCode::ClusterAuthorizationFailed});
+    if (rejectsUnless(Operation::Describe, context, reply)) return;
     context.broker.controller.listPartitionReassignments(std::move(request), std::move(reply));
   }
 };

@@ -75,11 +75,7 @@ struct DescribeQuorum {
   }
 
   static void handle(Context& context, DescribeQuorumRequest request, Reply<DescribeQuorumResponse> reply) {
-    if (!context.request.allows(server::Operation::Describe, server::ResourceType::Cluster, kClusterName)) {
-      DescribeQuorumResponse rejected;
-      rejected.errorCode = ErrorCode::ClusterAuthorizationFailed;
-      return reply(std::move(rejected));
-    }
+    if (rejectsUnless(Operation::Describe, context, reply)) return;
     auto held =
         std::make_unique<std::pair<Request, Reply<DescribeQuorumResponse>>>(std::move(request), std::move(reply));
     context.broker.controller.describeQuorum(

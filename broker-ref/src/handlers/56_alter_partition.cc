@@ -3,7 +3,7 @@
 // Version notes:
 // * v3: each replica carries the broker epoch of its last fetch (KIP-903)
 
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -11,6 +11,7 @@ namespace {
 struct AlterPartition {
   using Request = protocol::AlterPartitionRequest;
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
+    if (rejectsUnless(Operation::ClusterAction, context, reply)) return;
     context.broker.controller.alterPartition(std::move(request), std::move(reply));
   }
 };

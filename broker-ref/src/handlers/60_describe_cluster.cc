@@ -1,5 +1,6 @@
 // DescribeCluster: v0-2
 // * Returns the cluster's id and brokers
+// * Controllers describe themselves only to a client with Alter on the cluster
 // Version notes:
 // * v1: endpoint type; only brokers (1) are described on a broker's listener
 // * v2: fenced brokers on request
@@ -9,6 +10,7 @@
 #include <map>
 
 #include "handlers/cluster_view.h"
+#include "protocol/field_versions.h"
 #include "raft/raft_driver.h"
 
 namespace klamm::broker::handlers {
@@ -23,9 +25,14 @@ struct DescribeCluster {
   static Response handle(Context& context, const Request& request) {
     Response response;
     const bool isController = context.broker.quorum != nullptr;
-    if (request.endpointType == kControllers && isController) return controllers(context);
+    if (isController && !allowsOnCluster(context, Operation::Alter)) {
+      response.errorCode = ErrorCode::ClusterAuthorizationFailed;
+      return response;
+    }
+    if (request.endpointType == kControllers && isController) return controllers(context, request);
     if (isController && request.endpointType == kBrokers) {
-      response.errorCode = ErrorCode::MismatchedEndpointType;
+      const bool hasType = protocol::versions::describe_cluster_request::kEndpointType.contains(context.version());
+      response.errorCode = hasType ? ErrorCode::MismatchedEndpointType : ErrorCode::InvalidRequest;
       response.errorMessage =
           "The request was sent to an endpoint of type CONTROLLER, but we wanted an endpoint of type BROKER";
       return response;
@@ -58,11 +65,13 @@ struct DescribeCluster {
     return response;
   }
 
-  static Response controllers(const Context& context) {
+  static Response controllers(const Context& context, const Request& request) {
     Response response;
     response.endpointType = kControllers;
     response.clusterId = context.broker.clusterId;
     response.controllerId = context.broker.raft.core().leaderId();
+    if (request.includeClusterAuthorizedOperations)
+      response.clusterAuthorizedOperations = authorizedOperations(context.request, ResourceType::Cluster, kClusterName);
     std::map<std::int32_t, net::Endpoint> addresses;
     for (const raft::Voter& voter : context.broker.raft.core().voterSet().voters)
       if (const auto* listener = voter.listener(context.request.listener))

@@ -2,7 +2,7 @@
 // * Registers a new broker process and assigns its epoch. It stays fenced until it has read the metadata
 
 #include "controller/quorum_controller.h"
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -10,6 +10,7 @@ namespace {
 struct BrokerRegistration {
   using Request = protocol::BrokerRegistrationRequest;
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
+    if (rejectsUnless(Operation::ClusterAction, context, reply)) return;
     if (request.clusterId != context.broker.clusterId) {
       Request::Response rejected;
       rejected.errorCode = ErrorCode::InconsistentClusterId;

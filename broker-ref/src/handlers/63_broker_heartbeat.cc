@@ -4,7 +4,7 @@
 // * v1: failed log directories; v2: cordoned log directories, which have no effect here yet
 
 #include "controller/quorum_controller.h"
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -12,6 +12,7 @@ namespace {
 struct BrokerHeartbeat {
   using Request = protocol::BrokerHeartbeatRequest;
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
+    if (rejectsUnless(Operation::ClusterAction, context, reply)) return;
     context.broker.quorum->heartbeat(std::move(request), std::move(reply));
   }
 };

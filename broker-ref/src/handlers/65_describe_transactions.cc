@@ -40,7 +40,8 @@ struct DescribeTransactions {
       if (found.error == ErrorCode::None) fill(context, *found.transactions.front().value, out);
       collected->finishOne();
     };
-    if (!mayDescribeTransaction(context, id)) return done({ErrorCode::TransactionalIdAuthorizationFailed});
+    if (!context.request.allows(Operation::Describe, ResourceType::TransactionalId, id))
+      return done({ErrorCode::TransactionalIdAuthorizationFailed});
     context.broker.transactions.describe(id, done);
   }
 
@@ -51,7 +52,7 @@ struct DescribeTransactions {
     out.producerId = from.producer.id;
     out.producerEpoch = from.producer.epoch;
     for (const TopicPartition& partition : from.partitions) {
-      if (!context.request.allows(server::Operation::Describe, server::ResourceType::Topic, partition.topic)) continue;
+      if (!context.request.holds(Operation::Describe, ResourceType::Topic, partition.topic)) continue;
       if (out.topics.empty() || out.topics.back().topic != partition.topic)
         out.topics.emplace_back().topic = partition.topic;
       out.topics.back().partitions.push_back(partition.partition);

@@ -65,8 +65,9 @@ struct TransactionQuery {
   }
 
   void send() {
-    std::erase_if(response.transactionStates,
-                  [this](const auto& one) { return !mayDescribeTransaction(context, one.transactionalId); });
+    std::erase_if(response.transactionStates, [this](const auto& one) {
+      return !context.request.holds(Operation::Describe, ResourceType::TransactionalId, one.transactionalId);
+    });
     reply(std::move(response));
   }
 };

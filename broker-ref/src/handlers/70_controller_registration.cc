@@ -2,7 +2,7 @@
 // * A controller reports its listeners and supported features to the active controller
 
 #include "controller/quorum_controller.h"
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -10,6 +10,7 @@ namespace {
 struct ControllerRegistration {
   using Request = protocol::ControllerRegistrationRequest;
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
+    if (rejectsUnless(Operation::ClusterAction, context, reply)) return;
     context.broker.quorum->registerController(std::move(request), std::move(reply));
   }
 };

@@ -27,7 +27,7 @@ struct ListConfigResources {
   }
   static Response handle(Context& context, const Request& request) {
     Response response;
-    if (!context.request.allows(server::Operation::DescribeConfigs, server::ResourceType::Cluster, kClusterName)) {
+    if (!allowsOnCluster(context, Operation::DescribeConfigs)) {
       response.errorCode = ErrorCode::ClusterAuthorizationFailed;
       return response;
     }

@@ -30,7 +30,6 @@ struct DescribeTopicPartitions {
     [[nodiscard]] bool isFull() const noexcept { return response.nextCursor.has_value(); }
 
     void add(std::string_view name) {
-      if (!context.request.allows(server::Operation::Describe, server::ResourceType::Topic, name)) return;
       const image::TopicImage* topic = image->topic(name);
       if (topic == nullptr) return response.topics.push_back(reject(context, std::string(name)));
       const std::int32_t first = name == from.topicName ? from.partitionIndex : 0;
@@ -59,12 +58,15 @@ struct DescribeTopicPartitions {
       const auto& topics = page.image->topics();
       auto next = std::lower_bound(topics.begin(), topics.end(), page.from.topicName, isBefore);
       for (; next != topics.end() && !page.isFull(); ++next) {
-        page.add((*next)->name);
+        if (context.request.holds(Operation::Describe, ResourceType::Topic, (*next)->name)) page.add((*next)->name);
         co_yield {};
       }
     } else {
-      for (auto next = names.begin(); next != names.end() && !page.isFull(); ++next) {
-        page.add(*next);
+      for (const std::string_view name : names) {
+        if (!context.request.allows(Operation::Describe, ResourceType::Topic, name))
+          page.response.topics.push_back({.errorCode = ErrorCode::TopicAuthorizationFailed, .name = std::string(name)});
+        else if (!page.isFull())
+          page.add(name);
         co_yield {};
       }
     }
@@ -90,6 +92,7 @@ struct DescribeTopicPartitions {
     topic.errorCode = bad == ErrorCode::InvalidTopicException ? bad : ErrorCode::UnknownTopicOrPartition;
     topic.name = name;
     topic.isInternal = image::isInternalTopic(name);
+    topic.topicAuthorizedOperations = authorizedOperations(context.request, ResourceType::Topic, name);
     return topic;
   }
 

@@ -12,6 +12,7 @@ namespace {
 struct UpdateRaftVoter {
   using Request = protocol::UpdateRaftVoterRequest;
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
+    if (rejectsUnless(Operation::ClusterAction, context, reply)) return;
     auto respond = [context, reply = std::move(reply)](Request::Response response) mutable {
       if (response.errorCode == ErrorCode::NotController) response.errorCode = ErrorCode::NotLeaderOrFollower;
       const raft::Leadership known = context.broker.raft.leadership();
@@ -21,7 +22,7 @@ struct UpdateRaftVoter {
       reply(std::move(response));
     };
     Request::Response rejected;
-    rejected.errorCode = checkClusterChange(context, request);
+    rejected.errorCode = checkClusterId(context, request);
     if (rejected.errorCode != ErrorCode::None) return respond(std::move(rejected));
     context.broker.controller.updateRaftVoter(std::move(request), std::move(respond));
   }

@@ -22,6 +22,7 @@ namespace klamm::broker {
 
 class Executor;
 class FailoverWait;
+class Forwarder;
 class ReplicaManager;
 class FetchService;
 class TransactionGate;
@@ -32,6 +33,10 @@ namespace coordinator {
 class GroupCoordinator;
 class TransactionCoordinator;
 }  // namespace coordinator
+namespace server {
+class Authorizer;
+struct RequestContext;
+}  // namespace server
 namespace raft {
 class RaftDriver;
 }
@@ -50,8 +55,10 @@ class TopicCreator {
   virtual ~TopicCreator() = default;
   /// Starts creating the topics and returns immediately. Skips topics that exist or are being created. Internal topics
   /// (__consumer_offsets) get Kafka's settings. Calls `done`, if set, once each topic is in the image, has failed,
-  /// or has been in progress for kMaxConvenienceWait. The creation then goes on.
-  virtual void create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done) = 0;
+  /// or has been in progress for kMaxConvenienceWait. The creation then goes on. With `client`, the controller applies
+  /// that client's permissions and quota.
+  virtual void create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done,
+                      const server::RequestContext* client = nullptr) = 0;
   /// Returns why a topic with this name cannot be created, or None.
   [[nodiscard]] virtual ErrorCode check(std::string_view topic) const = 0;
 };
@@ -82,6 +89,12 @@ struct BrokerContext {
   raft::RaftDriver& raft;
   /// Set only on controller listeners. There, `controller` is the local one, which rejects changes unless it leads.
   controller::QuorumController* quorum = nullptr;
+  /// The context of this node's controller listeners, in which forwarded requests run. Null in that context.
+  BrokerContext* controllerContext = nullptr;
+  /// Null on controller listeners, and if no other node can join.
+  Forwarder* forwarder = nullptr;
+  /// Null unless authorizer.class.name is set.
+  const server::Authorizer* authorizer = nullptr;
   /// The epoch that the controller has granted to this process, or -1. The one in the image may be another process's.
   std::int64_t brokerEpoch = -1;
   /// Null on controller listeners, and if no other node can join.

@@ -1,11 +1,11 @@
 #pragma once
-// A client's view of the cluster: node addresses and authorized operations.
+// A client's view of the cluster: node addresses and offline replicas.
 
 #include <algorithm>
 #include <optional>
 #include <vector>
 
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 
 namespace klamm::broker::handlers {
 
@@ -30,23 +30,5 @@ namespace klamm::broker::handlers {
   }
   return offline;
 }
-
-/// Returns one bit for each operation that applies to the resource type and that the client may perform.
-[[nodiscard]] inline std::int32_t authorizedOperations(const server::RequestContext& requester,
-                                                       server::ResourceType type, std::string_view name) {
-  using enum server::Operation;
-  static const std::vector<server::Operation> kTopic{Read,  Write,    Create,          Delete,
-                                                     Alter, Describe, DescribeConfigs, AlterConfigs};
-  static const std::vector<server::Operation> kCluster{Create,          Alter,        Describe,       ClusterAction,
-                                                       DescribeConfigs, AlterConfigs, IdempotentWrite};
-  std::int32_t bits = 0;
-  for (const server::Operation operation : type == server::ResourceType::Cluster ? kCluster : kTopic) {
-    if (requester.allows(operation, type, name)) bits |= 1 << static_cast<int>(operation);
-  }
-  return bits;
-}
-
-/// The name of the only cluster resource.
-inline constexpr std::string_view kClusterName = "kafka-cluster";
 
 }  // namespace klamm::broker::handlers

@@ -11,31 +11,10 @@
 #include <vector>
 
 #include "coordinator/group_coordinator.h"
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
+#include "work/ip_address.h"
 
 namespace klamm::broker::handlers {
-
-/// Formats a numeric address like Java's InetAddress. IPv6 gets all eight groups ("::1" becomes "0:0:0:0:0:0:0:1"), and
-/// an IPv4-mapped address becomes plain IPv4.
-[[nodiscard]] inline std::string javaAddress(std::string_view host) {
-  constexpr std::string_view kMapped = "::ffff:";
-  if (host.starts_with(kMapped) && host.find('.') != std::string_view::npos)
-    return std::string(host.substr(kMapped.size()));
-  const std::size_t zone = host.find('%');
-  const std::string_view suffix = zone == std::string_view::npos ? std::string_view() : host.substr(zone);
-  host = host.substr(0, zone);
-  const std::size_t gap = host.find("::");
-  if (gap == std::string_view::npos) return std::string(host).append(suffix);
-  const std::string_view head = host.substr(0, gap);
-  const std::string_view tail = host.substr(gap + 2);
-  const auto groups = [](std::string_view text) {
-    return text.empty() ? 0 : 1 + std::count(text.begin(), text.end(), ':');
-  };
-  std::string whole(head);
-  for (auto missing = 8 - groups(head) - groups(tail); missing > 0; --missing) whole.append(whole.empty() ? "0" : ":0");
-  if (!tail.empty()) whole.append(":").append(tail);
-  return whole.append(suffix);
-}
 
 /// Returns the client details that the coordinator stores.
 [[nodiscard]] inline coordinator::RequestInfo requestInfo(const Context& context) {

@@ -18,12 +18,16 @@
 //
 // The table handles versions, decoding and the response header. A handler needs context.version() only where the
 // versions differ in meaning.
+//
+// On a broker listener, the table forwards the APIs in server::isForwardable(). Their handlers run in the active
+// controller's context, with the client's principal, address and client id. They need a row in controllers.def too.
 
 #include <concepts>
 #include <memory>
 #include <utility>
 
 #include "handlers/broker_context.h"
+#include "handlers/forwarder.h"
 #include "protocol/decode_limits.h"
 #include "server/handler_table.h"
 #include "server/request_context.h"
@@ -52,7 +56,7 @@ class Reply {
   void operator()(const Response& response) { slot_.respond(response, version_); }
   /// Passes the response to the encoder, if any, because a large request has a large response.
   void operator()(Response&& response) {
-    if (encoder_ == nullptr) return slot_.respond(response, version_);
+    if (encoder_ == nullptr) return slot_.handOver(response, version_);
     struct Large {
       server::ResponseSlot slot;
       Response response;
@@ -100,16 +104,71 @@ template <class H>
 concept SlicedHandler =
     std::same_as<decltype(&H::handle), Steps (*)(Context, typename H::Request, Reply<typename H::Request::Response>)>;
 
-/// `encoder`: see Reply.
 template <class H>
-void call(Context context, typename H::Request message, server::ResponseSlot& slot, Executor* encoder = nullptr) {
-  Reply<typename H::Request::Response> reply(std::move(slot), context.version(), encoder);
+void runHandler(Context context, typename H::Request message, Reply<typename H::Request::Response> reply) {
   if constexpr (ImmediateHandler<H>)
     reply(H::handle(context, message));
   else if constexpr (SlicedHandler<H>)
     context.broker.slices.run(H::handle(context, std::move(message), std::move(reply)));
   else
     H::handle(context, std::move(message), std::move(reply));
+}
+
+/// Passes a response to a callback on the loop, instead of a connection. Threading: any thread.
+template <class Response>
+struct CallbackTarget final : server::ResponseTarget, std::enable_shared_from_this<CallbackTarget<Response>> {
+  CallbackTarget(net::Loop& on, server::RequestContext from, controller::Done<Response> to)
+      : loop(on), client(std::move(from)), done(std::move(to)) {}
+
+  void respond(protocol::ConstMessage body, std::int16_t version) override {
+    Response copy = *static_cast<const Response*>(body.object);
+    adopt({&copy, body.info}, version);
+  }
+  void adopt(protocol::MutableMessage body, std::int16_t) override {
+    response = std::move(*static_cast<Response*>(body.object));
+    if (loop.runsHere()) return done(std::move(response));
+    (void)loop.post([self = this->shared_from_this()] { self->done(std::move(self->response)); });
+  }
+  // These drop the callback with the target, which closes the client's connection.
+  void skipResponse() override {}
+  void close(Error) override {}
+
+  net::Loop& loop;
+  server::RequestContext client;
+  controller::Done<Response> done;
+  Response response = {};
+};
+
+template <class H>
+void runForwarded(BrokerContext& broker, const server::RequestContext& client, typename H::Request message,
+                  controller::Done<typename H::Request::Response> done) {
+  const auto target =
+      std::make_shared<CallbackTarget<typename H::Request::Response>>(broker.loop, client, std::move(done));
+  runHandler<H>({broker, target->client}, std::move(message), {server::ResponseSlot(target), client.apiVersion});
+}
+
+/// Runs the handler on the active controller, which may be this node.
+template <class H>
+void forwardToController(const Context& context, typename H::Request message,
+                         controller::Done<typename H::Request::Response> done) {
+  BrokerContext& broker = context.broker;
+  if (broker.forwarder == nullptr)
+    return runForwarded<H>(*broker.controllerContext, context.request, std::move(message), std::move(done));
+  broker.forwarder->forward(Origin<typename H::Request>{broker, context.request, &runForwarded<H>}, std::move(message),
+                            std::move(done));
+}
+
+/// `encoder`: see Reply. A forwarded handler may define a static forward() for the checks that only a broker can make.
+template <class H>
+void call(Context context, typename H::Request message, server::ResponseSlot& slot, Executor* encoder = nullptr) {
+  Reply<typename H::Request::Response> reply(std::move(slot), context.version(), encoder);
+  constexpr protocol::ApiKey kApi = H::Request::kApiKey;
+  if constexpr (requires { &H::forward; }) {
+    if (context.broker.quorum == nullptr) return H::forward(context, std::move(message), std::move(reply));
+  } else if constexpr (server::isForwardable(kApi) && kApi != protocol::ApiKey::DescribeQuorum) {  // it is no change
+    if (context.broker.quorum == nullptr) return forwardToController<H>(context, std::move(message), std::move(reply));
+  }
+  runHandler<H>(context, std::move(message), std::move(reply));
 }
 
 /// A handler may define a static prepare(Request&) for slow work that needs only the request, such as sorting.

@@ -36,7 +36,8 @@ class Committing {
         terms_(terms),
         image_(context.broker.image),
         collected_(Collected<Response>::make(std::move(reply))),
-        isGroupAllowed_(mayRead(context, request_.groupId)) {}
+        isGroupAllowed_(terms.rejection == ErrorCode::None ? mayRead(context, request_.groupId)
+                                                           : terms.rejection != ErrorCode::GroupAuthorizationFailed) {}
 
   bool operator()() {
     const bool more = cursor_.step(
@@ -62,7 +63,9 @@ class Committing {
     out.name = topic.name;
     out.topicId = topic.topicId;
     error_ = ErrorCode::None;
-    if (!isGroupAllowed_)
+    if (terms_.rejection == ErrorCode::TransactionalIdAuthorizationFailed)
+      error_ = terms_.rejection;
+    else if (!isGroupAllowed_)
       error_ = ErrorCode::GroupAuthorizationFailed;
     else if (found_ == nullptr && byId)
       error_ = ErrorCode::UnknownTopicId;

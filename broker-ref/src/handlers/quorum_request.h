@@ -5,16 +5,18 @@
 #include <utility>
 #include <vector>
 
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 #include "raft/quorum_wire.h"
 #include "raft/raft_driver.h"
 
 namespace klamm::broker::handlers {
 
-/// Rejects a request for another cluster or for a partition other than the metadata log. Returns true if it did.
+/// Rejects a request without ClusterAction, for another cluster, or for a partition other than the metadata log.
+/// Returns true if it did.
 template <class Request>
 [[nodiscard]] bool isRejected(const Context& context, const Request& request,
                               Reply<typename Request::Response>& reply) {
+  if (rejectsUnless(Operation::ClusterAction, context, reply)) return true;
   typename Request::Response response;
   if (request.clusterId && *request.clusterId != context.broker.clusterId)
     response.errorCode = ErrorCode::InconsistentClusterId;

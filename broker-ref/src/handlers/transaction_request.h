@@ -7,21 +7,13 @@
 #include <utility>
 
 #include "coordinator/transaction_coordinator.h"
+#include "handlers/authorization.h"
 #include "handlers/collected.h"
-#include "handlers/handler.h"
 
 namespace klamm::broker::handlers {
 
 [[nodiscard]] inline bool mayTransact(const Context& context, std::string_view transactionalId) {
   return context.request.allows(server::Operation::Write, server::ResourceType::TransactionalId, transactionalId);
-}
-
-[[nodiscard]] inline bool mayDescribeTransaction(const Context& context, std::string_view transactionalId) {
-  return context.request.allows(server::Operation::Describe, server::ResourceType::TransactionalId, transactionalId);
-}
-
-[[nodiscard]] inline bool isFromBroker(const Context& context) {
-  return context.request.allows(server::Operation::ClusterAction, server::ResourceType::Cluster, "kafka-cluster");
 }
 
 /// API versions older than KIP-588 do not support PRODUCER_FENCED.

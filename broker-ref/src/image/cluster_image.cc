@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "image/acl_image.h"
+
 namespace klamm::broker::image {
 
 Uuid PartitionImage::directoryOf(std::int32_t broker) const noexcept {
@@ -73,6 +75,11 @@ const ScramCredential* ClusterImage::scramCredential(std::int8_t mechanism, std:
   if (credentials == scramUsers_->end()) return nullptr;
   const auto found = credentials->second.find(mechanism);
   return found == credentials->second.end() ? nullptr : &found->second;
+}
+
+const AclImage& ClusterImage::acls() const noexcept {
+  static const AclImage& kNone = *new AclImage;  // never destroyed: a broker may run during static destruction
+  return acls_ == nullptr ? kNone : *acls_;
 }
 
 const ConfigMap& ClusterImage::configs(const ConfigResource& resource) const noexcept {

@@ -1,5 +1,5 @@
 #pragma once
-// The immutable state built from metadata records: topics, partitions, brokers, configurations and features.
+// The immutable state built from metadata records: topics, partitions, brokers, configurations, ACLs and features.
 
 #include <algorithm>
 #include <cstdint>
@@ -14,6 +14,8 @@
 #include "base/uuid.h"
 
 namespace klamm::broker::image {
+
+class AclImage;
 
 /// Stands for a log directory that the broker has lost. Its replicas are offline. Kafka's DirectoryId.LOST.
 inline constexpr Uuid kLostDirectory{0, 2};
@@ -158,6 +160,7 @@ class ClusterImage {
   [[nodiscard]] const ScramUsers& scramUsers() const noexcept { return *scramUsers_; }
   /// Returns null if the user has no credential for this mechanism.
   [[nodiscard]] const ScramCredential* scramCredential(std::int8_t mechanism, std::string_view user) const;
+  [[nodiscard]] const AclImage& acls() const noexcept;
 
   /// Returns the finalized levels, omitting features at level 0.
   [[nodiscard]] const std::map<std::string, std::int16_t>& features() const noexcept { return features_; }
@@ -166,7 +169,7 @@ class ClusterImage {
     return found == features_.end() ? std::int16_t{0} : found->second;
   }
   [[nodiscard]] std::int64_t nextProducerId() const noexcept { return nextProducerId_; }
-  /// Returns the Apache Kafka records that this broker ignores (ACLs, quotas, tokens), in order. Snapshots
+  /// Returns the Apache Kafka records that this broker ignores (quotas, tokens), in order. Snapshots
   /// preserve them.
   [[nodiscard]] const std::vector<Buffer>& foreignRecords() const noexcept { return foreignRecords_; }
 
@@ -181,6 +184,7 @@ class ClusterImage {
   std::map<std::int32_t, ControllerImage> controllers_;
   std::vector<Buffer> foreignRecords_;
   std::map<ConfigResource, std::shared_ptr<const ConfigMap>> configs_;
+  std::shared_ptr<const AclImage> acls_;  ///< may be null
   std::map<std::string, std::int16_t> features_;
   std::shared_ptr<const ScramUsers> scramUsers_ = std::make_shared<ScramUsers>();
   std::int64_t nextProducerId_ = 0;

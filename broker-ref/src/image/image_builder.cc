@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "image/acl_image.h"
 #include "protocol/records/abort_transaction_record.h"
 #include "protocol/records/begin_transaction_record.h"
 #include "protocol/records/broker_registration_change_record.h"
@@ -18,6 +19,7 @@
 #include "protocol/records/producer_ids_record.h"
 #include "protocol/records/register_broker_record.h"
 #include "protocol/records/register_controller_record.h"
+#include "protocol/records/remove_access_control_entry_record.h"
 #include "protocol/records/remove_topic_record.h"
 #include "protocol/records/remove_user_scram_credential_record.h"
 #include "protocol/records/topic_record.h"
@@ -59,6 +61,8 @@ struct ImageBuilder::State {
   std::vector<Buffer> foreignRecords = {};
   std::map<ConfigResource, std::shared_ptr<const ConfigMap>> configs = {};
   std::set<ConfigResource> changedConfigs = {};
+  std::shared_ptr<const AclImage> acls = {};
+  AclChanges aclChanges = {};
   std::map<std::string, std::int16_t> features = {};
   std::optional<ScramUsers> scramUsers = {};  ///< unset while they equal those of the base
   std::int64_t nextProducerId = 0;
@@ -279,6 +283,16 @@ struct Replayer {
     return {};
   }
 
+  Status operator()(const protocol::AccessControlEntryRecord& record) {
+    state.aclChanges.add(record);
+    return {};
+  }
+
+  Status operator()(const protocol::RemoveAccessControlEntryRecord& record) {
+    state.aclChanges.remove(record.id);
+    return {};
+  }
+
   Status operator()(const protocol::ClearElrRecord& record) {
     const auto clear = [](TopicImage& topic) {
       for (PartitionImage& partition : topic.partitions) {
@@ -320,6 +334,7 @@ ImageBuilder::ImageBuilder(std::shared_ptr<const ClusterImage> base)
   state_->controllers = base_->controllers_;
   state_->foreignRecords = base_->foreignRecords_;
   state_->configs = base_->configs_;
+  state_->acls = base_->acls_;
   state_->features = base_->features_;
   state_->nextProducerId = base_->nextProducerId_;
   state_->offset = base_->offset_;
@@ -344,7 +359,8 @@ Status ImageBuilder::replay(const Buffer& record, std::int64_t offset) {
                           RegisterBrokerRecord, BrokerRegistrationChangeRecord, FeatureLevelRecord, ProducerIdsRecord,
                           FenceBrokerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord, ClearElrRecord,
                           RegisterControllerRecord, UnregisterControllerRecord, UserScramCredentialRecord,
-                          RemoveUserScramCredentialRecord>(frame, record);
+                          RemoveUserScramCredentialRecord, AccessControlEntryRecord, RemoveAccessControlEntryRecord>(
+            frame, record);
     if (!replayed)
       return fail(replayed.error().code(), fmt::format("offset {}: {}", offset, replayed.error().context()));
   }
@@ -391,6 +407,8 @@ std::pair<std::shared_ptr<const ClusterImage>, ImageDelta> ImageBuilder::finish(
   image->controllers_ = std::move(state_->controllers);
   image->foreignRecords_ = std::move(state_->foreignRecords);
   image->configs_ = std::move(state_->configs);
+  image->acls_ = std::move(state_->acls);
+  if (!state_->aclChanges.empty()) image->acls_ = std::make_shared<AclImage>(image->acls(), state_->aclChanges);
   image->features_ = std::move(state_->features);
   image->scramUsers_ =
       state_->scramUsers ? std::make_shared<const ScramUsers>(*std::move(state_->scramUsers)) : base_->scramUsers_;

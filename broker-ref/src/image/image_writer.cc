@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "image/acl_image.h"
 #include "image/features.h"
 #include "protocol/records/config_record.h"
 #include "protocol/records/feature_level_record.h"
@@ -137,6 +138,7 @@ Result<std::vector<Buffer>> recordsOf(const ClusterImage& image) {
     record.nextProducerId = image.nextProducerId();
     KLAMM_TRY(add(records, record));
   }
+  for (const auto& acl : image.acls().all()) KLAMM_TRY(add(records, acl->toRecord()));
   records.insert(records.end(), image.foreignRecords().begin(), image.foreignRecords().end());
   return records;
 }

@@ -6,6 +6,7 @@
 
 #include "controller/control.h"
 #include "controller/topics_control.h"
+#include "handlers/forward.h"
 #include "raft/raft_driver.h"
 
 namespace klamm::broker {
@@ -113,7 +114,8 @@ AutoTopicCreator::Topic AutoTopicCreator::settingsOf(const std::string& name) co
   return topic;
 }
 
-void AutoTopicCreator::create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done) {
+void AutoTopicCreator::create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done,
+                              const server::RequestContext* client) {
   const auto waiter = std::make_shared<Waiter>();
   waiter->done = std::move(done);
   // Send as few requests as the controller's partition limit allows, because each one builds a new image.
@@ -132,10 +134,10 @@ void AutoTopicCreator::create(const std::vector<std::string>& topics, InlineFunc
     auto& waiters = creation->waiters;
     if (creation->timeout.isSet() && (waiters.empty() || waiters.back() != waiter)) waiters.push_back(waiter);
   }
-  for (const auto& creation : started) request(creation);
+  for (const auto& creation : started) request(creation, client);
 }
 
-void AutoTopicCreator::request(const std::shared_ptr<Creation>& creation) {
+void AutoTopicCreator::request(const std::shared_ptr<Creation>& creation, const server::RequestContext* client) {
   protocol::CreateTopicsRequest request;
   for (const std::string& name : creation->topics) request.topics.push_back(settingsOf(name));
   request.timeoutMs = static_cast<std::int32_t>(context_->config.number("request.timeout.ms"));
@@ -146,6 +148,8 @@ void AutoTopicCreator::request(const std::shared_ptr<Creation>& creation) {
     creation->timeout.cancel();
     creation->release();
   };
+  if (client != nullptr)
+    return handlers::createTopicsFor(*context_, *client, std::move(request), lifetime_.guard(finish));
   context_->controller.createTopics(std::move(request), lifetime_.guard(finish));
 }
 

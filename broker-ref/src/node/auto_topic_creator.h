@@ -29,7 +29,8 @@ class AutoTopicCreator final : public TopicCreator {
   AutoTopicCreator(BrokerContext*& context, const QuorumConfig& quorum) : context_(context), quorum_(quorum) {}
   /// Drops pending callbacks without calling them.
   ~AutoTopicCreator() override;
-  void create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done) override;
+  void create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done,
+              const server::RequestContext* client) override;
   [[nodiscard]] ErrorCode check(std::string_view topic) const override;
 
  private:
@@ -53,7 +54,7 @@ class AutoTopicCreator final : public TopicCreator {
 
   [[nodiscard]] Topic settingsOf(const std::string& topic) const;
   [[nodiscard]] std::int64_t attainableReplicas() const;
-  void request(const std::shared_ptr<Creation>& creation);
+  void request(const std::shared_ptr<Creation>& creation, const server::RequestContext* client);
   void logFailure(const protocol::CreateTopicsResponse::CreatableTopicResult& result);
 
   BrokerContext*& context_;

@@ -1,9 +1,11 @@
 #include "node/controller_proxy.h"
 
 #include <algorithm>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
+#include "image/acl_image.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/field_versions.h"
 #include "raft/quorum_wire.h"
@@ -16,6 +18,8 @@ constexpr std::int32_t kMinTimeoutMs = 1000;
 constexpr auto kRetryAfter = std::chrono::milliseconds(20);
 /// A healthy broker reads a metadata record within milliseconds of its commit.
 constexpr auto kMaxImageWait = std::chrono::seconds(2);
+/// A new controller refuses the envelopes of brokers that are not super users until it has loaded the ACLs.
+constexpr auto kMaxRefusalTime = std::chrono::seconds(2);
 
 using controller::entriesOf;
 
@@ -26,37 +30,51 @@ bool isNotController(Response& response) {
     return entry.errorCode == ErrorCode::NotController || entry.errorCode == ErrorCode::NotLeaderOrFollower;
   });
 }
-/// Reports a timeout instead of NotController, because clients do not know that their broker forwards the request.
+/// Replaces NotController, because clients do not know that their broker forwards the request.
 template <class Response>
-void setTimedOut(Response& response) {
+void setFailure(Response& response, ErrorCode error) {
   for (auto& entry : entriesOf(response)) {
-    entry.errorCode = ErrorCode::RequestTimedOut;
-    if constexpr (requires { entry.errorMessage; })
-      entry.errorMessage = std::string(errorSentence(ErrorCode::RequestTimedOut));
+    entry.errorCode = error;
+    if constexpr (requires { entry.errorMessage; }) entry.errorMessage = std::string(errorSentence(error));
   }
 }
 
-// Returns whether an image reflects a response. Always true if clients could not tell the difference.
-template <class Response>
-bool isSeen(const Response&, const image::ClusterImage&) {
+// These return whether an image reflects a response. Older versions of a response have no topic ids.
+template <class Request>
+bool isSeen(const Request&, const typename Request::Response&, const image::ClusterImage&) {
   return true;
 }
-template <class Request>
-bool isValidateOnly(const Request& request) {
-  if constexpr (requires { request.validateOnly; })
-    return request.validateOnly;
-  else
-    return false;
+bool isSeen(const protocol::CreateTopicsRequest& request, const protocol::CreateTopicsResponse& response,
+            const image::ClusterImage& image) {
+  return request.validateOnly || std::all_of(response.topics.begin(), response.topics.end(), [&](const auto& topic) {
+           return topic.errorCode != ErrorCode::None ||
+                  (topic.topicId.isZero() ? image.topic(topic.name) : image.topic(topic.topicId)) != nullptr;
+         });
 }
-bool isSeen(const protocol::CreateTopicsResponse& response, const image::ClusterImage& image) {
-  return std::all_of(response.topics.begin(), response.topics.end(), [&](const auto& topic) {
-    return topic.errorCode != ErrorCode::None || topic.topicId.isZero() || image.topic(topic.topicId) != nullptr;
-  });
-}
-bool isSeen(const protocol::DeleteTopicsResponse& response, const image::ClusterImage& image) {
+bool isSeen(const protocol::DeleteTopicsRequest&, const protocol::DeleteTopicsResponse& response,
+            const image::ClusterImage& image) {
   return std::all_of(response.responses.begin(), response.responses.end(), [&](const auto& topic) {
-    return topic.errorCode != ErrorCode::None || image.topic(topic.topicId) == nullptr;
+    return topic.errorCode != ErrorCode::None ||
+           (topic.topicId.isZero() ? image.topic(topic.name.value_or("")) : image.topic(topic.topicId)) == nullptr;
   });
+}
+bool isSeen(const protocol::CreateAclsRequest& request, const protocol::CreateAclsResponse& response,
+            const image::ClusterImage& image) {
+  for (std::size_t i = 0; i < std::min(request.creations.size(), response.results.size()); ++i) {
+    const auto& creation = request.creations[i];
+    if (response.results[i].errorCode == ErrorCode::None &&
+        !image.acls().contains(image::Acl::from(creation, creation.resourcePatternType)))
+      return false;
+  }
+  return true;
+}
+bool isSeen(const protocol::DeleteAclsRequest&, const protocol::DeleteAclsResponse& response,
+            const image::ClusterImage& image) {
+  for (const auto& filter : response.filterResults)
+    for (const auto& acl : filter.matchingAcls)
+      if (filter.errorCode == ErrorCode::None && image.acls().contains(image::Acl::from(acl, acl.patternType)))
+        return false;
+  return true;
 }
 
 template <class Request>
@@ -72,52 +90,95 @@ client::CallOptions optionsFor(Duration timeout) {
 
 template <class Request>
 struct ControllerProxy::Call {
-  Request request = {};
-  controller::Done<typename Request::Response> done = {};
-  void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>) = nullptr;
+  using Done = controller::Done<typename Request::Response>;
+
+  Request request;
+  Done done;
+  void (controller::QuorumController::*change)(Request, Done);
+  std::optional<Origin<Request>> origin = {};  ///< empty if this node itself makes the request
   TimePoint until = {};
+  TimePoint firstRefusal = TimePoint::max();
+  ErrorCode failure = ErrorCode::RequestTimedOut;  ///< the outcome if no controller has accepted it by then
+
+  void applyHere(controller::QuorumController& local, Request sent, Done respond) const {
+    if (!origin) return (local.*change)(std::move(sent), std::move(respond));
+    origin->serve(*origin->broker.controllerContext, origin->client, std::move(sent), std::move(respond));
+  }
 };
 
 template <class Request>
-void ControllerProxy::submit(
-    Request request, controller::Done<typename Request::Response> done,
-    void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>)) {
+void ControllerProxy::submit(Call<Request> call) {
   // No other node could take over, so there is no need to keep the request for a retry.
-  if (local_.isActive() && raft_.core().isSoleVoter()) return (local_.*change)(std::move(request), std::move(done));
-  auto call = std::make_shared<Call<Request>>();
-  call->request = std::move(request);
-  call->done = std::move(done);
-  call->change = change;
-  call->until = loop_.now() + std::chrono::milliseconds(std::max(controller::timeoutOf(call->request), kMinTimeoutMs));
-  attempt(std::move(call));
+  if (local_.isActive() && raft_.core().isSoleVoter())
+    return call.applyHere(local_, std::move(call.request), std::move(call.done));
+  call.until = loop_.now() + std::chrono::milliseconds(std::max(controller::timeoutOf(call.request), kMinTimeoutMs));
+  attempt(std::make_shared<Call<Request>>(std::move(call)));
 }
 
 template <class Request>
 void ControllerProxy::attempt(std::shared_ptr<Call<Request>> call) {
   const std::int32_t leader = raft_.core().leaderId();
-  const TimePoint now = loop_.now();
-  const bool isLate = now >= call->until;
+  const bool isLate = loop_.now() >= call->until;
   if (local_.isActive() || isLate) {  // a node that does not lead rejects each entry
-    return (local_.*call->change)(call->request,
-                                  lifetime_.guard([this, call, isLate](typename Request::Response response) {
-                                    if (isNotController(response)) {
-                                      if (!isLate) return again(call);
-                                      setTimedOut(response);
-                                    }
-                                    call->done(std::move(response));
-                                  }));
+    return call->applyHere(local_, call->request,
+                           lifetime_.guard([this, call, isLate](typename Request::Response response) {
+                             if (isNotController(response)) {
+                               if (!isLate) return again(call);
+                               setFailure(response, call->failure);
+                             }
+                             call->done(std::move(response));
+                           }));
   }
   if (leader < 0) return again(std::move(call));
+  if constexpr (server::isForwardable(Request::kApiKey)) {
+    if (call->origin) return sendEnvelope(leader, std::move(call));
+  }
+  sendPlain(leader, std::move(call));
+}
+
+template <class Request>
+void ControllerProxy::sendPlain(std::int32_t leader, std::shared_ptr<Call<Request>> call) {
   // Only version 0 has allowDowngrade.
   if constexpr (std::is_same_v<Request, protocol::UpdateFeaturesRequest>) {
     for (auto& update : call->request.featureUpdates)
       if (std::exchange(update.allowDowngrade, false)) update.upgradeType = 2;
   }
-  channel_.send(leader, client::Channel::General, call->request, optionsFor<Request>(call->until - now),
+  channel_.send(leader, client::Channel::General, call->request, optionsFor<Request>(call->until - loop_.now()),
                 lifetime_.guard([this, call](Result<typename Request::Response> response) {
-                  if (!response || isNotController(*response)) return again(call);
+                  if (!response) return again(call);
                   deliver(call, *std::move(response));
                 }));
+}
+
+template <class Request>
+void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Request>> call) {
+  auto envelope = server::wrapRequest(call->origin->client, protocol::asMessage(call->request));
+  if (!envelope) return giveUp(std::move(call), ErrorCode::InvalidRequest);
+  const auto onResponse = [this, call](const Result<protocol::EnvelopeResponse>& wrapped) {
+    const Origin<Request>& origin = *call->origin;
+    if (!wrapped && wrapped.error().code() == ErrorCode::UnsupportedVersion)  // the controller has no Envelope
+      return origin.serve(origin.broker, origin.client, std::move(call->request), std::move(call->done));
+    if (!wrapped || wrapped->errorCode == ErrorCode::NotController) return again(call);
+    typename Request::Response response;
+    const Status read = server::unwrapResponse(origin.client, *wrapped, {&response, &Request::Response::kInfo});
+    if (read) return deliver(call, std::move(response));
+    const bool isUnsupported = wrapped->errorCode == ErrorCode::UnsupportedVersion;
+    call->firstRefusal = std::min(call->firstRefusal, loop_.now());
+    if (!isUnsupported && loop_.now() < call->firstRefusal + kMaxRefusalTime) return again(call);
+    origin.broker.log.warn("the controller did not accept a forwarded {} request: {}",
+                           protocol::apiInfo(Request::kApiKey).name, read.error().message());
+    // An authorization error concerns this broker, not its client.
+    giveUp(call, isUnsupported ? ErrorCode::UnsupportedVersion : ErrorCode::UnknownServerError);
+  };
+  channel_.send(leader, client::Channel::General, *std::move(envelope), {.timeout = call->until - loop_.now()},
+                lifetime_.guard(onResponse));
+}
+
+template <class Request>
+void ControllerProxy::giveUp(std::shared_ptr<Call<Request>> call, ErrorCode error) {
+  call->failure = error;
+  call->until = loop_.now();
+  attempt(std::move(call));
 }
 
 template <class Request>
@@ -128,9 +189,10 @@ void ControllerProxy::again(std::shared_ptr<Call<Request>> call) {
 
 template <class Request>
 void ControllerProxy::deliver(std::shared_ptr<Call<Request>> call, typename Request::Response response) {
-  if (isValidateOnly(call->request) || isSeen(response, image_())) return call->done(std::move(response));
+  if (isNotController(response)) return again(std::move(call));
+  if (isSeen(call->request, response, image_())) return call->done(std::move(response));
   const auto held = std::make_shared<typename Request::Response>(std::move(response));
-  wait({.isSeen = [held](const image::ClusterImage& image) { return isSeen(*held, image); },
+  wait({.isSeen = [call, held](const image::ClusterImage& image) { return isSeen(call->request, *held, image); },
         .respond = [call, held] { call->done(std::move(*held)); },
         .until = loop_.now() + kMaxImageWait});
 }
@@ -152,9 +214,13 @@ void ControllerProxy::imageChanged() {
   }
 }
 
-#define KLAMM_CHANGE(method, Api, Change)                                                                        \
-  void ControllerProxy::method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) { \
-    submit(std::move(request), std::move(done), &controller::QuorumController::method);                          \
+#define KLAMM_CHANGE(method, Api, Change)                                                                             \
+  void ControllerProxy::method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) {      \
+    submit(Call<protocol::Api##Request>{std::move(request), std::move(done), &controller::QuorumController::method}); \
+  }                                                                                                                   \
+  void ControllerProxy::forward(Origin<protocol::Api##Request> origin, protocol::Api##Request request,                \
+                                controller::Done<protocol::Api##Response> done) {                                     \
+    submit(Call<protocol::Api##Request>{std::move(request), std::move(done), nullptr, std::move(origin)});            \
   }
 #include "controller/changes.def"
 

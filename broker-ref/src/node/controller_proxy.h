@@ -8,6 +8,7 @@
 #include "base/lifetime.h"
 #include "controller/quorum_controller.h"
 #include "handlers/broker_context.h"
+#include "handlers/forwarder.h"
 #include "net/loop.h"
 #include "node/controller_channel.h"
 
@@ -16,8 +17,11 @@ namespace klamm::broker {
 /// Without a leader, a request waits until there is one or its timeout expires. If a response is lost, the request is
 /// resent, as in Kafka. The first attempt may have succeeded, so the retry may report that the topic exists.
 ///
+/// A client's request travels in an Envelope, and its handler runs on the controller. If the controller is too old for
+/// that, the handler runs here, and sends the permitted changes in this node's name.
+///
 /// Threading: the loop.
-class ControllerProxy final : public controller::ControllerClient {
+class ControllerProxy final : public controller::ControllerClient, public Forwarder {
  public:
   /// Returns the latest image that this broker has applied.
   using CurrentImage = std::function<const image::ClusterImage&()>;
@@ -25,8 +29,10 @@ class ControllerProxy final : public controller::ControllerClient {
                   net::Loop& loop, CurrentImage image)
       : local_(local), raft_(raft), channel_(channel), loop_(loop), image_(std::move(image)) {}
 
-#define KLAMM_CHANGE(method, Api, Change) \
-  void method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) override;
+#define KLAMM_CHANGE(method, Api, Change)                                                               \
+  void method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) override; \
+  void forward(Origin<protocol::Api##Request> origin, protocol::Api##Request request,                   \
+               controller::Done<protocol::Api##Response> done) override;
 #include "controller/changes.def"
   void describeQuorum(controller::Done<controller::QuorumDescription> done) override;
 
@@ -37,10 +43,15 @@ class ControllerProxy final : public controller::ControllerClient {
   template <class Request>
   struct Call;
   template <class Request>
-  void submit(Request request, controller::Done<typename Request::Response> done,
-              void (controller::QuorumController::*change)(Request, controller::Done<typename Request::Response>));
+  void submit(Call<Request> call);
   template <class Request>
   void attempt(std::shared_ptr<Call<Request>> call);
+  template <class Request>
+  void sendPlain(std::int32_t leader, std::shared_ptr<Call<Request>> call);
+  template <class Request>
+  void sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Request>> call);
+  template <class Request>
+  void giveUp(std::shared_ptr<Call<Request>> call, ErrorCode error);
   template <class Request>
   void again(std::shared_ptr<Call<Request>> call);
   template <class Request>

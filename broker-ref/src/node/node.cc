@@ -40,6 +40,7 @@ Status startAlone(NodeParts& parts) {
   parts.wire();
   parts.logs->forgetLostPartitions();  // as in Apache Kafka, they start empty; no other replica can be harmed
   parts.context->brokerEpoch = parts.controller->brokerEpoch();
+  parts.updateAuthorizer();
   parts.startup->openNow();
   if (parts.lifecycle) parts.lifecycle->start();
   parts.snapshots->imageChanged();

@@ -68,6 +68,8 @@ class Node {
     std::shared_ptr<const security::SaslSettings> brokerSasl = {};
     /// Used to format empty directories. If it is empty, only a standalone node formats them, with a new id.
     std::string clusterId = {};
+    /// Called once if there is an authorizer, when it has the cluster's ACLs. That may be before start() returns.
+    std::function<void()> aclsLoaded = {};
     /// Called once, on the loop, when a member of a cluster has read the metadata. It must accept clients from then on.
     std::function<void()> caughtUp = {};
     /// Called once, on the loop, when the other brokers list this member too.

@@ -46,6 +46,8 @@ NodeParts::~NodeParts() {
 Status NodeParts::open() {
   KLAMM_TRY_ASSIGN(nodeId, config::nodeIdOf(options.config));
   KLAMM_TRY_ASSIGN(quorum, QuorumConfig::read(options.config, nodeId, options.controllerEndpoints));
+  KLAMM_TRY_ASSIGN(auto access, config::authorizerOf(options.config));
+  if (access) authorizer = std::make_unique<server::StandardAuthorizer>(*std::move(access), options.log);
   LogDirectories directories(options, nodeId, quorum.isSoleVoter(), *failures);
   KLAMM_TRY(directories.open());
   logs = std::move(directories.logs);
@@ -167,9 +169,24 @@ void NodeParts::makeLifecycles() {
   lifecycle = std::make_unique<BrokerLifecycle>(std::move(how), context->brokerEpoch, *controller, *channel);
 }
 
+/// An image with this process's registration has every change that was committed before the process started.
+void NodeParts::updateAuthorizer() {
+  if (!authorizer) return;
+  const auto& image = controllerContext->image;
+  const auto isRegistered = [this](const auto& nodes) {
+    const auto self = nodes.find(nodeId);
+    return self != nodes.end() && self->second.incarnation == incarnation;
+  };
+  const bool wasLoaded = authorizer->isLoaded();
+  if (!wasLoaded && !isRegistered(image->brokers()) && !isRegistered(image->controllers())) return;
+  authorizer->load(image);
+  if (!wasLoaded && options.aclsLoaded) options.aclsLoaded();
+}
+
 void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
                         MetadataPublisher::Done applied) {
   controllerContext->image = image;
+  updateAuthorizer();
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
   if (brokerPeers)
@@ -239,6 +256,9 @@ void NodeParts::wire() {
                                             options.loop.clock(), options.log, context->image, *controller,
                                             topicCreator, *logs, *replicas, *groups, transactions->coordinator(),
                                             transactions->gate(), *fetches, slices, compute, *raft, controller.get()});
+  context->controllerContext = controllerContext.get();
+  context->forwarder = proxy.get();
+  context->authorizer = controllerContext->authorizer = authorizer.get();
   publisher = std::make_unique<MetadataPublisher>(*context, options.worker);
   startup = std::make_unique<StartupGate>(StartupGate::Options{*context, *controller, *publisher, options.random,
                                                                incarnation, options.caughtUp, options.live});

@@ -30,6 +30,7 @@
 #include "replica/retention_checker.h"
 #include "replication/broker_watch.h"
 #include "replication/replication.h"
+#include "server/standard_authorizer.h"
 
 namespace klamm::broker {
 
@@ -48,6 +49,8 @@ struct NodeParts {
   void wire();
   [[nodiscard]] controller::BrokerRegistration registration() const;
   void armController();
+  /// Gives the authorizer the latest committed image, unless that may predate this process.
+  void updateAuthorizer();
   /// Passes new disk failures to the components. Sets `failure` if the node can no longer serve.
   void takeFailures();
 
@@ -59,6 +62,7 @@ struct NodeParts {
   QuorumConfig quorum;
   Uuid incarnation = {};
   log::StorageIdentity identity = {};
+  std::unique_ptr<server::StandardAuthorizer> authorizer;  ///< null unless one is configured
   std::unique_ptr<log::LogManager> logs;
   std::unique_ptr<raft::MetadataLog> metadata;
   std::unique_ptr<ControllerChannel> channel;  ///< null if there is no controller listener, so no other node can join

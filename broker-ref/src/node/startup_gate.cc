@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "controller/configs_control.h"
+#include "image/acl_image.h"
 #include "log/log_manager.h"
 #include "node/log_directories.h"
 #include "replica/replica_manager.h"
@@ -71,6 +72,9 @@ void StartupGate::openPartitions() {
   context.logs.setDeletedTopics(options_.controller.images().takeDeletedTopics());
   const image::ClusterImage& image = *context.image;
   controller::warnAboutIgnoredMetadata(context.log, image);
+  if (context.authorizer == nullptr && !image.acls().all().empty())
+    context.log.warn(
+        "the cluster's metadata holds ACLs, but this node does not enforce them: set authorizer.class.name");
   controller::warnAboutOverriddenKeys(context.log, image, context.config, context.nodeId);
   options_.publisher.openAll();
   context.replicas.discardStrays([&image, self = context.nodeId](const TopicPartition& partition) {

@@ -36,6 +36,7 @@ namespace fields = protocol::versions::fetch_request::topics;
   const bool byId = fields::kTopicId.contains(call.version);
   const image::TopicImage* topic = byId ? call.image->topic(key.topicId) : call.image->topic(key.topic);
   FetchPartition wanted = wantedOf(call, partition, topic != nullptr ? topic->name : key.topic);
+  if (call.params.replicaId >= 0 && wanted.rejection != ErrorCode::None) return wanted;  // hides which ids exist
   const bool exists = topic != nullptr && key.partition >= 0 && key.partition < std::ssize(topic->partitions);
   if (topic == nullptr && byId)
     wanted.rejection = ErrorCode::UnknownTopicId;

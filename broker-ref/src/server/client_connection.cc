@@ -282,7 +282,7 @@ RequestContext ClientConnection::contextOf(const net::Connection& connection,
   context.apiVersion = request.version();
   context.correlationId = request.header.correlationId;
   context.received = received_;
-  context.authorizer = &allowAll();
+  context.authorizer = server_->authorizer_;
   return context;
 }
 

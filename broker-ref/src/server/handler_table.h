@@ -24,6 +24,10 @@ class ResponseTarget {
  public:
   virtual ~ResponseTarget() = default;
   virtual void respond(protocol::ConstMessage body, std::int16_t version) = 0;
+  /// Like respond(), but may move from `body`.
+  virtual void adopt(protocol::MutableMessage body, std::int16_t version) {
+    respond({body.object, body.info}, version);
+  }
   /// Completes a request that has no response (Produce with acks=0), so that the next one can be served.
   virtual void skipResponse() = 0;
   virtual void close(Error reason) = 0;
@@ -53,6 +57,10 @@ class ResponseSlot {
   template <class Response>
   void respond(const Response& response, std::int16_t version) {
     if (const auto target = std::move(target_)) target->respond(protocol::asMessage(response), version);
+  }
+  template <class Response>
+  void handOver(Response& response, std::int16_t version) {
+    if (const auto target = std::move(target_)) target->adopt({&response, &Response::kInfo}, version);
   }
   void skipResponse() {
     if (const auto target = std::move(target_)) target->skipResponse();

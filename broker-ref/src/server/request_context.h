@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/clock.h"
+#include "image/acl.h"
 #include "net/transport.h"
 #include "protocol/api_table.h"
 
@@ -18,35 +19,22 @@ struct Principal {
   friend bool operator==(const Principal&, const Principal&) = default;
 };
 
-/// Numbers as on the wire (org.apache.kafka.common.acl.AclOperation).
-enum class Operation : std::int8_t {
-  Read = 3,
-  Write = 4,
-  Create = 5,
-  Delete = 6,
-  Alter = 7,
-  Describe = 8,
-  ClusterAction = 9,
-  DescribeConfigs = 10,
-  AlterConfigs = 11,
-  IdempotentWrite = 12,
-};
-
-/// Numbers as on the wire (org.apache.kafka.common.resource.ResourceType).
-enum class ResourceType : std::int8_t { Topic = 2, Group = 3, Cluster = 4, TransactionalId = 5 };
+using image::Operation;
+using image::ResourceType;
 
 struct RequestContext;
 
-/// Decides what a principal may do. Threading: any loop.
+/// Decides what a principal may do. Threading: the loop.
 class Authorizer {
  public:
   virtual ~Authorizer() = default;
   [[nodiscard]] virtual bool allows(const RequestContext& request, Operation operation, ResourceType type,
                                     std::string_view name) const = 0;
+  /// Returns whether the operation is allowed on at least one resource of this type, which need not exist.
+  [[nodiscard]] virtual bool allowsAny(const RequestContext& request, Operation operation, ResourceType type) const = 0;
+  virtual void logDenial(const RequestContext& request, Operation operation, ResourceType type,
+                         std::string_view name) const = 0;
 };
-
-/// The authorizer of a broker without ACLs.
-[[nodiscard]] const Authorizer& allowAll() noexcept;
 
 /// Connection and header of one request. Threading: immutable once the handler is called.
 struct RequestContext {
@@ -63,7 +51,14 @@ struct RequestContext {
   TimePoint received = {};
   const Authorizer* authorizer = nullptr;  ///< null allows all
 
+  /// Returns whether the client may perform the operation, and logs a denial. Threading: the loop.
   [[nodiscard]] bool allows(Operation operation, ResourceType type, std::string_view name) const {
+    if (holds(operation, type, name)) return true;
+    authorizer->logDenial(*this, operation, type, name);
+    return false;
+  }
+  /// Like allows(), but logs nothing. For filtering a list, and for other checks that reject no request.
+  [[nodiscard]] bool holds(Operation operation, ResourceType type, std::string_view name) const {
     return authorizer == nullptr || authorizer->allows(*this, operation, type, name);
   }
 };

@@ -116,8 +116,15 @@ Status Server::start() {
   return {};
 }
 
+Status Server::startEarly(const std::vector<std::string>& names) {
+  for (Bound& bound : bound_)
+    if (std::find(names.begin(), names.end(), bound.listener->name) != names.end()) KLAMM_TRY(listen(bound));
+  return {};
+}
+
 /// Replaces a reserved port with a listening socket.
 Status Server::listen(Bound& bound) {
+  if (std::exchange(bound.isListening, true)) return {};
   const ListenerConfig& listener = *bound.listener;
   net::ListenOptions options;
   options.backlog = options_.backlog;

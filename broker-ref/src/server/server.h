@@ -76,6 +76,10 @@ class Server {
   [[nodiscard]] Status bind();
   /// Starts accepting connections. Later calls do nothing.
   [[nodiscard]] Status start();
+  /// Starts only the listeners with these names. start() starts the others.
+  [[nodiscard]] Status startEarly(const std::vector<std::string>& names);
+  /// Call it before starting. Without an authorizer, every request is allowed.
+  void setAuthorizer(const Authorizer* authorizer) noexcept { authorizer_ = authorizer; }
   /// Returns the listener's first bound address, with the actual port if 0 was configured.
   [[nodiscard]] const net::Endpoint* boundAddress(std::string_view listener) const;
   [[nodiscard]] const std::vector<ListenerConfig>& listeners() const noexcept { return options_.listeners; }
@@ -91,6 +95,7 @@ class Server {
   struct Bound {
     const ListenerConfig* listener = nullptr;  ///< in options_
     std::unique_ptr<net::Listener> socket = {};
+    bool isListening = false;
   };
   [[nodiscard]] Status bindOne(ListenerConfig& listener);
   [[nodiscard]] Status listen(Bound& bound);
@@ -118,6 +123,7 @@ class Server {
   std::set<std::uint64_t> extraPeers_;
   std::vector<std::weak_ptr<ClientConnection>> closing_;
   std::vector<std::weak_ptr<ClientConnection>> sweeping_;  ///< connections left to check in the current sweep
+  const Authorizer* authorizer_ = nullptr;
   Timer sweepTimer_;
   bool started_ = false;
   Lifetime lifetime_;

@@ -11,6 +11,9 @@
 #include "protocol/18_api_versions.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
+#include "protocol/29_describe_acls.h"
+#include "protocol/30_create_acls.h"
+#include "protocol/31_delete_acls.h"
 #include "protocol/33_alter_configs.h"
 #include "protocol/36_sasl_authenticate.h"
 #include "protocol/37_create_partitions.h"
@@ -29,6 +32,7 @@
 #include "protocol/70_controller_registration.h"
 #include "protocol/73_assign_replicas_to_dirs.h"
 #include "protocol/82_update_raft_voter.h"
+#include "server/envelope.h"
 
 namespace klamm::broker {
 namespace {
@@ -40,6 +44,10 @@ const std::set<ApiKey> kSentApis{
     ApiKey::SaslAuthenticate,
     ApiKey::CreateTopics,
     ApiKey::DeleteTopics,
+    ApiKey::DescribeAcls,
+    ApiKey::CreateAcls,
+    ApiKey::DeleteAcls,
+    ApiKey::Envelope,
     ApiKey::AlterConfigs,
     ApiKey::CreatePartitions,
     ApiKey::IncrementalAlterConfigs,
@@ -183,6 +191,20 @@ TEST_F(ControllerVersions, TopicAndConfigChanges) {
   sendPlain<AlterConfigsRequest>();
   sendPlain<CreatePartitionsRequest>();
   sendPlain<IncrementalAlterConfigsRequest>();
+}
+
+TEST_F(ControllerVersions, AclsAndEnvelopes) {
+  EXPECT_EQ(sendPlain<DescribeAclsRequest>().errorCode, ErrorCode::SecurityDisabled);
+  sendPlain<CreateAclsRequest>();
+  sendPlain<DeleteAclsRequest>();
+  const server::RequestContext client{.api = ApiKey::DeleteTopics, .apiVersion = 5};
+  const auto envelope = sendAll<EnvelopeRequest>([&](EnvelopeRequest& request, std::int16_t) {
+    request =
+        server::wrapRequest(client, asMessage(DeleteTopicsRequest{.topicNames = {"t"}, .timeoutMs = 5000})).value();
+  });
+  DeleteTopicsResponse deleted;
+  ASSERT_TRUE(server::unwrapResponse(client, envelope, {&deleted, &DeleteTopicsResponse::kInfo}));
+  EXPECT_EQ(deleted.responses.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
 }
 
 TEST_F(ControllerVersions, ThisFileCoversEveryAdvertisedApi) {

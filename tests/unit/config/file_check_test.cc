@@ -60,6 +60,15 @@ TEST(FileCheck, RejectsSecuritySettingsThatDoNotWork) {
           {{"listener.security.protocol.map", "PLAINTEXT: PLAINTEXT, SSL : SSL, CONTROLLER:SSL"}}});
 }
 
+TEST(FileCheck, ChecksTheAuthorizersSettings) {
+  const Entries on{{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}};
+  follow({on + Entries{{"super.users", "User:a;b"}}, "write User:b", {{"super.users", "User:a; User:b;"}}});
+  follow({on + Entries{{"early.start.listeners", "X"}},
+          "no listener has the name X",
+          {{"early.start.listeners", "PLAINTEXT"}}});
+  EXPECT_EQ(messages({{"super.users", "User:a"}}), Lines{"these settings have no effect: super.users"});
+}
+
 TEST(FileCheck, AcceptsSecuritySettingsThatProtectNothingInKafkaEither) {
   EXPECT_EQ(messages(kTls + Entries{{"ssl.principal.mapping.rules", "DEFAULT"},
                                     {"ssl.keymanager.algorithm", "PKIX"},

@@ -4,8 +4,8 @@
 
 #include "controller/effective_config.h"
 #include "controller/topics_control.h"
-#include "protocol/records/access_control_entry_record.h"
 #include "protocol/records/config_record.h"
+#include "protocol/records/delegation_token_record.h"
 #include "support/fixtures/slowdown.h"
 #include "unit/controller/cluster_fixture.h"
 
@@ -99,9 +99,9 @@ TEST_F(ConfigsControl, NamesAKeyOfTheFileThatTheMetadataOverrides) {
   EXPECT_EQ(warnings_.size(), 1U);
 }
 
-TEST_F(ConfigsControl, SaysThatKafkasAclsAreNotEnforced) {
+TEST_F(ConfigsControl, SaysThatKafkasTokensAreNotEnforced) {
   RecordList records;
-  ASSERT_TRUE(records.add(protocol::AccessControlEntryRecord(), 0));
+  ASSERT_TRUE(records.add(protocol::DelegationTokenRecord(), 0));
   apply(records);
   warnAboutIgnoredMetadata(log_, *image_);
   ASSERT_EQ(warnings_.size(), 1U);

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/18_api_versions.h"
 #include "support/fakes/fake_transport.h"
 #include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
@@ -66,6 +67,24 @@ class ControllerProxyTest : public ::testing::Test {
                                       result_ = response.responses.at(0).errorCode;
                                     });
   }
+  /// Forwards a client's request to node 2, which serves `apis`. Its handler on this node rejects the request.
+  test::FakeConnection& forwardTo(std::initializer_list<protocol::ApiKey> apis) {
+    using Request = protocol::UnregisterBrokerRequest;
+    loseLeadership();
+    const auto serve = [](BrokerContext&, const server::RequestContext&, Request,
+                          controller::Done<Request::Response> done) {
+      done({.errorCode = ErrorCode::PolicyViolation});
+    };
+    proxy_->forward(Origin<Request>{*reinterpret_cast<BrokerContext*>(unusedContext_), client_, serve}, Request(),
+                    [this](const Request::Response& response) { result_ = response.errorCode; });
+    loop_.runPosted();
+    test::FakeConnection& connection = transport_.last();
+    connection.open();
+    protocol::ApiVersionsResponse versions;
+    for (const protocol::ApiKey api : apis) versions.apiKeys.push_back({static_cast<std::int16_t>(api), 0, 0});
+    connection.respond(connection.takeRequest(), versions);
+    return connection;
+  }
   void loseLeadership() {
     raft_->serve(raft::BeginEpochRequest{.leadership = {2, raft_->core().epoch() + 1}},
                  [](const raft::EpochResponse&) {});
@@ -85,6 +104,11 @@ class ControllerProxyTest : public ::testing::Test {
   std::unique_ptr<controller::QuorumController> controller_;
   std::unique_ptr<ControllerChannel> channel_;
   std::unique_ptr<ControllerProxy> proxy_;
+  server::RequestContext client_{.principal = {"User", "alice"},
+                                 .remote = {"::1", 5000},
+                                 .clientId = "shop",
+                                 .api = protocol::ApiKey::UnregisterBroker};
+  alignas(BrokerContext) std::byte unusedContext_[sizeof(BrokerContext)] = {};
   std::optional<ErrorCode> result_;
 };
 
@@ -112,6 +136,25 @@ TEST_F(ControllerProxyTest, ForwardsCreateTopicsEvenWithAZeroTimeout) {
   EXPECT_EQ(result_, std::nullopt);
   ASSERT_FALSE(transport_.connections.empty());
   EXPECT_EQ(transport_.last().to.port, 2);
+}
+
+TEST_F(ControllerProxyTest, ResendsAnEnvelopeUntilTheControllerIsActive) {
+  test::FakeConnection& connection = forwardTo({protocol::ApiKey::Envelope});
+  connection.respond(connection.takeRequest(), protocol::EnvelopeResponse{.errorCode = ErrorCode::NotController});
+  loop_.advance(50ms);
+  const protocol::RequestFrame sent = connection.takeRequest();
+  const auto inner = server::unwrapRequest({}, protocol::decode<protocol::EnvelopeRequest>(sent.body, 0).value());
+  EXPECT_EQ(inner.value().context.principal, client_.principal);
+  EXPECT_EQ(inner->context.remote.host, "0:0:0:0:0:0:0:1");
+  EXPECT_EQ(inner->context.clientId, "shop");
+  const protocol::UnregisterBrokerResponse response{.errorCode = ErrorCode::BrokerIdNotRegistered};
+  connection.respond(sent, server::wrapResponse(client_, protocol::asMessage(response)).value());
+  EXPECT_EQ(result_, ErrorCode::BrokerIdNotRegistered);
+}
+
+TEST_F(ControllerProxyTest, RunsTheHandlerItselfIfTheControllerHasNoEnvelope) {
+  forwardTo({protocol::ApiKey::UnregisterBroker});
+  EXPECT_EQ(result_, ErrorCode::PolicyViolation);
 }
 
 TEST_F(ControllerProxyTest, RunsNoCallbacksAfterDestruction) {

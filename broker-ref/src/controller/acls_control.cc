@@ -1,0 +1,133 @@
+#include "controller/acls_control.h"
+
+#include <fmt/format.h>
+
+#include "image/features.h"
+#include "protocol/records/remove_access_control_entry_record.h"
+#include "work/ip_address.h"
+#include "work/shortened.h"
+
+namespace klamm::broker::controller {
+namespace {
+
+using image::Operation;
+using image::PatternType;
+using image::Permission;
+using image::ResourceType;
+
+/// The metadata.version from which a host may be a subnet: 4.4-IV1.
+constexpr std::int16_t kSubnetLevel = 32;
+/// Bounds the response to filters that match the same ACLs again and again.
+constexpr std::size_t kMaxListedAcls = 10 * kMaxAclsPerRequest;
+
+[[nodiscard]] bool isKnown(ResourceType type) { return type >= ResourceType::Any && type <= ResourceType::User; }
+[[nodiscard]] bool isKnown(PatternType type) { return type >= PatternType::Any && type <= PatternType::Prefixed; }
+[[nodiscard]] bool isKnown(Operation code) { return code >= Operation::Any && code <= Operation::TwoPhaseCommit; }
+[[nodiscard]] bool isKnown(Permission type) { return type >= Permission::Any && type <= Permission::Allow; }
+
+[[nodiscard]] bool hasFilterValues(const image::Acl& acl) {
+  return acl.type == ResourceType::Any || acl.pattern == PatternType::Any || acl.pattern == PatternType::Match ||
+         acl.operation == Operation::Any || acl.permission == Permission::Any;
+}
+
+// Tools print these messages, so they match Apache Kafka's wording.
+[[nodiscard]] Status checkAclHost(const std::string& host, const image::ClusterImage& image) {
+  if (host.empty()) return fail(ErrorCode::InvalidRequest, "Host pattern cannot be null or empty");
+  if (host.find('/') == std::string::npos) return {};
+  if (image.featureLevel(image::kMetadataVersion) < kSubnetLevel)
+    return fail(ErrorCode::UnsupportedVersion,
+                "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.");
+  if (Subnet::parse(host)) return {};
+  return fail(ErrorCode::InvalidRequest, fmt::format("Invalid CIDR notation '{}'", shortened(host)));
+}
+
+[[nodiscard]] Status checkAcl(const image::Acl& acl, const image::ClusterImage& image) {
+  const auto invalid = [](std::string why) { return fail(ErrorCode::InvalidRequest, std::move(why)); };
+  if (acl.type == ResourceType::Cluster && acl.name != image::kClusterName)
+    return invalid(fmt::format("The only valid name for the CLUSTER resource is {}", image::kClusterName));
+  if (acl.name.empty()) return invalid("Invalid empty resource name");
+  if (!isKnown(acl.type)) return invalid("Invalid resourceType UNKNOWN");
+  if (!isKnown(acl.pattern)) return invalid("Invalid patternType UNKNOWN");
+  if (!isKnown(acl.operation)) return invalid("Invalid operation UNKNOWN");
+  if (!isKnown(acl.permission)) return invalid("Invalid permissionType UNKNOWN");
+  if (acl.principal.find(':') == std::string::npos) {
+    return invalid(
+        fmt::format("Could not parse principal from `{}` (no colon is present separating the principal type from the "
+                    "principal name)",
+                    shortened(acl.principal)));
+  }
+  return checkAclHost(acl.host, image);
+}
+
+/// Drops the records, and reports `error` for each of `count` entries.
+template <class Entry>
+void rejectEntries(RecordList& records, std::vector<Entry>& entries, std::size_t count, const Error& error) {
+  records.clear();
+  Entry rejected;
+  setError(rejected, error);
+  entries.assign(count, rejected);
+}
+
+}  // namespace
+
+bool AclCreation::step() {
+  auto& results = outcome.response.results;
+  if (results.size() == request_.creations.size()) return false;
+  const Request::AclCreation& creation = request_.creations[results.size()];
+  const auto acl = image::Acl::from(creation, creation.resourcePatternType);
+  if (hasFilterValues(acl))
+    return rejectAll({ErrorCode::UnknownServerError, "ANY and MATCH are valid only in a filter, not in an ACL."});
+  const Status status = create(acl);
+  setError(results.emplace_back(), status ? Error() : status.error());
+  if (created_.size() <= kMaxAclsPerRequest) return true;
+  return rejectAll(
+      {ErrorCode::PolicyViolation, fmt::format("One request may create at most {} ACLs.", kMaxAclsPerRequest)});
+}
+
+Status AclCreation::create(const image::Acl& acl) {
+  KLAMM_TRY(checkAcl(acl, context_.image));
+  if (context_.image.acls().contains(acl) || created_.contains(acl)) return {};
+  KLAMM_TRY(outcome.records.add(image::StoredAcl{acl, Uuid::random(context_.random)}.toRecord(), 0));
+  created_.insert(acl);
+  return {};
+}
+
+bool AclCreation::rejectAll(const Error& error) {
+  rejectEntries(outcome.records, outcome.response.results, request_.creations.size(), error);
+  return false;
+}
+
+bool AclDeletion::step() {
+  auto& results = outcome.response.filterResults;
+  if (results.size() == request_.filters.size()) return false;
+  const auto filter = image::AclFilter::from(request_.filters[results.size()]);
+  auto& result = results.emplace_back();
+  const Status status = remove(filter, result);
+  setError(result, status ? Error() : status.error());
+  if (result.errorCode != ErrorCode::PolicyViolation) return true;
+  rejectEntries(outcome.records, results, request_.filters.size(), status.error());
+  return false;
+}
+
+Status AclDeletion::remove(const image::AclFilter& filter, protocol::DeleteAclsResponse::DeleteAclsFilterResult& to) {
+  if (!isKnown(filter.type) || !isKnown(filter.pattern))
+    return fail(ErrorCode::InvalidRequest, "Unknown patternFilter.");
+  if (!isKnown(filter.operation) || !isKnown(filter.permission))
+    return fail(ErrorCode::InvalidRequest, "Unknown entryFilter.");
+  for (const auto& acl : context_.image.acls().all()) {
+    if (!filter.matches(*acl)) continue;
+    auto& listed = to.matchingAcls.emplace_back();
+    setError(listed, Error());
+    acl->writePattern(listed);
+    acl->writeEntry(listed);
+    if (deleted_.insert(acl->id).second)
+      KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, 0));
+    if (deleted_.size() > kMaxAclsPerRequest || ++listed_ > kMaxListedAcls) {
+      return fail(ErrorCode::PolicyViolation,
+                  fmt::format("Cannot remove more than {} acls in a single delete operation.", kMaxAclsPerRequest));
+    }
+  }
+  return {};
+}
+
+}  // namespace klamm::broker::controller

@@ -1,0 +1,30 @@
+#pragma once
+// Takes a client's request to the active controller, where its handler runs with the client's identity.
+
+#include "controller/controller_client.h"
+#include "server/envelope.h"
+
+namespace klamm::broker {
+
+struct BrokerContext;
+
+/// The client of a forwarded request, and the request's handler.
+template <class Request>
+struct Origin {
+  BrokerContext& broker;  ///< the context of the broker that received the request
+  server::RequestContext client;
+  /// Runs the handler in the given context.
+  void (*serve)(BrokerContext&, const server::RequestContext&, Request, controller::Done<typename Request::Response>);
+};
+
+/// Has the guarantees of a ControllerClient. Threading: the loop.
+class Forwarder {
+ public:
+  virtual ~Forwarder() = default;
+#define KLAMM_CHANGE(method, Api, Change)                                                     \
+  virtual void forward(Origin<protocol::Api##Request> origin, protocol::Api##Request request, \
+                       controller::Done<protocol::Api##Response> done) = 0;
+#include "controller/changes.def"
+};
+
+}  // namespace klamm::broker

@@ -1,0 +1,136 @@
+#include "server/standard_authorizer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "image/acl_image.h"
+#include "work/ip_address.h"
+#include "work/shortened.h"
+
+namespace klamm::broker::server {
+namespace {
+
+using image::Acl;
+using image::AclImage;
+using image::PatternType;
+using image::Permission;
+
+constexpr std::string_view kEveryUser = "User:*";
+
+[[nodiscard]] std::string_view nameOf(Operation operation) {
+  constexpr std::string_view kNames[] = {"Read",          "Write",           "Create",        "Delete",
+                                         "Alter",         "Describe",        "ClusterAction", "DescribeConfigs",
+                                         "AlterConfigs",  "IdempotentWrite", "CreateTokens",  "DescribeTokens",
+                                         "TwoPhaseCommit"};
+  return kNames[static_cast<int>(operation) - static_cast<int>(Operation::Read)];
+}
+
+[[nodiscard]] std::string_view nameOf(ResourceType type) {
+  constexpr std::string_view kNames[] = {"topic", "group", "cluster", "transactional id", "delegation token", "user"};
+  return kNames[static_cast<int>(type) - static_cast<int>(ResourceType::Topic)];
+}
+
+/// Only an allowed operation implies another. A denial implies nothing.
+[[nodiscard]] bool concerns(const Acl& acl, Operation wanted) {
+  using enum image::Operation;
+  if (acl.operation == wanted || acl.operation == All) return true;
+  if (acl.permission != Permission::Allow) return false;
+  if (wanted == DescribeConfigs) return acl.operation == AlterConfigs;
+  return wanted == Describe &&
+         (acl.operation == Read || acl.operation == Write || acl.operation == Delete || acl.operation == Alter);
+}
+
+/// Collects what the ACLs say about one operation of one client.
+class Verdict {
+ public:
+  Verdict(const RequestContext& request, Operation operation) : request_(request), operation_(operation) {
+    principal_.append(request.principal.type);
+    principal_.push_back(':');
+    principal_.append(request.principal.name);
+  }
+
+  [[nodiscard]] std::string_view principal() const noexcept { return {principal_.data(), principal_.size()}; }
+
+  [[nodiscard]] bool applies(const Acl& acl) const {
+    return concerns(acl, operation_) && (acl.principal == principal() || acl.principal == kEveryUser) &&
+           matchesHost(acl.host);
+  }
+
+  /// Takes in every pattern that covers the resource. If `kind` is Prefixed, `name` stands for all names that start
+  /// with it, which a literal pattern does not cover.
+  void consult(const AclImage& acls, ResourceType type, std::string_view name, PatternType kind) {
+    isCovered = isAllowed = isDenied = false;
+    if (kind == PatternType::Literal) add(acls.of(type, PatternType::Literal, name));
+    add(acls.of(type, PatternType::Literal, image::kWildcard));
+    for (auto range = acls.ofLongestPrefix(type, name); !range.empty();) {
+      add(range);
+      const std::size_t length = range.front()->name.size();
+      range = length == 0 ? AclImage::Range() : acls.ofLongestPrefix(type, name.substr(0, length - 1));
+    }
+  }
+
+  bool isCovered = false;
+  bool isAllowed = false;
+  bool isDenied = false;
+
+ private:
+  void add(AclImage::Range pattern) {
+    if (pattern.empty()) return;
+    isCovered = true;
+    for (const std::string_view wanted : {principal(), kEveryUser}) {
+      auto acl = std::partition_point(pattern.begin(), pattern.end(),
+                                      [&](const auto& one) { return one->principal < wanted; });
+      for (; acl != pattern.end() && (*acl)->principal == wanted; ++acl)
+        if (applies(**acl)) ((*acl)->permission == Permission::Allow ? isAllowed : isDenied) = true;
+    }
+  }
+
+  [[nodiscard]] bool matchesHost(const std::string& host) const {
+    if (host == image::kWildcard) return true;
+    if (const auto subnet = Subnet::parse(host)) return subnet->contains(request_.remote.host);
+    return host == javaAddress(request_.remote.host);
+  }
+
+  const RequestContext& request_;
+  Operation operation_;
+  fmt::memory_buffer principal_;  ///< avoids an allocation for each check
+};
+
+}  // namespace
+
+bool StandardAuthorizer::allows(const RequestContext& request, Operation operation, ResourceType type,
+                                std::string_view name) const {
+  Verdict verdict(request, operation);
+  if (config_.superUsers.contains(verdict.principal())) return true;
+  if (!isLoaded()) return false;
+  verdict.consult(image_->acls(), type, name, PatternType::Literal);
+  return verdict.isCovered ? verdict.isAllowed && !verdict.isDenied : config_.allowsIfNoAcl;
+}
+
+bool StandardAuthorizer::allowsAny(const RequestContext& request, Operation operation, ResourceType type) const {
+  if (allows(request, operation, type, "")) return true;  // only a wildcard covers the empty name
+  if (!isLoaded()) return false;
+  const AclImage& acls = image_->acls();
+  Verdict verdict(request, operation);
+  return std::any_of(acls.all().begin(), acls.all().end(), [&](const auto& acl) {
+    if (acl->type != type || acl->permission != Permission::Allow || !verdict.applies(*acl)) return false;
+    verdict.consult(acls, type, acl->name, acl->pattern);
+    return !verdict.isDenied;
+  });
+}
+
+void StandardAuthorizer::logDenial(const RequestContext& request, Operation operation, ResourceType type,
+                                   std::string_view name) const {
+  if (!lines_.allows(request.received)) return;
+  Verdict verdict(request, operation);
+  if (isLoaded()) verdict.consult(image_->acls(), type, name, PatternType::Literal);
+  const char* reason = verdict.isDenied ? "an ACL denies it" : "no ACL allows it";
+  const std::uint64_t omitted = lines_.takeOmitted();
+  log_.warn("denied {} on {} '{}' to {} from {} in a {} request: {}{}", nameOf(operation), nameOf(type),
+            shortened(name), shortened(verdict.principal()), request.remote.host, protocol::apiInfo(request.api).name,
+            isLoaded() ? reason : "only super.users are served until this node has loaded the ACLs",
+            omitted == 0 ? std::string() : fmt::format(" ({} earlier denials were not logged)", omitted));
+}
+
+}  // namespace klamm::broker::server

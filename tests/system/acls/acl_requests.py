@@ -1,0 +1,307 @@
+"""A random request for every served API. A permitted one changes nothing, or only what restore() puts back."""
+import struct
+
+from klammtest.messages import NO_ID, request_frame, varint
+from klammtest.wire import one_record_batch
+
+from acl_cluster import ANY, CLUSTER, GROUP, NAMES, SPARE_TOPIC, TOPIC, TRANSACTIONAL_ID, USERS, Acl
+
+MISSING = ["ax", "z"]
+UNKNOWN_ID, UNKNOWN_PRODUCER, UNKNOWN_NODE = bytes(range(16)), 987_654, 77
+SOURCES = ["127.0.0.1", "127.0.0.2", "127.0.1.1"]
+HOSTS = ["*"] * 8 + ["127.0.0.1", "127.0.0.2", "127.0.0.0/30", "127.0.1.0/24", "::/0"]
+PRINCIPALS = ["User:alice"] * 6 + ["User:*", "User:*", "User:bob", "User:root", "Group:alice"]
+OPERATIONS = {
+    TOPIC: [2, 3, 4, 5, 6, 7, 8, 10, 11],
+    GROUP: [2, 3, 6, 8, 10, 11],
+    CLUSTER: [2, 5, 6, 7, 8, 9, 10, 11, 12],
+    TRANSACTIONAL_ID: [2, 4, 8],
+}
+
+
+def random_acl(rng):
+    kind = rng.choice([TOPIC, TOPIC, TOPIC, GROUP, GROUP, CLUSTER, CLUSTER, TRANSACTIONAL_ID])
+    name = "kafka-cluster" if kind == CLUSTER else rng.choice([*NAMES, *MISSING, SPARE_TOPIC, "*", "*", "a", "aa"])
+    operation = rng.choice(OPERATIONS[kind] if rng.random() < 0.9 else range(2, 16))
+    pattern, permission = rng.choice([3, 3, 4]), 2 if rng.random() < 0.12 else 3
+    return Acl(operation, kind, name, pattern, permission, rng.choice(PRINCIPALS), rng.choice(HOSTS))
+
+
+def envelope(name, version, values, user="alice", address=bytes([127, 0, 0, 1])):
+    principal = struct.pack(">h", 0) + b"".join(varint(len(part) + 1) + part.encode() for part in ["User", user])
+    frame = request_frame(name, version, values)
+    return dict(requestData=frame, requestPrincipal=principal + b"\0\0", clientHostAddress=address)
+
+
+def restore(cluster, name, response):
+    if name == "DeleteTopics" and any(result["errorCode"] == 0 for result in response["responses"]):
+        cluster.create_topic(SPARE_TOPIC)
+    if name in ("DeleteGroups", "OffsetDelete"):
+        cluster.commit_offsets()
+    if name == "ControllerRegistration":
+        cluster.user("root").call("UnregisterController", 0, controllerId=UNKNOWN_NODE)
+
+
+class Requests:
+    """Each method in PascalCase returns the fields of that API's request. Equal seeds give equal requests."""
+
+    def __init__(self, rng, version, cluster, existing_only=False):
+        self.rng, self.version, self.cluster = rng, version, cluster
+        self.missing = [] if existing_only else MISSING
+        self.is_plain = existing_only  # ask for named things, and make no mistake
+
+    def flip(self):
+        return self.rng.random() < 0.5
+
+    def sometimes(self):
+        return not self.is_plain and self.rng.random() < 0.25
+
+    def name(self):
+        return self.rng.choice(NAMES + self.missing)
+
+    def names(self):
+        return self.rng.sample(NAMES + self.missing, self.rng.randint(1, 3))
+
+    def topics(self, key="name", by_id=False, **fields):
+        topics = [{key: name, **fields} for name in self.names()]
+        return [{**topic, "topicId": self.id_of(topic[key])} for topic in topics] if by_id else topics
+
+    def id_of(self, name):
+        return self.cluster.ids.get(name, UNKNOWN_ID[:-1] + name[-1].encode())
+
+    def producer(self):
+        return dict(transactionalId=self.name(), producerId=UNKNOWN_PRODUCER)
+
+    def resources(self, **fields):
+        resources = [dict(resourceType=2, resourceName=name, **fields) for name in self.names()]
+        return resources + [dict(resourceType=4, resourceName="", **fields)] * self.flip()
+
+    def acl_filter(self, principals):
+        acl = random_acl(self.rng)
+
+        def either(value, anything):
+            return self.rng.choice([value, anything, anything])
+
+        return dict(
+            resourceTypeFilter=either(acl.resourceType, ANY),
+            resourceNameFilter=self.rng.choice([acl.resourceName, self.name(), None]),
+            patternTypeFilter=self.rng.randint(1, 4) if not self.sometimes() or self.flip() else 9,
+            principalFilter=self.rng.choice(principals),
+            hostFilter=either(acl.host, None),
+            operation=either(acl.operation, ANY),
+            permissionType=either(acl.permissionType, ANY),
+        )
+
+    # Records.
+
+    def Produce(self):
+        producer = (UNKNOWN_PRODUCER, 0) if self.sometimes() else None
+        partitions = [dict(records=one_record_batch(producer=producer))]
+        topics = self.topics(by_id=True, partitionData=partitions)
+        return dict(transactionalId=self.name() if producer else None, acks=1, timeoutMs=10_000, topicData=topics)
+
+    def Fetch(self):
+        replica = self.rng.choice([-1, -1, -2, UNKNOWN_NODE])
+        state = dict(replicaState=dict(replicaId=replica))
+        topics = self.topics("topic", by_id=True, partitions=[dict(partitionMaxBytes=100)])
+        return dict(clusterId="another", replicaId=replica, topics=topics, **state)
+
+    def ListOffsets(self):
+        return dict(replicaId=self.rng.choice([-1, -2]), topics=self.topics(partitions=[dict(timestamp=-2)]))
+
+    def DeleteRecords(self):
+        return dict(topics=self.topics(partitions=[{}]), timeoutMs=10_000)
+
+    def OffsetForLeaderEpoch(self):
+        return dict(replicaId=self.rng.choice([-1, -2]), topics=self.topics("topic", partitions=[{}]))
+
+    def DescribeProducers(self):
+        return dict(topics=self.topics(partitionIndexes=[0]))
+
+    # Topics.
+
+    def Metadata(self):
+        creates = self.version < 4 or self.flip()
+        # A name that cannot be created shows the check without a lasting effect.
+        names = [f"{name}!" if creates and name in MISSING else name for name in self.names()]
+        topics = [dict(name=name) for name in names]
+        if self.version >= 12 and self.flip():
+            topics = [dict(name=None, topicId=self.id_of(name)) for name in self.names()]
+        return dict(
+            topics=(None if self.version > 0 else []) if self.sometimes() else topics,
+            allowAutoTopicCreation=creates,
+            includeClusterAuthorizedOperations=self.flip(),
+            includeTopicAuthorizedOperations=self.flip(),
+        )
+
+    def DescribeTopicPartitions(self):
+        return dict(topics=[] if self.sometimes() else self.topics())
+
+    def CreateTopics(self):
+        return dict(topics=self.topics(numPartitions=1, replicationFactor=1), validateOnly=True)
+
+    def DeleteTopics(self):
+        name = self.rng.choice([SPARE_TOPIC, SPARE_TOPIC, *self.missing])
+        topic = dict(name=name, topicId=NO_ID) if self.flip() else dict(topicId=self.id_of(name))
+        return dict(topics=[topic], topicNames=[name], timeoutMs=10_000)
+
+    def CreatePartitions(self):
+        return dict(topics=self.topics(count=2, assignments=None), timeoutMs=10_000, validateOnly=True)
+
+    def DescribeConfigs(self):
+        return dict(resources=self.resources(configurationKeys=["no.such.key"]))
+
+    def AlterConfigs(self):
+        return dict(resources=self.resources(configs=[dict(name="min.insync.replicas", value="1")]), validateOnly=True)
+
+    IncrementalAlterConfigs = AlterConfigs
+
+    def ListConfigResources(self):
+        return dict(resourceTypes=[2])
+
+    # Groups.
+
+    def FindCoordinator(self):
+        return dict(key=self.name(), coordinatorKeys=self.names(), keyType=int(self.flip()))
+
+    def JoinGroup(self):
+        return dict(groupId=self.name(), sessionTimeoutMs=1, protocolType="consumer", protocols=[dict(name="range")])
+
+    def Heartbeat(self):
+        return dict(groupId=self.name(), memberId="m")
+
+    def LeaveGroup(self):
+        return dict(**self.Heartbeat(), members=[dict(memberId="m")])
+
+    def SyncGroup(self):
+        return dict(**self.Heartbeat(), protocolType="consumer", protocolName="range")
+
+    def OffsetCommit(self):
+        topics = self.topics(by_id=True, partitions=[{}])
+        return dict(**self.Heartbeat(), generationIdOrMemberEpoch=5, topics=topics)
+
+    def OffsetFetch(self):
+        def topics(**how):
+            return None if self.version >= 2 and self.sometimes() else self.topics(partitionIndexes=[0], **how)
+
+        groups = [dict(groupId=group, topics=topics(by_id=True)) for group in self.names()]
+        return dict(groupId=self.name(), topics=topics(), groups=groups)
+
+    def OffsetDelete(self):
+        return dict(groupId=self.name(), topics=self.topics(partitions=[{}]))
+
+    def DescribeGroups(self):
+        return dict(groups=self.names(), includeAuthorizedOperations=self.flip())
+
+    def DeleteGroups(self):
+        return dict(groupsNames=self.names())
+
+    # Transactions.
+
+    def InitProducerId(self):
+        return dict(transactionalId=self.name() if self.flip() else None, transactionTimeoutMs=-1)
+
+    def AddPartitionsToTxn(self):
+        return dict(
+            transactions=[dict(**self.producer(), topics=self.topics(partitions=[0]))],
+            v3AndBelowTransactionalId=self.name(),
+            v3AndBelowProducerId=UNKNOWN_PRODUCER,
+            v3AndBelowTopics=self.topics(partitions=[0]),
+        )
+
+    def AddOffsetsToTxn(self):
+        return dict(**self.producer(), groupId=self.name())
+
+    EndTxn = producer
+
+    def TxnOffsetCommit(self):
+        return dict(**self.AddOffsetsToTxn(), topics=self.topics(by_id=True, partitions=[{}]))
+
+    def WriteTxnMarkers(self):
+        return dict(markers=[dict(producerId=UNKNOWN_PRODUCER, topics=self.topics(partitionIndexes=[5]))])
+
+    def DescribeTransactions(self):
+        return dict(transactionalIds=self.names())
+
+    # ACLs, quotas and users. Only the ACLs of User:carol change, who never logs in.
+
+    def DescribeAcls(self):
+        return self.acl_filter([None, None, *PRINCIPALS[5:]])
+
+    def CreateAcls(self):
+        mistakes = [
+            dict(resourceName=""),
+            dict(resourceType=CLUSTER, resourceName="other"),
+            dict(principal="carol"),
+            *({"host": host} for host in ["", "10.0.0.0/33", "10.0.0/8", "::1/129"]),
+            *({name: code} for name in Acl._fields if name.endswith(("Type", "operation")) for code in (ANY, 99)),
+        ]
+        acls = [random_acl(self.rng)._replace(principal="User:carol") for _ in range(self.rng.randint(1, 3))]
+        acls = [acl._replace(**self.rng.choice(mistakes)) if self.sometimes() else acl for acl in acls]
+        return dict(creations=[acl._asdict() for acl in acls])
+
+    def DeleteAcls(self):
+        return dict(filters=[self.acl_filter(["User:carol"]) for _ in range(self.rng.randint(1, 2))])
+
+    def AlterClientQuotas(self):
+        entity, change = dict(entityType="user", entityName="carol"), dict(key="request_percentage", value=1)
+        return dict(entries=[dict(entity=[entity], ops=[change])], validateOnly=True)
+
+    def DescribeUserScramCredentials(self):
+        return dict(users=[dict(name="carol")] if self.flip() else None)
+
+    def AlterUserScramCredentials(self):
+        return dict(deletions=[dict(name="carol", mechanism=1)])
+
+    # The cluster.
+
+    def DescribeCluster(self):
+        return dict(includeClusterAuthorizedOperations=self.flip(), endpointType=self.rng.choice([1, 2]))
+
+    def DescribeLogDirs(self):
+        return dict(topics=self.topics("topic", partitions=[0]))
+
+    def AlterReplicaLogDirs(self):
+        return dict(dirs=[dict(path="/nowhere", topics=self.topics(partitions=[0]))])
+
+    def ElectLeaders(self):
+        return dict(topicPartitions=self.topics("topic", partitions=[0]))
+
+    def AlterPartitionReassignments(self):
+        return dict(topics=self.topics(partitions=[{}]))
+
+    def UpdateFeatures(self):
+        return dict(featureUpdates=[dict(feature="no.such.feature", maxVersionLevel=1)])
+
+    def DescribeQuorum(self):
+        return dict(topics=[dict(topicName="__cluster_metadata", partitions=[{}])])
+
+    def Vote(self):
+        return dict(clusterId="another")
+
+    BeginQuorumEpoch = EndQuorumEpoch = FetchSnapshot = BrokerRegistration = Vote
+    AddRaftVoter = RemoveRaftVoter = UpdateRaftVoter = Vote
+
+    def BrokerHeartbeat(self):
+        return dict(brokerId=UNKNOWN_NODE)
+
+    UnregisterBroker = AlterPartition = AllocateProducerIds = AssignReplicasToDirs = BrokerHeartbeat
+
+    def UnregisterController(self):
+        return dict(controllerId=UNKNOWN_NODE)
+
+    ControllerRegistration = UnregisterController
+
+    def Envelope(self):
+        """Forwards CreateTopics v7 for any user and address."""
+        address = bytes(map(int, self.rng.choice(SOURCES).split(".")))
+        return envelope("CreateTopics", 7, self.CreateTopics(), self.rng.choice(USERS), address)
+
+    def ListGroups(self):
+        return {}
+
+    ListTransactions = ListPartitionReassignments = DescribeClientQuotas = ListGroups
+
+
+# These need no permission.
+OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}
