@@ -277,6 +277,7 @@ Status Broker::run(const std::string& voters) {
   parts.controllerContext = &parts.node->controllerContext();
   KLAMM_TRY(parts.startControllerServer());
   if (parts.server) parts.server->setAuthorizer(parts.context->authorizer);
+  if (parts.server) parts.server->setQuotas(parts.context->quotas);
   if (parts.node->isLive()) KLAMM_TRY(parts.server->start());
   if (parts.node->isLive() || !parts.server) setLive();
   thread_ = startThread([parts = parts_.get()] { parts->loop->run(); });

@@ -24,6 +24,7 @@ endfunction()
 
 klamm_system_test(tools TIER quick TARGETS programs)
 klamm_system_test(acls TIER quick TARGETS programs)
+klamm_system_test(quotas TIER quick TARGETS programs)
 klamm_system_test(bad_input TIER quick TARGETS programs)
 klamm_system_test(server_scripts TIER quick TARGETS programs)
 klamm_system_test(verifiable_invariants TIER full)

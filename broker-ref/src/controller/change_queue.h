@@ -41,8 +41,9 @@ class ChangeQueue {
 
   /// `Change` is described in control.h.
   template <class Change, class Response>
-  void submit(typename Change::Request request, Done<Response> done) {
-    queue_.push_back(makeDerived<Work, ChangeWork<Change>>(*this, std::move(request), std::move(done)));
+  void submit(typename Change::Request request, Done<Response> done, MutationQuota quota = {}) {
+    queue_.push_back(
+        makeDerived<Work, ChangeWork<Change>>(*this, std::move(request), std::move(done), std::move(quota)));
     if (queue_.size() > 1) return;  // it runs after the earlier requests
     if (slices_ != nullptr) return slices_->run([this] { return step(); });
     while (step()) {
@@ -94,14 +95,15 @@ class ChangeQueue::ChangeWork final : public Work {
  public:
   using Response = decltype(Change::outcome.response);
 
-  ChangeWork(ChangeQueue& queue, typename Change::Request request, Done<Response> done)
-      : queue_(queue), request_(std::move(request)), done_(std::move(done)) {}
+  ChangeWork(ChangeQueue& queue, typename Change::Request request, Done<Response> done, MutationQuota quota)
+      : queue_(queue), request_(std::move(request)), done_(std::move(done)), quota_(std::move(quota)) {}
 
   bool step() override {
     if (!change_) {
       leaderEpoch_ = queue_.leaderEpoch_;
       base_ = queue_.images_.working();
       context_.emplace(queue_.context_());
+      if (leaderEpoch_ != -1) context_->mutationQuota = std::move(quota_);
       change_.emplace(*context_, request_);
     }
     if (!isBuilt_) {
@@ -178,6 +180,7 @@ class ChangeQueue::ChangeWork final : public Work {
   ChangeQueue& queue_;
   typename Change::Request request_;
   Done<Response> done_;
+  MutationQuota quota_;
   std::int32_t leaderEpoch_ = -1;  ///< the change is valid in this epoch only
   ImagePipeline::ImagePtr base_;
   std::optional<ControlContext> context_;

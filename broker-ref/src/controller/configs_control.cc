@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "config/ignored_keys.h"
 #include "config/throttle_rates.h"
+#include "controller/client_quotas_control.h"
 #include "controller/effective_config.h"
 #include "controller/partition_change.h"
 #include "image/features.h"
@@ -302,8 +303,9 @@ void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) 
   if (!ignored.empty())
     log.warn("these settings in the cluster's metadata have no effect: {}",
              shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength));
+  warnAboutIgnoredQuotas(log, image);
   if (!image.foreignRecords().empty())
-    log.warn("the cluster's metadata holds quotas or credentials: they are kept, but not enforced");
+    log.warn("the cluster's metadata holds credentials: they are kept, but not enforced");
 }
 
 void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, const config::BrokerConfig& file,

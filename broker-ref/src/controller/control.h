@@ -3,6 +3,7 @@
 // side effects.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +26,9 @@ namespace klamm::broker::controller {
 
 class BrokerSessions;
 
+/// Charges a client for the partitions that it creates or deletes (KIP-599). Returns false if its quota is used up.
+using MutationQuota = std::function<bool(std::size_t partitions)>;
+
 /// The inputs of an operation. The image includes uncommitted records. Threading: one thread.
 struct ControlContext {
   const image::ClusterImage& image;
@@ -37,7 +41,8 @@ struct ControlContext {
   const raft::QuorumCore* quorum = nullptr;
   TimePoint now = {};
   const BrokerSessions* sessions = nullptr;
-  std::int64_t committedEnd = 0;  ///< records from this offset on are not committed yet
+  std::int64_t committedEnd = 0;     ///< records from this offset on are not committed yet
+  MutationQuota mutationQuota = {};  ///< empty if there is no limit
 };
 
 /// Metadata records in their stored form. Threading: value type.

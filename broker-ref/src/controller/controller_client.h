@@ -16,6 +16,7 @@
 #include "protocol/44_incremental_alter_configs.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
+#include "protocol/49_alter_client_quotas.h"
 #include "protocol/51_alter_user_scram_credentials.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/56_alter_partition.h"
@@ -49,6 +50,7 @@ inline auto& entriesOf(protocol::DeleteAclsResponse& response) { return response
 inline auto& entriesOf(protocol::CreateTopicsResponse& response) { return response.topics; }
 inline auto& entriesOf(protocol::DeleteTopicsResponse& response) { return response.responses; }
 inline auto& entriesOf(protocol::CreatePartitionsResponse& response) { return response.results; }
+inline auto& entriesOf(protocol::AlterClientQuotasResponse& response) { return response.entries; }
 inline auto& entriesOf(protocol::AlterConfigsResponse& response) { return response.responses; }
 inline auto& entriesOf(protocol::IncrementalAlterConfigsResponse& response) { return response.responses; }
 inline auto& entriesOf(protocol::AlterUserScramCredentialsResponse& response) { return response.results; }

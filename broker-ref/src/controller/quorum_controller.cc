@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "controller/acls_control.h"
+#include "controller/client_quotas_control.h"
 #include "controller/configs_control.h"
 #include "controller/features_control.h"
 #include "controller/quorum_description.h"
@@ -166,6 +167,21 @@ void QuorumController::submit(typename Change::Request request, Done<Response> d
     submit<Change>(std::move(request), std::move(done));                                              \
   }
 #include "controller/changes.def"
+
+void QuorumController::mutate(protocol::CreateTopicsRequest request, MutationQuota quota,
+                              Done<protocol::CreateTopicsResponse> done) {
+  changes_.submit<TopicCreation>(std::move(request), std::move(done), std::move(quota));
+}
+
+void QuorumController::mutate(protocol::DeleteTopicsRequest request, MutationQuota quota,
+                              Done<protocol::DeleteTopicsResponse> done) {
+  changes_.submit<TopicDeletion>(std::move(request), std::move(done), std::move(quota));
+}
+
+void QuorumController::mutate(protocol::CreatePartitionsRequest request, MutationQuota quota,
+                              Done<protocol::CreatePartitionsResponse> done) {
+  changes_.submit<PartitionCreation>(std::move(request), std::move(done), std::move(quota));
+}
 
 void QuorumController::describeQuorum(Done<QuorumDescription> done) {
   done(describe(raft_.core(), options_.nodeId, metadata_.end().offset, *options_.clock));

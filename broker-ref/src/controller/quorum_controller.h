@@ -66,6 +66,11 @@ class QuorumController final : public ControllerClient {
   void method(protocol::Api##Request request, Done<protocol::Api##Response> done) override;
 #include "controller/changes.def"
   void describeQuorum(Done<QuorumDescription> done) override;
+  /// These create or delete topics and partitions within a client's quota.
+  void mutate(protocol::CreateTopicsRequest request, MutationQuota quota, Done<protocol::CreateTopicsResponse> done);
+  void mutate(protocol::DeleteTopicsRequest request, MutationQuota quota, Done<protocol::DeleteTopicsResponse> done);
+  void mutate(protocol::CreatePartitionsRequest request, MutationQuota quota,
+              Done<protocol::CreatePartitionsResponse> done);
   void registerBroker(protocol::BrokerRegistrationRequest request, Done<protocol::BrokerRegistrationResponse> done);
   /// Lets a stopping broker shut down only after the live brokers have applied its handover.
   void heartbeat(protocol::BrokerHeartbeatRequest request, Done<protocol::BrokerHeartbeatResponse> done);

@@ -78,6 +78,8 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
   void skipResponse() override { deliver(); }
   void close(Error reason) override { dispatch_.target->close(std::move(reason)); }
   void whenClientEnds(InlineFunction<void(), 64> ended) override { dispatch_.target->whenClientEnds(std::move(ended)); }
+  void throttle(Millis time) override { dispatch_.target->throttle(time); }
+  Millis requestThrottle() const override { return dispatch_.target->requestThrottle(); }
 
  private:
   void deliver() {

@@ -4,6 +4,7 @@
 // * Only Kafka's own administration client may write to internal topics
 // * A transaction's first batch in a partition passes the TransactionGate
 // * records = null is INVALID_RECORD (Apache Kafka never responds to it)
+// * A request over producer_byte_rate is appended, and then its connection is not read for the throttle time
 // Version notes:
 // * v3-6: zstd is rejected (UNSUPPORTED_COMPRESSION_TYPE)
 // * v8: record errors and message
@@ -21,6 +22,7 @@
 #include "protocol/field_versions.h"
 #include "replica/replica_manager.h"
 #include "replica/transaction_gate.h"
+#include "server/client_quota_manager.h"
 #include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {
@@ -230,6 +232,12 @@ struct Produce {
   static void handle(Context& context, Request request, Reply<Response> reply) {
     auto pending = std::make_shared<Pending>(
         Pending{.context = context, .reply = std::move(reply), .image = context.broker.image, .acks = request.acks});
+    // Throttle now, because the next Produce may begin before this one responds, and acks=0 never does.
+    const Millis throttle =
+        context.broker.quotas->record(server::QuotaType::Produce, context.request,
+                                      static_cast<double>(context.request.size), context.request.received);
+    pending->response.throttleTimeMs = static_cast<std::int32_t>(throttle.count());
+    pending->reply.throttle(throttle);
     context.broker.slices.run(Appending(std::move(pending), std::move(request)));
   }
 };

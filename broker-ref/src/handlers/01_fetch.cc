@@ -3,6 +3,8 @@
 // * Records are sent as ranges of segment files. A range ends at a batch boundary; Kafka may send a partial batch
 // * read_committed ends at the last stable offset and lists the aborted transactions that overlap the records
 // * A follower fetch is served only if that broker has a replica, and the fetch carries its current broker epoch
+// * consumer_byte_rate limits the size of a response. Kafka leaves the records out of every throttled response; here
+//   that happens only to a client that is far beyond its quota. Followers are exempt
 // Version notes:
 // * v7: sessions (KIP-227); v9: leader epochs are checked; v11: consumers may read from in-sync followers (KIP-392)
 // * v12: diverging epochs
@@ -13,11 +15,12 @@
 
 #include <algorithm>
 
-#include "handlers/handler.h"
+#include "handlers/authorization.h"
 #include "handlers/leader_hint.h"
 #include "handlers/older_errors.h"
 #include "protocol/field_versions.h"
 #include "replica/fetch_service.h"
+#include "server/client_quota_manager.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -25,6 +28,7 @@ namespace {
 using Request = protocol::FetchRequest;
 using Response = protocol::FetchResponse;
 using server::Operation;
+using server::QuotaType;
 using server::ResourceType;
 namespace fields = protocol::versions::fetch_request;
 
@@ -66,12 +70,35 @@ struct Responder {
   Reply<Response> reply;
   std::int32_t replicaId;
   bool readCommitted;
+  bool hasQuota = false;
   Response response = {};
 
   [[nodiscard]] bool mayRead(std::string_view topic) const {
     if (replicaId >= 0) return allowsOnCluster(context, Operation::ClusterAction);
     return topic.empty() ? context.request.holds(Operation::Read, ResourceType::Topic, topic)  // an unknown id
                          : context.request.allows(Operation::Read, ResourceType::Topic, topic);
+  }
+
+  /// Applies the consumer's quota to the fetch.
+  void limit(FetchCall& call) {
+    server::ClientQuotaManager& quotas = *context.broker.quotas;
+    if (!quotas.isEnabled(QuotaType::Fetch)) return;
+    if (replicaId >= 0 && holdsOnCluster(context, Operation::ClusterAction)) return;
+    hasQuota = true;
+    const std::int32_t maxBytes = quotas.maxFetchBytes(context.request, context.request.received);
+    call.params.maxBytes = std::min(call.params.maxBytes, maxBytes);
+    call.params.minBytes = std::min(call.params.minBytes, maxBytes);
+    call.isThrottled = maxBytes == 0;
+  }
+
+  void send() {
+    if (hasQuota) {
+      const auto size = static_cast<double>(protocol::encodedSize(response, context.version()).value_or(0));
+      const Millis throttle =
+          context.broker.quotas->record(QuotaType::Fetch, context.request, size, context.broker.loop.now());
+      response.throttleTimeMs = static_cast<std::int32_t>(throttle.count());
+    }
+    reply(std::move(response));
   }
 
   /// Stops waiting as soon as the client disconnects.
@@ -117,6 +144,7 @@ struct Fetch {
         Responder{context, std::move(reply), call.params.replicaId, request.isolationLevel == 1});
     call.mayRead = [self = responder.get()](std::string_view topic) { return self->mayRead(topic); };
     call.onWaiting = [self = responder.get()](Purgatory::Id id) { self->watchClient(id); };
+    responder->limit(call);
     context.broker.fetches.fetch(std::move(call),
                                  [responder](FetchResult result) { respond(responder, std::move(result)); });
   }
@@ -128,7 +156,7 @@ struct Fetch {
         [responder, found = std::move(result.partitions), next = std::size_t{0}]() mutable {
           if (next < found.size()) responder->add(found[next++]);
           if (next < found.size()) return true;
-          responder->reply(std::move(responder->response));
+          responder->send();
           return false;
         });
   }

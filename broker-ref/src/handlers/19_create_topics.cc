@@ -5,11 +5,13 @@
 // Version notes:
 // * v4: -1 partitions and -1 replicas stand for the broker's defaults (KIP-464)
 // * v5: the response carries partitions, replicas and settings (KIP-525), if the client has DescribeConfigs
+// * v6: a client beyond its controller_mutation_rate gets THROTTLING_QUOTA_EXCEEDED (KIP-599)
 // * v7: the response also carries the topic id
 
 #include "protocol/19_create_topics.h"
 
 #include "handlers/forward.h"
+#include "handlers/mutation_quota.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -37,7 +39,7 @@ struct CreateTopics {
       append(response.topics, std::move(rejected));
       reply(std::move(response));
     };
-    context.broker.controller.createTopics(std::move(request), std::move(respond));
+    mutateTopics<&controller::ControllerClient::createTopics>(context, std::move(request), 6, std::move(respond));
   }
 
   static void hideSettings(const Context& context, Response::CreatableTopicResult& topic) {

@@ -3,12 +3,14 @@
 // * Without Describe, a client learns neither whether a name exists nor the name that belongs to an id
 // Version notes:
 // * v5: error messages
+// * v5: a client beyond its controller_mutation_rate gets THROTTLING_QUOTA_EXCEEDED (KIP-599)
 // * v6: topics by name or by id
 
 #include "protocol/20_delete_topics.h"
 
 #include "controller/quorum_controller.h"
 #include "handlers/forward.h"
+#include "handlers/mutation_quota.h"
 #include "protocol/field_versions.h"
 
 namespace klamm::broker::handlers {
@@ -30,8 +32,9 @@ struct DeleteTopics {
     auto rejected = takeRejected(
         request.topics, [&](const Topic& topic) { return everywhere ? Error() : check(context, topic); },
         [&](const Topic& topic, const Error& error) { return reject(context, topic, error); });
-    context.broker.controller.deleteTopics(
-        std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+    mutateTopics<&controller::ControllerClient::deleteTopics>(
+        context, std::move(request), 5,
+        [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
           append(response.responses, std::move(rejected));
           reply(std::move(response));
         });

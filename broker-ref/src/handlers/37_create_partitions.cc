@@ -1,9 +1,12 @@
 // CreatePartitions: v0-3
 // * Adds partitions to topics. The count never decreases
+// Version notes:
+// * v3: a client beyond its controller_mutation_rate gets THROTTLING_QUOTA_EXCEEDED (KIP-599)
 
 #include "protocol/37_create_partitions.h"
 
 #include "handlers/forward.h"
+#include "handlers/mutation_quota.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -21,8 +24,9 @@ struct CreatePartitions {
           result.errorCode = error.code();
           return result;
         });
-    context.broker.controller.createPartitions(
-        std::move(request), [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+    mutateTopics<&controller::ControllerClient::createPartitions>(
+        context, std::move(request), 3,
+        [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
           append(response.results, std::move(rejected));
           reply(std::move(response));
         });

@@ -43,6 +43,9 @@ class RaftDriver;
 namespace log {
 class LogManager;
 }  // namespace log
+namespace server {
+class ClientQuotaManager;
+}
 
 /// How long a request waits for the controller if the wait only saves the client a retry. The wait delays every later
 /// request on the connection, and those may not need a controller.
@@ -99,6 +102,8 @@ struct BrokerContext {
   std::int64_t brokerEpoch = -1;
   /// Null on controller listeners, and if no other node can join.
   FailoverWait* failovers = nullptr;
+  /// Never null.
+  server::ClientQuotaManager* quotas = nullptr;
 
   /// Returns a broker's advertised address for this listener, or nullopt.
   [[nodiscard]] std::optional<net::Endpoint> addressOf(std::int32_t broker, std::string_view listener) const;

@@ -53,9 +53,15 @@ class Reply {
   Reply(server::ResponseSlot slot, std::int16_t version, Executor* encoder = nullptr) noexcept
       : slot_(std::move(slot)), version_(version), encoder_(encoder) {}
 
-  void operator()(const Response& response) { slot_.respond(response, version_); }
+  void operator()(const Response& response) {
+    if constexpr (kHasThrottleTime) {
+      if (slot_.settleThrottle(response.throttleTimeMs) != response.throttleTimeMs) return (*this)(Response(response));
+    }
+    slot_.respond(response, version_);
+  }
   /// Passes the response to the encoder, if any, because a large request has a large response.
   void operator()(Response&& response) {
+    if constexpr (kHasThrottleTime) response.throttleTimeMs = slot_.settleThrottle(response.throttleTimeMs);
     if (encoder_ == nullptr) return slot_.handOver(response, version_);
     struct Large {
       server::ResponseSlot slot;
@@ -81,9 +87,13 @@ class Reply {
   void admitNextProduce() {
     if (encoder_ == nullptr) slot_.admitNextProduce();
   }
+  /// Stops reading the connection before the response is ready. A response does that for its own throttleTimeMs.
+  void throttle(Millis time) { slot_.throttle(time); }
   [[nodiscard]] bool pending() const noexcept { return slot_.pending(); }
 
  private:
+  static constexpr bool kHasThrottleTime = requires(Response response) { response.throttleTimeMs; };
+
   server::ResponseSlot slot_;
   std::int16_t version_;
   Executor* encoder_;

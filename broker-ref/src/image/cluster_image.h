@@ -16,6 +16,7 @@
 namespace klamm::broker::image {
 
 class AclImage;
+struct ClientQuotas;
 
 /// Stands for a log directory that the broker has lost. Its replicas are offline. Kafka's DirectoryId.LOST.
 inline constexpr Uuid kLostDirectory{0, 2};
@@ -161,6 +162,8 @@ class ClusterImage {
   /// Returns null if the user has no credential for this mechanism.
   [[nodiscard]] const ScramCredential* scramCredential(std::int8_t mechanism, std::string_view user) const;
   [[nodiscard]] const AclImage& acls() const noexcept;
+  /// Returns null if there are none. Images share the object until a quota changes.
+  [[nodiscard]] const std::shared_ptr<const ClientQuotas>& clientQuotas() const noexcept { return clientQuotas_; }
 
   /// Returns the finalized levels, omitting features at level 0.
   [[nodiscard]] const std::map<std::string, std::int16_t>& features() const noexcept { return features_; }
@@ -169,7 +172,7 @@ class ClusterImage {
     return found == features_.end() ? std::int16_t{0} : found->second;
   }
   [[nodiscard]] std::int64_t nextProducerId() const noexcept { return nextProducerId_; }
-  /// Returns the Apache Kafka records that this broker ignores (quotas, tokens), in order. Snapshots
+  /// Returns the Apache Kafka records that this broker ignores (delegation tokens), in order. Snapshots
   /// preserve them.
   [[nodiscard]] const std::vector<Buffer>& foreignRecords() const noexcept { return foreignRecords_; }
 
@@ -185,6 +188,7 @@ class ClusterImage {
   std::vector<Buffer> foreignRecords_;
   std::map<ConfigResource, std::shared_ptr<const ConfigMap>> configs_;
   std::shared_ptr<const AclImage> acls_;  ///< may be null
+  std::shared_ptr<const ClientQuotas> clientQuotas_;
   std::map<std::string, std::int16_t> features_;
   std::shared_ptr<const ScramUsers> scramUsers_ = std::make_shared<ScramUsers>();
   std::int64_t nextProducerId_ = 0;

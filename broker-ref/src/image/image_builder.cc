@@ -5,10 +5,12 @@
 #include <algorithm>
 
 #include "image/acl_image.h"
+#include "image/client_quotas.h"
 #include "protocol/records/abort_transaction_record.h"
 #include "protocol/records/begin_transaction_record.h"
 #include "protocol/records/broker_registration_change_record.h"
 #include "protocol/records/clear_elr_record.h"
+#include "protocol/records/client_quota_record.h"
 #include "protocol/records/config_record.h"
 #include "protocol/records/end_transaction_record.h"
 #include "protocol/records/feature_level_record.h"
@@ -50,6 +52,21 @@ void describeNode(Record& record, Node& node) {
   }
 }
 
+[[nodiscard]] std::shared_ptr<const ClientQuotas> withChanges(std::shared_ptr<const ClientQuotas> base,
+                                                              const std::vector<protocol::ClientQuotaRecord>& changes) {
+  if (changes.empty()) return base;
+  auto quotas = base == nullptr ? std::make_shared<ClientQuotas>() : std::make_shared<ClientQuotas>(*base);
+  for (const auto& record : changes) {
+    const auto values = quotas->entities.try_emplace(quotaEntityOf(record.entity)).first;
+    if (record.remove)
+      values->second.erase(record.key);
+    else
+      values->second[record.key] = record.value;
+    if (values->second.empty()) quotas->entities.erase(values);
+  }
+  return quotas->entities.empty() ? nullptr : quotas;
+}
+
 }  // namespace
 
 /// The changes relative to the base image.
@@ -63,6 +80,8 @@ struct ImageBuilder::State {
   std::set<ConfigResource> changedConfigs = {};
   std::shared_ptr<const AclImage> acls = {};
   AclChanges aclChanges = {};
+  std::shared_ptr<const ClientQuotas> clientQuotas = {};  ///< before quotaChanges
+  std::vector<protocol::ClientQuotaRecord> quotaChanges = {};
   std::map<std::string, std::int16_t> features = {};
   std::optional<ScramUsers> scramUsers = {};  ///< unset while they equal those of the base
   std::int64_t nextProducerId = 0;
@@ -104,6 +123,11 @@ struct Replayer {
     created->id = record.topicId;
     state.removed.erase(record.topicId);  // see startOver()
     state.touched[record.topicId] = std::move(created);
+    return {};
+  }
+
+  Status operator()(protocol::ClientQuotaRecord& record) {
+    state.quotaChanges.push_back(std::move(record));
     return {};
   }
 
@@ -335,6 +359,7 @@ ImageBuilder::ImageBuilder(std::shared_ptr<const ClusterImage> base)
   state_->foreignRecords = base_->foreignRecords_;
   state_->configs = base_->configs_;
   state_->acls = base_->acls_;
+  state_->clientQuotas = base_->clientQuotas_;
   state_->features = base_->features_;
   state_->nextProducerId = base_->nextProducerId_;
   state_->offset = base_->offset_;
@@ -359,8 +384,8 @@ Status ImageBuilder::replay(const Buffer& record, std::int64_t offset) {
                           RegisterBrokerRecord, BrokerRegistrationChangeRecord, FeatureLevelRecord, ProducerIdsRecord,
                           FenceBrokerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord, ClearElrRecord,
                           RegisterControllerRecord, UnregisterControllerRecord, UserScramCredentialRecord,
-                          RemoveUserScramCredentialRecord, AccessControlEntryRecord, RemoveAccessControlEntryRecord>(
-            frame, record);
+                          RemoveUserScramCredentialRecord, AccessControlEntryRecord, RemoveAccessControlEntryRecord,
+                          ClientQuotaRecord>(frame, record);
     if (!replayed)
       return fail(replayed.error().code(), fmt::format("offset {}: {}", offset, replayed.error().context()));
   }
@@ -409,6 +434,7 @@ std::pair<std::shared_ptr<const ClusterImage>, ImageDelta> ImageBuilder::finish(
   image->configs_ = std::move(state_->configs);
   image->acls_ = std::move(state_->acls);
   if (!state_->aclChanges.empty()) image->acls_ = std::make_shared<AclImage>(image->acls(), state_->aclChanges);
+  image->clientQuotas_ = withChanges(std::move(state_->clientQuotas), state_->quotaChanges);
   image->features_ = std::move(state_->features);
   image->scramUsers_ =
       state_->scramUsers ? std::make_shared<const ScramUsers>(*std::move(state_->scramUsers)) : base_->scramUsers_;

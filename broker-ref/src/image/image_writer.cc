@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "image/acl_image.h"
+#include "image/client_quotas.h"
 #include "image/features.h"
+#include "protocol/records/client_quota_record.h"
 #include "protocol/records/config_record.h"
 #include "protocol/records/feature_level_record.h"
 #include "protocol/records/partition_record.h"
@@ -93,6 +95,19 @@ template <class Record, class Node>
   return {};
 }
 
+[[nodiscard]] Status addClientQuotas(const ClientQuotas& quotas, Records& records) {
+  for (const auto& [entity, values] : quotas.entities) {
+    protocol::ClientQuotaRecord record;
+    addQuotaEntity(entity, record.entity);
+    for (const auto& [key, value] : values) {
+      record.key = key;
+      record.value = value;
+      KLAMM_TRY(add(records, record));
+    }
+  }
+  return {};
+}
+
 [[nodiscard]] Status addScramUsers(const ClusterImage& image, Records& records) {
   for (const auto& [user, credentials] : image.scramUsers()) {
     for (const auto& [mechanism, credential] : credentials) {
@@ -132,6 +147,7 @@ Result<std::vector<Buffer>> recordsOf(const ClusterImage& image) {
   for (const auto& topic : image.topics()) KLAMM_TRY(addTopic(*topic, records));
   KLAMM_TRY(addScramUsers(image, records));
   KLAMM_TRY(addConfigs(image, records));
+  if (image.clientQuotas() != nullptr) KLAMM_TRY(addClientQuotas(*image.clientQuotas(), records));
   if (image.nextProducerId() > 0) {
     protocol::ProducerIdsRecord record;
     record.brokerId = -1;

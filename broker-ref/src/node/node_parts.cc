@@ -187,6 +187,7 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
                         MetadataPublisher::Done applied) {
   controllerContext->image = image;
   updateAuthorizer();
+  quotas.update(image->clientQuotas());
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
   if (brokerPeers)
@@ -211,6 +212,14 @@ void NodeParts::imageApplied() {
   if (proxy) proxy->imageChanged();
   if (failovers) failovers->update();
   if (lifecycle) startup->imageApplied(*lifecycle);
+}
+
+void NodeParts::completeContexts() {
+  context->controllerContext = controllerContext.get();
+  context->forwarder = proxy.get();
+  context->authorizer = controllerContext->authorizer = authorizer.get();
+  context->quotas = controllerContext->quotas = &quotas;
+  quotas.update(context->image->clientQuotas());
 }
 
 void NodeParts::wire() {
@@ -256,9 +265,7 @@ void NodeParts::wire() {
                                             options.loop.clock(), options.log, context->image, *controller,
                                             topicCreator, *logs, *replicas, *groups, transactions->coordinator(),
                                             transactions->gate(), *fetches, slices, compute, *raft, controller.get()});
-  context->controllerContext = controllerContext.get();
-  context->forwarder = proxy.get();
-  context->authorizer = controllerContext->authorizer = authorizer.get();
+  completeContexts();
   publisher = std::make_unique<MetadataPublisher>(*context, options.worker);
   startup = std::make_unique<StartupGate>(StartupGate::Options{*context, *controller, *publisher, options.random,
                                                                incarnation, options.caughtUp, options.live});

@@ -30,6 +30,7 @@
 #include "replica/retention_checker.h"
 #include "replication/broker_watch.h"
 #include "replication/replication.h"
+#include "server/client_quota_manager.h"
 #include "server/standard_authorizer.h"
 
 namespace klamm::broker {
@@ -79,6 +80,7 @@ struct NodeParts {
   std::unique_ptr<TransactionServices> transactions;
   std::unique_ptr<FetchService> fetches;
   AutoTopicCreator topicCreator;
+  server::ClientQuotaManager quotas{options.config};
   std::unique_ptr<BrokerContext> context;
   std::unique_ptr<BrokerContext> controllerContext;
   std::unique_ptr<MetadataPublisher> publisher;
@@ -101,6 +103,7 @@ struct NodeParts {
  private:
   [[nodiscard]] Status openMetadata();
   [[nodiscard]] Status openQuorum();
+  void completeContexts();
   void wirePeers();
   void wireCleanup();
   [[nodiscard]] CleanerConfig cleanerConfig() const;

@@ -22,6 +22,7 @@ struct FetchCall {
   std::function<bool(std::string_view topic)> mayRead = {};
   /// Called if the fetch does not finish at once, with the id for ReplicaManager::endWait().
   std::function<void(Purgatory::Id)> onWaiting = {};
+  bool isThrottled = false;  ///< reads nothing, but keeps an existing session
 };
 
 struct FetchResult {

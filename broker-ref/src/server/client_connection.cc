@@ -41,7 +41,8 @@ class ClientConnection::Target final : public FrameTarget {
         connection_(owner->connection_),
         loop_(loop),
         requests_(std::move(requests)),
-        context_(std::move(context)) {
+        context_(std::move(context)),
+        requestThrottle_(owner->requestThrottle(context_)) {
     if (!owner->queued_.empty()) place_ = &owner->queued_.emplace_back();
   }
 
@@ -79,6 +80,16 @@ class ClientConnection::Target final : public FrameTarget {
     owner->requestDone();
   }
 
+  void throttle(Millis time) override {
+    const auto pause = [weak = owner_, time] {
+      if (const auto owner = weak.lock()) owner->throttleFor(time);
+    };
+    if (loop_.runsHere()) return pause();
+    (void)loop_.post(pause);
+  }
+
+  Millis requestThrottle() const override { return requestThrottle_; }
+
  private:
   void finish(Parts frame) {
     if (const auto connection = connection_.lock(); connection && place_ == nullptr && !frame.empty())
@@ -113,6 +124,7 @@ class ClientConnection::Target final : public FrameTarget {
   net::Loop& loop_;
   Log requests_;  // disabled unless --log-requests
   RequestContext context_;
+  Millis requestThrottle_;
   std::optional<Parts>* place_ = nullptr;  // slot in the owner's queue, or null to send the response directly
   bool hasAdmitted_ = false;
 };
@@ -124,7 +136,8 @@ ClientConnection::ClientConnection(Server& server, const ListenerConfig& listene
       listener_(listener.name),
       ip_(connection->remote().host),
       protocol_(listener.protocol),
-      opened_(server.transport_.loop().now()) {
+      opened_(server.transport_.loop().now()),
+      throttle_(server.transport_.loop(), [this] { endThrottle(); }) {
   if (authenticates(protocol_)) sasl_.emplace(listener.mechanisms);
 }
 
@@ -163,7 +176,8 @@ void ClientConnection::endTurn() {
 }
 
 bool ClientConnection::mayKeepReading(const net::Connection& connection) const {
-  return !busy_ && !turnEnded_ && queued_.size() < kMaxOverlapping && connection.queuedBytes() <= kMaxUnsent;
+  return !busy_ && !turnEnded_ && !throttle_.isSet() && queued_.size() < kMaxOverlapping &&
+         connection.queuedBytes() <= kMaxUnsent;
 }
 
 void ClientConnection::continueReading() {
@@ -184,9 +198,10 @@ void ClientConnection::onPeerEnded(net::Connection& connection) {
 }
 
 void ClientConnection::serveFrame(net::Connection& connection, const Buffer& frame) {
-  if (std::exchange(awaitsBroker_, false)) {
+  if (awaitsBroker_) {
     const auto first = protocol::parseRequest(frame);
-    if (!first || !server_->admitPeer(*this, first->header.clientId.value_or(""))) return closeAsExcess();
+    if (!first || !server_->admitPeer(*this, first->header.clientId.value_or(""))) return refuse();
+    awaitsBroker_ = false;
   }
   if (stage_ == Stage::Negotiating) enter(connection, sasl_ ? Stage::Authenticating : Stage::Ready);
   if (sasl_ && authenticate(connection, frame)) return;
@@ -245,6 +260,7 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
   const Dispatch dispatch{*handler, *server_->broker_, context, std::move(request.body), std::move(target)};
   RequestHook* hook = server_->options_.hook;
   if (hook == nullptr || !hook->intercept(dispatch)) dispatch.serve(dispatch.target);
+  chargeRequestTime(context);
 }
 
 /// KIP-511: tells a newer client which versions it may use.
@@ -283,6 +299,7 @@ RequestContext ClientConnection::contextOf(const net::Connection& connection,
   context.correlationId = request.header.correlationId;
   context.received = received_;
   context.authorizer = server_->authorizer_;
+  context.size = request.body.size();
   return context;
 }
 
@@ -317,6 +334,7 @@ void ClientConnection::onClosed(net::Connection&, const Error& reason) {
   const bool quiet = reason.code() == ErrorCode::Cancelled || (reason.code() == ErrorCode::NetworkException && !busy_);
   const ServedClient served(ip_);
   if (!quiet) server_->log_.warn("closed connection from {} on listener {}: {}", ip_, listener_, reason.message());
+  throttle_.cancel();
   Server* server = server_;
   server_ = nullptr;
   sasl_.reset();  // the server owns its mechanisms
@@ -342,13 +360,15 @@ void ClientConnection::checkIdle(TimePoint now) {
 
 void ClientConnection::shutDown(TimePoint deadline) {
   server_ = nullptr;
+  throttle_.cancel();
   sasl_.reset();
   sendQueued();
   if (const auto connection = connection_.lock())
     connection->closeWhenSent(Error(ErrorCode::Cancelled, "the broker is shutting down"), deadline);
 }
 
-void ClientConnection::requireBroker(std::string excess) {
+void ClientConnection::requireBroker(std::string excess, Millis delay) {
+  throttledUntil_ = opened_ + delay;
   excess_ = std::move(excess);
   awaitsBroker_ = true;
   if (const auto connection = connection_.lock()) connection->setMaxFrame(kMaxApiVersionsBytes);

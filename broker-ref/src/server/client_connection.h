@@ -13,6 +13,7 @@
 #include "server/handler_table.h"
 #include "server/request_context.h"
 #include "server/stage.h"
+#include "work/timer.h"
 
 namespace klamm::broker::server {
 
@@ -46,8 +47,10 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   /// Stops serving requests. Queued responses may be sent until `deadline`.
   void shutDown(TimePoint deadline);
   /// Marks a connection beyond the limit that `excess` names. It is closed unless a broker soon sends a request on it.
-  void requireBroker(std::string excess);
+  /// A client is held for `delay` first.
+  void requireBroker(std::string excess, Millis delay);
   void closeAsExcess();
+  [[nodiscard]] const std::string& listener() const noexcept { return listener_; }
   [[nodiscard]] bool isCounted() const noexcept { return excess_.empty(); }
 
   std::uint64_t number = 0;  ///< its key in the server
@@ -74,6 +77,15 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   [[nodiscard]] bool mayKeepReading(const net::Connection& connection) const;
   void continueReading();
 
+  // Defined in client_connection_quotas.cc.
+  [[nodiscard]] bool hasRequestQuota(const RequestContext& request) const;
+  [[nodiscard]] Millis requestThrottle(const RequestContext& request) const;
+  void chargeRequestTime(const RequestContext& request) const;
+  void throttleFor(Millis time);
+  void endThrottle();
+  /// Closes a connection beyond the limits, after its delay.
+  void refuse();
+
   Server* server_;  ///< null once the server is gone
   std::weak_ptr<net::Connection> connection_;
   std::string listener_;
@@ -85,6 +97,8 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   std::optional<authentication::SaslServerAuthenticator> sasl_;
   std::string excess_;  ///< the limit that this connection exceeds, if any
   bool awaitsBroker_ = false;
+  TimePoint throttledUntil_ = TimePoint::min();
+  Timer throttle_;  ///< set while a quota keeps the connection from being read
   std::string softwareName_;
   std::string softwareVersion_;
   bool busy_ = false;    ///< a request waits for its response

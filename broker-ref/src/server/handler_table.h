@@ -1,6 +1,7 @@
 #pragma once
 // The table of served APIs, used both to dispatch requests and to build the ApiVersions response.
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -37,6 +38,10 @@ class ResponseTarget {
   /// Lets the connection's next Produce begin. Call it once this request has appended its records and is only waiting
   /// for the followers. Threading: the loop.
   virtual void admitNextProduce() {}
+  /// Stops reading the connection for this long (KIP-219).
+  virtual void throttle(Millis) {}
+  /// Returns the throttle time that the request quota adds to the response.
+  [[nodiscard]] virtual Millis requestThrottle() const { return {}; }
 };
 
 /// Owns a ResponseTarget. If destroyed without a response, it closes the connection so that the client retries instead
@@ -73,6 +78,15 @@ class ResponseSlot {
   }
   void admitNextProduce() {
     if (target_) target_->admitNextProduce();
+  }
+  void throttle(Millis time) {
+    if (target_ && time > Millis(0)) target_->throttle(time);
+  }
+  /// Takes a handler's throttle time and returns the one for the response, for which the connection is then not read.
+  [[nodiscard]] std::int32_t settleThrottle(std::int32_t millis) {
+    const Millis time = std::max(Millis(millis), target_ ? target_->requestThrottle() : Millis(0));
+    throttle(time);
+    return static_cast<std::int32_t>(time.count());
   }
   [[nodiscard]] bool pending() const noexcept { return target_ != nullptr; }
   /// Returns a reference that keeps the target and request context alive after the response.

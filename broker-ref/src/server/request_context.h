@@ -49,6 +49,7 @@ struct RequestContext {
   std::int16_t apiVersion = 0;
   std::int32_t correlationId = 0;
   TimePoint received = {};
+  std::size_t size = 0;                    ///< bytes of the body
   const Authorizer* authorizer = nullptr;  ///< null allows all
 
   /// Returns whether the client may perform the operation, and logs a denial. Threading: the loop.

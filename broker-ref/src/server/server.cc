@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/client_connection.h"
+#include "server/client_quota_manager.h"
 
 namespace klamm::broker::server {
 namespace {
@@ -143,8 +144,10 @@ std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig&
                                                            const std::shared_ptr<net::Connection>& connection) {
   const std::string& ip = connection->remote().host;
   const bool isForPeers = listener.name == options_.peerListener;
-  std::string excess = counts_.admit(ip, isForPeers && options_.listeners.size() > 1);
-  if (!excess.empty() && !isForPeers) {
+  const Millis delay = quotas_ == nullptr ? Millis(0) : quotas_->admitConnection(ip, transport_.loop().now());
+  std::string excess = delay > Millis(0) ? "this address has exceeded its connection_creation_rate"
+                                         : counts_.admit(ip, isForPeers && options_.listeners.size() > 1);
+  if (!excess.empty() && !isForPeers && delay == Millis(0)) {
     const ServedClient served(ip);
     log_.warn("rejected connection from {} on listener {}: {}", ip, listener.name, excess);
     return nullptr;
@@ -152,14 +155,14 @@ std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig&
   auto client = std::make_shared<ClientConnection>(*this, listener, connection);
   client->number = ++accepted_;
   connections_.emplace(client->number, client);
-  if (!excess.empty()) awaitIdentity(*client, std::move(excess));
+  if (!excess.empty()) awaitIdentity(*client, std::move(excess), delay);
   if (!sweepTimer_.isSet() && sweeping_.empty()) scheduleSweep();
   return client;
 }
 
 /// Brokers send a request at once, so the connection that has been silent the longest gives way to a new one.
-void Server::awaitIdentity(ClientConnection& connection, std::string excess) {
-  connection.requireBroker(std::move(excess));
+void Server::awaitIdentity(ClientConnection& connection, std::string excess, Millis delay) {
+  connection.requireBroker(std::move(excess), delay);
   unidentified_.insert(connection.number);
   if (unidentified_.size() <= kMaxUnidentified) return;
   const auto oldest = connections_.find(unidentified_.extract(unidentified_.begin()).value());
@@ -167,8 +170,12 @@ void Server::awaitIdentity(ClientConnection& connection, std::string excess) {
   if (const auto silent = oldest->second.lock()) silent->closeAsExcess();
 }
 
+bool Server::isPeer(std::string_view listener, std::string_view clientId) const {
+  return listener == options_.peerListener && isBrokerClientId(clientId);
+}
+
 bool Server::admitPeer(const ClientConnection& connection, std::string_view clientId) {
-  if (!isBrokerClientId(clientId) || extraPeers_.size() >= kMaxExtraPeers) return false;
+  if (!isPeer(connection.listener(), clientId) || extraPeers_.size() >= kMaxExtraPeers) return false;
   unidentified_.erase(connection.number);
   extraPeers_.insert(connection.number);
   return true;

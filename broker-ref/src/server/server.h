@@ -21,6 +21,7 @@
 namespace klamm::broker::server {
 
 class ClientConnection;
+class ClientQuotaManager;
 class RequestHook;
 
 /// Counts connections and enforces their limits. Uses no sockets. Threading: one thread.
@@ -74,6 +75,8 @@ class Server {
   /// Reserves the port of every listener. Connections are refused until start(), so that clients try another broker. If
   /// a port is in use, the error names it.
   [[nodiscard]] Status bind();
+  /// Enforces the quotas on requests and new connections. `quotas` must outlive the server.
+  void setQuotas(ClientQuotaManager* quotas) noexcept { quotas_ = quotas; }
   /// Starts accepting connections. Later calls do nothing.
   [[nodiscard]] Status start();
   /// Starts only the listeners with these names. start() starts the others.
@@ -101,7 +104,9 @@ class Server {
   [[nodiscard]] Status listen(Bound& bound);
   [[nodiscard]] std::shared_ptr<net::ConnectionHandler> acceptFrom(const ListenerConfig& listener,
                                                                    const std::shared_ptr<net::Connection>& connection);
-  void awaitIdentity(ClientConnection& connection, std::string excess);
+  void awaitIdentity(ClientConnection& connection, std::string excess, Millis delay);
+  /// Returns whether a request claims to come from another broker.
+  [[nodiscard]] bool isPeer(std::string_view listener, std::string_view clientId) const;
   /// Returns whether a connection beyond the limits may be served, given the client id of its first request.
   [[nodiscard]] bool admitPeer(const ClientConnection& connection, std::string_view clientId);
   void forget(ClientConnection& connection, const std::string& ip);
@@ -115,6 +120,7 @@ class Server {
   Options options_;
   Log log_;
   ConnectionCounts counts_;
+  ClientQuotaManager* quotas_ = nullptr;
   std::vector<Bound> bound_;
   std::map<std::uint64_t, std::weak_ptr<ClientConnection>> connections_;  ///< in the order of their arrival
   std::uint64_t accepted_ = 0;

@@ -47,7 +47,7 @@ class RawClient {
   }
   template <class Request>
   void send(const Request& request, std::int16_t version) {
-    auto frame = protocol::encodeRequest(request, version, ++correlationId_, "conformance");
+    auto frame = protocol::encodeRequest(request, version, ++correlationId_, clientId);
     ASSERT_TRUE(frame) << frame.error().message();
     ASSERT_TRUE(socket_.sendParts(*frame)) << "the broker closed the connection";
   }
@@ -64,6 +64,8 @@ class RawClient {
   }
   /// Returns true if nothing arrives within `millis`.
   [[nodiscard]] bool isSilentFor(int millis) const { return socket_.isSilentFor(Millis(millis)); }
+
+  std::string clientId = "conformance";
 
  private:
   Buffer receiveFrame();

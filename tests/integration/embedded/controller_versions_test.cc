@@ -18,6 +18,7 @@
 #include "protocol/36_sasl_authenticate.h"
 #include "protocol/37_create_partitions.h"
 #include "protocol/44_incremental_alter_configs.h"
+#include "protocol/49_alter_client_quotas.h"
 #include "protocol/52_vote.h"
 #include "protocol/53_begin_quorum_epoch.h"
 #include "protocol/54_end_quorum_epoch.h"
@@ -63,6 +64,7 @@ const std::set<ApiKey> kSentApis{
     ApiKey::UnregisterBroker,
     ApiKey::ElectLeaders,
     ApiKey::AlterPartitionReassignments,
+    ApiKey::AlterClientQuotas,
     ApiKey::ListPartitionReassignments,
     ApiKey::AlterPartition,
     ApiKey::UpdateFeatures,
@@ -191,6 +193,7 @@ TEST_F(ControllerVersions, TopicAndConfigChanges) {
   sendPlain<AlterConfigsRequest>();
   sendPlain<CreatePartitionsRequest>();
   sendPlain<IncrementalAlterConfigsRequest>();
+  sendPlain<AlterClientQuotasRequest>();
 }
 
 TEST_F(ControllerVersions, AclsAndEnvelopes) {

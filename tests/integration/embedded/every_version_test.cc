@@ -45,6 +45,8 @@
 #include "protocol/44_incremental_alter_configs.h"
 #include "protocol/46_list_partition_reassignments.h"
 #include "protocol/47_offset_delete.h"
+#include "protocol/48_describe_client_quotas.h"
+#include "protocol/49_alter_client_quotas.h"
 #include "protocol/50_describe_user_scram_credentials.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/60_describe_cluster.h"
@@ -104,6 +106,8 @@ const std::set<ApiKey> kSentApis{
     ApiKey::AlterPartitionReassignments,
     ApiKey::ListPartitionReassignments,
     ApiKey::OffsetDelete,
+    ApiKey::DescribeClientQuotas,
+    ApiKey::AlterClientQuotas,
     ApiKey::DescribeUserScramCredentials,
     ApiKey::AlterUserScramCredentials,
     ApiKey::DescribeQuorum,
@@ -168,6 +172,14 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
   });
   EXPECT_EQ(fetched.responses.at(0).partitions.at(0).highWatermark, 11);
   EXPECT_GT(fetched.responses.at(0).partitions.at(0).records->size(), 0U);
+}
+
+TEST_F(EveryVersion, OfClientQuotas) {
+  const auto altered = sendAll<AlterClientQuotasRequest>([](AlterClientQuotasRequest& request, std::int16_t) {
+    request.entries.push_back({{{"user", "alice"}}, {{"producer_byte_rate", 1000}}});
+  });
+  EXPECT_EQ(altered.entries.at(0).errorCode, ErrorCode::None);
+  EXPECT_EQ(sendPlain<DescribeClientQuotasRequest>().entries.value().at(0).values.at(0).value, 1000);
 }
 
 TEST_F(EveryVersion, OfOffsetsAndEpochs) {

@@ -270,6 +270,10 @@ class Requests:
     def AlterPartitionReassignments(self):
         return dict(topics=self.topics(partitions=[{}]))
 
+    def AlterClientQuotas(self):
+        entity = [dict(entityType="user", entityName=self.name())]
+        return dict(entries=[dict(entity=entity, ops=[dict(key="request_percentage", value=1)])], validateOnly=True)
+
     def UpdateFeatures(self):
         return dict(featureUpdates=[dict(feature="no.such.feature", maxVersionLevel=1)])
 

@@ -4,6 +4,7 @@
 
 #include "image/image_builder.h"
 #include "protocol/records/access_control_entry_record.h"
+#include "protocol/records/client_quota_record.h"
 #include "protocol/records/config_record.h"
 #include "protocol/records/feature_level_record.h"
 #include "protocol/records/partition_record.h"
@@ -33,7 +34,9 @@ TEST(ImageWriter, RoundTripsEveryReplayedField) {
       RegisterControllerRecord{2, id, false, {{"C", "host", 9093, 1}}, {{"f", 1, 2}}}, TopicRecord{"orders", id},
       PartitionRecord{0, id, {1, 2, 3}, {1}, {2}, {3}, 1, 1, 4, 5, {id, id, id}, std::vector{2}, std::vector{3}},
       UserScramCredentialRecord{"ann", 2, bytes("salt"), bytes("stored"), bytes("server"), 5000},
-      ConfigRecord{2, "orders", "retention.ms", "1"}, ProducerIdsRecord{-1, -1, 3000}, AccessControlEntryRecord{id});
+      ConfigRecord{2, "orders", "retention.ms", "1"},
+      ClientQuotaRecord{{{"client-id", std::nullopt}, {"user", "u"}}, "request_percentage", 0.5},
+      ProducerIdsRecord{-1, -1, 3000}, AccessControlEntryRecord{id});
   ImageBuilder builder(std::make_shared<ClusterImage>());
   for (const Buffer& record : records) ASSERT_TRUE(builder.replay(record, 0));
   const std::vector<Buffer> written = recordsOf(*builder.finish(0).first).value();

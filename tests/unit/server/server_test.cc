@@ -143,6 +143,24 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
   EXPECT_FALSE(connection->paused_);
 }
 
+TEST_F(ServerTest, AThrottledProduceStopsTheOverlapButNotTheResponses) {
+  const auto connection = client();
+  parked.reserve(3);
+  for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::Produce, 3, i));
+  parked.at(0).admitNextProduce();
+  loop_.runPosted();
+  parked.at(1).throttle(Millis(500));
+  parked.at(1).admitNextProduce();
+  parked.at(0).throttle(Millis(100));
+  respond();
+  respond();
+  EXPECT_EQ(connection->sent_.size(), 2U);
+  loop_.advance(Millis(499));
+  EXPECT_EQ(served, 2);
+  loop_.advance(Millis(1));
+  EXPECT_EQ(served, 3);
+}
+
 TEST_F(ServerTest, AHalfClosedConnectionStaysOpenUntilItsProduceCompletes) {
   const auto connection = client();
   connection->receive(frame(ApiKey::Produce, 3, 1));

@@ -191,6 +191,13 @@ class Wire:
         _resources, error = response.after_throttle_time().take("ih")
         return error
 
+    def set_quota(self, entity_type, name, key, value):
+        """A name of None stands for the default entity."""
+        entity = array([text(entity_type) + (struct.pack(">h", -1) if name is None else text(name))])
+        response = self.request(49, 0, array([entity + array([text(key) + struct.pack(">d?", value, False)])]) + b"\0")
+        _entries, error = response.after_throttle_time().take("ih")
+        return error
+
     def config(self, topic, key):
         response = self.request(32, 1, array([bytes([TOPIC_RESOURCE]) + text(topic) + array([text(key)])]) + b"\0")
         _resources, error = response.after_throttle_time().take("ih")

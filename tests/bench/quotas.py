@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Measures how closely a byte rate quota holds, with Klamm's producer and consumer at their default settings.
+
+Each client first uses up its burst, which is ten seconds of its quota. Then its values are counted for --seconds. Fails
+if a rate is more than 10 % off. The machine need not be idle.
+"""
+import argparse
+import contextlib
+import subprocess
+import sys
+import time
+
+from klammtest.broker import KlammBroker
+from klammtest.run import BIN, wait_until
+from klammtest.wire import check
+
+import bench
+from report import table
+
+TOPIC, RECORD_SIZE = "quotas", 1000
+PRODUCER_RATE, CONSUMER_RATE = 5e6, 4e6  # the consumer must not run out of records
+BURST_SECONDS, TOLERANCE = 10, 0.1
+
+
+@contextlib.contextmanager
+def running(broker, tool, *args, output=subprocess.DEVNULL):
+    command = [BIN / "klamm", tool, "--bootstrap-server", broker.bootstrap, "--topic", TOPIC, *args]
+    with subprocess.Popen(command, stdout=output) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def sustained_rate(total_bytes, quota, seconds):
+    wait_until(lambda: total_bytes() > (BURST_SECONDS + 1) * quota, "the burst is used up")
+    before, begin = total_bytes(), time.monotonic()
+    time.sleep(seconds)
+    return (total_bytes() - before) / (time.monotonic() - begin)
+
+
+def measure(broker, wire, seconds):
+    """Yields (key, quota, measured rate)."""
+    check(wire.set_quota("user", None, "producer_byte_rate", PRODUCER_RATE), "AlterClientQuotas")
+    load = ("--num-records", "1000000000", "--throughput", "-1", "--record-size", str(RECORD_SIZE))
+    with running(broker, "producer-perf-test", *load):
+        rate = sustained_rate(lambda: wire.end_offsets(TOPIC, 1) * RECORD_SIZE, PRODUCER_RATE, seconds)
+    yield "producer_byte_rate", PRODUCER_RATE, rate
+
+    check(wire.set_quota("user", None, "consumer_byte_rate", CONSUMER_RATE), "AlterClientQuotas")
+    values = broker.home / "values"
+    with values.open("wb") as output, running(broker, "console-consumer", "--from-beginning", output=output):
+        rate = sustained_rate(lambda: values.stat().st_size, CONSUMER_RATE, seconds)
+    yield "consumer_byte_rate", CONSUMER_RATE, rate
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="./dev bench quotas", description=__doc__)
+    parser.add_argument("--seconds", type=bench.positive(float), default=10, help="measured time (%(default)s)")
+    options = parser.parse_args()
+    bench.end_by_signals()
+    with KlammBroker() as broker:
+        broker.start()
+        with broker.connect() as wire:
+            wire.create_topics([TOPIC])
+            results = list(measure(broker, wire, options.seconds))
+    rows = ([key, f"{quota / 1e6:.2f}", f"{rate / 1e6:.2f}", f"{rate / quota:.3f}"] for key, quota, rate in results)
+    print(table(["key", "quota (MB/s)", "measured (MB/s)", "ratio"], rows))
+    if any(abs(rate / quota - 1) > TOLERANCE for _, quota, rate in results):
+        sys.exit(f"bench: a rate is more than {TOLERANCE:.0%} off its quota")
+
+
+if __name__ == "__main__":
+    main()
