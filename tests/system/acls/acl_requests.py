@@ -248,7 +248,7 @@ class Requests:
         return dict(entries=[dict(entity=[entity], ops=[change])], validateOnly=True)
 
     def DescribeUserScramCredentials(self):
-        return dict(users=[dict(name="carol")] if self.flip() else None)
+        return dict(users=[dict(name="carol")] * self.flip())  # Kafka never responds if it denies a null list
 
     def AlterUserScramCredentials(self):
         return dict(deletions=[dict(name="carol", mechanism=1)])

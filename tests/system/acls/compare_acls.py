@@ -27,7 +27,8 @@ VALUES = """errorCode partitionErrorCode topicConfigErrorCode authorizedOperatio
 SKIPPED = """brokers nodes nodeEndpoints currentLeader currentVoters observers activeProducers""".split()
 # Once these are permitted, the response depends on the nodes or on their mistakes. Only denials are compared.
 COARSE = """Vote BeginQuorumEpoch EndQuorumEpoch FetchSnapshot BrokerRegistration BrokerHeartbeat AlterPartition
-    AllocateProducerIds ControllerRegistration AssignReplicasToDirs AddRaftVoter RemoveRaftVoter UpdateRaftVoter""".split()
+    AllocateProducerIds ControllerRegistration AssignReplicasToDirs
+    AddRaftVoter RemoveRaftVoter UpdateRaftVoter""".split()
 
 
 def facts(value, names, path=()):
@@ -52,9 +53,9 @@ def outcome(cluster, seed, user, source, role, name, version):
     names = {NO_ID: "no id", **{topic_id: f"id of {topic}" for topic, topic_id in cluster.ids.items()}}
     try:
         response = cluster.user(user, role, source).call(name, version, **request)
-    except ProtocolError:
+    except (ProtocolError, TimeoutError) as error:
         cluster.disconnect()
-        return request, {("closed",)}, False
+        return request, {("no response", str(error))}, False
     restore(cluster, name, response)
     if name == "Envelope" and response["responseData"]:
         name, response = "CreateTopics", parse_response("CreateTopics", 7, response["responseData"])
@@ -100,14 +101,13 @@ class Comparison(contextlib.ExitStack):
 
     def run_one(self, seed, acls):
         rng = random.Random(f"client {seed}")
-        role, name, versions = self.apis[seed * 101 % len(self.apis)]  # a prime, so that every API has its turn
+        role, name, versions = self.apis[seed * 1009 % len(self.apis)]  # a prime, so that every API has its turn
         client = rng.choice(["alice"] * 7 + ["bob", "bob", "root"]), rng.choice(SOURCES), role
         version = rng.choice(versions)
         request, ours, is_denied = outcome(self.ours, seed, *client, name, version)
         _, theirs, _ = outcome(self.theirs, seed, *client, name, version)
         if name in ("CreateAcls", "DeleteAcls"):
             for cluster in (self.ours, self.theirs):
-                cluster.user("root").call("ListPartitionReassignments", 0)
                 cluster.await_acls(self.ours.acls("controller"))
         self.counts[name, is_denied] += 1
         if ours == theirs:

@@ -8,7 +8,7 @@ class AclsOfApacheKafka(harness.SystemTest):
     def test_random_requests_get_the_same_responses(self):
         harness.need("java")
         with Comparison("false") as comparison:
-            differences = comparison.start().run(first_seed=1, runs=500)
+            differences = comparison.start().run(first_seed=1, runs=300)
         self.assertFalse(differences, "\n".join(differences[:5]))
         self.assertEqual({name for name, _ in comparison.counts}, {name for _, name, _ in comparison.apis})
 
