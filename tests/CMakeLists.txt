@@ -78,6 +78,7 @@ foreach(layer base compress record protocol security producer consumer admin)
   klamm_unit_tests(${layer} klamm_${layer})
 endforeach()
 klamm_unit_tests(net klamm_net klamm_test_support klamm_test_certificates OpenSSL::SSL)
+target_compile_definitions(unit_net PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 klamm_unit_tests(client klamm_client klamm_test_support)
 target_link_libraries(unit_client PRIVATE klamm_producer klamm_consumer klamm_admin)  # for the settings of each
 if(KLAMM_BUILD_TOOLS)

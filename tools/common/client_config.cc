@@ -4,11 +4,9 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
 #include <stdexcept>
 
 #include "base/properties.h"
-#include "base/text.h"
 #include "client/client.h"
 #include "client/config_table.h"
 #include "common/lists.h"
@@ -38,19 +36,6 @@ bool isIgnored(std::string_view key, ClientKind kind) {
                                             "value.deserializer"};
   return key.empty() || std::find(std::begin(kReplaced), std::end(kReplaced), key) != std::end(kReplaced) ||
          (client::findConfig(key) != nullptr && client::findConfig(key, kind) == nullptr);
-}
-
-/// Sets the type of key and trust stores that are PEM files. Kafka's default type is JKS, which is not
-/// supported.
-void recognisePemStores(PropertyMap& properties) {
-  for (const std::string store : {"ssl.keystore", "ssl.truststore"}) {
-    const auto location = properties.find(store + ".location");
-    if (location == properties.end() || properties.contains(store + ".type")) continue;
-    std::ifstream file(std::string(trimmed(location->second)), std::ios::binary);
-    std::string begin(std::size_t{64} * 1024, '\0');
-    file.read(begin.data(), static_cast<std::streamsize>(begin.size()));
-    if (begin.find("-----BEGIN ") != std::string::npos) properties[store + ".type"] = "PEM";
-  }
 }
 
 void warnDeprecated(const Arguments& arguments, std::string_view old, std::string_view current) {
@@ -98,7 +83,6 @@ Config clientConfig(PropertyMap properties, ClientKind kind) {
   std::erase_if(properties, [kind](const auto& property) { return isIgnored(property.first, kind); });
   for (const std::string_view key : {"bootstrap.servers", "bootstrap.controllers"})
     if (const auto servers = properties.find(key); servers != properties.end()) requireAddress(servers->second);
-  recognisePemStores(properties);
   Config config;
   for (const auto& [key, value] : properties) config.set(key, value);
   return config;

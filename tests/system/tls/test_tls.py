@@ -23,6 +23,7 @@ SOON = 15  # seconds within which a tool must fail, well below its 60 s of retri
 # Per-listener overrides (listener.name.<name>.*) for both brokers. By default a listener has a valid certificate.
 LISTENERS = {
     "OPEN": {},
+    "ROTATED": {},
     "MUTUAL": {"ssl.client.auth": "required"},
     "ASKING": {"ssl.client.auth": "requested"},
     "OLD": {"ssl.enabled.protocols": "TLSv1.2"},
@@ -273,28 +274,6 @@ class KlammBrokerOverTls(TlsTest):
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(advice, done.stderr.decode())
 
-    def test_java_stores_get_advice_on_converting_to_pem(self):
-        for store in ("truststore", "keystore"):
-            done = klamm(
-                "topics",
-                "--bootstrap-server",
-                self.broker.at("OPEN"),
-                "--list",
-                "--command-config",
-                self.secure.client(
-                    **{
-                        f"ssl_{store}_location": "/somewhere/client.jks",
-                        f"ssl_{store}_password": "changeit",
-                        f"ssl_{store}_type": "JKS",
-                    }
-                ),
-                check=False,
-            )
-            self.assertNotEqual(done.returncode, 0)
-            self.assertIn(f"ssl.{store}.type is JKS: only PEM is supported", done.stderr.decode())
-            self.assertIn("openssl pkcs12", done.stderr.decode())
-            self.assertEqual(len(done.stderr.splitlines()), 1)
-
     def test_the_tools_detect_a_pem_store_without_a_configured_type(self):
         klamm(
             "topics",
@@ -407,7 +386,7 @@ class KlammBrokerStart(TlsTest):
 
     def test_invalid_tls_settings_prevent_startup(self):
         self.assertIn("a TLS listener needs a certificate", self.rejected(ssl_keystore_location=None))
-        self.assertIn("only PEM is supported", self.rejected(ssl_keystore_type="PKCS12"))
+        self.assertIn("PEM, PKCS12 and JKS are supported", self.rejected(ssl_keystore_type="PKCS11"))
         self.assertIn("cannot read /nowhere.pem", self.rejected(ssl_keystore_location="/nowhere.pem"))
         self.assertIn("no readable private key", self.rejected(ssl_keystore_location=self.secure.path("ca.pem")))
         self.assertIn("ssl.client.auth", self.rejected(ssl_client_auth="maybe"))

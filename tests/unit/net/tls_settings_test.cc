@@ -98,27 +98,19 @@ TEST(TlsSettings, AcceptsPasswordProtectedKey) {
   EXPECT_HAS(refusal(encrypted), "set ssl.key.password");
 }
 
-TEST(TlsSettings, ExplainsHowToConvertJavaStoresToPem) {
-  for (const char* type : {"JKS", "PKCS12"}) {
-    const std::string trust = refusal(
-        {{"ssl.truststore.location", "/x/trust.jks"}, {"ssl.truststore.type", type}, {"ssl.truststore.password", "p"}});
-    EXPECT_HAS(trust, std::string("ssl.truststore.type is ") + type + ": only PEM is supported");
-    EXPECT_HAS(trust, "keytool -importkeystore -srckeystore /x/trust.jks");
-    EXPECT_HAS(trust, "-nokeys -out store.pem");
-    const std::string key =
-        refusal({{"ssl.keystore.location", "/x/key.p12"}, {"ssl.keystore.type", type}, {"ssl.keystore.password", "p"}});
-    EXPECT_HAS(key, std::string("ssl.keystore.type is ") + type);
-    EXPECT_HAS(key, "-nodes -out store.pem");
-  }
-  EXPECT_HAS(refusal({{"ssl.truststore.certificates", certificates().authority.certificate()}}),
-             "ssl.truststore.type is JKS");
+TEST(TlsSettings, TheBytesDecideTheFormat) {
+  const PemFile trust(certificates().authority.certificate());
+  for (const char* type : {"JKS", "PKCS12"})
+    EXPECT_EQ(refusal({{"ssl.truststore.location", trust.path()}, {"ssl.truststore.type", type}}), "accepted");
+  EXPECT_HAS(refusal({{"ssl.keystore.location", "NONE"}, {"ssl.keystore.type", "PKCS11"}}),
+             "Invalid value PKCS11 for configuration ssl.keystore.type");
 }
 
 TEST(TlsSettings, RejectsInvalidCombinations) {
   const PemFile store(certificates().client.keystore());
   const Keys file{{"ssl.keystore.type", "PEM"}, {"ssl.keystore.location", store.path()}};
   EXPECT_HAS(refusal(with(file, {{"ssl.keystore.password", "p"}})),
-             "ssl.keystore.password is set, but a PEM key store has no password");
+             "ssl.keystore.password is set, but a PEM store has no password");
   EXPECT_HAS(refusal(with(file, ownKey())), "remove one");
   EXPECT_HAS(refusal({{"ssl.keystore.type", "PEM"}, {"ssl.keystore.key", certificates().client.key}}),
              "ssl.keystore.certificate.chain is not");
@@ -132,13 +124,15 @@ TEST(TlsSettings, RejectsInvalidCombinations) {
              "does not match the first certificate");
 }
 
-TEST(TlsSettings, RejectsFilesThatAreNotPem) {
+TEST(TlsSettings, RejectsUnreadableFiles) {
   const Keys pem{{"ssl.truststore.type", "PEM"}};
   EXPECT_HAS(refusal(with(pem, {{"ssl.truststore.location", "/no/such.pem"}})),
              "ssl.truststore.location: cannot read /no/such.pem: No such file");
   EXPECT_HAS(refusal(with(pem, {{"ssl.truststore.location", "/tmp"}})), "/tmp");
   const PemFile binary(std::string("\xfe\xed\xfe\xed\0\0\0\2", 8));
-  EXPECT_HAS(refusal(with(pem, {{"ssl.truststore.location", binary.path()}})), "is not a PEM file");
+  EXPECT_HAS(refusal(with(pem, {{"ssl.truststore.location", binary.path()}})), "is not a complete JKS store");
+  const PemFile text("text");
+  EXPECT_HAS(refusal(with(pem, {{"ssl.truststore.location", text.path()}})), "not in PEM, PKCS12 or JKS format");
   const PemFile keyAlone(certificates().client.key);
   EXPECT_HAS(refusal(with(pem, {{"ssl.truststore.location", keyAlone.path()}})), "found no certificate");
   const std::string cut = certificates().authority.certificate().substr(0, 200) + "\n-----END CERTIFICATE-----\n";

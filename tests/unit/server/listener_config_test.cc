@@ -85,7 +85,7 @@ TEST(ListenerConfig, PerListenerTlsSettingsOverrideTheCommonOnes) {
   EXPECT_EQ((*result)[1].tls->versions(), "TLSv1.3");
   EXPECT_EQ((*result)[2].tls, nullptr);
   auto broken = common;
-  broken.emplace_back("listener.name.inside.ssl.keystore.type", "JKS");
+  broken.emplace_back("listener.name.inside.ssl.keystore.type", "PKCS11");
   EXPECT_EQ(rejection(broken).rfind("listener INSIDE: ", 0), 0U) << rejection(broken);
   EXPECT_NE(rejection({{"listeners", "SSL://:1"}}).find("listener SSL: a TLS listener needs a certificate"),
             std::string::npos);

@@ -2,12 +2,15 @@
 
 #include <fmt/format.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "net/tls/failure.h"
 #include "net/tls/openssl.h"
+#include "net/tls/subject.h"
 
 namespace klamm::net {
 namespace {
@@ -205,6 +208,29 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& se
   if (!context) return fail(code, "OpenSSL cannot be used: " + opensslMessage());
   KLAMM_TRY(Builder(context.get(), settings, role, code).build());
   return std::shared_ptr<const TlsContext>(new TlsContext(context.release(), role, settings));
+}
+
+CertificateNames TlsContext::names() const {
+  const X509* certificate = SSL_CTX_get0_certificate(context_);
+  if (certificate == nullptr) return {};
+  CertificateNames names{subjectOf(X509_get_subject_name(certificate))};
+  const Owner<GENERAL_NAMES, &GENERAL_NAMES_free> alternatives(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; i < sk_GENERAL_NAME_num(alternatives.get()); ++i) {
+    names.alternatives.push_back(
+        textOf([&](BIO* bio) { GENERAL_NAME_print(bio, sk_GENERAL_NAME_value(alternatives.get(), i)); }));
+  }
+  return names;
+}
+
+void TlsContext::replaceWith(std::shared_ptr<const TlsContext> replacement) const {
+  const MutexLock lock(mutex_);
+  replacement_ = std::move(replacement);
+}
+
+std::shared_ptr<const TlsContext> TlsContext::current(const std::shared_ptr<const TlsContext>& context) {
+  const MutexLock lock(context->mutex_);
+  return context->replacement_ ? context->replacement_ : context;
 }
 
 Result<std::shared_ptr<const TlsContext>> makeTlsContext(const TlsLookUp& lookUp, TlsRole role, ErrorCode code) {

@@ -3,7 +3,9 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "base/mutex.h"
 #include "net/tls/settings.h"
 
 extern "C" {
@@ -13,7 +15,13 @@ typedef struct ssl_st SSL;
 
 namespace klamm::net {
 
-/// Wraps an SSL_CTX. Threading: immutable; any thread may create sessions from it.
+/// The names in a certificate. Threading: value type.
+struct CertificateNames {
+  std::string subject = {};
+  std::vector<std::string> alternatives = {};  ///< such as "DNS:localhost" and "IP Address:127.0.0.1"
+};
+
+/// Wraps an SSL_CTX, which never changes. Threading: any thread.
 class TlsContext {
  public:
   /// Parses certificates and key. Fails with `code` and one sentence that names the key or file.
@@ -30,6 +38,13 @@ class TlsContext {
   /// Returns the enabled versions for error messages, such as "TLSv1.2, TLSv1.3".
   [[nodiscard]] const std::string& versions() const noexcept { return versions_; }
   [[nodiscard]] SSL_CTX* get() const noexcept { return context_; }
+  /// Returns the names in our certificate, which are empty without one.
+  [[nodiscard]] CertificateNames names() const;
+
+  /// Makes the sessions that are created from this context use `replacement` from now on. Open sessions are unaffected.
+  void replaceWith(std::shared_ptr<const TlsContext> replacement) const;
+  /// Returns the latest replacement of `context`, or `context` itself.
+  [[nodiscard]] static std::shared_ptr<const TlsContext> current(const std::shared_ptr<const TlsContext>& context);
 
  private:
   TlsContext(SSL_CTX* context, TlsRole role, const TlsSettings& settings);
@@ -39,6 +54,8 @@ class TlsContext {
   bool checkHost_;
   bool hasCertificate_;
   std::string versions_;
+  mutable Mutex mutex_;
+  mutable std::shared_ptr<const TlsContext> replacement_ KLAMM_GUARDED_BY(mutex_);
 };
 
 /// Reads the ssl.* keys and creates a context from them.

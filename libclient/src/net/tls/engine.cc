@@ -45,6 +45,7 @@ TlsEngine::~TlsEngine() = default;
 Result<std::unique_ptr<TlsEngine>> TlsEngine::make(std::shared_ptr<const TlsContext> context, const std::string& host,
                                                    std::string peer) {
   ERR_clear_error();
+  context = TlsContext::current(context);
   auto session = std::make_unique<Session>();
   session->ssl.reset(SSL_new(context->get()));
   BioOwner in(BIO_new(BIO_s_mem()));
@@ -76,6 +77,18 @@ Result<std::unique_ptr<TlsEngine>> TlsEngine::make(std::shared_ptr<const TlsCont
       return fail(ErrorCode::TlsFailed, fmt::format("{}: the host name cannot be compared with a certificate", peer));
   }
   return std::unique_ptr<TlsEngine>(new TlsEngine(std::move(context), std::move(session), std::move(peer)));
+}
+
+Status TlsEngine::tryHandshake(std::shared_ptr<const TlsContext> client, std::shared_ptr<const TlsContext> server) {
+  KLAMM_TRY_ASSIGN(auto sender, make(std::move(client), "localhost", "TLS handshake"));
+  KLAMM_TRY_ASSIGN(auto receiver, make(std::move(server), {}, "TLS handshake"));
+  SSL_set1_host(sender->session_->ssl.get(), nullptr);
+  KLAMM_TRY(sender->handshake());
+  for (; !sender->toSend().empty(); std::swap(sender, receiver)) {
+    KLAMM_TRY(receiver->received(sender->toSend()));
+    sender->sent(sender->toSend().size());
+  }
+  return {};
 }
 
 Status TlsEngine::received(BytesView bytes) {

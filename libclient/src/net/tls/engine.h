@@ -36,6 +36,9 @@ class TlsEngine {
   /// sent as SNI. `peer` identifies the other side in errors.
   [[nodiscard]] static Result<std::unique_ptr<TlsEngine>> make(std::shared_ptr<const TlsContext> context,
                                                                const std::string& host, std::string peer);
+  /// Runs a handshake between two contexts in memory, without checking the host name.
+  [[nodiscard]] static Status tryHandshake(std::shared_ptr<const TlsContext> client,
+                                           std::shared_ptr<const TlsContext> server);
   ~TlsEngine();
   TlsEngine(const TlsEngine&) = delete;
   TlsEngine& operator=(const TlsEngine&) = delete;

@@ -35,11 +35,8 @@ int noteRefused(int accepted, X509_STORE_CTX* store) {
 }
 
 [[nodiscard]] std::string timeText(const ASN1_TIME* time) {
-  const BioOwner bio(BIO_new(BIO_s_mem()));
-  if (!bio || ASN1_TIME_print(bio.get(), time) != 1) return "an unreadable date";
-  char* data = nullptr;
-  const long length = BIO_get_mem_data(bio.get(), &data);
-  return std::string(data, static_cast<std::size_t>(length));
+  if (ASN1_TIME_check(time) != 1) return "an unreadable date";
+  return textOf([time](BIO* bio) { ASN1_TIME_print(bio, time); });
 }
 
 /// Formats an IP address of 4 or 16 bytes.

@@ -8,6 +8,8 @@
 #include <openssl/x509.h>
 
 #include <memory>
+#include <new>
+#include <string>
 
 namespace klamm::net {
 
@@ -19,10 +21,24 @@ struct OpenSslFree {
   }
 };
 
-using BioOwner = std::unique_ptr<BIO, OpenSslFree<&BIO_free>>;
-using CertificateOwner = std::unique_ptr<X509, OpenSslFree<&X509_free>>;
-using KeyOwner = std::unique_ptr<EVP_PKEY, OpenSslFree<&EVP_PKEY_free>>;
-using SslOwner = std::unique_ptr<SSL, OpenSslFree<&SSL_free>>;
-using ContextOwner = std::unique_ptr<SSL_CTX, OpenSslFree<&SSL_CTX_free>>;
+template <class T, auto Free>
+using Owner = std::unique_ptr<T, OpenSslFree<Free>>;
+
+using BioOwner = Owner<BIO, &BIO_free>;
+using CertificateOwner = Owner<X509, &X509_free>;
+using KeyOwner = Owner<EVP_PKEY, &EVP_PKEY_free>;
+using SslOwner = Owner<SSL, &SSL_free>;
+using ContextOwner = Owner<SSL_CTX, &SSL_CTX_free>;
+
+/// Returns what `print` writes to the BIO that it gets.
+template <class Print>
+[[nodiscard]] std::string textOf(Print print) {
+  const BioOwner bio(BIO_new(BIO_s_mem()));
+  if (!bio) throw std::bad_alloc();
+  print(bio.get());
+  char* text = nullptr;
+  const long size = BIO_get_mem_data(bio.get(), &text);
+  return {text, static_cast<std::size_t>(size)};
+}
 
 }  // namespace klamm::net

@@ -8,11 +8,12 @@
 #include <fstream>
 
 #include "base/text.h"
+#include "net/tls/java_store.h"
 
 namespace klamm::net {
 namespace {
 
-/// A larger file cannot be a real PEM file.
+/// A larger file cannot be a real store.
 constexpr std::size_t kMaxFile = 16 * 1024 * 1024;
 
 [[nodiscard]] std::string upper(std::string text) {
@@ -114,18 +115,11 @@ class Reader {
     return {};
   }
 
-  /// Java's default is JKS, so a PEM store must set its type explicitly.
-  [[nodiscard]] Status needPem(std::string_view store, std::string_view used) const {
-    const std::string key = fmt::format("ssl.{}.type", store);
+  /// The bytes decide among the three formats. Other types, such as PKCS11, mean that the store is not in the file.
+  [[nodiscard]] Status checkType(std::string_view key) const {
     const std::string type = upper(text(key));
-    if (type == "PEM") return {};
-    const std::string from =
-        has(fmt::format("ssl.{}.location", store)) ? text(fmt::format("ssl.{}.location", store)) : "STORE";
-    return refuse(
-        "{} is set and {} is {}: only PEM is supported. Convert a Java store with 'keytool -importkeystore "
-        "-srckeystore {} -destkeystore store.p12 -deststoretype PKCS12' (not needed for PKCS12) and 'openssl pkcs12 "
-        "-in store.p12 {} -out store.pem', then set {}=PEM and ssl.{}.location to that file",
-        used, key, type, from, store == "truststore" ? "-nokeys" : "-nodes", key, store);
+    if (type.empty() || type == "PEM" || type == "PKCS12" || type == "JKS") return {};
+    return refuse("Invalid value {} for configuration {}: PEM, PKCS12 and JKS are supported", text(key), key);
   }
 
   [[nodiscard]] Result<std::string> contents(std::string_view key) const {
@@ -136,12 +130,30 @@ class Reader {
     char part[16 * 1024];
     while (file.read(part, sizeof(part)) || file.gcount() > 0) {
       all.append(part, static_cast<std::size_t>(file.gcount()));
-      if (all.size() > kMaxFile) return refuse("{}: {} is too large for a PEM file", key, path);
+      if (all.size() > kMaxFile) return refuse("{}: {} is too large for a store", key, path);
     }
     if (file.bad()) return refuse("{}: cannot read {}", key, path);  // a directory can be opened but not read
-    if (all.find("-----BEGIN ") == std::string::npos)
-      return refuse("{}: {} is not a PEM file (it has no -----BEGIN line)", key, path);
-    return withLines(all);
+    return all;
+  }
+
+  [[nodiscard]] Status checkNoPassword(std::string_view key) const {
+    if (!has(key)) return {};
+    return refuse("{} is set, but a PEM store has no password: {}", key,
+                  key == "ssl.keystore.password" ? "use ssl.key.password for an encrypted key" : "remove the setting");
+  }
+
+  [[nodiscard]] Result<StoreContents> readStore(std::string_view locationKey, std::string_view passwordKey) const {
+    KLAMM_TRY_ASSIGN(const std::string bytes, contents(locationKey));
+    if (!isJavaStore(bytes) && bytes.find("-----BEGIN ") != std::string::npos) {
+      KLAMM_TRY(checkNoPassword(passwordKey));
+      const std::string pem = withLines(bytes);
+      return StoreContents{pem, pem, pem};
+    }
+    auto store = readJavaStore(bytes, {.needsKey = locationKey == "ssl.keystore.location",
+                                       .password = text(passwordKey),
+                                       .keyPassword = text("ssl.key.password")});
+    if (!store) return refuse("{}={}: {}", locationKey, text(locationKey), store.error().context());
+    return store;
   }
 
   [[nodiscard]] Status readTrustStore(TlsSettings& settings) const {
@@ -152,17 +164,17 @@ class Reader {
         return refuse("ssl.truststore.password is set without a trust store: set ssl.truststore.location");
       return {};
     }
-    KLAMM_TRY(needPem("truststore", inlined ? "ssl.truststore.certificates" : "ssl.truststore.location"));
+    KLAMM_TRY(checkType("ssl.truststore.type"));
     if (inlined && file)
       return refuse("ssl.truststore.location and ssl.truststore.certificates are both set: remove one");
-    if (has("ssl.truststore.password"))
-      return refuse("ssl.truststore.password is set, but a PEM trust store has no password: remove the setting");
     if (inlined) {
+      KLAMM_TRY(checkNoPassword("ssl.truststore.password"));
       settings.trusted = withLines(text("ssl.truststore.certificates"));
       settings.trustedFrom = "ssl.truststore.certificates";
       return {};
     }
-    KLAMM_TRY_ASSIGN(settings.trusted, contents("ssl.truststore.location"));
+    KLAMM_TRY_ASSIGN(StoreContents store, readStore("ssl.truststore.location", "ssl.truststore.password"));
+    settings.trusted = std::move(store.trusted);
     settings.trustedFrom = fmt::format("ssl.truststore.location={}", text("ssl.truststore.location"));
     return {};
   }
@@ -176,28 +188,23 @@ class Reader {
         return refuse("ssl.keystore.password is set without a key store: set ssl.keystore.location");
       return {};
     }
-    KLAMM_TRY(needPem("keystore", file  ? "ssl.keystore.location"
-                                  : key ? "ssl.keystore.key"
-                                        : "ssl.keystore.certificate.chain"));
+    KLAMM_TRY(checkType("ssl.keystore.type"));
     if (file && (key || chain))
       return refuse(
           "ssl.keystore.location is set together with ssl.keystore.key or ssl.keystore.certificate.chain: remove one");
     if (key != chain)
       return refuse("ssl.keystore.{} is set and ssl.keystore.{} is not: set both", key ? "key" : "certificate.chain",
                     key ? "certificate.chain" : "key");
-    if (has("ssl.keystore.password")) {
-      return refuse(
-          "ssl.keystore.password is set, but a PEM key store has no password: use ssl.key.password for an encrypted "
-          "key");
-    }
     if (key) {
+      KLAMM_TRY(checkNoPassword("ssl.keystore.password"));
       settings.privateKey = withLines(text("ssl.keystore.key"));
       settings.certificateChain = withLines(text("ssl.keystore.certificate.chain"));
       settings.keyFrom = "ssl.keystore.key";
       return {};
     }
-    KLAMM_TRY_ASSIGN(settings.privateKey, contents("ssl.keystore.location"));
-    settings.certificateChain = settings.privateKey;
+    KLAMM_TRY_ASSIGN(StoreContents store, readStore("ssl.keystore.location", "ssl.keystore.password"));
+    settings.privateKey = std::move(store.privateKey);
+    settings.certificateChain = std::move(store.certificateChain);
     settings.keyFrom = fmt::format("ssl.keystore.location={}", text("ssl.keystore.location"));
     return {};
   }
@@ -217,8 +224,7 @@ class Reader {
 
   [[nodiscard]] Result<TlsSettings> readServer(TlsSettings settings) const {
     settings.checkHost = false;
-    if (!settings.privateKey)
-      return refuse("a TLS listener needs a certificate: set ssl.keystore.type=PEM and ssl.keystore.location");
+    if (!settings.privateKey) return refuse("a TLS listener needs a certificate: set ssl.keystore.location");
     const std::string auth = text("ssl.client.auth");
     if (auth == "required")
       settings.clientAuth = TlsSettings::ClientAuth::Required;

@@ -34,8 +34,8 @@ struct TlsSettings {
 /// Looks up an unprefixed key such as "ssl.protocol". Returns its value, Kafka's default, or nullopt.
 using TlsLookUp = std::function<std::optional<std::string>(std::string_view key)>;
 
-/// Reads the ssl.* keys and the files they name. Fails with `code` and a message that says what to fix. JKS and PKCS12
-/// stores are not supported; the message explains how to convert them.
+/// Reads the ssl.* keys and the files they name. Fails with `code` and a message that says what to fix. A file's
+/// bytes decide whether it is read as PEM, PKCS12 or JKS.
 [[nodiscard]] Result<TlsSettings> tlsSettings(const TlsLookUp& lookUp, TlsRole role, ErrorCode code);
 
 }  // namespace klamm::net
