@@ -11,7 +11,7 @@ klamm_layer(klamm_controller ${src}/controller DEPENDS klamm_raft klamm_image kl
 klamm_layer(klamm_replica ${src}/replica DEPENDS klamm_config klamm_log klamm_image klamm_client klamm_work)
 klamm_layer(klamm_coordinator ${src}/coordinator DEPENDS klamm_config klamm_log klamm_image klamm_replica)
 klamm_layer(klamm_authentication ${src}/authentication INCLUDES ${src} DEPENDS klamm_security klamm_protocol klamm_config klamm_work
-            PRIVATE nlohmann_json::nlohmann_json)
+            PRIVATE nlohmann_json::nlohmann_json PkgConfig::RE2)
 klamm_optimize_less(klamm_authentication)
 klamm_layer(klamm_server ${src}/server INCLUDES ${src} DEPENDS klamm_authentication klamm_net klamm_protocol klamm_config klamm_image klamm_controller)
 klamm_layer(klamm_handlers ${src}/handlers DEPENDS klamm_server klamm_replica klamm_coordinator klamm_controller PRIVATE PkgConfig::RE2)

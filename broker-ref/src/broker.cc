@@ -12,6 +12,7 @@
 #include "handlers/handler.h"
 #include "net/address.h"
 #include "node/node.h"
+#include "server/certificate_reloader.h"
 #include "server/line_limiter.h"
 #include "server/server.h"
 #include "work/executor.h"
@@ -121,6 +122,7 @@ struct Broker::Parts {
   std::unique_ptr<Executor> quorumWorker;
   std::vector<std::unique_ptr<Executor>> cleaners;
   Log log;
+  server::CertificateReloader certificates{options.config, log};
   std::unique_ptr<Node> node;
   std::unique_ptr<server::RequestHook> hook = faults::makeRequestFaults(*loop, options.faults);
   BrokerContext* context = nullptr;
@@ -154,6 +156,7 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
                               const std::string& user) { return node->scramCredential(hash, user); },
          .clock = &loop->clock(),
          .log = log}));
+  for (const server::ListenerConfig& listener : listeners) certificates.add(listener.name, listener.tls);
   how.listeners = std::move(listeners);
   if (options.logRequests) how.requests = options.log;
   how.hook = hook.get();
@@ -249,6 +252,8 @@ Status Broker::run(const std::string& voters) {
   // A controller only watches the brokers' ports, which also works without TLS and without a login.
   if (!brokerTls && parts.server) return klamm::fail(brokerTls.error());
   if (!brokerSasl && parts.server) return klamm::fail(brokerSasl.error());
+  if (tls) parts.certificates.add(config::controllerListenerNamesOf(options_.config).front(), tls);
+  parts.certificates.add(listener, brokerTls.value_or(nullptr));
   KLAMM_TRY_ASSIGN(parts.node, Node::start({.config = options_.config,
                                             .disk = *parts.disk,
                                             .worker = *parts.worker,
@@ -269,6 +274,7 @@ Status Broker::run(const std::string& voters) {
                                             .brokerTls = brokerTls.value_or(nullptr),
                                             .sasl = std::move(sasl),
                                             .brokerSasl = brokerSasl.value_or(nullptr),
+                                            .certificates = &parts.certificates,
                                             .clusterId = options_.clusterId,
                                             .aclsLoaded = [this] { acceptOnControllerListeners(); },
                                             .caughtUp = [this] { acceptOn(*parts_->server); },

@@ -2,7 +2,8 @@
 """Checks the `acts` column of the broker's config.def against the code. The broker's warnings depend on that column.
 
 A key has an effect if the code names it, or if it is the synonym of a topic key that has one. A dynamic value has an
-effect only through such a synonym, or if the code looks up the key's row to read it from the metadata.
+effect only through such a synonym, if the code looks up the key's row to read it from the metadata, or if it belongs to
+a key store.
 """
 import pathlib
 import re
@@ -22,8 +23,6 @@ READ_INDIRECTLY = {
     "log.retention.minutes",
     "log.roll.hours",
     "log.roll.jitter.hours",
-    "ssl.keystore.type",
-    "ssl.truststore.type",
 }
 NAMED_WITHOUT_EFFECT = {
     "config.providers",  # only makes the broker reject placeholders
@@ -40,6 +39,7 @@ def main():
     read = (set(re.findall(r'"([a-z][\w.]+)"', code)) | READ_INDIRECTLY) - NAMED_WITHOUT_EFFECT
     dynamic = {synonym for kind, name, _, synonym in rows if kind == "TOPIC" and name in read}
     dynamic |= set(re.findall(r'(?:findBrokerRow|brokerNumber|brokerReal)\("([^"]+)"\)', code))
+    dynamic |= set(re.findall(r'"(ssl\.[\w.]+)"', (SOURCES / "config" / "store_keys.h").read_text()))
     problems = []
     for kind, name, acts, update in rows:
         expected = ["NotYet", "NotNeeded", "Rejected"]

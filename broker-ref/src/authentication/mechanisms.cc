@@ -5,7 +5,9 @@
 #include <algorithm>
 
 #include "authentication/oauth.h"
+#include "authentication/principal_builder.h"
 #include "base/text.h"
+#include "security/kerberos.h"
 #include "security/plain.h"
 #include "security/sasl_settings.h"
 
@@ -40,16 +42,24 @@ MadeMechanism makeScram(const MechanismInputs& inputs) {
       hash, [hash, users = inputs.scramUsers](const std::string& user) { return users(hash, user); });
 }
 
+MadeMechanism makeKerberos(const MechanismInputs& inputs) {
+  KLAMM_TRY(refuseCustomHandler(inputs, "org.apache.kafka.common.security.authenticator.SaslServerCallbackHandler"));
+  KLAMM_TRY_ASSIGN(const security::JaasConfig jaas, security::jaasOf(inputs.lookUp));
+  const std::string rules = inputs.lookUp("sasl.kerberos.principal.to.local.rules").value_or("");
+  KLAMM_TRY_ASSIGN(PrincipalBuilder builder, PrincipalBuilder::forKerberos(rules));
+  return security::kerberosServer(jaas, std::bind_front(&PrincipalBuilder::nameOfPrincipal, std::move(builder)),
+                                  inputs.log);
+}
+
 struct MechanismRow {
   std::string_view name;
   MadeMechanism (*make)(const MechanismInputs& inputs);
 };
 
 constexpr MechanismRow kMechanisms[] = {
-    {"PLAIN", makePlain},
-    {"SCRAM-SHA-256", makeScram},
-    {"SCRAM-SHA-512", makeScram},
-    {"OAUTHBEARER", makeOAuthBearer},
+    {"PLAIN", makePlain},         {"SCRAM-SHA-256", makeScram},
+    {"SCRAM-SHA-512", makeScram}, {"OAUTHBEARER", makeOAuthBearer},
+    {"GSSAPI", makeKerberos},
 };
 
 }  // namespace

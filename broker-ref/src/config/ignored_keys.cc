@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "config/authorizer_config.h"
 #include "config/node_config.h"
+#include "config/store_keys.h"
 #include "config/throttle_rates.h"
 
 namespace klamm::broker::config {
@@ -41,6 +42,7 @@ using Protocols = std::map<std::string, std::string>;
     const auto& [name, protocol] = listener;
     if (!scoped.listener.empty() && scoped.listener != name) return false;
     if (scoped.listener.empty() && scoped.key == "ssl.client.auth") return protocol == "SSL";
+    if (scoped.key == "ssl.principal.mapping.rules") return protocol == "SSL";
     return isSasl ? protocol.starts_with("SASL") : protocol.ends_with("SSL");
   });
 }
@@ -135,6 +137,7 @@ bool isUnsupportedProtection(std::string_view key) {
 }
 
 bool isSecurityKey(std::string_view key) {
+  if (isReloadableKey(key)) return false;
   key = scopeOf(key).key;
   return isUnsupportedProtection(key) || key.starts_with("ssl.") || isSaslKey(key) ||
          key.find(".sasl.") != std::string_view::npos || key == "listeners" || key == "listener.security.protocol.map";
@@ -146,6 +149,7 @@ bool isIgnoredTopicKey(std::string_view key) {
 }
 
 bool isIgnoredDynamicKey(std::string_view key) {
+  if (isStoreKey(key)) return !isReloadableKey(key);
   const ConfigRow* row = findBrokerRow(key);
   if (row == nullptr) row = findThrottleRate(key);
   return row == nullptr || (row->acts != Acts::Yes && row->acts != Acts::NotNeeded);

@@ -20,7 +20,7 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
 /// Returns true if checkSecurity() rejects values of this broker key, with or without a listener prefix.
 [[nodiscard]] bool isUnsupportedProtection(std::string_view key);
 /// Returns true if a broker key, with or without a listener prefix, controls authentication, authorization or
-/// encryption. The broker reads such keys only at startup.
+/// encryption, and the broker reads it only at startup. That excludes a listener's stores.
 [[nodiscard]] bool isSecurityKey(std::string_view key);
 /// Return true if the user should be told that a topic key, or a broker key in the metadata, has no effect.
 [[nodiscard]] bool isIgnoredTopicKey(std::string_view key);

@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "config/ignored_keys.h"
+#include "config/store_keys.h"
 #include "config/throttle_rates.h"
 #include "controller/client_quotas_control.h"
 #include "controller/effective_config.h"
@@ -33,13 +34,20 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
 
 [[nodiscard]] Status checkBrokerConfig(const image::ConfigResource& resource, std::string_view name,
                                        std::string_view value) {
+  const bool isReloadable = config::isReloadableKey(name);
+  if (config::isStoreKey(name) && !isReloadable) {
+    return fail(ErrorCode::InvalidRequest,
+                fmt::format("These security configs can be dynamically updated only per-listener using the listener "
+                            "prefix: [{}]",
+                            name));
+  }
   if (config::isSecurityKey(name)) {
     return fail(ErrorCode::InvalidRequest,
                 fmt::format("Cannot update these configs dynamically: [{}]. This broker reads security settings only "
                             "from its properties file.",
                             shortened(name)));
   }
-  const config::ConfigRow* row = config::findBrokerRow(name);
+  const config::ConfigRow* row = config::findBrokerRow(isReloadable ? config::scopeOf(name).key : name);
   if (row == nullptr) row = config::findThrottleRate(name);
   if (row == nullptr) return {};  // Kafka accepts unknown keys here; they may belong to a plugin
   if (row->update == config::Update::ReadOnly) {
@@ -92,7 +100,8 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
 
 /// Adds the records that turn `before` into `after`.
 [[nodiscard]] Status addDifference(const image::ConfigResource& resource, const image::ConfigMap& before,
-                                   const image::ConfigMap& after, RecordList& records) {
+                                   const image::ConfigMap& after, const std::set<std::string_view>& requested,
+                                   RecordList& records) {
   const auto put = [&](const std::string& name, std::optional<std::string> value) {
     protocol::ConfigRecord record;
     record.resourceType = static_cast<std::int8_t>(resource.type);
@@ -103,7 +112,9 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
   };
   for (const auto& [name, value] : after) {
     const auto old = before.find(name);
-    if (old == before.end() || old->second != value) KLAMM_TRY(put(name, value));
+    // The record for an unchanged path makes the broker read the file again (KAFKA-14136).
+    if (old == before.end() || old->second != value || (requested.contains(name) && config::isReloadableKey(name)))
+      KLAMM_TRY(put(name, value));
   }
   for (const auto& [name, value] : before) {
     if (!after.contains(name)) KLAMM_TRY(put(name, std::nullopt));
@@ -229,7 +240,9 @@ template <class Resource>
   KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(context, resource, requested));
   KLAMM_TRY(checkAll(resource, before, after));
   KLAMM_TRY(keepElrValid(context, resource, after, records));
-  KLAMM_TRY(addDifference(resource, before, after, records));
+  std::set<std::string_view> names;
+  for (const auto& config : requested.configs) names.insert(config.name);
+  KLAMM_TRY(addDifference(resource, before, after, names, records));
   if (!validateOnly) warnAboutIgnoredConfigs(context.log, resource, before, after);
   return {};
 }
@@ -315,7 +328,7 @@ void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, c
     log.warn(
         "{0} in the properties file has no effect, because the cluster's metadata sets {0}={1}. Change it there, "
         "with kafka-configs --entity-type brokers --alter",
-        key, shortened(value));
+        key, config::isStoreKey(key) && !key.ends_with(".location") ? "[hidden]" : shortened(value));
   }
 }
 

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/store_keys.h"
 #include "config/throttle_rates.h"
 #include "controller/effective_config.h"
 #include "handlers/authorization.h"
@@ -54,6 +55,7 @@ struct DescribeConfigs {
     for (const config::ConfigRow* row :
          {config::findTopicRow(key), config::findBrokerRow(key), config::findThrottleRate(key)})
       if (row != nullptr) keys.insert(row->name);
+    if (config::isReloadableKey(key)) keys.insert(key);
   }
 
   /// A null `wanted` selects all keys.
@@ -70,7 +72,7 @@ struct DescribeConfigs {
     }
     const bool isTopic = requested.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Topic);
     for (const controller::EffectiveConfig& config : *configs) {
-      if (wanted == nullptr || wanted->contains(config.row->name))
+      if (wanted == nullptr || wanted->contains(nameOf(config, !isTopic)))
         described.configs.push_back(show(request, config, !isTopic));
     }
     return described;
@@ -125,13 +127,23 @@ struct DescribeConfigs {
     for (const config::ConfigRow& row : config::brokerRows()) add(row);
     for (const config::ConfigRow& row : config::kThrottleRates)
       if (view.brokerConfig(row).value()) add(row);
+    for (const auto& [key, value] : context.broker.image->configs({image::ConfigResourceType::Broker, name})) {
+      if (!config::isReloadableKey(key)) continue;
+      configs.push_back(
+          {config::findBrokerRow(config::scopeOf(key).key), {{key, value, controller::ConfigSource::DynamicBroker}}});
+    }
     return configs;
+  }
+
+  /// A broker's key may have a listener's prefix.
+  static std::string_view nameOf(const controller::EffectiveConfig& config, bool forBroker) {
+    return forBroker ? std::string_view(config.synonyms.front().name) : config.row->name;
   }
 
   static Response::DescribeConfigsResourceResult show(const Request& request, const controller::EffectiveConfig& config,
                                                       bool forBroker) {
     Response::DescribeConfigsResourceResult shown;
-    shown.name = config.row->name;
+    shown.name = nameOf(config, forBroker);
     shown.isSensitive = config.isSensitive();
     if (!shown.isSensitive) shown.value = config.value();
     shown.readOnly = forBroker && config.row->update == config::Update::ReadOnly;

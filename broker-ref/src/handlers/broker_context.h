@@ -35,6 +35,7 @@ class TransactionCoordinator;
 }  // namespace coordinator
 namespace server {
 class Authorizer;
+class CertificateReloader;
 struct RequestContext;
 }  // namespace server
 namespace raft {
@@ -104,6 +105,8 @@ struct BrokerContext {
   FailoverWait* failovers = nullptr;
   /// Never null.
   server::ClientQuotaManager* quotas = nullptr;
+  /// Null on controller listeners, and in nodes without sockets.
+  const server::CertificateReloader* certificates = nullptr;
 
   /// Returns a broker's advertised address for this listener, or nullopt.
   [[nodiscard]] std::optional<net::Endpoint> addressOf(std::int32_t broker, std::string_view listener) const;

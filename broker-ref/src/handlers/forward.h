@@ -7,6 +7,7 @@
 
 #include "controller/control.h"
 #include "handlers/cluster_view.h"
+#include "handlers/store_change.h"
 #include "work/shortened.h"
 
 namespace klamm::broker::handlers {
@@ -42,9 +43,10 @@ struct ConfigAlteration {
   /// A broker accepts changes to its own settings, but not to another broker's.
   static void forward(Context& context, Request request, Reply<Response> reply) {
     const std::string self = std::to_string(context.broker.nodeId);
+    const Error storeError = checkStoreChange(context, request);
     auto done = rejectWhere(request, std::move(reply), [&](std::int8_t type, const std::string& name) {
-      if (image::ConfigResourceType{type} != image::ConfigResourceType::Broker || name.empty() || name == self)
-        return Error();
+      if (image::ConfigResourceType{type} != image::ConfigResourceType::Broker || name.empty()) return Error();
+      if (name == self) return storeError;
       return Error(ErrorCode::InvalidRequest,
                    "Unexpected broker id, expected " + self + ", but received " + shortened(name));
     });

@@ -8,6 +8,7 @@
 #include "controller/scram_control.h"
 #include "node/node_parts.h"
 #include "raft/scram_record.h"
+#include "server/certificate_reloader.h"
 
 namespace klamm::broker {
 namespace {
@@ -37,6 +38,8 @@ Result<bool> open(NodeParts& parts) {
 Status startAlone(NodeParts& parts) {
   KLAMM_TRY(parts.controller->start(parts.registration()));
   KLAMM_TRY(controller::checkStoredSecurity(*parts.controller->image(), parts.options.config, parts.nodeId));
+  if (parts.options.certificates != nullptr)
+    parts.options.certificates->apply(*parts.controller->image(), parts.nodeId);
   parts.wire();
   parts.logs->forgetLostPartitions();  // as in Apache Kafka, they start empty; no other replica can be harmed
   parts.context->brokerEpoch = parts.controller->brokerEpoch();

@@ -66,6 +66,7 @@ class Node {
     std::shared_ptr<const net::TlsContext> brokerTls = {};
     std::shared_ptr<const security::SaslSettings> sasl = {};  ///< for logins to controllers, if they need one
     std::shared_ptr<const security::SaslSettings> brokerSasl = {};
+    server::CertificateReloader* certificates = nullptr;  ///< knows the node's TLS contexts; optional
     /// Used to format empty directories. If it is empty, only a standalone node formats them, with a new id.
     std::string clusterId = {};
     /// Called once if there is an authorizer, when it has the cluster's ACLs. That may be before start() returns.

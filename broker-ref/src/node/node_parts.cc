@@ -12,6 +12,7 @@
 #include "coordinator/replica_partition_writer.h"
 #include "image/features.h"
 #include "node/log_directories.h"
+#include "server/certificate_reloader.h"
 
 namespace klamm::broker {
 namespace {
@@ -188,6 +189,7 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
   controllerContext->image = image;
   updateAuthorizer();
   quotas.update(image->clientQuotas());
+  if (options.certificates != nullptr) options.certificates->apply(*image, nodeId);
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
   if (brokerPeers)
@@ -261,6 +263,7 @@ void NodeParts::wire() {
                                   options.log, controller->image(), *changes, topicCreator, *logs, *replicas, *groups,
                                   transactions->coordinator(), transactions->gate(), *fetches, slices, compute, *raft});
   contextPointer = context.get();
+  context->certificates = options.certificates;
   controllerContext.reset(new BrokerContext{nodeId, identity.clusterId, options.config, options.loop,
                                             options.loop.clock(), options.log, context->image, *controller,
                                             topicCreator, *logs, *replicas, *groups, transactions->coordinator(),

@@ -137,6 +137,7 @@ ClientConnection::ClientConnection(Server& server, const ListenerConfig& listene
       ip_(connection->remote().host),
       protocol_(listener.protocol),
       opened_(server.transport_.loop().now()),
+      principals_(listener.principals),
       throttle_(server.transport_.loop(), [this] { endThrottle(); }) {
   if (authenticates(protocol_)) sasl_.emplace(listener.mechanisms);
 }
@@ -202,6 +203,11 @@ void ClientConnection::serveFrame(net::Connection& connection, const Buffer& fra
     const auto first = protocol::parseRequest(frame);
     if (!first || !server_->admitPeer(*this, first->header.clientId.value_or(""))) return refuse();
     awaitsBroker_ = false;
+  }
+  if (!sasl_ && !certificateUser_ && !connection.peerSubject().empty()) {
+    auto user = principals_.nameOfSubject(connection.peerSubject());
+    if (!user) return connection.close(user.error());
+    certificateUser_ = *std::move(user);
   }
   if (stage_ == Stage::Negotiating) enter(connection, sasl_ ? Stage::Authenticating : Stage::Ready);
   if (sasl_ && authenticate(connection, frame)) return;
@@ -285,10 +291,7 @@ RequestContext ClientConnection::contextOf(const net::Connection& connection,
                                            const protocol::RequestFrame& request) const {
   RequestContext context;
   context.listener = listener_;
-  if (sasl_)
-    context.principal.name = sasl_->user().value_or(context.principal.name);
-  else if (!connection.peerSubject().empty())
-    context.principal.name = connection.peerSubject();
+  if (const auto& user = sasl_ ? sasl_->user() : certificateUser_) context.principal.name = *user;
   context.remote = connection.remote();
   context.local = connection.local();
   context.clientId = request.header.clientId.value_or("");

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "authentication/principal_builder.h"
 #include "authentication/sasl_server_authenticator.h"
 #include "net/transport.h"
 #include "protocol/frame.h"
@@ -95,6 +96,8 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   TimePoint opened_;
   TimePoint stageBegan_ = opened_;
   std::optional<authentication::SaslServerAuthenticator> sasl_;
+  const authentication::PrincipalBuilder& principals_;  ///< the server's
+  std::optional<std::string> certificateUser_;
   std::string excess_;  ///< the limit that this connection exceeds, if any
   bool awaitsBroker_ = false;
   TimePoint throttledUntil_ = TimePoint::min();

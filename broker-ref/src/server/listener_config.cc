@@ -43,20 +43,6 @@ namespace {
   return mechanismError(listener, fmt::format("{} ({})", mechanism, key.row().name), made.error());
 }
 
-[[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsOf(const config::BrokerConfig& config,
-                                                                   const std::string& listener, net::TlsRole role) {
-  const bool usesSasl = protocolOrNone(config, listener).starts_with("SASL");
-  const auto value = [&](std::string_view key) -> std::optional<std::string> {
-    // KIP-684: a SASL listener asks for certificates only if its own key says so.
-    if (usesSasl && key == "ssl.client.auth")
-      return std::string(config.listenerOverride(listener, key).value_or("none"));
-    return config.forListener(listener, {}, key);
-  };
-  auto made = net::makeTlsContext(value, role, ErrorCode::InvalidConfig);
-  if (!made) return fail(ErrorCode::InvalidConfig, fmt::format("listener {}: {}", listener, made.error().context()));
-  return made;
-}
-
 [[nodiscard]] Result<std::vector<ListenerConfig>> prepareListeners(const config::BrokerConfig& config,
                                                                    const std::vector<config::Listener>& listeners) {
   std::vector<ListenerConfig> prepared;
@@ -68,12 +54,30 @@ namespace {
     if (protocol.ends_with("SSL")) {
       KLAMM_TRY_ASSIGN(one.tls, tlsOf(config, listener.name, net::TlsRole::Server));
     }
+    if (one.protocol == SecurityProtocol::Ssl) {
+      const std::string rules = config.forListener(listener.name, {}, "ssl.principal.mapping.rules").value_or("");
+      KLAMM_TRY_ASSIGN(one.principals, authentication::PrincipalBuilder::forCertificates(rules));
+    }
     prepared.push_back(std::move(one));
   }
   return prepared;
 }
 
 }  // namespace
+
+Result<std::shared_ptr<const net::TlsContext>> tlsOf(const config::BrokerConfig& config, const std::string& listener,
+                                                     net::TlsRole role) {
+  const bool usesSasl = protocolOrNone(config, listener).starts_with("SASL");
+  const auto value = [&](std::string_view key) -> std::optional<std::string> {
+    // KIP-684: a SASL listener asks for certificates only if its own key says so.
+    if (usesSasl && key == "ssl.client.auth")
+      return std::string(config.listenerOverride(listener, key).value_or("none"));
+    return config.forListener(listener, {}, key);
+  };
+  auto made = net::makeTlsContext(value, role, ErrorCode::InvalidConfig);
+  if (!made) return fail(ErrorCode::InvalidConfig, fmt::format("listener {}: {}", listener, made.error().context()));
+  return made;
+}
 
 Result<std::vector<ListenerConfig>> listenersOf(const config::BrokerConfig& config) {
   KLAMM_TRY_ASSIGN(const auto listeners, config::brokerListenersOf(config));

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "authentication/mechanisms.h"
+#include "authentication/principal_builder.h"
 #include "authentication/sasl_server_authenticator.h"
 #include "base/result.h"
 #include "config/broker_config.h"
@@ -27,6 +28,7 @@ struct ListenerConfig {
   std::optional<net::Endpoint> advertised = {};     ///< without a host: the one that the client connected to
   std::shared_ptr<const net::TlsContext> tls = {};  ///< for SSL: certificate, key and client authentication
   std::vector<authentication::EnabledMechanism> mechanisms = {};  ///< for SASL; see enableMechanisms()
+  authentication::PrincipalBuilder principals = {};               ///< for SSL: names the user of a certificate
 };
 
 /// Returns the listeners for clients and brokers: those not in controller.listener.names. An empty host binds all
@@ -35,6 +37,9 @@ struct ListenerConfig {
 [[nodiscard]] Result<std::vector<ListenerConfig>> listenersOf(const config::BrokerConfig& config);
 /// Returns the listeners in controller.listener.names, if any.
 [[nodiscard]] Result<std::vector<ListenerConfig>> controllerListenersOf(const config::BrokerConfig& config);
+/// Reads the ssl.* keys of a listener that uses TLS, for accepting connections or for opening them.
+[[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsOf(const config::BrokerConfig& config,
+                                                                   const std::string& listener, net::TlsRole role);
 /// Returns the TLS context for connecting to controllers, from the first controller listener. Null for plaintext.
 [[nodiscard]] Result<std::shared_ptr<const net::TlsContext>> tlsToControllers(const config::BrokerConfig& config);
 /// Returns the TLS context for connecting to this listener on other nodes, or null for plaintext.

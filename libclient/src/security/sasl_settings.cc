@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "base/time_limit.h"
+#include "security/kerberos.h"
 #include "security/oauth/client.h"
 #include "security/plain.h"
 #include "security/scram.h"
@@ -65,7 +66,7 @@ struct ClientMechanism {
 
 constexpr ClientMechanism kClientMechanisms[] = {
     {"PLAIN", configurePassword},          {"SCRAM-SHA-256", configurePassword},  {"SCRAM-SHA-512", configurePassword},
-    {"OAUTHBEARER", configureOAuthBearer}, {"AWS_MSK_IAM", configureOAuthBearer},
+    {"OAUTHBEARER", configureOAuthBearer}, {"AWS_MSK_IAM", configureOAuthBearer}, {"GSSAPI", configureKerberos},
 };
 
 }  // namespace

@@ -8,7 +8,7 @@ execute_process(COMMAND ${python} ${pages}/extract.py --list OUTPUT_VARIABLE lis
 string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
-set(options_guide_broker NEEDS openssl)
+set(options_guide_tls NEEDS openssl)
 set(options_guide_c klamm-c)
 set(options_guide_examples example_programs NEEDS sqlite)
 set(options_guide_transactions exactly-once)

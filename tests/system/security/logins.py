@@ -1,6 +1,7 @@
 """Lets each client log in with a Java client's properties, and gives either broker a SASL listener."""
 import base64
 import json
+import os
 import re
 import tempfile
 import urllib.request
@@ -101,6 +102,19 @@ def python_peer(name, interpreter):
 
 def franz(address, topic, settings, count, **options):
     return run(PEERS / "franz", "login", address, topic, count, data=as_json(settings), **options)
+
+
+def kcat_with_kerberos(address, topic, settings, count):
+    """Stands in for librdkafka, whose wheel lacks GSSAPI. It uses the default ticket cache."""
+    options = ["security.protocol=SASL_PLAINTEXT", "sasl.kerberos.min.time.before.relogin=0"]
+    return run("kcat", "-P", "-b", address, "-t", topic, *(f"-X{option}" for option in options), data=b"a\n" * count)
+
+
+def kafka_python_with_kerberos(address, topic, settings, count):
+    """Runs on Debian's Python, which has the package gssapi. It uses the default ticket cache."""
+    packages = next(peers.kafka_python().parents[1].glob("lib/*/site-packages"))
+    produce = python_peer("kafka-python", lambda: "/usr/bin/python3")
+    return produce(address, topic, settings, count, env=os.environ | {"PYTHONPATH": str(packages)})
 
 
 # Each takes (address, topic, settings, count, options of run()), and sends `count` records, ten a second.

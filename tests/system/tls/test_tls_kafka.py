@@ -3,6 +3,7 @@ from klammtest import harness
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import reserve_ports
 
+from reloading import Reloading
 from test_tls import LISTENERS, TlsTest
 
 
@@ -17,10 +18,10 @@ class TlsKafka(SmallKafkaCluster):
         return f"localhost:{self.tls_ports[listener]}"
 
 
-class ApacheKafkaOverTls(TlsTest):
+class ApacheKafkaOverTls(Reloading, TlsTest):
     @classmethod
     def setUpClass(cls):
-        harness.need("java")
+        harness.need("java", "openssl")
         super().setUpClass()
         cls.broker = TlsKafka(cls.secure)
         cls.addClassCleanup(cls.broker.close)

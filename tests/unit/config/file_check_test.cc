@@ -46,10 +46,10 @@ void follow(const Advice& advice) {
 }
 
 TEST(FileCheck, RejectsSecuritySettingsThatDoNotWork) {
-  for (const char* key : {"authorizer.class.name", "principal.builder.class", "client.quota.callback.class",
-                          "create.topic.policy.class.name", "alter.config.policy.class.name",
-                          "ssl.principal.mapping.rules", "ssl.trustmanager.algorithm",
-                          "listener.name.ssl.ssl.engine.factory.class", "listener.name.ssl.principal.builder.class"})
+  for (const char* key :
+       {"authorizer.class.name", "principal.builder.class", "client.quota.callback.class",
+        "create.topic.policy.class.name", "alter.config.policy.class.name", "ssl.trustmanager.algorithm",
+        "listener.name.ssl.ssl.engine.factory.class", "listener.name.ssl.principal.builder.class"})
     follow({kTls + Entries{{key, "x"}}, std::string(key) + "=x is not supported", {{key, ""}}});
   follow({{{"delegation.token.secret.key", "x"}}, "key=[hidden]", {{"delegation.token.secret.key", ""}}});
   follow({kBrokerOnly + Entries{{"listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},

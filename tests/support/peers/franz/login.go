@@ -22,6 +22,8 @@ func mechanismOf(given map[string]string) sasl.Mechanism {
 		return scram.Auth{User: given["username"], Pass: given["password"]}.AsSha256Mechanism()
 	case "SCRAM-SHA-512":
 		return scram.Auth{User: given["username"], Pass: given["password"]}.AsSha512Mechanism()
+	case "GSSAPI":
+		return kerberosOf(given)
 	case "OAUTHBEARER":
 		return oauth.Auth{Token: given["token"]}.AsMechanism()
 	}

@@ -1,0 +1,140 @@
+#include "server/certificate_reloader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+#include <system_error>
+#include <utility>
+
+#include "base/text.h"
+#include "config/node_config.h"
+#include "config/store_keys.h"
+#include "net/tls/engine.h"
+#include "server/listener_config.h"
+#include "work/shortened.h"
+
+namespace klamm::broker::server {
+namespace {
+
+/// Returns the listeners whose stores `settings` name.
+template <class Map>
+[[nodiscard]] std::set<std::string> listenersIn(const Map& settings) {
+  std::set<std::string> listeners;
+  for (const auto& [key, value] : settings)
+    if (config::isReloadableKey(key)) listeners.insert(config::scopeOf(key).listener);
+  return listeners;
+}
+
+[[nodiscard]] tl::unexpected<Error> refuseStores(std::string_view listener, std::string_view why) {
+  return fail(ErrorCode::InvalidRequest, fmt::format("listener {}: {}", shortened(listener), why));
+}
+
+/// Opening a pipe would block the loop.
+[[nodiscard]] bool isSpecialFile(std::string_view path) {
+  std::error_code ignored;
+  return std::filesystem::is_other(trimmed(path), ignored);
+}
+
+}  // namespace
+
+void CertificateReloader::add(const std::string& listener, std::shared_ptr<const net::TlsContext> context) {
+  if (!context) return;
+  Contexts& contexts = listeners_[lowerCase(listener)];
+  auto& slot = context->role() == net::TlsRole::Server ? contexts.server : contexts.client;
+  slot = std::move(context);
+}
+
+Status CertificateReloader::check(const Changes& changes, bool replacesAll) const {
+  image::ConfigMap after = stored_ ? *stored_ : image::ConfigMap();
+  std::set<std::string> changed = listenersIn(changes);
+  if (replacesAll) changed.merge(listenersIn(std::exchange(after, {})));
+  for (const auto& [key, value] : changes) {
+    after.erase(key);
+    if (value) after.emplace(key, *value);
+  }
+  const std::set<std::string> remaining = listenersIn(after);
+  for (const std::string& listener : changed) {
+    const auto current = listeners_.find(listener);
+    if (current == listeners_.end()) {
+      if (remaining.contains(listener)) return refuseStores(listener, "this broker has no such TLS listener");
+      continue;
+    }
+    KLAMM_TRY_ASSIGN(const Contexts next, load(listener, after));
+    if (listener != lowerCase(config::interBrokerListenerOf(file_)) || !next.server || !next.client) continue;
+    const Status works = net::TlsEngine::tryHandshake(current->second.client, next.server).and_then([&] {
+      return net::TlsEngine::tryHandshake(next.client, current->second.server);
+    });
+    if (!works) {
+      return refuseStores(listener, "brokers with the old and the new stores could not connect to each other: " +
+                                        works.error().context());
+    }
+  }
+  return {};
+}
+
+void CertificateReloader::apply(const image::ClusterImage& image, std::int32_t nodeId) {
+  const image::ConfigResource self{image::ConfigResourceType::Broker, std::to_string(nodeId)};
+  const auto found = image.allConfigs().find(self);
+  const auto before = std::exchange(stored_, found == image.allConfigs().end() ? nullptr : found->second);
+  if (before == stored_) return;
+  std::set<std::string> changed = listenersIn(image.configs(self));
+  if (before) changed.merge(listenersIn(*before));
+  for (const auto& [listener, current] : listeners_) {
+    if (!changed.contains(listener)) continue;
+    const Result<Contexts> next = load(listener, image.configs(self));
+    if (!next) {
+      log_.error("keeping the old certificates of {}", next.error().context());
+      continue;
+    }
+    if (current.server) current.server->replaceWith(next->server);
+    if (current.client) current.client->replaceWith(next->client);
+    log_.info("reloaded the certificates of listener {}", listener);
+  }
+}
+
+Result<CertificateReloader::Contexts> CertificateReloader::load(const std::string& listener,
+                                                                const image::ConfigMap& settings) const {
+  config::BrokerConfig::Entries entries(file_.entries().begin(), file_.entries().end());
+  for (const auto& [key, value] : settings) {
+    if (!config::isReloadableKey(key) || config::scopeOf(key).listener != listener) continue;
+    if (key.ends_with(".location") && isSpecialFile(value))
+      return refuseStores(listener, shortened(value) + " is not a regular file");
+    entries.emplace_back(key, value);
+  }
+  const auto config = config::BrokerConfig::make(entries);
+  if (!config) return refuseStores(listener, config.error().context());
+  Contexts contexts = listeners_.at(listener);
+  for (auto* context : {&contexts.server, &contexts.client}) {
+    if (!*context) continue;
+    auto next = tlsOf(*config, listener, (*context)->role());
+    if (!next) return fail(ErrorCode::InvalidRequest, next.error().context());
+    KLAMM_TRY(checkNames(listener, *net::TlsContext::current(*context), **next));
+    *context = *std::move(next);
+  }
+  return contexts;
+}
+
+/// A new subject would change the node's principal, and a lost name would lock out the clients that use it.
+Status CertificateReloader::checkNames(const std::string& listener, const net::TlsContext& current,
+                                       const net::TlsContext& next) const {
+  if (!current.hasCertificate()) return {};
+  const net::CertificateNames before = current.names();
+  const net::CertificateNames after = next.names();
+  if (lowerCase(before.subject) != lowerCase(after.subject) && !file_.flag("ssl.allow.dn.changes")) {
+    return refuseStores(listener, fmt::format("the new certificate is for {} instead of {}, which requires "
+                                              "ssl.allow.dn.changes=true",
+                                              after.subject, before.subject));
+  }
+  if (file_.flag("ssl.allow.san.changes")) return {};
+  for (const std::string& name : before.alternatives) {
+    if (std::find(after.alternatives.begin(), after.alternatives.end(), name) != after.alternatives.end()) continue;
+    return refuseStores(
+        listener,
+        fmt::format("the new certificate lacks the name {}, which requires ssl.allow.san.changes=true", name));
+  }
+  return {};
+}
+
+}  // namespace klamm::broker::server

@@ -1,0 +1,150 @@
+#include "security/kerberos_library.h"
+
+#include "security/kerberos.h"
+#include "security/shared_library.h"
+
+#ifdef KLAMM_HAS_KERBEROS
+
+namespace klamm::security::kerberos {
+namespace {
+
+[[nodiscard]] Result<Library> bindAll() {
+  // The krb5_* functions are found through this library's dependencies.
+  KLAMM_TRY_ASSIGN(const SharedLibrary file, SharedLibrary::load("libgssapi_krb5.so.2", "libgssapi-krb5-2", "GSSAPI"));
+  Library functions;
+#define KLAMM_KERBEROS_BIND(name) KLAMM_TRY(file.bind(#name, functions.name));
+  KLAMM_KERBEROS_FUNCTIONS(KLAMM_KERBEROS_BIND)
+#undef KLAMM_KERBEROS_BIND
+  return functions;
+}
+
+/// It is never destroyed, because a thread that waits for the KDC may outlive main().
+[[nodiscard]] const Result<Library>& loaded() {
+  static const auto* const result = new Result<Library>(bindAll());
+  return *result;
+}
+
+// 1.2.840.113554.1.2.2, 1.2.840.113554.1.2.2.1 and 1.2.840.113554.1.2.1.4
+constexpr gss_OID_desc kKerberos5{9, const_cast<char*>("\x2a\x86\x48\x86\xf7\x12\x01\x02\x02")};
+constexpr gss_OID_desc kPrincipalName{10, const_cast<char*>("\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01")};
+constexpr gss_OID_desc kServiceAtHostName{10, const_cast<char*>("\x2a\x86\x48\x86\xf7\x12\x01\x02\x01\x04")};
+
+[[nodiscard]] ErrorCode codeOf(krb5_error_code code) noexcept {
+  const bool isOutage = code == KRB5_KDC_UNREACH || code == KRB5_REALM_CANT_RESOLVE || code == KRB5_REALM_UNKNOWN ||
+                        code == KRB5KDC_ERR_SVC_UNAVAILABLE;  // the realm is also unknown while DNS is down
+  return isOutage ? ErrorCode::NetworkException : ErrorCode::SaslAuthenticationFailed;
+}
+
+[[nodiscard]] std::string statusText(OM_uint32 status, int kind) {
+  OM_uint32 minor = 0;
+  OM_uint32 next = 0;
+  Gss<gss_buffer_desc> text;
+  library().gss_display_status(&minor, status, kind, GSS_C_NO_OID, &next, text.out());
+  return bytesOf(text);
+}
+
+}  // namespace
+
+Status load() { return loaded() ? Status() : fail(loaded().error()); }
+const Library& library() { return *loaded(); }
+
+gss_buffer_desc bufferOf(std::string_view bytes) noexcept { return {bytes.size(), const_cast<char*>(bytes.data())}; }
+
+std::string bytesOf(const Gss<gss_buffer_desc>& buffer) {
+  return std::string(std::string_view(static_cast<const char*>(buffer.get().value), buffer.get().length));
+}
+
+gss_OID mechanism() noexcept { return const_cast<gss_OID>(&kKerberos5); }
+
+tl::unexpected<Error> gssFailure(OM_uint32 major, OM_uint32 minor) {
+  const bool hasDetail = GSS_ROUTINE_ERROR(major) == GSS_S_FAILURE || GSS_ROUTINE_ERROR(major) == GSS_S_NO_CRED;
+  return fail(codeOf(static_cast<krb5_error_code>(minor)),
+              hasDetail && minor != 0 ? statusText(minor, GSS_C_MECH_CODE) : statusText(major, GSS_C_GSS_CODE));
+}
+
+Result<Gss<gss_name_t>> importName(std::string_view name, NameType type) {
+  OM_uint32 minor = 0;
+  gss_buffer_desc text = bufferOf(name);
+  gss_OID_desc oid = type == NameType::Principal ? kPrincipalName : kServiceAtHostName;
+  Gss<gss_name_t> imported;
+  const OM_uint32 major = library().gss_import_name(&minor, &text, &oid, imported.out());
+  if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
+  return imported;
+}
+
+Result<Gss<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name, const std::string& place) {
+  OM_uint32 minor = 0;
+  gss_OID_set_desc mechanisms{1, mechanism()};
+  gss_key_value_element_desc element{usage == GSS_C_ACCEPT ? "keytab" : "ccache", place.c_str()};
+  const gss_key_value_set_desc store{1, &element};
+  Gss<gss_cred_id_t> credential;
+  const OM_uint32 major =
+      library().gss_acquire_cred_from(&minor, name, GSS_C_INDEFINITE, &mechanisms, usage,
+                                      place.empty() ? nullptr : &store, credential.out(), nullptr, nullptr);
+  if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
+  return credential;
+}
+
+Result<std::string> signNoSecurityLayer(gss_ctx_id_t context) {
+  OM_uint32 minor = 0;
+  gss_buffer_desc payload = bufferOf(kNoSecurityLayer);
+  Gss<gss_buffer_desc> message;
+  const OM_uint32 major = library().gss_wrap(&minor, context, 0, GSS_C_QOP_DEFAULT, &payload, nullptr, message.out());
+  if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
+  return bytesOf(message);
+}
+
+Status checkNoSecurityLayer(gss_ctx_id_t context, std::string_view message) {
+  OM_uint32 minor = 0;
+  gss_buffer_desc input = bufferOf(message);
+  Gss<gss_buffer_desc> output;
+  const OM_uint32 major = library().gss_unwrap(&minor, context, &input, output.out(), nullptr, nullptr);
+  if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
+  const std::string payload = bytesOf(output);
+  if (payload.size() >= kNoSecurityLayer.size() && (payload[0] & kNoSecurityLayer[0]) != 0) return {};
+  return fail(ErrorCode::SaslAuthenticationFailed, "the peer requires a SASL security layer, which is not supported");
+}
+
+Result<Context> Context::make() {
+  krb5_context context = nullptr;
+  const krb5_error_code code = library().krb5_init_context(&context);
+  Context made(context);
+  KLAMM_TRY(made.check(code));
+  return made;
+}
+
+Status Context::check(krb5_error_code code) const {
+  if (code == 0) return {};
+  const char* message = library().krb5_get_error_message(get(), code);
+  std::string text = message;
+  library().krb5_free_error_message(get(), message);
+  return fail(codeOf(code), std::move(text));
+}
+
+std::string Context::defaultRealm() const {
+  char* realm = nullptr;
+  if (library().krb5_get_default_realm(get(), &realm) != 0) return {};
+  return own(realm, library().krb5_free_default_realm).get();
+}
+
+}  // namespace klamm::security::kerberos
+
+#else
+
+namespace klamm::security {
+
+constexpr const char* kBuiltWithoutKerberos =
+    "GSSAPI, the default of sasl.mechanism, is missing from this build: choose another mechanism, or install the "
+    "package libkrb5-dev and build again";
+
+Status configureKerberos(const SaslInputs&, const JaasConfig&, SaslSettings&) {
+  return fail(ErrorCode::InvalidClientConfig, kBuiltWithoutKerberos);
+}
+
+Result<std::unique_ptr<ServerMechanism>> kerberosServer(const JaasConfig&, KerberosNamer, Log) {
+  return fail(ErrorCode::InvalidConfig, kBuiltWithoutKerberos);
+}
+
+}  // namespace klamm::security
+
+#endif
