@@ -39,6 +39,7 @@ klamm_system_test(stores TIER full TARGETS programs klamm-test-certificates NEED
 klamm_system_test(kerberos TIER full TARGETS programs NEEDS kafka kerberos kcat franz kafkapython)
 klamm_system_test(logins TIER full TARGETS programs NEEDS kafka confluent franz kafkapython)
 klamm_system_test(oauth TIER full TARGETS programs klamm-test-certificates NEEDS oidc kafka confluent franz kafkapython)
+klamm_system_test(managed TIER full TARGETS programs klamm-test-certificates NEEDS oidc kafka openssl)
 klamm_system_test(clients TIER full TARGETS programs klamm-peer NEEDS kcat confluent franz)
 klamm_system_test(transaction_clients TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams kcat confluent aiokafka kafkajs)
 klamm_system_test(exactly_once TIER full TARGETS programs exactly-once NEEDS kafka streams kcat)
