@@ -252,6 +252,42 @@ class Admin {
   /// Like fenceProducers(), for one transactional id.
   [[nodiscard]] std::future<void> forceTerminateTransaction(std::string transactionalId, AdminOptions options = {});
 
+  // ---- ACLs, quotas and users ----
+  // Brokers apply a change shortly after the call succeeds, so a describe call may briefly return the old state.
+
+  /// Creates ACLs. Creating one that exists succeeds. Errors by ACL: InvalidRequestException,
+  /// ClusterAuthorizationException, and SecurityDisabledException if the cluster has no authorizer.
+  [[nodiscard]] AdminResult<AclBinding, void> createAcls(std::vector<AclBinding> acls, AdminOptions options = {});
+
+  /// Returns the ACLs that the filter selects, in order. Errors are those of createAcls().
+  [[nodiscard]] std::future<std::vector<AclBinding>> describeAcls(AclBindingFilter filter = {},
+                                                                  AdminOptions options = {});
+
+  /// Deletes the ACLs that each filter selects, and returns them. A default filter deletes all ACLs. Errors are those
+  /// of createAcls().
+  [[nodiscard]] AdminResult<AclBindingFilter, std::vector<AclBinding>> deleteAcls(std::vector<AclBindingFilter> filters,
+                                                                                  AdminOptions options = {});
+
+  /// Returns the quotas that are set on the selected entities themselves, without inherited defaults.
+  [[nodiscard]] std::future<std::map<ClientQuotaEntity, ClientQuotas>> describeClientQuotas(
+      ClientQuotaFilter filter = {}, AdminOptions options = {});
+
+  /// Sets and removes quotas. List each entity once. Errors by entity: InvalidRequestException and
+  /// ClusterAuthorizationException.
+  [[nodiscard]] AdminResult<ClientQuotaEntity, void> alterClientQuotas(std::vector<ClientQuotaAlteration> alterations,
+                                                                       AdminOptions options = {});
+
+  /// Returns the credentials of the given users, or of all users by default, ordered by mechanism. A user that does not
+  /// exist has an empty list.
+  [[nodiscard]] std::future<std::map<std::string, std::vector<ScramCredentialInfo>>> describeUserScramCredentials(
+      std::vector<std::string> users = {}, AdminOptions options = {});
+
+  /// Sets and deletes passwords, at most one per user. Hashes each password on the calling thread, which takes a few
+  /// milliseconds. The hash is enough to log in, so connect with TLS. Errors by user: UnacceptableCredentialException,
+  /// UnsupportedSaslMechanismException, ResourceNotFoundException, DuplicateResourceException, ...
+  [[nodiscard]] AdminResult<std::string, void> alterUserScramCredentials(
+      std::vector<UserScramCredentialAlteration> alterations, AdminOptions options = {});
+
   /// Waits for the pending calls and closes the client. Calls that are still pending after `timeout` fail with
   /// TimeoutException, and new calls fail with IllegalStateException. It is safe to close twice, so another thread can
   /// end the wait with a shorter timeout. Throws IllegalArgumentException if `timeout` is negative.

@@ -3,6 +3,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/admin_security.h>
 #include <klamm/config.h>
 #include <klamm/error.h>
 #include <klamm/metadata.h>
@@ -20,7 +21,8 @@ namespace [[gnu::visibility("default")]] klamm {
 /// Options for all admin calls. Each call ignores the options that do not apply to it.
 struct AdminOptions {
   std::optional<Millis> timeout = {};         ///< for the whole call; defaults to default.api.timeout.ms
-  bool validateOnly = false;                  ///< create*, incrementalAlterConfigs, updateFeatures: dry run
+  bool validateOnly = false;                  ///< createTopics, createPartitions, incrementalAlterConfigs,
+                                              ///< alterClientQuotas, updateFeatures: dry run
   bool listInternal = false;                  ///< listTopics: include internal topics
   bool includeSynonyms = false;               ///< describeConfigs: include each value's other sources
   bool includeDocumentation = false;          ///< describeConfigs
@@ -32,6 +34,7 @@ struct AdminOptions {
   bool includeFencedBrokers = false;          ///< describeCluster: include fenced brokers
   std::optional<std::string> clusterId = {};  ///< addRaftVoter, removeRaftVoter: fail if the cluster id differs
   bool allowReplicationFactorChange = true;   ///< alterPartitionReassignments; false needs Kafka 4.1
+  bool retryOnQuotaViolation = true;          ///< createTopics, createPartitions, deleteTopics: retry if throttled
 };
 
 /// A topic to create. -1 selects the broker's default. Threading: value type.

@@ -377,6 +377,53 @@ std::future<void> Admin::forceTerminateTransaction(std::string transactionalId, 
   });
 }
 
+AdminResult<AclBinding, void> Admin::createAcls(std::vector<AclBinding> acls, AdminOptions options) {
+  return keyed<AclBinding, void>(calls_, acls,
+                                 [&](auto done) { backend_->createAcls(acls, options, std::move(done)); });
+}
+
+std::future<std::vector<AclBinding>> Admin::describeAcls(AclBindingFilter filter, AdminOptions options) {
+  return single<std::vector<AclBinding>>(
+      calls_, [&](auto done) { backend_->describeAcls(std::move(filter), options, std::move(done)); });
+}
+
+AdminResult<AclBindingFilter, std::vector<AclBinding>> Admin::deleteAcls(std::vector<AclBindingFilter> filters,
+                                                                         AdminOptions options) {
+  return keyed<AclBindingFilter, std::vector<AclBinding>>(
+      calls_, filters, [&](auto done) { backend_->deleteAcls(filters, options, std::move(done)); });
+}
+
+std::future<std::map<ClientQuotaEntity, ClientQuotas>> Admin::describeClientQuotas(ClientQuotaFilter filter,
+                                                                                   AdminOptions options) {
+  return single<std::map<ClientQuotaEntity, ClientQuotas>>(
+      calls_, [&](auto done) { backend_->describeClientQuotas(std::move(filter), options, std::move(done)); });
+}
+
+AdminResult<ClientQuotaEntity, void> Admin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterations,
+                                                              AdminOptions options) {
+  std::vector<ClientQuotaEntity> entities;
+  for (const ClientQuotaAlteration& alteration : alterations) entities.push_back(alteration.entity);
+  return keyed<ClientQuotaEntity, void>(calls_, entities, [&](auto done) {
+    backend_->alterClientQuotas(std::move(alterations), options, std::move(done));
+  });
+}
+
+std::future<std::map<std::string, std::vector<ScramCredentialInfo>>> Admin::describeUserScramCredentials(
+    std::vector<std::string> users, AdminOptions options) {
+  return single<std::map<std::string, std::vector<ScramCredentialInfo>>>(
+      calls_, [&](auto done) { backend_->describeUserScramCredentials(std::move(users), options, std::move(done)); });
+}
+
+AdminResult<std::string, void> Admin::alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations,
+                                                                AdminOptions options) {
+  std::vector<std::string> users;
+  for (const auto& alteration : alterations)
+    users.push_back(std::visit([](const auto& one) { return one.user; }, alteration));
+  return keyed<std::string, void>(calls_, users, [&](auto done) {
+    backend_->alterUserScramCredentials(std::move(alterations), options, std::move(done));
+  });
+}
+
 void Admin::close(Millis timeout) {
   if (timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
   if (!backend_) return;

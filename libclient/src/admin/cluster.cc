@@ -164,12 +164,6 @@ void addChanges(IncrementalAlterConfigsRequest& request, const ConfigResource& r
   }
 }
 
-Error wrongController(const IncrementalAlterConfigsResponse& response) {
-  for (const auto& result : response.responses)
-    if (result.errorCode == ErrorCode::NotController) return result.errorCode;
-  return {};
-}
-
 }  // namespace
 
 void NetworkAdmin::describeCluster(const AdminOptions& options, OutcomeCallback<ClusterDescription> done) {
@@ -260,7 +254,7 @@ void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<
     request.validateOnly = options.validateOnly;
     auto spec = specOf<Request>("incrementalAlterConfigs", routeTo(node), options);
     spec.build = [built = request](std::int16_t) -> Result<Request> { return built; };
-    spec.retriableError = wrongController;
+    spec.retriableError = [](const auto& response) { return wrongController(response.responses); };
     spec.done = [gather, requested = std::move(request.resources)](Result<Request::Response> response) {
       if (!response) {
         for (const auto& entry : requested) gather->fail(resourceOf(entry), response.error());

@@ -24,7 +24,8 @@ using detail::Outcomes;
 using detail::OutcomesCallback;
 
 /// Each area has its file: topics.cc, describe_topics.cc, list_offsets.cc, delete_records.cc, cluster.cc, quorum.cc,
-/// features.cc, groups.cc, group_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc.
+/// features.cc, groups.cc, group_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc, acls.cc, quotas.cc,
+/// scram_users.cc.
 /// Threading: see AdminBackend.
 class NetworkAdmin final : public detail::AdminBackend {
  public:
@@ -113,6 +114,22 @@ class NetworkAdmin final : public detail::AdminBackend {
   void fenceProducers(std::vector<std::string> ids, const AdminOptions& options,
                       OutcomesCallback<std::string, FencedProducer> done) override;
 
+  void createAcls(std::vector<AclBinding> acls, const AdminOptions& options,
+                  OutcomesCallback<AclBinding, Nothing> done) override;
+  void describeAcls(AclBindingFilter filter, const AdminOptions& options,
+                    OutcomeCallback<std::vector<AclBinding>> done) override;
+  void deleteAcls(std::vector<AclBindingFilter> filters, const AdminOptions& options,
+                  OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) override;
+  void describeClientQuotas(ClientQuotaFilter filter, const AdminOptions& options,
+                            OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) override;
+  void alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AdminOptions& options,
+                         OutcomesCallback<ClientQuotaEntity, Nothing> done) override;
+  void describeUserScramCredentials(
+      std::vector<std::string> users, const AdminOptions& options,
+      OutcomeCallback<std::map<std::string, std::vector<ScramCredentialInfo>>> done) override;
+  void alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations, const AdminOptions& options,
+                                 TextOutcomes done) override;
+
   void close() override;
 
  private:
@@ -172,6 +189,12 @@ class Gather {
   }
   void set(const Key& key, T value) { outcomes_[key] = Outcome<T>{Error(), std::move(value)}; }
   void fail(const Key& key, Error error) { outcomes_[key] = Outcome<T>{std::move(error), {}}; }
+  /// Fails a key whose retries have ended. As in Kafka's client, an earlier quota error explains a timeout.
+  void giveUp(const Key& key, const Error& error) {
+    const auto& earlier = outcomes_[key];
+    const bool isThrottled = earlier && earlier->error.code() == ErrorCode::ThrottlingQuotaExceeded;
+    if (!isThrottled || error.code() != ErrorCode::RequestTimedOut) fail(key, error);
+  }
   /// Fails the keys that have no outcome yet.
   void failRest(const Error& error) {
     for (auto& [key, outcome] : outcomes_) {
@@ -217,6 +240,14 @@ template <class Entry>
 Entry& entryFor(std::vector<Entry>& entries, std::string Entry::* field, const std::string& name) {
   if (entries.empty() || entries.back().*field != name) entries.emplace_back().*field = name;
   return entries.back();
+}
+
+/// Returns NotController if any result has that error.
+template <class Results>
+[[nodiscard]] Error wrongController(const Results& results) {
+  for (const auto& result : results)
+    if (result.errorCode == ErrorCode::NotController) return Error(result.errorCode);
+  return Error();
 }
 
 /// Builds an Error from a response's code and message.

@@ -58,25 +58,17 @@ CreatedTopic createdOf(const protocol::CreateTopicsResponse::CreatableTopicResul
 
 const std::string& nameOf(const NewTopic& topic) noexcept { return topic.name; }
 
-/// Returns NotController if any result has that error.
-template <class Results>
-Error wrongController(const Results& results) {
-  for (const auto& result : results) {
-    if (client::reactionTo(protocol::ApiKey::CreateTopics, result.errorCode) == client::Reaction::FindController)
-      return errorOf(result.errorCode, std::nullopt);
-  }
-  return Error();
-}
-
-/// Reports the final result of each topic. Throttled topics stay in `requested` for the next attempt. Returns their
-/// error, or no error if all topics are done.
+/// Reports the final result of each topic. With `retriesThrottled`, throttled topics stay in `requested` for the next
+/// attempt. Returns their error, or no error if all topics are done.
 template <class Entries, class Results, class Complete, class IsSame>
-Error settle(Entries& requested, const Results& results, Complete complete, IsSame isSame) {
+Error settle(Entries& requested, const Results& results, bool retriesThrottled, Complete complete, IsSame isSame) {
   if (Error error = wrongController(results)) return error;
   Error retriable;
   for (const auto& result : results) {
     Error error = errorOf(result.errorCode, result.errorMessage);
-    if (client::isRetriableFailure(protocol::ApiKey::CreateTopics, error.code()))
+    if (error.code() == ErrorCode::ThrottlingQuotaExceeded
+            ? retriesThrottled
+            : client::isRetriableFailure(protocol::ApiKey::CreateTopics, error.code()))
       retriable = error;
     else
       std::erase_if(requested, [&](const auto& one) { return isSame(one, result); });
@@ -107,9 +99,10 @@ void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const AdminOptions
     }
     return *request;
   };
-  spec.retriableError = [request, gather](const protocol::CreateTopicsResponse& response) {
+  spec.retriableError = [request, gather,
+                         retries = options.retryOnQuotaViolation](const protocol::CreateTopicsResponse& response) {
     return settle(
-        request->topics, response.topics,
+        request->topics, response.topics, retries,
         [&](const auto& topic, Error error) {
           if (error)
             gather->fail(topic.name, std::move(error));
@@ -120,7 +113,7 @@ void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const AdminOptions
   };
   spec.done = [request, gather](Result<protocol::CreateTopicsResponse> response) {
     if (response) return;
-    for (const auto& topic : request->topics) gather->fail(topic.name, response.error());
+    for (const auto& topic : request->topics) gather->giveUp(topic.name, response.error());
   };
   RoutedCall<CreateTopicsRequest>::start(router_, std::move(spec));
 }
@@ -140,9 +133,10 @@ void NetworkAdmin::deleteTopics(std::vector<std::string> names, const AdminOptio
       for (const std::string& name : *left) request.topics.emplace_back().name = name;
     return request;
   };
-  spec.retriableError = [left, gather](const protocol::DeleteTopicsResponse& response) {
+  spec.retriableError = [left, gather,
+                         retries = options.retryOnQuotaViolation](const protocol::DeleteTopicsResponse& response) {
     return settle(
-        *left, response.responses,
+        *left, response.responses, retries,
         [&](const auto& topic, Error error) {
           if (topic.name) gather->fail(*topic.name, std::move(error));
         },
@@ -150,7 +144,7 @@ void NetworkAdmin::deleteTopics(std::vector<std::string> names, const AdminOptio
   };
   spec.done = [left, gather](Result<protocol::DeleteTopicsResponse> response) {
     if (response) return;
-    for (const std::string& name : *left) gather->fail(name, response.error());
+    for (const std::string& name : *left) gather->giveUp(name, response.error());
   };
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
@@ -163,15 +157,16 @@ void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const AdminOpt
   auto spec = specOf<DeleteTopicsRequest>("deleteTopics", Route::controller(), options);
   spec.minVersion = protocol::versions::delete_topics_request::kTopics.first;
   spec.build = [request](std::int16_t) -> Result<DeleteTopicsRequest> { return *request; };
-  spec.retriableError = [request, gather](const protocol::DeleteTopicsResponse& response) {
+  spec.retriableError = [request, gather,
+                         retries = options.retryOnQuotaViolation](const protocol::DeleteTopicsResponse& response) {
     return settle(
-        request->topics, response.responses,
+        request->topics, response.responses, retries,
         [&](const auto& topic, Error error) { gather->fail(topic.topicId.toString(), std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.topicId == topic.topicId; });
   };
   spec.done = [request, gather](Result<protocol::DeleteTopicsResponse> response) {
     if (response) return;
-    for (const auto& topic : request->topics) gather->fail(topic.topicId.toString(), response.error());
+    for (const auto& topic : request->topics) gather->giveUp(topic.topicId.toString(), response.error());
   };
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
@@ -217,15 +212,16 @@ void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics,
     }
   }
   spec.build = [request](std::int16_t) -> Result<CreatePartitionsRequest> { return *request; };
-  spec.retriableError = [request, gather](const protocol::CreatePartitionsResponse& response) {
+  spec.retriableError = [request, gather,
+                         retries = options.retryOnQuotaViolation](const protocol::CreatePartitionsResponse& response) {
     return settle(
-        request->topics, response.results,
+        request->topics, response.results, retries,
         [&](const auto& topic, Error error) { gather->fail(topic.name, std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.name == topic.name; });
   };
   spec.done = [request, gather](Result<protocol::CreatePartitionsResponse> response) {
     if (response) return;
-    for (const auto& topic : request->topics) gather->fail(topic.name, response.error());
+    for (const auto& topic : request->topics) gather->giveUp(topic.name, response.error());
   };
   RoutedCall<CreatePartitionsRequest>::start(router_, std::move(spec));
 }

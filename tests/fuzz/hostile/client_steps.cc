@@ -126,6 +126,30 @@ void trimTopic(const StepContext& context) {
   (void)admin.listConfigResources({ConfigResource::Type::Broker}).get();
 }
 
+void manageAcls(const StepContext& context) {
+  const AclBinding acl{{ResourceType::Topic, context.fresh}, {"User:ann", "*", AclOperation::Read}};
+  Admin admin = adminOf(context);
+  allow<SecurityDisabledException>(admin.createAcls({acl}).all);
+  allow<SecurityDisabledException>(admin.describeAcls(acl.toFilter()));
+  allow<SecurityDisabledException>(admin.deleteAcls({acl.toFilter()}).all);
+}
+
+void manageQuotas(const StepContext& context) {
+  const ClientQuotaEntity entity{{{ClientQuotaEntity::kUser, context.fresh}}};
+  Admin admin = adminOf(context);
+  admin.alterClientQuotas({{entity, {{"producer_byte_rate", 1e9}}}}).all.get();
+  (void)admin.describeClientQuotas({{ClientQuotaFilterComponent::ofEntity(ClientQuotaEntity::kUser, context.fresh)}})
+      .get();
+}
+
+void manageUsers(const StepContext& context) {
+  Admin admin = adminOf(context);
+  admin
+      .alterUserScramCredentials({UserScramCredentialUpsertion{context.fresh, {ScramMechanism::ScramSha256}, "secret"}})
+      .all.get();
+  (void)admin.describeUserScramCredentials({context.fresh}).get();
+}
+
 void consumeAssigned(const StepContext& context) {
   TextConsumer consumer(consumerConfig(context));
   consumer.assign({kPartition});
@@ -291,6 +315,9 @@ const std::vector<Step>& clientSteps() {
       {"inspect transactions", 3 * kCall, inspectTransactions},
       {"inspect producers", 3 * kCall, inspectProducers},
       {"trim a topic", 3 * kCall, trimTopic},
+      {"manage ACLs", 3 * kCall, manageAcls},
+      {"manage quotas", 2 * kCall, manageQuotas},
+      {"manage users", 2 * kCall, manageUsers},
   };
   return steps;
 }

@@ -217,6 +217,25 @@ TEST_F(NetworkAdminTest, ReportsQuotaErrorForTopicsStillThrottledAtDeadline) {
   EXPECT_EQ(shown(result.at("b")), "THROTTLING_QUOTA_EXCEEDED");
 }
 
+TEST_F(NetworkAdminTest, ReportsQuotaErrorIfTheRetryTimesOut) {
+  Outcomes<std::string, CreatedTopic> result;
+  admin_->createTopics({{.name = "a"}}, {.timeout = Millis(200)}, [&](auto outcomes) { result = std::move(outcomes); });
+  giveMetadata();
+  network().take<protocol::CreateTopicsRequest>().respond(created("a", ErrorCode::ThrottlingQuotaExceeded));
+  ASSERT_TRUE(result.empty());
+  client_->loop().advance(Millis(1000));  // the throttled connection sends nothing
+  EXPECT_EQ(shown(result.at("a")), "THROTTLING_QUOTA_EXCEEDED");
+}
+
+TEST_F(NetworkAdminTest, ReportsQuotaErrorAtOnceWithoutRetryOnQuotaViolation) {
+  Outcomes<std::string, CreatedTopic> result;
+  admin_->createTopics({{.name = "a"}}, {.retryOnQuotaViolation = false},
+                       [&](auto outcomes) { result = std::move(outcomes); });
+  giveMetadata();
+  network().take<protocol::CreateTopicsRequest>().respond(created("a", ErrorCode::ThrottlingQuotaExceeded));
+  EXPECT_EQ(shown(result.at("a")), "THROTTLING_QUOTA_EXCEEDED");
+}
+
 TEST_F(NetworkAdminTest, DefaultPartitionsAndReplicationRequireCreateTopicsV4) {
   std::string result;
   network().setVersion(2, protocol::ApiKey::CreateTopics, 3);

@@ -117,6 +117,19 @@ class SmallCluster final : public detail::AdminBackend {
                       OutcomesCallback<std::string, FencedProducer>) override {}
   void describeFeatures(const AdminOptions&, OutcomeCallback<FeatureMetadata>) override {}
   void updateFeatures(std::map<std::string, FeatureUpdate>, const AdminOptions&, TextOutcomes) override {}
+  void createAcls(std::vector<AclBinding>, const AdminOptions&, OutcomesCallback<AclBinding, Nothing>) override {}
+  void describeAcls(AclBindingFilter, const AdminOptions&, OutcomeCallback<std::vector<AclBinding>>) override {}
+  void deleteAcls(std::vector<AclBindingFilter>, const AdminOptions&,
+                  OutcomesCallback<AclBindingFilter, std::vector<AclBinding>>) override {}
+  void describeClientQuotas(ClientQuotaFilter, const AdminOptions&,
+                            OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>>) override {}
+  void alterClientQuotas(std::vector<ClientQuotaAlteration>, const AdminOptions&,
+                         OutcomesCallback<ClientQuotaEntity, Nothing>) override {}
+  void describeUserScramCredentials(std::vector<std::string>, const AdminOptions&,
+                                    OutcomeCallback<std::map<std::string, std::vector<ScramCredentialInfo>>>) override {
+  }
+  void alterUserScramCredentials(std::vector<UserScramCredentialAlteration>, const AdminOptions&,
+                                 TextOutcomes) override {}
 
  private:
   OffsetMap& committed_;

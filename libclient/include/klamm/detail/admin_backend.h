@@ -114,6 +114,22 @@ class AdminBackend {
   virtual void fenceProducers(std::vector<std::string> ids, const AdminOptions& options,
                               OutcomesCallback<std::string, FencedProducer> done) = 0;
 
+  virtual void createAcls(std::vector<AclBinding> acls, const AdminOptions& options,
+                          OutcomesCallback<AclBinding, Nothing> done) = 0;
+  virtual void describeAcls(AclBindingFilter filter, const AdminOptions& options,
+                            OutcomeCallback<std::vector<AclBinding>> done) = 0;
+  virtual void deleteAcls(std::vector<AclBindingFilter> filters, const AdminOptions& options,
+                          OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) = 0;
+  virtual void describeClientQuotas(ClientQuotaFilter filter, const AdminOptions& options,
+                                    OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) = 0;
+  virtual void alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AdminOptions& options,
+                                 OutcomesCallback<ClientQuotaEntity, Nothing> done) = 0;
+  virtual void describeUserScramCredentials(
+      std::vector<std::string> users, const AdminOptions& options,
+      OutcomeCallback<std::map<std::string, std::vector<ScramCredentialInfo>>> done) = 0;
+  virtual void alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations,
+                                         const AdminOptions& options, TextOutcomes done) = 0;
+
   /// Fails pending calls with Closed. Returns within milliseconds.
   virtual void close() = 0;
 };

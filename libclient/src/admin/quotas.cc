@@ -1,0 +1,68 @@
+// Describes and changes the quotas of users, client ids and IP addresses (KIP-546).
+
+#include "admin/network_admin.h"
+#include "protocol/48_describe_client_quotas.h"
+#include "protocol/49_alter_client_quotas.h"
+
+namespace klamm::admin {
+namespace {
+
+using protocol::AlterClientQuotasRequest;
+using protocol::AlterClientQuotasResponse;
+using protocol::DescribeClientQuotasRequest;
+using protocol::DescribeClientQuotasResponse;
+
+template <class Entry>
+ClientQuotaEntity quotaEntityOf(const Entry& entry) {
+  ClientQuotaEntity entity;
+  for (const auto& part : entry.entity) entity.entries[part.entityType] = part.entityName;
+  return entity;
+}
+
+}  // namespace
+
+void NetworkAdmin::describeClientQuotas(ClientQuotaFilter filter, const AdminOptions& options,
+                                        OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) {
+  DescribeClientQuotasRequest request;
+  request.strict = filter.strict;
+  for (const ClientQuotaFilterComponent& component : filter.components)
+    request.components.push_back({component.entityType, static_cast<std::int8_t>(component.match), component.name});
+  auto spec = specOf<DescribeClientQuotasRequest>("describeClientQuotas", Route::anyNode(), options);
+  spec.build = [request = std::move(request)](std::int16_t) -> Result<DescribeClientQuotasRequest> { return request; };
+  spec.done = [done = std::move(done)](Result<DescribeClientQuotasResponse> response) {
+    if (!response) return done({response.error(), {}});
+    if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
+    if (!response->entries) return done({});
+    std::map<ClientQuotaEntity, ClientQuotas> entities;
+    for (const auto& entry : *response->entries) {
+      ClientQuotas& quotas = entities[quotaEntityOf(entry)];
+      for (const auto& quota : entry.values) quotas[quota.key] = quota.value;
+    }
+    done({Error(), std::move(entities)});
+  };
+  RoutedCall<DescribeClientQuotasRequest>::start(router_, std::move(spec));
+}
+
+void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AdminOptions& options,
+                                     OutcomesCallback<ClientQuotaEntity, Nothing> done) {
+  auto gather = std::make_shared<Gather<ClientQuotaEntity, Nothing>>(std::move(done));
+  if (alterations.empty()) return;
+  AlterClientQuotasRequest request;
+  request.validateOnly = options.validateOnly;
+  for (const ClientQuotaAlteration& alteration : alterations) {
+    gather->expect(alteration.entity);
+    auto& entry = request.entries.emplace_back();
+    for (const auto& [type, name] : alteration.entity.entries) entry.entity.push_back({type, name});
+    for (const auto& [key, value] : alteration.ops) entry.ops.push_back({key, value.value_or(0), !value});
+  }
+  auto spec = specOf<AlterClientQuotasRequest>("alterClientQuotas", Route::anyNode(), options);
+  spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterClientQuotasRequest> { return request; };
+  spec.done = [gather](Result<AlterClientQuotasResponse> response) {
+    if (!response) return gather->failRest(response.error());
+    for (const auto& entry : response->entries)
+      gather->fail(quotaEntityOf(entry), errorOf(entry.errorCode, entry.errorMessage));
+  };
+  RoutedCall<AlterClientQuotasRequest>::start(router_, std::move(spec));
+}
+
+}  // namespace klamm::admin
