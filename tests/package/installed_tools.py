@@ -150,6 +150,7 @@ def check_completion(installed, work):
         "get-offsets",
         "transactions",
         "configs",
+        "acls",
         "delete-records",
         "e2e-latency",
         "server-start",

@@ -192,6 +192,8 @@ Arguments parseArguments(const Command& command, std::vector<std::string> words)
       if (value == emptyValue) value.clear();
   }
   arguments.words_ = app.remaining();
+  for (const CLI::Option* option : app.parse_order()) arguments.order_.push_back(option->get_lnames().front());
+  for (const std::string& word : words) arguments.hasPassword_ |= word.find("password=") != std::string::npos;
   return arguments;
 }
 
@@ -215,7 +217,8 @@ const Verb& findVerb(std::span<const Verb> verbs, const std::vector<std::string>
 
 std::string_view verbOf(const Command& command, const Arguments& arguments) {
   const Verb& verb = findVerb(command.verbs, arguments.words());
-  if (arguments.words().size() > 1) throw UsageError("unrecognized arguments: '" + arguments.words()[1] + "'");
+  if (arguments.words().size() > 1)
+    throw UsageError("unrecognized arguments: " + arguments.quoted(arguments.words()[1]));
   const auto takes = [](const Verb& one, std::string_view option) {
     return (" " + std::string(one.options) + " ").find(" " + std::string(option) + " ") != std::string::npos;
   };

@@ -82,11 +82,19 @@ class Arguments {
   void rejectTogether(std::string_view option, std::span<const std::string_view> others) const;
   /// Returns the positional arguments.
   [[nodiscard]] const std::vector<std::string>& words() const noexcept { return words_; }
+  /// Returns the names of the options, in the order of the command line.
+  [[nodiscard]] const std::vector<std::string>& order() const noexcept { return order_; }
+  /// Quotes a stray word for a message. Hides it if it could be a part of a password that the shell has split.
+  [[nodiscard]] std::string quoted(const std::string& word) const {
+    return hasPassword_ ? "[hidden]" : "'" + word + "'";
+  }
 
  private:
   friend Arguments parseArguments(const Command& command, std::vector<std::string> words);
   std::map<std::string, std::vector<std::string>, std::less<>> values_;
   std::vector<std::string> words_;
+  std::vector<std::string> order_;
+  bool hasPassword_ = false;
 };
 
 /// Parses the arguments after a command's name. Accepts `--name value`, `--name=value`, unambiguous prefixes, and one

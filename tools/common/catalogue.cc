@@ -7,7 +7,8 @@ namespace {
 
 constexpr Tool kTools[] = {
     {"topics", "create, list, describe, alter and delete topics", topicsCommand, runTopics, "TopicCommand"},
-    {"configs", "show and change the settings of topics and brokers", configsCommand, runConfigs, "ConfigCommand"},
+    {"configs", "show and change settings, quotas and SCRAM users", configsCommand, runConfigs, "ConfigCommand"},
+    {"acls", "list, add and remove ACLs", aclsCommand, runAcls, "AclCommand"},
     {"console-producer", "send the lines of standard input to a topic", consoleProducerCommand, runConsoleProducer,
      "ConsoleProducer"},
     {"console-consumer", "print the records of topics", consoleConsumerCommand, runConsoleConsumer, "ConsoleConsumer"},

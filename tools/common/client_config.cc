@@ -53,6 +53,8 @@ std::optional<net::Endpoint> parseEndpoint(std::string_view text) {
   return endpoints->front();
 }
 
+bool isResolvable(const std::string& host) { return net::systemLookUp(host, 0).has_value(); }
+
 PropertyMap readPropertiesFile(const std::string& path) {
   const auto file = Properties::load(path);
   if (!file) throw std::runtime_error(file.error().context());

@@ -27,6 +27,9 @@ using PropertyMap = std::map<std::string, std::string, std::less<>>;
 /// Parses one "[NAME://]HOST:PORT" as the client does, except that the port is required.
 [[nodiscard]] std::optional<net::Endpoint> parseEndpoint(std::string_view text);
 
+/// Returns true for an IP address, and for a host name that has one.
+[[nodiscard]] bool isResolvable(const std::string& host);
+
 /// Reads a .properties file without checking its values. Throws if it cannot be read.
 [[nodiscard]] PropertyMap readPropertiesFile(const std::string& path);
 

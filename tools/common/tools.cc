@@ -18,7 +18,7 @@ std::optional<Arguments> readCall(const Command& command, const Call& call) {
   }
   if (command.takesWords || !command.verbs.empty()) return arguments;
   for (const std::string& word : arguments.words())
-    say("Warning: '" + word + "' does not belong to an option and is ignored.");
+    say("Warning: " + arguments.quoted(word) + " does not belong to an option and is ignored.");
   return arguments;
 }
 

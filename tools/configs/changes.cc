@@ -40,9 +40,10 @@ PropertyMap parseAddedConfigs(std::string_view text) {
   PropertyMap configs;
   for (const std::string_view entry : splitOutsideBrackets(text, ',')) {
     const auto parts = splitOutsideBrackets(entry, '=');
-    if (parts.size() != 2)
-      throw UsageError("Invalid entity config: '" + std::string(entry) +
-                       "' should be key=value, or key=[value1,value2] for a list");
+    if (parts.size() != 2)  // the entry may hold a password, so the message cannot quote it
+      throw UsageError(
+          "Invalid entity config: each entry must be key=value, or key=[value] if the value has commas or equals "
+          "signs");
     std::string value(parts[1]);
     std::erase_if(value, [](char c) { return c == '[' || c == ']'; });
     configs[std::string(trimmed(parts[0]))] = trimmed(value);

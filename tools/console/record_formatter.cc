@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "console/java_text.h"
+#include "common/java_text.h"
 #include "console/properties.h"
 
 namespace klamm::tools {

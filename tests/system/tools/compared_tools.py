@@ -44,7 +44,11 @@ def our_tools(tool, *words):
 
 def ordered(text):
     """Sorts the lists that Kafka prints in hash table order."""
-    text = re.sub(r"(?<=for partitions ).*", lambda found: ", ".join(sorted(found[0].split(", "))), text)
+    text = re.sub(
+        r"(?<=for partitions ).*|(?<= are )\S+=.*", lambda found: ", ".join(sorted(found[0].split(", "))), text
+    )
+    for item in (r"Quota configs .*\n", r"\t\(principal=.*\n", r"\w+ ACLs for resource .*\n(?:.+\n)+\n"):
+        text = re.sub(f"(?:{item})+", lambda found: "".join(sorted(re.findall(item, found[0]))), text)
     return re.sub(r'(?<=\[)\{"partition":[^]]*', lambda found: ",".join(sorted(re.findall(r"\{.*?\}", found[0]))), text)
 
 

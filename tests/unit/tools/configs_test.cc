@@ -10,7 +10,7 @@ namespace {
 
 ConfigEntity describedEntity(std::vector<std::string> words) {
   words.emplace_back("--describe");
-  return configEntityOf(parseArguments(configsCommand(), std::move(words)));
+  return configEntitiesOf(parseArguments(configsCommand(), std::move(words))).front();
 }
 
 TEST(AddedConfigs, BracketsProtectCommasAndEqualsSigns) {
@@ -33,9 +33,9 @@ TEST(ConfigEntity, RejectsASecondEntityInsteadOfIgnoringIt) {
   EXPECT_THROW(describedEntity({"--broker", "1", "--broker-defaults"}), UsageError);
 }
 
-TEST(ConfigEntity, RejectsQuotasAndCredentials) {
-  EXPECT_THROW(describedEntity({"--user", "alice"}), UsageError);
-  EXPECT_THROW(describedEntity({"--entity-type", "ips"}), UsageError);
+TEST(ConfigEntity, DoesNotTakeAnEmptyNameForTheDefaults) {
+  EXPECT_THROW(describedEntity({"--user", ""}), UsageError);
+  EXPECT_THROW(describedEntity({"--entity-type", "ips", "--entity-name", ""}), UsageError);
 }
 
 TEST(OffsetsJson, RejectsAnOffsetThatWouldWrapAroundToAllRecords) {

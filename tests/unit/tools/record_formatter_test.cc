@@ -6,7 +6,7 @@
 
 #include <csignal>
 
-#include "console/java_text.h"
+#include "common/java_text.h"
 
 namespace klamm::tools {
 namespace {

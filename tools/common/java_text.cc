@@ -1,4 +1,4 @@
-#include "console/java_text.h"
+#include "common/java_text.h"
 
 #include <fmt/format.h>
 
