@@ -23,7 +23,7 @@ inline constexpr std::size_t kMaxConfigs = 10'000;
 void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resource, const image::ConfigMap& before,
                              const image::ConfigMap& after);
 
-/// Logs what the metadata holds that has no effect: settings, and Apache Kafka's credentials.
+/// Logs what the metadata holds that has no effect: settings, and Apache Kafka's delegation tokens.
 void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image);
 /// Names the keys of the properties file that a different value in the metadata overrides.
 void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, const config::BrokerConfig& file,
