@@ -211,8 +211,11 @@ Result<std::unique_ptr<security::ServerMechanism>> makeOAuthBearer(const Mechani
                              {kSigned, "OAuthBearerUnsecuredValidatorCallbackHandler"},
                              "use org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"));
   KLAMM_TRY_ASSIGN(const security::JaasConfig jaas, security::jaasOf(inputs.lookUp));
+  // Kafka would ignore the keys here, and let anyone in.
+  const bool hasKeys = !settingOf(inputs.lookUp, "sasl.oauthbearer.jwks.endpoint.url").empty();
+  const bool isSigned = handler == kSigned || (handler.empty() && hasKeys);
   KLAMM_TRY_ASSIGN(auto validator,
-                   handler == kSigned ? signedValidator(inputs, jaas) : unsecuredValidator(inputs, jaas));
+                   isSigned ? signedValidator(inputs, jaas) : unsecuredValidator(inputs, jaas));
   return security::bearerServer(std::move(validator), inputs.log);
 }
 

@@ -443,6 +443,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
     const TimePoint now = owner_.loop().now();
     if (outcome.throttleMs > 0) throttledUntil_ = std::max(throttledUntil_, now + Millis(outcome.throttleMs));
     if (request.call->options().mayBeHeld) inFlight_.restartTimeouts(now);
+    if (outcome.throttleMs > 0) inFlight_.extendTimeouts(Millis(outcome.throttleMs));
     if (outcome.broken && socket_)
       socket_->close(outcome.broken);
     else

@@ -78,6 +78,7 @@ void BrokerConnection::onLoggedIn(const std::shared_ptr<net::Connection>& socket
     }
   }
   if (lifetime) return finish(std::move(endings));
+  if (isLoginFailure(lifetime.error().code())) owner_.logins()->onRefused();
   // A new connection may succeed where a renewal fails, for example with a token for another principal.
   const ErrorCode code = isRenewal ? ErrorCode::NetworkException : lifetime.error().code();
   lost(Error(code, fmt::format("{}{}: {}", kCannotLogIn, address(), causeOf(lifetime.error()))), isRenewal);

@@ -72,6 +72,10 @@ std::vector<std::unique_ptr<Call>> InFlightRequests::abandonExpired(TimePoint no
   return expired;
 }
 
+void InFlightRequests::extendTimeouts(Duration time) noexcept {
+  for (Request& one : requests_) one.stalledAt += time;
+}
+
 void InFlightRequests::restartTimeouts(TimePoint now) noexcept {
   for (Request& one : requests_) one.stalledAt = now + one.call->options().timeout;
 }

@@ -35,6 +35,8 @@ class InFlightRequests {
   [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonExpired(TimePoint now);
   /// Returns the time until which the broker may hold a request (CallOptions::mayBeHeld). It may be in the past.
   [[nodiscard]] TimePoint heldUntil() const noexcept;
+  /// Adds a throttle time, during which the broker does not read, to the timeout of every request.
+  void extendTimeouts(Duration time) noexcept;
   /// Gives every request its full timeout again.
   void restartTimeouts(TimePoint now) noexcept;
   /// Removes and returns the oldest call, or null if there is none.

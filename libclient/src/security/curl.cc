@@ -155,7 +155,7 @@ class Transfer {
       const TimePoint now = systemClock().now();
       if (connectedAfter > 0 && deadline == TimePoint::max()) deadline = after(now, request_.readTimeout);
       if (now >= deadline)
-        return fail(ErrorCode::NetworkException, fmt::format("no response in {} ms", request_.readTimeout.count()));
+        return fail(ErrorCode::NetworkException, fmt::format("{} {} ms", kNoResponse, request_.readTimeout.count()));
       if (curl_.multi_poll(multi_, nullptr, 0, kPollMillis, nullptr) != CURLM_OK) break;
     }
     return fail(ErrorCode::NetworkException, "it was interrupted");

@@ -22,6 +22,9 @@ namespace klamm::security {
 /// The limit for a response or a file.
 inline constexpr std::size_t kMaxFetchedBytes = std::size_t{1} << 20U;
 
+/// Part of the error if a server accepts the connection and then stays silent.
+inline constexpr std::string_view kNoResponse = "no response in";
+
 struct HttpRequest {
   std::string method = "GET";
   std::string url = {};

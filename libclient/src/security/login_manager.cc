@@ -10,6 +10,8 @@ namespace {
 
 /// Keeps a backoff of 0 from turning a failing provider into a busy loop.
 constexpr Millis kMinRefreshDelay{10};
+/// Keeps a broker that refuses every login from causing a flood of requests to the provider.
+constexpr auto kMinEarlyRefreshInterval = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -40,7 +42,13 @@ void LoginManager::begin(const void* connection, const std::string& host, Begun 
   serveWaiters();
 }
 
+void LoginManager::onRefused() {
+  const bool isRenewable = credential_ && credential_->expiresAt();
+  if (isRenewable && !isClosed_ && !isRefreshing_ && loop_.now() - lastRefresh_ >= kMinEarlyRefreshInterval) refresh();
+}
+
 void LoginManager::refresh() {
+  lastRefresh_ = loop_.now();
   loop_.cancel(std::exchange(timer_, 0));
   isRefreshing_ = true;
   const auto obtained = std::make_shared<std::shared_ptr<const Credential>>();

@@ -36,6 +36,8 @@ class LoginManager {
   /// Starts a login to `host`. Calls `begun` once there is a credential or an error, possibly before returning. If the
   /// same connection is still waiting, its earlier callback is dropped, so a hanging provider causes no backlog.
   void begin(const void* connection, const std::string& host, Begun begun);
+  /// Call when a broker has refused a login. The provider may have a better credential by now, so this asks it early.
+  void onRefused();
   /// Drops the waiting callbacks and stops refreshing.
   void shutDown() noexcept;
 
@@ -62,6 +64,7 @@ class LoginManager {
   std::map<Key, Waiter> waiters_;
   bool isRefreshing_ = false;
   bool isClosed_ = false;
+  TimePoint lastRefresh_ = {};
   Error lastFailure_;
   std::int64_t failures_ = 0;  ///< consecutive attempts that gave no longer-lived credential
   net::TimerId timer_ = 0;

@@ -16,7 +16,12 @@ import oidc
 from test_logins import FAILED, SaslWire
 
 INVALID_TOKEN = b'{"status":"invalid_token"}'
-UNSECURED = {"sasl.enabled.mechanisms": "OAUTHBEARER", "oauthbearer.sasl.jaas.config": logins.jaas("OAUTHBEARER")}
+NO_CHECKS = f"{oidc.PACKAGE}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+UNSECURED = {
+    "sasl.enabled.mechanisms": "OAUTHBEARER",
+    "oauthbearer.sasl.jaas.config": logins.jaas("OAUTHBEARER"),
+    "oauthbearer.sasl.server.callback.handler.class": NO_CHECKS,
+}
 
 
 def encoded(data):

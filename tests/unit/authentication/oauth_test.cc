@@ -205,6 +205,9 @@ TEST_F(OAuthBroker, FirstMessageMustBeWellFormedAndNameTheTokensUser) {
 
 TEST_F(OAuthBroker, DefaultValidatorTakesOnlyUnsignedTokens) {
   settings.erase("sasl.server.callback.handler.class");
+  ASSERT_EQ(start(), "");
+  EXPECT_EQ(logIn(unsecured(R"({"sub": "ann", "exp": 2e9})")), "has no signature") << "unless there are keys";
+  settings.erase("sasl.oauthbearer.jwks.endpoint.url");
   settings["sasl.jaas.config"] = R"(M required unsecuredValidatorRequiredScope="a b"
       unsecuredValidatorPrincipalClaimName=name unsecuredValidatorAllowableClockSkewMs="1500";)";
   ASSERT_EQ(start(), "");

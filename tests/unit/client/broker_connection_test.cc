@@ -291,6 +291,16 @@ TEST_F(NetworkClientTest, SendsNothingDuringThrottleTime) {
   EXPECT_EQ(connection.unread(), 1U);
 }
 
+TEST_F(NetworkClientTest, AThrottleDoesNotCountTowardsTheTimeoutOfRequestsInFlight) {
+  for (const char* name : {"a", "b"}) send(1, name);
+  FakeConnection& connection = negotiate();
+  connection.respond(connection.takeRequest(), MetadataResponse{.throttleTimeMs = 40'000});
+  loop_.advance(std::chrono::seconds(69));
+  EXPECT_EQ(ended_, Ended{"a ok"});
+  loop_.advance(std::chrono::seconds(1));
+  EXPECT_EQ(ended_, (Ended{"a ok", "b REQUEST_TIMED_OUT"}));
+}
+
 TEST_F(NetworkClientTest, SendsRequestsThatWereAlreadyWaitingWhenAThrottleEnds) {
   for (const char* name : {"a", "b", "c", "d"}) send(1, name);
   ApiVersionsResponse versions = versionsOf({{3, 0, 13}});

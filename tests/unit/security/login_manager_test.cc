@@ -86,6 +86,13 @@ TEST_F(LoginManagerTest, RefreshesBeforeTheTokenExpires) {
   EXPECT_EQ(logIn(), "token 2");
 }
 
+TEST_F(LoginManagerTest, ARefusedTokenIsReplacedEarlyButNotOften) {
+  logIn();
+  loop_.advance(1min);
+  for (int refusal = 0; refusal < 3; ++refusal) logins_.onRefused();
+  EXPECT_EQ(logIn(), "token 2");
+}
+
 TEST_F(LoginManagerTest, ProviderDownKeepsTheOldTokenAndRetriesWithBackoff) {
   logIn();
   source_->provide = [](const auto&) { return fail(ErrorCode::NetworkException, "down"); };

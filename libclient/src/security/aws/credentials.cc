@@ -1,6 +1,7 @@
 #include "security/aws/credentials.h"
 
 #include <fmt/format.h>
+#include <pwd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -261,11 +262,15 @@ class Finder {
     login.method = "PUT";
     login.headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"};
     const auto session = seams_.http(login, cancelled_);
-    if (!session) return fail(kRefused, fmt::format("{}; {}", kNone, session.error().context()));
+    // A hop limit of 1 keeps this response from reaching a container, but not those of version 1.
+    const bool isSilent = !session && session.error().context().find(kNoResponse) != std::string::npos;
+    if (!session && !isSilent) return fail(kRefused, fmt::format("{}; {}", kNone, session.error().context()));
     HttpRequest request = localRequest(base + "/latest/meta-data/iam/security-credentials/");
-    if (session->succeeded())  // otherwise the service has only version 1
+    if (session && session->succeeded())  // otherwise this tries version 1
       request.headers = {fmt::format("X-aws-ec2-metadata-token: {}", trimmed(session->body))};
     const auto roles = fetch(request);
+    if (!roles && isSilent)
+      return fail(ErrorCode::NetworkException, session.error().context() + "; in a container, check its hop limit");
     if (!roles) return fail(roles.error().code(), fmt::format("{}; {}", kNone, roles.error().context()));
     request.url += printableText(trimmed(roles->substr(0, roles->find('\n'))));
     return fetchCredentials(request);
@@ -288,6 +293,12 @@ AwsValues awsEnvironment() {
     if (equals != std::string_view::npos && (text.starts_with("AWS_") || text.starts_with("HOME=")))
       values.emplace(text.substr(0, equals), trimmed(text.substr(equals + 1)));
   }
+  // A system service may have no HOME. Without its profile, it would log in with the instance's role.
+  passwd entry{};
+  passwd* found = nullptr;
+  char strings[4096];
+  if (!values.contains("HOME") && ::getpwuid_r(::geteuid(), &entry, strings, sizeof(strings), &found) == 0 && found)
+    values.emplace("HOME", entry.pw_dir);
   return values;
 }
 

@@ -35,6 +35,8 @@ bool isOrContains(const Json& value, std::string_view wanted) {
 }
 
 Result<Jwt> Jwt::parse(std::string_view token) {
+  // Parsed JSON can take fifty times its size, and a broker parses it before it knows the sender.
+  if (token.size() > std::size_t{64} * 1024) return fail(ErrorCode::SaslAuthenticationFailed, "is larger than 64 KiB");
   if (std::count(token.begin(), token.end(), '.') != 2)
     return fail(ErrorCode::SaslAuthenticationFailed, "is not a JWT, which has three parts");
   const std::size_t first = token.find('.');
