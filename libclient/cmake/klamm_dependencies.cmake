@@ -85,6 +85,17 @@ if(klamm_missing_packages)
                       "On Debian, install them with:\n  sudo apt-get install${klamm_missing_packages}\n")
 endif()
 
+# These libraries are loaded at run time. The sources test for their headers themselves.
+foreach(optional "curl/curl.h;libcurl4-openssl-dev;OIDC and MSK IAM" "gssapi/gssapi_ext.h;libkrb5-dev;Kerberos"
+                 "cjose/cjose.h;libcjose-dev;the broker's checks of signed tokens")
+  list(POP_FRONT optional header package)
+  unset(klamm_optional_header)
+  find_file(klamm_optional_header ${header} NO_CACHE)
+  if(NOT klamm_optional_header)
+    message(STATUS "Klamm is built without ${optional}: install ${package} to change that")
+  endif()
+endforeach()
+
 foreach(module RE2 KLAMM_HTTPLIB)
   if(TARGET PkgConfig::${module})  # their options, such as -pthread, would disable the precompiled headers
     set_property(TARGET PkgConfig::${module} PROPERTY INTERFACE_COMPILE_OPTIONS)

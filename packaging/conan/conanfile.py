@@ -59,11 +59,10 @@ class KlammConan(ConanFile):
             "zstd/1.5.5",
         ):
             self.requires(reference)
-        for reference in ("asio/1.28.1", "tl-expected/1.1.0"):  # not exposed by our headers
+        for reference in ("asio/1.28.1", "nlohmann_json/3.11.3", "tl-expected/1.1.0"):  # not exposed by our headers
             self.requires(reference, visible=False)
         if self.options.with_broker or self.options.with_tools:
             self.requires("cli11/2.3.2", visible=False)
-            self.requires("nlohmann_json/3.11.3", visible=False)
             self.requires("xxhash/0.8.2", visible=False)
         if self.options.with_broker:
             self.requires("cpp-httplib/0.14.1", visible=False)
@@ -117,9 +116,9 @@ class KlammConan(ConanFile):
             "zlib::zlib",
             "zstd::zstd",
         ]
-        inside = ["asio::asio", "tl-expected::tl-expected"]
+        inside = ["asio::asio", "nlohmann_json::nlohmann_json", "tl-expected::tl-expected"]
         if self.options.with_broker or self.options.with_tools:
-            inside += ["cli11::cli11", "nlohmann_json::nlohmann_json", "xxhash::xxhash"]
+            inside += ["cli11::cli11", "xxhash::xxhash"]
         client.requires = needed + inside
         if self.options.with_broker:
             broker = self.cpp_info.components["broker"]

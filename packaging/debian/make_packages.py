@@ -22,7 +22,7 @@ MAINTAINER = re.search(r"^ -- (.*)  ", CHANGELOG, re.M).group(1)
 PACKAGES = {
     "libklamm1": {
         "Section": "libs",
-        "Recommends": "libcurl4, libcjose0",  # loaded at run time, for OAuth
+        "Recommends": "libcurl4, libcjose0, libgssapi-krb5-2",  # loaded at run time, for OAuth and Kerberos
         "Multi-Arch": "same",
         "Description": "native C++20 client for Apache Kafka\n"
         " Producer, consumer and admin client with the names and the semantics of Kafka's\n"
@@ -43,7 +43,7 @@ PACKAGES = {
     },
     "klamm-tools": {
         "Section": "net",
-        "Recommends": "libcurl4",
+        "Recommends": "libcurl4, libgssapi-krb5-2",
         "Suggests": "klamm-broker",
         "Description": "Apache Kafka's console tools as a native program\n"
         " Topics, console producer and consumer, consumer groups, performance tests, with\n"
@@ -52,7 +52,7 @@ PACKAGES = {
     },
     "klamm-broker": {
         "Section": "net",
-        "Recommends": "libcurl4, libcjose0",
+        "Recommends": "libcurl4, libcjose0, libgssapi-krb5-2",
         "Suggests": "klamm-tools",
         "Depends": "init-system-helpers (>= 1.54)",
         "Description": "compact Kafka-compatible broker\n"
