@@ -50,6 +50,8 @@ constexpr Option kAclsOptions[] = {
 };
 
 constexpr RetiredOption kRetiredAclsOptions[] = {
+    // As an abbreviation of --user-principal, it would make --remove delete the ACLs of all users.
+    {"user", "user is not a recognized option. Did you mean --allow-principal User:NAME?"},
     {"authorizer-properties",
      "--authorizer-properties is no longer supported. Use --bootstrap-server with the address of a broker"}};
 

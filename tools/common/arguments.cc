@@ -46,6 +46,8 @@ const Option& resolve(const Command& command, const std::string& name) {
   }
   for (const Option* option : options)
     if (option->letter != 0 && name == std::string_view(&option->letter, 1)) return *option;
+  for (const RetiredOption& retired : command.retired)
+    if (retired.name == name) throw UsageError(std::string(retired.message));
   if (beginWith.size() == 1 && !name.empty()) return *beginWith.front();
   if (beginWith.size() > 1 && !name.empty()) {
     std::string sentence = "--" + name + " is ambiguous: it may be";
@@ -53,14 +55,15 @@ const Option& resolve(const Command& command, const std::string& name) {
       sentence.append(i == 0 ? " --" : i + 1 == beginWith.size() ? " or --" : ", --").append(beginWith[i]->name);
     throw UsageError(sentence);
   }
-  for (const RetiredOption& retired : command.retired)
-    if (retired.name == name) throw UsageError(std::string(retired.message));
   std::vector<std::string_view> names;
   for (const Option* option : options) names.push_back(option->name);
   const std::string_view guess = nearest(name, names);
   throw UsageError(name + " is not a recognized option" +
                    (guess.empty() ? "" : ". Did you mean --" + std::string(guess) + "?"));
 }
+
+/// Precedes each value, because CLI11 gives "" and, in some versions, "{}" a meaning of their own.
+constexpr char kValueMark = '\1';
 
 /// Expands each option's name and attaches its value. CLI11 does not support prefixes, and would mistake a value such
 /// as "-1" or "--x" for an option.
@@ -88,7 +91,7 @@ std::vector<std::string> normalised(const Command& command, const std::vector<st
       token.value = words[++i];
     if (!token.value && option.takes == Takes::Value)
       throw UsageError("Option " + std::string(option.name) + " requires an argument");
-    result.push_back(name + "=" + token.value.value_or(""));
+    result.push_back(name + "=" + kValueMark + token.value.value_or(""));
   }
   return result;
 }
@@ -172,12 +175,14 @@ Arguments parseArguments(const Command& command, std::vector<std::string> words)
     else
       app.add_option(name, collected[option->name])->allow_extra_args(false);
   }
-  std::vector<std::string> complete = normalised(command, words);
-  // CLI11 treats "--name=" as a missing value. Pass a placeholder and restore the empty value afterwards.
-  constexpr std::string_view emptyValue("\0", 1);
-  for (std::string& word : complete)
-    if (word.starts_with("--") && word.size() > 2 && word.back() == '=' && word.find('=') == word.size() - 1)
-      word += emptyValue;
+  for (const std::string& word : words) arguments.hasPassword_ |= word.find("password=") != std::string::npos;
+  std::vector<std::string> complete;
+  try {
+    complete = normalised(command, words);
+  } catch (const UsageError&) {
+    if (!arguments.hasPassword_) throw;
+    throw UsageError("an option is unknown or incomplete. It is not shown, because it may be part of the password");
+  }
   std::reverse(complete.begin(), complete.end());
   try {
     app.parse(std::move(complete));
@@ -188,12 +193,10 @@ Arguments parseArguments(const Command& command, std::vector<std::string> words)
     if (app.count("--" + std::string(option->name)) == 0) continue;
     auto& values = arguments.values_[std::string(option->name)];
     values = std::move(collected[option->name]);
-    for (std::string& value : values)
-      if (value == emptyValue) value.clear();
+    for (std::string& value : values) value.erase(0, 1);
   }
   arguments.words_ = app.remaining();
   for (const CLI::Option* option : app.parse_order()) arguments.order_.push_back(option->get_lnames().front());
-  for (const std::string& word : words) arguments.hasPassword_ |= word.find("password=") != std::string::npos;
   return arguments;
 }
 

@@ -28,6 +28,8 @@ bool isKeyCharacter(unsigned char c) { return std::isalnum(c) != 0 || c == '.' |
 PropertyMap addedConfigsOf(const Arguments& arguments) {
   if (arguments.has("add-config") && arguments.has("add-config-file"))
     throw UsageError("Only one of --add-config or --add-config-file must be specified");
+  if (arguments.textOr("add-config-file", "").find("password=") != std::string::npos)
+    throw UsageError("--add-config-file takes the name of a file; use --add-config for a value");
   if (const auto path = arguments.text("add-config-file")) return readPropertiesFile(*path);
   if (const auto text = arguments.text("add-config")) return parseAddedConfigs(*text);
   return {};
@@ -57,6 +59,7 @@ std::vector<AlterConfigOp> configChangesOf(const Arguments& arguments) {
         "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter");
   std::vector<AlterConfigOp> changes;
   for (const std::string& keys : arguments.all("delete-config")) {
+    if (keys.find('=') != std::string::npos) throw UsageError("--delete-config takes only keys, without values");
     for (const std::string& key : splitList(keys))
       changes.push_back({.name = key, .type = AlterConfigOp::Type::Delete});
   }

@@ -214,8 +214,7 @@ Result<std::unique_ptr<security::ServerMechanism>> makeOAuthBearer(const Mechani
   // Kafka would ignore the keys here, and let anyone in.
   const bool hasKeys = !settingOf(inputs.lookUp, "sasl.oauthbearer.jwks.endpoint.url").empty();
   const bool isSigned = handler == kSigned || (handler.empty() && hasKeys);
-  KLAMM_TRY_ASSIGN(auto validator,
-                   isSigned ? signedValidator(inputs, jaas) : unsecuredValidator(inputs, jaas));
+  KLAMM_TRY_ASSIGN(auto validator, isSigned ? signedValidator(inputs, jaas) : unsecuredValidator(inputs, jaas));
   return security::bearerServer(std::move(validator), inputs.log);
 }
 

@@ -131,6 +131,7 @@ auto SaslServerAuthenticator::exchangeFramed(const Buffer& frame, const Clock& c
   if (!body) return refuse(body.error());
   protocol::SaslAuthenticateResponse response;
   const auto challenge = evaluate(body->authBytes.text(), clock);
+  if (!challenge && challenge.error().retriable()) return refuse(challenge.error());
   if (!challenge) {
     response.errorCode = ErrorCode::SaslAuthenticationFailed;
     response.errorMessage = shortened(challenge.error().context(), 1000);

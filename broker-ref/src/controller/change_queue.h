@@ -136,8 +136,9 @@ class ChangeQueue::ChangeWork final : public Work {
     }
     if (!waitsForCommit()) return false;
     // Before reporting that nothing needs to change, commit a no-op record. This proves that this node is still the
-    // leader, and therefore that its metadata is current.
-    if (!kIsRoutine && list.empty() && images.workingEnd() == endBefore && !context_->quorum->isSoleVoter())
+    // leader, and therefore that its metadata is current. A request whose entries were all denied reports nothing.
+    const bool needsProof = !kIsRoutine && !std::empty(entriesOf(change_->outcome.response));
+    if (needsProof && list.empty() && images.workingEnd() == endBefore && !context_->quorum->isSoleVoter())
       KLAMM_TRY(list.add(protocol::NoOpRecord(), 0));
     const auto& records = list.values();
     if (records.empty()) return false;

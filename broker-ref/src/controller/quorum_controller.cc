@@ -114,6 +114,7 @@ Status QuorumController::activate() {
     KLAMM_TRY(raft_.append(abort.values()));
     KLAMM_TRY(images_.replayUpTo(metadata_.end().offset));
   }
+  activatedAt_ = images_.workingEnd();
   changes_.setLeaderEpoch(raft_.core().epoch());
   KLAMM_TRY_ASSIGN(const RecordList bootstrap, bootstrapRecords(context(), metadata_.initialRecords()));
   return images_.append(bootstrap);

@@ -80,6 +80,8 @@ class QuorumController final : public ControllerClient {
 
   /// Returns whether this node may change metadata.
   [[nodiscard]] bool isActive() const noexcept { return raft_.isActive(); }
+  /// Returns true once this leader has published the changes of its predecessors.
+  [[nodiscard]] bool hasCaughtUp() const noexcept { return isActive() && images_.committedEnd() >= activatedAt_; }
   [[nodiscard]] const raft::QuorumCore& quorum() const noexcept { return raft_.core(); }
   /// Fails overdue requests, fences silent brokers and runs periodic elections. Call it again at nextDeadline().
   void expire(TimePoint now);
@@ -119,6 +121,7 @@ class QuorumController final : public ControllerClient {
   BrokerSessions sessions_;
   std::vector<Uuid> offlineDirectories_;
   Uuid incarnation_ = {};
+  std::int64_t activatedAt_ = 0;  ///< the end of the log when this node last became the leader
   std::int64_t brokerEpoch_ = -1;
   std::optional<TimePoint> nextElection_;  ///< see PeriodicElection
 };

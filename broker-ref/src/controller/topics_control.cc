@@ -24,9 +24,8 @@ using Replicas = std::vector<std::vector<std::int32_t>>;
 constexpr std::int16_t kPartitionRecordVersion = 2;
 constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 
-/// Brokers create the internal topics for all clients, so those are free.
-[[nodiscard]] Status chargeMutations(const ControlContext& context, std::string_view topic, std::size_t partitions) {
-  if (!context.mutationQuota || image::isInternalTopic(topic) || context.mutationQuota(partitions)) return {};
+[[nodiscard]] Status chargeMutations(const ControlContext& context, std::size_t partitions) {
+  if (!context.mutationQuota || context.mutationQuota(partitions)) return {};
   return fail(ErrorCode::ThrottlingQuotaExceeded);
 }
 
@@ -124,7 +123,8 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
   for (const auto& [name, value] : own) KLAMM_TRY(checkTopicConfig(name, value));
   KLAMM_TRY(checkTopicConfigsTogether(own));
   KLAMM_TRY_ASSIGN(const Replicas replicas, replicasFor(context, topic));
-  KLAMM_TRY(chargeMutations(context, topic.name, replicas.size()));
+  // Brokers create the internal topics for all clients.
+  if (!image::isInternalTopic(topic.name)) KLAMM_TRY(chargeMutations(context, replicas.size()));
 
   const Uuid id = Uuid::random(context.random);
   protocol::TopicRecord created;
@@ -214,7 +214,7 @@ using DeleteResult = protocol::DeleteTopicsResponse::DeletableTopicResult;
   result.name = topic->name;
   result.topicId = topic->id;
   if (!gone.insert(topic->id).second) return fail(ErrorCode::InvalidRequest, "Duplicate topic name.");
-  KLAMM_TRY(chargeMutations(context, topic->name, topic->partitions.size()));
+  KLAMM_TRY(chargeMutations(context, topic->partitions.size()));
   protocol::RemoveTopicRecord removed;
   removed.topicId = topic->id;
   return records.add(removed, 0);
@@ -293,7 +293,7 @@ using GrowRequest = protocol::CreatePartitionsRequest;
     return fail(ErrorCode::InvalidRequest,
                 fmt::format("Cannot add partitions to {}: coordinators would lose their stored state.", topic->name));
   KLAMM_TRY_ASSIGN(const Replicas replicas, replicasToAdd(context, requested, *topic));
-  KLAMM_TRY(chargeMutations(context, topic->name, replicas.size()));
+  KLAMM_TRY(chargeMutations(context, replicas.size()));
   const auto first = static_cast<std::int32_t>(topic->partitions.size());
   for (std::size_t p = 0; p < replicas.size(); ++p) {
     KLAMM_TRY(records.add(

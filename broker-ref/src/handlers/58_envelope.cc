@@ -5,6 +5,7 @@
 
 #include "controller/quorum_controller.h"
 #include "handlers/authorization.h"
+#include "handlers/forwarder.h"
 #include "server/envelope.h"
 
 namespace klamm::broker::handlers {
@@ -40,7 +41,8 @@ struct Envelope {
     if (!inner) return reply(Response{.errorCode = inner.error().code()});
     const server::HandlerEntry* handler = controllerTable().find(inner->context.api);
     if (handler == nullptr) return reply(Response{.errorCode = ErrorCode::UnsupportedVersion});
-    if (!context.broker.quorum->isActive()) return reply(Response{.errorCode = ErrorCode::NotController});
+    if (!isReadyFor(inner->context, *context.broker.quorum))
+      return reply(Response{.errorCode = ErrorCode::NotController});
     const auto target = std::make_shared<Target>(std::move(inner->context), std::move(reply));
     server::ResponseSlot slot(target);
     if (const Status served = handler->serve(context.broker, target->client, inner->body, slot); !served)

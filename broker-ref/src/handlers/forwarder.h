@@ -27,4 +27,11 @@ class Forwarder {
 #include "controller/changes.def"
 };
 
+/// Returns true if the controller is active and would check the client's request against the current ACLs.
+template <class Controller>
+[[nodiscard]] bool isReadyFor(const server::RequestContext& client, const Controller& controller) {
+  if (client.authorizer == nullptr) return controller.isActive();
+  return client.authorizer->isLoaded() && controller.hasCaughtUp();
+}
+
 }  // namespace klamm::broker

@@ -15,6 +15,10 @@ namespace {
 
 /// Minimum time allowed for reaching the controller, even for a request that does not want to wait for its change.
 constexpr std::int32_t kMinTimeoutMs = 1000;
+/// A request is kept for retries even after its client has left, and before anyone has authorized it.
+constexpr std::int32_t kMaxTimeoutMs = 60'000;
+/// Room for the header and the other fields of an envelope.
+constexpr std::size_t kEnvelopeBytes = 256;
 constexpr auto kRetryAfter = std::chrono::milliseconds(20);
 /// A healthy broker reads a metadata record within milliseconds of its commit.
 constexpr auto kMaxImageWait = std::chrono::seconds(2);
@@ -111,7 +115,8 @@ void ControllerProxy::submit(Call<Request> call) {
   // No other node could take over, so there is no need to keep the request for a retry.
   if (local_.isActive() && raft_.core().isSoleVoter())
     return call.applyHere(local_, std::move(call.request), std::move(call.done));
-  call.until = loop_.now() + std::chrono::milliseconds(std::max(controller::timeoutOf(call.request), kMinTimeoutMs));
+  call.until = loop_.now() +
+               std::chrono::milliseconds(std::clamp(controller::timeoutOf(call.request), kMinTimeoutMs, kMaxTimeoutMs));
   attempt(std::make_shared<Call<Request>>(std::move(call)));
 }
 
@@ -119,15 +124,19 @@ template <class Request>
 void ControllerProxy::attempt(std::shared_ptr<Call<Request>> call) {
   const std::int32_t leader = raft_.core().leaderId();
   const bool isLate = loop_.now() >= call->until;
+  if (!isLate && local_.isActive() && call->origin && !isReadyFor(call->origin->client, local_))
+    return again(std::move(call));
   if (local_.isActive() || isLate) {  // a node that does not lead rejects each entry
-    return call->applyHere(local_, call->request,
-                           lifetime_.guard([this, call, isLate](typename Request::Response response) {
-                             if (isNotController(response)) {
-                               if (!isLate) return again(call);
-                               setFailure(response, call->failure);
-                             }
-                             call->done(std::move(response));
-                           }));
+    return call->applyHere(
+        local_, call->request, lifetime_.guard([this, call, isLate](typename Request::Response response) {
+          // The handler of DeleteTopics looks topics up in an image that may be out of date.
+          const bool isStale = Request::kApiKey == protocol::ApiKey::DeleteTopics && isLate && !local_.isActive();
+          if (isStale || isNotController(response)) {
+            if (!isLate) return again(call);
+            setFailure(response, call->failure);
+          }
+          call->done(std::move(response));
+        }));
   }
   if (leader < 0) return again(std::move(call));
   if constexpr (server::isForwardable(Request::kApiKey)) {
@@ -153,7 +162,10 @@ void ControllerProxy::sendPlain(std::int32_t leader, std::shared_ptr<Call<Reques
 template <class Request>
 void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Request>> call) {
   auto envelope = server::wrapRequest(call->origin->client, protocol::asMessage(call->request));
-  if (!envelope) return giveUp(std::move(call), ErrorCode::InvalidRequest);
+  // The controller would close the connection, which other requests share.
+  if (!envelope ||
+      envelope->requestData.size() + envelope->requestPrincipal.value_or(Buffer()).size() + kEnvelopeBytes > maxFrame_)
+    return giveUp(std::move(call), ErrorCode::InvalidRequest);
   const auto onResponse = [this, call](const Result<protocol::EnvelopeResponse>& wrapped) {
     const Origin<Request>& origin = *call->origin;
     if (!wrapped && wrapped.error().code() == ErrorCode::UnsupportedVersion)  // the controller has no Envelope

@@ -26,8 +26,8 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
   /// Returns the latest image that this broker has applied.
   using CurrentImage = std::function<const image::ClusterImage&()>;
   ControllerProxy(controller::QuorumController& local, const raft::RaftDriver& raft, ControllerChannel& channel,
-                  net::Loop& loop, CurrentImage image)
-      : local_(local), raft_(raft), channel_(channel), loop_(loop), image_(std::move(image)) {}
+                  net::Loop& loop, CurrentImage image, std::size_t maxFrame = std::size_t{100} * 1024 * 1024)
+      : local_(local), raft_(raft), channel_(channel), loop_(loop), image_(std::move(image)), maxFrame_(maxFrame) {}
 
 #define KLAMM_CHANGE(method, Api, Change)                                                               \
   void method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) override; \
@@ -70,6 +70,7 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
   ControllerChannel& channel_;
   net::Loop& loop_;
   CurrentImage image_;
+  std::size_t maxFrame_;  ///< socket.request.max.bytes, which the controllers are assumed to share
   std::deque<Waiting> waiting_;
   Lifetime lifetime_;
 };

@@ -255,8 +255,9 @@ void NodeParts::wire() {
       options.loop, options.random, options.log);
   controller::ControllerClient* changes = controller.get();
   if (channel) {
-    proxy = std::make_unique<ControllerProxy>(*controller, *raft, *channel, options.loop,
-                                              [this]() -> const image::ClusterImage& { return *context->image; });
+    proxy = std::make_unique<ControllerProxy>(
+        *controller, *raft, *channel, options.loop, [this]() -> const image::ClusterImage& { return *context->image; },
+        static_cast<std::size_t>(options.config.number("socket.request.max.bytes")));
     changes = proxy.get();
   }
   context.reset(new BrokerContext{nodeId, identity.clusterId, options.config, options.loop, options.loop.clock(),

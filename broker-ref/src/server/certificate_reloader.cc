@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "config/node_config.h"
 #include "config/store_keys.h"
 #include "net/tls/engine.h"
 #include "server/listener_config.h"
@@ -25,6 +24,13 @@ template <class Map>
   for (const auto& [key, value] : settings)
     if (config::isReloadableKey(key)) listeners.insert(config::scopeOf(key).listener);
   return listeners;
+}
+
+[[nodiscard]] image::ConfigMap storesOf(std::string_view listener, image::ConfigMap settings) {
+  std::erase_if(settings, [&](const auto& setting) {
+    return !config::isReloadableKey(setting.first) || config::scopeOf(setting.first).listener != listener;
+  });
+  return settings;
 }
 
 [[nodiscard]] tl::unexpected<Error> refuseStores(std::string_view listener, std::string_view why) {
@@ -62,16 +68,20 @@ Status CertificateReloader::check(const Changes& changes, bool replacesAll) cons
       continue;
     }
     KLAMM_TRY_ASSIGN(const Contexts next, load(listener, after));
-    if (listener != lowerCase(config::interBrokerListenerOf(file_)) || !next.server || !next.client) continue;
-    const Status works = net::TlsEngine::tryHandshake(current->second.client, next.server).and_then([&] {
-      return net::TlsEngine::tryHandshake(next.client, current->second.server);
-    });
-    if (!works) {
-      return refuseStores(listener, "brokers with the old and the new stores could not connect to each other: " +
-                                        works.error().context());
-    }
+    KLAMM_TRY(checkPeers(listener, next));
   }
   return {};
+}
+
+Status CertificateReloader::checkPeers(const std::string& listener, const Contexts& next) const {
+  if (!next.server || !next.client) return {};
+  const Contexts& current = listeners_.at(listener);
+  const Status works = net::TlsEngine::tryHandshake(current.client, next.server).and_then([&] {
+    return net::TlsEngine::tryHandshake(next.client, current.server);
+  });
+  if (works) return {};
+  return refuseStores(
+      listener, "brokers with the old and the new stores could not connect to each other: " + works.error().context());
 }
 
 void CertificateReloader::apply(const image::ClusterImage& image, std::int32_t nodeId) {
@@ -84,8 +94,10 @@ void CertificateReloader::apply(const image::ClusterImage& image, std::int32_t n
   for (const auto& [listener, current] : listeners_) {
     if (!changed.contains(listener)) continue;
     const Result<Contexts> next = load(listener, image.configs(self));
-    if (!next) {
-      log_.error("keeping the old certificates of {}", next.error().context());
+    // New settings have passed check(). With the old ones, the files may hold what it has refused.
+    const bool isUnchecked = next && before && storesOf(listener, *before) == storesOf(listener, image.configs(self));
+    if (const Status usable = isUnchecked ? checkPeers(listener, *next) : next.map([](const auto&) {}); !usable) {
+      log_.error("keeping the old certificates of {}", usable.error().context());
       continue;
     }
     if (current.server) current.server->replaceWith(next->server);
@@ -97,8 +109,7 @@ void CertificateReloader::apply(const image::ClusterImage& image, std::int32_t n
 Result<CertificateReloader::Contexts> CertificateReloader::load(const std::string& listener,
                                                                 const image::ConfigMap& settings) const {
   config::BrokerConfig::Entries entries(file_.entries().begin(), file_.entries().end());
-  for (const auto& [key, value] : settings) {
-    if (!config::isReloadableKey(key) || config::scopeOf(key).listener != listener) continue;
+  for (const auto& [key, value] : storesOf(listener, settings)) {
     if (key.ends_with(".location") && isSpecialFile(value))
       return refuseStores(listener, shortened(value) + " is not a regular file");
     entries.emplace_back(key, value);

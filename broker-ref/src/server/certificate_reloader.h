@@ -45,6 +45,8 @@ class CertificateReloader {
   };
 
   [[nodiscard]] Result<Contexts> load(const std::string& listener, const image::ConfigMap& settings) const;
+  /// Tries a handshake in both directions, if this node both serves the listener and connects to it on others.
+  [[nodiscard]] Status checkPeers(const std::string& listener, const Contexts& next) const;
   [[nodiscard]] Status checkNames(const std::string& listener, const net::TlsContext& current,
                                   const net::TlsContext& next) const;
 

@@ -205,7 +205,8 @@ void ClientConnection::serveFrame(net::Connection& connection, const Buffer& fra
     awaitsBroker_ = false;
   }
   if (!sasl_ && !certificateUser_ && !connection.peerSubject().empty()) {
-    auto user = principals_.nameOfSubject(connection.peerSubject());
+    auto user =
+        principals_.nameOfSubject(connection.peerSubject() == net::kEmptySubject ? "" : connection.peerSubject());
     if (!user) return connection.close(user.error());
     certificateUser_ = *std::move(user);
   }

@@ -14,6 +14,8 @@ using Seconds = std::chrono::duration<double>;
 
 /// The longest throttle time that a response can carry.
 constexpr Duration kMaxThrottle = Millis(INT32_MAX);
+/// Clients that reconnect instead of waiting must not lock out those that share their quota for hours.
+constexpr Duration kMaxOldDebt = std::chrono::minutes(5);
 /// Approximate size of a bucket and its index entry, without the key.
 constexpr std::size_t kBucketBytes = 160;
 /// A consumer that has used up its burst fetches this much of its rate at a time, which keeps the flow even.
@@ -102,7 +104,7 @@ ClientQuotaManager::Bucket& ClientQuotaManager::bucketOf(QuotaType type, std::st
   } else {
     bytes_ += kBucketBytes + key_.size();
     evict(now);
-    buckets_.push_back({key_});
+    buckets_.push_back({key_, clientId.empty()});
     byKey_.emplace(buckets_.back().key, std::prev(buckets_.end()));
   }
   Bucket& bucket = buckets_.back();
@@ -110,9 +112,13 @@ ClientQuotaManager::Bucket& ClientQuotaManager::bucketOf(QuotaType type, std::st
   return bucket;
 }
 
-/// A full bucket is the same as none.
+/// A full bucket is the same as none. A user's debt stays, or the user could clear it with a flood of client ids.
 void ClientQuotaManager::evict(TimePoint now) {
-  while (!buckets_.empty() && (bytes_ > kMaxBytes || buckets_.front().fullAt <= now)) {
+  for (auto left = buckets_.size(); left > 0 && (bytes_ > kMaxBytes || buckets_.front().fullAt <= now); --left) {
+    if (buckets_.front().isOfUser && buckets_.front().fullAt > now) {
+      buckets_.splice(buckets_.end(), buckets_, buckets_.begin());
+      continue;
+    }
     bytes_ -= kBucketBytes + buckets_.front().key.size();
     byKey_.erase(buckets_.front().key);
     buckets_.pop_front();
@@ -125,8 +131,9 @@ Millis ClientQuotaManager::record(QuotaType type, const RequestContext& client, 
   // As in Kafka, a request quota pauses a client for at most one window. Its debt could then grow without end.
   const bool isCapped = type == QuotaType::Request;
   const Duration burst = limitsOf(type).burst;
-  const Duration maxDebt = isCapped ? burst : kMaxThrottle;
-  bucket->fullAt = std::min(bucket->fullAt + durationOf(amount / bucket->rate), now + burst + maxDebt);
+  const Duration cost = durationOf(amount / bucket->rate);
+  const TimePoint limit = isCapped ? now + 2 * burst : std::max(bucket->fullAt, now + burst + kMaxOldDebt + cost);
+  bucket->fullAt = std::min(bucket->fullAt + cost, limit);
   const Duration debt = bucket->fullAt - now - burst;
   return throttleOf(isCapped ? std::min(debt, window_) : debt);
 }

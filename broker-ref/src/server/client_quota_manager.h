@@ -74,6 +74,7 @@ class ClientQuotaManager {
   };
   struct Bucket {
     std::string key = {};
+    bool isOfUser = false;
     double rate = 0;
     TimePoint fullAt = {};
   };

@@ -28,6 +28,8 @@ struct RequestContext;
 class Authorizer {
  public:
   virtual ~Authorizer() = default;
+  /// Returns false while it allows only super users, because it does not know the ACLs yet.
+  [[nodiscard]] virtual bool isLoaded() const noexcept { return true; }
   [[nodiscard]] virtual bool allows(const RequestContext& request, Operation operation, ResourceType type,
                                     std::string_view name) const = 0;
   /// Returns whether the operation is allowed on at least one resource of this type, which need not exist.

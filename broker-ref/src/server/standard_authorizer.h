@@ -29,7 +29,7 @@ class StandardAuthorizer final : public Authorizer {
 
   /// Uses this image's ACLs from now on. The first image must include every change from before the process started.
   void load(std::shared_ptr<const image::ClusterImage> image) noexcept { image_ = std::move(image); }
-  [[nodiscard]] bool isLoaded() const noexcept { return image_ != nullptr; }
+  [[nodiscard]] bool isLoaded() const noexcept override { return image_ != nullptr; }
 
   [[nodiscard]] bool allows(const RequestContext& request, Operation operation, ResourceType type,
                             std::string_view name) const override;

@@ -17,6 +17,9 @@ namespace klamm::net {
 class Connection;
 class TlsContext;
 
+/// Stands for the empty subject of a certificate that has only alternative names.
+inline constexpr const char* kEmptySubject = " ";
+
 struct Endpoint {
   std::string host = {};  ///< a name or a numeric IPv4 or IPv6 address, without brackets
   std::uint16_t port = 0;

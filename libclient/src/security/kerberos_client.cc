@@ -136,6 +136,9 @@ class Tickets final : public Credential {
     // If the renewal fails while the ticket is still valid, the next refresh tries again.
     if (times.renewUntil > times.end && now - times.start > (times.end - times.start) / 2) (void)renew(owner);
     if (end_ <= now) return fail(ErrorCode::SaslAuthenticationFailed, "the ticket has expired");
+    if (options.keyTab && end_ - now < (times.end - times.start) / 2)
+      return fail(ErrorCode::SaslAuthenticationFailed, "the keytab gives a ticket that lasts longer");
+    owner_ = options.principal;
     return {};
   }
 
@@ -203,7 +206,8 @@ class Tickets final : public Credential {
     // These two calls only read the handle, so several threads may make them.
     const std::string cache = fmt::format("{}:{}", library().krb5_cc_get_type(context_.get(), cache_),
                                           library().krb5_cc_get_name(context_.get(), cache_));
-    KLAMM_TRY_ASSIGN(auto credential, acquire(GSS_C_INITIATE, GSS_C_NO_NAME, cache));
+    KLAMM_TRY_ASSIGN(const auto owner, owner_.empty() ? Gss<gss_name_t>() : importName(owner_, NameType::Principal));
+    KLAMM_TRY_ASSIGN(auto credential, acquire(GSS_C_INITIATE, owner.get(), cache));
     KLAMM_TRY_ASSIGN(auto service, importName(fmt::format("{}@{}", service_, host), NameType::ServiceAtHost));
     auto client = std::make_unique<GssapiClient>(std::move(credential), std::move(service));
     KLAMM_TRY(client->start());
@@ -213,6 +217,7 @@ class Tickets final : public Credential {
   const Context context_;
   const std::string service_;
   krb5_ccache cache_ = nullptr;
+  std::string owner_;  ///< if set, a login fails once kinit has put another user into the cache
   bool isPrivate_ = false;
   std::int64_t end_ = 0;
 };

@@ -1,5 +1,7 @@
 #include "security/kerberos_library.h"
 
+#include <cerrno>
+
 #include "security/kerberos.h"
 #include "security/shared_library.h"
 
@@ -32,7 +34,10 @@ constexpr gss_OID_desc kServiceAtHostName{10, const_cast<char*>("\x2a\x86\x48\x8
 [[nodiscard]] ErrorCode codeOf(krb5_error_code code) noexcept {
   const bool isOutage = code == KRB5_KDC_UNREACH || code == KRB5_REALM_CANT_RESOLVE || code == KRB5_REALM_UNKNOWN ||
                         code == KRB5KDC_ERR_SVC_UNAVAILABLE;  // the realm is also unknown while DNS is down
-  return isOutage ? ErrorCode::NetworkException : ErrorCode::SaslAuthenticationFailed;
+  const bool isShortage = code == EMFILE || code == ENFILE || code == ENOMEM || code == ENOSPC || code == EIO ||
+                          code == KRB5_RC_IO || code == KRB5_RC_IO_SPACE || code == KRB5_RC_IO_IO;
+  return isOutage || isShortage || code == KRB5KRB_AP_ERR_TKT_NYV ? ErrorCode::NetworkException
+                                                                  : ErrorCode::SaslAuthenticationFailed;
 }
 
 [[nodiscard]] std::string statusText(OM_uint32 status, int kind) {

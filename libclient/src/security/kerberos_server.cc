@@ -34,6 +34,7 @@ class GssapiServer final : public SaslServer {
     Result<Step> step = (this->*next_)(message);
     if (step) return step;
     mechanism_.log.info("refused a Kerberos login: {}", step.error().context());
+    if (step.error().retriable()) return step;
     return fail(ErrorCode::SaslAuthenticationFailed,
                 "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI");
   }

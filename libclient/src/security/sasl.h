@@ -72,6 +72,7 @@ class SaslServer {
   };
   virtual ~SaslServer() = default;
   /// Processes one message. An error ends the login. The client sees its context, so that must reveal nothing.
+  /// After a retriable error, the connection closes without a response, and the client tries again.
   [[nodiscard]] virtual Result<Step> evaluate(std::string_view message) = 0;
 };
 

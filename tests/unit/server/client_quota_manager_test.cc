@@ -104,6 +104,18 @@ TEST_F(ClientQuotaManagerTest, ManyClientIdsUseBoundedMemoryAndDoNotFreeAnActive
   EXPECT_EQ(manager_.bucketCount(), 1U);
 }
 
+TEST_F(ClientQuotaManagerTest, AFloodNeitherClearsAUsersDebtNorPilesUpAnothers) {
+  set({{"client-id", std::nullopt}}, 1);
+  set({{"user", "mallory"}}, 1);
+  EXPECT_EQ(use("mallory", "c", 20), 10s);
+  for (int i = 0; i < 1000; ++i) {
+    use("u", std::to_string(i) + std::string(30'000, 'x'), 1);
+    use("u", "victim", 100);
+  }
+  EXPECT_EQ(use("mallory", "c", 0), 10s);
+  EXPECT_EQ(use("u", "victim", 0), 400s);
+}
+
 TEST_F(ClientQuotaManagerTest, RefusedConnectionsAreNotCounted) {
   set({{"ip", "2001:DB8:0::1"}}, 2, image::kConnectionCreationRate);
   for (int i = 0; i < 20; ++i) EXPECT_EQ(manager_.admitConnection("2001:db8::1", now_), 0s);

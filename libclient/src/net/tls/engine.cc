@@ -9,6 +9,7 @@
 #include "net/tls/failure.h"
 #include "net/tls/openssl.h"
 #include "net/tls/subject.h"
+#include "net/transport.h"
 
 namespace klamm::net {
 namespace {
@@ -207,7 +208,9 @@ Error TlsEngine::endOfStream() const {
 
 std::string TlsEngine::peerSubject() const {
   const CertificateOwner certificate(SSL_get1_peer_certificate(session_->ssl.get()));
-  return certificate ? subjectOf(X509_get_subject_name(certificate.get())) : std::string();
+  if (!certificate) return {};
+  std::string subject = subjectOf(X509_get_subject_name(certificate.get()));
+  return subject.empty() ? kEmptySubject : subject;
 }
 
 }  // namespace klamm::net
