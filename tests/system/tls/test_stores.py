@@ -1,5 +1,6 @@
 """Tests the stores that keytool makes, the mapping of subjects to users, and new certificates on running nodes."""
 import pathlib
+import re
 
 from klammtest import harness
 from klammtest.broker import KlammCluster
@@ -57,6 +58,22 @@ class OneBroker(Reloading, TlsTest):
             lambda: self.list_topics("ASKING", briefly, check=False) and refusal in self.broker.log_text(), refusal
         )
         self.assertEqual(self.list_topics("ASKING", briefly, check=False).returncode, 1)
+
+    def test_a_certificate_without_a_subject_must_match_a_rule_too(self):
+        authority, file = self.secure.path("other-ca.pem"), self.secure.path("nameless.pem")
+        issue(authority, subject="/CN=other CA")
+        issue(file, subject="/", names="critical,DNS:app", authority=authority)
+        with open(authority, "a") as trusted:
+            trusted.write(pathlib.Path(self.secure.path("ca.pem")).read_text())
+        self.assertEqual(self.alter({"listener.name.mutual.ssl.truststore.location": authority})[0], 0)
+        wait_until(lambda: "reloaded the certificates of listener mutual" in self.broker.log_text(), "the reload")
+        briefly = self.secure.known("nameless.pem", default_api_timeout_ms=1000, request_timeout_ms=1000)
+        refusal = "no rule in ssl.principal.mapping.rules matches(?! CN)"
+        wait_until(
+            lambda: self.list_topics("MUTUAL", briefly, check=False) and re.search(refusal, self.broker.log_text()),
+            refusal,
+            state=self.broker.log_tails,
+        )
 
     def test_HalfRotatedCertificate(self):
         file, original = pathlib.Path(self.secure.path("half.pem")), self.served()
@@ -125,9 +142,18 @@ listener.security.protocol.map=CONTROLLER:SSL,INSIDE:SSL,PLAINTEXT:PLAINTEXT"""
                 cluster.configure(node, f"listeners=PLAINTEXT://{cluster.address(node)},{others}\n")
             cluster.start()
             self.assertIn("could not connect to each other", change("keystore", "new.pem")[1])
+            with cluster.connect() as wire:
+                wrong = {"listener.name.controller.ssl.truststore.location": path("new-ca.pem")}
+                self.assertIn("could not connect to each other", alter(wire, wrong)[1])
             for step, (store, file) in enumerate([("truststore", "both-ca.pem"), ("keystore", "new.pem")], 1):
                 self.assertEqual(change(store, file)[0], 0)
                 wait_until(lambda: cluster.log_text().count("reloaded the certificates") == 2 * step, "the reload")
+            # An unrelated change reads the files again. It must not install what a request would be refused for.
+            issue(path("new.pem"), "/CN=new", "DNS:new,IP:127.0.0.1")
+            with cluster.connect() as wire:
+                alter(wire, {"leader.replication.throttled.rate": 10**9})
+            wait_until(lambda: cluster.log_text().count("keeping the old certificates") == 2, "the refusal")
+            issue(path("new.pem"), "/CN=new", "DNS:new,IP:127.0.0.1", authority=path("new-ca.pem"))
             cluster.configure(2, stores("new"))
             cluster.restart(2)
             replicas = ("--replica-assignment", "2:1", "--config", "min.insync.replicas=2")

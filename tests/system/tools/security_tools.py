@@ -137,3 +137,10 @@ class SecurityTools:
         ):
             self.rejected(reason, "configs", "--alter", *words.split())
             self.assertNotIn("secret", "".join(our_tools("configs", *self.server, "--alter", *words.split())[1:]))
+        for words in (f"--delete-config {scram}", f"--add-config-file {scram}", "--add-config a=[password=my -secret]"):
+            code, *output = our_tools("configs", *self.server, "--alter", "--user", "u", *words.split())
+            self.assertEqual((code, "secret" in "".join(output)), (1, False), output)
+
+    def test_user_is_no_abbreviation_that_removes_the_acls_of_all_users(self):
+        code, _, error = our_tools("acls", *self.server, "--remove", "--force", "--topic", "t", "--user", "User:bob")
+        self.assertEqual((code, "--allow-principal" in error), (1, True))

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "protocol/18_api_versions.h"
+#include "server/standard_authorizer.h"
 #include "support/fakes/fake_transport.h"
 #include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_disk.h"
@@ -150,6 +151,20 @@ TEST_F(ControllerProxyTest, ResendsAnEnvelopeUntilTheControllerIsActive) {
   const protocol::UnregisterBrokerResponse response{.errorCode = ErrorCode::BrokerIdNotRegistered};
   connection.respond(sent, server::wrapResponse(client_, protocol::asMessage(response)).value());
   EXPECT_EQ(result_, ErrorCode::BrokerIdNotRegistered);
+}
+
+TEST_F(ControllerProxyTest, ANewLeaderAuthorizesNothingBeforeItKnowsTheLatestAcls) {
+  using Request = protocol::UnregisterBrokerRequest;
+  server::StandardAuthorizer authorizer({}, {});
+  authorizer.load(controller_->image());
+  client_.authorizer = &authorizer;
+  const Origin<Request> origin{
+      *reinterpret_cast<BrokerContext*>(unusedContext_), client_,
+      [](BrokerContext&, const server::RequestContext&, Request, controller::Done<Request::Response>) {
+        ADD_FAILURE() << "nothing has committed yet";
+      }};
+  proxy_->forward(origin, Request(), [](const Request::Response&) {});
+  loop_.advance(100ms);
 }
 
 TEST_F(ControllerProxyTest, RunsTheHandlerItselfIfTheControllerHasNoEnvelope) {

@@ -109,6 +109,17 @@ class ServerTest : public testing::Test {
   std::unique_ptr<Server> server_;
 };
 
+TEST_F(ServerTest, ALoginMustEndInTimeHoweverBusyItsConnectionIs) {
+  options_.listeners.front().protocol = SecurityProtocol::SaslPlaintext;
+  const auto connection = client();
+  for (int second = 0; second < 36 && !connection->closed_; ++second) {
+    connection->receive(frame(ApiKey::ApiVersions, 99, second));  // the one request that may be repeated
+    loop_.advance(std::chrono::seconds(1));
+  }
+  EXPECT_TRUE(connection->closed_);
+  EXPECT_GE(connection->sent_.size(), 30U);
+}
+
 TEST_F(ServerTest, ServesTheRequestsOfAConnectionOneByOneInOrder) {
   const auto connection = client();
   for (int i = 1; i <= 3; ++i) connection->receive(heartbeat(i));
