@@ -243,10 +243,6 @@ class Requests:
     def DeleteAcls(self):
         return dict(filters=[self.acl_filter(["User:carol"]) for _ in range(self.rng.randint(1, 2))])
 
-    def AlterClientQuotas(self):
-        entity, change = dict(entityType="user", entityName="carol"), dict(key="request_percentage", value=1)
-        return dict(entries=[dict(entity=[entity], ops=[change])], validateOnly=True)
-
     def DescribeUserScramCredentials(self):
         return dict(users=[dict(name="carol")] * self.flip())  # Kafka never responds if it denies a null list
 

@@ -267,7 +267,7 @@ class BetweenNodes(SystemTest):
         )
 
     def test_ScramOnControllers(self):
-        """After the password has changed, the credentials from formatting or a snapshot must neither be needed nor count."""
+        """After a change of the password, the credentials from formatting or a snapshot must not count."""
         cluster = self.enterContext(
             KlammCluster(3, self.settings(PASSWORD) + "metadata.log.max.snapshot.interval.ms=1")
         )

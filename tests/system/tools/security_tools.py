@@ -12,7 +12,7 @@ class SecurityTools:
     """Test cases for a ComparedTools whose `broker` has SETTINGS."""
 
     def shown(self, text, count, tool, words):
-        """Waits until the broker has applied a change, so that `text` appears `count` times. Then compares the tools."""
+        """Waits until the broker has applied a change, so that `text` appears `count` times. Then compares tools."""
 
         def output():
             return "".join(our_tools(tool, *self.server, *words.split())[1:])
