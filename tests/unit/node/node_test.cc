@@ -1,5 +1,6 @@
 // Tests how complete nodes on an in-memory disk start after a crash, a full disk or a configuration mistake.
 
+#include "raft/election_state.h"
 #include "raft/format.h"
 #include "replication/replica_fetcher.h"
 #include "support/fixtures/state_chart.h"
