@@ -20,24 +20,25 @@ TEST(Secured, AClusterWithEverythingOnReplicatesAndObeysFaults) {
       Embedded::start({.brokers = 3, .users = {{"admin", kOddPassword}, {"bob", "b"}}, .acls = true, .tls = true});
   Admin(cluster.clientConfig("admin")).createTopics({{"t", 1, 3}}).all.get();
   StringProducer producer(cluster.clientConfig("admin").set("sasl.mechanism", "SCRAM-SHA-512"));
-  EXPECT_EQ(producer.send({"t", "a"}).get().offset, 0);
+  EXPECT_EQ(producer.send({.topic = "t", .value = "a"}).get().offset, 0);
   cluster.moveLeader("t", 0, 2);
   cluster.kill(2);
-  EXPECT_EQ(producer.send({"t", "b"}).get().offset, 1);
+  EXPECT_EQ(producer.send({.topic = "t", .value = "b"}).get().offset, 1);
   cluster.restart();
-  EXPECT_EQ(producer.send({"t", "c"}).get().offset, 2);
-  EXPECT_THROW(StringProducer(cluster.clientConfig("bob")).send({"t", "d"}).get(), AuthorizationException);
+  EXPECT_EQ(producer.send({.topic = "t", .value = "c"}).get().offset, 2);
+  EXPECT_THROW(StringProducer(cluster.clientConfig("bob")).send({.topic = "t", .value = "d"}).get(),
+               TopicAuthorizationException);
 }
 
 TEST(Secured, EachOptionWorksAlone) {
   const auto encrypted = Embedded::start({.tls = true});
-  EXPECT_EQ(StringProducer(encrypted.clientConfig()).send({"t", "a"}).get().offset, 0);
+  EXPECT_EQ(StringProducer(encrypted.clientConfig()).send({.topic = "t", .value = "a"}).get().offset, 0);
   const auto closed = Embedded::start({.users = {{"alice", "a"}}});
   for (const char* mechanism : {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}) {
     Config config = closed.clientConfig("alice").set("sasl.mechanism", mechanism).setLogger(nullptr);
-    StringProducer(config).send({"t", "a"}).get();
+    StringProducer(config).send({.topic = "t", .value = "a"}).get();
     config.set("sasl.jaas.config", "M required username=alice password=b;");
-    EXPECT_THROW(StringProducer(config).send({"t", "a"}).get(), SaslAuthenticationException);
+    EXPECT_THROW(StringProducer(config).send({.topic = "t", .value = "a"}).get(), SaslAuthenticationException);
   }
   EXPECT_THROW((void)closed.clientConfig(), InvalidConfigurationException);
 }
@@ -64,11 +65,11 @@ TEST(Secured, RecordsOutlastARefusedLogin) {
           .set("sasl.mechanism", "SCRAM-SHA-256")
           .set("retries", 1)
           .setLogger([&](LogLevel, std::string_view line) { refusals += line.starts_with("cannot log in") ? 1 : 0; }));
-  producer.send({"t", "a"}).get();
+  producer.send({.topic = "t", .value = "a"}).get();
   setPassword("other");
   cluster.stop();
   cluster.restart();
-  auto second = producer.send({"t", "b"});
+  auto second = producer.send({.topic = "t", .value = "b"});
   while (refusals < 6) std::this_thread::sleep_for(5ms);
   setPassword("a");
   EXPECT_EQ(second.get().offset, 1);
