@@ -74,6 +74,8 @@ std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory
   }
   const std::string clusterId = Uuid::random(systemRandom()).toString();
   for (const ClusterNode& node : nodes) {
+    std::filesystem::create_directory(node.data);
+    std::filesystem::permissions(node.data, std::filesystem::perms::owner_all);  // SCRAM's keys allow guessing offline
     orThrow(broker::raft::formatWithUsers(broker::log::systemDisk(), node.data,
                                           {clusterId, node.id, Uuid::random(systemRandom())}, security.users(),
                                           systemClock().wallMillis()));

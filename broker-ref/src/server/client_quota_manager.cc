@@ -132,7 +132,8 @@ Millis ClientQuotaManager::record(QuotaType type, const RequestContext& client, 
   const bool isCapped = type == QuotaType::Request;
   const Duration burst = limitsOf(type).burst;
   const Duration cost = durationOf(amount / bucket->rate);
-  const TimePoint limit = isCapped ? now + 2 * burst : std::max(bucket->fullAt, now + burst + kMaxOldDebt + cost);
+  const Duration oldDebt = type == QuotaType::ControllerMutation ? kMaxThrottle : kMaxOldDebt;
+  const TimePoint limit = isCapped ? now + 2 * burst : std::max(bucket->fullAt, now + burst + oldDebt + cost);
   bucket->fullAt = std::min(bucket->fullAt + cost, limit);
   const Duration debt = bucket->fullAt - now - burst;
   return throttleOf(isCapped ? std::min(debt, window_) : debt);

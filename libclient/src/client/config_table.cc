@@ -36,6 +36,10 @@ Status checkUnknown(const Config& config, std::string_view name, ClientKind clie
     log.debug("configuration {} has no effect on the {}", name, clientName(client));
     return {};
   }
+  if (name.find_first_of("\";") != std::string_view::npos) {  // it may be a password
+    log.warn("a line that looks like a part of sasl.jaas.config is ignored: end the line before it with a backslash");
+    return {};
+  }
   KeyHint hint = hintForKey(config, name, client);
   if (hint.isUnsafe) {
     return fail(ErrorCode::InvalidClientConfig,

@@ -7,24 +7,16 @@
 #include <utility>
 
 #include "base/time_limit.h"
-#include "base/utf8.h"
 #include "client/reaction.h"
 #include "protocol/17_sasl_handshake.h"
 #include "protocol/36_sasl_authenticate.h"
+#include "security/http.h"
 
 namespace klamm::client {
 namespace {
 
 /// No mechanism needs more than four.
 constexpr int kMaxRounds = 10;
-constexpr std::size_t kMaxQuoted = 500;
-
-/// The peer is not trusted yet, and its text ends up in logs and on terminals.
-std::string printableText(std::string_view text) {
-  std::string shown = readUtf8(text.substr(0, kMaxQuoted));
-  std::replace_if(shown.begin(), shown.end(), [](unsigned char c) { return c < ' ' || c == 0x7F; }, ' ');
-  return shown;
-}
 
 /// Any other error code stands for a broker that cannot check logins at the moment.
 ErrorCode loginErrorOf(ErrorCode code) { return isLoginFailure(code) ? code : ErrorCode::NetworkException; }
@@ -36,7 +28,7 @@ Error handshakeError(const std::string& mechanism, const protocol::SaslHandshake
   if (code != ErrorCode::UnsupportedSaslMechanism)
     return {loginErrorOf(code), fmt::format("the broker refused the SASL handshake: {}", errorSentence(code))};
   return {code, fmt::format("the broker does not accept {}: set sasl.mechanism to one of {}", mechanism,
-                            printableText(fmt::format("{}", fmt::join(response.mechanisms, ", "))))};
+                            security::printableText(fmt::format("{}", fmt::join(response.mechanisms, ", "))))};
 }
 
 }  // namespace
@@ -63,8 +55,8 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
       return self->onChallenge(response->authBytes.text(), withinLimit(Millis(response->sessionLifetimeMs)));
     std::string why = options.client->refusal();
     if (why.empty()) why = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
-    options.done(fail(loginErrorOf(response->errorCode),
-                      fmt::format("the broker refused the {} login: {}", options.mechanism, printableText(why))));
+    options.done(fail(loginErrorOf(response->errorCode), fmt::format("the broker refused the {} login: {}",
+                                                                     options.mechanism, security::printableText(why))));
   };
   options_.send(makeCall(protocol::SaslAuthenticateRequest{Buffer::copyOf(message)}, {.timeout = options_.timeout},
                          std::move(onResponse)));

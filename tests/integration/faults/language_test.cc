@@ -41,7 +41,7 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
       {"sleep ms", "a duration"},
       {"sleep 1.5s", "a duration"},
       {"sleep 3601s", "a duration"},
-      {"release Envelope", "an API that the broker serves"},
+      {"release CreateDelegationToken", "an API that the broker serves"},
       {"fail-requests Fetch NONE", "an error"},
       {"hold-requests Fetch count", "expected 'hold-requests"},
       {"hold-requests Fetch count=1 count=2", "expected 'hold-requests"},

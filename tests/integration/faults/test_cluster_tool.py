@@ -72,7 +72,7 @@ class ClusterTool(unittest.TestCase):
             self.printed("scenario done")
             self.assertEqual(subprocess.check_output([*topics, bob, "--list"]).strip(), b"")
             self.assertNotIn(b"hunter2", pathlib.Path(f"/proc/{node}/cmdline").read_bytes())
-            self.assertEqual({file.stat().st_mode & 0o77 for file in data.glob("*.properties")}, {0})
+            self.assertEqual({file.stat().st_mode & 0o77 for file in data.iterdir()}, {0})
             self.tool.terminate()
             self.assertEqual(self.tool.wait(20), 0)
 

@@ -175,8 +175,9 @@ TEST_F(OAuthBroker, ForgedToken) {
   for (const char* key : {"stranger", "rsa-weak", "encrypting"})
     EXPECT_EQ(logIn(sign(key)), "is signed with an unknown key") << key;
   EXPECT_EQ(logIn(sign("ec", "{}", R"({"crit": ["b64"]})")), "requires an extension of JWS");
-  const std::string deep = std::string(100'000, '[') + std::string(100'000, ']');
+  const std::string deep = std::string(20'000, '[') + std::string(20'000, ']');
   EXPECT_EQ(logIn(withHmac(R"({"alg": "ES256", "x": )" + deep + "}")), "has a wrong signature");
+  EXPECT_EQ(logIn(withHmac(deep + deep)), "is larger than 64 KiB");
   EXPECT_EQ(logIn(good), "ann");
 }
 

@@ -7,6 +7,11 @@
 
 #include "security/kerberos.h"
 
+/// MIT Kerberos 1.20 leaks the principal if it cannot read the keytab. The broker then refuses to start.
+extern "C" [[gnu::visibility("default")]] const char* __lsan_default_suppressions() {
+  return "leak:krb5_copy_principal";
+}
+
 namespace klamm::security {
 namespace {
 
