@@ -49,9 +49,8 @@ namespace {
   for (const config::Listener& listener : listeners) {
     ListenerConfig one{.name = listener.name, .hosts = hostsToBind(listener.bound.host), .port = listener.bound.port};
     if (listener.advertised) one.advertised = net::Endpoint{listener.advertised->host, listener.advertised->port};
-    KLAMM_TRY_ASSIGN(const std::string protocol, config::protocolOf(config, listener.name));
-    one.protocol = protocolNamed(protocol);
-    if (protocol.ends_with("SSL")) {
+    KLAMM_TRY_ASSIGN(one.protocol, config::protocolOf(config, listener.name).map(protocolNamed));
+    if (one.protocol == SecurityProtocol::Ssl || one.protocol == SecurityProtocol::SaslSsl) {
       KLAMM_TRY_ASSIGN(one.tls, tlsOf(config, listener.name, net::TlsRole::Server));
     }
     if (one.protocol == SecurityProtocol::Ssl) {
