@@ -14,6 +14,7 @@
 #include <klamm/rebalance_listener.h>
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -31,6 +32,9 @@ struct ConsumerOptions {
   std::shared_ptr<Deserializer<K>> keyDeserializer = {};
   std::shared_ptr<Deserializer<V>> valueDeserializer = {};
   std::vector<std::shared_ptr<ConsumerInterceptor<K, V>>> interceptors = {};
+  /// Your own assignors for a classic group, in order of preference. They replace the default ones. To combine them with
+  /// built-in ones, list all names in partition.assignment.strategy.
+  std::vector<std::shared_ptr<PartitionAssignor>> assignors = {};
 };
 
 /// Reads records from a Kafka cluster. Names and semantics follow org.apache.kafka.clients.consumer.KafkaConsumer.
@@ -86,6 +90,16 @@ class Consumer {
   void subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener = {});
   template <class = void>
   void subscribePattern(std::string regex, RebalanceCallbacks callbacks);
+
+  /// Subscribes to the topics that the broker matches against a pattern, so the consumer need not list all topics:
+  ///
+  ///     consumer.subscribe(klamm::SubscriptionPattern{"orders-.*"});
+  ///
+  /// Requires group.protocol=consumer. If the pattern is invalid, poll() throws InvalidRegularExpressionException.
+  template <std::same_as<SubscriptionPattern> Pattern>  // so that a list in braces always means topics
+  void subscribe(Pattern pattern, std::shared_ptr<RebalanceListener> listener = {});
+  template <std::same_as<SubscriptionPattern> Pattern>
+  void subscribe(Pattern pattern, RebalanceCallbacks callbacks);
 
   /// Leaves the group, or clears a manual assignment.
   void unsubscribe();
@@ -177,7 +191,7 @@ class Consumer {
   /// Returns the consumer's metrics, under Kafka's names.
   [[nodiscard]] Metrics metrics() const;
 
-  /// Makes the next poll() start a rebalance.
+  /// Makes the next poll() start a rebalance. With group.protocol=consumer, it only logs a warning, as in Java.
   void enforceRebalance(std::string reason = {});
 
   /// Interrupts the current blocking call, or the next one, with WakeupException.
@@ -188,6 +202,11 @@ class Consumer {
   /// While an exception unwinds the stack, it commits nothing, because some polled records may not have been processed.
   /// The listener then gets onPartitionsLost(), and its commits throw CommitFailedException.
   void close(Millis timeout = std::chrono::seconds(30));
+  /// Like close(timeout), but also chooses whether the member leaves its group:
+  ///
+  ///     consumer.close({.groupMembershipOperation = klamm::GroupMembershipOperation::LeaveGroup});
+  template <class = void>  // so that `{}` selects the overload above
+  void close(const CloseOptions& options);
 
  private:
   friend class detail::TransformLoop;
@@ -217,7 +236,7 @@ Consumer<K, V>::Consumer(const Config& config, ConsumerOptions<K, V> options)
     : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)} {
   requireDeserializers();
   Error error;
-  backend_ = detail::Owned(detail::makeConsumerBackend(config, error));
+  backend_ = detail::Owned(detail::makeConsumerBackend(config, error, std::move(options.assignors)));
   throwIfError(std::move(error));
   installInterceptors(std::move(options.interceptors), config);
 }
@@ -227,6 +246,7 @@ Consumer<K, V>::Consumer(std::unique_ptr<detail::ConsumerBackend> backend, Consu
     : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)},
       backend_(std::move(backend)) {
   requireDeserializers();
+  if (!options.assignors.empty()) throwError({ErrorCode::IllegalArgument, "a given backend cannot take assignors"});
   installInterceptors(std::move(options.interceptors), {});
 }
 
@@ -259,6 +279,18 @@ void Consumer<K, V>::subscribePattern(std::string regex, RebalanceCallbacks call
 template <class K, class V>
 void Consumer<K, V>::subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) {
   throwIfError(backend_->subscribePattern(std::move(regex), std::move(listener)));
+}
+
+template <class K, class V>
+template <std::same_as<SubscriptionPattern> Pattern>
+void Consumer<K, V>::subscribe(Pattern pattern, std::shared_ptr<RebalanceListener> listener) {
+  throwIfError(backend_->subscribeOnBroker(std::move(pattern), std::move(listener)));
+}
+
+template <class K, class V>
+template <std::same_as<SubscriptionPattern> Pattern>
+void Consumer<K, V>::subscribe(Pattern pattern, RebalanceCallbacks callbacks) {
+  subscribe(std::move(pattern), std::make_shared<detail::CallbackListener>(std::move(callbacks)));
 }
 
 template <class K, class V>
@@ -459,7 +491,13 @@ void Consumer<K, V>::wakeup() noexcept {
 
 template <class K, class V>
 void Consumer<K, V>::close(Millis timeout) {
-  if (backend_) throwIfError(backend_->close(timeout));
+  close(CloseOptions{.timeout = timeout});
+}
+
+template <class K, class V>
+template <class>
+void Consumer<K, V>::close(const CloseOptions& options) {
+  if (backend_) throwIfError(backend_->close(options));
 }
 
 template <class K, class V>

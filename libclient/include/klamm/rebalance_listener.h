@@ -12,12 +12,15 @@ namespace [[gnu::visibility("default")]] klamm {
 
 /// Pass a listener to subscribe(). Its methods may call the consumer to read positions, seek and commit.
 ///
-///     onPartitionsRevoked   before the member rejoins: the last chance to commit processed records
-///     onPartitionsAssigned  after the rebalance, before the first fetch from the new partitions
+///     onPartitionsRevoked   the member gives up these partitions: the last chance to commit processed records
+///     onPartitionsAssigned  the member has gained these partitions, and has not fetched from them yet
 ///     onPartitionsLost      the member was evicted or timed out: other members may already own the partitions
 ///
-/// The revoked and assigned lists may be empty. An exception from a listener propagates out of the call that ran it.
-/// The consumer remains usable.
+/// An eager member gives up all of its partitions before each rebalance. With a cooperative assignor or with
+/// group.protocol=consumer, the lists have only the partitions that move, and assignment() returns all of them. The
+/// assigned list may be empty, and so may an eager member's revoked list.
+///
+/// An exception from a listener propagates out of the call that ran it. The consumer remains usable.
 ///
 /// The consumer's destructor calls the listener too. Declare everything that the listener uses before the consumer, or
 /// call close() while it still exists.

@@ -1,6 +1,7 @@
 #pragma once
 // The consumer without templates or exceptions. Consumer, the C API and mocks build on it.
 
+#include <klamm/assignor.h>
 #include <klamm/bytes.h>
 #include <klamm/config.h>
 #include <klamm/detail/fetched_records.h>
@@ -10,6 +11,7 @@
 #include <klamm/rebalance_listener.h>
 #include <klamm/record.h>
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -24,12 +26,22 @@ namespace [[gnu::visibility("default")]] klamm {
 /// Receives the result of a commit. Runs inside poll(), commitSync() or close() on the application's thread.
 using CommitCallback = std::function<void(const OffsetMap&, const Error&)>;
 
-/// Identifies a consumer within its group. Threading: value type.
-struct ConsumerGroupMetadata {
-  std::string groupId = {};
-  std::int32_t generationId = -1;
-  std::string memberId = {};
-  std::optional<std::string> groupInstanceId = {};
+/// A regular expression that the broker matches against topic names, in RE2 syntax. Threading: value type.
+struct SubscriptionPattern {
+  std::string pattern = {};
+};
+
+/// Whether a closing consumer leaves its group.
+enum class GroupMembershipOperation : std::uint8_t {
+  Default,        ///< a dynamic member leaves, and a static member (group.instance.id) remains
+  LeaveGroup,     ///< the other members get its partitions at once
+  RemainInGroup,  ///< its partitions wait until it returns under its instance id, or its session times out
+};
+
+/// The options of Consumer::close(). Threading: value type.
+struct CloseOptions {
+  Millis timeout = std::chrono::seconds(30);
+  GroupMembershipOperation groupMembershipOperation = GroupMembershipOperation::Default;
 };
 
 namespace detail {
@@ -62,6 +74,7 @@ class ConsumerBackend {
 
   virtual Error subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) = 0;
   virtual Error subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) = 0;
+  virtual Error subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) = 0;
   virtual Error unsubscribe() = 0;
   virtual Error assign(TopicPartitions partitions) = 0;
   virtual Error assignment(TopicPartitions& out) = 0;
@@ -101,12 +114,14 @@ class ConsumerBackend {
 
   /// Safe to call from any thread or a signal handler.
   virtual void wakeup() noexcept = 0;
-  /// Finishes within `timeout` even if the network fails. Returns the first error encountered.
-  virtual Error close(Millis timeout) = 0;
+  /// Finishes within the timeout even if the network fails. Returns the first error encountered.
+  virtual Error close(const CloseOptions& options) = 0;
+  Error close(Millis timeout) { return close(CloseOptions{.timeout = timeout}); }
 };
 
 /// Creates the backend. Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error);
+[[nodiscard]] std::unique_ptr<ConsumerBackend> makeConsumerBackend(
+    const Config& config, Error& error, std::vector<std::shared_ptr<PartitionAssignor>> assignors = {});
 
 }  // namespace detail
 }  // namespace klamm

@@ -181,6 +181,10 @@ Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<Rebal
   return {};
 }
 
+Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern, std::shared_ptr<RebalanceListener>) {
+  return Error(ErrorCode::IllegalState, "requires group.protocol=consumer");
+}
+
 void NetworkConsumer::dropSubscription(const std::string& reason) {
   std::uint64_t departures = 0;
   {
@@ -323,7 +327,8 @@ void NetworkConsumer::closeEngine(TimePoint deadline) {
   if (!left) thread_->log().warn("closing the consumer: timed out leaving the group");
 }
 
-Error NetworkConsumer::close(Millis timeout) {
+Error NetworkConsumer::close(const CloseOptions& options) {
+  const Millis timeout = options.timeout;
   if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   if (guard.error().code() == ErrorCode::Closed) return {};

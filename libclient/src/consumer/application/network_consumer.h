@@ -52,6 +52,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept override;
   Error subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) override;
   Error subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) override;
+  Error subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) override;
   Error unsubscribe() override;
   Error assign(TopicPartitions partitions) override;
   Error assignment(TopicPartitions& out) override;
@@ -83,7 +84,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
     return !settings_.autoCommit && settings_.fetch.readCommitted;
   }
   void wakeup() noexcept override;
-  Error close(Millis timeout) override;
+  using ConsumerBackend::close;
+  Error close(const CloseOptions& options) override;
 
  private:
   class Guard;

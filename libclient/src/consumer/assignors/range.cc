@@ -19,11 +19,11 @@ bool comesBefore(MemberEntry a, MemberEntry b) {
 
 }  // namespace
 
-MemberAssignments RangeAssignor::assign(const std::map<std::string, std::int32_t>& partitionCounts,
-                                        const MemberSubscriptions& members) {
+MemberAssignments RangeAssignor::assign(const PartitionsByTopic& existing, const MemberSubscriptions& members) {
   MemberAssignments result;
   for (const auto& [member, subscription] : members) result[member];
-  for (const auto& [topic, count] : partitionCounts) {
+  for (const auto& [topic, partitions] : existing) {
+    const auto count = static_cast<std::int32_t>(partitions.size());
     std::vector<MemberEntry> subscribers;
     for (const auto& entry : members) {
       const auto& topics = entry.second.topics;
@@ -36,7 +36,7 @@ MemberAssignments RangeAssignor::assign(const std::map<std::string, std::int32_t
     const std::int32_t withOneMore = count % memberCount;
     std::int32_t next = 0;
     for (std::int32_t i = 0; i < memberCount; ++i) {
-      auto& assigned = result[subscribers[static_cast<std::size_t>(i)]->first];
+      auto& assigned = result[subscribers[static_cast<std::size_t>(i)]->first].partitions;
       const std::int32_t end = next + each + (i < withOneMore ? 1 : 0);
       for (; next < end; ++next) assigned.push_back({topic, next});
     }

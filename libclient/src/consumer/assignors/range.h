@@ -15,8 +15,7 @@ namespace klamm::consumer {
 class RangeAssignor final : public PartitionAssignor {
  public:
   [[nodiscard]] std::string_view name() const override { return "range"; }
-  [[nodiscard]] MemberAssignments assign(const std::map<std::string, std::int32_t>& partitionCounts,
-                                         const MemberSubscriptions& members) override;
+  [[nodiscard]] MemberAssignments assign(const PartitionsByTopic& topics, const MemberSubscriptions& members) override;
 };
 
 }  // namespace klamm::consumer

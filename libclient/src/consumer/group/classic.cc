@@ -314,10 +314,12 @@ void ClassicMembership::assign(TimePoint) {
   if (!skipsAssignment_) {
     const auto assignor = std::find_if(assignors_.begin(), assignors_.end(),
                                        [&](const auto& one) { return one->name() == protocolName_; });
-    const MemberAssignments shares = (*assignor)->assign(assignedCounts_, members_);
+    PartitionsByTopic topics;
+    for (const auto& [topic, count] : assignedCounts_) topics[topic] = cluster_->partitionInfos(topic);
+    const MemberAssignments shares = (*assignor)->assign(topics, members_);
     for (const auto& [member, subscription] : members_) {
       const auto share = shares.find(member);
-      auto bytes = encodeAssignment(share == shares.end() ? TopicPartitions{} : share->second);
+      auto bytes = encodeAssignment(share == shares.end() ? TopicPartitions{} : share->second.partitions);
       if (!bytes) {
         failFatally(bytes.error());
         return;

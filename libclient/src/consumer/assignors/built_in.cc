@@ -1,0 +1,40 @@
+#include "consumer/assignors/built_in.h"
+
+#include "consumer/assignors/range.h"
+
+namespace klamm::consumer {
+namespace {
+
+struct BuiltInAssignor {
+  std::string_view name;
+  std::string_view javaClass;
+  std::shared_ptr<PartitionAssignor> (*make)();
+};
+
+template <class Assignor>
+std::shared_ptr<PartitionAssignor> makeAssignor() {
+  return std::make_shared<Assignor>();
+}
+
+constexpr BuiltInAssignor kBuiltInAssignors[] = {
+    {"range", "RangeAssignor", makeAssignor<RangeAssignor>},
+};
+
+}  // namespace
+
+std::shared_ptr<PartitionAssignor> makeBuiltInAssignor(std::string_view name) {
+  constexpr std::string_view kPackage = "org.apache.kafka.clients.consumer.";
+  const std::string_view javaClass = name.starts_with(kPackage) ? name.substr(kPackage.size()) : name;
+  for (const BuiltInAssignor& one : kBuiltInAssignors) {
+    if (name == one.name || javaClass == one.javaClass) return one.make();
+  }
+  return nullptr;
+}
+
+std::string builtInAssignorNames() {
+  std::string names;
+  for (const BuiltInAssignor& one : kBuiltInAssignors) names.append(names.empty() ? "" : ", ").append(one.name);
+  return names;
+}
+
+}  // namespace klamm::consumer
