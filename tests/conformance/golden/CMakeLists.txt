@@ -11,6 +11,8 @@ endfunction()
 
 golden_program(golden_messages golden_messages.cc pairs.cc json_message.cc LIBRARIES klamm_protocol)
 golden_program(golden_batches golden_batches.cc batches.cc LIBRARIES klamm_record klamm_protocol)
+golden_program(golden_assignors golden_assignors.cc LIBRARIES klamm_consumer)
+klamm_test(golden.assignors TIER full TARGETS golden_assignors NEEDS kafka TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_assignors.py)
 if(KLAMM_BUILD_BROKER)
   golden_program(golden_configs golden_configs.cc LIBRARIES klamm_client klamm_config)
   golden_program(golden_evictions golden_evictions.cc LIBRARIES klamm_replica)

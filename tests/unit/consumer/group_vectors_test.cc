@@ -1,14 +1,12 @@
-// Compares our assignor and group messages with Kafka's output (group_vectors.inc, java/GroupVectors.java).
+// Compares our group messages with Kafka's output (group_vectors.inc, java/GroupVectors.java).
 
 #include <gtest/gtest.h>
 
 #include <iterator>
-#include <set>
 #include <sstream>
 #include <string>
 #include <vector>
 
-#include "consumer/assignors/range.h"
 #include "consumer/group/consumer_protocol.h"
 
 namespace klamm::consumer {
@@ -53,41 +51,6 @@ std::string javaBytes(const std::string& kind, const std::string& name) {
   }
   ADD_FAILURE() << "no vector " << kind << " " << name;
   return {};
-}
-
-TEST(RangeAssignor, MatchesKafkaRangeAssignor) {
-  RangeAssignor assignor;
-  int checked = 0;
-  for (const std::string& line : vectors()) {
-    if (line.rfind("assign ", 0) != 0) continue;
-    std::map<std::string, std::int32_t> counts;
-    MemberSubscriptions members;
-    std::map<std::string, std::set<std::string>> expected;
-    for (const std::string& word : split(line.substr(7), ' ')) {
-      const std::size_t equals = word.find('=');
-      const std::string left = word.substr(2, equals - 2);
-      const std::string right = word.substr(equals + 1);
-      if (word[0] == 'T') {
-        if (right != "0") counts[left] = std::stoi(right);
-      } else if (word[0] == 'M') {
-        const auto names = split(left, '/');
-        MemberSubscription& member = members[names[0]];
-        if (names[1] != "-") member.groupInstanceId = names[1];
-        member.topics = split(right, ',');
-      } else {
-        for (const std::string& partition : split(right, ',')) expected[left].insert(partition);
-        expected[left];
-      }
-    }
-    std::map<std::string, std::set<std::string>> actual;
-    for (const auto& [member, partitions] : assignor.assign(counts, members)) {
-      actual[member];
-      for (const TopicPartition& partition : partitions) actual[member].insert(partition.toString());
-    }
-    EXPECT_EQ(actual, expected) << line;
-    ++checked;
-  }
-  EXPECT_EQ(checked, 300);
 }
 
 TEST(ConsumerProtocol, WritesSameSubscriptionBytesAsJava) {

@@ -1,6 +1,8 @@
 #include "consumer/assignors/built_in.h"
 
 #include "consumer/assignors/range.h"
+#include "consumer/assignors/round_robin.h"
+#include "consumer/assignors/sticky.h"
 
 namespace klamm::consumer {
 namespace {
@@ -18,6 +20,9 @@ std::shared_ptr<PartitionAssignor> makeAssignor() {
 
 constexpr BuiltInAssignor kBuiltInAssignors[] = {
     {"range", "RangeAssignor", makeAssignor<RangeAssignor>},
+    {"roundrobin", "RoundRobinAssignor", makeAssignor<RoundRobinAssignor>},
+    {"sticky", "StickyAssignor", makeAssignor<StickyAssignor>},
+    {"cooperative-sticky", "CooperativeStickyAssignor", makeAssignor<CooperativeStickyAssignor>},
 };
 
 }  // namespace

@@ -1,47 +1,127 @@
 #include "consumer/assignors/range.h"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
+
+#include "consumer/assignors/indexed_group.h"
 
 namespace klamm::consumer {
 namespace {
 
-using MemberEntry = const MemberSubscriptions::value_type*;
+/// Splits topics that have the same subscribers and the same number of partitions. A subscriber gets the same
+/// partition numbers of all of them. Here a subscriber is a position in the topics' list of subscribers, and a
+/// partition is a position in each topic. Threading: one thread.
+class RangeSplit {
+ public:
+  RangeSplit(const IndexedGroup& group, std::vector<const IndexedGroup::Topic*> topics)
+      : group_(group),
+        topics_(std::move(topics)),
+        subscribers_(topics_[0]->subscribers),
+        owners_(topics_[0]->size(), kNone),
+        counts_(subscribers_.size()),
+        share_(owners_.size() / subscribers_.size()),
+        extras_(owners_.size() % subscribers_.size()) {}
 
-/// Static members come first and keep their place across restarts, because their instance id does not change.
-bool comesBefore(MemberEntry a, MemberEntry b) {
-  const auto& instanceA = a->second.groupInstanceId;
-  const auto& instanceB = b->second.groupInstanceId;
-  if (instanceA && instanceB) return *instanceA < *instanceB;
-  if (instanceA || instanceB) return instanceA.has_value();
-  return a->first < b->first;
-}
+  /// Each subscriber in turn takes the first free partitions in its rack. For a single topic.
+  void giveLocalRanges() {
+    std::map<std::size_t, std::deque<std::size_t>> byRack;
+    for (std::size_t partition = 0; partition < owners_.size(); ++partition) {
+      byRack[kNone].push_back(partition);
+      for (const std::size_t rack : group_.racksOf(topics_[0]->first + partition)) byRack[rack].push_back(partition);
+    }
+    for (std::size_t subscriber = 0; subscriber < subscribers_.size(); ++subscriber) {
+      for (auto& local = byRack[rackOf(subscriber)]; !local.empty() && hasRoom(subscriber); local.pop_front()) {
+        if (owners_[local.front()] == kNone) give(local.front(), subscriber);
+      }
+    }
+  }
+
+  /// Each partition in turn goes to the first subscriber with room that has it in its rack, in every topic.
+  void giveLocalPartitions() {
+    std::map<std::size_t, std::deque<std::size_t>> byRack;
+    for (std::size_t subscriber = 0; subscriber < subscribers_.size(); ++subscriber)
+      byRack[rackOf(subscriber)].push_back(subscriber);
+    const auto firstWithRoom = [&](std::size_t rack) {
+      auto& waiting = byRack[rack];
+      while (!waiting.empty() && !hasRoom(waiting.front())) waiting.pop_front();
+      return waiting.empty() ? kNone : waiting.front();
+    };
+    for (std::size_t partition = 0; partition < owners_.size(); ++partition) {
+      std::size_t chosen = firstWithRoom(kNone);
+      for (const std::size_t rack : group_.racksOf(topics_[0]->first + partition)) {
+        const std::size_t candidate = firstWithRoom(rack);
+        if (candidate < chosen && isLocalInEveryTopic(partition, candidate)) chosen = candidate;
+      }
+      if (chosen != kNone) give(partition, chosen);
+    }
+  }
+
+  /// Each subscriber in turn takes the first free partitions.
+  void giveRemainingRanges() {
+    std::size_t subscriber = 0;
+    for (std::size_t partition = 0; partition < owners_.size(); ++partition) {
+      if (owners_[partition] != kNone) continue;
+      while (!hasRoom(subscriber)) ++subscriber;
+      give(partition, subscriber);
+    }
+  }
+
+  void writeTo(IndexedGroup::Owners& owners) const {
+    for (const IndexedGroup::Topic* topic : topics_) {
+      for (std::size_t i = 0; i < owners_.size(); ++i) owners[topic->first + i] = subscribers_[owners_[i]];
+    }
+  }
+
+ private:
+  static constexpr std::size_t kNone = IndexedGroup::kNone;
+
+  [[nodiscard]] std::size_t rackOf(std::size_t subscriber) const {
+    return group_.members()[subscribers_[subscriber]].rack;
+  }
+  [[nodiscard]] bool isLocalInEveryTopic(std::size_t partition, std::size_t subscriber) const {
+    return std::all_of(topics_.begin(), topics_.end(), [&](const IndexedGroup::Topic* topic) {
+      return group_.isLocal(topic->first + partition, subscribers_[subscriber]);
+    });
+  }
+  [[nodiscard]] bool hasRoom(std::size_t subscriber) const {
+    return counts_[subscriber] < share_ + (extras_ > 0 ? 1 : 0);
+  }
+  void give(std::size_t partition, std::size_t subscriber) {
+    owners_[partition] = subscriber;
+    if (++counts_[subscriber] > share_) --extras_;
+  }
+
+  const IndexedGroup& group_;
+  std::vector<const IndexedGroup::Topic*> topics_;
+  const std::vector<std::size_t>& subscribers_;
+  std::vector<std::size_t> owners_;
+  std::vector<std::size_t> counts_;
+  std::size_t share_;
+  std::size_t extras_;  // how many more subscribers may get share_ + 1
+};
 
 }  // namespace
 
-MemberAssignments RangeAssignor::assign(const PartitionsByTopic& existing, const MemberSubscriptions& members) {
-  MemberAssignments result;
-  for (const auto& [member, subscription] : members) result[member];
-  for (const auto& [topic, partitions] : existing) {
-    const auto count = static_cast<std::int32_t>(partitions.size());
-    std::vector<MemberEntry> subscribers;
-    for (const auto& entry : members) {
-      const auto& topics = entry.second.topics;
-      if (std::find(topics.begin(), topics.end(), topic) != topics.end()) subscribers.push_back(&entry);
-    }
-    if (subscribers.empty() || count <= 0) continue;
-    std::sort(subscribers.begin(), subscribers.end(), comesBefore);
-    const auto memberCount = static_cast<std::int32_t>(subscribers.size());
-    const std::int32_t each = count / memberCount;
-    const std::int32_t withOneMore = count % memberCount;
-    std::int32_t next = 0;
-    for (std::int32_t i = 0; i < memberCount; ++i) {
-      auto& assigned = result[subscribers[static_cast<std::size_t>(i)]->first].partitions;
-      const std::int32_t end = next + each + (i < withOneMore ? 1 : 0);
-      for (; next < end; ++next) assigned.push_back({topic, next});
-    }
+MemberAssignments RangeAssignor::assign(const PartitionsByTopic& topics, const MemberSubscriptions& members) {
+  const IndexedGroup group(topics, members);
+  std::map<std::pair<std::size_t, std::vector<std::size_t>>, std::vector<const IndexedGroup::Topic*>> coPartitioned;
+  const auto racksMatter = [&](const IndexedGroup::Topic& topic) {
+    return group.racksMatter(topic.first, topic.end(), topic.subscribers);
+  };
+  for (const auto& topic : group.topics()) coPartitioned[{topic.size(), topic.subscribers}].push_back(&topic);
+  // As in Java, racks count for all co-partitioned topics as soon as they matter for any topic of the group.
+  const bool useRacks = std::any_of(group.topics().begin(), group.topics().end(), racksMatter);
+
+  IndexedGroup::Owners owners(group.partitionCount());
+  for (const auto& [shape, similar] : coPartitioned) {
+    RangeSplit split(group, similar);
+    if (similar.size() > 1 && useRacks) split.giveLocalPartitions();
+    if (similar.size() == 1 && racksMatter(*similar[0])) split.giveLocalRanges();
+    split.giveRemainingRanges();
+    split.writeTo(owners);
   }
-  return result;
+  return group.toAssignments(owners);
 }
 
 }  // namespace klamm::consumer

@@ -11,7 +11,9 @@ namespace klamm::consumer {
 ///     7 partitions, 3 members:   0 1 2 | 3 4 | 5 6        the first (7 mod 3) members get one more
 ///
 /// If two topics have the same partition count and subscribers, partition i of both goes to the same member
-/// (co-partitioning). Racks are ignored. Threading: stateless.
+/// (co-partitioning). If members have racks, they first get partitions with a replica in their rack (KIP-881). That
+/// changes neither the balance nor the co-partitioning. The result equals Java's.
+/// Threading: stateless.
 class RangeAssignor final : public PartitionAssignor {
  public:
   [[nodiscard]] std::string_view name() const override { return "range"; }

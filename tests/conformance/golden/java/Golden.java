@@ -18,6 +18,7 @@ import org.apache.kafka.server.EvictionRows;
  *     java -cp CLASSES:'LIBS/*' Golden check-files FILE... > verdicts.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-errors > errors.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-evictions SEQUENCES SEED > evictions.txt
+ *     java -cp CLASSES:'LIBS/*' Golden write-assignments GROUPS SEED > groups.txt
  * </pre>
  */
 public final class Golden {
@@ -38,6 +39,7 @@ public final class Golden {
             case "check-files" -> ServerFiles.write(out, List.of(args).subList(1, args.length));
             case "write-errors" -> ErrorRows.write(out);
             case "write-evictions" -> EvictionRows.write(out, Integer.parseInt(args[1]), Long.parseLong(args[2]));
+            case "write-assignments" -> AssignorRows.write(out, Integer.parseInt(args[1]), Long.parseLong(args[2]));
             default -> throw new IllegalArgumentException(args[0]);
         }
         out.flush();

@@ -1,0 +1,129 @@
+#include "consumer/assignors/sticky.h"
+
+#include "base/bytes.h"
+#include "consumer/assignors/sticky_plan.h"
+
+namespace klamm::consumer {
+namespace {
+
+/// Decides who owned each partition before the rebalance. Threading: one thread.
+class PartitionClaims {
+ public:
+  explicit PartitionClaims(const IndexedGroup& group)
+      : group_(group), owners_(group.partitionCount(), IndexedGroup::kNone), generations_(owners_.size()) {}
+
+  /// Ignores a partition that does not exist or has no subscribers.
+  void add(std::size_t member, std::int32_t generation, std::string_view topic, std::int32_t number) {
+    const auto partition = group_.find(topic, number);
+    if (!partition) return;
+    auto& highest = generations_[*partition];
+    if (!highest || generation > *highest) {
+      highest = generation;
+      owners_[*partition] = member;
+    } else if (generation == *highest && owners_[*partition] != member) {
+      owners_[*partition] = IndexedGroup::kNone;
+    }
+  }
+  [[nodiscard]] const IndexedGroup::Owners& owners() const { return owners_; }
+  [[nodiscard]] bool isClaimed(std::size_t partition) const { return generations_[partition].has_value(); }
+
+ private:
+  const IndexedGroup& group_;
+  IndexedGroup::Owners owners_;
+  std::vector<std::optional<std::int32_t>> generations_;
+};
+
+/// StickyAssignor's user data. The names refer to the encoded bytes.
+struct StickyUserData {
+  std::vector<std::pair<std::string_view, std::int32_t>> partitions = {};
+  std::int32_t generation = -1;
+};
+
+/// Returns no partitions if the bytes are malformed. A false count runs into the end of the bytes.
+StickyUserData decodeStickyUserData(BytesView bytes) {
+  ByteReader reader(bytes);
+  StickyUserData data;
+  for (auto topics = reader.read<std::uint32_t>().value_or(0); topics > 0; --topics) {
+    const auto length = reader.read<std::uint16_t>();
+    const auto name = length ? reader.readBytes(*length) : std::nullopt;
+    const auto count = name ? reader.read<std::uint32_t>() : std::nullopt;
+    if (!count) return {};
+    for (std::uint32_t i = 0; i < *count; ++i) {
+      const auto partition = reader.read<std::int32_t>();
+      if (!partition) return {};
+      data.partitions.emplace_back(asText(*name), *partition);
+    }
+  }
+  data.generation = reader.read<std::int32_t>().value_or(-1);
+  return data;
+}
+
+Bytes encodeStickyUserData(const TopicPartitions& partitions, std::int32_t generation) {
+  std::map<std::string_view, std::vector<std::int32_t>> byTopic;
+  for (const TopicPartition& one : partitions) byTopic[one.topic].push_back(one.partition);
+  Bytes bytes;
+  ByteWriter writer(bytes);
+  writer.write(static_cast<std::int32_t>(byTopic.size()));
+  for (const auto& [topic, numbers] : byTopic) {
+    writer.write(static_cast<std::int16_t>(topic.size()));
+    writer.writeBytes(asBytes(topic));
+    writer.write(static_cast<std::int32_t>(numbers.size()));
+    for (const std::int32_t number : numbers) writer.write(number);
+  }
+  writer.write(generation);
+  return bytes;
+}
+
+std::int32_t cooperativeGenerationOf(const MemberSubscription& member) {
+  if (member.generationId >= 0) return member.generationId;
+  if (member.userData.size() == sizeof(std::int32_t)) return loadBigEndian<std::int32_t>(member.userData.data());
+  return decodeStickyUserData(member.userData).generation;
+}
+
+}  // namespace
+
+Bytes StickyAssignor::subscriptionUserData(const std::vector<std::string>& /*topics*/) { return userData_; }
+
+MemberAssignments StickyAssignor::assign(const PartitionsByTopic& topics, const MemberSubscriptions& members) {
+  const IndexedGroup group(topics, members);
+  PartitionClaims claims(group);
+  for (std::size_t member = 0; member < members.size(); ++member) {
+    const StickyUserData data = decodeStickyUserData(group.members()[member].subscription->userData);
+    for (const auto& [topic, number] : data.partitions) claims.add(member, data.generation, topic, number);
+  }
+  return group.toAssignments(planStickyAssignment(group, claims.owners()));
+}
+
+void StickyAssignor::onAssignment(const MemberAssignment& assignment, const ConsumerGroupMetadata& member) {
+  userData_ = encodeStickyUserData(assignment.partitions, member.generationId);
+}
+
+Bytes CooperativeStickyAssignor::subscriptionUserData(const std::vector<std::string>& /*topics*/) {
+  Bytes bytes(sizeof(generation_));
+  storeBigEndian(bytes.data(), generation_);
+  return bytes;
+}
+
+MemberAssignments CooperativeStickyAssignor::assign(const PartitionsByTopic& topics,
+                                                    const MemberSubscriptions& members) {
+  const IndexedGroup group(topics, members);
+  PartitionClaims claims(group);
+  for (std::size_t member = 0; member < members.size(); ++member) {
+    const MemberSubscription& subscription = *group.members()[member].subscription;
+    const std::int32_t generation = cooperativeGenerationOf(subscription);
+    for (const auto& [topic, number] : subscription.ownedPartitions) claims.add(member, generation, topic, number);
+  }
+  IndexedGroup::Owners owners = planStickyAssignment(group, claims.owners());
+  for (std::size_t partition = 0; partition < owners.size(); ++partition) {
+    if (claims.isClaimed(partition) && owners[partition] != claims.owners()[partition])
+      owners[partition] = IndexedGroup::kNone;
+  }
+  return group.toAssignments(owners);
+}
+
+void CooperativeStickyAssignor::onAssignment(const MemberAssignment& /*assignment*/,
+                                             const ConsumerGroupMetadata& member) {
+  generation_ = member.generationId;
+}
+
+}  // namespace klamm::consumer
