@@ -53,8 +53,7 @@ class ClientThread final : public EngineThread {
 
 namespace klamm::detail {
 
-std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error,
-                                                     std::vector<std::shared_ptr<PartitionAssignor>>) {
+std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error, std::vector<std::shared_ptr<PartitionAssignor>>) {
   const Log log = client::logOf(config);
   if (auto checked = client::checkConfig(config, ClientKind::Consumer, log); !checked) {
     error = checked.error();
