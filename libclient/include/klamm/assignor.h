@@ -68,8 +68,8 @@ class PartitionAssignor {
   /// Returns the data that this member sends to the leader. Called each time the member joins.
   [[nodiscard]] virtual Bytes subscriptionUserData(const std::vector<std::string>& /*topics*/) { return {}; }
 
-  /// Assigns partitions to members. Called only on the leader. A member that the result omits gets no partitions. If the
-  /// result has a partition twice or an unknown member, poll() throws IllegalStateException.
+  /// Assigns partitions to members. Called only on the leader. A member that the result omits gets no partitions. If
+  /// the result has a partition twice or an unknown member, poll() throws IllegalStateException.
   [[nodiscard]] virtual MemberAssignments assign(const PartitionsByTopic& topics,
                                                  const MemberSubscriptions& members) = 0;
 

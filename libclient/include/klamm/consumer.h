@@ -32,8 +32,8 @@ struct ConsumerOptions {
   std::shared_ptr<Deserializer<K>> keyDeserializer = {};
   std::shared_ptr<Deserializer<V>> valueDeserializer = {};
   std::vector<std::shared_ptr<ConsumerInterceptor<K, V>>> interceptors = {};
-  /// Your own assignors for a classic group, in order of preference. They replace the default ones. To combine them with
-  /// built-in ones, list all names in partition.assignment.strategy.
+  /// Your own assignors for a classic group, in order of preference. They replace the default ones. To combine them
+  /// with built-in ones, list all names in partition.assignment.strategy.
   std::vector<std::shared_ptr<PartitionAssignor>> assignors = {};
 };
 

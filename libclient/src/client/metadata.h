@@ -95,6 +95,9 @@ class Metadata {
   virtual void touch(std::string_view topic) = 0;
   /// Replaces the set of topics that a consumer uses. A new topic triggers an immediate update.
   virtual void setTopics(std::vector<std::string> topics) = 0;
+  /// Replaces the topics that a consumer knows only by id. A request cannot mix ids and names, so these are requested
+  /// only while no topic is used by name. Unlike a name, an id never creates a topic.
+  virtual void setTopicIds(std::vector<Uuid> ids) = 0;
   /// Requests all topics in the cluster, for pattern subscriptions.
   virtual void setAllTopics(bool all) = 0;
 

@@ -78,6 +78,14 @@ void MetadataCore::setTopics(std::vector<std::string> topics) {
   notBefore_ = {};
 }
 
+void MetadataCore::setTopicIds(std::vector<Uuid> ids) {
+  topicIds_ = std::move(ids);
+  const auto isKnown = [this](const Uuid& id) { return snapshot_->topic(id) != nullptr; };
+  if (std::all_of(topicIds_.begin(), topicIds_.end(), isKnown)) return;
+  ++wants_;
+  notBefore_ = {};
+}
+
 void MetadataCore::setAllTopics(bool all) {
   if (all && !allTopics_) {
     ++wants_;
@@ -110,6 +118,8 @@ protocol::MetadataRequest MetadataCore::request() {
   std::erase_if(names, isTooLong);
   auto& requested = request.topics.emplace();
   for (const std::string_view name : names) requested.emplace_back().name = std::string(name);
+  if (!names.empty()) return request;
+  for (const Uuid& id : topicIds_) requested.push_back({.topicId = id, .name = std::nullopt});
   return request;
 }
 

@@ -20,7 +20,7 @@ namespace klamm::client {
 
 /// Contains only the decisions. The driver sends, waits and publishes.
 ///
-///     a new topic (touch, setTopics, setAllTopics)        --> wanted, at once
+///     a new topic (touch, setTopics, ...)                 --> wanted, at once
 ///     requestUpdate, a response with transient errors     --> wanted, after the back-off
 ///     metadata.max.age.ms since the last response         --> wanted
 ///     wanted and nothing in flight --poll--> request() --> onResponse() | onFailure()
@@ -36,6 +36,7 @@ class MetadataCore {
   /// Returns true if the topic is new, which makes a request due immediately.
   bool touch(std::string_view topic, TimePoint now);
   void setTopics(std::vector<std::string> topics);
+  void setTopicIds(std::vector<Uuid> ids);
   void setAllTopics(bool all);
   void requestUpdate() { ++wants_; }
   /// Returns true if the snapshot was replaced.
@@ -70,6 +71,7 @@ class MetadataCore {
 
   std::map<std::string, TimePoint, std::less<>> touched_;  ///< topics in use, with their expiry times
   std::set<std::string, std::less<>> topics_;
+  std::vector<Uuid> topicIds_;
   bool allTopics_ = false;
 
   std::uint64_t wants_ = 0;        ///< incremented each time an update is needed

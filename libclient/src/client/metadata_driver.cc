@@ -31,6 +31,12 @@ void MetadataDriver::setTopics(std::vector<std::string> topics) {
   kickLocked();
 }
 
+void MetadataDriver::setTopicIds(std::vector<Uuid> ids) {
+  MutexLock lock(mutex_);
+  core_.setTopicIds(std::move(ids));
+  kickLocked();
+}
+
 void MetadataDriver::setAllTopics(bool all) {
   MutexLock lock(mutex_);
   core_.setAllTopics(all);

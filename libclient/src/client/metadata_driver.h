@@ -26,6 +26,7 @@ class MetadataDriver final : public Metadata {
   [[nodiscard]] std::uint64_t version() const noexcept override { return version_.load(std::memory_order_acquire); }
   void touch(std::string_view topic) override;
   void setTopics(std::vector<std::string> topics) override;
+  void setTopicIds(std::vector<Uuid> ids) override;
   void setAllTopics(bool all) override;
   void requestUpdate(std::string_view why) override;
   void applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes) override;

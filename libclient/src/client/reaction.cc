@@ -27,6 +27,7 @@ Role roleOf(ApiKey api) noexcept {
     case ApiKey::Heartbeat:
     case ApiKey::LeaveGroup:
     case ApiKey::DescribeGroups:
+    case ApiKey::ConsumerGroupHeartbeat:
     case ApiKey::ConsumerGroupDescribe:
     case ApiKey::DeleteGroups:
     case ApiKey::OffsetDelete:
@@ -70,6 +71,9 @@ constexpr Row kReactions[] = {
 
     {ApiKey::OffsetCommit, ErrorCode::UnknownTopicOrPartition, Retry},
     {ApiKey::OffsetFetch, ErrorCode::UnknownTopicOrPartition, Fail},
+    {ApiKey::OffsetFetch, ErrorCode::StaleMemberEpoch, Retry},  // the next heartbeat brings the epoch, or ends it
+    {ApiKey::OffsetFetch, ErrorCode::UnknownMemberId, Retry},
+    {ApiKey::ConsumerGroupHeartbeat, ErrorCode::FencedMemberEpoch, LoseMember},
     {ApiKey::JoinGroup, ErrorCode::RebalanceInProgress, Retry},
     {ApiKey::SyncGroup, ErrorCode::CoordinatorLoadInProgress, Rejoin},  // the coordinator lost the rebalance state
 };

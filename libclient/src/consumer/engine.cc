@@ -1,12 +1,12 @@
 #include "consumer/engine.h"
 
 #include <algorithm>
-#include <type_traits>
 #include <utility>
 
 #include "client/cause.h"
 #include "consumer/fetch/fetch_call.h"
 #include "consumer/group/classic.h"
+#include "consumer/group/consumer_membership.h"
 #include "consumer/needs_report.h"
 #include "protocol/03_metadata.h"
 #include "protocol/field_versions.h"
@@ -39,18 +39,14 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Eng
   hooks.changed = std::move(changed);
   return std::make_unique<OffsetCommits>(
       OffsetCommits::Settings{settings.group.groupId, settings.group.instanceId, settings.group.requestTimeout,
-                              settings.group.retryBackoff},
+                              settings.group.retryBackoff, settings.group.protocol == GroupProtocol::Consumer},
       parts.network, parts.metadata, coordinator, parts.clock, std::move(hooks));
 }
 
-/// Formats the event as one log line.
-std::string describe(const GroupEvent& event, const TopicPartitions& held) {
-  const bool assigns = event.kind == GroupEvent::Kind::Assign;
-  std::string line = assigns ? "assigned in generation " + std::to_string(event.generation) + ":"
-                             : (event.kind == GroupEvent::Kind::Lose ? "lost:" : "to be revoked:");
-  const TopicPartitions& partitions = assigns ? event.partitions : held;
-  for (const TopicPartition& partition : partitions) line += " " + partition.toString();
-  return partitions.empty() ? line + " no partitions" : line;
+std::unique_ptr<Membership> makeMembership(const ConsumerSettings& settings, Random& random) {
+  if (settings.group.protocol == GroupProtocol::Consumer)
+    return std::make_unique<ConsumerMembership>(settings.group, random);
+  return std::make_unique<ClassicMembership>(settings.group, settings.assignors, random);
 }
 
 }  // namespace
@@ -61,7 +57,7 @@ Engine::Engine(const ConsumerSettings& settings, ConsumerShared& shared, EngineP
       parts_(std::move(parts)),
       coordinator_(parts_.coordinators, settings.group.groupId, settings.group.requestTimeout,
                    [this](const Status& status) { coordinatorChanged(status); }),
-      membership_(std::make_unique<ClassicMembership>(settings.group, settings.assignors, parts_.random)),
+      membership_(makeMembership(settings, parts_.random)),
       commits_(makeCommits(settings, parts_, coordinator_, membership_.get(), [this] { run(); })),
       queries_(querySettings(settings), parts_.network, parts_.metadata, [this] { run(); }),
       positions_(positionSettings(settings), shared, parts_.network, parts_.metadata, commits_.get(), parts_.clock,
@@ -112,141 +108,21 @@ void Engine::step(TimePoint now) {
   runFetcher(now);
 }
 
-// ---- group ----------------------------------------------------------------------------------------------------------
-
-void Engine::runMembership(TimePoint now) {
-  const auto node = coordinator_.node();
-  if (node && !coordinatorWasKnown_) membership_->coordinatorFound(now);
-  if (!node && coordinatorWasKnown_) membership_->coordinatorLost();
-  coordinatorWasKnown_ = node.has_value();
-  membership_->polled(TimePoint(TimePoint::duration(shared_.lastPoll.load(std::memory_order_relaxed))));
-  GroupActions actions = membership_->poll(now);
-  report(std::move(actions.events));
-  if (node && actions.leave) sendLeave(std::move(*actions.leave), *node);
-  if (actions.forgetCoordinator && node) {
-    coordinator_.wrong(*node);
-    again_ = true;
-  }
-  if (node) {
-    for (GroupRequest& request : actions.requests) send(std::move(request), *node);
-  }
-  if (actions.needsCoordinator) coordinator_.need(now);
-  wantBy(actions.wakeAt);
-}
-
-/// Hands events to the next poll().
-void Engine::report(std::vector<GroupEvent> events) {
-  std::vector<std::string> lines;
-  {
-    const MutexLock lock(shared_.mutex);
-    shared_.groupMetadata = membership_->metadata();
-    const bool awaited = std::exchange(shared_.memberAwaitsPoll, membership_->awaitsPoll());
-    if (shared_.memberAwaitsPoll && !awaited) shared_.notify();
-    if (departures_ != shared_.departures) return;  // the events belong to a subscription that has ended
-    if (shared_.groupMetadata.generationId < 0) shared_.voidGroupEvents();
-    for (GroupEvent& event : events) {
-      if (event.kind == GroupEvent::Kind::Fail) {
-        shared_.raise(event.error);
-        continue;
-      }
-      lines.push_back(describe(event, shared_.subscriptions.assigned()));
-      if (event.kind == GroupEvent::Kind::Lose) shared_.voidGroupEvents();
-      shared_.groupEvents.push_back(std::move(event));
-    }
-    if (!events.empty()) shared_.notify();
-  }
-  for (const std::string& line : lines) parts_.log.info("group '{}': {}", settings_.group.groupId, line);
-}
-
-template <class Request>
-void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node) {
-  client::CallOptions options;
-  options.timeout = timeout;
-  constexpr bool parks = !std::is_same_v<Request, protocol::HeartbeatRequest>;
-  options.mayBeHeld = parks;
-  parts_.network.send<Request>(
-      node, client::Channel::Coordinator, std::move(request), options,
-      lifetime_.guard([this, ticket = std::move(ticket)](Result<typename Request::Response> response) {
-        if (parks) --parked_;
-        const TimePoint now = parts_.clock.now();
-        if (response)
-          membership_->onResponse(ticket, GroupResponse(std::move(*response)), now);
-        else
-          membership_->onResponse(ticket, klamm::fail(response.error()), now);
-        run();
-      }));
-  if (parks) ++parked_;
-}
-
-void Engine::send(GroupRequest request, client::NodeId node) {
-  std::visit(
-      [&](auto&& body) {
-        sendGroupRequest(std::forward<decltype(body)>(body), std::move(request.ticket), request.timeout, node);
-      },
-      std::move(request.body));
-}
-
-void Engine::sendLeave(protocol::LeaveGroupRequest request, client::NodeId node) {
-  client::CallOptions options;
-  options.timeout = settings_.group.requestTimeout;
-  // A pending JoinGroup blocks its connection until the whole group has joined, so use another one.
-  const client::Channel channel = parked_ > 0 ? client::Channel::General : client::Channel::Coordinator;
-  parts_.network.sendBuilt<protocol::LeaveGroupRequest>(
-      node, channel,
-      [held = std::make_shared<protocol::LeaveGroupRequest>(std::move(request))](
-          std::int16_t version) -> Result<protocol::LeaveGroupRequest> {
-        protocol::LeaveGroupRequest built = *held;
-        if (!protocol::versions::leave_group_request::kMembers.contains(version)) {
-          built.memberId = built.members.front().memberId;
-          built.members.clear();
-        }
-        return built;
-      },
-      options, lifetime_.guard([this](Result<protocol::LeaveGroupResponse>) { requestFinished(); }));
-  ++pendingAtClose_;
-}
-
-void Engine::coordinatorChanged(const Status& status) {
-  const TimePoint now = parts_.clock.now();
-  if (!status) {
-    parts_.log.info("group '{}': {}", settings_.group.groupId, status.error().message());
-    membership_->coordinatorFailed(status.error(), now);
-    if (!status.error().retriable() && commits_) commits_->fail(status.error());
-  }
-  run();
-}
-
-void Engine::join(JoinReasons reasons) {
-  const TimePoint now = parts_.clock.now();
-  if (reasons.released) membership_->released(now);
-  if (reasons.subscribed) takeSubscription(now);
-  membership_->allowJoin(now);
-  run();
-}
-
-void Engine::rebalance(const std::string& reason) {
-  membership_->rebalance(reason, parts_.clock.now());
-  run();
-}
-
-void Engine::leave(const std::string& reason, std::uint64_t departures) {
-  departures_ = departures;
-  membership_->leave(reason, parts_.clock.now());
-  patternResolved_ = false;
-  run();
-}
-
 // ---- subscription and metadata --------------------------------------------------------------------------------------
 
 void Engine::takeSubscription(TimePoint now) {
   std::optional<std::set<std::string>> topics;
   bool pattern = false;
+  std::string brokerPattern;
   {
     const MutexLock lock(shared_.mutex);
     if (shared_.subscriptions.type() == SubscriptionType::Topics) topics = shared_.subscriptions.topics();
     pattern = shared_.subscriptions.type() == SubscriptionType::Pattern;
+    brokerPattern = shared_.subscriptions.brokerPattern();
   }
   if (topics) membership_->subscribe(*topics, now);
+  if (!brokerPattern.empty()) membership_->subscribeOnBroker(brokerPattern, now);
+  patternResolved_ = false;  // a new pattern that matches nothing is a change too
   if (pattern && allTopics_) matchPattern(*parts_.metadata.snapshot(), now);
 }
 
@@ -300,31 +176,40 @@ void Engine::clusterChanged(const client::Snapshot& cluster) {
 
 void Engine::updateTopicsOfInterest() {
   std::set<std::string> topics = membership_->groupTopics();
+  queries_.addTopics(topics);
+  for (const TopicQuery& query : topicQueries_) topics.insert(query.topic);
   bool all = false;
+  bool byId = false;
   {
     const MutexLock lock(shared_.mutex);
     SubscriptionState& subscriptions = shared_.subscriptions;
+    byId = subscriptions.type() == SubscriptionType::BrokerPattern && topics.empty();
     // Asking for a topic may create it, so new topics wait until the application needs them.
     const bool isNew = subscriptions.isNew();
     const auto add = [&](const std::string& topic) {
-      if (!isNew || interest_.contains(topic)) topics.insert(topic);
+      if (!byId && (!isNew || interest_.contains(topic))) topics.insert(topic);
     };
     for (const std::string& topic : subscriptions.topics()) add(topic);
     for (const auto& [partition, state] : subscriptions.partitions()) add(partition.topic);
     all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || allTopics_);
   }
-  queries_.addTopics(topics);
-  for (const TopicQuery& query : topicQueries_) topics.insert(query.topic);
   if (all != allTopics_) {
     parts_.metadata.setAllTopics(all);
     if (all) parts_.metadata.requestUpdate("subscribed to a pattern");
     allTopics_ = all;
   }
-  if (topics == interest_) return;
-  parts_.metadata.setTopics({topics.begin(), topics.end()});
-  if (!watchesMetadata_) watchMetadata();
-  watchesMetadata_ = true;
-  interest_ = std::move(topics);
+  if (topics != interest_) {
+    parts_.metadata.setTopics({topics.begin(), topics.end()});
+    if (!std::exchange(watchesMetadata_, true)) watchMetadata();
+    interest_ = std::move(topics);
+  }
+  updateTopicIds(byId ? membership_->topicIds() : std::vector<Uuid>());
+}
+
+void Engine::updateTopicIds(std::vector<Uuid> ids) {
+  if (ids == topicIds_) return;
+  parts_.metadata.setTopicIds(ids);
+  topicIds_ = std::move(ids);
 }
 
 /// Watches for permanent errors, such as a failed TLS handshake, so that poll() reports them even with no other waiter.
@@ -521,9 +406,9 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
 
 // ---- end ------------------------------------------------------------------------------------------------------------
 
-void Engine::close(std::function<void()> done) {
+void Engine::close(GroupMembershipOperation operation, std::function<void()> done) {
   closing_ = true;
-  membership_->leave("the consumer is being closed", parts_.clock.now());
+  membership_->leave("the consumer is being closed", operation);
   ++pendingAtClose_;  // keeps done() from running before everything is sent
   closed_ = std::move(done);
   run();

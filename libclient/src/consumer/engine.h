@@ -66,13 +66,13 @@ class Engine {
 
   // Tasks posted by the application.
 
-  /// What the application has done since its last call of join().
-  struct JoinReasons {
-    bool subscribed = false;  ///< it has set new topics or a new pattern
-    bool released = false;    ///< it has given up its partitions
-  };
-  /// Lets the member join or rejoin if it needs to. Only poll() calls this.
-  void join(JoinReasons reasons);
+  /// Lets the member join or rejoin if it needs to. Only poll() calls this. `subscribed` is true if the application has
+  /// set new topics or a new pattern since the last call.
+  void join(bool subscribed, JoinData data);
+  /// The application has applied a Reconcile or Lose event.
+  void acknowledge(const GroupEvent& event);
+  /// The application has handled a Lead event. There are no assignments if the assignor failed.
+  void assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments);
   void rebalance(const std::string& reason);
   /// Leaves the group without waiting. `departures` is the new value of ConsumerShared::departures.
   void leave(const std::string& reason, std::uint64_t departures);
@@ -87,9 +87,9 @@ class Engine {
   /// Asks for all topics once.
   using TopicsDone = std::function<void(Result<std::map<std::string, std::vector<PartitionInfo>>>)>;
   void listTopics(TopicsDone done);
-  /// Leaves the group and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
+  /// Ends the membership and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
   /// timeout.
-  void close(std::function<void()> done);
+  void close(GroupMembershipOperation operation, std::function<void()> done);
   /// Fails the commits that were never sent. Call it after the I/O thread has stopped.
   void failUnsentCommits(const Error& why) {
     if (commits_) commits_->failCommits(why);
@@ -113,6 +113,7 @@ class Engine {
   void report(std::vector<GroupEvent> events);
   void send(GroupRequest request, client::NodeId node);
   void sendLeave(protocol::LeaveGroupRequest request, client::NodeId node);
+  void sendLeave(protocol::ConsumerGroupHeartbeatRequest request, client::NodeId node);
   template <class Request>
   void sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node);
   void runFetcher(TimePoint now);
@@ -125,6 +126,7 @@ class Engine {
   void raiseTopicErrors(const client::ClusterSnapshot& cluster);
   void runTopicQueries(TimePoint now);
   void updateTopicsOfInterest();
+  void updateTopicIds(std::vector<Uuid> ids);
   void wantBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
   void requestFinished() {
     --pendingAtClose_;
@@ -148,6 +150,7 @@ class Engine {
   std::uint64_t metadataListener_ = 0;
   bool watchesMetadata_ = false;
   std::set<std::string> interest_;
+  std::vector<Uuid> topicIds_;
   bool allTopics_ = false;
   bool patternResolved_ = false;
   std::uint64_t departures_ = 0;

@@ -2,11 +2,13 @@
 
 #include <strings.h>
 
+#include <algorithm>
+#include <set>
 #include <utility>
 
 #include "client/client_config.h"
 #include "client/config_table.h"
-#include "consumer/assignors/range.h"
+#include "consumer/assignors/built_in.h"
 
 namespace klamm::consumer {
 namespace {
@@ -14,30 +16,64 @@ namespace {
 namespace key = klamm::config;
 constexpr ClientKind kConsumer = ClientKind::Consumer;
 
-/// "org.apache.kafka.clients.consumer.RangeAssignor" and plain "range" mean the same.
-bool namesAssignor(const std::string& text, const std::string& plain, const std::string& javaClass) {
-  return text == plain || text == javaClass || text == "org.apache.kafka.clients.consumer." + javaClass;
+Status strategyError(const std::string& what) {
+  return klamm::fail(ErrorCode::InvalidClientConfig, "partition.assignment.strategy " + what);
 }
 
-/// By default, Kafka offers range and cooperative-sticky and prefers range. A member that offers only range can join as
-/// long as all members offer it.
-Result<std::vector<std::shared_ptr<PartitionAssignor>>> assignorsOf(const Config& config, const Log& log) {
-  std::vector<std::shared_ptr<PartitionAssignor>> assignors;
-  std::string left;
-  for (const std::string& text : config.get(key::partitionAssignmentStrategy, kConsumer)) {
-    if (namesAssignor(text, "range", "RangeAssignor"))
-      assignors.push_back(std::make_shared<RangeAssignor>());
-    else
-      left += (left.empty() ? "" : ", ") + text;
+/// Returns the assignors that partition.assignment.strategy names. It must name all of the application's.
+Result<Assignors> namedAssignors(const Config& config, const Assignors& own) {
+  Assignors assignors;
+  for (const std::string& name : config.get(key::partitionAssignmentStrategy, kConsumer)) {
+    const auto given = std::find_if(own.begin(), own.end(), [&](const auto& one) { return one->name() == name; });
+    assignors.push_back(given != own.end() ? *given : makeBuiltInAssignor(name));
+    if (assignors.back()) continue;
+    std::string known = builtInAssignorNames();
+    for (const auto& one : own) known.append(", ").append(one->name());
+    KLAMM_TRY(strategyError("names the unknown assignor '" + name + "': use " + known));
   }
-  if (assignors.empty()) {
-    return klamm::fail(ErrorCode::InvalidClientConfig,
-                       "partition.assignment.strategy = " + left +
-                           ": the supported assignor is org.apache.kafka.clients.consumer.RangeAssignor");
+  for (const auto& one : own) {
+    if (std::find(assignors.begin(), assignors.end(), one) == assignors.end())
+      KLAMM_TRY(
+          strategyError("does not name your assignor '" + std::string(one->name()) + "': add it, or unset the key"));
   }
-  if (!left.empty() && config.has(key::partitionAssignmentStrategy.name))
-    log.warn("partition.assignment.strategy: {} is not available and will be ignored", left);
   return assignors;
+}
+
+Result<Assignors> assignorsOf(const Config& config, const Assignors& own) {
+  if (std::any_of(own.begin(), own.end(), [](const auto& one) { return !one || one->name().empty(); }))
+    return klamm::fail(ErrorCode::InvalidClientConfig, "an assignor is null or has no name");
+  Assignors assignors = own;
+  if (own.empty() || config.has(key::partitionAssignmentStrategy.name)) {
+    KLAMM_TRY_ASSIGN(assignors, namedAssignors(config, own));
+  }
+  if (assignors.empty()) KLAMM_TRY(strategyError("is empty: use " + builtInAssignorNames()));
+  std::set<std::string> names;
+  for (const auto& one : assignors) {
+    if (!names.emplace(one->name()).second)
+      KLAMM_TRY(strategyError("has the assignor '" + std::string(one->name()) + "' twice"));
+  }
+  return assignors;
+}
+
+/// Refuses the keys of the other protocol, as Java does.
+Status checkProtocol(const Config& config, const GroupSettings& group, const Assignors& own) {
+  if (group.protocol == GroupProtocol::Classic) {
+    if (!group.remoteAssignor) return {};
+    return klamm::fail(ErrorCode::InvalidClientConfig, "group.remote.assignor requires group.protocol=consumer");
+  }
+  const auto refuse = [](std::string_view what, const char* instead) {
+    return klamm::fail(ErrorCode::InvalidClientConfig,
+                       std::string(what) + " cannot be set with group.protocol=consumer: use " + instead);
+  };
+  if (!own.empty()) return refuse("your own assignors", "group.protocol=classic");
+  if (config.has(key::partitionAssignmentStrategy.name) &&
+      !config.get(key::partitionAssignmentStrategy, kConsumer).empty())
+    return refuse(key::partitionAssignmentStrategy.name, "group.remote.assignor");
+  if (config.has(key::heartbeatIntervalMs.name))
+    return refuse(key::heartbeatIntervalMs.name, "the group's setting consumer.heartbeat.interval.ms");
+  if (config.has(key::sessionTimeoutMs.name))
+    return refuse(key::sessionTimeoutMs.name, "the group's setting consumer.session.timeout.ms");
+  return {};
 }
 
 /// An instance id follows the rules for topic names.
@@ -48,11 +84,6 @@ bool isLegalInstanceId(std::string_view id) noexcept {
 
 // When it inlines this function, GCC 12 wrongly warns that a message exceeds its string.
 [[gnu::noinline]] Status checkGroup(const Config& config, const ConsumerSettings& settings) {
-  if (::strcasecmp(config.get(key::groupProtocol, kConsumer).c_str(), "classic") != 0) {
-    return klamm::fail(ErrorCode::InvalidClientConfig, "group.protocol = consumer is not available yet: use classic");
-  }
-  if (!config.get(key::groupRemoteAssignor, kConsumer).empty())
-    return klamm::fail(ErrorCode::InvalidClientConfig, "group.remote.assignor requires group.protocol=consumer");
   if (config.has(key::shareAcknowledgementMode.name))
     return klamm::fail(ErrorCode::InvalidClientConfig, "share.acknowledgement.mode is only for share consumers");
   if (settings.hasGroup && settings.group.groupId.empty())
@@ -69,9 +100,8 @@ bool isLegalInstanceId(std::string_view id) noexcept {
 
 }  // namespace
 
-Result<ConsumerSettings> ConsumerSettings::from(const Config& config) {
+Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assignors& own) {
   ConsumerSettings settings;
-  const Log log = client::logOf(config);
   KLAMM_TRY_ASSIGN(settings.client, client::clientSettings(config, kConsumer, "klamm-consumer"));
   settings.hasGroup = config.has(key::groupId.name);
   settings.group.groupId = config.get(key::groupId, kConsumer);
@@ -84,8 +114,15 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config) {
   settings.group.requestTimeout = config.get(key::requestTimeoutMs, kConsumer);
   settings.group.retryBackoff = config.get(key::retryBackoffMs, kConsumer);
   settings.group.retryBackoffMax = config.get(key::retryBackoffMaxMs, kConsumer);
+  if (::strcasecmp(config.get(key::groupProtocol, kConsumer).c_str(), "consumer") == 0)
+    settings.group.protocol = GroupProtocol::Consumer;
+  if (std::string name = config.get(key::groupRemoteAssignor, kConsumer); !name.empty())
+    settings.group.remoteAssignor = std::move(name);
+  KLAMM_TRY(checkProtocol(config, settings.group, own));
   KLAMM_TRY(checkGroup(config, settings));
-  KLAMM_TRY_ASSIGN(settings.assignors, assignorsOf(config, log));
+  if (settings.group.protocol == GroupProtocol::Classic) {
+    KLAMM_TRY_ASSIGN(settings.assignors, assignorsOf(config, own));
+  }
   KLAMM_TRY_ASSIGN(settings.reset, ResetPolicy::parse(config.get(key::autoOffsetReset, kConsumer)));
   settings.fetch.minBytes = config.get(key::fetchMinBytes, kConsumer);
   settings.fetch.maxBytes = config.get(key::fetchMaxBytes, kConsumer);

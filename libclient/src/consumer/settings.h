@@ -8,17 +8,19 @@
 #include "base/result.h"
 #include "client/client.h"
 #include "consumer/fetch/fetcher.h"
-#include "consumer/group/classic.h"
+#include "consumer/group/membership.h"
 #include "consumer/subscription/reset_policy.h"
 
 namespace klamm::consumer {
+
+using Assignors = std::vector<std::shared_ptr<PartitionAssignor>>;
 
 /// Threading: value type.
 struct ConsumerSettings {
   client::ClientSettings client = {};
   FetchSettings fetch = {};
   GroupSettings group = {};
-  std::vector<std::shared_ptr<PartitionAssignor>> assignors = {};
+  Assignors assignors = {};  ///< empty with group.protocol=consumer
   ResetPolicy reset = {};
   bool hasGroup = false;
   bool autoCommit = true;                                 ///< enable.auto.commit, if there is a group
@@ -27,8 +29,9 @@ struct ConsumerSettings {
   Duration apiTimeout = std::chrono::minutes(1);          ///< default.api.timeout.ms
   bool excludeInternalTopics = true;                      ///< exclude.internal.topics
 
-  /// Parses a Config. Fails with InvalidClientConfig, naming the key and its allowed values.
-  [[nodiscard]] static Result<ConsumerSettings> from(const Config& config);
+  /// Parses a Config. `own` has the application's assignors. Fails with InvalidClientConfig, naming the key and its
+  /// allowed values.
+  [[nodiscard]] static Result<ConsumerSettings> from(const Config& config, const Assignors& own = {});
 };
 
 }  // namespace klamm::consumer

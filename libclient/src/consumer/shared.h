@@ -52,7 +52,8 @@ struct ConsumerShared {
   std::deque<CommitDone> commitsDone KLAMM_GUARDED_BY(mutex);
   std::deque<RaisedError> errors KLAMM_GUARDED_BY(mutex);
   ConsumerGroupMetadata groupMetadata KLAMM_GUARDED_BY(mutex);
-  bool fetcherHeld KLAMM_GUARDED_BY(mutex) = false;  ///< the fetcher is waiting for the application to take records
+  bool isRebalancing KLAMM_GUARDED_BY(mutex) = false;  ///< see Membership::rebalancing()
+  bool fetcherHeld KLAMM_GUARDED_BY(mutex) = false;    ///< the fetcher is waiting for the application to take records
   bool memberAwaitsPoll KLAMM_GUARDED_BY(mutex) = false;  ///< see Membership::awaitsPoll()
   bool autoCommitFailed KLAMM_GUARDED_BY(mutex) = false;  ///< set after a transient failure
   std::size_t commitsInFlight KLAMM_GUARDED_BY(mutex) = 0;
@@ -79,11 +80,6 @@ struct ConsumerShared {
   [[nodiscard]] bool lossIsUnreported() const KLAMM_REQUIRES(mutex) {
     return std::any_of(groupEvents.begin(), groupEvents.end(),
                        [](const GroupEvent& event) { return event.kind == GroupEvent::Kind::Lose; });
-  }
-  /// Called when the generation becomes invalid. Drops pending assignments and turns pending revocations into losses.
-  void voidGroupEvents() KLAMM_REQUIRES(mutex) {
-    std::erase_if(groupEvents, [](const GroupEvent& one) { return one.kind == GroupEvent::Kind::Assign; });
-    for (GroupEvent& waiting : groupEvents) waiting.kind = GroupEvent::Kind::Lose;
   }
   /// Records a change. Returns true if the application is waiting; the caller must then call wake.signal(). Prefer to
   /// signal after unlocking, because the woken thread takes the lock immediately.

@@ -178,7 +178,7 @@ std::map<std::string, Dumps> encodedExamples() {
       {"Group metadata", keyAndValue(coordinator::GroupRecord{.group = "g", .value = group})},
       {"Consumer protocol",
        {dump(consumer::encodeSubscription({.topics = {"t"}}).value()),
-        dump(consumer::encodeAssignment({TopicPartition{"t", 0}}).value())}},
+        dump(consumer::encodeAssignment({.partitions = {{"t", 0}}}).value())}},
       {"Cluster metadata record", {dump(protocol::encodeMetadata(topic, 0).value())}},
   };
 }

@@ -47,6 +47,7 @@ class FakeMetadata final : public client::Metadata {
     touched.emplace_back(topic);
   }
   void setTopics(std::vector<std::string>) override {}
+  void setTopicIds(std::vector<Uuid>) override {}
   void setAllTopics(bool) override {}
   void requestUpdate(std::string_view) override { ++updatesRequested; }
   void applyHints(const std::vector<client::LeaderHint>& newer, const std::vector<Node>&) override {

@@ -106,6 +106,8 @@ void add(Fields& fields, const consumer::ConsumerSettings& consumer) {
   FIELD(fetch, metadataMaxAge);
   const consumer::GroupSettings& group = consumer.group;
   FIELD(group, groupId);
+  fields["group.protocol"] = std::to_string(static_cast<int>(group.protocol));
+  FIELD(group, remoteAssignor);
   FIELD(group, instanceId);
   FIELD(group, rack);
   FIELD(group, sessionTimeout);
@@ -281,12 +283,11 @@ const std::vector<Wire> kWires = {
     {kConsumer, "heartbeat.interval.ms", "1", {"group.heartbeatInterval"}},
     {kConsumer, "isolation.level", "read_committed", {"fetch.readCommitted"}},
     {kConsumer, "max.partition.fetch.bytes", "1", {"fetch.growthBudget", "fetch.partitionMaxBytes"}},
+    {kConsumer, "group.protocol", "CONSUMER", {"group.protocol", "consumer.assignors"}},
+    {kConsumer, "group.remote.assignor", "range", {"group.remoteAssignor"}, {{"group.protocol", "consumer"}}},
     {kConsumer, "max.poll.interval.ms", "1", {"group.maxPollInterval"}},
     {kConsumer, "max.poll.records", "1", {"consumer.maxPollRecords"}},
-    {kConsumer,
-     "partition.assignment.strategy",
-     "range,org.apache.kafka.clients.consumer.RangeAssignor",
-     {"consumer.assignors"}},
+    {kConsumer, "partition.assignment.strategy", "range", {"consumer.assignors"}},
     {kConsumer, "session.timeout.ms", "10000", {"group.sessionTimeout"}},
 };
 

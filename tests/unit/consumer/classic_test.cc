@@ -1,120 +1,8 @@
-#include "consumer/group/classic.h"
-
-#include <gtest/gtest.h>
-
-#include "consumer/assignors/range.h"
-#include "consumer/group/consumer_protocol.h"
+#include "classic_fixture.h"
 #include "support/fixtures/state_chart.h"
 
-namespace klamm::consumer {
+namespace klamm::consumer::classic_fixture {
 namespace {
-
-using namespace std::chrono_literals;
-using protocol::HeartbeatRequest;
-using protocol::HeartbeatResponse;
-using protocol::JoinGroupRequest;
-using protocol::JoinGroupResponse;
-using protocol::SyncGroupRequest;
-using protocol::SyncGroupResponse;
-using Kind = GroupEvent::Kind;
-
-client::Snapshot clusterOf(const std::map<std::string, int>& topics) {
-  auto cluster = std::make_shared<client::ClusterSnapshot>();
-  cluster->version = 1;
-  for (const auto& [name, count] : topics) {
-    auto topic = std::make_shared<client::TopicMetadata>();
-    topic->name = name;
-    for (int i = 0; i < count; ++i) topic->partitions.push_back({.partition = i, .leader = 1, .leaderEpoch = 0});
-    cluster->topics[name] = topic;
-  }
-  return cluster;
-}
-
-/// A group member and the messages that it exchanges with its coordinator.
-class ClassicMembershipTest : public ::testing::Test {
- protected:
-  explicit ClassicMembershipTest(std::optional<std::string> instanceId = {}) : random_(seededRandom(1)) {
-    GroupSettings settings;
-    settings.groupId = "g";
-    settings.instanceId = std::move(instanceId);
-    member_ = std::make_unique<ClassicMembership>(
-        settings, std::vector<std::shared_ptr<PartitionAssignor>>{std::make_shared<RangeAssignor>()}, *random_);
-    member_->clusterChanged(clusterOf({{"t", 4}}), now_);
-  }
-
-  GroupActions poll() {
-    if (applicationPolls_ && member_->rebalancing()) member_->allowJoin(now_);
-    GroupActions actions = member_->poll(now_);
-    for (GroupEvent& event : actions.events) events_.push_back(std::move(event));
-    if (actions.leave) leave_ = actions.leave;
-    return actions;
-  }
-  /// Returns the request of this type that poll() wants to send. Fails the test if there is none.
-  template <class Request>
-  Request expect() {
-    for (GroupRequest& request : poll().requests) {
-      if (auto* body = std::get_if<Request>(&request.body)) {
-        token_ = request.ticket;
-        return *body;
-      }
-    }
-    ADD_FAILURE() << "no such request";
-    return {};
-  }
-  void respond(GroupResponse response) { member_->onResponse(token_, std::move(response), now_); }
-  template <class Response>
-  void respondWithError(ErrorCode code) {
-    Response response;
-    response.errorCode = code;
-    respond(response);
-  }
-  static JoinGroupResponse joined(const std::string& member, const std::string& leader, std::int32_t generation = 1) {
-    JoinGroupResponse response;
-    response.generationId = generation;
-    response.protocolType = "consumer";
-    response.protocolName = "range";
-    response.memberId = member;
-    response.leader = leader;
-    if (member == leader) {
-      for (const char* id : {"me", "other"}) {
-        auto& entry = response.members.emplace_back();
-        entry.memberId = id;
-        entry.metadata = *encodeSubscription({.topics = {"t"}});
-      }
-    }
-    return response;
-  }
-  static SyncGroupResponse assigned(const TopicPartitions& partitions) {
-    SyncGroupResponse response;
-    response.assignment = *encodeAssignment(partitions);
-    return response;
-  }
-  /// Joins as a follower and reaches Stable with partition t-0.
-  void becomeStable() {
-    member_->subscribe({"t"}, now_);
-    EXPECT_TRUE(poll().needsCoordinator);
-    member_->coordinatorFound(now_);
-    (void)expect<JoinGroupRequest>();
-    respond(joined("me", "other"));
-    (void)expect<SyncGroupRequest>();
-    respond(assigned({{"t", 0}}));
-    (void)poll();
-    ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
-  }
-  std::vector<Kind> takeEvents() {
-    std::vector<Kind> kinds;
-    for (const GroupEvent& event : std::exchange(events_, {})) kinds.push_back(event.kind);
-    return kinds;
-  }
-
-  std::unique_ptr<Random> random_;
-  TimePoint now_ = TimePoint(1h);
-  std::unique_ptr<ClassicMembership> member_;
-  std::vector<GroupEvent> events_;
-  std::optional<protocol::LeaveGroupRequest> leave_;
-  PendingResponse::Ticket token_;
-  bool applicationPolls_ = true;
-};
 
 class StaticMembershipTest : public ClassicMembershipTest {
  protected:
@@ -122,7 +10,7 @@ class StaticMembershipTest : public ClassicMembershipTest {
 };
 
 TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   (void)poll();
   member_->coordinatorFound(now_);
   const auto first = expect<JoinGroupRequest>();
@@ -142,7 +30,7 @@ TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
 }
 
 TEST_F(ClassicMembershipTest, FollowerSendsNoAssignmentsAndReceivesItsOwn) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "other", 7));
@@ -153,20 +41,20 @@ TEST_F(ClassicMembershipTest, FollowerSendsNoAssignmentsAndReceivesItsOwn) {
   respond(assigned({{"t", 2}, {"t", 3}}));
   (void)poll();
   ASSERT_EQ(events_.size(), 1U);
-  EXPECT_EQ(events_[0].partitions, (TopicPartitions{{"t", 2}, {"t", 3}}));
+  EXPECT_EQ(events_[0].added, (TopicPartitions{{"t", 2}, {"t", 3}}));
   EXPECT_EQ(member_->metadata().generationId, 7);
 }
 
 TEST_F(ClassicMembershipTest, TheLeaderAssignsByRange) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "me"));
   const auto sync = expect<SyncGroupRequest>();
   ASSERT_EQ(sync.assignments.size(), 2U);
   EXPECT_EQ(sync.assignments[0].memberId, "me");
-  EXPECT_EQ(*decodeAssignment(sync.assignments[0].assignment), (TopicPartitions{{"t", 0}, {"t", 1}}));
-  EXPECT_EQ(*decodeAssignment(sync.assignments[1].assignment), (TopicPartitions{{"t", 2}, {"t", 3}}));
+  EXPECT_EQ(decodeAssignment(sync.assignments[0].assignment)->partitions, (TopicPartitions{{"t", 0}, {"t", 1}}));
+  EXPECT_EQ(decodeAssignment(sync.assignments[1].assignment)->partitions, (TopicPartitions{{"t", 2}, {"t", 3}}));
 }
 
 TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeoutFitsSession) {
@@ -176,7 +64,7 @@ TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeo
     token_ = request.ticket;
     return request.timeout;
   };
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "JoinGroup";
   respond(joined("me", "other"));
@@ -187,7 +75,7 @@ TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeo
 }
 
 TEST_F(ClassicMembershipTest, LeaderWaitsLimitedTimeForMetadataOfOtherMembersTopics) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   JoinGroupResponse response = joined("me", "me");
@@ -197,13 +85,13 @@ TEST_F(ClassicMembershipTest, LeaderWaitsLimitedTimeForMetadataOfOtherMembersTop
   EXPECT_EQ(member_->groupTopics(), (std::set<std::string>{"t", "u"}));
   member_->clusterChanged(clusterOf({{"t", 4}, {"u", 2}}), now_);
   const auto sync = expect<SyncGroupRequest>();
-  EXPECT_EQ(*decodeAssignment(sync.assignments[1].assignment), (TopicPartitions{{"u", 0}, {"u", 1}}));
+  EXPECT_EQ(decodeAssignment(sync.assignments[1].assignment)->partitions, (TopicPartitions{{"u", 0}, {"u", 1}}));
   respond(assigned({{"t", 0}}));
 
   respondWithError<HeartbeatResponse>(ErrorCode::None);
-  member_->rebalance("again", now_);
+  member_->rebalance("again");
   (void)poll();
-  member_->released(now_);
+  release();
   (void)expect<JoinGroupRequest>();
   response.members[1].metadata = *encodeSubscription({.topics = {"never"}});
   respond(response);
@@ -237,7 +125,7 @@ TEST_F(ClassicMembershipTest, ReleasesItsPartitionsBeforeItRejoins) {
   EXPECT_EQ(member_->metadata().generationId, 1);
   now_ += 3s;
   (void)expect<HeartbeatRequest>();  // heartbeats continue while the listener runs
-  member_->released(now_);
+  release();
   const auto join = expect<JoinGroupRequest>();
   EXPECT_EQ(join.memberId, "me");
   EXPECT_TRUE(member_->rebalancing());
@@ -245,7 +133,7 @@ TEST_F(ClassicMembershipTest, ReleasesItsPartitionsBeforeItRejoins) {
 
 TEST_F(ClassicMembershipTest, LosesPartitionsOnUnknownMemberIdOrIllegalGeneration) {
   for (const ErrorCode code : {ErrorCode::UnknownMemberId, ErrorCode::IllegalGeneration}) {
-    member_->leave("", now_);
+    member_->leave("", GroupMembershipOperation::Default);
     member_->coordinatorLost();
     becomeStable();
     now_ += 3s;
@@ -254,7 +142,7 @@ TEST_F(ClassicMembershipTest, LosesPartitionsOnUnknownMemberIdOrIllegalGeneratio
     (void)poll();
     EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
     EXPECT_EQ(member_->metadata().generationId, -1);
-    member_->released(now_);
+    release();
     EXPECT_EQ(expect<JoinGroupRequest>().memberId, code == ErrorCode::UnknownMemberId ? "" : "me");
   }
 }
@@ -280,7 +168,7 @@ TEST_F(ClassicMembershipTest, LeavesAfterMaxPollIntervalAndRejoinsOnNextPoll) {
   member_->polled(now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
-  member_->released(now_);
+  release();
   EXPECT_EQ(expect<JoinGroupRequest>().memberId, "");
 }
 
@@ -292,9 +180,9 @@ TEST_F(StaticMembershipTest, SendsNoLeaveGroupOnPollTimeoutOrLeave) {
   EXPECT_EQ(member_->metadata().generationId, -1);
   member_->polled(now_);
   (void)poll();
-  member_->released(now_);
+  release();
   EXPECT_EQ(expect<JoinGroupRequest>().groupInstanceId, "instance-1");
-  member_->leave("bye", now_);
+  member_->leave("bye", GroupMembershipOperation::Default);
   (void)poll();
   EXPECT_FALSE(leave_);
 }
@@ -306,12 +194,12 @@ TEST_F(StaticMembershipTest, IsFencedPermanentlyByADuplicateInstance) {
   respondWithError<HeartbeatResponse>(ErrorCode::FencedInstanceId);
   (void)poll();
   ASSERT_EQ(events_.size(), 2U);
-  EXPECT_EQ(events_[0].kind, Kind::Lose);
+  EXPECT_EQ(kindOf(events_[0]), Kind::Lose);
   EXPECT_EQ(events_[1].error.code(), ErrorCode::FencedInstanceId);
-  member_->released(now_);
+  release();
   now_ += 1min;
   events_.clear();
-  member_->allowJoin(now_);
+  allowJoin();
   EXPECT_TRUE(poll().requests.empty());
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Fail})) << "every poll should report the failure";
 }
@@ -348,7 +236,7 @@ TEST_F(ClassicMembershipTest, ForgetsCoordinatorThatIsUnresponsiveForSessionTime
 }
 
 TEST_F(ClassicMembershipTest, BacksOffBetweenFailedJoins) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respondWithError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
@@ -361,7 +249,7 @@ TEST_F(ClassicMembershipTest, BacksOffBetweenFailedJoins) {
 }
 
 TEST_F(ClassicMembershipTest, ResetsBackoffAfterSuccessfulJoin) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   const auto failToJoin = [this] {
     (void)expect<JoinGroupRequest>();
@@ -375,8 +263,8 @@ TEST_F(ClassicMembershipTest, ResetsBackoffAfterSuccessfulJoin) {
   respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
   respond(assigned({{"t", 0}}));
-  member_->rebalance("", now_);
-  member_->released(now_);
+  member_->rebalance("");
+  release();
   EXPECT_LE(failToJoin(), 120ms);
 }
 
@@ -394,8 +282,8 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
   for (const ErrorCode code :
        {ErrorCode::GroupAuthorizationFailed, ErrorCode::InconsistentGroupProtocol, ErrorCode::InvalidSessionTimeout,
         ErrorCode::GroupMaxSizeReached, ErrorCode::InvalidGroupId}) {
-    member_->leave("", now_);
-    member_->subscribe({"t"}, now_);
+    member_->leave("", GroupMembershipOperation::Default);
+    subscribe({"t"});
     member_->coordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
     respondWithError<JoinGroupResponse>(code);
@@ -405,7 +293,7 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
     events_.clear();
     now_ += 1min;
     EXPECT_TRUE(poll().requests.empty()) << "should not retry until the application polls";
-    member_->allowJoin(now_);
+    allowJoin();
     now_ += 2s;
     (void)expect<JoinGroupRequest>();
   }
@@ -413,22 +301,22 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
 
 TEST_F(ClassicMembershipTest, RejoinsWhenItsTopicsChange) {
   becomeStable();
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   (void)poll();
   EXPECT_TRUE(takeEvents().empty()) << "nothing has changed";
-  member_->subscribe({"t", "u"}, now_);
+  subscribe({"t", "u"});
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
-  member_->released(now_);
+  release();
   EXPECT_EQ(decodeSubscription(expect<JoinGroupRequest>().protocols[0].metadata)->topics,
             (std::vector<std::string>{"t", "u"}));
 }
 
 TEST_F(ClassicMembershipTest, RejoinsIfSubscriptionChangesDuringJoin) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
-  member_->subscribe({"u"}, now_);
+  subscribe({"u"});
   respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
   respond(assigned({{"t", 0}}));
@@ -442,10 +330,10 @@ TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {
   (void)poll();
   EXPECT_TRUE(takeEvents().empty());
 
-  member_->rebalance("", now_);
+  member_->rebalance("");
   (void)poll();
   takeEvents();
-  member_->released(now_);
+  release();
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "me", 2));
   (void)expect<SyncGroupRequest>();
@@ -461,7 +349,7 @@ TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {
 }
 
 TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrowsOrDisappears) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   member_->clusterChanged(clusterOf({{"t", 4}, {"u", 0}}), now_);
   JoinGroupResponse response = joined("me", "me");
@@ -478,12 +366,12 @@ TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrow
     member_->clusterChanged(clusterOf({{"t", 4}, {"u", partitions}}), now_);
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
-    member_->released(now_);
+    release();
   }
 }
 
 TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   auto eventsAfter = [this, generation = 0](const std::function<void()>& change) mutable {
     (void)expect<JoinGroupRequest>();
@@ -492,21 +380,21 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
     change();
     respond(assigned({{"t", 0}}));
     (void)poll();
-    member_->released(now_);
+    release();
     return takeEvents();
   };
   const std::vector<Kind> rejoins{Kind::Assign, Kind::Revoke};
   for (const int partitions : {5, 0, 2})
     ASSERT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", partitions}}), now_); }), rejoins)
         << partitions;
-  ASSERT_EQ(eventsAfter([&] { member_->rebalance("", now_); }), rejoins);
-  ASSERT_EQ(eventsAfter([&] { member_->subscribe({"t", "u"}, now_); }), rejoins);
+  ASSERT_EQ(eventsAfter([&] { member_->rebalance(""); }), rejoins);
+  ASSERT_EQ(eventsAfter([&] { subscribe({"t", "u"}); }), rejoins);
   EXPECT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_); }),
             std::vector{Kind::Assign});
 }
 
 TEST_F(ClassicMembershipTest, RejoinsWhenSyncGroupReturnsRebalanceInProgress) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "other"));
@@ -515,18 +403,18 @@ TEST_F(ClassicMembershipTest, RejoinsWhenSyncGroupReturnsRebalanceInProgress) {
   applicationPolls_ = false;
   EXPECT_TRUE(poll().requests.empty()) << "should rejoin only inside the application's poll()";
   EXPECT_TRUE(member_->awaitsPoll());
-  member_->allowJoin(now_);
+  allowJoin();
   EXPECT_EQ(expect<JoinGroupRequest>().memberId, "me");
   EXPECT_TRUE(takeEvents().empty()) << "the member owned no partitions";
 }
 
 TEST_F(ClassicMembershipTest, IgnoresStaleJoinResponse) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   const auto old = token_;
-  member_->leave("", now_);
-  member_->subscribe({"t"}, now_);
+  member_->leave("", GroupMembershipOperation::Default);
+  subscribe({"t"});
   (void)expect<JoinGroupRequest>();
   member_->onResponse(old, GroupResponse(joined("ghost", "other", 99)), now_);
   EXPECT_EQ(member_->metadata().generationId, -1);
@@ -535,7 +423,7 @@ TEST_F(ClassicMembershipTest, IgnoresStaleJoinResponse) {
 }
 
 TEST_F(ClassicMembershipTest, FailsOnMalformedSubscriptionOrAssignment) {
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   member_->coordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   JoinGroupResponse response = joined("me", "me");
@@ -544,7 +432,7 @@ TEST_F(ClassicMembershipTest, FailsOnMalformedSubscriptionOrAssignment) {
   (void)poll();
   ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Fail}));
 
-  member_->subscribe({"t"}, now_);
+  subscribe({"t"});
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
@@ -570,8 +458,8 @@ TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
   now_ += GroupSettings().heartbeatInterval;
   (void)expect<HeartbeatRequest>();
   const PendingResponse::Ticket heartbeat = token_;
-  member_->rebalance("", now_);
-  member_->released(now_);
+  member_->rebalance("");
+  release();
   (void)expect<JoinGroupRequest>();
   member_->onResponse(heartbeat, GroupResponse(HeartbeatResponse{.errorCode = ErrorCode::RebalanceInProgress}), now_);
   member_->commitRefused(ErrorCode::RebalanceInProgress, 1, now_);
@@ -587,4 +475,4 @@ TEST(MembershipStates, MatchTheChart) {
 }
 
 }  // namespace
-}  // namespace klamm::consumer
+}  // namespace klamm::consumer::classic_fixture

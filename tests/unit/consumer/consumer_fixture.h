@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -38,6 +39,8 @@ class FakeMetadata final : public client::Metadata {
     for (int i = 0; i < partitions; ++i)
       topic->partitions.push_back({.partition = i, .leader = 1, .leaderEpoch = epoch});
     next->topics[name] = topic;
+    std::erase_if(next->namesById, [&](const auto& one) { return one.second == name; });
+    if (!topicId_.isZero()) next->namesById[topicId_] = name;
     snapshot_ = next;
     for (const auto& listener : listeners_) {
       if (listener) listener(snapshot_);
@@ -47,6 +50,7 @@ class FakeMetadata final : public client::Metadata {
   std::uint64_t version() const noexcept override { return snapshot_->version; }
   void touch(std::string_view) override {}
   void setTopics(std::vector<std::string> topics) override { topics_ = std::move(topics); }
+  void setTopicIds(std::vector<Uuid> ids) override { ids_ = std::move(ids); }
   void setAllTopics(bool all) override { all_ = all; }
   void requestUpdate(std::string_view) override { ++updates_; }
   void applyHints(const std::vector<client::LeaderHint>&, const std::vector<Node>&) override {}
@@ -59,6 +63,7 @@ class FakeMetadata final : public client::Metadata {
 
   Uuid topicId_;  ///< for the next setTopic()
   std::vector<std::string> topics_;
+  std::vector<Uuid> ids_;
   bool all_ = false;
   int updates_ = 0;
 
@@ -102,6 +107,11 @@ struct FakeBroker {
   ErrorCode joinError = ErrorCode::None;
   std::optional<std::string> left = {};
   int joins = 0;
+  bool holdsGroup = false;  ///< the test answers JoinGroup and SyncGroup itself
+  bool holdsCommits = false;
+  /// The heartbeats of group.protocol=consumer, which the test answers. Only the leaving ones are answered here.
+  std::deque<test::MockNetworkClient::Taken<protocol::ConsumerGroupHeartbeatRequest>> heartbeats = {};
+  std::vector<std::int32_t> leavingEpochs = {};
   ErrorCode fetchError = ErrorCode::None;
   int allTopicsLost = 0;  ///< number of all-topics responses to drop
   std::function<void()> onLost = {};
@@ -127,7 +137,12 @@ struct FakeBroker {
   }
 
  private:
+  template <class Request>
+  static test::MockNetworkClient::Taken<Request> findUnless(bool isHeld, test::MockNetworkClient& network) {
+    return isHeld ? test::MockNetworkClient::Taken<Request>() : network.find<Request>();
+  }
   bool join(test::MockNetworkClient& network) {
+    if (holdsGroup) return false;
     auto call = network.find<protocol::JoinGroupRequest>();
     if (!call) return false;
     ++joins;
@@ -155,9 +170,9 @@ struct FakeBroker {
     return true;
   }
   bool group(test::MockNetworkClient& network) {
-    if (auto call = network.find<protocol::SyncGroupRequest>()) {
+    if (auto call = findUnless<protocol::SyncGroupRequest>(holdsGroup, network)) {
       protocol::SyncGroupResponse response;
-      response.assignment = *encodeAssignment(assignment);
+      response.assignment = *encodeAssignment({assignment});
       call.respond(response);
       return true;
     }
@@ -172,10 +187,19 @@ struct FakeBroker {
       call.respond({});
       return true;
     }
+    while (auto call = network.find<protocol::ConsumerGroupHeartbeatRequest>()) {
+      if (call.request.memberEpoch >= 0 || holdsGroup) {
+        heartbeats.push_back(std::move(call));
+        continue;
+      }
+      leavingEpochs.push_back(call.request.memberEpoch);
+      call.respond({});
+      return true;
+    }
     return false;
   }
   bool offsets(test::MockNetworkClient& network) {
-    if (auto call = network.find<protocol::OffsetCommitRequest>()) {
+    if (auto call = findUnless<protocol::OffsetCommitRequest>(holdsCommits, network)) {
       OffsetMap offsets;
       ErrorCode error = ErrorCode::None;
       if (!commitErrors.empty()) {
@@ -310,7 +334,7 @@ struct ConsumerFixture {
     settings = std::move(base);
     settings.hasGroup = group;
     settings.group.groupId = "g";
-    settings.assignors = {std::make_shared<RangeAssignor>()};
+    if (settings.assignors.empty()) settings.assignors = {std::make_shared<RangeAssignor>()};
     if (!group) settings.autoCommit = false;
     auto owned = std::make_unique<ConsumerShared>(settings.reset, clock);
     auto thread = std::make_unique<Thread>(*this, *owned);
@@ -320,7 +344,7 @@ struct ConsumerFixture {
   }
   ~ConsumerFixture() {
     if (!backend) return;  // a test has moved the backend into a Consumer
-    broker.silent = false;
+    broker.silent = broker.holdsCommits = false;
     run();
     backend.reset();
   }
@@ -414,6 +438,22 @@ struct ConsumerFixture {
   ConsumerShared* shared = nullptr;
   Engine* engine_ = nullptr;
   std::unique_ptr<NetworkConsumer> backend;
+};
+
+/// Records its callbacks, such as "revoked t-0 t-1". Threading: the test's thread.
+struct Listener final : RebalanceListener {
+  void onPartitionsRevoked(const TopicPartitions& partitions) override { note("revoked", partitions, inRevoked); }
+  void onPartitionsAssigned(const TopicPartitions& partitions) override { note("assigned", partitions, inAssigned); }
+  void onPartitionsLost(const TopicPartitions& partitions) override { note("lost", partitions, inLost); }
+  void note(std::string line, const TopicPartitions& partitions, const std::function<void()>& then) {
+    for (const TopicPartition& partition : partitions) line += " " + partition.toString();
+    lines.push_back(line);
+    if (then) then();
+  }
+  std::vector<std::string> lines;
+  std::function<void()> inRevoked;
+  std::function<void()> inAssigned;
+  std::function<void()> inLost;
 };
 
 inline ConsumerSettings earliest() {

@@ -65,7 +65,7 @@ TEST(ConsumerProtocol, WritesSameSubscriptionBytesAsJava) {
 }
 
 TEST(ConsumerProtocol, WritesSameAssignmentBytesAsJava) {
-  EXPECT_EQ(hexOf(*encodeAssignment({{"b", 1}, {"a", 4}, {"a", 0}})), javaBytes("assignment", "some"));
+  EXPECT_EQ(hexOf(*encodeAssignment({.partitions = {{"b", 1}, {"a", 4}, {"a", 0}}})), javaBytes("assignment", "some"));
   EXPECT_EQ(hexOf(*encodeAssignment({})), javaBytes("assignment", "none"));
 }
 
@@ -77,16 +77,16 @@ TEST(ConsumerProtocol, ReadsWhatJavaWrote) {
   EXPECT_EQ(owned->generationId, 3);
   EXPECT_EQ(owned->userData.size(), 3U);
   EXPECT_EQ(decodeSubscription(bytesOf(javaBytes("subscription", "generation")))->rackId, "rack-1");
-  EXPECT_EQ(*decodeAssignment(bytesOf(javaBytes("assignment", "some"))),
+  EXPECT_EQ(decodeAssignment(bytesOf(javaBytes("assignment", "some")))->partitions,
             (TopicPartitions{{"b", 1}, {"a", 4}, {"a", 0}}));
-  EXPECT_EQ(*decodeAssignment(Buffer()), TopicPartitions{});
+  EXPECT_EQ(decodeAssignment(Buffer())->partitions, TopicPartitions{});
 }
 
 TEST(ConsumerProtocol, ReadsFutureVersionsAsLatestKnownVersion) {
   std::string later = javaBytes("assignment", "some");
   later.replace(0, 4, "0009");
   later += "cafe";  // a field that version 9 might add
-  EXPECT_EQ(decodeAssignment(bytesOf(later)).value_or(TopicPartitions{}),
+  EXPECT_EQ(decodeAssignment(bytesOf(later)).value_or(MemberAssignment{}).partitions,
             (TopicPartitions{{"b", 1}, {"a", 4}, {"a", 0}}));
 }
 

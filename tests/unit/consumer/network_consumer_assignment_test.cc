@@ -10,18 +10,6 @@ using Offsets = std::vector<std::int64_t>;
 
 const TopicPartition kT1{"t", 1};
 
-struct AssignmentListener final : RebalanceListener {
-  void onPartitionsRevoked(const TopicPartitions& partitions) override { note("revoked", partitions); }
-  void onPartitionsAssigned(const TopicPartitions& partitions) override { note("assigned", partitions); }
-  void onPartitionsLost(const TopicPartitions& partitions) override { note("lost", partitions); }
-  void note(const char* what, const TopicPartitions& partitions) {
-    std::string line = what;
-    for (const TopicPartition& partition : partitions) line += " " + partition.toString();
-    lines.push_back(line);
-  }
-  std::vector<std::string> lines;
-};
-
 TEST(Assignment, PausingFullPartitionImmediatelyUnblocksOthers) {
   ConsumerSettings settings = earliest();
   settings.fetch.partitionMaxBytes = 10;
@@ -56,7 +44,7 @@ TEST(Assignment, FetchAfterResetUsesLeaderEpochNotRecordEpoch) {
 TEST(Assignment, PartitionsLostWhileAwaitingRevocationAreReportedAsLost) {
   ConsumerFixture fixture(earliest());
   fixture.broker.append(kT0, 2);
-  auto listener = std::make_shared<AssignmentListener>();
+  auto listener = std::make_shared<Listener>();
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll().size(), 2U);
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
@@ -72,7 +60,7 @@ TEST(Assignment, PartitionsLostWhileAwaitingRevocationAreReportedAsLost) {
 TEST(Assignment, EveryRebalanceStartsWithARevocationEvenWithoutPartitions) {
   ConsumerFixture fixture(earliest());
   fixture.broker.assignment = {};
-  auto listener = std::make_shared<AssignmentListener>();
+  auto listener = std::make_shared<Listener>();
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   (void)fixture.poll();
   fixture.broker.heartbeat = ErrorCode::RebalanceInProgress;
@@ -98,7 +86,7 @@ TEST(Assignment, AssignForgetsTheFormerMember) {
 
 TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   ConsumerFixture fixture(earliest());
-  auto listener = std::make_shared<AssignmentListener>();
+  auto listener = std::make_shared<Listener>();
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   (void)fixture.poll();
@@ -114,7 +102,7 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   ASSERT_FALSE(fixture.backend->unsubscribe());
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   protocol::SyncGroupResponse assignment;
-  assignment.assignment = *encodeAssignment({kT0});
+  assignment.assignment = *encodeAssignment({.partitions = {kT0}});
   sync.respond(assignment);  // the I/O thread does not know yet that the subscription ended
   (void)fixture.poll();
   EXPECT_TRUE(listener->lines.empty());

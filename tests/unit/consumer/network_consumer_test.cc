@@ -12,23 +12,6 @@ namespace {
 using namespace std::chrono_literals;
 using Offsets = std::vector<std::int64_t>;
 
-/// Records its callbacks. Threading: the test's thread.
-struct Listener final : RebalanceListener {
-  void onPartitionsRevoked(const TopicPartitions& partitions) override {
-    note("revoked", partitions);
-    if (inRevoked) inRevoked();
-  }
-  void onPartitionsAssigned(const TopicPartitions& partitions) override { note("assigned", partitions); }
-  void onPartitionsLost(const TopicPartitions& partitions) override { note("lost", partitions); }
-  void note(const char* what, const TopicPartitions& partitions) {
-    std::string line = what;
-    for (const TopicPartition& partition : partitions) line += " " + partition.toString();
-    lines.push_back(line);
-  }
-  std::vector<std::string> lines;
-  std::function<void()> inRevoked;
-};
-
 ConsumerSettings withReset(ResetPolicy::Kind kind) {
   ConsumerSettings settings;
   settings.reset.kind = kind;

@@ -22,18 +22,6 @@ std::int64_t offsetOf(const OffsetCommitRequest& request) {
   return request.topics.at(0).partitions.at(0).committedOffset;
 }
 
-struct CommitListener final : RebalanceListener {
-  void onPartitionsRevoked(const TopicPartitions& partitions) override { note("revoked", partitions); }
-  void onPartitionsAssigned(const TopicPartitions& partitions) override { note("assigned", partitions); }
-  void onPartitionsLost(const TopicPartitions& partitions) override { note("lost", partitions); }
-  void note(const char* what, const TopicPartitions& partitions) {
-    std::string line = what;
-    for (const TopicPartition& partition : partitions) line += " " + partition.toString();
-    lines.push_back(line);
-  }
-  std::vector<std::string> lines;
-};
-
 TEST(CommitOrder, AbandonedCommitIsNotRetriedAfterNewerOne) {
   ConsumerFixture fixture(byHand());
   ASSERT_FALSE(fixture.backend->assign({kT0}));
@@ -84,12 +72,18 @@ TEST(CommitOrder, NoCommitCrossesARebalance) {
       << "the group has assigned partitions, but poll() has not applied the assignment yet";
   (void)fixture.poll();
   EXPECT_FALSE(fixture.backend->commitSync(at(2), {}));
+  fixture.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress};
   Error error;
   fixture.engine().commit({.offsets = at(3),
                            .untilDeadline = true,
-                           .generation = 1,
+                           .committer = OffsetCommits::Committer::Owner,
                            .deadline = fixture.clock.now() + 1min,
                            .done = [&](const Error& why) { error = why; }});
+  fixture.run();
+  fixture.broker.generation = 3;
+  ASSERT_FALSE(fixture.backend->enforceRebalance(""));
+  (void)fixture.poll();  // the whole rebalance passes during the backoff
+  fixture.advance(1s);
   EXPECT_EQ(error.code(), ErrorCode::CommitFailed);
   EXPECT_EQ(fixture.broker.commits.size(), 1U);
 }
@@ -148,7 +142,7 @@ TEST(LostPartitions, AreReportedBeforeAPollReturnsAnything) {
     settings.maxPollRecords = 2;
     ConsumerFixture fixture(settings);
     fixture.broker.append(kT0, 5);
-    auto listener = std::make_shared<CommitListener>();
+    auto listener = std::make_shared<Listener>();
     ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
     EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
     fixture.broker.assignment = {{"t", 1}};
@@ -164,7 +158,7 @@ TEST(LostPartitions, ReturnNoRecordsOnceCoordinatorRejectsMember) {
   settings.maxPollRecords = 2;
   ConsumerFixture fixture(settings);
   fixture.broker.append(kT0, 5);
-  auto listener = std::make_shared<CommitListener>();
+  auto listener = std::make_shared<Listener>();
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, listener));
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
   fixture.broker.heartbeat = ErrorCode::UnknownMemberId;

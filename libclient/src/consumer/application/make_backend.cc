@@ -53,13 +53,14 @@ class ClientThread final : public EngineThread {
 
 namespace klamm::detail {
 
-std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error, std::vector<std::shared_ptr<PartitionAssignor>>) {
+std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error,
+                                                     std::vector<std::shared_ptr<PartitionAssignor>> assignors) {
   const Log log = client::logOf(config);
   if (auto checked = client::checkConfig(config, ClientKind::Consumer, log); !checked) {
     error = checked.error();
     return nullptr;
   }
-  auto settings = consumer::ConsumerSettings::from(config);
+  auto settings = consumer::ConsumerSettings::from(config, assignors);
   if (!settings) {
     error = settings.error();
     return nullptr;

@@ -158,7 +158,7 @@ Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_pt
     auto& subscriptions = shared_->subscriptions;
     if (subscriptions.type() != SubscriptionType::Topics || subscriptions.topics() != wanted) {
       if (auto status = subscriptions.subscribe(std::move(wanted)); !status) return status.error();
-      requestJoin().subscribed = true;
+      requestJoin(/*subscribed=*/true);
     }
   }
   listener_ = std::move(listener);
@@ -174,15 +174,31 @@ Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<Rebal
     const MutexLock lock(shared_->mutex);
     if (!shared_->subscriptions.isSubscribedTo(regex)) {
       if (auto status = shared_->subscriptions.subscribePattern(regex); !status) return status.error();
-      requestJoin().subscribed = true;
+      requestJoin(/*subscribed=*/true);
     }
   }
   listener_ = std::move(listener);
   return {};
 }
 
-Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern, std::shared_ptr<RebalanceListener>) {
-  return Error(ErrorCode::IllegalState, "requires group.protocol=consumer");
+Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::shared_ptr<RebalanceListener> listener) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (settings_.group.protocol != GroupProtocol::Consumer) {
+    return Error(ErrorCode::IllegalState,
+                 "a SubscriptionPattern requires group.protocol=consumer; in a classic group, use subscribePattern()");
+  }
+  if (Error error = needGroup()) return error;
+  if (pattern.pattern.empty())
+    return Error(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
+  {
+    const MutexLock lock(shared_->mutex);
+    if (auto status = shared_->subscriptions.subscribeOnBroker(std::move(pattern.pattern)); !status)
+      return status.error();
+  }
+  requestJoin(/*subscribed=*/true);
+  listener_ = std::move(listener);
+  return {};
 }
 
 void NetworkConsumer::dropSubscription(const std::string& reason) {
@@ -195,21 +211,12 @@ void NetworkConsumer::dropSubscription(const std::string& reason) {
     shared_->groupEvents.clear();
     shared_->errors.clear();
   }
-  generation_ = -1;
-  revocation_.reset();
+  hasAssignment_ = false;
+  reconciliation_.reset();
   dueJoin_.reset();
   listener_.reset();
   nextAutoCommit_ = TimePoint::max();
   callEngine([reason, departures](Engine& engine) { engine.leave(reason, departures); });
-}
-
-void NetworkConsumer::notifyLeaving() {
-  bool lost = false;
-  {
-    const MutexLock lock(shared_->mutex);
-    lost = unwinding_ || shared_->groupMetadata.generationId < 0;
-  }
-  notifyRevoked(lost, /*evenIfNone=*/false);
 }
 
 Error NetworkConsumer::unsubscribe() {
@@ -263,6 +270,11 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = needGroup()) return error;
+  if (settings_.group.protocol == GroupProtocol::Consumer && hasAssignment_) {
+    // The epoch may rise between polls, but only after the application has given up what it had to.
+    const MutexLock lock(shared_->mutex);
+    assignee_.generationId = std::max(assignee_.generationId, shared_->groupMetadata.generationId);
+  }
   out = assignee_;
   out.groupId = settings_.group.groupId;
   out.groupInstanceId = settings_.group.instanceId;
@@ -272,6 +284,10 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
 Error NetworkConsumer::enforceRebalance(std::string reason) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (settings_.group.protocol == GroupProtocol::Consumer) {
+    thread_->log().warn("enforceRebalance() has no effect with group.protocol=consumer");
+    return {};
+  }
   if (!settings_.hasGroup)
     return Error(ErrorCode::IllegalState, "tried to force a rebalance but consumer does not have a group");
   callEngine([reason = std::move(reason)](Engine& engine) { engine.rebalance(reason); });
@@ -299,12 +315,10 @@ void NetworkConsumer::closeGroup(TimePoint deadline) {
   OffsetMap offsets;
   {
     const MutexLock lock(shared_->mutex);
-    const SubscriptionType type = shared_->subscriptions.type();
-    const bool byGroup = type == SubscriptionType::Topics || type == SubscriptionType::Pattern;
     offsets = shared_->subscriptions.allConsumed();
     if (!settings_.autoCommit || unwinding_) offsets.clear();
     // A member without a valid generation cannot commit.
-    if (byGroup && shared_->groupMetadata.generationId < 0) offsets.clear();
+    if (shared_->subscriptions.isByGroup() && shared_->groupMetadata.generationId < 0) offsets.clear();
   }
   if (!offsets.empty()) {
     if (const Error error = commitNow(std::move(offsets), deadline, false))
@@ -321,26 +335,25 @@ void NetworkConsumer::closeGroup(TimePoint deadline) {
   runCommitCallbacks();
 }
 
-void NetworkConsumer::closeEngine(TimePoint deadline) {
-  const auto left =
-      callEngine<void>(deadline, [](Engine& engine, auto done) { engine.close([done] { done({}); }); }, false);
+void NetworkConsumer::closeEngine(GroupMembershipOperation operation, TimePoint deadline) {
+  const auto left = callEngine<void>(
+      deadline, [operation](Engine& engine, auto done) { engine.close(operation, [done] { done({}); }); }, false);
   if (!left) thread_->log().warn("closing the consumer: timed out leaving the group");
 }
 
 Error NetworkConsumer::close(const CloseOptions& options) {
-  const Millis timeout = options.timeout;
   if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   if (guard.error().code() == ErrorCode::Closed) return {};
   if (guard.error() && !guard.error().fatal()) return guard.error();  // a failed consumer can be closed
-  if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
+  if (options.timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
   if (std::exchange(closing_, true)) return {};  // called by a listener or callback that close() runs
   unwinding_ = std::uncaught_exceptions() > exceptionsAtStart_;
-  const TimePoint deadline = deadlineOf(timeout);
+  const TimePoint deadline = deadlineOf(options.timeout);
   std::exception_ptr thrown;
   keepFirstException(thrown, [&] { closeGroup(deadline); });
   keepFirstException(thrown, [&] { notifyLeaving(); });
-  keepFirstException(thrown, [&] { closeEngine(deadline); });
+  keepFirstException(thrown, [&] { closeEngine(options.groupMembershipOperation, deadline); });
   thread_->stop();
   closed_ = true;
   keepFirstException(thrown, [&] {

@@ -89,11 +89,14 @@ class NetworkConsumer final : public detail::ConsumerBackend {
 
  private:
   class Guard;
-  /// A revocation that waits for the last auto commit.
-  struct Revocation {
-    bool lost = false;
-    TimePoint giveUpAt = {};
-    std::shared_ptr<Awaited<void>> commit = {};
+  /// The group event that poll() is applying. After std::bad_alloc, the next poll() continues with the same step.
+  struct Reconciliation {
+    enum class Step : std::uint8_t { Stop, Commit, Revoke, Assign, Acknowledge };
+    GroupEvent event = {};
+    Step step = Step::Stop;
+    TimePoint giveUpAt = {};                     ///< when to stop waiting for the commit
+    std::shared_ptr<Awaited<void>> commit = {};  ///< the automatic commit of the revoked partitions
+    std::exception_ptr thrown = {};              ///< the first exception of a listener or assignor
   };
   enum class Turn : std::uint8_t { Go, Blocked };
 
@@ -116,29 +119,13 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error runEvents(TimePoint now, Turn& turn);
   [[nodiscard]] Error takeError();
   void runCommitCallbacks();
-  [[nodiscard]] Turn runGroupEvents(TimePoint now);
-  void beginRevocation(bool lost, TimePoint now);
-  [[nodiscard]] bool finishRevocation(TimePoint now);
-  void giveUpPartitions(bool lost);
-  void release() noexcept;
-  /// Makes the current or the next poll() call Engine::join.
-  Engine::JoinReasons& requestJoin() noexcept { return dueJoin_ ? *dueJoin_ : dueJoin_.emplace(); }
-  void startJoin();
-  /// Returns true until the engine has seen the last startJoin(), which may revoke the partitions.
-  [[nodiscard]] bool isJoinPending();
   /// Lets the engine look up positions and, for Demand::Records, fetch.
   void demand(Demand level);
-  /// Reports the assigned partitions to the listener as revoked or lost. Does nothing if called recursively.
-  void notifyRevoked(bool lost, bool evenIfNone);
-  /// Notifies the listener before the member leaves its group.
-  void notifyLeaving();
-  /// Dequeues the next event. If it is an assignment, also applies it.
-  [[nodiscard]] std::optional<GroupEvent> nextGroupEvent();
-  void adopt(const GroupEvent& assignment);
   /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Subtracts the wait from
   /// `timeout`, and fails with RequestTimedOut if that is too short.
   [[nodiscard]] Error checkSilence(TimePoint now, Millis& timeout);
   void maybeAutoCommit(TimePoint now);
+  void startAutoCommit(OffsetMap offsets, TimePoint now);
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
   [[nodiscard]] Error drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder);
   [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
@@ -147,6 +134,30 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] bool settle(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] Error damage(const FetchedPartition& fetched, Error error);
+
+  // Group events: rebalance.cc
+  [[nodiscard]] Turn runGroupEvents(TimePoint now);
+  /// Moves the next event, if any, to reconciliation_.
+  void takeGroupEvent();
+  /// Applies reconciliation_. Returns false if it has to wait for its commit.
+  [[nodiscard]] bool reconcile(TimePoint now);
+  void stopRevoked(Reconciliation& current, TimePoint now);
+  [[nodiscard]] bool awaitsCommit(const Reconciliation& current, TimePoint now);
+  void revoke();
+  void adopt();
+  void lead(Reconciliation& current);
+  /// Runs the application's code, and saves its exception. reconciliation_ is empty afterwards if it has unsubscribed.
+  template <class Call>
+  void callApplication(Call call);
+  /// Makes the current or the next poll() call Engine::join.
+  void requestJoin(bool subscribed = false) noexcept { dueJoin_ = subscribed || dueJoin_.value_or(false); }
+  void startJoin();
+  /// Returns true until the engine has seen the last startJoin(), which may revoke the partitions.
+  [[nodiscard]] bool isJoinPending();
+  /// Reports partitions to the listener as revoked or lost. Does nothing if called recursively.
+  void notifyRevoked(const TopicPartitions& partitions, bool lost);
+  /// Notifies the listener before the member leaves its group.
+  void notifyLeaving();
 
   // Waiting.
   /// Extra time to wait after a deadline, so that the engine's more specific timeout error can arrive.
@@ -189,7 +200,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
                                   std::map<TopicPartition, std::int64_t>& out);
   void dropSubscription(const std::string& reason);
   void closeGroup(TimePoint deadline);
-  void closeEngine(TimePoint deadline);
+  void closeEngine(GroupMembershipOperation operation, TimePoint deadline);
 
   const ConsumerSettings settings_;
   const HomeProcess home_;
@@ -204,14 +215,15 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   bool notifyingRevoked_ = false;
   bool draining_ = false;  ///< poll() is reading from the buffer, so a deserializer must not clear it
   const int exceptionsAtStart_ = std::uncaught_exceptions();
-  bool unwinding_ = false;  ///< close() runs because of an exception, and must not commit
-  bool runIsDue_ = false;   ///< postRun() ran out of memory
-  std::optional<Engine::JoinReasons> dueJoin_;
+  bool unwinding_ = false;       ///< close() runs because of an exception, and must not commit
+  bool runIsDue_ = false;        ///< postRun() ran out of memory
+  bool inGroupEvent_ = false;    ///< a listener or assignor is running, so a nested poll() must not start another
+  std::optional<bool> dueJoin_;  ///< present if Engine::join is due; true if the subscription is new
   std::shared_ptr<Awaited<void>> pendingJoin_;
   std::shared_ptr<RebalanceListener> listener_;
   std::shared_ptr<detail::ConsumerObserver> observer_;
-  std::optional<Revocation> revocation_;
-  std::int32_t generation_ = -1;  ///< generation of the assignment that the application holds
+  std::optional<Reconciliation> reconciliation_;
+  bool hasAssignment_ = false;  ///< the group has given the application partitions, or an empty list
   /// The member id and generation of the last assignment. They are kept after an eviction, because the broker does not
   /// fence transactional commits that have no member id and generation.
   ConsumerGroupMetadata assignee_;

@@ -58,8 +58,8 @@ void NetworkConsumer::startCommit(OffsetCommits::Commit commit) {
   if (observer_) observe(commit);
   {
     const MutexLock lock(shared_->mutex);
-    const SubscriptionType type = shared_->subscriptions.type();
-    if (type == SubscriptionType::Topics || type == SubscriptionType::Pattern) commit.generation = generation_;
+    if (shared_->subscriptions.isByGroup())
+      commit.committer = hasAssignment_ ? OffsetCommits::Committer::Owner : OffsetCommits::Committer::Joiner;
     for (const auto& [partition, offset] : commit.offsets) {
       const PartitionState* state = shared_->subscriptions.find(partition);
       if (state != nullptr && !state->readFrom.isZero()) commit.topicIds.emplace(partition, state->readFrom);

@@ -1,29 +1,17 @@
-// poll(): group events, auto commit and records.
+// poll(): waiting, callbacks, auto commit and records.
 
 #include <algorithm>
 #include <stop_token>
 #include <utility>
 
 #include "base/time_limit.h"
+#include "consumer/application/at_end.h"
 #include "consumer/application/call_engine.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
 namespace {
-
-/// Runs an action on scope exit, even if a listener throws.
-template <class Action>
-class AtEnd {
- public:
-  explicit AtEnd(Action action) : action_(std::move(action)) {}
-  ~AtEnd() { action_(); }
-  AtEnd(const AtEnd&) = delete;
-  AtEnd& operator=(const AtEnd&) = delete;
-
- private:
-  Action action_;
-};
 
 /// Returns whether to log a failed auto commit. Retriable errors, rebalances and close() need no warning.
 bool shouldWarn(const Error& error) {
@@ -70,7 +58,7 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
   if (options.stop.stop_requested()) return {};
   const TimePoint begun = clock_.coarseNow();
-  if (generation_ >= 0) {  // the partitions may be lost
+  if (hasAssignment_) {  // the partitions may be lost
     if (Error error = checkSilence(begun, timeout)) return error.code() == ErrorCode::RequestTimedOut ? Error() : error;
   }
   PollStatus seen = pollStatus(begun);
@@ -78,7 +66,7 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
     return Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics or assigned any partitions");
   // The fast path uses the coarse clock, because reading the precise one takes a sixth of the time of a single-record
   // poll. We need the precise time if listeners or callbacks will run.
-  const bool isQuiet = !seen.hasEvents && !revocation_;
+  const bool isQuiet = !seen.hasEvents && !reconciliation_;
   if (!isQuiet) notePoll(seen.now = clock_.now());
   TimePoint deadline = after(seen.now, timeout);
   if (Error error = pollOnce(seen, out, options.decoder); error || !out.partitions.empty()) return error;
@@ -99,7 +87,8 @@ Error NetworkConsumer::awaitProgress(PollStatus& seen, TimePoint deadline, detai
   const Duration slice = std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
   while (seen.now < deadline && !closed_ && !options.stop.stop_requested()) {
     TimePoint due = std::max(nextAutoCommit_, repeatAutoCommitAt_);
-    if (revocation_ || pendingJoin_) due = revocation_ ? revocation_->giveUpAt : deadline;  // nothing else runs
+    if (reconciliation_ || pendingJoin_)  // no automatic commit starts meanwhile
+      due = reconciliation_ && !inGroupEvent_ ? reconciliation_->giveUpAt : deadline;
     const Duration limit = runIsDue_ ? std::min<Duration>(slice, settings_.group.retryBackoff) : slice;
     if (Error error = waitForChange(seen.changes, std::min({deadline, due, seen.now + limit}))) return error;
     seen = pollStatus(clock_.now());
@@ -111,11 +100,11 @@ Error NetworkConsumer::awaitProgress(PollStatus& seen, TimePoint deadline, detai
 Error NetworkConsumer::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
   if (Error error = takeWakeup()) return error;
   Turn turn = Turn::Go;
-  if (seen.hasEvents || revocation_) {
+  if (seen.hasEvents || reconciliation_) {
     if (Error error = runEvents(seen.now, turn)) return error;
   }
   if (turn == Turn::Blocked) return {};
-  if (seen.now >= nextAutoCommit_ || seen.retriesCommit) maybeAutoCommit(seen.now);
+  if ((seen.now >= nextAutoCommit_ || seen.retriesCommit) && !reconciliation_) maybeAutoCommit(seen.now);
   return drain(out, decoder);
 }
 
@@ -150,128 +139,6 @@ void NetworkConsumer::runCommitCallbacks() {
   }
 }
 
-NetworkConsumer::Turn NetworkConsumer::runGroupEvents(TimePoint now) {
-  for (;;) {
-    if (!closed_ && revocation_ && !finishRevocation(now)) return Turn::Blocked;
-    if (closed_) return Turn::Blocked;       // closed by a listener or callback
-    const bool isPending = isJoinPending();  // read first, so that the events of a finished call are seen
-    const std::optional<GroupEvent> event = nextGroupEvent();
-    if (event && event->kind == GroupEvent::Kind::Assign)
-      adopt(*event);
-    else if (event)
-      beginRevocation(event->kind == GroupEvent::Kind::Lose, now);
-    else if (dueJoin_)
-      startJoin();
-    else
-      return isPending ? Turn::Blocked : Turn::Go;
-  }
-}
-
-void NetworkConsumer::startJoin() {
-  auto pending = std::make_shared<Awaited<void>>();
-  demand(Demand::None);  // for the metadata of new topics
-  callEngine([reasons = *dueJoin_, done = completing(pending)](Engine& engine) {
-    engine.join(reasons);
-    done({});
-  });
-  dueJoin_.reset();
-  pendingJoin_ = std::move(pending);
-}
-
-bool NetworkConsumer::isJoinPending() {
-  const MutexLock lock(shared_->mutex);
-  if (pendingJoin_ && pendingJoin_->result) pendingJoin_.reset();
-  return pendingJoin_ != nullptr;
-}
-
-std::optional<GroupEvent> NetworkConsumer::nextGroupEvent() {
-  const MutexLock lock(shared_->mutex);
-  if (shared_->groupEvents.empty()) return std::nullopt;
-  GroupEvent& first = shared_->groupEvents.front();
-  const SubscriptionType type = shared_->subscriptions.type();
-  const bool byGroup = type == SubscriptionType::Topics || type == SubscriptionType::Pattern;
-  // Assign before dequeuing. If this throws, the next poll() sees the event again.
-  if (first.kind == GroupEvent::Kind::Assign && byGroup) {
-    assignee_ = {.generationId = first.generation, .memberId = shared_->groupMetadata.memberId};
-    shared_->subscriptions.assignByGroup(first.partitions);
-  }
-  std::optional<GroupEvent> event = std::move(first);
-  shared_->groupEvents.pop_front();
-  return event;
-}
-
-void NetworkConsumer::beginRevocation(bool lost, TimePoint now) {
-  revocation_ = Revocation{.lost = lost, .giveUpAt = now + settings_.group.maxPollInterval};
-  if (lost || !settings_.autoCommit) return;
-  OffsetMap offsets;
-  {
-    const MutexLock lock(shared_->mutex);
-    offsets = shared_->subscriptions.allConsumed();
-    if (offsets.empty()) return;
-  }
-  revocation_->commit = startAwaitedCommit({.offsets = std::move(offsets), .deadline = revocation_->giveUpAt});
-}
-
-bool NetworkConsumer::finishRevocation(TimePoint now) {
-  {
-    const MutexLock lock(shared_->mutex);
-    // If the partitions were lost in the meantime, do not wait for the commit.
-    if (shared_->lossIsUnreported() || shared_->groupMetadata.generationId < 0) revocation_->lost = true;
-    const bool commits = revocation_->commit && !revocation_->commit->result && now < revocation_->giveUpAt;
-    if (commits && !revocation_->lost) return false;
-  }
-  const bool lost = revocation_->lost;
-  revocation_.reset();
-  giveUpPartitions(lost);
-  return true;
-}
-
-void NetworkConsumer::giveUpPartitions(bool lost) {
-  const AtEnd released([this] { release(); });
-  notifyRevoked(lost, /*evenIfNone=*/!lost);
-}
-
-void NetworkConsumer::release() noexcept {
-  {
-    const MutexLock lock(shared_->mutex);
-    if (shared_->subscriptions.type() != SubscriptionType::Assigned) {
-      shared_->subscriptions.assignByGroup({});
-      shared_->fetched.clear();
-    }
-  }
-  generation_ = -1;
-  requestJoin().released = true;
-}
-
-void NetworkConsumer::notifyRevoked(bool lost, bool evenIfNone) {
-  const auto listener = listener_;  // copied, because it may unsubscribe
-  if (!listener || notifyingRevoked_) return;
-  TopicPartitions partitions;
-  {
-    const MutexLock lock(shared_->mutex);
-    partitions = shared_->subscriptions.assigned();
-  }
-  if (partitions.empty() && !evenIfNone) return;
-  notifyingRevoked_ = true;
-  const AtEnd notified([this] { notifyingRevoked_ = false; });
-  if (lost)
-    listener->onPartitionsLost(partitions);
-  else
-    listener->onPartitionsRevoked(partitions);
-}
-
-void NetworkConsumer::adopt(const GroupEvent& assignment) {
-  {
-    const MutexLock lock(shared_->mutex);
-    const SubscriptionType type = shared_->subscriptions.type();
-    if (type != SubscriptionType::Topics && type != SubscriptionType::Pattern) return;
-  }
-  generation_ = assignment.generation;
-  nextAutoCommit_ = settings_.autoCommit ? clock_.now() + settings_.autoCommitInterval : TimePoint::max();
-  if (const auto listener = listener_)
-    listener->onPartitionsAssigned(assignment.partitions);  // copied, because it may unsubscribe
-}
-
 void NetworkConsumer::maybeAutoCommit(TimePoint now) {
   if (!settings_.autoCommit) return;
   OffsetMap offsets;
@@ -287,7 +154,10 @@ void NetworkConsumer::maybeAutoCommit(TimePoint now) {
   nextAutoCommit_ = now + settings_.autoCommitInterval;
   repeatAutoCommitAt_ = now + settings_.group.retryBackoff;
   lastAutoCommit_ = offsets;
-  if (offsets.empty()) return;
+  if (!offsets.empty()) startAutoCommit(std::move(offsets), now);
+}
+
+void NetworkConsumer::startAutoCommit(OffsetMap offsets, TimePoint now) {
   startCommit({.offsets = std::move(offsets),
                .deadline = now + settings_.group.requestTimeout,
                .done = [shared = shared_.get(), log = thread_->log()](const Error& error) {

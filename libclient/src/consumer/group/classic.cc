@@ -1,9 +1,9 @@
 #include "consumer/group/classic.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
-#include "base/backoff.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "consumer/group/consumer_protocol.h"
@@ -24,20 +24,21 @@ constexpr int kSyncsWithoutBackoff = 3;
 /// How long the leader waits for the metadata of topics that only other members subscribe to.
 constexpr auto kMetadataTimeout = std::chrono::seconds(5);
 
-std::int32_t millis(Duration duration) {
-  return static_cast<std::int32_t>(
-      std::min<std::int64_t>(std::chrono::duration_cast<Millis>(duration).count(), 0x7FFFFFFF));
-}
-
 }  // namespace
 
 ClassicMembership::ClassicMembership(GroupSettings settings, std::vector<std::shared_ptr<PartitionAssignor>> assignors,
                                      Random& random)
-    : settings_(std::move(settings)), assignors_(std::move(assignors)), random_(random) {}
+    : Membership(std::move(settings), random) {
+  for (auto& assignor : assignors) {
+    isCooperative_ = isCooperative_ && assignor->supportsCooperative();
+    offers_.push_back({std::string(assignor->name()), assignor});
+  }
+}
 
 void ClassicMembership::transitionTo(State to) {
   kStates.move(state_, to);
   step_.end();  // ignore any response that belongs to the previous state
+  awaited_ = 0;
   mayJoin_ = false;
 }
 
@@ -49,6 +50,7 @@ bool ClassicMembership::heartbeats() const noexcept {
 // ---- events ---------------------------------------------------------------------------------------------------------
 
 void ClassicMembership::subscribe(const std::set<std::string>& topics, TimePoint now) {
+  if (topics != topics_) mayJoin_ = false;  // the assignors have not seen these topics
   topics_ = topics;
   failed_ = {};
   if (state_ == State::Out) {
@@ -57,145 +59,117 @@ void ClassicMembership::subscribe(const std::set<std::string>& topics, TimePoint
     transitionTo(State::Joining);  // nothing is owned yet: nothing to release
     return;
   }
-  if (joinedTopics_ != topics_) rejoin("the subscription has changed", now);
+  if (joinedTopics_ != topics_) rejoin("the subscription has changed");
 }
 
-void ClassicMembership::allowJoin(TimePoint now) {
-  if (failed_ && state_ == State::Out) {
-    if (failed_.code() == ErrorCode::FencedInstanceId) {
-      events_.push_back({GroupEvent::Kind::Fail, {}, failed_});
-    } else {
-      failed_ = {};
-      lastPolled_ = now;
-      backOff(now);
-      transitionTo(State::Joining);
-    }
-  }
-  mayJoin_ = wantsToJoin();
+void ClassicMembership::allowJoin(JoinData data, TimePoint now) {
+  if (recovers(now)) transitionTo(State::Joining);
+  if (!wantsToJoin() || data.topics != topics_) return;
+  mayJoin_ = true;
+  userData_ = std::move(data.userData);
 }
 
-void ClassicMembership::released(TimePoint now) {
-  if (state_ != State::Releasing && state_ != State::Silent) return;
-  lastPolled_ = std::max(lastPolled_, now);  // only poll() releases partitions, so this counts as a poll
-  transitionTo(State::Joining);
+void ClassicMembership::acknowledge(std::uint64_t event, TimePoint now) {
+  if (event != awaited_) return;
+  awaited_ = 0;
+  polled(now);  // only poll() applies events
+  if (state_ == State::Releasing || state_ == State::Silent) transitionTo(State::Joining);
 }
 
-void ClassicMembership::leave(const std::string& reason, TimePoint) {
-  if (state_ != State::Out && state_ != State::Silent && !memberId_.empty() && !settings_.instanceId)
-    sendLeaveGroup(reason);
+void ClassicMembership::leave(const std::string& reason, GroupMembershipOperation operation) {
+  if (leavesGroup(operation) && !memberId_.empty()) sendLeaveGroup(reason);
   transitionTo(State::Out);
+  forgetGeneration();
   failed_ = {};
   memberId_.clear();
-  generation_ = -1;
-  leads_ = false;
   groupTopics_.clear();
   joinedTopics_.clear();
-  events_.clear();
 }
 
-void ClassicMembership::rebalance(const std::string& reason, TimePoint now) {
-  if (state_ != State::Out) rejoin(reason.empty() ? "rebalance enforced by user" : reason, now);
+void ClassicMembership::rebalance(const std::string& reason) {
+  if (state_ != State::Out) rejoin(reason.empty() ? "rebalance enforced by user" : reason);
 }
 
-void ClassicMembership::rejoin(const std::string& reason, TimePoint) {
-  if (state_ == State::Stable) {
-    rejoinReason_ = reason;
-    events_.push_back({hasGeneration() ? GroupEvent::Kind::Revoke : GroupEvent::Kind::Lose, {}, {}});
-    transitionTo(State::Releasing);
-  } else if (state_ == State::Joining || state_ == State::Assigning || state_ == State::Syncing) {
-    rejoinAgain_ = true;
-  }
+void ClassicMembership::rejoin(const std::string& reason) {
+  if (rebalancing()) rejoinAgain_ = true;
+  if (state_ != State::Stable) return;
+  GroupEvent event{.kind = GroupEvent::Kind::Reconcile, .revokesAll = !isCooperative_};
+  std::copy_if(owned_.begin(), owned_.end(), std::back_inserter(event.revoked),
+               [this](const TopicPartition& one) { return !isCooperative_ || !topics_.contains(one.topic); });
+  for (const TopicPartition& partition : event.revoked) owned_.erase(partition);
+  release(std::move(event), reason);
 }
 
 /// A member that is already joining takes part in that rebalance. Joining again would start another one.
-void ClassicMembership::followRebalance(const std::string& reason, TimePoint now) {
-  if (state_ == State::Stable) rejoin(reason, now);
+void ClassicMembership::followRebalance(const std::string& reason) {
+  if (state_ == State::Stable) rejoin(reason);
 }
 
-void ClassicMembership::loseGeneration(bool resetMemberId, const std::string& reason, TimePoint) {
-  if (resetMemberId) memberId_.clear();
-  generation_ = -1;
+void ClassicMembership::release(GroupEvent event, const std::string& reason) {
   rejoinReason_ = reason;
+  event.commits = event.rejoins = true;
+  transitionTo(State::Releasing);
+  awaited_ = emit(std::move(event));
+}
+
+void ClassicMembership::forgetGeneration() {
+  generation_ = -1;
   leads_ = false;
-  if (state_ == State::Stable) {
-    events_.push_back({GroupEvent::Kind::Lose, {}, {}});
+  owned_.clear();
+}
+
+void ClassicMembership::loseGeneration(bool resetMemberId, const std::string& reason) {
+  if (resetMemberId) memberId_.clear();
+  rejoinReason_ = reason;
+  if (owns()) {
     transitionTo(State::Releasing);
-  } else if (state_ == State::Releasing) {
-    // If the application has not started to handle a Revoke event yet, report the partitions as lost instead.
-    for (GroupEvent& event : events_) {
-      if (event.kind == GroupEvent::Kind::Revoke) event.kind = GroupEvent::Kind::Lose;
-    }
-  } else if (state_ != State::Out && state_ != State::Silent) {
+    emitLoss();
+  } else if (rebalancing()) {
     transitionTo(State::Joining);
   }
+  forgetGeneration();
 }
 
 void ClassicMembership::failFatally(Error error) {
-  const bool owned = state_ == State::Stable || state_ == State::Releasing;
+  const bool owned = owns();
   transitionTo(State::Out);
-  generation_ = -1;
+  forgetGeneration();
   memberId_.clear();
-  leads_ = false;
   failed_ = error;
-  if (owned) events_.push_back({GroupEvent::Kind::Lose, {}, {}});
-  events_.push_back({GroupEvent::Kind::Fail, {}, std::move(error)});
-}
-
-/// Reports a failure that is unlikely to pass to the application, even though the request is retried.
-void ClassicMembership::reportFailure(const Error& error) {
-  if (!needsReport(error) || (error.code() == ErrorCode::MalformedResponse && failures_ > 0)) return;
-  events_.push_back({GroupEvent::Kind::Fail, {}, error});
+  if (owned) emitLoss();
+  emitFailure(std::move(error));
 }
 
 void ClassicMembership::clusterChanged(const client::Snapshot& cluster, TimePoint now) {
   cluster_ = cluster;
-  if (state_ == State::Assigning) {
+  if (state_ == State::Assigning)
     tryToAssign(now);
-  } else if (leads_ && state_ == State::Stable) {
-    std::set<std::string> topics = groupTopics_;
-    topics.insert(joinedTopics_.begin(), joinedTopics_.end());
-    if (partitionCounts(topics) != assignedCounts_) rejoin("cached metadata has changed", now);
-  }
-}
-
-void ClassicMembership::coordinatorFound(TimePoint now) {
-  coordinatorKnown_ = true;
-  lastHeard_ = now;
+  else if (leads_ && state_ == State::Stable && layout_.differsFrom(*cluster_))
+    rejoin("cached metadata has changed");
 }
 
 void ClassicMembership::coordinatorFailed(const Error& why, TimePoint now) {
   mayJoin_ = false;
-  if (isAuthenticationFailure(why) && state_ != State::Out) reportFailure(why);  // as in Java, the generation stays
-  if (why.retriable() || why.code() == ErrorCode::RequestTimedOut || isAuthenticationFailure(why))
-    backOff(now);
-  else if (state_ != State::Out)
-    failFatally(why);
+  Membership::coordinatorFailed(why, now);
 }
 
-void ClassicMembership::commitRefused(ErrorCode code, std::int32_t generation, TimePoint now) {
+void ClassicMembership::commitRefused(ErrorCode code, std::int32_t generation, TimePoint) {
   if (generation != generation_ || state_ == State::Out) return;  // stale generation
   const Reaction reaction = client::reactionTo(ApiKey::OffsetCommit, code);
   if (reaction == Reaction::Fence)
     failFatally(client::errorAbout(code, "group.instance.id " + settings_.instanceId.value_or("")));
   else if (reaction == Reaction::Rejoin)
-    followRebalance("offset commit failed since group is already rebalancing", now);
-  else
+    followRebalance("offset commit failed since group is already rebalancing");
+  else if (!rebalancing())  // otherwise the join may have overtaken the commit, and its response decides
     loseGeneration(reaction == Reaction::LoseMember,
-                   "encountered " + std::string(errorName(code)) + " from OFFSET_COMMIT response", now);
-}
-
-void ClassicMembership::backOff(TimePoint now) {
-  const ExponentialBackoff backoff{settings_.retryBackoff, settings_.retryBackoffMax};
-  retryAt_ = now + backoff.after(++failures_, random_);
+                   "encountered " + std::string(errorName(code)) + " from OFFSET_COMMIT response");
 }
 
 // ---- JoinGroup ------------------------------------------------------------------------------------------------------
 
 void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response,
                                    TimePoint now) {
-  if (!response && (client::reactionTo(ApiKey::Heartbeat, response.error().code()) == Reaction::FindCoordinator ||
-                    isAuthenticationFailure(response.error())))
-    loseCoordinator();
+  if (!response) checkCoordinator(response.error());
   if (heartbeat_.end(ticket)) {
     onHeartbeat(std::move(response), now);
   } else if (step_.end(ticket)) {
@@ -224,11 +198,11 @@ void ClassicMembership::onJoin(Result<GroupResponse> response, TimePoint now) {
 void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, TimePoint now) {
   const ErrorCode code = response.errorCode;
   if (code == ErrorCode::MemberIdRequired) {  // KIP-394: rejoin immediately with the assigned id
-    mayJoin_ = memberId_.empty();             // this is still the same attempt
+    const bool isSameAttempt = memberId_.empty() && joinedTopics_ == topics_;
     if (!memberId_.empty()) backOff(now);
+    loseGeneration(/*resetMemberId=*/true, "need to re-join with the given member-id: " + response.memberId);
     memberId_ = response.memberId;
-    generation_ = -1;
-    rejoinReason_ = "need to re-join with the given member-id: " + memberId_;
+    mayJoin_ = isSameAttempt;
     return;
   }
   const Reaction reaction = client::reactionTo(ApiKey::JoinGroup, code);
@@ -237,8 +211,8 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
     case Reaction::LoseGeneration: {
       const bool hadNone = reaction == Reaction::LoseMember ? memberId_.empty() : generation_ < 0;
       if (hadNone) backOff(now);  // an identical request would fail again
-      if (reaction == Reaction::LoseMember) memberId_.clear();
-      generation_ = -1;
+      loseGeneration(reaction == Reaction::LoseMember,
+                     "encountered " + std::string(errorName(code)) + " from JOIN_GROUP response");
       return;
     }
     case Reaction::FindCoordinator:
@@ -253,9 +227,9 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
 }
 
 void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint now) {
-  const auto chosen = std::find_if(assignors_.begin(), assignors_.end(),
-                                   [&](const auto& assignor) { return assignor->name() == response.protocolName; });
-  if ((response.protocolType && *response.protocolType != kProtocolType) || chosen == assignors_.end()) {
+  const auto chosen =
+      std::find_if(offers_.begin(), offers_.end(), [&](const Offer& one) { return one.name == response.protocolName; });
+  if ((response.protocolType && *response.protocolType != kProtocolType) || chosen == offers_.end()) {
     failFatally(Error(ErrorCode::InconsistentGroupProtocol, "group '" + settings_.groupId + "' chose the protocol '" +
                                                                 response.protocolName.value_or("") + "'"));
     return;
@@ -263,7 +237,7 @@ void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint 
   failures_ = 0;
   memberId_ = response.memberId;
   generation_ = response.generationId;
-  protocolName_ = *response.protocolName;
+  chosen_ = *chosen;
   lastHeard_ = now;
   nextHeartbeat_ = now + settings_.heartbeatInterval;
   assignments_.clear();
@@ -291,45 +265,39 @@ void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint 
   tryToAssign(now);
 }
 
-std::map<std::string, std::int32_t> ClassicMembership::partitionCounts(const std::set<std::string>& topics) const {
-  std::map<std::string, std::int32_t> counts;
-  if (!cluster_) return counts;
-  for (const std::string& topic : topics) {
-    const client::TopicMetadata* known = cluster_->topic(topic);
-    if (known != nullptr && !known->partitions.empty())
-      counts[topic] = static_cast<std::int32_t>(known->partitions.size());
-  }
-  return counts;
-}
-
 void ClassicMembership::tryToAssign(TimePoint now) {
-  const bool allKnown =
-      cluster_ && std::all_of(groupTopics_.begin(), groupTopics_.end(),
-                              [&](const std::string& topic) { return cluster_->topic(topic) != nullptr; });
-  if (allKnown || now >= metadataDeadline_) assign(now);
+  if (awaited_ != 0) return;  // the application already has the task
+  const client::Snapshot cluster = cluster_ ? cluster_ : std::make_shared<const client::ClusterSnapshot>();
+  const bool allKnown = std::all_of(groupTopics_.begin(), groupTopics_.end(),
+                                    [&](const std::string& topic) { return cluster->topic(topic) != nullptr; });
+  if (!allKnown && now < metadataDeadline_) return;
+  std::set<std::string> watched = groupTopics_;
+  watched.insert(joinedTopics_.begin(), joinedTopics_.end());
+  layout_ = AssignedLayout(*cluster, watched, settings_.rack.has_value());
+  if (skipsAssignment_) return transitionTo(State::Syncing);
+  AssignorTask task{chosen_.assignor, {}, std::exchange(members_, {}), isCooperative_};
+  for (const std::string& topic : groupTopics_) {
+    if (auto partitions = cluster->partitionInfos(topic); !partitions.empty())
+      task.topics.emplace(topic, std::move(partitions));
+  }
+  awaited_ = emit({.kind = GroupEvent::Kind::Lead, .task = std::make_shared<const AssignorTask>(std::move(task))});
 }
 
-void ClassicMembership::assign(TimePoint) {
-  assignedCounts_ = partitionCounts(groupTopics_);
-  if (!skipsAssignment_) {
-    const auto assignor = std::find_if(assignors_.begin(), assignors_.end(),
-                                       [&](const auto& one) { return one->name() == protocolName_; });
-    PartitionsByTopic topics;
-    for (const auto& [topic, count] : assignedCounts_) topics[topic] = cluster_->partitionInfos(topic);
-    const MemberAssignments shares = (*assignor)->assign(topics, members_);
-    for (const auto& [member, subscription] : members_) {
-      const auto share = shares.find(member);
-      auto bytes = encodeAssignment(share == shares.end() ? TopicPartitions{} : share->second.partitions);
-      if (!bytes) {
-        failFatally(bytes.error());
-        return;
-      }
-      auto& entry = assignments_.emplace_back();
-      entry.memberId = member;
-      entry.assignment = std::move(*bytes);
-    }
+void ClassicMembership::assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments,
+                                 TimePoint now) {
+  if (event != awaited_) return;
+  if (!assignments) {
+    rejoinReason_ = "the assignor failed";
+    backOff(now);
+    return transitionTo(State::Joining);
   }
-  members_.clear();
+  for (const auto& [member, share] : *assignments) {
+    auto bytes = encodeAssignment(share);
+    if (!bytes) return failFatally(bytes.error());
+    auto& entry = assignments_.emplace_back();
+    entry.memberId = member;
+    entry.assignment = std::move(*bytes);
+  }
   transitionTo(State::Syncing);
 }
 
@@ -346,14 +314,17 @@ void ClassicMembership::sendJoin(GroupActions& actions) {
   subscription.topics.assign(topics_.begin(), topics_.end());
   subscription.generationId = generation_;
   subscription.rackId = settings_.rack;
-  for (const auto& assignor : assignors_) {
+  subscription.ownedPartitions.assign(owned_.begin(), owned_.end());
+  userData_.resize(offers_.size());
+  for (std::size_t i = 0; i < offers_.size(); ++i) {
+    subscription.userData = userData_[i];
     auto bytes = encodeSubscription(subscription);
     if (!bytes) {
       failFatally(bytes.error());
       return;
     }
     auto& entry = join.protocols.emplace_back();
-    entry.name = std::string(assignor->name());
+    entry.name = offers_[i].name;
     entry.metadata = std::move(*bytes);
   }
   joinedTopics_ = topics_;
@@ -372,7 +343,7 @@ void ClassicMembership::sendSync(GroupActions& actions) {
   sync.memberId = memberId_;
   sync.groupInstanceId = settings_.instanceId;
   sync.protocolType = kProtocolType;
-  sync.protocolName = protocolName_;
+  sync.protocolName = chosen_.name;
   sync.assignments = assignments_;
   actions.requests.push_back({std::move(sync), step_.begin(), settings_.requestTimeout + settings_.maxPollInterval});
 }
@@ -394,29 +365,39 @@ void ClassicMembership::onSync(Result<GroupResponse> response, TimePoint now) {
 
 void ClassicMembership::synced(const protocol::SyncGroupResponse& response, TimePoint now) {
   if ((response.protocolType && *response.protocolType != kProtocolType) ||
-      (response.protocolName && *response.protocolName != protocolName_)) {
+      (response.protocolName && *response.protocolName != chosen_.name)) {
     failFatally(
         client::errorAbout(ErrorCode::InconsistentGroupProtocol, "SyncGroup of group '" + settings_.groupId + "'"));
     return;
   }
-  auto partitions = decodeAssignment(response.assignment);
-  if (!partitions) {
-    failFatally(Error(partitions.error().code(),
-                      "the assignment of group '" + settings_.groupId + "': " + partitions.error().context()));
+  auto share = decodeAssignment(response.assignment);
+  if (!share) {
+    failFatally(
+        Error(share.error().code(), "the assignment of group '" + settings_.groupId + "': " + share.error().context()));
     return;
   }
   lastHeard_ = now;
   failedSyncs_ = 0;
   assignments_.clear();
   rejoinReason_.clear();
-  events_.push_back({GroupEvent::Kind::Assign, std::move(*partitions), {}, generation_});
   transitionTo(State::Stable);
-  if (rejoinAgain_ || joinedTopics_ != topics_) {
-    rejoinAgain_ = false;
-    rejoin("the subscription has changed", now);
-  } else if (leads_ && cluster_) {
+  GroupEvent event = adopt(std::move(*share));
+  if (!event.revoked.empty()) return release(std::move(event), "need to revoke partitions and re-join");
+  emit(std::move(event));
+  if (std::exchange(rejoinAgain_, false) || joinedTopics_ != topics_)
+    rejoin("the subscription has changed");
+  else if (leads_ && cluster_)
     clusterChanged(cluster_, now);  // it may have changed while the group synchronised
-  }
+}
+
+GroupEvent ClassicMembership::adopt(MemberAssignment share) {
+  GroupEvent event{.kind = GroupEvent::Kind::Reconcile};
+  std::set<TopicPartition> next(share.partitions.begin(), share.partitions.end());
+  std::set_difference(owned_.begin(), owned_.end(), next.begin(), next.end(), std::back_inserter(event.revoked));
+  std::set_difference(next.begin(), next.end(), owned_.begin(), owned_.end(), std::back_inserter(event.added));
+  event.assignment = GroupAssignment{std::move(share), metadata(), chosen_.assignor};
+  owned_ = std::move(next);
+  return event;
 }
 
 void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
@@ -432,7 +413,7 @@ void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
     case Reaction::LoseGeneration:
       if (tooOften) backOff(now);
       loseGeneration(reaction == Reaction::LoseMember,
-                     "encountered " + std::string(errorName(code)) + " from SYNC_GROUP response", now);
+                     "encountered " + std::string(errorName(code)) + " from SYNC_GROUP response");
       return;
     case Reaction::FindCoordinator:
       loseCoordinator();
@@ -462,13 +443,13 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
       return;
     case Reaction::Rejoin:
       lastHeard_ = now;
-      followRebalance("group is already rebalancing", now);
+      followRebalance("group is already rebalancing");
       return;
     case Reaction::LoseGeneration:
     case Reaction::LoseMember:
       if (heartbeats()) {
         loseGeneration(reaction == Reaction::LoseMember,
-                       "encountered " + std::string(errorName(heartbeat->errorCode)) + " from HEARTBEAT response", now);
+                       "encountered " + std::string(errorName(heartbeat->errorCode)) + " from HEARTBEAT response");
       }
       return;
     case Reaction::FindCoordinator:
@@ -504,39 +485,31 @@ void ClassicMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
 }
 
 void ClassicMembership::checkPollInterval(GroupActions& actions, TimePoint now) {
-  if (state_ == State::Out || state_ == State::Silent) return;
-  const TimePoint deadline = lastPolled_ + settings_.maxPollInterval;
-  if (deadline > now) {
-    actions.wakeAt = std::min(actions.wakeAt, deadline);
-    return;
-  }
+  if (state_ == State::Out || state_ == State::Silent || !isSilent(actions, now)) return;
   // A static member does not leave, since it may return before its session expires. Both static and dynamic members
   // stop sending heartbeats.
   if (!settings_.instanceId && !memberId_.empty()) sendLeaveGroup("consumer poll timeout has expired.");
   transitionTo(State::Silent);
-  generation_ = -1;
+  forgetGeneration();
   if (!settings_.instanceId) memberId_.clear();
-  leads_ = false;
-  events_.clear();
-  events_.push_back({GroupEvent::Kind::Lose, {}, {}});
+  emitLoss();
 }
 
 void ClassicMembership::sendLeaveGroup(const std::string& reason) {
-  protocol::LeaveGroupRequest& request = leave_.emplace();
+  protocol::LeaveGroupRequest request;
   request.groupId = settings_.groupId;
   auto& member = request.members.emplace_back();
   member.memberId = memberId_;
   member.groupInstanceId = settings_.instanceId;
   if (!reason.empty()) member.reason = reason.substr(0, 255);
+  leave_ = std::move(request);
 }
 
 GroupActions ClassicMembership::poll(TimePoint now) {
   GroupActions actions;
   checkPollInterval(actions, now);
-  if (state_ == State::Assigning) {
-    tryToAssign(now);
-    actions.wakeAt = std::min(actions.wakeAt, metadataDeadline_);
-  }
+  if (state_ == State::Assigning) tryToAssign(now);
+  if (state_ == State::Assigning && awaited_ == 0) actions.wakeAt = std::min(actions.wakeAt, metadataDeadline_);
   const bool wantsToSend = (wantsToJoin() && mayJoin_) || (state_ == State::Syncing && !step_.isOpen());
   if (wantsToSend && retryAt_ > now) {
     actions.wakeAt = std::min(actions.wakeAt, retryAt_);
@@ -549,9 +522,7 @@ GroupActions ClassicMembership::poll(TimePoint now) {
       sendSync(actions);
   }
   pollHeartbeat(actions, now);
-  actions.events = std::exchange(events_, {});
-  actions.leave = std::exchange(leave_, std::nullopt);
-  actions.forgetCoordinator = std::exchange(forgetCoordinator_, false);
+  flush(actions);
   return actions;
 }
 

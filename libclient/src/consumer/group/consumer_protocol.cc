@@ -37,6 +37,14 @@ TopicPartitions flattened(const std::vector<Entry>& entries) {
   return result;
 }
 
+std::optional<Buffer> nullIfEmpty(const Bytes& userData) {
+  return userData.empty() ? std::nullopt : std::optional(Buffer::copyOf(BytesView(userData)));
+}
+
+Bytes emptyIfNull(const std::optional<Buffer>& userData) {
+  return userData ? Bytes(userData->view().begin(), userData->view().end()) : Bytes();
+}
+
 }  // namespace
 
 Result<Buffer> encodeSubscription(const MemberSubscription& subscription) {
@@ -44,7 +52,7 @@ Result<Buffer> encodeSubscription(const MemberSubscription& subscription) {
   Message message;
   message.topics = subscription.topics;
   std::sort(message.topics.begin(), message.topics.end());
-  if (!subscription.userData.empty()) message.userData = Buffer::copyOf(BytesView(subscription.userData));
+  message.userData = nullIfEmpty(subscription.userData);
   message.ownedPartitions = groupedByTopic<Message::TopicPartition>(subscription.ownedPartitions);
   message.generationId = subscription.generationId;
   message.rackId = subscription.rackId;
@@ -56,17 +64,18 @@ Result<MemberSubscription> decodeSubscription(const Buffer& bytes) {
                                      bytes, protocol::NewerVersions::ReadAsNewest));
   MemberSubscription subscription;
   subscription.topics = std::move(message.topics);
-  if (message.userData) subscription.userData.assign(message.userData->view().begin(), message.userData->view().end());
+  subscription.userData = emptyIfNull(message.userData);
   subscription.ownedPartitions = flattened(message.ownedPartitions);
   subscription.generationId = message.generationId;
   subscription.rackId = std::move(message.rackId);
   return subscription;
 }
 
-Result<Buffer> encodeAssignment(const TopicPartitions& partitions) {
+Result<Buffer> encodeAssignment(const MemberAssignment& assignment) {
   using Message = protocol::ConsumerProtocolAssignment;
   Message message;
-  for (const TopicPartition& one : partitions) {  // keep the assignor's order, as Java does
+  message.userData = nullIfEmpty(assignment.userData);
+  for (const TopicPartition& one : assignment.partitions) {  // keep the assignor's order, as Java does
     auto& topics = message.assignedPartitions;
     auto entry =
         std::find_if(topics.begin(), topics.end(), [&](const auto& topic) { return topic.topic == one.topic; });
@@ -79,11 +88,11 @@ Result<Buffer> encodeAssignment(const TopicPartitions& partitions) {
   return protocol::encodeVersioned(message, kVersion);
 }
 
-Result<TopicPartitions> decodeAssignment(const Buffer& bytes) {
-  if (bytes.empty()) return TopicPartitions{};
+Result<MemberAssignment> decodeAssignment(const Buffer& bytes) {
+  if (bytes.empty()) return MemberAssignment{};
   KLAMM_TRY_ASSIGN(const auto message, protocol::decodeVersioned<protocol::ConsumerProtocolAssignment>(
                                            bytes, protocol::NewerVersions::ReadAsNewest));
-  return flattened(message.assignedPartitions);
+  return MemberAssignment{flattened(message.assignedPartitions), emptyIfNull(message.userData)};
 }
 
 }  // namespace klamm::consumer

@@ -19,8 +19,8 @@ namespace klamm::consumer {
 /// Newer versions are decoded as the latest known one, since they only append fields.
 [[nodiscard]] Result<Buffer> encodeSubscription(const MemberSubscription& subscription);
 [[nodiscard]] Result<MemberSubscription> decodeSubscription(const Buffer& bytes);
-[[nodiscard]] Result<Buffer> encodeAssignment(const TopicPartitions& partitions);
+[[nodiscard]] Result<Buffer> encodeAssignment(const MemberAssignment& assignment);
 /// Empty input means no partitions.
-[[nodiscard]] Result<TopicPartitions> decodeAssignment(const Buffer& bytes);
+[[nodiscard]] Result<MemberAssignment> decodeAssignment(const Buffer& bytes);
 
 }  // namespace klamm::consumer

@@ -1,63 +1,109 @@
 #pragma once
 // A consumer's group membership. Takes events and the time, and returns requests and assignments.
 
+#include <klamm/assignor.h>
 #include <klamm/detail/consumer_backend.h>
 #include <klamm/record.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/pending_response.h"
+#include "base/random.h"
 #include "base/result.h"
 #include "client/metadata.h"
+#include "consumer/group/leader.h"
 #include "protocol/11_join_group.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/13_leave_group.h"
 #include "protocol/14_sync_group.h"
+#include "protocol/68_consumer_group_heartbeat.h"
 
 namespace klamm::consumer {
+
+enum class GroupProtocol : std::uint8_t { Classic, Consumer };
+
+/// The parsed group configuration.
+struct GroupSettings {
+  std::string groupId = {};
+  GroupProtocol protocol = GroupProtocol::Classic;         ///< group.protocol
+  std::optional<std::string> remoteAssignor = {};          ///< group.remote.assignor
+  std::optional<std::string> instanceId = {};              ///< group.instance.id
+  std::optional<std::string> rack = {};                    ///< client.rack
+  Duration sessionTimeout = std::chrono::seconds(45);      ///< session.timeout.ms
+  Duration heartbeatInterval = std::chrono::seconds(3);    ///< heartbeat.interval.ms
+  Duration maxPollInterval = std::chrono::minutes(5);      ///< max.poll.interval.ms, also the rebalance time-out
+  Duration requestTimeout = std::chrono::seconds(30);      ///< request.timeout.ms
+  Duration retryBackoff = std::chrono::milliseconds(100);  ///< retry.backoff.ms
+  Duration retryBackoffMax = std::chrono::seconds(1);      ///< retry.backoff.max.ms
+};
+
+/// Everything that a member owns after a rebalance.
+struct GroupAssignment {
+  MemberAssignment share = {};
+  ConsumerGroupMetadata member = {};
+  std::shared_ptr<PartitionAssignor> assignor = {};  ///< null if the broker assigns
+};
 
 /// Work for the application's thread, processed in order.
 struct GroupEvent {
   enum class Kind : std::uint8_t {
-    Revoke,  ///< commit, give up all partitions, then tell the membership (released)
-    Lose,    ///< like Revoke, but do not commit: other members may already own the partitions
-    Assign,  ///< take these partitions
-    Fail,    ///< poll() throws this
+    Reconcile,  ///< stop reading `revoked`, commit, give them up, take `added`, then acknowledge
+    Lose,       ///< give up all partitions without a commit, then acknowledge; cancels the earlier events
+    Lead,       ///< run the assignor, and pass its result to Membership::assigned()
+    Fail,       ///< poll() throws this
   };
   Kind kind = Kind::Fail;
-  TopicPartitions partitions = {};
+  std::uint64_t id = 0;     ///< grows with each event
+  bool revokesAll = false;  ///< the application fills `revoked` with the partitions that it has
+  TopicPartitions revoked = {};
+  TopicPartitions added = {};
+  std::optional<GroupAssignment> assignment = {};  ///< absent if the event only prepares a join
+  bool commits = false;                            ///< an automatic commit comes first
+  bool rejoins = false;                            ///< the member needs allowJoin() afterwards
+  std::shared_ptr<const AssignorTask> task = {};
   Error error = {};
-  std::int32_t generation = -1;  ///< set only for Assign
+};
+
+/// What the application's thread contributes to a JoinGroup request.
+struct JoinData {
+  std::set<std::string> topics = {};  ///< the subscription that the assignors saw
+  std::vector<Bytes> userData = {};   ///< one for each assignor
 };
 
 /// A request to the coordinator. Pass `ticket` back with the response.
 struct GroupRequest {
-  using Body = std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest>;
+  using Body = std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
+                            protocol::ConsumerGroupHeartbeatRequest>;
   Body body = {};
   PendingResponse::Ticket ticket = {};
   Duration timeout = {};
 };
-using GroupResponse =
-    std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse>;
+using GroupResponse = std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse,
+                                   protocol::HeartbeatResponse, protocol::ConsumerGroupHeartbeatResponse>;
+using LeaveRequest = std::variant<protocol::LeaveGroupRequest, protocol::ConsumerGroupHeartbeatRequest>;
 
 /// The actions that poll() returns.
 struct GroupActions {
   std::vector<GroupRequest> requests = {};
   std::vector<GroupEvent> events = {};
   /// Sent before `requests`. The membership does not wait for its response.
-  std::optional<protocol::LeaveGroupRequest> leave = {};
+  std::optional<LeaveRequest> leave = {};
   bool needsCoordinator = false;        ///< a request is pending but the coordinator is unknown
   bool forgetCoordinator = false;       ///< the cached coordinator is stale
+  bool needsMetadata = false;           ///< the assignment has a topic id that the metadata lacks
   TimePoint wakeAt = TimePoint::max();  ///< call poll() again by then
 };
 
-/// Implemented for classic groups. The KIP-848 protocol is meant to be a second implementation.
+/// The base of ClassicMembership and ConsumerMembership, with the bookkeeping that they share.
 /// Threading: the consumer's I/O thread.
 class Membership {
  public:
@@ -67,20 +113,26 @@ class Membership {
 
   /// Sets the topics to join or rejoin with. For a pattern, this is called once the matching topics are known.
   virtual void subscribe(const std::set<std::string>& topics, TimePoint now) = 0;
+  /// Sets a pattern that the broker resolves. The consumer refuses one in a classic group.
+  virtual void subscribeOnBroker(const std::string& /*regex*/, TimePoint /*now*/) {}
   /// The application has polled: it is alive.
-  virtual void polled(TimePoint now) = 0;
+  void polled(TimePoint now) { lastPolled_ = std::max(lastPolled_, now); }
   /// The application is inside poll(). If awaitsPoll() is true, allows one attempt to join. Nothing else starts one.
-  virtual void allowJoin(TimePoint now) = 0;
-  /// The application has given up its partitions after a Revoke or Lose event.
-  virtual void released(TimePoint now) = 0;
-  /// Leaves the group, if joined, and sends `reason` to the coordinator. Static members send nothing.
-  virtual void leave(const std::string& reason, TimePoint now) = 0;
-  virtual void rebalance(const std::string& reason, TimePoint now) = 0;
+  virtual void allowJoin(JoinData data, TimePoint now) = 0;
+  /// The application has applied the Reconcile or Lose event with this id.
+  virtual void acknowledge(std::uint64_t event, TimePoint now) = 0;
+  /// The application has handled a Lead event. There are no assignments if the assignor failed.
+  virtual void assigned(std::uint64_t /*event*/, const std::optional<MemberAssignments>& /*assignments*/,
+                        TimePoint /*now*/) {}
+  /// Ends the membership. `operation` decides whether the coordinator hears of it.
+  virtual void leave(const std::string& reason, GroupMembershipOperation operation) = 0;
+  /// Starts a rebalance of a classic group.
+  virtual void rebalance(const std::string& /*reason*/) {}
   virtual void clusterChanged(const client::Snapshot& cluster, TimePoint now) = 0;
-  virtual void coordinatorFound(TimePoint now) = 0;
-  virtual void coordinatorLost() = 0;
-  /// The coordinator lookup failed permanently, e.g. for lack of authorization.
-  virtual void coordinatorFailed(const Error& why, TimePoint now) = 0;
+  void coordinatorFound(TimePoint now);
+  void coordinatorLost() { coordinatorKnown_ = false; }
+  /// The coordinator lookup failed, e.g. for lack of authorization.
+  virtual void coordinatorFailed(const Error& why, TimePoint now);
   virtual void onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response, TimePoint now) = 0;
   /// A commit failed because the member is unknown, fenced or in an old generation.
   virtual void commitRefused(ErrorCode code, std::int32_t generation, TimePoint now) = 0;
@@ -89,14 +141,61 @@ class Membership {
 
   // Queries.
 
-  /// Returns the member id and generation to use for commits.
+  /// Returns the member id and generation to use for commits. The generation is -1 if the member has none.
   [[nodiscard]] virtual ConsumerGroupMetadata metadata() const = 0;
   /// Returns true if a rebalance has progressed too far to accept commits.
-  [[nodiscard]] virtual bool rebalancing() const noexcept = 0;
+  [[nodiscard]] virtual bool rebalancing() const noexcept { return false; }
   /// Returns the additional topics whose metadata the group leader needs.
-  [[nodiscard]] virtual const std::set<std::string>& groupTopics() const noexcept = 0;
+  [[nodiscard]] virtual std::set<std::string> groupTopics() const { return {}; }
+  /// Returns the ids of the topics that the broker has assigned.
+  [[nodiscard]] virtual std::vector<Uuid> topicIds() const { return {}; }
   /// Returns true if the member needs allowJoin() to continue.
   [[nodiscard]] virtual bool awaitsPoll() const noexcept = 0;
+
+ protected:
+  Membership(GroupSettings settings, Random& random) : settings_(std::move(settings)), random_(random) {}
+
+  [[nodiscard]] virtual bool isOut() const noexcept = 0;
+  /// Ends the membership, and loses the partitions. The next poll() throws the error, and the one after it retries.
+  virtual void failFatally(Error error) = 0;
+
+  [[nodiscard]] static std::int32_t millis(Duration duration);
+  /// Returns true if the coordinator should remove the member at once.
+  [[nodiscard]] bool leavesGroup(GroupMembershipOperation operation) const noexcept;
+  /// Queues an event for the application, and returns its id.
+  std::uint64_t emit(GroupEvent event);
+  /// Queues a Lose event, and sets awaited_ to it.
+  void emitLoss();
+  void emitFailure(Error error) { emit({.kind = GroupEvent::Kind::Fail, .error = std::move(error)}); }
+  /// Reports a failure that is unlikely to pass to the application, even though the request is retried.
+  void reportFailure(const Error& error);
+  /// Returns true if the member should try again after its fatal error. A fenced one reports the error again instead.
+  [[nodiscard]] bool recovers(TimePoint now);
+  /// Returns true if max.poll.interval.ms has passed without a poll. Otherwise schedules the next check.
+  [[nodiscard]] bool isSilent(GroupActions& actions, TimePoint now) const;
+  void backOff(TimePoint now);
+  void loseCoordinator() noexcept;
+  /// Forgets the coordinator if a request has failed in a way that may mean it has moved.
+  void checkCoordinator(const Error& failure) noexcept;
+  /// Moves the pending events and notices to `actions`.
+  void flush(GroupActions& actions);
+
+  const GroupSettings settings_;
+  Error failed_;               ///< why a subscribed member is out of the group; the next poll() retries
+  std::uint64_t awaited_ = 0;  ///< the event that the member waits for, or 0
+  client::Snapshot cluster_;
+  bool coordinatorKnown_ = false;
+  std::uint32_t failures_ = 0;  ///< consecutive failures, for the backoff
+  TimePoint retryAt_ = {};
+  TimePoint lastHeard_ = {};  ///< when the coordinator was found, or last responded
+  TimePoint lastPolled_ = {};
+  std::optional<LeaveRequest> leave_;
+
+ private:
+  Random& random_;
+  bool forgetCoordinator_ = false;
+  std::uint64_t lastEvent_ = 0;
+  std::vector<GroupEvent> events_;
 };
 
 }  // namespace klamm::consumer

@@ -44,7 +44,7 @@ std::map<std::string, std::vector<std::int32_t>> byTopic(const TopicPartitions& 
 }
 
 protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const TopicPartitions& partitions,
-                                           std::int16_t version) {
+                                           const std::optional<ConsumerGroupMetadata>& member, std::int16_t version) {
   protocol::OffsetFetchRequest request;
   // As in Java, this applies at every isolation level.
   request.requireStable = protocol::versions::offset_fetch_request::kRequireStable.contains(version);
@@ -61,6 +61,10 @@ protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const Top
     fill(request.groups.emplace_back());
   else
     fill(request);
+  if (member && !request.groups.empty()) {
+    request.groups.back().memberId = member->memberId;
+    request.groups.back().memberEpoch = member->generationId;
+  }
   return request;
 }
 
@@ -97,6 +101,15 @@ void takeLate(Operations& from, TimePoint now, std::vector<Pointer>& late) {
 
 Error timedOut(const std::string& what, const Error& cause) {
   return Error(ErrorCode::RequestTimedOut, cause ? what + ": " + cause.message() : what);
+}
+
+Error rebalanceError() {
+  return Error(ErrorCode::RebalanceInProgress, "the group is rebalancing: poll() until it is done, then commit again");
+}
+
+Error storedError(const OffsetCommits::Commit& commit) {
+  if (!commit.isIncomplete) return {};
+  return Error(ErrorCode::CommitFailed, "the consumer gave up partitions before their offsets could be committed");
 }
 
 /// Newer responses have only the topic's id.
@@ -150,6 +163,19 @@ OffsetCommits::OffsetCommits(Settings settings, client::NetworkClient& network, 
 void OffsetCommits::commit(Commit commit) { commits_.push_back(std::make_shared<Commit>(std::move(commit))); }
 
 void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<Lookup>(std::move(lookup))); }
+
+void OffsetCommits::release(const TopicPartitions* partitions) {
+  const auto trim = [partitions](Commit& commit) {
+    if (commit.committer == Committer::Outsider) return;
+    const std::size_t before = commit.offsets.size();
+    if (partitions == nullptr) commit.offsets.clear();
+    for (std::size_t i = 0; partitions != nullptr && i < partitions->size(); ++i)
+      commit.offsets.erase((*partitions)[i]);
+    commit.isIncomplete = commit.isIncomplete || commit.offsets.size() != before;
+  };
+  if (unsettled_) trim(*unsettled_);
+  for (const CommitPtr& commit : commits_) trim(*commit);
+}
 
 void OffsetCommits::failCommits(const Error& why) {
   for (const CommitPtr& commit : std::exchange(commits_, {})) finish(*commit, why);
@@ -213,15 +239,11 @@ void OffsetCommits::sendQueued(client::NodeId node) {
 
 Error OffsetCommits::memberError(const Commit& commit) const {
   if (*commit.abandoned) return Error(ErrorCode::Cancelled, "the caller stopped waiting");
-  if (!commit.generation) return {};
-  const std::int32_t current = hooks_.member().generationId;
-  if (!hooks_.rebalancing() && current < 0)
+  // With epochs, the coordinator decides, as it does for Java.
+  if (commit.committer == Committer::Outsider || settings_.hasEpochs) return {};
+  if (!hooks_.rebalancing() && hooks_.member().generationId < 0)
     return Error(ErrorCode::CommitFailed, "the consumer is not a member of an active group");
-  if (hooks_.rebalancing() || *commit.generation < 0)
-    return Error(ErrorCode::RebalanceInProgress,
-                 "the group is rebalancing: poll() until it is done, then commit again");
-  if (*commit.generation != current)
-    return Error(ErrorCode::CommitFailed, "the group has rebalanced since the commit was made");
+  if (hooks_.rebalancing() || commit.committer == Committer::Joiner) return rebalanceError();
   return {};
 }
 
@@ -229,9 +251,9 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
   Commit& commit = *open;
   if (const Error error = memberError(commit)) return finish(commit, error);
   auto request = commitRequest(commit, *metadata_.snapshot());
-  if (request.topics.empty()) return finish(commit, Error());
+  if (request.topics.empty()) return finish(commit, storedError(commit));
   request.groupId = settings_.groupId;
-  if (commit.generation) {
+  if (commit.committer != Committer::Outsider) {
     const ConsumerGroupMetadata member = hooks_.member();
     request.generationIdOrMemberEpoch = member.generationId;
     request.memberId = member.memberId;
@@ -243,14 +265,15 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
   if (std::any_of(request.topics.begin(), request.topics.end(), [](const auto& one) { return one.topicId.isZero(); }))
     options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
   if (commit.untilDeadline) unsettled_ = open;
+  const std::int32_t generation = request.generationIdOrMemberEpoch;
   network_.send<protocol::OffsetCommitRequest>(
       node, client::Channel::Coordinator, std::move(request), options,
-      lifetime_.guard([this, node, open](Result<protocol::OffsetCommitResponse> response) {
-        onCommitResponse(node, open, std::move(response));
+      lifetime_.guard([this, node, open, generation](Result<protocol::OffsetCommitResponse> response) {
+        onCommitResponse(node, open, generation, std::move(response));
       }));
 }
 
-void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit,
+void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
                                      Result<protocol::OffsetCommitResponse> response) {
   if (unsettled_ == commit) unsettled_.reset();
   const Error error = response ? commitError(*commit, *response) : response.error();
@@ -259,29 +282,39 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   if (reaction == Reaction::FindCoordinator) coordinator_.wrong(node);
   if (error.code() == ErrorCode::UnknownTopicId) metadata_.requestUpdate("a commit names a deleted topic");
   if (!error)
-    finish(*commit, error);
+    finish(*commit, storedError(*commit));
   else
-    commitRefused(commit, error, reaction);
+    commitRefused(commit, generation, error, reaction);
   hooks_.changed();
 }
 
-void OffsetCommits::commitRefused(const CommitPtr& open, const Error& error, Reaction reaction) {
+void OffsetCommits::retry(const CommitPtr& commit) {
+  retryAt_ = clock_.now() + settings_.retryBackoff;
+  commits_.push_front(commit);  // later commits were blocked, so order is preserved
+}
+
+void OffsetCommits::commitRefused(const CommitPtr& open, std::int32_t generation, const Error& error,
+                                  Reaction reaction) {
   Commit& commit = *open;
+  const bool mayRetry = commit.untilDeadline && !*commit.abandoned;
   const bool concernsMember = reaction == Reaction::Rejoin || reaction == Reaction::LoseGeneration ||
                               reaction == Reaction::LoseMember || reaction == Reaction::Fence;
-  if (concernsMember) {
-    const std::int32_t generation = commit.generation.value_or(-1);
+  if (error.code() == ErrorCode::StaleMemberEpoch && commit.committer != Committer::Outsider) {
+    hooks_.refused(error.code(), generation);
+    if (mayRetry && hooks_.member().generationId >= 0) return retry(open);
+    finish(commit, commit.untilDeadline ? Error(ErrorCode::CommitFailed, error.context()) : error);
+  } else if (concernsMember) {
     const bool current = hooks_.member().generationId == generation;
+    const bool wasOvertaken = reaction == Reaction::LoseGeneration && hooks_.rebalancing();
     hooks_.refused(error.code(), generation);
     if (reaction == Reaction::Fence && current)
       finish(commit, error);
-    else if (reaction == Reaction::Rejoin && current)
-      finish(commit, Error(error.code(), "the group is rebalancing: poll() until it is done, then commit again"));
+    else if ((reaction == Reaction::Rejoin && current) || wasOvertaken)
+      finish(commit, rebalanceError());
     else
       finish(commit, Error(ErrorCode::CommitFailed, error.context()));
-  } else if (client::isRetriableFailure(reaction) && commit.untilDeadline && !*commit.abandoned) {
-    retryAt_ = clock_.now() + settings_.retryBackoff;
-    commits_.push_front(open);  // later commits were blocked, so order is preserved
+  } else if (client::isRetriableFailure(reaction) && mayRetry) {
+    retry(open);
   } else if (client::isRetriableFailure(reaction)) {
     finish(commit, Error(ErrorCode::RetriableCommitFailed, error.message()));
   } else {
@@ -294,10 +327,12 @@ void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup) {
   client::CallOptions options;
   options.timeout = settings_.requestTimeout;
   options.maxVersion = protocol::versions::offset_fetch_request::groups::topics::kName.last;
+  std::optional<ConsumerGroupMetadata> member;
+  if (settings_.hasEpochs && hooks_.member().generationId >= 0) member = hooks_.member();
   network_.sendBuilt<protocol::OffsetFetchRequest>(
       node, client::Channel::Coordinator,
-      [groupId = settings_.groupId, lookup](std::int16_t version) -> Result<protocol::OffsetFetchRequest> {
-        return lookupRequest(groupId, lookup->partitions, version);
+      [groupId = settings_.groupId, lookup, member](std::int16_t version) -> Result<protocol::OffsetFetchRequest> {
+        return lookupRequest(groupId, lookup->partitions, member, version);
       },
       options, lifetime_.guard([this, node, lookup](Result<protocol::OffsetFetchResponse> response) {
         onLookupResponse(node, lookup, std::move(response));

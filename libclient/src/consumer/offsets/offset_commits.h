@@ -33,6 +33,9 @@ namespace klamm::consumer {
 /// the queue with a backoff. Other commits fail with RetriableCommitFailed. Every operation ends by its deadline,
 /// but its request keeps the full request timeout, because a request that times out closes the connection.
 ///
+/// A member's commit is sent with its current generation or epoch. It must not overwrite the offset of a partition's
+/// next owner, so it is never sent or retried for a partition that the member has given up since the call.
+///
 /// Threading: the I/O thread; callbacks run there.
 class OffsetCommits {
  public:
@@ -41,15 +44,21 @@ class OffsetCommits {
     std::optional<std::string> instanceId = {};
     Duration requestTimeout = std::chrono::seconds(30);
     Duration retryBackoff = std::chrono::milliseconds(100);
+    bool hasEpochs = false;  ///< group.protocol is consumer
+  };
+  /// The consumer's place in its group at the time of a commit.
+  enum class Committer : std::uint8_t {
+    Outsider,  ///< it assigns partitions manually
+    Joiner,    ///< it has subscribed, but has no assignment
+    Owner,
   };
   struct Commit {
     OffsetMap offsets = {};
     /// The topics that the offsets were read from, where known. An offset is never stored for a recreated topic.
     std::map<TopicPartition, Uuid> topicIds = {};
     bool untilDeadline = false;
-    /// The generation of the application's assignment at the time of the call, or -1 if it had none. This keeps a
-    /// commit from crossing a rebalance. Absent for manual assignment.
-    std::optional<std::int32_t> generation = {};
+    Committer committer = Committer::Outsider;
+    bool isIncomplete = false;  ///< release() has removed offsets, so the commit fails even if the rest is stored
     TimePoint deadline = {};
     /// Set when the caller stops waiting. The commit is then neither sent nor retried.
     std::shared_ptr<std::atomic<bool>> abandoned = std::make_shared<std::atomic<bool>>(false);
@@ -73,6 +82,8 @@ class OffsetCommits {
 
   void commit(Commit commit);
   void lookUp(Lookup lookup);
+  /// The member has given up these partitions, or all of them if the pointer is null.
+  void release(const TopicPartitions* partitions);
   /// Sends the requests that are ready. Returns when it next needs to run.
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Fails all queued operations because the coordinator lookup failed permanently.
@@ -89,8 +100,10 @@ class OffsetCommits {
   [[nodiscard]] TimePoint nextDeadline() const;
   void sendQueued(client::NodeId node);
   void sendCommit(client::NodeId node, const CommitPtr& commit);
-  void onCommitResponse(client::NodeId node, const CommitPtr& commit, Result<protocol::OffsetCommitResponse> response);
-  void commitRefused(const CommitPtr& commit, const Error& error, client::Reaction reaction);
+  void onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
+                        Result<protocol::OffsetCommitResponse> response);
+  void commitRefused(const CommitPtr& commit, std::int32_t generation, const Error& error, client::Reaction reaction);
+  void retry(const CommitPtr& commit);
   void sendLookup(client::NodeId node, const LookupPtr& lookup);
   void onLookupResponse(client::NodeId node, const LookupPtr& lookup, Result<protocol::OffsetFetchResponse> response);
   [[nodiscard]] Error memberError(const Commit& commit) const;

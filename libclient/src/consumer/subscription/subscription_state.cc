@@ -10,9 +10,9 @@ namespace {
 using Phase = PartitionState::Phase;
 
 Status exclusive(const char* wanted) {
-  return klamm::fail(ErrorCode::IllegalState,
-                     std::string(wanted) +
-                         ": subscribe, subscribePattern and assign are mutually exclusive; call unsubscribe() first");
+  return klamm::fail(
+      ErrorCode::IllegalState,
+      std::string(wanted) + ": topics, patterns and assign() are mutually exclusive; call unsubscribe() first");
 }
 
 }  // namespace
@@ -41,6 +41,13 @@ Status SubscriptionState::subscribePattern(const std::string& regex) {
   return {};
 }
 
+Status SubscriptionState::subscribeOnBroker(std::string regex) {
+  if (type_ != SubscriptionType::None && type_ != SubscriptionType::BrokerPattern) return exclusive("subscribe");
+  type_ = SubscriptionType::BrokerPattern;
+  brokerPattern_ = std::move(regex);
+  return {};
+}
+
 Status SubscriptionState::assignByUser(const TopicPartitions& partitions) {
   if (type_ != SubscriptionType::None && type_ != SubscriptionType::Assigned) return exclusive("assign");
   type_ = SubscriptionType::Assigned;
@@ -53,6 +60,7 @@ void SubscriptionState::unsubscribe() {
   type_ = SubscriptionType::None;
   topics_.clear();
   pattern_.reset();
+  brokerPattern_.clear();
   partitions_.clear();
   revoked_.clear();
 }
@@ -110,13 +118,26 @@ void SubscriptionState::assignByGroup(const TopicPartitions& partitions) {
   // Nothing below allocates, so the assignment changes completely or not at all.
   for (const TopicPartition& partition : partitions) next.insert(partitions_.extract(partition));
   partitions_.swap(next);
-  if (type_ != SubscriptionType::Assigned) {
-    std::erase_if(next, [](const auto& one) { return one.second.readFrom.isZero(); });
-    next.merge(revoked_);
-    revoked_.swap(next);
-  }
   markLeaving();
   awaitsPoll_ = true;
+}
+
+void SubscriptionState::markRevoked(const TopicPartitions& partitions) noexcept {
+  for (const TopicPartition& partition : partitions) {
+    PartitionState* state = find(partition);
+    if (state != nullptr && !std::exchange(state->isRevoked, true)) refetch(*state);
+  }
+}
+
+void SubscriptionState::dropRevoked() noexcept {
+  for (auto at = partitions_.begin(); at != partitions_.end();) {
+    const auto one = at++;
+    if (!one->second.isRevoked) continue;
+    auto node = partitions_.extract(one);
+    if (node.mapped().readFrom.isZero()) continue;
+    revoked_.erase(node.key());
+    revoked_.insert(std::move(node));
+  }
 }
 
 TopicPartitions SubscriptionState::assigned() const {

@@ -27,7 +27,7 @@ class RE2;
 
 namespace klamm::consumer {
 
-enum class SubscriptionType : std::uint8_t { None, Topics, Pattern, Assigned };
+enum class SubscriptionType : std::uint8_t { None, Topics, Pattern, BrokerPattern, Assigned };
 
 /// What the I/O thread may request for a partition. It starts nothing that the application has not asked for.
 enum class Demand : std::uint8_t {
@@ -83,9 +83,10 @@ struct PartitionState {
   ResetPolicy resetTo = {};
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;
-  bool blocked = false;  ///< damaged data is buffered; fetching stops until the application seeks
-  bool looksUp = false;  ///< an offset or epoch lookup is pending
-  bool leaves = false;   ///< its topic was unsubscribed, so the group is about to revoke it
+  bool blocked = false;    ///< damaged data is buffered; fetching stops until the application seeks
+  bool looksUp = false;    ///< an offset or epoch lookup is pending
+  bool leaves = false;     ///< its topic was unsubscribed, so the group is about to revoke it
+  bool isRevoked = false;  ///< the application is giving it up, and must get no more of its records
   std::int64_t highWatermark = -1;
   std::int64_t lastStableOffset = -1;
   std::int64_t logStartOffset = -1;
@@ -97,7 +98,7 @@ struct PartitionState {
     return phase == Phase::Fetching || phase == Phase::AwaitValidation;
   }
   [[nodiscard]] bool fetchable() const noexcept {
-    return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves;
+    return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked;
   }
   /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
   [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
@@ -112,10 +113,17 @@ class SubscriptionState {
   explicit SubscriptionState(ResetPolicy defaultReset) : defaultReset_(defaultReset) {}
 
   [[nodiscard]] SubscriptionType type() const noexcept { return type_; }
+  /// Returns true if the group assigns the partitions.
+  [[nodiscard]] bool isByGroup() const noexcept {
+    return type_ != SubscriptionType::None && type_ != SubscriptionType::Assigned;
+  }
   /// Fails with IllegalState if partitions were assigned manually.
   Status subscribe(std::set<std::string> topics);
   /// Fails with InvalidRegularExpression, or IllegalState as above. matchTopics() supplies the topics.
   Status subscribePattern(const std::string& regex);
+  /// Fails with IllegalState as above.
+  Status subscribeOnBroker(std::string regex);
+  [[nodiscard]] const std::string& brokerPattern() const noexcept { return brokerPattern_; }
   /// Fails with IllegalState if there is a subscription.
   Status assignByUser(const TopicPartitions& partitions);
   void unsubscribe();
@@ -137,6 +145,9 @@ class SubscriptionState {
 
   /// Applies the group's assignment. Retained partitions keep their state.
   void assignByGroup(const TopicPartitions& partitions);
+  /// Stops the records of these partitions. They keep their positions until dropRevoked().
+  void markRevoked(const TopicPartitions& partitions) noexcept;
+  void dropRevoked() noexcept;
   [[nodiscard]] TopicPartitions assigned() const;
   [[nodiscard]] std::size_t assignedCount() const noexcept { return partitions_.size(); }
 
@@ -182,6 +193,7 @@ class SubscriptionState {
   SubscriptionType type_ = SubscriptionType::None;
   std::set<std::string> topics_;
   std::shared_ptr<const re2::RE2> pattern_;
+  std::string brokerPattern_;
   std::map<TopicPartition, PartitionState> partitions_;
   /// Partitions that were read and then revoked. Deleting a topic causes a rebalance, which must not hide the new id.
   std::map<TopicPartition, PartitionState> revoked_;

@@ -1,0 +1,183 @@
+// The part of the engine that drives the group membership.
+
+#include <type_traits>
+#include <utility>
+
+#include "consumer/engine.h"
+#include "protocol/field_versions.h"
+
+namespace klamm::consumer {
+namespace {
+
+/// In version 0 of ConsumerGroupHeartbeat, a preview, the broker chooses the member id.
+constexpr std::int16_t kFirstStableHeartbeat = 1;
+
+std::string listed(const TopicPartitions& partitions) {
+  std::string line;
+  for (const TopicPartition& partition : partitions) line += " " + partition.toString();
+  return partitions.empty() ? " no partitions" : line;
+}
+
+/// Formats the event as one log line, or returns nothing if it is not worth one.
+std::string describe(const GroupEvent& event, const SubscriptionState& subscriptions) {
+  if (event.kind == GroupEvent::Kind::Lose)
+    return subscriptions.assignedCount() == 0 ? "" : "lost:" + listed(subscriptions.assigned());
+  std::string line = event.revokesAll || !event.revoked.empty() ? "to be revoked:" + listed(event.revoked) : "";
+  if (!event.assignment) return line;
+  return line + (line.empty() ? "" : "; ") + "assigned in generation " +
+         std::to_string(event.assignment->member.generationId) + ":" + listed(event.assignment->share.partitions);
+}
+
+}  // namespace
+
+void Engine::runMembership(TimePoint now) {
+  const auto node = coordinator_.node();
+  if (node && !coordinatorWasKnown_) membership_->coordinatorFound(now);
+  if (!node && coordinatorWasKnown_) membership_->coordinatorLost();
+  coordinatorWasKnown_ = node.has_value();
+  membership_->polled(TimePoint(TimePoint::duration(shared_.lastPoll.load(std::memory_order_relaxed))));
+  GroupActions actions = membership_->poll(now);
+  report(std::move(actions.events));
+  if (node && actions.leave) std::visit([&](auto& request) { sendLeave(std::move(request), *node); }, *actions.leave);
+  if (actions.forgetCoordinator && node) {
+    coordinator_.wrong(*node);
+    again_ = true;
+  }
+  if (node) {
+    for (GroupRequest& request : actions.requests) send(std::move(request), *node);
+  }
+  if (actions.needsCoordinator) coordinator_.need(now);
+  if (actions.needsMetadata) {
+    updateTopicsOfInterest();
+    parts_.metadata.requestUpdate("an assigned topic is unknown");
+  }
+  wantBy(actions.wakeAt);
+}
+
+/// Hands events to the next poll().
+void Engine::report(std::vector<GroupEvent> events) {
+  std::vector<std::string> lines;
+  {
+    const MutexLock lock(shared_.mutex);
+    shared_.groupMetadata = membership_->metadata();
+    shared_.isRebalancing = membership_->rebalancing();
+    const bool awaited = std::exchange(shared_.memberAwaitsPoll, membership_->awaitsPoll());
+    if (shared_.memberAwaitsPoll && !awaited) shared_.notify();
+    if (departures_ != shared_.departures) return;  // the events belong to a subscription that has ended
+    for (GroupEvent& event : events) {
+      if (event.kind == GroupEvent::Kind::Fail) {
+        shared_.raise(event.error);
+        continue;
+      }
+      if (std::string line = describe(event, shared_.subscriptions); !line.empty()) lines.push_back(std::move(line));
+      if (event.kind == GroupEvent::Kind::Lose) shared_.groupEvents.clear();
+      shared_.groupEvents.push_back(std::move(event));
+    }
+    if (!events.empty()) shared_.notify();
+  }
+  for (const std::string& line : lines) parts_.log.info("group '{}': {}", settings_.group.groupId, line);
+}
+
+template <class Request>
+void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node) {
+  client::CallOptions options;
+  options.timeout = timeout;
+  constexpr bool parks =
+      std::is_same_v<Request, protocol::JoinGroupRequest> || std::is_same_v<Request, protocol::SyncGroupRequest>;
+  if constexpr (std::is_same_v<Request, protocol::ConsumerGroupHeartbeatRequest>)
+    options.minVersion = kFirstStableHeartbeat;
+  options.mayBeHeld = parks;
+  parts_.network.send<Request>(
+      node, client::Channel::Coordinator, std::move(request), options,
+      lifetime_.guard([this, ticket = std::move(ticket)](Result<typename Request::Response> response) {
+        if (parks) --parked_;
+        const TimePoint now = parts_.clock.now();
+        if (response)
+          membership_->onResponse(ticket, GroupResponse(std::move(*response)), now);
+        else
+          membership_->onResponse(ticket, klamm::fail(response.error()), now);
+        run();
+      }));
+  if (parks) ++parked_;
+}
+
+void Engine::send(GroupRequest request, client::NodeId node) {
+  std::visit(
+      [&](auto&& body) {
+        sendGroupRequest(std::forward<decltype(body)>(body), std::move(request.ticket), request.timeout, node);
+      },
+      std::move(request.body));
+}
+
+void Engine::sendLeave(protocol::LeaveGroupRequest request, client::NodeId node) {
+  client::CallOptions options;
+  options.timeout = settings_.group.requestTimeout;
+  // A pending JoinGroup blocks its connection until the whole group has joined, so use another one.
+  const client::Channel channel = parked_ > 0 ? client::Channel::General : client::Channel::Coordinator;
+  parts_.network.sendBuilt<protocol::LeaveGroupRequest>(
+      node, channel,
+      [held = std::make_shared<protocol::LeaveGroupRequest>(std::move(request))](
+          std::int16_t version) -> Result<protocol::LeaveGroupRequest> {
+        protocol::LeaveGroupRequest built = *held;
+        if (!protocol::versions::leave_group_request::kMembers.contains(version)) {
+          built.memberId = built.members.front().memberId;
+          built.members.clear();
+        }
+        return built;
+      },
+      options, lifetime_.guard([this](Result<protocol::LeaveGroupResponse>) { requestFinished(); }));
+  ++pendingAtClose_;
+}
+
+void Engine::sendLeave(protocol::ConsumerGroupHeartbeatRequest request, client::NodeId node) {
+  client::CallOptions options;
+  options.timeout = settings_.group.requestTimeout;
+  options.minVersion = kFirstStableHeartbeat;
+  parts_.network.send<protocol::ConsumerGroupHeartbeatRequest>(
+      node, client::Channel::Coordinator, std::move(request), options,
+      lifetime_.guard([this](Result<protocol::ConsumerGroupHeartbeatResponse>) { requestFinished(); }));
+  ++pendingAtClose_;
+}
+
+void Engine::coordinatorChanged(const Status& status) {
+  const TimePoint now = parts_.clock.now();
+  if (!status) {
+    parts_.log.info("group '{}': {}", settings_.group.groupId, status.error().message());
+    membership_->coordinatorFailed(status.error(), now);
+    if (!status.error().retriable() && commits_) commits_->fail(status.error());
+  }
+  run();
+}
+
+void Engine::join(bool subscribed, JoinData data) {
+  const TimePoint now = parts_.clock.now();
+  if (subscribed) takeSubscription(now);
+  membership_->allowJoin(std::move(data), now);
+  run();
+}
+
+void Engine::acknowledge(const GroupEvent& event) {
+  commits_->release(event.revokesAll ? nullptr : &event.revoked);
+  membership_->acknowledge(event.id, parts_.clock.now());
+  if (!event.rejoins) run();  // otherwise join() follows, with any new subscription
+}
+
+void Engine::assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments) {
+  membership_->assigned(event, assignments, parts_.clock.now());
+  run();
+}
+
+void Engine::rebalance(const std::string& reason) {
+  membership_->rebalance(reason);
+  run();
+}
+
+void Engine::leave(const std::string& reason, std::uint64_t departures) {
+  departures_ = departures;
+  if (commits_) commits_->release(nullptr);
+  membership_->leave(reason, GroupMembershipOperation::Default);
+  patternResolved_ = false;
+  run();
+}
+
+}  // namespace klamm::consumer

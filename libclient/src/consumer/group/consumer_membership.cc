@@ -1,0 +1,269 @@
+#include "consumer/group/consumer_membership.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/cause.h"
+#include "client/reaction.h"
+#include "consumer/needs_report.h"
+
+namespace klamm::consumer {
+namespace {
+
+constexpr std::int32_t kLeavingEpoch = -1;
+/// A static member's partitions wait for its return.
+constexpr std::int32_t kPausingEpoch = -2;
+
+}  // namespace
+
+ConsumerMembership::ConsumerMembership(GroupSettings settings, Random& random)
+    : Membership(std::move(settings), random), memberId_(Uuid::random(random).toString()) {}
+
+void ConsumerMembership::reset(State to) {
+  kStates.move(state_, to);
+  heartbeat_.end();
+  awaited_ = 0;
+  epoch_ = 0;
+  target_.reset();
+  owned_.reset();
+  next_ = {};
+  sendsAll_ = true;
+}
+
+void ConsumerMembership::fence() {
+  reset(State::Fenced);
+  emitLoss();
+}
+
+void ConsumerMembership::failFatally(Error error) {
+  reset(State::Out);
+  failed_ = error;
+  emitLoss();
+  emitFailure(std::move(error));
+}
+
+// ---- events ---------------------------------------------------------------------------------------------------------
+
+void ConsumerMembership::subscribeTo(const std::set<std::string>& topics, const std::string& regex, TimePoint now) {
+  sendsSubscription_ = sendsSubscription_ || topics != topics_ || regex != regex_;
+  topics_ = topics;
+  regex_ = regex;
+  if (state_ != State::Out || failed_) return;  // after a failure, allowJoin() decides
+  lastPolled_ = now;
+  reset(State::Joining);
+}
+
+void ConsumerMembership::allowJoin(JoinData, TimePoint now) {
+  if (recovers(now)) reset(State::Joining);
+}
+
+void ConsumerMembership::acknowledge(std::uint64_t event, TimePoint now) {
+  if (event != awaited_) return;
+  awaited_ = 0;
+  polled(now);  // only poll() applies events
+  if (state_ == State::Fenced) reset(State::Joining);
+  if (state_ != State::Reconciling) return;
+  kStates.move(state_, State::Stable);
+  owned_ = std::exchange(next_, {});
+  sendsOwned_ = true;
+}
+
+void ConsumerMembership::leave(const std::string&, GroupMembershipOperation operation) {
+  if (failed_.code() != ErrorCode::FencedInstanceId) sendLeave(operation);
+  reset(State::Out);
+  failed_ = {};
+}
+
+void ConsumerMembership::commitRefused(ErrorCode, std::int32_t generation, TimePoint now) {
+  if (generation == epoch_) nextHeartbeat_ = std::min(nextHeartbeat_, now);  // its response tells what has happened
+}
+
+void ConsumerMembership::onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response,
+                                    TimePoint now) {
+  if (!response) checkCoordinator(response.error());
+  if (!heartbeat_.end(ticket)) return;
+  if (!response) return refused(response.error(), now);
+  const auto& body = std::get<protocol::ConsumerGroupHeartbeatResponse>(*response);
+  if (body.errorCode != ErrorCode::None) return refused(Error(body.errorCode, body.errorMessage.value_or("")), now);
+  if (body.memberEpoch <= 0) return refused(Error(ErrorCode::FencedMemberEpoch), now);
+  accept(body);
+}
+
+void ConsumerMembership::accept(const protocol::ConsumerGroupHeartbeatResponse& response) {
+  if (state_ == State::Joining) kStates.move(state_, State::Stable);
+  failures_ = 0;
+  epoch_ = response.memberEpoch;
+  nextHeartbeat_ = sentAt_ + (response.heartbeatIntervalMs > 0 ? Duration(Millis(response.heartbeatIntervalMs))
+                                                               : settings_.retryBackoffMax);
+  if (!response.assignment) return;
+  PartitionsById target;
+  for (const auto& topic : response.assignment->topicPartitions) {
+    if (!topic.partitions.empty()) target[topic.topicId].insert(topic.partitions.begin(), topic.partitions.end());
+  }
+  targetIsNew_ = targetIsNew_ || target != target_;
+  target_ = std::move(target);
+}
+
+void ConsumerMembership::refused(const Error& error, TimePoint now) {
+  sendsAll_ = true;
+  const ErrorCode code = error.code();
+  const Error described = client::errorAbout(error, "heartbeat in group '" + settings_.groupId + "'");
+  const client::Reaction reaction = client::reactionTo(protocol::ApiKey::ConsumerGroupHeartbeat, code);
+  if (code == ErrorCode::UnsupportedVersion) {
+    return failFatally(Error(code, "the cluster does not offer group.protocol=consumer; use group.protocol=classic"));
+  }
+  // A group that was deleted or converted after it removed this member is not found. Joining it again may work.
+  if (reaction == client::Reaction::LoseMember || (code == ErrorCode::GroupIdNotFound && epoch_ > 0)) {
+    if (state_ == State::Joining) backOff(now);  // an identical request would fail again
+    return fence();
+  }
+  if (code == ErrorCode::InvalidRegularExpression && sendsSubscription_) return;  // the pattern is already replaced
+  if (code == ErrorCode::TopicAuthorizationFailed)
+    emitFailure(described);  // as in Java, the member stays, because the application may change its topics
+  else if (needsReport(error))
+    reportFailure(error);
+  else if (!client::isRetriableFailure(reaction))
+    return failFatally(described);
+  if (reaction == client::Reaction::FindCoordinator) loseCoordinator();
+  backOff(now);
+}
+
+// ---- assignments ----------------------------------------------------------------------------------------------------
+
+TopicPartitions ConsumerMembership::Resolved::without(const Resolved& other) const {
+  TopicPartitions result;
+  for (const auto& [id, numbers] : partitions) {
+    const auto same = other.partitions.find(id);
+    for (const std::int32_t number : numbers) {
+      if (same == other.partitions.end() || !same->second.contains(number)) result.push_back({names.at(id), number});
+    }
+  }
+  std::sort(result.begin(), result.end());
+  return result;
+}
+
+/// A topic that the application has keeps its name if the metadata drops it, unless a new topic needs that name.
+ConsumerMembership::Resolved ConsumerMembership::resolve(const PartitionsById& target) const {
+  Resolved resolved;
+  for (const auto& [id, numbers] : target) {
+    const client::TopicMetadata* topic = cluster_ ? cluster_->topic(id) : nullptr;
+    if (topic != nullptr) {
+      resolved.names[id] = topic->name;
+    } else if (owned_ && owned_->names.contains(id)) {
+      const std::string& name = owned_->names.at(id);
+      const client::TopicMetadata* successor = cluster_->topic(name);
+      if (successor != nullptr && target.contains(successor->id)) continue;
+      resolved.names[id] = name;
+    } else {
+      continue;
+    }
+    resolved.partitions[id] = numbers;
+  }
+  return resolved;
+}
+
+void ConsumerMembership::reconcile() {
+  const bool isNew = std::exchange(targetIsNew_, false);
+  Resolved next = resolve(*target_);
+  if (owned_ && next.partitions == owned_->partitions) {
+    sendsOwned_ = sendsOwned_ || isNew;  // the coordinator may be waiting for a partition that was never resolved
+    return;
+  }
+  const Resolved none;
+  const Resolved& before = owned_ ? *owned_ : none;
+  awaited_ = emit({.kind = GroupEvent::Kind::Reconcile,
+                   .revoked = before.without(next),
+                   .added = next.without(before),
+                   .assignment = GroupAssignment{.share = {.partitions = next.without(none)}, .member = metadata()},
+                   .commits = true});
+  next_ = std::move(next);
+  kStates.move(state_, State::Reconciling);
+}
+
+std::vector<Uuid> ConsumerMembership::topicIds() const {
+  std::set<Uuid> ids;
+  for (const PartitionsById* some : {target_ ? &*target_ : nullptr, owned_ ? &owned_->partitions : nullptr}) {
+    if (some == nullptr) continue;
+    for (const auto& [id, numbers] : *some) ids.insert(id);
+  }
+  return {ids.begin(), ids.end()};
+}
+
+// ---- heartbeats -----------------------------------------------------------------------------------------------------
+
+protocol::ConsumerGroupHeartbeatRequest ConsumerMembership::request(std::int32_t epoch) const {
+  protocol::ConsumerGroupHeartbeatRequest request;
+  request.groupId = settings_.groupId;
+  request.memberId = memberId_;
+  request.memberEpoch = epoch;
+  request.instanceId = settings_.instanceId;
+  return request;
+}
+
+protocol::ConsumerGroupHeartbeatRequest ConsumerMembership::heartbeat() const {
+  auto heartbeat = request(epoch_);
+  if (sendsAll_) {
+    heartbeat.rackId = settings_.rack;
+    heartbeat.rebalanceTimeoutMs = millis(settings_.maxPollInterval);
+    heartbeat.serverAssignor = settings_.remoteAssignor;
+  }
+  if (sendsAll_ || sendsSubscription_) {
+    heartbeat.subscribedTopicNames.emplace(topics_.begin(), topics_.end());
+    heartbeat.subscribedTopicRegex = regex_;
+  }
+  if (!sendsAll_ && !sendsOwned_) return heartbeat;
+  // The application may already be reading the partitions of an event that it has not acknowledged.
+  PartitionsById owned = owned_ ? owned_->partitions : PartitionsById();
+  for (const auto& [id, numbers] : next_.partitions) owned[id].insert(numbers.begin(), numbers.end());
+  auto& topics = heartbeat.topicPartitions.emplace();
+  for (const auto& [id, numbers] : owned) {
+    topics.emplace_back().topicId = id;
+    topics.back().partitions.assign(numbers.begin(), numbers.end());
+  }
+  return heartbeat;
+}
+
+void ConsumerMembership::sendLeave(GroupMembershipOperation operation) {
+  const bool leaves = leavesGroup(operation);
+  if (!isKnown_ || (!leaves && !settings_.instanceId)) return;
+  leave_ = request(leaves ? kLeavingEpoch : kPausingEpoch);
+  isKnown_ = !leaves;
+}
+
+void ConsumerMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
+  if (heartbeat_.isOpen()) return;
+  const bool hasNews = sendsAll_ || sendsSubscription_ || sendsOwned_;
+  const TimePoint due = hasNews ? retryAt_ : nextHeartbeat_;
+  if (!coordinatorKnown_ && retryAt_ <= now) {
+    actions.needsCoordinator = true;
+  } else if (!coordinatorKnown_ || due > now) {
+    actions.wakeAt = std::min(actions.wakeAt, coordinatorKnown_ ? due : retryAt_);
+  } else {
+    actions.requests.push_back({heartbeat(), heartbeat_.begin(), settings_.requestTimeout});
+    sendsAll_ = sendsSubscription_ = sendsOwned_ = false;
+    isKnown_ = true;
+    sentAt_ = now;
+  }
+}
+
+GroupActions ConsumerMembership::poll(TimePoint now) {
+  GroupActions actions;
+  if (heartbeats() && isSilent(actions, now)) {
+    sendLeave(GroupMembershipOperation::Default);
+    fence();
+  }
+  const auto isIncomplete = [this] { return !owned_ || owned_->partitions.size() != target_->size(); };
+  if (state_ == State::Stable && target_ && (targetIsNew_ || isIncomplete())) {
+    reconcile();
+    actions.needsMetadata = state_ == State::Stable ? isIncomplete() : next_.partitions.size() != target_->size();
+  }
+  if (heartbeats()) pollHeartbeat(actions, now);
+  flush(actions);
+  return actions;
+}
+
+ConsumerGroupMetadata ConsumerMembership::metadata() const {
+  return {settings_.groupId, epoch_ > 0 ? epoch_ : -1, memberId_, settings_.instanceId};
+}
+
+}  // namespace klamm::consumer

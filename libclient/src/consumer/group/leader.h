@@ -1,0 +1,50 @@
+#pragma once
+// The extra duties of a classic group's leader: it runs the assignor, and watches the topics of all members.
+
+#include <klamm/assignor.h>
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "client/metadata.h"
+
+namespace klamm::consumer {
+
+/// One call of PartitionAssignor::assign(). Threading: made on the I/O thread, then run on the application's.
+struct AssignorTask {
+  std::shared_ptr<PartitionAssignor> assignor = {};
+  PartitionsByTopic topics = {};
+  MemberSubscriptions members = {};
+  bool isCooperative = false;  ///< the leader itself is, so the result must follow that protocol
+
+  /// Returns an assignment for every member. Fails with IllegalState if the assignor's result would give a partition
+  /// two owners, or names an unknown member. Exceptions from the assignor propagate.
+  [[nodiscard]] Result<MemberAssignments> run() const;
+};
+
+/// Remembers the metadata that an assignment was based on. Threading: value type.
+class AssignedLayout {
+ public:
+  AssignedLayout() = default;
+  /// Only a leader with a rack of its own watches the racks of the replicas, as in Java (KIP-881).
+  AssignedLayout(const client::ClusterSnapshot& cluster, const std::set<std::string>& topics, bool watchesRacks);
+
+  /// Returns true if a topic has appeared, disappeared or grown, or if a partition has moved to other racks. A broker
+  /// that is merely down changes nothing.
+  [[nodiscard]] bool differsFrom(const client::ClusterSnapshot& cluster) const;
+
+ private:
+  using Racks = std::set<std::string>;
+  [[nodiscard]] std::vector<Racks> partitionRacks(const client::ClusterSnapshot& cluster,
+                                                  const std::string& topic) const;
+
+  bool watchesRacks_ = false;
+  std::map<client::NodeId, Node> nodes_;
+  std::map<std::string, std::vector<Racks>> topics_;
+};
+
+}  // namespace klamm::consumer

@@ -1,0 +1,84 @@
+#include "consumer/group/membership.h"
+
+#include "base/backoff.h"
+#include "client/reaction.h"
+#include "consumer/needs_report.h"
+
+namespace klamm::consumer {
+
+std::int32_t Membership::millis(Duration duration) {
+  return static_cast<std::int32_t>(
+      std::min<std::int64_t>(std::chrono::duration_cast<Millis>(duration).count(), 0x7FFFFFFF));
+}
+
+bool Membership::leavesGroup(GroupMembershipOperation operation) const noexcept {
+  return operation == GroupMembershipOperation::LeaveGroup ||
+         (operation == GroupMembershipOperation::Default && !settings_.instanceId);
+}
+
+void Membership::coordinatorFound(TimePoint now) {
+  coordinatorKnown_ = true;
+  lastHeard_ = now;
+}
+
+void Membership::coordinatorFailed(const Error& why, TimePoint now) {
+  if (isAuthenticationFailure(why) && !isOut()) reportFailure(why);  // as in Java, the generation stays
+  if (why.retriable() || why.code() == ErrorCode::RequestTimedOut || isAuthenticationFailure(why))
+    backOff(now);
+  else if (!isOut())
+    failFatally(why);
+}
+
+std::uint64_t Membership::emit(GroupEvent event) {
+  event.id = ++lastEvent_;
+  events_.push_back(std::move(event));
+  return lastEvent_;
+}
+
+void Membership::emitLoss() { awaited_ = emit({.kind = GroupEvent::Kind::Lose, .revokesAll = true, .rejoins = true}); }
+
+void Membership::reportFailure(const Error& error) {
+  if (needsReport(error) && (error.code() != ErrorCode::MalformedResponse || failures_ == 0)) emitFailure(error);
+}
+
+bool Membership::recovers(TimePoint now) {
+  if (!failed_ || awaited_ != 0) return false;
+  if (failed_.code() == ErrorCode::FencedInstanceId) {
+    emitFailure(failed_);
+    return false;
+  }
+  failed_ = {};
+  lastPolled_ = now;
+  backOff(now);
+  return true;
+}
+
+bool Membership::isSilent(GroupActions& actions, TimePoint now) const {
+  const TimePoint deadline = lastPolled_ + settings_.maxPollInterval;
+  if (deadline > now) actions.wakeAt = std::min(actions.wakeAt, deadline);
+  return deadline <= now;
+}
+
+void Membership::backOff(TimePoint now) {
+  const ExponentialBackoff backoff{settings_.retryBackoff, settings_.retryBackoffMax};
+  retryAt_ = now + backoff.after(++failures_, random_);
+}
+
+void Membership::loseCoordinator() noexcept {
+  coordinatorKnown_ = false;
+  forgetCoordinator_ = true;
+}
+
+void Membership::checkCoordinator(const Error& failure) noexcept {
+  if (client::reactionTo(protocol::ApiKey::Heartbeat, failure.code()) == client::Reaction::FindCoordinator ||
+      isAuthenticationFailure(failure))
+    loseCoordinator();
+}
+
+void Membership::flush(GroupActions& actions) {
+  actions.events = std::exchange(events_, {});
+  actions.leave = std::exchange(leave_, std::nullopt);
+  actions.forgetCoordinator = std::exchange(forgetCoordinator_, false);
+}
+
+}  // namespace klamm::consumer

@@ -1,0 +1,358 @@
+// The consumer group protocol (KIP-848), through the whole consumer.
+
+#include "consumer/group/consumer_membership.h"
+
+#include <stdexcept>
+
+#include "consumer_fixture.h"
+#include "support/fixtures/state_chart.h"
+
+namespace klamm::consumer {
+namespace {
+
+using namespace std::chrono_literals;
+using Offsets = std::vector<std::int64_t>;
+using Lines = std::vector<std::string>;
+using Heartbeat = protocol::ConsumerGroupHeartbeatRequest;
+using ById = std::map<Uuid, std::vector<std::int32_t>>;
+
+constexpr Uuid kFirstId{1, 1};
+constexpr Uuid kSecondId{2, 2};
+
+std::optional<ById> ownedIn(const Heartbeat& heartbeat) {
+  if (!heartbeat.topicPartitions) return std::nullopt;
+  ById owned;
+  for (const auto& topic : *heartbeat.topicPartitions) owned[topic.topicId] = topic.partitions;
+  return owned;
+}
+
+/// A consumer whose heartbeats the test answers. Topic t has kFirstId.
+struct ModernMember : ConsumerFixture {
+  explicit ModernMember(std::optional<std::string> instanceId = {})
+      : ConsumerFixture(settingsWith(std::move(instanceId))) {
+    createTopic("t", kFirstId);
+  }
+  static ConsumerSettings settingsWith(std::optional<std::string> instanceId) {
+    ConsumerSettings settings = earliest();
+    settings.autoCommit = false;
+    settings.group.protocol = GroupProtocol::Consumer;
+    settings.group.instanceId = std::move(instanceId);
+    settings.group.rack = "east";
+    settings.group.remoteAssignor = "range";
+    return settings;
+  }
+  void createTopic(const std::string& name, Uuid id) {
+    metadata.topicId_ = id;
+    metadata.setTopic(name, 4);
+  }
+  /// Joins, and owns t-0 and t-1 in epoch 1.
+  void join() {
+    ASSERT_FALSE(backend->subscribe({"t"}, listener));
+    (void)poll();
+    (void)answer(1, ById{{kFirstId, {0, 1}}});
+    (void)poll();
+    (void)answer(1);
+    ASSERT_EQ(std::exchange(listener->lines, {}), Lines{"assigned t-0 t-1"});
+  }
+  test::MockNetworkClient::Taken<Heartbeat> next() {
+    run();
+    if (broker.heartbeats.empty()) throw std::runtime_error("the member has sent no heartbeat");
+    auto call = std::move(broker.heartbeats.front());
+    broker.heartbeats.pop_front();
+    return call;
+  }
+  /// Answers the oldest heartbeat, and returns it.
+  Heartbeat answer(std::int32_t epoch, const std::optional<ById>& assignment = {}, ErrorCode code = ErrorCode::None) {
+    auto call = next();
+    const Heartbeat request = call.request;
+    protocol::ConsumerGroupHeartbeatResponse response{
+        .errorCode = code, .memberEpoch = epoch, .heartbeatIntervalMs = 500};
+    if (assignment) response.assignment = protocol::ConsumerGroupHeartbeatResponse::Assignment{};
+    for (const auto& [id, partitions] : assignment.value_or(ById()))
+      response.assignment->topicPartitions.push_back({.topicId = id, .partitions = partitions});
+    call.respond(response);
+    run();
+    return request;
+  }
+  Heartbeat answerLater(std::int32_t epoch, const std::optional<ById>& assignment = {},
+                        ErrorCode code = ErrorCode::None) {
+    advance(500ms);
+    return answer(epoch, assignment, code);
+  }
+  bool isQuiet() {
+    run();
+    return broker.heartbeats.empty();
+  }
+  std::int32_t epoch() {
+    ConsumerGroupMetadata member;
+    EXPECT_FALSE(backend->groupMetadata(member));
+    return member.generationId;
+  }
+  std::shared_ptr<Listener> listener = std::make_shared<Listener>();
+};
+
+void expectAllFields(const Heartbeat& heartbeat) {
+  EXPECT_EQ(heartbeat.rackId, "east");
+  EXPECT_EQ(heartbeat.serverAssignor, "range");
+  EXPECT_EQ(heartbeat.rebalanceTimeoutMs, 300'000);
+  EXPECT_EQ(heartbeat.subscribedTopicNames, Lines{"t"});
+  EXPECT_TRUE(heartbeat.topicPartitions);
+}
+
+TEST(ConsumerMembership, JoinsInsidePollAndThenSendsOnlyWhatChanges) {
+  ModernMember member;
+  ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
+  EXPECT_TRUE(member.isQuiet());
+  (void)member.poll();
+  const Heartbeat first = member.answer(1, ById{{kFirstId, {0}}});
+  expectAllFields(first);
+  EXPECT_EQ(first.memberEpoch, 0);
+  EXPECT_EQ(ownedIn(first), ById());
+  EXPECT_TRUE(member.isQuiet()) << "only poll() applies an assignment";
+  (void)member.poll();
+  const Heartbeat acknowledgement = member.answer(1);
+  EXPECT_EQ(ownedIn(acknowledgement), (ById{{kFirstId, {0}}}));
+  EXPECT_FALSE(acknowledgement.subscribedTopicNames);
+  member.advance(499ms);
+  EXPECT_TRUE(member.isQuiet());
+  EXPECT_FALSE(member.answerLater(2).topicPartitions);
+  EXPECT_EQ(member.epoch(), 2) << "a transaction needs the current epoch";
+  ASSERT_FALSE(member.backend->subscribe({"t", "u"}, member.listener));
+  (void)member.poll();
+  EXPECT_EQ(member.answer(2).subscribedTopicNames, (Lines{"t", "u"}));
+}
+
+TEST(ConsumerMembership, LostHeartbeatResponse) {
+  ModernMember member;
+  member.join();
+  member.advance(500ms);
+  member.next().fail(ErrorCode::NetworkException);
+  member.advance(200ms);
+  const Heartbeat again = member.answer(2);
+  expectAllFields(again);
+  EXPECT_EQ(again.memberEpoch, 1);
+  EXPECT_EQ(ownedIn(again), (ById{{kFirstId, {0, 1}}}));
+  EXPECT_EQ(member.coordinators.forgotten_, 1);
+}
+
+TEST(ConsumerMembership, SlowRevocation) {
+  ModernMember member;
+  member.join();
+  (void)member.answerLater(1, ById{{kFirstId, {0}}});
+  member.listener->inRevoked = [&] {
+    EXPECT_FALSE(member.answerLater(1).topicPartitions);
+    (void)member.answerLater(1, {}, ErrorCode::CoordinatorLoadInProgress);
+    EXPECT_EQ(ownedIn(member.answerLater(1)), (ById{{kFirstId, {0, 1}}})) << "t-1 is not released yet";
+  };
+  (void)member.poll();
+  member.listener->inRevoked = nullptr;
+  EXPECT_EQ(member.listener->lines, (Lines{"revoked t-1", "assigned"}));
+  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0}}}));
+}
+
+TEST(ConsumerMembership, ClaimsAPartitionThatItsListenerIsStillTaking) {
+  ModernMember member;
+  member.join();
+  (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}});
+  (void)member.answerLater(2, ById{{kFirstId, {0, 1}}});
+  (void)member.answerLater(2, {}, ErrorCode::NotCoordinator);
+  EXPECT_EQ(ownedIn(member.answerLater(2)), (ById{{kFirstId, {0, 1, 2}}})) << "another member must not get t-2 yet";
+  (void)member.poll();
+  EXPECT_EQ(member.listener->lines, (Lines{"assigned t-2", "revoked t-2", "assigned"}));
+}
+
+TEST(ConsumerMembership, RejoinAfterFence) {
+  for (const ErrorCode code : {ErrorCode::FencedMemberEpoch, ErrorCode::UnknownMemberId, ErrorCode::GroupIdNotFound}) {
+    ModernMember member;
+    member.join();
+    member.broker.append(kT0, 1);
+    const std::string id = member.answerLater(0, {}, code).memberId;
+    member.listener->inLost = [&] {
+      member.advance(1min);
+      EXPECT_TRUE(member.isQuiet());
+    };
+    EXPECT_TRUE(member.poll().empty());
+    EXPECT_EQ(member.listener->lines, Lines{"lost t-0 t-1"});
+    const Heartbeat rejoin = member.answer(7, ById());
+    expectAllFields(rejoin);
+    EXPECT_EQ(rejoin.memberId, id);
+    EXPECT_EQ(rejoin.memberEpoch, 0);
+    EXPECT_EQ(ownedIn(rejoin), ById());
+    EXPECT_EQ(member.epoch(), 1) << "a transaction on the lost partitions must stay fenced";
+  }
+}
+
+TEST(ConsumerMembership, LeaveBeforeFirstResponse) {
+  ModernMember member;
+  member.broker.holdsGroup = true;
+  ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
+  (void)member.poll();
+  ASSERT_FALSE(member.backend->unsubscribe());
+  ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
+  (void)member.poll();
+  const Heartbeat join = member.answer(1, ById{{kFirstId, {0}}});
+  const Heartbeat leave = member.answer(-1);
+  EXPECT_FALSE(join.memberId.empty());
+  EXPECT_EQ(leave.memberId, join.memberId);
+  EXPECT_EQ(leave.memberEpoch, -1);
+  EXPECT_EQ(member.answer(3, ById{{kFirstId, {1}}}).memberEpoch, 0);
+  (void)member.poll();
+  EXPECT_EQ(member.listener->lines, Lines{"assigned t-1"});
+  member.broker.holdsGroup = false;
+}
+
+TEST(ConsumerMembership, CommitWithOlderEpoch) {
+  ModernMember member;
+  member.join();
+  const auto commit = [&](Error& result) {
+    member.broker.commitErrors = {ErrorCode::StaleMemberEpoch};
+    member.engine().commit({.offsets = {{kT0, {.offset = 5}}, {{"t", 1}, {.offset = 5}}},
+                            .untilDeadline = true,
+                            .committer = OffsetCommits::Committer::Owner,
+                            .deadline = member.clock.now() + 1min,
+                            .done = [&result](const Error& why) { result = why; }});
+  };
+  Error result(ErrorCode::Cancelled);
+  commit(result);
+  (void)member.answer(2);  // sent early, because of the refusal
+  member.advance(100ms);
+  EXPECT_FALSE(result) << result.message();
+  EXPECT_EQ(member.broker.commits.back().size(), 2U);
+
+  commit(result);
+  (void)member.answer(2, ById{{kFirstId, {0}}});
+  (void)member.poll();
+  (void)member.answer(4, ById{{kFirstId, {0, 1}}});  // another member has owned t-1 in between
+  (void)member.poll();
+  member.advance(100ms);
+  EXPECT_EQ(result.code(), ErrorCode::CommitFailed);
+  EXPECT_EQ(member.broker.commits.back().size(), 1U);
+  EXPECT_TRUE(member.broker.commits.back().contains(kT0));
+}
+
+TEST(ConsumerMembership, LooksUpOffsetsWithItsEpoch) {
+  ModernMember member;
+  member.join();
+  (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}});
+  member.broker.silent = true;
+  (void)member.poll();
+  auto lookup = member.network.find<protocol::OffsetFetchRequest>();
+  ASSERT_TRUE(lookup);
+  EXPECT_EQ(lookup.request.groups.at(0).memberEpoch, 2);
+  protocol::OffsetFetchResponse stale;
+  stale.groups.emplace_back().errorCode = ErrorCode::StaleMemberEpoch;
+  lookup.respond(stale);
+  member.advance(100ms);
+  EXPECT_FALSE(member.pollError());
+  EXPECT_EQ(member.network.find<protocol::OffsetFetchRequest>().request.groups.size(), 1U);
+}
+
+TEST(ConsumerMembership, UnknownTopicId) {
+  ModernMember member;
+  member.join();
+  const int updates = member.metadata.updates_;
+  (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}, {kSecondId, {3}}});
+  (void)member.poll();
+  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0, 1, 2}}}));
+  EXPECT_GT(member.metadata.updates_, updates);
+  member.createTopic("u", kSecondId);
+  (void)member.poll();
+  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0, 1, 2}}, {kSecondId, {3}}}));
+  EXPECT_EQ(std::exchange(member.listener->lines, {}), (Lines{"assigned t-2", "assigned u-3"}));
+
+  constexpr Uuid kRecreated{3, 3};
+  member.createTopic("u", kRecreated);
+  (void)member.answerLater(3, ById{{kFirstId, {0, 1, 2}}, {kRecreated, {3}}});
+  (void)member.poll();
+  EXPECT_EQ(member.listener->lines, (Lines{"revoked u-3", "assigned u-3"}));
+}
+
+TEST(ConsumerMembership, ReleasesAPartitionThatItNeverResolved) {
+  ModernMember member;
+  member.join();
+  (void)member.answerLater(2, ById{{kFirstId, {0, 1}}, {kSecondId, {3}}});
+  (void)member.answer(2, ById{{kFirstId, {0, 1}}});
+  EXPECT_EQ(ownedIn(member.answer(3)), (ById{{kFirstId, {0, 1}}}));
+  EXPECT_TRUE(member.isQuiet());
+}
+
+TEST(ConsumerMembership, StaticRestart) {
+  ModernMember second("instance");
+  ASSERT_FALSE(second.backend->subscribe({"t"}, {}));
+  (void)second.poll();
+  EXPECT_EQ(second.answer(0, {}, ErrorCode::UnreleasedInstanceId).instanceId, "instance");
+  EXPECT_EQ(second.pollError().code(), ErrorCode::UnreleasedInstanceId);
+  EXPECT_EQ(second.answerLater(1, ById()).memberEpoch, 0) << "the first process may have stopped by now";
+
+  ModernMember first("instance");
+  first.join();
+  (void)first.answerLater(0, {}, ErrorCode::FencedInstanceId);
+  for (int polls = 0; polls < 3; ++polls) {
+    EXPECT_EQ(first.pollError().code(), ErrorCode::FencedInstanceId);
+    first.advance(1s);
+  }
+  EXPECT_EQ(first.listener->lines, Lines{"lost t-0 t-1"});
+  EXPECT_TRUE(first.isQuiet());
+}
+
+TEST(ConsumerMembership, LeavesWhenNoPollComesInTime) {
+  ModernMember member;
+  member.join();
+  member.advance(5min);
+  EXPECT_EQ(member.broker.leavingEpochs, std::vector{-1});
+  EXPECT_TRUE(member.isQuiet());
+  (void)member.poll();
+  EXPECT_EQ(member.listener->lines, Lines{"lost t-0 t-1"});
+  EXPECT_EQ(member.answer(3, ById()).memberEpoch, 0);
+}
+
+TEST(ConsumerMembership, ABrokerPatternUsesIdsSoThatItCreatesNoTopic) {
+  ModernMember member;
+  ASSERT_FALSE(member.backend->subscribeOnBroker({"t["}, member.listener));
+  (void)member.poll();
+  (void)member.answer(0, {}, ErrorCode::InvalidRegularExpression);
+  EXPECT_EQ(member.pollError().code(), ErrorCode::InvalidRegularExpression);
+  (void)member.answerLater(0, {}, ErrorCode::InvalidRegularExpression);
+  ASSERT_FALSE(member.backend->subscribeOnBroker({"t.*"}, member.listener));
+  EXPECT_FALSE(member.pollError()) << "the error was about the old pattern";
+  EXPECT_EQ(member.answerLater(1, ById{{kFirstId, {0}}}).subscribedTopicRegex, "t.*");
+  (void)member.poll();
+  EXPECT_EQ(member.listener->lines, Lines{"assigned t-0"});
+  EXPECT_EQ(member.metadata.ids_, std::vector{kFirstId});
+  EXPECT_TRUE(member.metadata.topics_.empty() && !member.metadata.all_);
+  EXPECT_EQ(ConsumerFixture().backend->subscribeOnBroker({"t.*"}, {}).code(), ErrorCode::IllegalState);
+}
+
+TEST(CloseOptions, DecideWhetherTheMemberLeavesInBothProtocols) {
+  using enum GroupMembershipOperation;
+  struct Case {
+    bool isStatic;
+    GroupMembershipOperation operation;
+    std::vector<std::int32_t> epochs;
+  };
+  for (const Case& one : {Case{false, Default, {-1}}, Case{false, LeaveGroup, {-1}}, Case{false, RemainInGroup, {}},
+                          Case{true, Default, {-2}}, Case{true, LeaveGroup, {-1}}, Case{true, RemainInGroup, {-2}}}) {
+    const auto instanceId = one.isStatic ? std::optional<std::string>("instance") : std::nullopt;
+    ModernMember member(instanceId);
+    member.join();
+    EXPECT_FALSE(member.backend->close(CloseOptions{.groupMembershipOperation = one.operation}));
+    EXPECT_EQ(member.broker.leavingEpochs, one.epochs);
+    EXPECT_EQ(member.listener->lines, Lines{"revoked t-0 t-1"});
+
+    ConsumerSettings settings;
+    settings.group.instanceId = instanceId;
+    ConsumerFixture classic(settings);
+    ASSERT_FALSE(classic.backend->subscribe({"t"}, {}));
+    (void)classic.poll();
+    EXPECT_FALSE(classic.backend->close(CloseOptions{.groupMembershipOperation = one.operation}));
+    EXPECT_EQ(classic.broker.left.has_value(), one.epochs == std::vector{-1});
+  }
+}
+
+TEST(MembershipStates, MatchTheChartOfTheConsumerProtocol) {
+  EXPECT_TRUE(
+      klamm::test::chartMatches(ConsumerMembership::kStates, "libclient/src/consumer/group/consumer_membership.h"));
+}
+
+}  // namespace
+}  // namespace klamm::consumer
