@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "config/authorizer_config.h"
+#include "config/group_keys.h"
 #include "config/node_config.h"
 #include "config/store_keys.h"
 #include "config/throttle_rates.h"
@@ -145,6 +146,11 @@ bool isSecurityKey(std::string_view key) {
 
 bool isIgnoredTopicKey(std::string_view key) {
   const ConfigRow* row = findTopicRow(key);
+  return row == nullptr || row->acts == Acts::NotYet;
+}
+
+bool isIgnoredGroupKey(std::string_view key) {
+  const ConfigRow* row = findGroupRow(key);
   return row == nullptr || row->acts == Acts::NotYet;
 }
 

@@ -22,8 +22,9 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
 /// Returns true if a broker key, with or without a listener prefix, controls authentication, authorization or
 /// encryption, and the broker reads it only at startup. That excludes a listener's stores.
 [[nodiscard]] bool isSecurityKey(std::string_view key);
-/// Return true if the user should be told that a topic key, or a broker key in the metadata, has no effect.
+/// Return true if the user should be told that a topic key, a group key or a dynamic broker key has no effect.
 [[nodiscard]] bool isIgnoredTopicKey(std::string_view key);
+[[nodiscard]] bool isIgnoredGroupKey(std::string_view key);
 [[nodiscard]] bool isIgnoredDynamicKey(std::string_view key);
 
 }  // namespace klamm::broker::config

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "config/group_keys.h"
 #include "config/ignored_keys.h"
 #include "config/store_keys.h"
 #include "config/throttle_rates.h"
@@ -81,20 +82,29 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
       }
       return {};
     }
+    case image::ConfigResourceType::Group:  // a group may get its settings before it exists
+      if (resource.name.empty()) return fail(ErrorCode::InvalidRequest, "Default group resources are not allowed.");
+      return {};
     default:
       return fail(ErrorCode::InvalidRequest,
                   fmt::format("Unexpected resource type {}", static_cast<int>(resource.type)));
   }
 }
 
-[[nodiscard]] Status checkAll(const image::ConfigResource& resource, const image::ConfigMap& before,
-                              const image::ConfigMap& after) {
+[[nodiscard]] Status checkOne(const image::ConfigResource& resource, std::string_view name, std::string_view value) {
+  if (resource.type == image::ConfigResourceType::Topic) return checkTopicConfig(name, value);
+  if (resource.type == image::ConfigResourceType::Group) return config::checkGroupConfig(name, value);
+  return checkBrokerConfig(resource, name, value);
+}
+
+[[nodiscard]] Status checkAll(const ControlContext& context, const image::ConfigResource& resource,
+                              const image::ConfigMap& before, const image::ConfigMap& after) {
   for (const auto& [name, value] : after) {
     const auto old = before.find(name);
-    if (old != before.end() && old->second == value) continue;
-    KLAMM_TRY(resource.type == image::ConfigResourceType::Topic ? checkTopicConfig(name, value)
-                                                                : checkBrokerConfig(resource, name, value));
+    if (old == before.end() || old->second != value) KLAMM_TRY(checkOne(resource, name, value));
   }
+  if (resource.type == image::ConfigResourceType::Group)
+    return config::checkGroupConfigsTogether(after, context.config);
   return resource.type == image::ConfigResourceType::Topic ? checkTopicConfigsTogether(after) : Status();
 }
 
@@ -156,7 +166,8 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
                                               std::string_view value, AlterOp op) {
   const bool ofTopic = resource.type == image::ConfigResourceType::Topic;
   const config::ConfigRow* row = ofTopic ? config::findTopicRow(name) : config::findBrokerRow(name);
-  if (row == nullptr || row->type != config::ConfigType::List) {
+  const bool ofGroup = resource.type == image::ConfigResourceType::Group;  // Kafka refuses even a group's lists
+  if (ofGroup || row == nullptr || row->type != config::ConfigType::List) {
     return fail(ErrorCode::InvalidConfig, fmt::format("Can't {} to key {} because its type is not LIST.",
                                                       op == AlterOp::Append ? "APPEND" : "SUBTRACT", name));
   }
@@ -238,7 +249,7 @@ template <class Resource>
     return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
   const image::ConfigMap& before = context.image.configs(resource);
   KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(context, resource, requested));
-  KLAMM_TRY(checkAll(resource, before, after));
+  KLAMM_TRY(checkAll(context, resource, before, after));
   KLAMM_TRY(keepElrValid(context, resource, after, records));
   std::set<std::string_view> names;
   for (const auto& config : requested.configs) names.insert(config.name);
@@ -247,9 +258,10 @@ template <class Resource>
   return {};
 }
 
-/// No setting of a group or of client metrics has an effect yet. Only Apache Kafka stores them.
+/// No setting of client metrics has an effect yet. Only Apache Kafka stores them.
 [[nodiscard]] bool isIgnored(const image::ConfigResource& resource, std::string_view key) {
   if (resource.type == image::ConfigResourceType::Topic) return config::isIgnoredTopicKey(key);
+  if (resource.type == image::ConfigResourceType::Group) return config::isIgnoredGroupKey(key);
   return resource.type != image::ConfigResourceType::Broker || config::isIgnoredDynamicKey(key);
 }
 
@@ -292,16 +304,18 @@ Status checkTopicConfigsTogether(const image::ConfigMap& own) {
 
 void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resource, const image::ConfigMap& before,
                              const image::ConfigMap& after) {
-  const bool isTopic = resource.type == image::ConfigResourceType::Topic;
+  const bool isBroker = resource.type == image::ConfigResourceType::Broker;
   std::vector<std::string> ignored;
   for (const auto& [key, value] : after) {
     const auto old = before.find(key);
     if (!isIgnored(resource, key) || (old != before.end() && old->second == value)) continue;
-    ignored.push_back(isTopic ? key + "=" + shortened(value) : shortened(key));  // a plugin's value may be a secret
+    ignored.push_back(isBroker ? shortened(key) : key + "=" + shortened(value));  // a plugin's value may be a secret
   }
   if (ignored.empty()) return;
   const std::string list = shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength);
-  if (isTopic) return log.warn("topic {}: these settings have no effect yet: {}", resource.name, list);
+  if (resource.type == image::ConfigResourceType::Group)
+    return log.warn("group {}: these settings have no effect yet: {}", shortened(resource.name), list);
+  if (!isBroker) return log.warn("topic {}: these settings have no effect yet: {}", resource.name, list);
   log.warn("{}: these settings have no effect when they are set dynamically: {}",
            resource.name.empty() ? "all brokers" : "broker " + shortened(resource.name), list);
 }

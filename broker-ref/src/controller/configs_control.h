@@ -1,5 +1,5 @@
 #pragma once
-// Changing the configuration of topics and brokers.
+// Changing the configuration of topics, brokers and groups.
 
 #include <map>
 #include <string_view>

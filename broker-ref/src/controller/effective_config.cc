@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/text.h"
+#include "config/group_keys.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -84,6 +85,20 @@ std::vector<EffectiveConfig> ConfigView::topicConfigs(const image::ConfigMap& ow
   std::vector<EffectiveConfig> all;
   all.reserve(config::topicRows().size());
   for (const config::ConfigRow& row : config::topicRows()) all.push_back(topicConfig(row, own));
+  return all;
+}
+
+std::vector<EffectiveConfig> ConfigView::groupConfigs(const image::ConfigMap& own) const {
+  std::vector<EffectiveConfig> all;
+  for (const config::ConfigRow& row : config::groupRows()) {
+    const config::ConfigRow* const synonym = config::findBrokerRow(row.synonym);
+    std::vector<ConfigSynonym> places = {{std::string(row.name), defaultOf(row), ConfigSource::Default}};
+    if (synonym != nullptr) places = brokerConfig(*synonym).synonyms;
+    if (const auto found = own.find(row.name); found != own.end())
+      places.insert(places.begin(),
+                    {std::string(row.name), config::plainValue(row, found->second), ConfigSource::Group});
+    all.push_back({&row, std::move(places)});
+  }
   return all;
 }
 

@@ -19,6 +19,7 @@ enum class ConfigSource : std::int8_t {
   DynamicDefaultBroker = 3,
   StaticBroker = 4,
   Default = 5,
+  Group = 8,
 };
 
 /// One source of a value, with the name that the key has in that source. Threading: value type.
@@ -40,6 +41,7 @@ struct EffectiveConfig {
 /// Looks up settings in this order:
 ///
 ///     topic key:   topic's own > broker's dynamic > all brokers' dynamic > file or command line > Kafka's default
+///     group key:   group's own > broker's dynamic > all brokers' dynamic > file or command line > Kafka's default
 ///     broker key:                broker's dynamic > all brokers' dynamic > file or command line > Kafka's default
 ///
 /// Threading: holds references; used on one thread.
@@ -52,6 +54,7 @@ class ConfigView {
   [[nodiscard]] EffectiveConfig topicConfig(const config::ConfigRow& row, const image::ConfigMap& own) const;
   [[nodiscard]] EffectiveConfig brokerConfig(const config::ConfigRow& row) const;
   [[nodiscard]] std::vector<EffectiveConfig> topicConfigs(const image::ConfigMap& own) const;
+  [[nodiscard]] std::vector<EffectiveConfig> groupConfigs(const image::ConfigMap& own) const;
   /// Faster lookups that return only the value.
   [[nodiscard]] std::int64_t topicNumber(config::TopicKey key, const image::ConfigMap& own) const;
   [[nodiscard]] double topicReal(config::TopicKey key, const image::ConfigMap& own) const;

@@ -1,8 +1,9 @@
 // DescribeConfigs: v1-4
-// * Returns the keys of topics and of this broker, each with its effective value, source, type and documentation
+// * Returns the keys of topics, groups and this broker, each with its effective value, source, type and documentation
 // * A broker resource without a name stands for the dynamic defaults of all brokers
 // * Repeated requests for all keys of a resource are listed once
-// * Loggers, client metrics and groups have no settings here: InvalidRequest
+// * A group need not exist
+// * Loggers and client metrics have no settings here: InvalidRequest
 // Version notes:
 // * v3: types, and documentation on request
 
@@ -12,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/group_keys.h"
 #include "config/store_keys.h"
 #include "config/throttle_rates.h"
 #include "controller/effective_config.h"
@@ -52,8 +54,8 @@ struct DescribeConfigs {
  private:
   /// Stores only known keys, however many the request lists.
   static void addIfKnown(const std::string& key, Keys& keys) {
-    for (const config::ConfigRow* row :
-         {config::findTopicRow(key), config::findBrokerRow(key), config::findThrottleRate(key)})
+    for (const config::ConfigRow* row : {config::findTopicRow(key), config::findGroupRow(key),
+                                         config::findBrokerRow(key), config::findThrottleRate(key)})
       if (row != nullptr) keys.insert(row->name);
     if (config::isReloadableKey(key)) keys.insert(key);
   }
@@ -70,10 +72,10 @@ struct DescribeConfigs {
       described.errorMessage = configs.error().context();
       return described;
     }
-    const bool isTopic = requested.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Topic);
+    const bool forBroker = requested.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Broker);
     for (const controller::EffectiveConfig& config : *configs) {
-      if (wanted == nullptr || wanted->contains(nameOf(config, !isTopic)))
-        described.configs.push_back(show(request, config, !isTopic));
+      if (wanted == nullptr || wanted->contains(nameOf(config, forBroker)))
+        described.configs.push_back(show(request, config, forBroker));
     }
     return described;
   }
@@ -88,9 +90,13 @@ struct DescribeConfigs {
         return findTopic(context, view, requested.resourceName);
       case image::ConfigResourceType::Broker:
         return findBroker(context, view, requested.resourceName);
+      case image::ConfigResourceType::Group:
+        if (requested.resourceName.empty()) return fail(ErrorCode::InvalidRequest, "Group name must not be empty");
+        return view.groupConfigs(
+            context.broker.image->configs({image::ConfigResourceType::Group, requested.resourceName}));
       default:
         return fail(ErrorCode::InvalidRequest,
-                    "This broker can describe topic and broker configurations, but not resource type " +
+                    "This broker can describe topic, group and broker configurations, but not resource type " +
                         std::to_string(requested.resourceType) + ".");
     }
   }

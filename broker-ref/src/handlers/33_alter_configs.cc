@@ -1,5 +1,5 @@
 // AlterConfigs: v0-2
-// * Replaces all settings of a topic or a broker; IncrementalAlterConfigs changes individual settings
+// * Replaces all settings of a topic, a group or a broker; IncrementalAlterConfigs changes individual settings
 
 #include "protocol/33_alter_configs.h"
 

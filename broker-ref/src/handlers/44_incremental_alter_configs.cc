@@ -1,5 +1,5 @@
 // IncrementalAlterConfigs: v0-1
-// * Sets, deletes, appends to and subtracts from individual settings of topics and brokers (KIP-339)
+// * Sets, deletes, appends to and subtracts from individual settings of topics, groups and brokers (KIP-339)
 
 #include "protocol/44_incremental_alter_configs.h"
 

@@ -1,5 +1,6 @@
 // ListConfigResources: v0-1
 // * Lists the resources that have settings. An empty list of types selects all types
+// * A group is listed only if it has settings of its own
 // * v0 covers only client metrics, which this broker does not have
 // Version notes:
 // * v1: other resource types
@@ -53,6 +54,9 @@ struct ListConfigResources {
       if (!wants(type)) continue;
       for (const auto& [id, broker] : context.broker.image->brokers()) add(type, std::to_string(id));
     }
+    if (!wants(Type::Group)) return response;
+    for (const auto& [resource, configs] : context.broker.image->allConfigs())
+      if (resource.type == Type::Group) add(Type::Group, resource.name);
     return response;
   }
 };

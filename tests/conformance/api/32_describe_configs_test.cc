@@ -26,9 +26,25 @@ TEST_F(DescribeConfigs, ReturnsTheKnownKeysInEveryVersion) {
   }
 }
 
+TEST_F(DescribeConfigs, AGroupThatDoesNotExistHasDefaults) {
+  protocol::DescribeConfigsRequest request{.includeSynonyms = true};
+  for (const char* key : {"consumer.session.timeout.ms", "share.isolation.level", "streams.assignor.name"})
+    request.resources.push_back({kGroupResource, uniqueName("group"), std::vector<std::string>{key, "retention.ms"}});
+  std::vector<std::string> found;
+  for (const auto& result : client_.call(request, 4).results) {
+    ASSERT_EQ(result.configs.size(), 1U);
+    EXPECT_EQ(result.configs[0].configSource, 5) << "the source should be DEFAULT_CONFIG";
+    EXPECT_FALSE(result.configs[0].readOnly);
+    for (const auto& synonym : result.configs[0].synonyms) found.push_back(synonym.name + "=" + synonym.value.value());
+  }
+  EXPECT_THAT(found, ElementsAre("group.consumer.session.timeout.ms=45000", "share.isolation.level=read_uncommitted",
+                                 "group.streams.assignors=sticky"));
+}
+
 TEST_F(DescribeConfigs, RejectsUnknownResources) {
   EXPECT_EQ(describe(kTopicResource, uniqueName("unknown")).errorCode, ErrorCode::UnknownTopicOrPartition);
   EXPECT_EQ(describe(kTopicResource, "not a topic").errorCode, ErrorCode::InvalidTopicException);
+  EXPECT_EQ(describe(kGroupResource, "").errorCode, ErrorCode::InvalidRequest);
   EXPECT_EQ(describe(4, "9").errorCode, ErrorCode::InvalidRequest)
       << "should reject a request for another broker's settings";
 }

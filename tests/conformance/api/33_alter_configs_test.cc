@@ -26,6 +26,16 @@ TEST_F(AlterConfigs, ReplacesAllOverridesInEveryVersion) {
   }
 }
 
+TEST_F(AlterConfigs, ReplacesAllSettingsOfAGroup) {
+  const std::string group = uniqueName("group");
+  for (const std::string key : {"consumer.session.timeout.ms", "share.session.timeout.ms"}) {
+    protocol::AlterConfigsRequest request;
+    request.resources.push_back({kGroupResource, group, {{key, "50000"}}});
+    EXPECT_EQ(client_.call(request, 2).responses.at(0).errorCode, ErrorCode::None);
+    EXPECT_TRUE(eventually([&] { return overridesOf(group, kGroupResource) == std::vector{key + "=50000"}; }));
+  }
+}
+
 TEST_F(AlterConfigs, RejectsInvalidChanges) {
   EXPECT_EQ(alter(topic_, "retention.ms", "soon"), ErrorCode::InvalidConfig);
   EXPECT_EQ(alter(topic_, "unknown", "1"), ErrorCode::InvalidConfig);

@@ -3,6 +3,7 @@
 #include "protocol/74_list_config_resources.h"
 
 #include "conformance/api/topics.h"
+#include "protocol/33_alter_configs.h"
 
 namespace klamm::conformance {
 namespace {
@@ -24,6 +25,19 @@ TEST_F(ListConfigResources, FiltersByType) {
   EXPECT_THAT(list({4}), ElementsAre("1"));
   EXPECT_EQ(client_.call(protocol::ListConfigResourcesRequest{.resourceTypes = {3}}, 1).errorCode,
             ErrorCode::UnsupportedVersion);
+}
+
+TEST_F(ListConfigResources, ListsAGroupWhileItHasSettings) {
+  const std::string group = uniqueName("group");
+  const auto isListed = [&] { return std::ranges::count(list({kGroupResource}), group) == 1; };
+  protocol::AlterConfigsRequest request;
+  request.resources.push_back({kGroupResource, group, {{"consumer.session.timeout.ms", "50000"}}});
+  client_.call(request, 2);
+  EXPECT_TRUE(eventually(isListed));
+  EXPECT_THAT(list({kTopicResource}), ::testing::Not(Contains(group)));
+  request.resources[0].configs.clear();
+  client_.call(request, 2);
+  EXPECT_TRUE(eventually([&] { return !isListed(); }));
 }
 
 }  // namespace

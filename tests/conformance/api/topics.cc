@@ -93,15 +93,16 @@ protocol::MetadataResponse::MetadataResponseTopic Topics::metadataOf(const std::
   return client_.call(request, 12).topics.at(0);
 }
 
-std::vector<std::string> Topics::overridesOf(const std::string& topic) {
+std::vector<std::string> Topics::overridesOf(const std::string& name, std::int8_t type) {
   protocol::DescribeConfigsRequest request;
-  request.resources.emplace_back().resourceType = kTopicResource;
-  request.resources[0].resourceName = topic;
+  request.resources.emplace_back().resourceType = type;
+  request.resources[0].resourceName = name;
   request.resources[0].configurationKeys.reset();
   const auto response = client_.call(request, 4);
   std::vector<std::string> overrides;
   for (const auto& config : response.results.at(0).configs) {
-    if (config.configSource == 1) overrides.push_back(config.name + "=" + config.value.value_or(""));
+    if (config.configSource == (type == kGroupResource ? 8 : 1))
+      overrides.push_back(config.name + "=" + config.value.value_or(""));
   }
   std::sort(overrides.begin(), overrides.end());
   return overrides;

@@ -20,6 +20,7 @@ namespace klamm::conformance {
 inline constexpr std::int8_t kReadUncommitted = 0;
 inline constexpr std::int8_t kReadCommitted = 1;
 inline constexpr std::int8_t kTopicResource = 2;
+inline constexpr std::int8_t kGroupResource = 32;
 inline constexpr Uuid kUnknownId{.high = 1, .low = 2};
 
 /// Returns a batch with one record.
@@ -48,7 +49,7 @@ class Topics : public ::testing::Test {
                                                                              std::int16_t version = 2);
   protocol::MetadataResponse::MetadataResponseTopic metadataOf(const std::string& topic);
   /// Returns the settings that override the broker's defaults, as sorted "key=value" strings.
-  std::vector<std::string> overridesOf(const std::string& topic);
+  std::vector<std::string> overridesOf(const std::string& name, std::int8_t type = kTopicResource);
 
   RawClient client_;
   const std::string topic_ = uniqueName("conformance");

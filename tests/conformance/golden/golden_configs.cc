@@ -17,6 +17,7 @@
 #include "client/config_table.h"
 #include "config/config_table.h"
 #include "config/file_check.h"
+#include "config/group_keys.h"
 #include "conformance/golden/columns.h"
 
 namespace {
@@ -59,16 +60,21 @@ Keys ourKeys() {
                                              .update = kUpdates[static_cast<std::size_t>(row.update)],
                                              .brokerRow = &row};
   }
-  for (const auto& row : broker::config::topicRows()) {
-    keys["topic"][std::string(row.name)] = {.type = typeName(row.type),
+  for (const auto& [scope, rows] :
+       {std::pair("topic", broker::config::topicRows()), {"group", broker::config::groupRows()}}) {
+    for (const auto& row : rows) {
+      keys[scope][std::string(row.name)] = {.type = typeName(row.type),
                                             .defaultValue = defaultText(row.defaultValue),
                                             .synonym = row.synonym.empty() ? "-" : std::string(row.synonym),
                                             .brokerRow = &row};
+    }
   }
   return keys;
 }
 
 bool takes(const std::string& name, const Key& key, const std::string& text) {
+  if (key.brokerRow != nullptr && key.brokerRow == broker::config::findGroupRow(name))
+    return broker::config::checkGroupConfig(name, text).has_value();
   if (key.brokerRow != nullptr) return broker::config::checkValue(*key.brokerRow, text).has_value();
   try {
     Config config;

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "client/config_table.h"
 #include "config/config_table.h"
+#include "config/group_keys.h"
 
 namespace {
 
@@ -92,20 +93,37 @@ std::string brokerPage() {
   return text;
 }
 
-std::string topicPage() {
-  std::string text = page("Configuration of a topic",
-                          "Set these keys when you create a topic, with `klamm topics --create --config KEY=VALUE` or "
-                          "`NewTopic::configs`.\n"
-                          "A key that is not set takes its value from the broker key. A key marked \"not yet\" is "
-                          "validated and reported to\n"
-                          "clients but has no effect yet.") +
-                     head({"key", "type", "default", "allowed", "effect", "broker key", "meaning"});
-  for (const auto& key : broker::config::topicRows()) {
-    text += row({fmt::format("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
-                 actsText(key), key.synonym.empty() ? "" : fmt::format("`{}`", key.synonym),
+std::string overridesTable(std::span<const broker::config::ConfigRow> keys) {
+  std::string text = head({"key", "type", "default", "allowed", "effect", "broker key", "meaning"});
+  for (const auto& key : keys) {
+    const auto* synonym = key.defaultValue == nullptr ? broker::config::findBrokerRow(key.synonym) : nullptr;
+    text += row({fmt::format("`{}`", key.name), typeName(key.type), defaultText(synonym != nullptr ? *synonym : key),
+                 escaped(allowedText(key)), actsText(key), key.synonym.empty() ? "" : fmt::format("`{}`", key.synonym),
                  escaped(std::string(key.doc))});
   }
   return text;
+}
+
+std::string topicPage() {
+  return page("Configuration of a topic",
+              "Set these keys when you create a topic, with `klamm topics --create --config KEY=VALUE` or "
+              "`NewTopic::configs`.\n"
+              "A key that is not set takes its value from the broker key. A key marked \"not yet\" is "
+              "validated and reported to\n"
+              "clients but has no effect yet.") +
+         overridesTable(broker::config::topicRows());
+}
+
+std::string groupPage() {
+  return page("Configuration of a group",
+              "Set these keys with `klamm configs --alter --group ID` or `Admin::incrementalAlterConfigs`, even before "
+              "the\n"
+              "group exists. They do not apply to classic groups. A key that is not set takes its value from the "
+              "broker key.\n"
+              "Broker keys such as `group.consumer.min.session.timeout.ms` and `group.consumer.max.session.timeout.ms` "
+              "limit\n"
+              "the values. A key marked \"not yet\" is validated and reported to clients but has no effect yet.") +
+         overridesTable(broker::config::groupRows());
 }
 
 std::map<std::string, std::string> allPages() {
@@ -117,7 +135,8 @@ std::map<std::string, std::string> allPages() {
           {"consumer.md", clientPage("consumer", ClientKind::Consumer, fmt::format(fmt::runtime(how), "consumer"))},
           {"admin.md", clientPage("admin client", ClientKind::Admin, fmt::format(fmt::runtime(how), "admin client"))},
           {"broker.md", brokerPage()},
-          {"topic.md", topicPage()}};
+          {"topic.md", topicPage()},
+          {"group.md", groupPage()}};
 }
 
 std::string read(const std::filesystem::path& file) {

@@ -2,6 +2,7 @@
 
 #include <ctime>
 
+#include "config/group_keys.h"
 #include "controller/effective_config.h"
 #include "controller/topics_control.h"
 #include "protocol/records/config_record.h"
@@ -64,6 +65,28 @@ TEST_F(ConfigsControl, NamesEachChangeThatHasNoEffectOnce) {
                 "broker 1: these settings have no effect when they are set dynamically: plugin.secret",
                 "these settings in the cluster's metadata have no effect: local.retention.ms, max.connections, "
                 "plugin.secret"}));
+}
+
+TEST_F(ConfigsControl, NamesTheSettingsOfAGroupThatHaveNoEffect) {
+  for (const char* key : {"consumer.session.timeout.ms", "share.session.timeout.ms"})
+    ASSERT_EQ(alter({image::ConfigResourceType::Group, "g"}, kSet, key, "50000"), ErrorCode::None);
+  EXPECT_EQ(warnings_,
+            std::vector<std::string>{"group g: these settings have no effect yet: share.session.timeout.ms=50000"});
+}
+
+TEST_F(ConfigsControl, AGroupTakesItsLimitsAndDefaultsFromTheBroker) {
+  const auto file = config::BrokerConfig::make({{"group.consumer.min.session.timeout.ms", "1000"},
+                                                {"group.consumer.heartbeat.interval.ms", "6000"}})
+                        .value();
+  const auto accepts = [&](const image::ConfigMap& own) {
+    return config::checkGroupConfigsTogether(own, file).has_value();
+  };
+  EXPECT_TRUE(accepts({{"consumer.session.timeout.ms", "6001"}}));
+  EXPECT_FALSE(accepts({{"consumer.session.timeout.ms", "6000"}})) << "must exceed the broker's heartbeat interval";
+  EXPECT_TRUE(accepts({{"consumer.session.timeout.ms", "6000"}, {"consumer.heartbeat.interval.ms", "5000"}}));
+  const EffectiveConfig heartbeat = ConfigView(file, *image_, 1).groupConfigs({}).at(1);
+  EXPECT_EQ(heartbeat.value(), "6000");
+  EXPECT_EQ(heartbeat.source(), ConfigSource::StaticBroker);
 }
 
 TEST_F(ConfigsControl, RejectsDynamicSecuritySettings) {

@@ -22,7 +22,4 @@ struct ResetPolicy {
   friend bool operator==(const ResetPolicy&, const ResetPolicy&) = default;
 };
 
-/// Parses an ISO-8601 duration of days, hours, minutes and seconds, like java.time.Duration.parse.
-[[nodiscard]] Result<Millis> parseIsoDuration(std::string_view text);
-
 }  // namespace klamm::consumer

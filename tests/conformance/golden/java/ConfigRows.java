@@ -11,6 +11,7 @@ import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.coordinator.group.GroupConfig;
 import org.apache.kafka.server.config.DynamicBrokerConfig;
 import org.apache.kafka.server.config.ServerTopicConfigSynonyms;
 import org.apache.kafka.storage.internals.log.LogConfig;
@@ -24,8 +25,9 @@ import org.apache.kafka.storage.internals.log.LogConfig;
  * end   COUNT                             of the keys
  * </pre>
  *
- * SCOPE is producer, consumer, admin, broker or topic. DEFAULT is "=text", or - for null and none. UPDATE (of a broker's
- * key) and SYNONYM (of a topic's key) are - where they do not apply. Kafka's internal keys are left out.
+ * SCOPE is producer, consumer, admin, broker, topic or group. DEFAULT is "=text", or - for null, for none and for a group's
+ * key that takes it from the broker. UPDATE (of a broker's key) and SYNONYM (of a topic's or group's key) are - where they
+ * do not apply. Kafka's internal keys are left out.
  */
 final class ConfigRows {
     private static final Pattern NUMBER = Pattern.compile("-?\\d+");
@@ -44,6 +46,7 @@ final class ConfigRows {
         rows.scope("admin", AdminClientConfig.configDef());
         rows.scope("broker", kafka.server.KafkaConfig.configDef());
         rows.scope("topic", LogConfig.configDefCopy());
+        rows.scope("group", GroupConfig.CONFIG_DEF);
         out.println("end\t" + rows.keys);
     }
 
@@ -56,6 +59,10 @@ final class ConfigRows {
             boolean none = !key.hasDefault() || key.defaultValue == null;
             String update = scope.equals("broker") ? updates.getOrDefault(key.name, "read-only") : "-";
             String synonym = scope.equals("topic") ? ServerTopicConfigSynonyms.TOPIC_CONFIG_SYNONYMS.getOrDefault(key.name, "-") : "-";
+            if (scope.equals("group")) {
+                synonym = GroupConfig.brokerSynonym(key.name).orElse("-");
+                none |= !synonym.equals("-");
+            }
             out.println(String.join("\t", "key", scope, key.name, key.type.toString(),
                 none ? "-" : "=" + ConfigDef.convertToString(key.defaultValue, key.type), key.importance.toString(), update, synonym,
                 key.validator == null ? "-" : key.validator.toString().replaceAll("\\s+", " ")));
