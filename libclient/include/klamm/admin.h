@@ -203,10 +203,26 @@ class Admin {
   /// Like listGroups(), but omits groups that use other protocols (Kafka Connect, share groups).
   [[nodiscard]] std::future<std::vector<GroupListing>> listConsumerGroups(AdminOptions options = {});
 
-  /// Describes consumer groups and their members.
+  /// Describes consumer groups of both types, Classic and Consumer, and their members.
   /// Per-group errors include GroupIdNotFoundException and GroupAuthorizationException.
   [[nodiscard]] AdminResult<std::string, ConsumerGroupDescription> describeConsumerGroups(
       std::vector<std::string> groups, AdminOptions options = {});
+
+  /// Describes classic groups, including those of other programs than consumers, such as Kafka Connect.
+  /// A group of another type gives GroupIdNotFoundException.
+  [[nodiscard]] AdminResult<std::string, ClassicGroupDescription> describeClassicGroups(std::vector<std::string> groups,
+                                                                                        AdminOptions options = {});
+
+  /// Removes static members from a group, so that their partitions move without waiting for the session timeout. A
+  /// member that is still running joins again. An unknown instance id gives UnknownMemberIdException. Throws
+  /// IllegalArgumentException if the list is empty.
+  [[nodiscard]] AdminResult<std::string, void> removeMembersFromConsumerGroup(std::string group,
+                                                                              std::vector<std::string> groupInstanceIds,
+                                                                              AdminOptions options = {});
+
+  /// Removes all current members from a group, static or not. Fails with the first member's error, or with an error of
+  /// describeConsumerGroups().
+  [[nodiscard]] std::future<void> removeAllMembersFromConsumerGroup(std::string group, AdminOptions options = {});
 
   /// Returns each group's committed offsets for the given partitions. std::nullopt selects all committed offsets.
   [[nodiscard]] AdminResult<std::string, OffsetMap> listConsumerGroupOffsets(

@@ -35,6 +35,7 @@ struct AdminOptions {
   std::optional<std::string> clusterId = {};  ///< addRaftVoter, removeRaftVoter: fail if the cluster id differs
   bool allowReplicationFactorChange = true;   ///< alterPartitionReassignments; false needs Kafka 4.1
   bool retryOnQuotaViolation = true;          ///< createTopics, createPartitions, deleteTopics: retry if throttled
+  std::string reason = {};                    ///< removing members from a group: for the coordinator's log
 };
 
 /// A topic to create. -1 selects the broker's default. Threading: value type.
@@ -146,6 +147,9 @@ struct MemberDescription {
   TopicPartitions assignment = {};
   TopicPartitions targetAssignment = {};         ///< only for group type Consumer
   std::optional<std::int32_t> memberEpoch = {};  ///< only for group type Consumer
+  std::optional<std::string> rackId = {};        ///< only for group type Consumer
+  /// Only for group type Consumer: false while the member still uses group.protocol=classic.
+  std::optional<bool> upgraded = {};
 };
 
 /// A consumer group as its coordinator sees it. Threading: value type.
@@ -154,11 +158,22 @@ struct ConsumerGroupDescription {
   bool isSimpleConsumerGroup = false;
   std::string partitionAssignor = {};
   std::string type = {};   ///< "Classic" or "Consumer"
-  std::string state = {};  ///< "Stable", "PreparingRebalance", "CompletingRebalance", "Empty", "Dead", ...
+  std::string state = {};  ///< "Stable", "Empty", "PreparingRebalance", "Assigning", "Reconciling", ...
   Node coordinator = {};
   std::vector<MemberDescription> members = {};
   std::optional<std::int32_t> groupEpoch = {};             ///< only for group type Consumer
   std::optional<std::int32_t> targetAssignmentEpoch = {};  ///< only for group type Consumer
+};
+
+/// A classic group of any protocol, as its coordinator sees it. Threading: value type.
+struct ClassicGroupDescription {
+  std::string groupId = {};
+  std::string protocol = {};      ///< "consumer", "connect", ...; empty for a group that only stores offsets
+  std::string protocolData = {};  ///< for consumers: the assignor
+  std::string state = {};         ///< "Stable", "Empty", "PreparingRebalance", "CompletingRebalance" or "Dead"
+  Node coordinator = {};
+  std::vector<MemberDescription> members = {};  ///< only consumers have an assignment
+  [[nodiscard]] bool isSimpleConsumerGroup() const noexcept { return protocol.empty(); }
 };
 
 /// Selects an offset for listOffsets: a time in milliseconds since the Unix epoch, or one of Kafka's special values.

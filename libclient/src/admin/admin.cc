@@ -313,6 +313,27 @@ AdminResult<std::string, ConsumerGroupDescription> Admin::describeConsumerGroups
       calls_, groups, [&](auto done) { backend_->describeConsumerGroups(groups, options, std::move(done)); });
 }
 
+AdminResult<std::string, ClassicGroupDescription> Admin::describeClassicGroups(std::vector<std::string> groups,
+                                                                               AdminOptions options) {
+  return keyed<std::string, ClassicGroupDescription>(
+      calls_, groups, [&](auto done) { backend_->describeClassicGroups(groups, options, std::move(done)); });
+}
+
+AdminResult<std::string, void> Admin::removeMembersFromConsumerGroup(std::string group,
+                                                                     std::vector<std::string> groupInstanceIds,
+                                                                     AdminOptions options) {
+  if (groupInstanceIds.empty()) throwError({ErrorCode::IllegalArgument, "the list of members to remove is empty"});
+  return keyed<std::string, void>(calls_, groupInstanceIds, [&](auto done) {
+    backend_->removeMembersFromConsumerGroup(std::move(group), groupInstanceIds, options, std::move(done));
+  });
+}
+
+std::future<void> Admin::removeAllMembersFromConsumerGroup(std::string group, AdminOptions options) {
+  return single<void>(calls_, [&](auto done) {
+    backend_->removeAllMembersFromConsumerGroup(std::move(group), options, std::move(done));
+  });
+}
+
 AdminResult<std::string, OffsetMap> Admin::listConsumerGroupOffsets(
     std::map<std::string, std::optional<TopicPartitions>> groups, AdminOptions options) {
   return keyed<std::string, OffsetMap>(

@@ -1,9 +1,10 @@
-// Listing, describing and deleting groups.
+// Listing, describing and deleting groups, and removing their members.
 
 #include <algorithm>
 #include <cctype>
 
 #include "admin/network_admin.h"
+#include "protocol/13_leave_group.h"
 #include "protocol/15_describe_groups.h"
 #include "protocol/16_list_groups.h"
 #include "protocol/42_delete_groups.h"
@@ -20,11 +21,17 @@ using protocol::ConsumerGroupDescribeRequest;
 using protocol::ConsumerGroupDescribeResponse;
 using protocol::DescribeGroupsRequest;
 using protocol::DescribeGroupsResponse;
+using protocol::LeaveGroupRequest;
+using protocol::LeaveGroupResponse;
 using protocol::ListGroupsRequest;
 using protocol::ListGroupsResponse;
-using DescriptionGather = Gather<std::string, ConsumerGroupDescription>;
+template <class T>
+using Done = std::function<void(Result<T>)>;
 
 constexpr std::string_view kConsumerProtocol = "consumer";
+constexpr std::int8_t kConsumerMemberType = 1;
+
+bool isOfConsumers(std::string_view protocol) { return protocol.empty() || protocol == kConsumerProtocol; }
 
 TopicPartitions partitionsOf(const std::vector<ConsumerGroupDescribeResponse::TopicPartitions>& topics) {
   TopicPartitions partitions;
@@ -66,17 +73,18 @@ ConsumerGroupDescription descriptionOf(const ConsumerGroupDescribeResponse::Desc
     member.assignment = partitionsOf(one.assignment.topicPartitions);
     member.targetAssignment = partitionsOf(one.targetAssignment.topicPartitions);
     member.memberEpoch = one.memberEpoch;
+    member.rackId = one.rackId;
+    if (one.memberType >= 0) member.upgraded = one.memberType == kConsumerMemberType;
     group.members.push_back(std::move(member));
   }
   return group;
 }
 
-ConsumerGroupDescription descriptionOf(const DescribeGroupsResponse::DescribedGroup& from) {
-  ConsumerGroupDescription group;
+ClassicGroupDescription descriptionOf(const DescribeGroupsResponse::DescribedGroup& from) {
+  ClassicGroupDescription group;
   group.groupId = from.groupId;
-  group.isSimpleConsumerGroup = from.protocolType.empty();
-  group.partitionAssignor = from.protocolData;
-  group.type = "Classic";
+  group.protocol = from.protocolType;
+  group.protocolData = from.protocolData;
   group.state = from.groupState;
   for (const auto& one : from.members) {
     MemberDescription member;
@@ -84,40 +92,133 @@ ConsumerGroupDescription descriptionOf(const DescribeGroupsResponse::DescribedGr
     member.groupInstanceId = one.groupInstanceId;
     member.clientId = one.clientId;
     member.host = one.clientHost;
-    member.assignment = classicAssignment(one.memberAssignment);
+    if (isOfConsumers(from.protocolType)) member.assignment = classicAssignment(one.memberAssignment);
     group.members.push_back(std::move(member));
   }
   return group;
 }
 
-void describeClassic(Router& router, CallSpec<DescribeGroupsRequest> spec, std::shared_ptr<DescriptionGather> gather) {
-  const std::string id = spec.route.key;
-  spec.build = [id](std::int16_t) -> Result<DescribeGroupsRequest> {
-    DescribeGroupsRequest request;
-    request.groups = {id};
-    return request;
-  };
+Result<ConsumerGroupDescription> asConsumerGroup(ClassicGroupDescription group) {
+  if (!isOfConsumers(group.protocol)) {
+    return fail(ErrorCode::IllegalArgument,
+                "group '" + group.groupId + "' is not a consumer group (" + group.protocol + ")");
+  }
+  return ConsumerGroupDescription{.groupId = std::move(group.groupId),
+                                  .isSimpleConsumerGroup = group.isSimpleConsumerGroup(),
+                                  .partitionAssignor = std::move(group.protocolData),
+                                  .type = "Classic",
+                                  .state = std::move(group.state),
+                                  .coordinator = std::move(group.coordinator),
+                                  .members = std::move(group.members)};
+}
+
+/// What all steps of a call about one group have in common.
+struct GroupCall {
+  std::string name = {};
+  std::string group = {};
+  TimePoint deadline = {};
+
+  template <class Request>
+  [[nodiscard]] CallSpec<Request> step(Request request) const {
+    CallSpec<Request> spec{.name = name, .route = Route::coordinatorOf(group), .deadline = deadline};
+    spec.build = [request = std::move(request)](std::int16_t) -> Result<Request> { return request; };
+    return spec;
+  }
+};
+
+/// Sends a DescribeGroups or ConsumerGroupDescribe request for one group.
+template <class Description, class Request>
+void describeWith(Router& router, const GroupCall& call, Request request, Done<Description> done) {
+  auto spec = call.step(std::move(request));
   spec.retriableError = [](const auto& response) {
-    return response.groups.empty() ? Error()
-                                   : errorIfRetriable(ApiKey::DescribeGroups, response.groups.front().errorCode);
+    return response.groups.empty() ? Error() : errorIfRetriable(Request::kApiKey, response.groups.front().errorCode);
   };
-  spec.done = [&router, id, gather = std::move(gather)](Result<DescribeGroupsResponse> response) {
-    if (!response) return gather->fail(id, response.error());
-    for (const auto& from : response->groups) {
-      if (Error error = errorOf(from.errorCode, from.errorMessage)) {
-        gather->fail(id, std::move(error));
-      } else if (!from.protocolType.empty() && from.protocolType != kConsumerProtocol) {
-        gather->fail(id, Error(ErrorCode::IllegalArgument,
-                               "group '" + id + "' is not a consumer group (" + from.protocolType + ")"));
-      } else {
-        auto group = descriptionOf(from);
-        const auto node = router.client().coordinators().known(client::CoordinatorType::Group, id);
-        if (node) group.coordinator = router.client().network().node(*node).value_or(Node{.id = *node});
-        gather->set(id, std::move(group));
-      }
+  spec.done = [&router, id = call.group, done = std::move(done)](Result<typename Request::Response> response) {
+    if (!response) return done(fail(response.error()));
+    if (response->groups.empty())
+      return done(fail(ErrorCode::UnknownServerError, "missing from the broker's response"));
+    const auto& from = response->groups.front();
+    if (Error error = errorOf(from.errorCode, from.errorMessage)) return done(fail(std::move(error)));
+    Description group = descriptionOf(from);
+    const auto node = router.client().coordinators().known(client::CoordinatorType::Group, id);
+    if (node) group.coordinator = router.client().network().node(*node).value_or(Node{.id = *node});
+    done(std::move(group));
+  };
+  RoutedCall<Request>::start(router, std::move(spec));
+}
+
+void describeClassic(Router& router, const GroupCall& call, Done<ClassicGroupDescription> done) {
+  DescribeGroupsRequest request;
+  request.groups = {call.group};
+  describeWith<ClassicGroupDescription>(router, call, std::move(request), std::move(done));
+}
+
+void describeEitherType(Router& router, const GroupCall& call, Done<ConsumerGroupDescription> done) {
+  ConsumerGroupDescribeRequest request;
+  request.groupIds = {call.group};
+  auto fallBack = [&router, call, done = std::move(done)](Result<ConsumerGroupDescription> group) {
+    const ErrorCode code = group ? ErrorCode::None : group.error().code();
+    if (code != ErrorCode::GroupIdNotFound && code != ErrorCode::UnsupportedVersion) return done(std::move(group));
+    // The group is classic, or the broker supports only classic groups.
+    describeClassic(router, call, [done](Result<ClassicGroupDescription> classic) {
+      done(std::move(classic).and_then(asConsumerGroup));
+    });
+  };
+  describeWith<ConsumerGroupDescription>(router, call, std::move(request), std::move(fallBack));
+}
+
+/// Returns a callback that makes its argument the outcome of `id`.
+template <class T>
+Done<T> into(std::shared_ptr<Gather<std::string, T>> gather, std::string id) {
+  return [gather = std::move(gather), id = std::move(id)](Result<T> result) {
+    if (result)
+      gather->set(id, *std::move(result));
+    else
+      gather->fail(id, result.error());
+  };
+}
+
+/// Cuts the reason to Kafka's limit, between two characters.
+std::string leaveReason(const std::string& given) {
+  constexpr std::size_t kMaxBytes = 255;
+  if (given.empty()) return "member was removed by an admin";
+  std::size_t end = std::min(given.size(), kMaxBytes);
+  while (end > 0 && (static_cast<unsigned char>(given[end]) & 0xC0) == 0x80) --end;
+  return given.substr(0, end);
+}
+
+/// Returns the instance id of a static member, and the member id of any other.
+template <class Member>
+const std::string& nameOf(const Member& member) {
+  return member.groupInstanceId ? *member.groupInstanceId : member.memberId;
+}
+
+/// Removes the members, and reports an outcome for each under its nameOf().
+void removeMembers(Router& router, const GroupCall& call, const std::vector<MemberDescription>& members,
+                   const std::string& reason, OutcomesCallback<std::string, Nothing> done) {
+  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
+  LeaveGroupRequest request;
+  request.groupId = call.group;
+  for (const MemberDescription& member : members) {
+    if (!gather->expect(nameOf(member))) continue;
+    auto& entry = request.members.emplace_back();
+    if (!member.groupInstanceId) entry.memberId = member.memberId;  // a static member's id changes when it restarts
+    entry.groupInstanceId = member.groupInstanceId;
+    entry.reason = leaveReason(reason);
+  }
+  if (request.members.empty()) return;
+  auto spec = call.step(std::move(request));
+  spec.minVersion = 3;  // the first with a list of members
+  spec.retriableError = [](const auto& response) { return errorIfRetriable(ApiKey::LeaveGroup, response.errorCode); };
+  spec.done = [gather](Result<LeaveGroupResponse> response) {
+    if (!response) return gather->failRest(response.error());
+    if (response->errorCode != ErrorCode::None) return gather->failRest(response->errorCode);
+    for (const auto& member : response->members) {
+      const Error error(member.errorCode);
+      gather->fail(nameOf(member), error ? client::errorAbout(error, "member '" + nameOf(member) + "'") : error);
     }
   };
-  RoutedCall<DescribeGroupsRequest>::start(router, std::move(spec));
+  RoutedCall<LeaveGroupRequest>::start(router, std::move(spec));
 }
 
 bool sameIgnoringCase(std::string_view a, std::string_view b) {
@@ -150,7 +251,9 @@ class GroupList {
     if (response.errorCode != ErrorCode::None) return fail(response.errorCode);
     for (const auto& from : response.groups) {
       if (!chosen(options.groupStates, from.groupState) || !chosen(options.groupTypes, from.groupType)) continue;
-      groups_[from.groupId] = {from.groupId, from.protocolType, from.groupState, from.groupType};
+      std::string type = from.groupType;  // brokers send it in lower case
+      if (!type.empty()) type.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(type.front())));
+      groups_[from.groupId] = {from.groupId, from.protocolType, from.groupState, std::move(type)};
     }
   }
 
@@ -197,41 +300,40 @@ void NetworkAdmin::listGroups(const AdminOptions& options, OutcomeCallback<std::
 
 void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
                                           OutcomesCallback<std::string, ConsumerGroupDescription> done) {
-  auto gather = std::make_shared<DescriptionGather>(std::move(done));
+  auto gather = std::make_shared<Gather<std::string, ConsumerGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
-  for (const std::string& id : groups) {
-    auto spec = specOf<ConsumerGroupDescribeRequest>("describeConsumerGroups", Route::coordinatorOf(id), options);
-    spec.build = [id](std::int16_t) -> Result<ConsumerGroupDescribeRequest> {
-      ConsumerGroupDescribeRequest request;
-      request.groupIds = {id};
-      return request;
-    };
-    spec.retriableError = [](const auto& response) {
-      return response.groups.empty()
-                 ? Error()
-                 : errorIfRetriable(ApiKey::ConsumerGroupDescribe, response.groups.front().errorCode);
-    };
-    spec.done = [this, id, deadline = spec.deadline, gather](Result<ConsumerGroupDescribeResponse> response) {
-      const ErrorCode code =
-          response ? (response->groups.empty() ? ErrorCode::UnknownServerError : response->groups.front().errorCode)
-                   : response.error().code();
-      // The group is classic, or the broker supports only classic groups.
-      if (code == ErrorCode::GroupIdNotFound || code == ErrorCode::UnsupportedVersion) {
-        return describeClassic(
-            router_, {.name = "describeConsumerGroups", .route = Route::coordinatorOf(id), .deadline = deadline},
-            gather);
-      }
-      if (!response) return gather->fail(id, response.error());
-      if (code != ErrorCode::None)
-        return gather->fail(
-            id, response->groups.empty() ? Error(code) : errorOf(code, response->groups.front().errorMessage));
-      auto group = descriptionOf(response->groups.front());
-      const auto node = client_->coordinators().known(client::CoordinatorType::Group, id);
-      if (node) group.coordinator = client_->network().node(*node).value_or(Node{.id = *node});
-      gather->set(id, std::move(group));
-    };
-    RoutedCall<ConsumerGroupDescribeRequest>::start(router_, std::move(spec));
-  }
+  for (const std::string& id : groups)
+    describeEitherType(router_, {"describeConsumerGroups", id, deadlineOf(options)}, into(gather, id));
+}
+
+void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const AdminOptions& options,
+                                         OutcomesCallback<std::string, ClassicGroupDescription> done) {
+  auto gather = std::make_shared<Gather<std::string, ClassicGroupDescription>>(std::move(done));
+  gather->expectDistinct(groups);
+  for (const std::string& id : groups)
+    describeClassic(router_, {"describeClassicGroups", id, deadlineOf(options)}, into(gather, id));
+}
+
+void NetworkAdmin::removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
+                                                  const AdminOptions& options, TextOutcomes done) {
+  std::vector<MemberDescription> members;
+  for (std::string& id : instanceIds) members.push_back({.groupInstanceId = std::move(id)});
+  removeMembers(router_, {"removeMembersFromConsumerGroup", std::move(group), deadlineOf(options)}, members,
+                options.reason, std::move(done));
+}
+
+void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const AdminOptions& options,
+                                                     OutcomeCallback<Nothing> done) {
+  const GroupCall call{"removeAllMembersFromConsumerGroup", std::move(group), deadlineOf(options)};
+  describeEitherType(
+      router_, call, [this, call, reason = options.reason, done](Result<ConsumerGroupDescription> found) {
+        if (!found) return done({found.error(), {}});
+        removeMembers(router_, call, found->members, reason, [done](const Outcomes<std::string, Nothing>& outcomes) {
+          for (const auto& [member, outcome] : outcomes)
+            if (outcome.error) return done(outcome);
+          done({});
+        });
+      });
 }
 
 void NetworkAdmin::deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,

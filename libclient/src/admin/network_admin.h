@@ -95,6 +95,12 @@ class NetworkAdmin final : public detail::AdminBackend {
   void listGroups(const AdminOptions& options, OutcomeCallback<std::vector<GroupListing>> done) override;
   void describeConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
                               OutcomesCallback<std::string, ConsumerGroupDescription> done) override;
+  void describeClassicGroups(std::vector<std::string> groups, const AdminOptions& options,
+                             OutcomesCallback<std::string, ClassicGroupDescription> done) override;
+  void removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
+                                      const AdminOptions& options, TextOutcomes done) override;
+  void removeAllMembersFromConsumerGroup(std::string group, const AdminOptions& options,
+                                         OutcomeCallback<Nothing> done) override;
   void listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
                                 const AdminOptions& options, OutcomesCallback<std::string, OffsetMap> done) override;
   void deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) override;

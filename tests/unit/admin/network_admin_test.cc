@@ -6,6 +6,7 @@
 #include "network_admin_fixture.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/09_offset_fetch.h"
+#include "protocol/13_leave_group.h"
 #include "protocol/15_describe_groups.h"
 #include "protocol/16_list_groups.h"
 #include "protocol/18_api_versions.h"
@@ -419,6 +420,28 @@ TEST_F(NetworkAdminTest, DescribesClassicGroupAfterCoordinatorMoves) {
   EXPECT_EQ(described.coordinator.id, 2);
   EXPECT_EQ(described.members[0].assignment, (TopicPartitions{{"t", 1}, {"t", 4}}));
   EXPECT_TRUE(described.members[1].assignment.empty());
+}
+
+TEST_F(NetworkAdminTest, RemovesAllMembersByInstanceIdOrMemberIdWithAShortenedReason) {
+  Outcome<Nothing> result;
+  const std::string fits(254, 'x');
+  admin_->removeAllMembersFromConsumerGroup("g", {.reason = fits + "\u00e9"}, [&](auto outcome) { result = outcome; });
+  giveCoordinator(1);
+  protocol::ConsumerGroupDescribeResponse described;
+  described.groups.emplace_back().members = {{.memberId = "m1"}, {.memberId = "m2", .instanceId = "static"}};
+  network().take<protocol::ConsumerGroupDescribeRequest>().respond(described);
+  run();
+  network().take<protocol::LeaveGroupRequest>().respond({.errorCode = ErrorCode::NotCoordinator});
+  client_->loop().advance(Millis(130));
+  giveCoordinator(2);
+  auto leave = network().take<protocol::LeaveGroupRequest>();
+  ASSERT_EQ(leave.request.members.size(), 2U);
+  EXPECT_EQ(leave.request.members[0].memberId, "m1");
+  EXPECT_EQ(leave.request.members[0].reason, fits);
+  EXPECT_EQ(leave.request.members[1].memberId, "");
+  EXPECT_EQ(leave.request.members[1].groupInstanceId, "static");
+  leave.respond({.members = {{.memberId = "m1"}}});
+  EXPECT_EQ(shown(result), "UNKNOWN_SERVER_ERROR") << "the response omits a member";
 }
 
 TEST_F(NetworkAdminTest, TreatsZeroAsValidOffsetAndEpochAndMinusOneAsAbsent) {

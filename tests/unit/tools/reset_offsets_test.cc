@@ -97,6 +97,11 @@ class SmallCluster final : public detail::AdminBackend {
                        OutcomesCallback<ConfigResource, std::vector<ConfigEntry>>) override {}
   void describeCluster(const AdminOptions&, OutcomeCallback<ClusterDescription>) override {}
   void listGroups(const AdminOptions&, OutcomeCallback<std::vector<GroupListing>>) override {}
+  void describeClassicGroups(std::vector<std::string>, const AdminOptions&,
+                             OutcomesCallback<std::string, ClassicGroupDescription>) override {}
+  void removeMembersFromConsumerGroup(std::string, std::vector<std::string>, const AdminOptions&,
+                                      TextOutcomes) override {}
+  void removeAllMembersFromConsumerGroup(std::string, const AdminOptions&, OutcomeCallback<Nothing>) override {}
   void deleteConsumerGroups(std::vector<std::string>, const AdminOptions&, TextOutcomes) override {}
   void deleteConsumerGroupOffsets(std::string, TopicPartitions, const AdminOptions&,
                                   OutcomesCallback<TopicPartition, Nothing>) override {}

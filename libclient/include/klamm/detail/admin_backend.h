@@ -94,6 +94,12 @@ class AdminBackend {
   virtual void listGroups(const AdminOptions& options, OutcomeCallback<std::vector<GroupListing>> done) = 0;
   virtual void describeConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
                                       OutcomesCallback<std::string, ConsumerGroupDescription> done) = 0;
+  virtual void describeClassicGroups(std::vector<std::string> groups, const AdminOptions& options,
+                                     OutcomesCallback<std::string, ClassicGroupDescription> done) = 0;
+  virtual void removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
+                                              const AdminOptions& options, TextOutcomes done) = 0;
+  virtual void removeAllMembersFromConsumerGroup(std::string group, const AdminOptions& options,
+                                                 OutcomeCallback<Nothing> done) = 0;
   virtual void listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
                                         const AdminOptions& options, OutcomesCallback<std::string, OffsetMap> done) = 0;
   virtual void deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
