@@ -28,7 +28,7 @@ target_link_libraries(klamm-cli PRIVATE klamm_tools)
 # Aliases for the tools: klamm-topics and so on here, and Apache Kafka's script names in a separate directory.
 set(tools topics console-producer console-consumer consumer-groups verifiable-producer verifiable-consumer producer-perf-test
           consumer-perf-test dump-log metadata-quorum features cluster broker-api-versions leader-election reassign-partitions
-          log-dirs get-offsets transactions configs acls delete-records e2e-latency server-start server-stop run-class)
+          groups log-dirs get-offsets transactions configs acls delete-records e2e-latency server-start server-stop run-class)
 if(KLAMM_BUILD_BROKER)
   list(APPEND tools storage)
 endif()

@@ -14,6 +14,7 @@ constexpr Tool kTools[] = {
     {"console-consumer", "print the records of topics", consoleConsumerCommand, runConsoleConsumer, "ConsoleConsumer"},
     {"consumer-groups", "list and describe groups, reset and delete their offsets", consumerGroupsCommand,
      runConsumerGroups, "ConsumerGroupCommand"},
+    {"groups", "list groups of all types", groupsCommand, runGroups, "GroupsCommand"},
     {"verifiable-producer", "send numbers, print a line of JSON per record", verifiableProducerCommand,
      runVerifiableProducer, "VerifiableProducer"},
     {"verifiable-consumer", "read in a group, print a line of JSON per event", verifiableConsumerCommand,

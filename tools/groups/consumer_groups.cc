@@ -75,7 +75,7 @@ constexpr std::string_view kConsumerGroupsActions[] = {"list",          "describ
                                                        "reset-offsets", "delete-offsets", "validate-regex"};
 constexpr std::string_view kStates[] = {"Dead",   "CompletingRebalance", "Reconciling", "Assigning",
                                         "Stable", "PreparingRebalance",  "Empty"};
-constexpr std::string_view kTypes[] = {"Consumer", "Classic", "Share", "Streams"};
+constexpr std::string_view kTypes[] = {"Consumer", "Classic"};
 
 void rejectCombination(const Arguments& arguments, std::string_view option,
                        std::initializer_list<std::string_view> others) {
@@ -146,8 +146,8 @@ std::vector<std::string> chosenAmong(const Arguments& arguments, std::string_vie
   for (const std::string& word : splitList(text)) {
     const std::string_view name = knownAs(word, known);
     if (name.empty())
-      throw UsageError(
-          fmt::format("Invalid {} list '{}'. Valid {}s are: {}", option, text, option, fmt::join(known, ", ")));
+      throw UsageError(fmt::format("Invalid {} list '{}'. Valid {}s are: {}", option == "type" ? "types" : option, text,
+                                   option, fmt::join(known, ", ")));
     chosen.emplace_back(name);
   }
   return chosen;
@@ -157,10 +157,7 @@ void list(Admin& admin, const Arguments& arguments) {
   AdminOptions options = limits(arguments);
   options.groupStates = chosenAmong(arguments, "state", kStates);
   options.groupTypes = chosenAmong(arguments, "type", kTypes);
-  auto groups = admin.listConsumerGroups(options).get();
-  for (GroupListing& group : groups)  // brokers say "classic"
-    if (const std::string_view type = knownAs(group.type, kTypes); !type.empty()) group.type = type;
-  print(listTable(groups, arguments.has("type"), arguments.has("state")));
+  print(listTable(admin.listConsumerGroups(options).get(), arguments.has("type"), arguments.has("state")));
 }
 
 /// Explains the state of a group on standard error. Returns true if there is a table to print.

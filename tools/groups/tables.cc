@@ -31,6 +31,15 @@ std::string assignmentText(TopicPartitions partitions) {
   return text;
 }
 
+/// Returns true if the group has members of both protocols.
+bool isMigrating(const ConsumerGroupDescription& group) {
+  const auto has = [&](bool upgraded) {
+    return std::any_of(group.members.begin(), group.members.end(),
+                       [&](const MemberDescription& member) { return member.upgraded == upgraded; });
+  };
+  return has(true) && has(false);
+}
+
 }  // namespace
 
 std::string Table::text(bool padLast, std::string_view after) const {
@@ -101,8 +110,10 @@ std::string membersTable(const ConsumerGroupDescription& group, bool verbose) {
                                        {"TARGET-EPOCH", 15},
                                        {"TARGET-ASSIGNMENT", 20}})
       columns.push_back(column);
+  const bool showsUpgraded = verbose && isMigrating(group);
+  if (showsUpgraded) columns.push_back({"UPGRADED", 0});
   Table table(std::move(columns));
-  for (const MemberDescription& member : byPartitions(group.members)) {
+  for (const MemberDescription& member : group.members) {
     std::vector<std::string> row = {group.groupId, member.memberId};
     if (instances) row.push_back(member.groupInstanceId.value_or(""));
     for (std::string cell : {member.host, member.clientId, std::to_string(member.assignment.size())})
@@ -114,9 +125,10 @@ std::string membersTable(const ConsumerGroupDescription& group, bool verbose) {
                                orMissing(group.targetAssignmentEpoch), target.empty() ? std::string(kMissing) : target})
         row.push_back(std::move(cell));
     }
+    if (showsUpgraded) row.push_back(member.upgraded ? fmt::to_string(*member.upgraded) : std::string(kMissing));
     table.add(std::move(row));
   }
-  return table.text(true, verbose ? "" : " ");
+  return table.text(!showsUpgraded, verbose ? "" : " ");
 }
 
 std::string stateTable(const ConsumerGroupDescription& group, bool verbose) {
@@ -157,6 +169,18 @@ std::string listTable(const std::vector<GroupListing>& groups, bool types, bool 
     table.add(std::move(row));
   }
   return table.text(true);
+}
+
+std::string groupsTable(const std::vector<GroupListing>& groups) {
+  std::size_t width = 20;
+  for (const GroupListing& group : groups)
+    width = std::max({width, group.groupId.size(), group.type.size(), group.protocolType.size()});
+  const auto line = [width](std::string_view id, std::string_view type, std::string_view protocol) {
+    return fmt::format("{1:<{0}} {2:<{0}} {3:<{0}}", width, id, type, protocol);
+  };
+  std::string text = line("GROUP", "TYPE", "PROTOCOL") + "\n";
+  for (const GroupListing& group : groups) text += line(group.groupId, group.type, group.protocolType) + " \n";
+  return text;
 }
 
 }  // namespace klamm::tools

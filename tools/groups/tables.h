@@ -1,5 +1,5 @@
 #pragma once
-// The tables of kafka-consumer-groups, column by column as Kafka prints them.
+// The tables of kafka-consumer-groups and kafka-groups, column by column as Kafka prints them.
 
 #include <klamm/admin.h>
 
@@ -48,7 +48,10 @@ struct GroupPartition {
 /// `types` and `states` add those columns. With neither, lists only the names.
 [[nodiscard]] std::string listTable(const std::vector<GroupListing>& groups, bool types, bool states);
 
-/// Sorts members by descending partition count, as Kafka does.
+/// Returns the table of kafka-groups.
+[[nodiscard]] std::string groupsTable(const std::vector<GroupListing>& groups);
+
+/// Sorts members by descending partition count, as Kafka does for the table of offsets.
 [[nodiscard]] std::vector<MemberDescription> byPartitions(std::vector<MemberDescription> members);
 
 }  // namespace klamm::tools

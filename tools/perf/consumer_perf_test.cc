@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <klamm/consumer.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 
@@ -74,9 +75,16 @@ class RebalanceClock final : public RebalanceListener {
  public:
   /// Starts timing the wait for partitions.
   void begin(SystemTime now) { since_ = now; }
-  void onPartitionsRevoked(const TopicPartitions&) override { since_ = std::chrono::system_clock::now(); }
-  void onPartitionsAssigned(const TopicPartitions&) override {
-    waited_ += millisBetween(since_, std::chrono::system_clock::now());
+  void onPartitionsRevoked(const TopicPartitions& partitions) override {
+    owned_ -= std::min(owned_, partitions.size());
+    since_ = std::chrono::system_clock::now();
+  }
+  /// A member that has kept some partitions was not waiting.
+  void onPartitionsAssigned(const TopicPartitions& partitions) override {
+    const SystemTime now = std::chrono::system_clock::now();
+    if (owned_ == 0) waited_ += millisBetween(since_, now);
+    owned_ += partitions.size();
+    since_ = now;
   }
   /// Returns the total in milliseconds.
   [[nodiscard]] std::int64_t waited() const noexcept { return waited_; }
@@ -84,6 +92,7 @@ class RebalanceClock final : public RebalanceListener {
  private:
   SystemTime since_ = {};
   std::int64_t waited_ = 0;
+  std::size_t owned_ = 0;
 };
 
 /// Cumulative records, bytes and rebalance time at one moment.

@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "base/text.h"
 #include "common/client_config.h"
 #include "common/close_consumer.h"
 #include "common/terminal.h"
@@ -21,13 +22,14 @@ constexpr Option kVerifiableConsumerOptions[] = {
     {"group-remote-assignor", Takes::Value, "NAME", "The broker's assignor, with --group-protocol consumer."},
     {"group-instance-id", Takes::Value, "NAME", "The name of a static member."},
     {"max-messages", Takes::Value, "N", "Exit after N records; -1: run until interrupted (default -1)."},
-    {"session-timeout", Takes::Value, "MS", "The group removes a member that sends no heartbeat for this long."},
+    {"session-timeout", Takes::Value, "MS", "A classic group removes a member that sends no heartbeat for this long."},
+    {"close-timeout", Takes::Value, "MS", "Maximum time to commit and leave the group at the end."},
     {"verbose", Takes::Nothing, "", "Print a line for each record."},
     {"enable-autocommit", Takes::Nothing, "", "Commit periodically instead of after each poll."},
     {"reset-policy", Takes::Value, "POLICY",
      "earliest, latest or none: where to start without a commit (default earliest)."},
     {"assignment-strategy", Takes::Value, "CLASS,...",
-     "The group's assignors, as Java class names (default RangeAssignor)."},
+     "A classic group's assignors, as Java class names or short names (default range)."},
     {"command-config", Takes::Value, "FILE", "A .properties file with consumer settings. Options take precedence."},
     {"consumer.config", Takes::Value, "", ""},
     {"broker-list", Takes::Value, "", ""},
@@ -43,14 +45,30 @@ constexpr Command kVerifiableConsumerCommand = {
 using TextConsumer = Consumer<std::string_view, std::string_view>;
 using TextRecords = ConsumerRecords<std::string_view, std::string_view>;
 
+/// Each protocol has its own option for the assignor. Kafka's system tests may pass both.
+void mergeProtocol(PropertyMap& properties, const Arguments& arguments) {
+  const std::string protocol = lowerCase(arguments.textOr("group-protocol", "classic"));
+  properties["group.protocol"] = protocol;
+  if (protocol == "consumer")
+    mergeOption(properties, arguments, "group-remote-assignor", "group.remote.assignor", "");
+  else
+    properties["partition.assignment.strategy"] =
+        arguments.textOr("assignment-strategy", "org.apache.kafka.clients.consumer.RangeAssignor");
+  const std::string unused = protocol == "consumer" ? "assignment-strategy" : "group-remote-assignor";
+  if (arguments.has(unused)) say("Warning: --" + unused + " has no effect with --group-protocol " + protocol + ".");
+}
+
+std::optional<Millis> closeTimeoutOf(const Arguments& arguments) {
+  const auto timeout = arguments.int32("close-timeout");
+  if (timeout && *timeout < 0) throw UsageError("--close-timeout must be 0 or more");
+  return timeout ? std::optional(Millis(*timeout)) : std::nullopt;
+}
+
 PropertyMap consumerProperties(const Arguments& arguments) {
   PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "", ""});
   mergeBrokerList(properties, arguments);
   properties["group.id"] = arguments.required("group-id");
-  properties["group.protocol"] = arguments.textOr("group-protocol", "classic");
-  if (const auto assignor = arguments.text("group-remote-assignor")) properties["group.remote.assignor"] = *assignor;
-  properties["partition.assignment.strategy"] =
-      arguments.textOr("assignment-strategy", "org.apache.kafka.clients.consumer.RangeAssignor");
+  mergeProtocol(properties, arguments);
   if (const auto timeout = arguments.int32("session-timeout"))
     properties["session.timeout.ms"] = std::to_string(*timeout);
   if (const auto name = arguments.text("group-instance-id")) properties["group.instance.id"] = *name;
@@ -160,6 +178,7 @@ int runVerifiableConsumer(const Call& call) {
   const auto arguments = readCall(kVerifiableConsumerCommand, call.words.empty() ? Call{call.name, {"--help"}} : call);
   if (!arguments) return 0;
   const std::string topic = arguments->required("topic");
+  const auto closeTimeout = closeTimeoutOf(*arguments);
   VerifiableEvents events(1, [] {
     return std::int64_t(
         std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count());
@@ -177,7 +196,8 @@ int runVerifiableConsumer(const Call& call) {
   }
   const bool wasStopped = stop.stopped() != 0;
   if (wasStopped) events.shutdownRequested();
-  static_cast<void>(closeConsumer(consumer, stop));  // as in Kafka's tool, only signals affect the exit code
+  // As in Kafka's tool, only signals affect the exit code.
+  static_cast<void>(closeConsumer(consumer, stop, closeTimeout));
   events.shutdownComplete();
   if (!wasStopped) events.shutdownRequested();
   return wasStopped ? stop.exitCode() : 0;

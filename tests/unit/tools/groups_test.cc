@@ -41,19 +41,19 @@ ConsumerGroupDescription twoMembers() {
                                  .partitionAssignor = "range",
                                  .state = "Stable",
                                  .coordinator = {.id = 1, .host = "127.0.0.1", .port = 9092}};
-  group.members.push_back({.memberId = "console-consumer-ce346794-5a94-4054-b0ce-5261278cd5dc",
-                           .clientId = "console-consumer",
-                           .host = "/127.0.0.1",
-                           .assignment = {{"rec-live", 2}}});
   group.members.push_back({.memberId = "inst1-26aece0c-1bff-4748-8224-11fa0212aa49",
                            .groupInstanceId = "inst1",
                            .clientId = "console-consumer",
                            .host = "/127.0.0.1",
                            .assignment = {{"rec-live", 1}, {"rec-live", 0}}});
+  group.members.push_back({.memberId = "console-consumer-ce346794-5a94-4054-b0ce-5261278cd5dc",
+                           .clientId = "console-consumer",
+                           .host = "/127.0.0.1",
+                           .assignment = {{"rec-live", 2}}});
   return group;
 }
 
-TEST(MembersTable, MatchesKafkasOutputAndSortsByPartitionCount) {
+TEST(MembersTable, MatchesKafkasOutput) {
   EXPECT_EQ(membersTable(twoMembers(), false),
             "GROUP                         CONSUMER-ID                                           GROUP-INSTANCE-ID "
             "HOST            CLIENT-ID        #PARTITIONS     \n"
