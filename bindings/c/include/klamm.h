@@ -305,13 +305,17 @@ typedef struct klamm_consumer_record {
 } klamm_consumer_record_t;
 
 /* Called from klamm_consumer_poll(), _unsubscribe() and _close(), on the calling thread. The callback may use the
- * consumer to read positions, seek and commit. */
+ * consumer to read positions, seek and commit.
+ *
+ * An eager member gives up all of its partitions before each rebalance. With a cooperative assignor or with
+ * group.protocol=consumer, `partitions` has only those that move, and klamm_consumer_assignment() gets all of them. So
+ * add and remove what the list names, which is right in both cases. The list may be empty. */
 typedef void (*klamm_rebalance_fn)(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, void* user);
 
 typedef struct klamm_rebalance_listener {
   size_t struct_size;
-  klamm_rebalance_fn on_revoked;  /* before the member rejoins; the last chance to commit processed records */
-  klamm_rebalance_fn on_assigned; /* after the rebalance, before the first fetch from the new partitions */
+  klamm_rebalance_fn on_revoked;  /* the member gives these up; the last chance to commit processed records */
+  klamm_rebalance_fn on_assigned; /* the member has gained these, and has not fetched from them yet */
   klamm_rebalance_fn on_lost;     /* other members may already own the partitions; if NULL, on_revoked is called */
   void* user;
 } klamm_rebalance_listener_t;
@@ -332,6 +336,10 @@ KLAMM_API int32_t klamm_consumer_subscribe(klamm_consumer_t* consumer, const cha
 /* Subscribes to all current and future topics whose full name matches a regular expression (RE2 syntax). */
 KLAMM_API int32_t klamm_consumer_subscribe_pattern(klamm_consumer_t* consumer, const char* pattern,
                                                    const klamm_rebalance_listener_t* listener, klamm_error_t** error);
+/* Like klamm_consumer_subscribe_pattern(), but the broker matches the topics, so the consumer need not list them all.
+ * Requires group.protocol=consumer. If the pattern is invalid, a poll fails with KLAMM_INVALID_REGULAR_EXPRESSION. */
+KLAMM_API int32_t klamm_consumer_subscribe_on_broker(klamm_consumer_t* consumer, const char* pattern,
+                                                     const klamm_rebalance_listener_t* listener, klamm_error_t** error);
 KLAMM_API int32_t klamm_consumer_unsubscribe(klamm_consumer_t* consumer, klamm_error_t** error);
 /* Assigns partitions manually, without group management. Cannot be combined with a subscription. Ignores the offsets
  * in the list. */
@@ -428,6 +436,16 @@ KLAMM_API void klamm_consumer_wakeup(klamm_consumer_t* consumer);
 /* Closes the consumer: commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Returns
  * within `timeout_ms` even if the network fails. KLAMM_DEFAULT_TIMEOUT means 30 s. It is safe to close twice. */
 KLAMM_API int32_t klamm_consumer_close(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_error_t** error);
+
+enum {
+  KLAMM_DEFAULT_MEMBERSHIP = 0, /* a dynamic member leaves, and a static member (group.instance.id) remains */
+  KLAMM_LEAVE_GROUP = 1,        /* the other members get its partitions at once */
+  KLAMM_REMAIN_IN_GROUP = 2     /* its partitions wait until it returns as a static member, or its session times out */
+};
+
+/* Like klamm_consumer_close(), but `membership` chooses whether the member leaves its group. */
+KLAMM_API int32_t klamm_consumer_close_with(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,
+                                            klamm_error_t** error);
 
 /* ---- Transactions ------------------------------------------------------------------------------------------------ */
 
@@ -543,5 +561,7 @@ KLAMM_API void klamm_topics_free(klamm_topics_t* topics);
 #ifdef __cplusplus
 }
 #endif
+
+#include "klamm_groups.h"
 
 #endif

@@ -1,39 +1,13 @@
-#include <klamm.h>
-#include <klamm/detail/admin_backend.h>
+#include "admin.h"
 
-#include <future>
-#include <memory>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "base/process.h"
 #include "config.h"
-#include "error.h"
-#include "names.h"
 #include "sized.h"
 #include "timeout.h"
 #include "topics.h"
 
 using namespace klamm;
 
-/// Implements klamm_admin_t. Threading: any thread.
-struct klamm_admin : c::Handle<c::Kind::Admin> {
-  HomeProcess home = {};
-  std::unique_ptr<detail::AdminBackend> backend = {};
-
-  /// Returns the backend. Throws in a forked child, which must not touch the parent's connections.
-  [[nodiscard]] detail::AdminBackend& use() const {
-    if (!home.isHere())
-      throwError(Error(ErrorCode::IllegalState, "cannot use an admin client in a forked child: create a new one there")
-                     .asFatal());
-    return *backend;
-  }
-};
-
-namespace {
-
-[[nodiscard]] Error optionsOf(const klamm_admin_options_t* given, AdminOptions& options) {
+Error c::optionsOf(const klamm_admin_options_t* given, AdminOptions& options) {
   if (given == nullptr) return {};
   klamm_admin_options_t asked;
   if (Error wrong = c::readSized(given, asked)) return wrong;
@@ -43,6 +17,13 @@ namespace {
   options.listInternal = asked.list_internal != 0;
   return {};
 }
+
+namespace {
+
+using c::answer;
+using c::askAbout;
+using c::awaited;
+using c::optionsOf;
 
 [[nodiscard]] Error newTopicOf(const void* given, std::size_t size, NewTopic& topic) {
   klamm_new_topic_t asked;
@@ -62,45 +43,6 @@ namespace {
     topic.configs[config.name] = config.value;
   }
   return {};
-}
-
-/// Makes an asynchronous call and waits for its callback. The call's own timeout bounds the wait.
-template <class Answer, class Call>
-[[nodiscard]] Answer awaited(Call&& call) {
-  auto promise = std::make_shared<std::promise<Answer>>();
-  std::future<Answer> answer = promise->get_future();
-  call([promise](Answer outcome) { promise->set_value(std::move(outcome)); });
-  return answer.get();
-}
-
-/// Builds one row per name, in request order. Returns the first error.
-template <class T, class Fill>
-[[nodiscard]] Error answer(const std::vector<std::string>& names, const detail::Outcomes<std::string, T>& outcomes,
-                           klamm_topics_t** out, Fill&& fill) {
-  auto topics = std::make_unique<klamm_topics>();
-  Error first;
-  for (const std::string& name : names) {
-    const auto found = outcomes.find(name);
-    if (found == outcomes.end()) continue;
-    if (found->second.error && !first) first = found->second.error;
-    c::TopicRow& row = topics->add(name, found->second.error);
-    if (!found->second.error) fill(row, found->second.value);
-  }
-  if (out != nullptr) *out = topics.release();
-  return first;
-}
-
-/// Converts the arguments and calls `ask(names, options)`.
-template <class Ask>
-[[nodiscard]] std::int32_t askAbout(klamm_admin_t* admin, const char* const* names, std::size_t count,
-                                    const klamm_admin_options_t* options, klamm_error_t** error, Ask&& ask) noexcept {
-  return c::guarded(admin, error, [&]() -> Error {
-    AdminOptions how;
-    std::vector<std::string> asked;
-    if (Error wrong = optionsOf(options, how)) return wrong;
-    if (Error wrong = c::namesOf(names, count, asked)) return wrong;
-    return ask(asked, how);
-  });
 }
 
 }  // namespace
@@ -200,6 +142,6 @@ int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, i
     const auto grown = awaited<Outcomes>([&](auto done) {
       admin->use().createPartitions({{topic, NewPartitions{.totalCount = total}}}, how, std::move(done));
     });
-    return answer({topic}, grown, nullptr, [](c::TopicRow&, const detail::Nothing&) {});
+    return grown.at(topic).error;
   });
 }

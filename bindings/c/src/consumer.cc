@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "config.h"
 #include "names.h"
 #include "records.h"
 #include "sized.h"
@@ -48,15 +47,7 @@ class CListener final : public RebalanceListener {
 }  // namespace
 
 int32_t klamm_consumer_new(const klamm_config_t* config, klamm_consumer_t** consumer, klamm_error_t** error) {
-  return c::guarded(config, error, [&]() -> Error {
-    if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
-    auto made = std::make_unique<klamm_consumer>();
-    Error wrong;
-    made->backend = detail::makeConsumerBackend(config->config, wrong);
-    if (wrong) return wrong;
-    *consumer = made.release();
-    return {};
-  });
+  return klamm_consumer_new_with_assignors(config, nullptr, 0, consumer, error);
 }
 
 void klamm_consumer_free(klamm_consumer_t* consumer) {
@@ -81,6 +72,16 @@ int32_t klamm_consumer_subscribe_pattern(klamm_consumer_t* consumer, const char*
     std::shared_ptr<RebalanceListener> adapter;
     if (Error wrong = listenerOf(*consumer, listener, adapter)) return wrong;
     return consumer->backend->subscribePattern(pattern, std::move(adapter));
+  });
+}
+
+int32_t klamm_consumer_subscribe_on_broker(klamm_consumer_t* consumer, const char* pattern,
+                                           const klamm_rebalance_listener_t* listener, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (pattern == nullptr) return c::illegalArgument("the pattern is NULL");
+    std::shared_ptr<RebalanceListener> adapter;
+    if (Error wrong = listenerOf(*consumer, listener, adapter)) return wrong;
+    return consumer->backend->subscribeOnBroker({pattern}, std::move(adapter));
   });
 }
 
@@ -135,8 +136,20 @@ void klamm_consumer_wakeup(klamm_consumer_t* consumer) {
 }
 
 int32_t klamm_consumer_close(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
-    constexpr Millis kUsual = std::chrono::seconds(30);
-    return consumer->backend->close(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? kUsual : c::millis(timeout_ms));
+  return klamm_consumer_close_with(consumer, timeout_ms, KLAMM_DEFAULT_MEMBERSHIP, error);
+}
+
+int32_t klamm_consumer_close_with(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,
+                                  klamm_error_t** error) {
+  static_assert(KLAMM_LEAVE_GROUP == static_cast<int>(GroupMembershipOperation::LeaveGroup) &&
+                KLAMM_REMAIN_IN_GROUP == static_cast<int>(GroupMembershipOperation::RemainInGroup));
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (membership < KLAMM_DEFAULT_MEMBERSHIP || membership > KLAMM_REMAIN_IN_GROUP)
+      return c::illegalArgument(
+          "membership must be KLAMM_DEFAULT_MEMBERSHIP, KLAMM_LEAVE_GROUP or KLAMM_REMAIN_IN_GROUP");
+    CloseOptions options;
+    options.timeout = c::timeoutOf(timeout_ms).value_or(options.timeout);
+    options.groupMembershipOperation = static_cast<GroupMembershipOperation>(membership);
+    return consumer->backend->close(options);
   });
 }

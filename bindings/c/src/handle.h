@@ -19,6 +19,8 @@ enum class Kind : std::uint32_t {
   Topics,
   GroupMetadata,
   Token,
+  Rebalance,
+  Groups,
 };
 
 /// Threading: immutable.

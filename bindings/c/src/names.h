@@ -1,7 +1,8 @@
 #pragma once
-// Converts arrays of C strings.
+// Converts C strings and arrays of them.
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,10 @@ namespace klamm::c {
     names.emplace_back(given[i]);
   }
   return {};
+}
+
+[[nodiscard]] inline const char* textOrNull(const std::optional<std::string>& text) noexcept {
+  return text ? text->c_str() : nullptr;
 }
 
 }  // namespace klamm::c

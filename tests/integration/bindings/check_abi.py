@@ -24,7 +24,8 @@ def exported(library):
 
 
 def header():
-    return re.sub(r"/\*.*?\*/", "", (HEADERS / "klamm.h").read_text(), flags=re.S)
+    text = (HEADERS / "klamm.h").read_text() + (HEADERS / "klamm_groups.h").read_text()
+    return re.sub(r"/\*.*?\*/", "", text, flags=re.S)
 
 
 def declared():

@@ -1,0 +1,143 @@
+// The admin calls on groups.
+
+#include <deque>
+
+#include "admin.h"
+#include "partitions.h"
+
+using namespace klamm;
+
+namespace klamm::c {
+
+/// One group's C rows and the data they point to. Must not move once filled. Threading: one thread at a time.
+struct GroupRow {
+  ClassicGroupDescription group = {};
+  std::string type = {};
+  klamm_error error = {};
+  std::vector<std::unique_ptr<klamm_partitions>> assignments = {};
+  std::vector<klamm_group_member_t> members = {};
+  klamm_group_t seen = {};
+
+  void describe(ClassicGroupDescription from, std::string ofType) {
+    group = std::move(from);
+    type = std::move(ofType);
+    for (const MemberDescription& member : group.members) {
+      members.push_back({sizeof(klamm_group_member_t), member.memberId.c_str(), c::textOrNull(member.groupInstanceId),
+                         member.clientId.c_str(), member.host.c_str(),
+                         assignments.emplace_back(c::listOf(member.assignment)).get()});
+    }
+    seen.struct_size = sizeof seen;
+    seen.group_id = group.groupId.c_str();
+    seen.type = type.c_str();
+    seen.state = group.state.c_str();
+    seen.protocol = group.protocol.c_str();
+    seen.assignor = group.protocolData.c_str();
+    seen.member_count = members.size();
+    seen.coordinator = group.coordinator.id;
+  }
+};
+
+}  // namespace klamm::c
+
+namespace {
+
+using c::GroupRow;
+
+[[nodiscard]] Error removalOptionsOf(const char* group, const char* reason, const klamm_admin_options_t* given,
+                                     AdminOptions& options) {
+  if (group == nullptr) return c::illegalArgument("the group is NULL");
+  if (reason != nullptr) options.reason = reason;
+  return c::optionsOf(given, options);
+}
+
+}  // namespace
+
+/// Implements klamm_groups_t. Threading: one thread at a time.
+struct klamm_groups : c::Handle<c::Kind::Groups> {
+  std::deque<GroupRow> rows = {};  // a deque keeps addresses stable
+
+  GroupRow& add(const std::string& name, const Error& error) {
+    GroupRow& row = rows.emplace_back();
+    row.describe({.groupId = name}, "");
+    if (!error) return row;
+    row.error = c::describe(error);
+    row.seen.error = &row.error;
+    row.seen.error_code = row.error.code;
+    return row;
+  }
+};
+
+int32_t klamm_admin_describe_consumer_groups(klamm_admin_t* admin, const char* const* names, size_t count,
+                                             const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                             klamm_error_t** error) {
+  if (groups != nullptr) *groups = nullptr;
+  return c::askAbout(admin, names, count, options, error, [&](const auto& ids, const AdminOptions& how) {
+    const auto found = c::awaited<detail::Outcomes<std::string, ConsumerGroupDescription>>(
+        [&](auto done) { admin->use().describeConsumerGroups(ids, how, std::move(done)); });
+    return c::answer(ids, found, groups, [](GroupRow& row, const ConsumerGroupDescription& group) {
+      row.describe({group.groupId, group.isSimpleConsumerGroup ? "" : "consumer", group.partitionAssignor, group.state,
+                    group.coordinator, group.members},
+                   group.type);
+    });
+  });
+}
+
+int32_t klamm_admin_describe_classic_groups(klamm_admin_t* admin, const char* const* names, size_t count,
+                                            const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                            klamm_error_t** error) {
+  if (groups != nullptr) *groups = nullptr;
+  return c::askAbout(admin, names, count, options, error, [&](const auto& ids, const AdminOptions& how) {
+    const auto found = c::awaited<detail::Outcomes<std::string, ClassicGroupDescription>>(
+        [&](auto done) { admin->use().describeClassicGroups(ids, how, std::move(done)); });
+    return c::answer(ids, found, groups,
+                     [](GroupRow& row, const ClassicGroupDescription& group) { row.describe(group, "Classic"); });
+  });
+}
+
+int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, const char* const* instance_ids,
+                                   size_t count, const char* reason, const klamm_admin_options_t* options,
+                                   int32_t* codes, klamm_error_t** error) {
+  return c::guarded(admin, error, [&]() -> Error {
+    AdminOptions how;
+    std::vector<std::string> ids;
+    if (Error wrong = removalOptionsOf(group, reason, options, how)) return wrong;
+    if (Error wrong = c::namesOf(instance_ids, count, ids)) return wrong;
+    if (ids.empty()) return c::illegalArgument("the list of members to remove is empty");
+    const auto removed = c::awaited<detail::Outcomes<std::string, detail::Nothing>>(
+        [&](auto done) { admin->use().removeMembersFromConsumerGroup(group, ids, how, std::move(done)); });
+    Error first;
+    for (std::size_t i = 0; i < count; ++i) {
+      const Error& outcome = removed.at(ids[i]).error;
+      if (codes != nullptr) codes[i] = static_cast<std::int32_t>(outcome.code());
+      if (!first) first = outcome;
+    }
+    return first;
+  });
+}
+
+int32_t klamm_admin_remove_all_members(klamm_admin_t* admin, const char* group, const char* reason,
+                                       const klamm_admin_options_t* options, klamm_error_t** error) {
+  return c::guarded(admin, error, [&]() -> Error {
+    AdminOptions how;
+    if (Error wrong = removalOptionsOf(group, reason, options, how)) return wrong;
+    const auto removed = c::awaited<detail::Outcome<detail::Nothing>>(
+        [&](auto done) { admin->use().removeAllMembersFromConsumerGroup(group, how, std::move(done)); });
+    return removed.error;
+  });
+}
+
+size_t klamm_groups_count(const klamm_groups_t* groups) { return c::isA(groups) ? groups->rows.size() : 0; }
+
+const klamm_group_t* klamm_groups_at(const klamm_groups_t* groups, size_t index) {
+  return index < klamm_groups_count(groups) ? &groups->rows[index].seen : nullptr;
+}
+
+const klamm_group_member_t* klamm_groups_member(const klamm_groups_t* groups, size_t index, size_t member) {
+  if (index >= klamm_groups_count(groups)) return nullptr;
+  const auto& members = groups->rows[index].members;
+  return member < members.size() ? &members[member] : nullptr;
+}
+
+void klamm_groups_free(klamm_groups_t* groups) {
+  if (c::isA(groups)) delete groups;
+}
