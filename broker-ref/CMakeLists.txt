@@ -9,7 +9,7 @@ klamm_layer(klamm_config ${src}/config INCLUDES ${src} DEPENDS klamm_base)
 klamm_layer(klamm_image ${src}/image INCLUDES ${src} DEPENDS klamm_base klamm_protocol)
 klamm_layer(klamm_controller ${src}/controller DEPENDS klamm_raft klamm_image klamm_config klamm_work)
 klamm_layer(klamm_replica ${src}/replica DEPENDS klamm_config klamm_log klamm_image klamm_client klamm_work)
-klamm_layer(klamm_coordinator ${src}/coordinator DEPENDS klamm_config klamm_log klamm_image klamm_replica)
+klamm_layer(klamm_coordinator ${src}/coordinator DEPENDS klamm_config klamm_log klamm_image klamm_replica PRIVATE PkgConfig::RE2)
 klamm_layer(klamm_authentication ${src}/authentication INCLUDES ${src} DEPENDS klamm_security klamm_protocol klamm_config klamm_work
             PRIVATE nlohmann_json::nlohmann_json PkgConfig::RE2)
 klamm_optimize_less(klamm_authentication)

@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCES = ROOT / "broker-ref" / "src"
 ROW = re.compile(r'^KLAMM_(BROKER|TOPIC)\("([^"]+)".*?, (Yes|FileOnly|NotYet|NotNeeded|Rejected), "?([\w.]*)"?,', re.M)
 # These files only validate or describe the keys that they name.
-NOT_READERS = {"file_check.cc", "ignored_keys.cc", "configs_control.cc", "effective_config.cc"}
+NOT_READERS = {"file_check.cc", "group_keys.cc", "ignored_keys.cc", "configs_control.cc", "effective_config.cc"}
 # The code builds these names from parts, or converts their unit in effective_config.cc.
 READ_INDIRECTLY = {
     "follower.replication.throttled.replicas",

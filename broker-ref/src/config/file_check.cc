@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/consumer_groups.h"
 #include "config/ignored_keys.h"
 #include "config/node_config.h"
 
@@ -195,6 +196,7 @@ Status checkConsistency(const BrokerConfig& config, std::vector<std::string>& wa
   if (isBroker(config)) KLAMM_TRY(checkAdvertisedNames(config));
   if (namesOtherNodes(config)) KLAMM_TRY(warnAboutDefaults(config, warnings));
   KLAMM_TRY(checkRetention(config));
+  KLAMM_TRY(checkConsumerGroups(config));
   return checkLimits(config, warnings);
 }
 

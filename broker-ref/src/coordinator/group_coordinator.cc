@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "image/features.h"
+
 namespace klamm::broker::coordinator {
 namespace {
 
@@ -52,10 +54,34 @@ void respondWithError(Respond<Response>& respond, Response response, ErrorCode e
 }  // namespace
 
 GroupCoordinator::GroupCoordinator(std::int32_t brokerId, const GroupConfig& config,
-                                   std::unique_ptr<PartitionWriter> writer, net::Loop& loop, Random& random, Log log)
+                                   std::unique_ptr<PartitionWriter> writer, net::Loop& loop, Executor& compute,
+                                   Random& random, Log log)
     : config_(config),
       host_(brokerId, config_, std::move(writer), loop, random, std::move(log),
-            [this](Runtime& runtime) { runtime.shard().onTopics(topics_, {}, runtime.moment()); }) {}
+            [this](Runtime& runtime) { prepare(runtime); }),
+      resolver_(loop, compute) {}
+
+void GroupCoordinator::prepare(Runtime& runtime) {
+  runtime.shard().onTopics(topics_, {}, runtime.moment());
+  runtime.onEffect([this](PatternQuery query) { resolve(std::move(query)); });
+}
+
+void GroupCoordinator::resolve(PatternQuery query) {
+  resolver_.resolve(std::move(query), topics_, [this](const PatternQuery& resolved, const ResolvedPattern& result) {
+    Runtime* shard = nullptr;
+    if (host_.find(resolved.groupId, shard) != ErrorCode::None) return;
+    host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.onResolved(resolved, result); });
+  });
+}
+
+void GroupCoordinator::setAssignmentInterval(Millis interval) noexcept {
+  GroupSetting& setting = config_.assignmentInterval;
+  setting.value = std::clamp(interval, setting.min, setting.max);
+}
+
+bool GroupCoordinator::servesConsumerGroups() const {
+  return config_.isConsumerProtocolEnabled && topics_ != nullptr && topics_->featureLevel(image::kGroupVersion) > 0;
+}
 
 void GroupCoordinator::onTopics(std::shared_ptr<const image::ClusterImage> image) {
   std::vector<std::string> names = topics_ == nullptr ? std::vector<std::string>() : deletedTopics(*topics_, *image);
@@ -112,6 +138,24 @@ void GroupCoordinator::leave(const protocol::LeaveGroupRequest& request,
   if (error == ErrorCode::None && request.members.size() > config_.maxNamedMembers) error = ErrorCode::InvalidRequest;
   if (error != ErrorCode::None) return respondWithError(respond, {}, error);
   host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.leave(request, std::move(respond), now); });
+}
+
+void GroupCoordinator::consumerHeartbeat(std::shared_ptr<ConsumerHeartbeat> call) {
+  if (const Status valid = validateHeartbeat(*call, config_); !valid)
+    return call->respond({.errorCode = valid.error().code(), .errorMessage = valid.error().context()});
+  std::string pattern = call->request.subscribedTopicRegex.value_or("");
+  if (pattern.empty()) return route(call);
+  resolver_.validate(std::move(pattern), [this, call](Status compiled) {
+    call->pattern = std::move(compiled);
+    route(call);
+  });
+}
+
+void GroupCoordinator::route(const std::shared_ptr<ConsumerHeartbeat>& call) {
+  Runtime* shard = nullptr;
+  if (const ErrorCode error = host_.find(call->request.groupId, shard); error != ErrorCode::None)
+    return respondWithError(call->respond, {}, error);
+  host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.consumerHeartbeat(call, now); });
 }
 
 void GroupCoordinator::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
@@ -197,6 +241,15 @@ void GroupCoordinator::describe(const RequestInfo& info, std::vector<std::string
                   [info](GroupShard& shard, const auto& group, Respond<Part> part) {
                     return shard.describe(info, group, std::move(part));
                   });
+}
+
+void GroupCoordinator::describeConsumerGroups(
+    std::vector<std::string> groups,
+    Respond<std::vector<protocol::ConsumerGroupDescribeResponse::DescribedGroup>> respond) {
+  using Part = protocol::ConsumerGroupDescribeResponse::DescribedGroup;
+  queryEach<Part>(std::move(groups), std::move(respond), [](GroupShard& shard, const auto& group, Respond<Part> part) {
+    return shard.describeConsumerGroup(group, std::move(part));
+  });
 }
 
 /// The state of a ListGroups request, which scans the shards a few thousand groups at a time.

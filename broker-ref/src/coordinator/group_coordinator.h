@@ -10,6 +10,7 @@
 
 #include "base/logging.h"
 #include "coordinator/group/group_shard.h"
+#include "coordinator/group/regex_resolver.h"
 #include "coordinator/shard_host.h"
 #include "image/cluster_image.h"
 #include "net/loop.h"
@@ -32,13 +33,17 @@ inline constexpr std::string_view kOffsetsTopic = GroupShard::kTopic;
 class GroupCoordinator {
  public:
   GroupCoordinator(std::int32_t brokerId, const GroupConfig& config, std::unique_ptr<PartitionWriter> writer,
-                   net::Loop& loop, Random& random, Log log);
+                   net::Loop& loop, Executor& compute, Random& random, Log log);
 
   /// Applies new topic metadata. Call it before serving any request with that metadata, because a topic missing from
   /// the image counts as deleted and its offsets are ignored.
   void onTopics(std::shared_ptr<const image::ClusterImage> image);
   /// Loads and unloads shards to match leadership. Call it after the ReplicaManager has applied the same image.
   void onImage(const image::ClusterImage& image) { host_.onImage(image); }
+  /// Applies the current value of group.consumer.assignment.interval.ms.
+  void setAssignmentInterval(Millis interval) noexcept;
+  /// Returns whether the configuration and group.version allow consumer groups.
+  [[nodiscard]] bool servesConsumerGroups() const;
   /// Fails all parked requests at shutdown.
   void close() { host_.close(); }
 
@@ -46,6 +51,7 @@ class GroupCoordinator {
   void sync(protocol::SyncGroupRequest request, Respond<protocol::SyncGroupResponse> respond);
   void heartbeat(const protocol::HeartbeatRequest& request, Respond<protocol::HeartbeatResponse> respond);
   void leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond);
+  void consumerHeartbeat(std::shared_ptr<ConsumerHeartbeat> call);
   /// Every topic must exist and have its name and id set.
   void commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
                      Respond<protocol::OffsetCommitResponse> respond);
@@ -56,6 +62,8 @@ class GroupCoordinator {
   void deleteOffsets(const protocol::OffsetDeleteRequest& request, Respond<protocol::OffsetDeleteResponse> respond);
   void describe(const RequestInfo& info, std::vector<std::string> groups,
                 Respond<std::vector<protocol::DescribeGroupsResponse::DescribedGroup>> respond);
+  void describeConsumerGroups(std::vector<std::string> groups,
+                              Respond<std::vector<protocol::ConsumerGroupDescribeResponse::DescribedGroup>> respond);
   void list(const protocol::ListGroupsRequest& request, Respond<protocol::ListGroupsResponse> respond);
   void deleteGroups(std::vector<std::string> groups,
                     Respond<std::vector<protocol::DeleteGroupsResponse::DeletableGroupResult>> respond);
@@ -69,12 +77,16 @@ class GroupCoordinator {
   /// Queries each group's shard. `respond` receives the results in the order of `groups`.
   template <class Part, class Group, class Query>
   void queryEach(std::vector<Group> groups, Respond<std::vector<Part>> respond, Query query);
+  void prepare(Runtime& runtime);
+  void resolve(PatternQuery query);
+  void route(const std::shared_ptr<ConsumerHeartbeat>& call);
   struct Listing;
   [[nodiscard]] bool listMore(const std::shared_ptr<Listing>& listing);
 
   GroupConfig config_;
   std::shared_ptr<const image::ClusterImage> topics_;  ///< the previous image, to detect deletions
   ShardHost<GroupShard> host_;
+  RegexResolver resolver_;
 };
 
 }  // namespace klamm::broker::coordinator

@@ -58,6 +58,14 @@ void setFailure(protocol::DeleteGroupsResponse::DeletableGroupResult& response, 
   if (response.errorCode == ErrorCode::None) response.errorCode = error;
 }
 
+void setFailure(protocol::ConsumerGroupHeartbeatResponse& response, ErrorCode error) {
+  response = {.errorCode = error};
+}
+
+void setFailure(protocol::ConsumerGroupDescribeResponse::DescribedGroup& response, ErrorCode error) {
+  response = {.errorCode = error, .groupId = std::move(response.groupId)};
+}
+
 ErrorCode coordinatorError(ErrorCode error) noexcept {
   switch (error) {
     case ErrorCode::UnknownTopicOrPartition:

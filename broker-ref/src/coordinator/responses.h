@@ -15,6 +15,8 @@
 #include "protocol/16_list_groups.h"
 #include "protocol/42_delete_groups.h"
 #include "protocol/47_offset_delete.h"
+#include "protocol/68_consumer_group_heartbeat.h"
+#include "protocol/69_consumer_group_describe.h"
 
 namespace klamm::broker::coordinator {
 
@@ -29,6 +31,8 @@ void setFailure(protocol::ListGroupsResponse& response, ErrorCode error);
 void setFailure(protocol::OffsetFetchResponse::OffsetFetchResponseGroup& response, ErrorCode error);
 void setFailure(protocol::DescribeGroupsResponse::DescribedGroup& response, ErrorCode error);
 void setFailure(protocol::DeleteGroupsResponse::DeletableGroupResult& response, ErrorCode error);
+void setFailure(protocol::ConsumerGroupHeartbeatResponse& response, ErrorCode error);
+void setFailure(protocol::ConsumerGroupDescribeResponse::DescribedGroup& response, ErrorCode error);
 
 /// Maps a __consumer_offsets write error to a coordinator error, so that the client retries or finds the coordinator.
 [[nodiscard]] ErrorCode coordinatorError(ErrorCode error) noexcept;

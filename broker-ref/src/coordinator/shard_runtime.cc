@@ -94,7 +94,7 @@ void ShardRuntime<Shard>::perform(Step step, Moment now) {
   if (!written) noteRejection(step, written.error(), now);
   const ErrorCode error = written ? ErrorCode::None : coordinatorError(written.error().code());
   for (PendingReply& reply : step.replies) {
-    if (error == ErrorCode::None && committed_ < appended_) {
+    if (error == ErrorCode::None && state_ == State::Active && committed_ < appended_) {
       parked_.push_back({.offset = appended_, .deadline = now.at + config_.commitTimeout, .reply = std::move(reply)});
     } else {
       deliver(std::move(reply), error);
@@ -106,6 +106,11 @@ void ShardRuntime<Shard>::perform(Step step, Moment now) {
   if (!written && step.ifRejected && state_ == State::Active) {
     Step next;
     step.ifRejected(next, now);
+    perform(std::move(next), now);
+  }
+  if (step.then) {
+    Step next;
+    step.then(next, error, now);
     perform(std::move(next), now);
   }
 }

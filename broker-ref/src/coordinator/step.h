@@ -30,12 +30,14 @@ struct BatchProducer {
 ///     handler(request) -> Step{records, replies}
 ///         append accepted:  replay(records), replies parked until committed
 ///         append rejected:   replies get the error, then ifRejected
+///         in both cases:    `then` produces the next step
 ///
 /// Threading: the shard's thread.
 template <class RecordType, class EffectType = std::monostate>
 struct BasicStep {
   using Record = RecordType;
   using Effect = EffectType;
+  using Then = std::function<void(BasicStep& next, ErrorCode error, Moment now)>;
 
   std::vector<Record> records = {};
   BatchProducer producer = {};
@@ -45,6 +47,16 @@ struct BasicStep {
   std::vector<Effect> effects = {};  ///< carried out once the records are committed, however long that takes
   /// Undoes the handler's direct changes to the shard. May produce more records and replies.
   std::function<void(BasicStep& next, Moment now)> ifRejected = {};
+  /// Continues after the append, before any other event. After an error the shard may be unloaded, so it may only
+  /// reply.
+  Then then = {};
+
+  /// Runs `next` once the records are replayed. If there are none, it runs at once and adds to this step.
+  template <class Next>
+  void andThen(Moment now, Next next) {
+    if (records.empty()) return next(*this, ErrorCode::None, now);
+    then = std::move(next);
+  }
 
   template <class Response>
   void reply(Respond<Response> respond, Response response) {

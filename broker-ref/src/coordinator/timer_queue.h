@@ -18,6 +18,8 @@ struct TimerKey {
     Session,       ///< deadline for a member's next heartbeat, or for a pending member to join
     Join,          ///< the joining phase of a rebalance ends
     Sync,          ///< deadline for joined members to request their assignment
+    Rebalance,     ///< deadline for a member of a consumer group to give up partitions, or to rejoin
+    Pattern,       ///< set while the pattern in `memberId` is being resolved
     Store,         ///< retry a rejected record that has no waiting request
     OffsetExpiry,  ///< look for offsets past their retention
     ForgetTopics,  ///< look for offsets of deleted topics

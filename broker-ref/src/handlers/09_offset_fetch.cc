@@ -137,6 +137,8 @@ struct OffsetFetch {
     void beginPart(const Group& group, bool continuesTopic) {
       Group& part = parts.emplace_back();
       part.groupId = group.groupId;
+      part.memberId = group.memberId;
+      part.memberEpoch = group.memberEpoch;
       part.topics = group.topics ? std::optional(std::vector<Topic>()) : std::nullopt;
       pending.parts.push_back(
           {.group = pending.groups.size() - 1, .continuesTopic = continuesTopic, .wantsAll = !group.topics});

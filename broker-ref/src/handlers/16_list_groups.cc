@@ -2,7 +2,7 @@
 // * Lists the groups that this broker coordinates, in any state unless filtered
 // Version notes:
 // * v4: group state and a state filter (KIP-518)
-// * v5: type and a type filter (KIP-848); every group is "classic"; filters ignore case, unknown values match nothing
+// * v5: type and a type filter (KIP-848); filters ignore case, unknown values match nothing
 
 #include "protocol/16_list_groups.h"
 

@@ -20,11 +20,12 @@ inline constexpr std::string_view kMetadataVersion = "metadata.version";
 inline constexpr std::int16_t kMetadataLevel = 33;
 inline constexpr std::int16_t kOldestMetadataLevel = 30;
 inline constexpr std::string_view kElrVersion = "eligible.leader.replicas.version";
+inline constexpr std::string_view kGroupVersion = "group.version";
 inline constexpr std::string_view kTransactionVersion = "transaction.version";
 inline constexpr std::int16_t kTransactionLevel = 2;
 inline constexpr auto kSupportedFeatures = std::to_array<SupportedFeature>({
     {kElrVersion, 0, 1},
-    {"group.version", 0, 0},
+    {kGroupVersion, 0, 1},
     {"kraft.version", 0, 1},
     {kMetadataVersion, kOldestMetadataLevel, kMetadataLevel},
     {"share.version", 0, 0},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "controller/effective_config.h"
 #include "coordinator/group_coordinator.h"
 #include "coordinator/transaction_coordinator.h"
 #include "log/log_manager.h"
@@ -34,6 +35,8 @@ void MetadataPublisher::publish(std::shared_ptr<const image::ClusterImage> image
   if (!std::exchange(hasPublished_, true) || !delta.changedConfigs.empty()) {
     context_.replicas.leaderThrottle().configure(*image, context_.config, context_.nodeId);
     context_.replicas.followerThrottle().configure(*image, context_.config, context_.nodeId);
+    const controller::ConfigView view(context_.config, *image, context_.nodeId);
+    context_.groups.setAssignmentInterval(Millis(view.brokerNumber("group.consumer.assignment.interval.ms")));
   }
   Change change{.image = std::move(image), .delta = std::move(delta), .done = std::move(done)};
   for (const auto& topic : change.delta.removedTopics) change.topics.push_back({.topic = topic, .removed = true});

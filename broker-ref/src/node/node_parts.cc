@@ -252,7 +252,7 @@ void NodeParts::wire() {
   groups = std::make_unique<coordinator::GroupCoordinator>(
       nodeId, groupConfig,
       std::make_unique<coordinator::ReplicaPartitionWriter>(std::string(coordinator::kOffsetsTopic), *replicas),
-      options.loop, options.random, options.log);
+      options.loop, compute, options.random, options.log);
   controller::ControllerClient* changes = controller.get();
   if (channel) {
     proxy = std::make_unique<ControllerProxy>(

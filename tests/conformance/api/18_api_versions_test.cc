@@ -51,7 +51,7 @@ TEST_F(ApiVersions, RequiresClusterIdAndNodeIdTogether) {
   EXPECT_EQ(call(std::nullopt, nodeId_).errorCode, ErrorCode::InvalidRequest);
 }
 
-TEST_F(ApiVersions, AdvertisesTransactions) {
+TEST_F(ApiVersions, AdvertisesTransactionsAndConsumerGroups) {
   const auto response = call(std::nullopt, -1);
   std::vector<std::string> ranges;
   const auto add = [&](const std::string& name, int min, int max) {
@@ -62,7 +62,8 @@ TEST_F(ApiVersions, AdvertisesTransactions) {
   for (const auto& feature : response.finalizedFeatures)
     add("finalized " + feature.name, feature.minVersionLevel, feature.maxVersionLevel);
   for (const char* expected : {"22 0-5", "24 0-5", "25 0-4", "26 0-5", "27 1-2", "28 0-6", "61 0-0", "65 0-0", "66 0-2",
-                               "transaction.version 0-2", "finalized transaction.version 2-2"})
+                               "transaction.version 0-2", "finalized transaction.version 2-2", "68 0-1", "69 0-1",
+                               "group.version 0-1", "finalized group.version 1-1"})
     EXPECT_THAT(ranges, Contains(expected));
 }
 

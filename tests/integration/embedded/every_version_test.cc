@@ -54,6 +54,8 @@
 #include "protocol/64_unregister_broker.h"
 #include "protocol/65_describe_transactions.h"
 #include "protocol/66_list_transactions.h"
+#include "protocol/68_consumer_group_heartbeat.h"
+#include "protocol/69_consumer_group_describe.h"
 #include "protocol/74_list_config_resources.h"
 #include "protocol/75_describe_topic_partitions.h"
 #include "record/batch_builder.h"
@@ -76,6 +78,8 @@ const std::set<ApiKey> kSentApis{
     ApiKey::LeaveGroup,
     ApiKey::SyncGroup,
     ApiKey::DescribeGroups,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::ConsumerGroupDescribe,
     ApiKey::ListGroups,
     ApiKey::SaslHandshake,
     ApiKey::ApiVersions,
@@ -354,6 +358,15 @@ TEST_F(EveryVersion, OfGroups) {
     request.topics[0].partitions.emplace_back();
   });
   sendAll<DeleteGroupsRequest>([](DeleteGroupsRequest& request, std::int16_t) { request.groupsNames = {"g"}; });
+  const auto joined = sendAll<ConsumerGroupHeartbeatRequest>([](ConsumerGroupHeartbeatRequest& request, std::int16_t) {
+    request = {.groupId = "g", .memberId = "m", .rebalanceTimeoutMs = 1000};
+    request.subscribedTopicNames = {"t"};
+    request.topicPartitions.emplace();
+  });
+  EXPECT_EQ(joined.assignment.value().topicPartitions.at(0).topicId, topicId);
+  const auto described =
+      sendAll<ConsumerGroupDescribeRequest>([](auto& request, std::int16_t) { request.groupIds = {"g"}; });
+  EXPECT_EQ(described.groups.at(0).members.size(), 1U);
 }
 
 TEST_F(EveryVersion, OfTransactions) {

@@ -193,6 +193,12 @@ class Requests:
     def DescribeGroups(self):
         return dict(groups=self.names(), includeAuthorizedOperations=self.flip())
 
+    def ConsumerGroupHeartbeat(self):
+        return dict(**self.Heartbeat(), memberEpoch=5, subscribedTopicNames=None if self.sometimes() else self.names())
+
+    def ConsumerGroupDescribe(self):
+        return dict(groupIds=self.names(), includeAuthorizedOperations=self.flip())
+
     def DeleteGroups(self):
         return dict(groupsNames=self.names())
 

@@ -105,6 +105,30 @@ class BrokerAndController(harness.SystemTest):
         self.assertEqual([topic["name"] for topic in offsets["topics"]], ["b"])
         self.assertEqual(list(self.alice.metadata()[1]), ["b"])
 
+    def test_a_consumer_group_shows_only_topics_that_the_client_may_describe(self):
+        def beat(user, **fields):
+            join = dict(groupId="new", memberId="m", rebalanceTimeoutMs=1000, topicPartitions=[])
+            return user.call("ConsumerGroupHeartbeat", 1, **join, **fields)
+
+        def assigned(user, names):
+            topics = beat(user, subscribedTopicRegex="a|b")["assignment"]["topicPartitions"]
+            return {topic["topicId"] for topic in topics} == {self.cluster.ids[name] for name in names}
+
+        def describe():
+            return self.alice.call("ConsumerGroupDescribe", 1, groupIds=["new"])["groups"][0]["errorCode"]
+
+        member = [Acl(READ, GROUP, "new"), Acl(DESCRIBE, TOPIC, "b")]
+        self.cluster.set_acls(*member)
+        self.addCleanup(self.root.call, "DeleteGroups", 2, groupsNames=["new"])
+        self.addCleanup(beat, self.root, memberEpoch=-1)
+        self.assertEqual(beat(self.alice, subscribedTopicNames=["b", "a"])["errorCode"], TOPIC_DENIED)
+        wait_until(lambda: assigned(self.alice, ["b"]), "the pattern's topics")
+        self.assertEqual(describe(), 0)
+        self.cluster.set_acls(*member, Acl(DESCRIBE, TOPIC, "a"))
+        wait_until(lambda: assigned(self.alice, ["a", "b"]), "the topic of the new ACL")
+        self.cluster.set_acls(*member)
+        self.assertEqual(describe(), TOPIC_DENIED)
+
     def test_the_controller_decides_by_the_clients_name_and_address(self):
         self.cluster.set_acls(Acl(CREATE, TOPIC, "auto", PREFIXED, host="127.0.0.2"), Acl(DESCRIBE, TOPIC, "*"))
         for source, expected in [("127.0.0.1", TOPIC_DENIED), ("127.0.0.2", 0)]:

@@ -45,6 +45,21 @@ void follow(const Advice& advice) {
   EXPECT_EQ(messages(advice.mistake + advice.change), Lines()) << advice.message;
 }
 
+TEST(FileCheck, ChecksTheSettingsOfConsumerGroups) {
+  follow({{{"group.consumer.assignors", "com.example.Mine"}},
+          "assignors are uniform and range",
+          {{"group.consumer.assignors", "org.apache.kafka.coordinator.group.assignor.RangeAssignor"}}});
+  follow({{{"group.consumer.session.timeout.ms", "1000"}},
+          "group.consumer.min.session.timeout.ms (45000)",
+          {{"group.consumer.min.session.timeout.ms", "1000"}}});
+  follow({{{"group.consumer.session.timeout.ms", "500"}, {"group.consumer.min.session.timeout.ms", "500"}},
+          "less than group.consumer.session.timeout.ms",
+          {{"group.consumer.session.timeout.ms", "501"}}});
+  follow({{{"group.coordinator.rebalance.protocols", "consumer"}},
+          "must contain classic",
+          {{"group.coordinator.rebalance.protocols", "classic"}}});
+}
+
 TEST(FileCheck, RejectsSecuritySettingsThatDoNotWork) {
   for (const char* key :
        {"authorizer.class.name", "principal.builder.class", "client.quota.callback.class",

@@ -25,6 +25,24 @@ inline std::string describe(const protocol::GroupMetadataValue& value) {
   return text;
 }
 
+/// Describes a consumer group by its records, and by the totals that it derives from them.
+inline std::string describe(const ConsumerGroup& group, const std::vector<std::string>& topics) {
+  const auto bytesOf = [&](const auto& part) {
+    return ::testing::PrintToString(std::string(serialize(ConsumerRecord::of("", "", part))->value->text()));
+  };
+  std::string text = fmt::format("consumer group '{}' {} {}, {} classic\n", group.groupId(), bytesOf(group.epoch()),
+                                 bytesOf(group.target()), group.classicMemberCount());
+  for (const auto& [id, member] : group.members()) {
+    text += fmt::format("    {} {} {} {} static {} matches {}", id, bytesOf(member.metadata), bytesOf(member.target),
+                        bytesOf(member.current), group.staticMember(member.metadata.instanceId) == &member,
+                        group.matchesOf(member.metadata.pattern).list().size());
+    for (const PartitionId& partition : member.target) text += group.isOwned(partition) ? " owned" : " free";
+    text += "\n";
+  }
+  for (const std::string& topic : topics) text += group.isSubscribedTo(topic) ? "    reads " + topic + "\n" : "";
+  return text;
+}
+
 /// Returns a shard's whole state, except for the following, which a restart may forget:
 ///
 /// - A rebalance in progress, with its joined members and waiting requests. As in Apache Kafka, the last completed
@@ -37,7 +55,12 @@ inline std::string describe(const protocol::GroupMetadataValue& value) {
 /// `topics` are the names to test subscriptions against.
 inline std::string durableState(const GroupShard& shard, const std::vector<std::string>& topics) {
   std::string text;
-  for (const auto& [id, group] : shard.groups()) {
+  for (const auto& [id, any] : shard.groups()) {
+    if (const auto* consumers = std::get_if<ConsumerGroup>(&any)) {
+      text += describe(*consumers, topics);
+      continue;
+    }
+    const ClassicGroup& group = std::get<ClassicGroup>(any);
     text += fmt::format("group '{}' ", id);
     if (!group.isIn(GroupState::Stable) && !group.isIn(GroupState::Empty)) {
       text += "in a rebalance\n";

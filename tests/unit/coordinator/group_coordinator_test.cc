@@ -7,6 +7,8 @@
 #include <set>
 
 #include "base/random.h"
+#include "protocol/records/feature_level_record.h"
+#include "support/fakes/inline_executor.h"
 #include "support/fakes/memory_partition_writer.h"
 #include "support/fakes/virtual_loop.h"
 #include "unit/coordinator/test_topics.h"
@@ -25,7 +27,8 @@ class Coordinator : public ::testing::Test {
     topics_.add("t", 7);
     auto writer = std::make_unique<test::MemoryPartitionWriter>();
     writer_ = writer.get();
-    coordinator_ = std::make_unique<GroupCoordinator>(kThisBroker, config_, std::move(writer), loop_, *random_, Log());
+    coordinator_ =
+        std::make_unique<GroupCoordinator>(kThisBroker, config_, std::move(writer), loop_, compute_, *random_, Log());
   }
 
   void publish() {
@@ -96,6 +99,7 @@ class Coordinator : public ::testing::Test {
   test::VirtualLoop loop_{test::VirtualLoop::Realistic};
   std::unique_ptr<Random> random_ = seededRandom(1);
   test::MemoryPartitionWriter* writer_ = nullptr;
+  test::InlineExecutor compute_;
   std::unique_ptr<GroupCoordinator> coordinator_;
   TestTopics topics_;
 };
@@ -187,10 +191,23 @@ TEST_F(Coordinator, ListsThousandsOfGroupsWithoutOmissionsOrDuplicates) {
   EXPECT_EQ(listed.size(), kGroups);
 }
 
+TEST_F(Coordinator, ConsumerGroupsNeedTheFeatureAndTheProtocol) {
+  publish();
+  EXPECT_FALSE(coordinator_->servesConsumerGroups());
+  topics_.apply(protocol::FeatureLevelRecord{"group.version", 1});
+  publish();
+  EXPECT_TRUE(coordinator_->servesConsumerGroups());
+  config_ = GroupConfig::from(*config::BrokerConfig::make({{"group.coordinator.rebalance.protocols", "classic"}}));
+  GroupCoordinator classicOnly(kThisBroker, config_, std::make_unique<test::MemoryPartitionWriter>(), loop_, compute_,
+                               *random_, Log());
+  classicOnly.onTopics(topics_.image());
+  EXPECT_FALSE(classicOnly.servesConsumerGroups());
+}
+
 TEST_F(Coordinator, ServesOtherShardsWhileOneIsLoading) {
   config_.loadChunkBytes = 1;
   coordinator_ = std::make_unique<GroupCoordinator>(
-      kThisBroker, config_, std::make_unique<test::MemoryPartitionWriter>(), loop_, *random_, Log());
+      kThisBroker, config_, std::make_unique<test::MemoryPartitionWriter>(), loop_, compute_, *random_, Log());
   lead();
   const std::string group = groupOn(4);
   for (int i = 0; i < 3; ++i) EXPECT_EQ(commit(group), ErrorCode::None);

@@ -71,6 +71,8 @@ class GroupFixture : public ::testing::Test {
   /// Starts a broker, keeping only the log from any previous run.
   void start() {
     runtime_ = std::make_unique<ShardRuntime<GroupShard>>(kPartition, writer_, config_, clock_, *random_, Log());
+    runtime_->onEffect([this](PatternQuery query) { queries_.push_back(std::move(query)); });
+    runtime_->shard().onTopics(initialTopics_, {}, runtime_->moment());
     runtime_->elect();
     while (runtime_->load()) {
     }
@@ -220,7 +222,7 @@ class GroupFixture : public ::testing::Test {
   }
   const ClassicGroup* group(const std::string& id = "g") const {
     const auto it = runtime_->shard().groups().find(id);
-    return it == runtime_->shard().groups().end() ? nullptr : &it->second;
+    return it == runtime_->shard().groups().end() ? nullptr : std::get_if<ClassicGroup>(&it->second);
   }
   GroupState state() const { return group() == nullptr ? GroupState::Dead : group()->state(); }
 
@@ -229,6 +231,8 @@ class GroupFixture : public ::testing::Test {
   test::ManualClock clock_;
   std::unique_ptr<Random> random_ = seededRandom(1);
   test::MemoryPartitionWriter writer_;
+  std::shared_ptr<const image::ClusterImage> initialTopics_;  ///< what the next start() knows
+  std::vector<PatternQuery> queries_;
   std::unique_ptr<ShardRuntime<GroupShard>> runtime_;
 };
 

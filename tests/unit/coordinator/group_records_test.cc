@@ -71,9 +71,9 @@ TEST(GroupRecords, ANewGroupRecordMatchesKafkasBytes) {
 }
 
 TEST(GroupRecords, IgnoresUnsupportedRecordTypes) {
-  const auto consumerGroup = deserialize(hex("00030001670000"), hex("0000"));
-  ASSERT_TRUE(consumerGroup);
-  EXPECT_FALSE(consumerGroup->has_value());
+  const auto shareGroup = deserialize(hex("000b0001670000"), hex("0000"));
+  ASSERT_TRUE(shareGroup);
+  EXPECT_FALSE(shareGroup->has_value());
 }
 
 TEST(GroupRecords, DamagedBytesAreAnError) {

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "record/batch_builder.h"
 #include "support/fixtures/slowdown.h"
+#include "unit/coordinator/compacted_log.h"
 #include "unit/coordinator/durable_state.h"
 #include "unit/coordinator/group_fixture.h"
 #include "unit/coordinator/test_topics.h"
@@ -33,12 +34,6 @@ std::string subscriptionTo(const std::vector<std::string>& topics) {
   writer.write(std::int32_t{-1});
   return std::string(asText(bytes));
 }
-
-/// A record as the log cleaner sees it.
-struct LogRecord {
-  std::string key = {};
-  std::optional<std::string> value = {};
-};
 
 /// A simplified model of a group member.
 struct Client {
@@ -287,43 +282,17 @@ class Replay : public GroupFixture {
 
   // --- the log -------------------------------------------------------------------------------------------------------
 
-  std::vector<LogRecord> log() {
-    std::vector<LogRecord> records;
-    for (const Buffer& batch : writer_.batches(kPartition)) {
-      auto reader = record::RecordBatchView::parse(batch)->records(1'000'000);
-      record::RecordView view;
-      while (reader->next(view))
-        records.push_back({std::string(asText(*view.key)),
-                           view.value ? std::optional(std::string(asText(*view.value))) : std::nullopt});
-    }
-    return records;
-  }
-  /// Compacts the first `dirty` records: keeps the last of each key, and optionally drops tombstones.
-  static std::vector<LogRecord> compacted(const std::vector<LogRecord>& records, std::size_t dirty,
-                                          bool dropsDeletions) {
-    std::map<std::string, std::size_t> last;
-    for (std::size_t i = 0; i < dirty; ++i) last[records[i].key] = i;
-    std::vector<LogRecord> left;
-    for (std::size_t i = 0; i < records.size(); ++i)
-      if (i >= dirty || (last[records[i].key] == i && (records[i].value || !dropsDeletions)))
-        left.push_back(records[i]);
-    return left;
-  }
+  std::vector<LogRecord> log() { return recordsIn(writer_.batches(kPartition)); }
   /// Returns the state of a coordinator that loads this log.
   std::string stateFrom(const std::vector<LogRecord>& records) {
-    test::MemoryPartitionWriter writer;
-    for (const LogRecord& record : records) {
-      record::BatchBuilder builder;
-      const auto value = record.value ? std::optional(asBytes(*record.value)) : std::nullopt;
-      EXPECT_TRUE(builder.append(0, asBytes(record.key), value));
-      EXPECT_TRUE(writer.append(kPartition, *builder.close({})));
-    }
+    test::MemoryPartitionWriter writer = logWith(records, kPartition);
     const auto random = seededRandom(1);
     ShardRuntime<GroupShard> loaded(kPartition, writer, config_, clock_, *random, Log());
     loaded.elect();
     while (loaded.load()) {
     }
-    for (const auto& [id, group] : loaded.shard().groups()) {
+    for (const auto& [id, any] : loaded.shard().groups()) {
+      const ClassicGroup& group = std::get<ClassicGroup>(any);
       EXPECT_TRUE(group.isIn(GroupState::Stable) || group.isIn(GroupState::Empty)) << id;
       EXPECT_TRUE(group.pendingJoin().empty()) << id;
     }
@@ -342,7 +311,8 @@ class Replay : public GroupFixture {
     EXPECT_EQ(stateFrom(compacted(records, records.size(), true)), replayed) << "compacted";
     EXPECT_EQ(withoutRebalances(replayed), durableState(runtime_->shard(), kTopics));
     ++seen_.compared;
-    for (const auto& [id, group] : runtime_->shard().groups()) {
+    for (const auto& [id, any] : runtime_->shard().groups()) {
+      const ClassicGroup& group = std::get<ClassicGroup>(any);
       const bool isStable = group.isIn(GroupState::Stable);
       seen_.stable += isStable && group.members().size() > 1 ? 1 : 0;
       seen_.later += isStable && group.generation() > 3 ? 1 : 0;

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "image/image_builder.h"
+#include "protocol/records/config_record.h"
 #include "protocol/records/partition_record.h"
 #include "protocol/records/remove_topic_record.h"
 #include "protocol/records/topic_record.h"
@@ -27,35 +28,43 @@ class TestTopics {
     topic.name = name;
     topic.topicId = idOf(id);
     replay(builder, topic);
-    for (std::int32_t i = 0; i < partitions; ++i) {
-      protocol::PartitionRecord partition;
-      partition.partitionId = i;
-      partition.topicId = topic.topicId;
-      partition.leader = leaderOf(i);
-      partition.replicas = partition.isr = {leaderOf(i)};
-      partition.leaderEpoch = partition.partitionEpoch = 0;
-      replay(builder, partition);
-    }
+    for (std::int32_t i = 0; i < partitions; ++i) replay(builder, partitionRecord(id, i, leaderOf(i)));
     image_ = builder.finish(0).first;
   }
-  void remove(std::uint64_t id) {
+  void addPartition(std::uint64_t id) {
+    apply(partitionRecord(id, static_cast<std::int32_t>(image_->topic(idOf(id))->partitions.size()), 1));
+  }
+  void configureGroup(const std::string& group, const std::string& key, const std::string& value) {
+    apply(protocol::ConfigRecord{.resourceType = 32, .resourceName = group, .name = key, .value = value});
+  }
+  void remove(std::uint64_t id) { apply(protocol::RemoveTopicRecord{.topicId = idOf(id)}); }
+  template <class Record>
+  void apply(const Record& record) {
     image::ImageBuilder builder(image_);
-    protocol::RemoveTopicRecord removed;
-    removed.topicId = idOf(id);
-    replay(builder, removed);
+    replay(builder, record);
     image_ = builder.finish(0).first;
   }
   [[nodiscard]] const std::shared_ptr<const image::ClusterImage>& image() const noexcept { return image_; }
 
  private:
+  static protocol::PartitionRecord partitionRecord(std::uint64_t id, std::int32_t index, std::int32_t leader) {
+    protocol::PartitionRecord partition;
+    partition.partitionId = index;
+    partition.topicId = idOf(id);
+    partition.leader = leader;
+    partition.replicas = partition.isr = {leader};
+    partition.leaderEpoch = partition.partitionEpoch = 0;
+    return partition;
+  }
   template <class Record>
-  static void replay(image::ImageBuilder& builder, const Record& record) {
+  void replay(image::ImageBuilder& builder, const Record& record) {
     const auto bytes = protocol::encodeMetadata(record, 0);
     ASSERT_TRUE(bytes) << bytes.error().message();
-    const Status replayed = builder.replay(*bytes, 1);
+    const Status replayed = builder.replay(*bytes, ++offset_);
     ASSERT_TRUE(replayed) << replayed.error().message();
   }
   std::shared_ptr<const image::ClusterImage> image_ = std::make_shared<image::ClusterImage>();
+  std::int64_t offset_ = 0;
 };
 
 }  // namespace klamm::broker::coordinator

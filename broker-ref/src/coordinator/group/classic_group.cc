@@ -25,13 +25,6 @@ std::optional<std::string> noneIfEmpty(const std::string& text) {
 constexpr std::size_t kMaxWork = std::size_t{8} * 1024 * 1024;
 constexpr std::size_t kWorkPerTopic = 40;
 
-/// A client may name a protocol twice; it counts once.
-std::set<std::string_view> namesOf(const std::vector<MemberProtocol>& protocols) {
-  std::set<std::string_view> names;
-  for (const MemberProtocol& protocol : protocols) names.insert(protocol.name);
-  return names;
-}
-
 }  // namespace
 
 std::string_view groupStateName(GroupState state) noexcept { return kGroupStates.name(state); }

@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -21,12 +23,21 @@ struct MemberProtocol {
   friend bool operator==(const MemberProtocol&, const MemberProtocol&) = default;
 };
 
+/// A client may name a protocol twice; it counts once.
+[[nodiscard]] inline std::set<std::string_view> namesOf(const std::vector<MemberProtocol>& protocols) {
+  std::set<std::string_view> names;
+  for (const MemberProtocol& protocol : protocols) names.insert(protocol.name);
+  return names;
+}
+
 /// The member's details from its JoinGroup request. The buffers are copies: a slice would keep the whole request alive.
 struct MemberTerms {
   Millis rebalanceTimeout{0};
   Millis sessionTimeout{0};
   std::vector<MemberProtocol> protocols = {};
 };
+
+[[nodiscard]] MemberTerms termsOf(const protocol::JoinGroupRequest& request);
 
 /// Only the group may change a member's protocols or parked JoinGroup, because it keeps running totals of both.
 /// Threading: the group's thread.

@@ -339,6 +339,8 @@ void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment
       // Retry only if the group is still Empty. A group that has moved on writes a newer record anyway.
       if (group.isIn(GroupState::Empty)) storeEmptyGeneration(group, step);
       return;
+    case TimerKey::Kind::Rebalance:
+    case TimerKey::Kind::Pattern:
     case TimerKey::Kind::OffsetExpiry:
     case TimerKey::Kind::Transaction:
     case TimerKey::Kind::ForgetTopics:

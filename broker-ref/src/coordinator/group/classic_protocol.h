@@ -15,6 +15,10 @@
 
 namespace klamm::broker::coordinator {
 
+/// Starting with this JoinGroup version, a new member first gets an id and must rejoin with it (KIP-394). A client that
+/// dies in between leaves no stale member.
+inline constexpr std::int16_t kKnownIdRequired = 4;
+
 /// Applies the classic group protocol to a ClassicGroup and holds no group state itself. Durable changes go into the
 /// Step's records and take effect on replay. Other changes apply immediately.
 ///
@@ -47,6 +51,7 @@ class ClassicProtocol {
   void onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, Step& step);
   /// Restarts the members' sessions after loading.
   void onLoaded(ClassicGroup& group, Moment now, Step& step);
+  void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
   /// Fails all parked requests with `error` because the group is leaving this coordinator.
   void abandon(ClassicGroup& group, ErrorCode error, Step& step);
 
@@ -76,7 +81,6 @@ class ClassicProtocol {
 
   // classic_protocol.cc: the phases of a rebalance
   void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
-  void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
   void completeJoinIfAllJoined(ClassicGroup& group, Moment now, Step& step);
   void completeJoin(ClassicGroup& group, Moment now, Step& step);
   void storeEmptyGeneration(ClassicGroup& group, Step& step);

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "base/time_limit.h"
+#include "config/consumer_groups.h"
 
 namespace klamm::broker::coordinator {
 
@@ -17,6 +19,21 @@ GroupConfig GroupConfig::from(const config::BrokerConfig& config) {
   group.offsetMetadataMaxSize = static_cast<std::int32_t>(config.number("offset.metadata.max.bytes"));
   group.commitTimeout = Millis(config.number("offsets.commit.timeout.ms"));
   group.loadChunkBytes = static_cast<std::size_t>(config.number("offsets.load.buffer.size"));
+
+  const auto settingOf = [&](const config::RangedKey& key) {
+    return GroupSetting{Millis(config.number(key.value)), Millis(config.number(key.min)),
+                        Millis(config.number(key.max))};
+  };
+  group.consumerSessionTimeout = settingOf(config::kConsumerSessionTimeout);
+  group.heartbeatInterval = settingOf(config::kConsumerHeartbeatInterval);
+  group.assignmentInterval = settingOf(config::kConsumerAssignmentInterval);
+  group.consumerMaxSize = static_cast<std::int32_t>(config.number("group.consumer.max.size"));
+  group.assignors = config::consumerAssignorsOf(config).value_or(group.assignors);
+  const std::string policy = lowerCase(config.text("group.consumer.migration.policy"));
+  group.allowsUpgrade = policy == "bidirectional" || policy == "upgrade";
+  group.allowsDowngrade = policy == "bidirectional" || policy == "downgrade";
+  group.isConsumerProtocolEnabled =
+      std::ranges::count(config.list("group.coordinator.rebalance.protocols"), "consumer") > 0;
   return group;
 }
 

@@ -4,13 +4,22 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "config/broker_config.h"
 
 namespace klamm::broker::coordinator {
 
-/// Kafka's settings plus Klamm's own limits. Threading: immutable after startup.
+/// The default of a setting that each group may override, and the range of the overrides.
+struct GroupSetting {
+  Millis value{0};
+  Millis min{0};
+  Millis max{0};
+};
+
+/// Kafka's settings plus Klamm's own limits. Threading: the loop. Only the assignment interval changes after startup.
 struct GroupConfig {
   Millis minSessionTimeout{6'000};                                  ///< group.min.session.timeout.ms
   Millis maxSessionTimeout{1'800'000};                              ///< group.max.session.timeout.ms
@@ -21,6 +30,16 @@ struct GroupConfig {
   Millis offsetsRetentionCheckInterval{600'000};  ///< offsets.retention.check.interval.ms
   std::int32_t offsetMetadataMaxSize = 4096;      ///< offset.metadata.max.bytes, in UTF-16 units as Kafka counts
 
+  // Consumer groups: group.consumer.*. The intervals are shorter than Kafka's on purpose, see docs/deviations.md.
+  GroupSetting consumerSessionTimeout{Millis(45'000), Millis(45'000), Millis(60'000)};
+  GroupSetting heartbeatInterval{Millis(500), Millis(500), Millis(15'000)};
+  GroupSetting assignmentInterval{Millis(100), Millis(0), Millis(15'000)};
+  std::int32_t consumerMaxSize = std::numeric_limits<std::int32_t>::max();
+  std::vector<std::string> assignors = {"uniform", "range"};
+  bool allowsUpgrade = true;  ///< by the migration policy
+  bool allowsDowngrade = true;
+  bool isConsumerProtocolEnabled = true;  ///< group.coordinator.rebalance.protocols
+
   Millis commitTimeout{5'000};             ///< offsets.commit.timeout.ms: maximum wait for replication
   std::size_t loadChunkBytes = 5'242'880;  ///< offsets.load.buffer.size: bytes read per loading step
 
@@ -30,6 +49,7 @@ struct GroupConfig {
   std::size_t maxProtocols = 1'000;        ///< per member; more gives INCONSISTENT_GROUP_PROTOCOL
   std::size_t maxNamedMembers = 50'000;    ///< per LeaveGroup or SyncGroup; more gives INVALID_REQUEST
   std::size_t maxGroupBytes = 64 * 1024 * 1024;  ///< per group: all members' protocol metadata together
+  std::size_t maxHeartbeatEntries = 200'000;     ///< topics and partitions per heartbeat; more gives INVALID_REQUEST
   std::size_t maxLoggedBytes = 255;              ///< maximum length of a group id, member id or reason in a log line
 
   [[nodiscard]] static GroupConfig from(const config::BrokerConfig& config);

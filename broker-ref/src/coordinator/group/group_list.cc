@@ -19,9 +19,11 @@ bool isWanted(const std::vector<std::string>& filter, std::string_view value) {
 }  // namespace
 
 GroupFilter::GroupFilter(const protocol::ListGroupsRequest& request)
-    : classic_(isWanted(request.typesFilter, "classic")) {
+    : classic_(isWanted(request.typesFilter, "classic")), consumer_(isWanted(request.typesFilter, "consumer")) {
   for (std::size_t i = 0; i < states_.size(); ++i)
     states_.at(i) = isWanted(request.statesFilter, groupStateName(static_cast<GroupState>(i)));
+  for (std::size_t i = 0; i < consumerStates_.size(); ++i)
+    consumerStates_.at(i) = isWanted(request.statesFilter, kConsumerGroupStates.at(i));
 }
 
 }  // namespace klamm::broker::coordinator

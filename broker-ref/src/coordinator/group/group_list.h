@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "coordinator/group/classic_group.h"
+#include "coordinator/group/consumer_group.h"
 #include "protocol/16_list_groups.h"
 
 namespace klamm::broker::coordinator {
@@ -18,10 +19,15 @@ class GroupFilter {
   [[nodiscard]] bool passes(const ClassicGroup& group) const noexcept {
     return classic_ && states_.at(static_cast<std::size_t>(group.state()));
   }
+  [[nodiscard]] bool passes(ConsumerGroupState state) const noexcept {
+    return consumer_ && consumerStates_.at(static_cast<std::size_t>(state));
+  }
 
  private:
   std::array<bool, 5> states_ = {};  ///< by GroupState
+  std::array<bool, kConsumerGroupStates.size()> consumerStates_ = {};
   bool classic_ = false;
+  bool consumer_ = false;
 };
 
 }  // namespace klamm::broker::coordinator

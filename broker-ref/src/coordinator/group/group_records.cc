@@ -80,6 +80,7 @@ Result<GroupRecord> deserializeGroup(const Buffer& keyFields, const std::optiona
 
 Result<StoredRecord> serialize(const CoordinatorRecord& record) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) return serializeOffset(*offset);
+  if (const auto* part = std::get_if<ConsumerRecord>(&record)) return serializeConsumerRecord(*part);
   return serializeGroup(std::get<GroupRecord>(record));
 }
 
@@ -102,6 +103,8 @@ Result<std::optional<CoordinatorRecord>> deserialize(const Buffer& key, const st
     KLAMM_TRY_ASSIGN(GroupRecord record, deserializeGroup(fields, value));
     return CoordinatorRecord(std::move(record));
   }
+  KLAMM_TRY_ASSIGN(std::optional<ConsumerRecord> part, deserializeConsumerRecord(type, key, value));
+  if (part) return CoordinatorRecord(*std::move(part));
   return std::optional<CoordinatorRecord>();
 }
 

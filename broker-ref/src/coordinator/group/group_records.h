@@ -2,13 +2,16 @@
 // The group coordinator's records in __consumer_offsets. They use Kafka's format, so Kafka's tools can decode them.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 
 #include "base/buffer.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "coordinator/group/consumer_records.h"
 #include "coordinator/step.h"
 #include "protocol/records/group_metadata_value.h"
 
@@ -41,19 +44,29 @@ struct GroupRecord {
   friend bool operator==(const GroupRecord&, const GroupRecord&) = default;
 };
 
-using CoordinatorRecord = std::variant<OffsetRecord, GroupRecord>;
-using Step = BasicStep<CoordinatorRecord>;
+/// Returns whether a client may describe a topic. Null allows all.
+using TopicPermission = std::function<bool(std::string_view topic)>;
+
+/// Asks the shard's driver to find the topics that match a pattern.
+struct PatternQuery {
+  std::string groupId = {};
+  std::string pattern = {};
+  TopicPermission mayDescribe = {};
+};
+
+using CoordinatorRecord = std::variant<OffsetRecord, GroupRecord, ConsumerRecord>;
+using Step = BasicStep<CoordinatorRecord, PatternQuery>;
 
 /// key:    | int16 type: 1 offset, 2 group | fields of OffsetCommitKey or GroupMetadataKey |
 /// value:  | int16 version                 | fields of OffsetCommitValue or GroupMetadataValue |
 ///
 /// Writes the same versions as Apache Kafka 4.4: v3 for groups and v4 for offsets. An offset with an expiry time uses
-/// v1, because later versions lack that field.
+/// v1, because later versions lack that field. consumer_records.h lists the types of consumer groups.
 [[nodiscard]] Result<StoredRecord> serialize(const CoordinatorRecord& record);
 /// Returns a lower bound on the record's size without copying member data.
 [[nodiscard]] std::size_t minimumBytes(const CoordinatorRecord& record) noexcept;
 
-/// Decodes a stored record. Returns nullopt for unsupported types (new consumer groups, share groups, streams groups).
+/// Decodes a stored record. Returns nullopt for unsupported types (share groups and streams groups).
 [[nodiscard]] Result<std::optional<CoordinatorRecord>> deserialize(const Buffer& key,
                                                                    const std::optional<Buffer>& value);
 

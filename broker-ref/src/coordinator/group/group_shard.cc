@@ -7,15 +7,40 @@ namespace klamm::broker::coordinator {
 GroupShard::GroupShard(const GroupConfig& config, Random& random, Log log)
     : config_(config), random_(random), log_(std::move(log)), protocol_(config_, timers_, random_, log_) {}
 
-ClassicGroup* GroupShard::find(const std::string& groupId) {
-  const auto it = groups_.find(groupId);
-  return it == groups_.end() ? nullptr : &it->second;
+template <class Type>
+Type& GroupShard::groupFor(const std::string& groupId) {
+  if (Type* group = findGroup<Type>(groups_, groupId)) return *group;
+  groups_.erase(groupId);  // only while loading, when compaction has removed the tombstones in between
+  return std::get<Type>(groups_.try_emplace(groupId, std::in_place_type<Type>, groupId).first->second);
+}
+
+void GroupShard::ensureGroup(const std::string& groupId) {
+  groups_.try_emplace(groupId, std::in_place_type<ClassicGroup>, groupId);
+}
+
+Step GroupShard::consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now) {
+  Step step;
+  consumers_.heartbeat(call, now, step);
+  return step;
+}
+
+Step GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& result) {
+  Step step;
+  consumers_.onResolved(query, result, step);
+  return step;
 }
 
 Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest request,
                       Respond<protocol::JoinGroupResponse> respond, Moment now) {
   Step step;
   const std::string groupId = request.groupId;
+  if (const ConsumerGroup* modern = findConsumerGroup(groupId)) {
+    if (modern->members().empty())
+      joinEmptyConsumerGroup(info, std::move(request), std::move(respond), now, step);
+    else
+      consumers_.join(*modern, info, request, std::move(respond), now, step);
+    return step;
+  }
   ClassicGroup* group = find(groupId);
   const bool isNewGroup = group == nullptr;
   if (isNewGroup) {
@@ -30,7 +55,7 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
       step.reply(std::move(respond), std::move(rejected));
       return step;
     }
-    group = &groups_.try_emplace(groupId, groupId).first->second;
+    group = &groupFor<ClassicGroup>(groupId);
     step.records.emplace_back(newGroupRecord(groupId, now));
     step.ifRejected = [this, groupId](Step& next, Moment) {
       dropGroup(groupId, ErrorCode::CoordinatorNotAvailable, next);
@@ -40,6 +65,19 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
   return step;
 }
 
+void GroupShard::joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
+                                        Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step) {
+  if (!request.memberId.empty())
+    return step.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
+  findConsumerGroup(request.groupId)->collectTombstones(step.records);
+  step.records.emplace_back(newGroupRecord(request.groupId, now));
+  const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
+  step.then = [this, info, sent = std::move(request), shared](Step& next, ErrorCode error, Moment later) {
+    if (error != ErrorCode::None) return next.reply(std::move(*shared), {.errorCode = error});
+    next = join(info, sent, std::move(*shared), later);
+  };
+}
+
 GroupRecord GroupShard::newGroupRecord(const std::string& groupId, Moment now) {
   GroupRecord record{.group = groupId, .value = ClassicGroup(groupId).toRecord()};
   record.value->currentStateTimestamp = now.wallMillis;
@@ -47,10 +85,10 @@ GroupRecord GroupShard::newGroupRecord(const std::string& groupId, Moment now) {
 }
 
 void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, Step& step) {
-  const auto it = groups_.find(groupId);
-  if (it == groups_.end()) return;
-  protocol_.abandon(it->second, error, step);
-  groups_.erase(it);
+  ClassicGroup* group = find(groupId);
+  if (group == nullptr) return;
+  protocol_.abandon(*group, error, step);
+  groups_.erase(groupId);
 }
 
 Step GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
@@ -58,6 +96,8 @@ Step GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protoco
   Step step;
   if (ClassicGroup* group = find(request.groupId)) {
     protocol_.sync(*group, request, std::move(respond), now, step);
+  } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
+    step.reply(std::move(respond), consumers_.sync(*modern, request, now));
   } else {
     protocol::SyncGroupResponse response;
     response.errorCode = ErrorCode::UnknownMemberId;
@@ -69,6 +109,10 @@ Step GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protoco
 Step GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Respond<protocol::HeartbeatResponse> respond,
                            Moment now) {
   Step step;
+  if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
+    consumers_.heartbeat(*modern, request, std::move(respond), now, step);
+    return step;
+  }
   ClassicGroup* group = find(request.groupId);
   protocol::HeartbeatResponse response;
   response.errorCode = group == nullptr ? ErrorCode::UnknownMemberId : protocol_.heartbeat(*group, request, now);
@@ -82,6 +126,8 @@ Step GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<proto
   protocol::LeaveGroupResponse response;
   if (ClassicGroup* group = find(request.groupId)) {
     response = protocol_.leave(*group, request, now, step);
+  } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
+    response = consumers_.leave(*modern, request, now, step);
   } else {
     for (const auto& identity : request.members) {
       protocol::LeaveGroupResponse::MemberResponse unknown;
@@ -105,13 +151,15 @@ std::optional<Step> GroupShard::onTimer(Moment now) {
     forgetTopics(now, step);
   } else if (ClassicGroup* group = find(timer->groupId)) {
     protocol_.onTimer(*group, *timer, now, step);
+  } else if (const ConsumerGroup* modern = findConsumerGroup(timer->groupId)) {
+    consumers_.onTimer(*modern, *timer, now, step);
   }
   return step;
 }
 
 void GroupShard::replayMarker(std::int64_t producerId, bool isCommit) {
   for (const OffsetRecord& offset : pending_.end(producerId, isCommit)) {
-    groups_.try_emplace(offset.group, offset.group);
+    ensureGroup(offset.group);
     offsets_.apply(offset);
   }
 }
@@ -119,29 +167,45 @@ void GroupShard::replayMarker(std::int64_t producerId, bool isCommit) {
 void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
     // If the offset's group is unknown, create it as an offsets-only group.
-    if (offset->value) groups_.try_emplace(offset->group, offset->group);
+    if (offset->value) ensureGroup(offset->group);
     if (offset->value && producerId >= 0) return pending_.add(*offset, producerId);
     pending_.supersede(*offset);
     offsets_.apply(*offset);
     return;
   }
+  if (const auto* part = std::get_if<ConsumerRecord>(&record)) return replayPart(*part);
   const auto& stored = std::get<GroupRecord>(record);
   if (stored.value) {
-    groups_.try_emplace(stored.group, stored.group).first->second.apply(*stored.value);
+    groupFor<ClassicGroup>(stored.group).apply(*stored.value);
   } else if (ClassicGroup* group = find(stored.group)) {
-    Step none;  // a deletable group has no parked requests
-    protocol_.abandon(*group, ErrorCode::CoordinatorNotAvailable, none);
-    groups_.erase(stored.group);
-    // A log written by another broker may delete a group before its offsets. Keep the group while it has offsets, or
-    // they would never expire.
-    if (offsets_.ofGroup(stored.group) != nullptr) groups_.try_emplace(stored.group, stored.group);
+    consumers_.retire(*group);
+    eraseGroup(stored.group);
   }
 }
 
+void GroupShard::replayPart(const ConsumerRecord& record) {
+  if (!record.isTombstone()) return groupFor<ConsumerGroup>(record.group).apply(record);
+  ConsumerGroup* group = findConsumerGroup(record.group);
+  if (group == nullptr) return;
+  if (record.is<GroupEpoch>()) return eraseGroup(record.group);
+  if (record.is<MemberMetadata>()) consumers_.cancelTimers(record.group, record.name);
+  group->apply(record);
+}
+
+void GroupShard::eraseGroup(const std::string& groupId) {
+  groups_.erase(groupId);
+  // A log written by another broker may delete a group before its offsets. Keep the group while it has offsets, or they
+  // would never expire.
+  if (offsets_.ofGroup(groupId) != nullptr) ensureGroup(groupId);
+}
+
 bool GroupShard::onLoaded(Moment now, Step& step) {
-  const bool done = visitGroups(loadedUpTo_, [&](ClassicGroup& group) {
-    protocol_.onLoaded(group, now, step);
-    return group.members().size();
+  const bool done = visitGroups(loadedUpTo_, [&](const std::string&, Group& group) {
+    if (auto* classic = std::get_if<ClassicGroup>(&group))
+      protocol_.onLoaded(*classic, now, step);
+    else
+      consumers_.onLoaded(std::get<ConsumerGroup>(group), now);
+    return std::visit([](const auto& any) { return any.members().size(); }, group);
   });
   if (!done) return false;
   timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry}, now.at + config_.offsetsRetentionCheckInterval);
@@ -152,7 +216,8 @@ bool GroupShard::onLoaded(Moment now, Step& step) {
 
 Step GroupShard::unload(ErrorCode error) {
   Step step;
-  for (auto& [id, group] : groups_) protocol_.abandon(group, error, step);
+  for (auto& [id, group] : groups_)
+    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.abandon(*classic, error, step);
   groups_.clear();
   offsets_.clear();
   pending_ = {};

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/logging.h"
-#include "coordinator/group/classic_protocol.h"
+#include "coordinator/group/consumer_protocol.h"
 #include "coordinator/group/group_list.h"
 #include "coordinator/group/offset_store.h"
 #include "coordinator/group/pending_offsets.h"
@@ -46,6 +46,8 @@ class GroupShard {
                                Moment now);
   [[nodiscard]] Step leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond,
                            Moment now);
+  /// The request must have passed validateHeartbeat().
+  [[nodiscard]] Step consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now);
   /// Every topic must exist and have its name and id set. The offsets must fit in one batch of `maxBytes`.
   [[nodiscard]] Step commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
                                    Respond<protocol::OffsetCommitResponse> respond, Moment now,
@@ -59,6 +61,8 @@ class GroupShard {
                                    Respond<protocol::OffsetDeleteResponse> respond);
   [[nodiscard]] Step describe(const RequestInfo& info, const std::string& groupId,
                               Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond);
+  [[nodiscard]] Step describeConsumerGroup(const std::string& groupId,
+                                           Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond);
   /// Lists one page of matching groups, starting at id `from`. Sets `from` to the next id, or clears it at the end.
   [[nodiscard]] Step list(const GroupFilter& filter, std::string& from, Respond<protocol::ListGroupsResponse> respond);
   [[nodiscard]] Step deleteGroup(const std::string& groupId,
@@ -69,6 +73,8 @@ class GroupShard {
   /// Applies new metadata. Offsets of deleted topics are ignored immediately and removed soon. `deleted` lists the
   /// topics deleted or recreated since the last call. May be called in any state, even before loading.
   void onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted, Moment now);
+  /// Takes the result of a PatternQuery among an earlier Step's effects.
+  [[nodiscard]] Step onResolved(const PatternQuery& query, const ResolvedPattern& result);
   /// Handles one expired timer. Call it repeatedly until it returns nullopt.
   [[nodiscard]] std::optional<Step> onTimer(Moment now);
   /// Returns when to call onTimer() next.
@@ -85,12 +91,26 @@ class GroupShard {
   /// Fails parked requests with `error` and discards all state, because another broker now coordinates the groups.
   [[nodiscard]] Step unload(ErrorCode error);
 
-  [[nodiscard]] const std::map<std::string, ClassicGroup>& groups() const noexcept { return groups_; }
+  [[nodiscard]] const GroupMap& groups() const noexcept { return groups_; }
   [[nodiscard]] std::size_t size() const noexcept { return groups_.size(); }
   [[nodiscard]] const OffsetStore& offsets() const noexcept { return offsets_; }
 
  private:
-  [[nodiscard]] ClassicGroup* find(const std::string& groupId);
+  /// These return null if the group does not exist or has the other type.
+  [[nodiscard]] ClassicGroup* find(const std::string& groupId) { return findGroup<ClassicGroup>(groups_, groupId); }
+  [[nodiscard]] ConsumerGroup* findConsumerGroup(const std::string& groupId) {
+    return findGroup<ConsumerGroup>(groups_, groupId);
+  }
+  /// Returns the group for a record's value. Creates it, or replaces one of the other type.
+  template <class Type>
+  [[nodiscard]] Type& groupFor(const std::string& groupId);
+  /// Creates a group for offsets that have none.
+  void ensureGroup(const std::string& groupId);
+  void eraseGroup(const std::string& groupId);
+  void replayPart(const ConsumerRecord& record);
+  /// Deletes an empty consumer group, and lets the member start a classic one.
+  void joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
+                              Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step);
   /// Returns the first record of a new group.
   [[nodiscard]] static GroupRecord newGroupRecord(const std::string& groupId, Moment now);
   /// Undoes the creation of a group whose first record was rejected.
@@ -100,18 +120,25 @@ class GroupShard {
   [[nodiscard]] ErrorCode validateCommit(const RequestInfo& info, const protocol::OffsetCommitRequest& request);
   /// Continues a scan of all groups at `from`. `visit` returns the amount of work it did. At the end of the scan,
   /// resets `from` and returns true.
-  bool visitGroups(std::string& from, const std::function<std::size_t(ClassicGroup&)>& visit);
+  bool visitGroups(std::string& from, const std::function<std::size_t(const std::string&, Group&)>& visit);
   void expireOffsets(Moment now, Step& step);
   std::size_t expireOffsetsOf(const ClassicGroup& group, Moment now, Step& step);
+  std::size_t expireOffsetsOf(const ConsumerGroup& group, Moment now, Step& step);
+  /// Returns the number of offsets that the group has, and the number that expire. Retention starts `since`, or at the
+  /// commit.
+  template <class Type>
+  std::pair<std::size_t, std::size_t> expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
+                                                         Moment now, Step& step);
   void forgetTopics(Moment now, Step& step);
-  std::size_t forgetTopicsOf(const ClassicGroup& group, Step& step);
+  std::size_t forgetTopicsOf(const std::string& groupId, Step& step);
 
   const GroupConfig& config_;
   Random& random_;
   Log log_;
   TimerQueue timers_;
   ClassicProtocol protocol_;
-  std::map<std::string, ClassicGroup> groups_;  ///< needs stable addresses: a Step may point to its group
+  GroupMap groups_;
+  ConsumerProtocol consumers_{config_, groups_, protocol_, timers_, random_, log_};
   OffsetStore offsets_;
   PendingOffsets pending_;
   TopicLedger topics_;

@@ -68,6 +68,8 @@ ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::Of
   const bool isTransactional = info.producer.id >= 0;
   if (const ClassicGroup* group = find(request.groupId))
     return protocol_.validateCommit(*group, request, isTransactional);
+  if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
+    return ConsumerProtocol::validateCommit(*group, info, request);
   if (request.generationIdOrMemberEpoch >= 0) {
     const std::int16_t since = isTransactional ? kTxnCommitReportsMissingGroup : kCommitReportsMissingGroup;
     return info.version >= since ? ErrorCode::GroupIdNotFound : ErrorCode::IllegalGeneration;
@@ -113,7 +115,7 @@ Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCo
       }
       // Write a group record even if the group only stores offsets. Otherwise, once its offsets are deleted and
       // compacted away, a restart would lose the group.
-      if (group == nullptr && step.records.empty() && isPlain)
+      if (step.records.empty() && isPlain && !groups_.contains(request.groupId))
         step.records.emplace_back(newGroupRecord(request.groupId, now));
       step.records.emplace_back(OffsetRecord{.group = request.groupId,
                                              .topic = topic.name,
@@ -134,6 +136,12 @@ Step GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchReq
   Step step;
   protocol::OffsetFetchResponse::OffsetFetchResponseGroup response;
   response.groupId = request.groupId;
+  if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
+    response.errorCode = ConsumerProtocol::validateFetch(*group, request);
+  if (response.errorCode != ErrorCode::None) {
+    step.reply(std::move(respond), std::move(response));
+    return step;
+  }
   // Return each offset only once. Otherwise each 4-byte duplicate in the request could add kilobytes of metadata to the
   // response.
   std::unordered_set<const OffsetAndMetadata*> reportedOffsets;
@@ -171,6 +179,7 @@ Step GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchReq
 // --- delete ----------------------------------------------------------------------------------------------------------
 
 ErrorCode GroupShard::validateOffsetDelete(const std::string& groupId) {
+  if (findConsumerGroup(groupId) != nullptr) return ErrorCode::None;
   const ClassicGroup* group = find(groupId);
   if (group == nullptr || group->isIn(GroupState::Dead)) return ErrorCode::GroupIdNotFound;
   // We cannot tell what members of a non-consumer group are reading.
@@ -183,9 +192,9 @@ Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
   protocol::OffsetDeleteResponse response;
   response.errorCode = validateOffsetDelete(request.groupId);
   if (response.errorCode == ErrorCode::None) {
-    const ClassicGroup& group = *find(request.groupId);
+    const Group& group = groups_.at(request.groupId);
     for (const auto& topic : request.topics) {
-      const bool subscribed = group.isSubscribedTo(topic.name);
+      const bool subscribed = std::visit([&](const auto& any) { return any.isSubscribedTo(topic.name); }, group);
       protocol::OffsetDeleteResponse::OffsetDeleteResponseTopic reported;
       reported.name = topic.name;
       for (const auto& partition : topic.partitions) {
@@ -208,6 +217,8 @@ Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
 }
 
 ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
+  if (const ConsumerGroup* group = findConsumerGroup(groupId))
+    return group->members().empty() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
   const ClassicGroup* group = find(groupId);
   if (group == nullptr || group->isIn(GroupState::Dead)) return ErrorCode::GroupIdNotFound;
   return group->isIn(GroupState::Empty) ? ErrorCode::None : ErrorCode::NonEmptyGroup;
@@ -223,7 +234,10 @@ Step GroupShard::deleteGroup(const std::string& groupId,
     step.atomic = false;
     offsets_.collectTombstones(groupId, step.records);
     pending_.collectTombstones(groupId, step.records);
-    step.records.emplace_back(GroupRecord{.group = groupId});
+    if (const ConsumerGroup* group = findConsumerGroup(groupId))
+      group->collectTombstones(step.records);
+    else
+      step.records.emplace_back(GroupRecord{.group = groupId});
   }
   step.reply(std::move(respond), std::move(result));
   return step;
@@ -241,7 +255,8 @@ Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
   if (group == nullptr) {
     if (info.version >= kDescribeReportsMissingGroup) {
       described.errorCode = ErrorCode::GroupIdNotFound;
-      described.errorMessage = "Group " + groupId + " not found.";
+      described.errorMessage =
+          "Group " + groupId + (groups_.contains(groupId) ? " is not a classic group." : " not found.");
     }
     step.reply(std::move(respond), std::move(described));
     return step;
@@ -263,18 +278,40 @@ Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
   return step;
 }
 
+Step GroupShard::describeConsumerGroup(const std::string& groupId,
+                                       Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond) {
+  Step step;
+  protocol::ConsumerGroupDescribeResponse::DescribedGroup described{.groupId = groupId};
+  if (const ConsumerGroup* group = findConsumerGroup(groupId)) {
+    described = consumers_.describe(*group);
+  } else {
+    described.errorCode = ErrorCode::GroupIdNotFound;
+    described.errorMessage =
+        "Group " + groupId + (groups_.contains(groupId) ? " is not a consumer group." : " not found.");
+  }
+  step.reply(std::move(respond), std::move(described));
+  return step;
+}
+
 Step GroupShard::list(const GroupFilter& filter, std::string& from, Respond<protocol::ListGroupsResponse> respond) {
   Step step;
   protocol::ListGroupsResponse response;
-  const bool done = visitGroups(from, [&](const ClassicGroup& group) {
-    if (!filter.passes(group)) return std::size_t{0};
-    protocol::ListGroupsResponse::ListedGroup listed;
-    listed.groupId = group.groupId();
-    listed.protocolType = group.protocolType().value_or("");
-    listed.groupState = groupStateName(group.state());
-    listed.groupType = "classic";
-    response.groups.push_back(std::move(listed));
-    return std::size_t{0};
+  const bool done = visitGroups(from, [&](const std::string& id, const Group& group) {
+    const auto add = [&](std::string protocolType, std::string_view state, std::string type) {
+      response.groups.push_back({.groupId = id,
+                                 .protocolType = std::move(protocolType),
+                                 .groupState = std::string(state),
+                                 .groupType = std::move(type)});
+    };
+    if (const auto* classic = std::get_if<ClassicGroup>(&group)) {
+      if (filter.passes(*classic))
+        add(classic->protocolType().value_or(""), groupStateName(classic->state()), "classic");
+      return std::size_t{0};
+    }
+    const ConsumerGroup& modern = std::get<ConsumerGroup>(group);
+    const ConsumerGroupState state = modern.state();
+    if (filter.passes(state)) add("consumer", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "consumer");
+    return modern.members().size();
   });
   if (done) from.clear();
   step.reply(std::move(respond), std::move(response));

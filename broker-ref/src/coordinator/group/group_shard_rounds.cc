@@ -14,9 +14,10 @@ constexpr Millis kTombstoneRetryDelay{10'000};
 
 }  // namespace
 
-bool GroupShard::visitGroups(std::string& from, const std::function<std::size_t(ClassicGroup&)>& visit) {
+bool GroupShard::visitGroups(std::string& from, const std::function<std::size_t(const std::string&, Group&)>& visit) {
   auto it = groups_.lower_bound(from);
-  for (std::size_t visited = 0; it != groups_.end() && visited < kPerTurn; ++it) visited += 1 + visit(it->second);
+  for (std::size_t visited = 0; it != groups_.end() && visited < kPerTurn; ++it)
+    visited += 1 + visit(it->first, it->second);
   const bool done = it == groups_.end();
   from = done ? std::string() : it->first;
   return done;
@@ -26,23 +27,20 @@ bool GroupShard::visitGroups(std::string& from, const std::function<std::size_t(
 
 void GroupShard::expireOffsets(Moment now, Step& step) {
   step.atomic = false;
-  const bool done =
-      visitGroups(expiredUpTo_, [&](const ClassicGroup& group) { return expireOffsetsOf(group, now, step); });
+  const bool done = visitGroups(expiredUpTo_, [&](const std::string&, const Group& group) {
+    return std::visit([&](const auto& any) { return expireOffsetsOf(any, now, step); }, group);
+  });
   timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry},
                    now.at + (done ? config_.offsetsRetentionCheckInterval : kNextTurn));
   if (!step.records.empty()) log_.info("offsets past their retention: {} tombstones", step.records.size());
 }
 
-std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, Step& step) {
-  const bool isEmpty = group.isIn(GroupState::Empty);
-  const bool isLive = group.usesConsumerProtocol() && group.knowsSubscriptions() && group.isIn(GroupState::Stable);
-  if (!isEmpty && !isLive) return 0;
-  // For an empty group, retention starts when the last member left. Otherwise it starts at the commit.
-  const bool sinceEmpty = isEmpty && group.protocolType() && group.stateTimestamp();
+template <class Type>
+std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
+                                                                   Moment now, Step& step) {
   const auto isExpired = [&](const OffsetAndMetadata& offset) {
     if (offset.expireTimestamp) return now.wallMillis >= *offset.expireTimestamp;
-    const std::int64_t since = sinceEmpty ? *group.stateTimestamp() : offset.commitTimestamp;
-    return now.wallMillis - since >= config_.offsetsRetention.count();
+    return now.wallMillis - since.value_or(offset.commitTimestamp) >= config_.offsetsRetention.count();
   };
   std::size_t visited = 0;
   std::size_t expired = 0;
@@ -57,6 +55,23 @@ std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, S
       }
     }
   }
+  return {visited, expired};
+}
+
+std::size_t GroupShard::expireOffsetsOf(const ConsumerGroup& group, Moment now, Step& step) {
+  const auto [visited, expired] = expireUnsubscribed(group, std::nullopt, now, step);
+  if (group.members().empty() && expired == visited && !pending_.has(group.groupId()))
+    group.collectTombstones(step.records);
+  return visited;
+}
+
+std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, Step& step) {
+  const bool isEmpty = group.isIn(GroupState::Empty);
+  const bool isLive = group.usesConsumerProtocol() && group.knowsSubscriptions() && group.isIn(GroupState::Stable);
+  if (!isEmpty && !isLive) return 0;
+  // For an empty group, retention starts when the last member left.
+  const auto [visited, expired] =
+      expireUnsubscribed(group, isEmpty && group.protocolType() ? group.stateTimestamp() : std::nullopt, now, step);
   // Keep the group while a pending member may still join.
   if (isEmpty && expired == visited && group.pendingJoin().empty() && !pending_.has(group.groupId()))
     step.records.emplace_back(GroupRecord{.group = group.groupId()});
@@ -66,6 +81,7 @@ std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, S
 // --- deleted topics --------------------------------------------------------------------------------------------------
 
 void GroupShard::onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted, Moment now) {
+  consumers_.onTopics(topics, deleted == nullptr ? 0 : deleted->size());
   topics_.update(std::move(topics), deleted, now.wallMillis);
   if (deleted == nullptr) return;
   forgottenUpTo_.clear();
@@ -74,7 +90,8 @@ void GroupShard::onTopics(std::shared_ptr<const image::ClusterImage> topics, con
 
 void GroupShard::forgetTopics(Moment now, Step& step) {
   step.atomic = false;
-  const bool done = visitGroups(forgottenUpTo_, [&](const ClassicGroup& group) { return forgetTopicsOf(group, step); });
+  const bool done =
+      visitGroups(forgottenUpTo_, [&](const std::string& id, const Group&) { return forgetTopicsOf(id, step); });
   if (!done) timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at + kNextTurn);
   if (!step.records.empty()) {
     log_.info("offsets of deleted topics: {} tombstones", step.records.size());
@@ -87,16 +104,16 @@ void GroupShard::forgetTopics(Moment now, Step& step) {
   if (done) topics_.settle();
 }
 
-std::size_t GroupShard::forgetTopicsOf(const ClassicGroup& group, Step& step) {
-  const OffsetStore::Topics* topics = offsets_.ofGroup(group.groupId());
+std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, Step& step) {
+  const OffsetStore::Topics* topics = offsets_.ofGroup(groupId);
   if (topics == nullptr) return 0;
   std::size_t visited = 0;
   for (const auto& [topic, partitions] : *topics) {
     const PresentTopic present = topics_.present(topic);
     visited += partitions.size();
     for (const auto& [partition, offset] : partitions)
-      if (!present.has(offset) && !pending_.has(group.groupId(), topic, partition))
-        step.records.emplace_back(OffsetRecord{.group = group.groupId(), .topic = topic, .partition = partition});
+      if (!present.has(offset) && !pending_.has(groupId, topic, partition))
+        step.records.emplace_back(OffsetRecord{.group = groupId, .topic = topic, .partition = partition});
   }
   return visited;
 }

@@ -6,19 +6,6 @@
 namespace klamm::broker::coordinator {
 namespace {
 
-/// Starting with this JoinGroup version, a new member first gets an id and must rejoin with it (KIP-394). A client that
-/// dies in between leaves no stale member.
-constexpr std::int16_t kKnownIdRequired = 4;
-
-MemberTerms termsOf(const protocol::JoinGroupRequest& request) {
-  MemberTerms terms{.rebalanceTimeout = Millis(request.rebalanceTimeoutMs),
-                    .sessionTimeout = Millis(request.sessionTimeoutMs)};
-  terms.protocols.reserve(request.protocols.size());
-  for (const auto& protocol : request.protocols)
-    terms.protocols.push_back({.name = protocol.name, .metadata = Buffer::copyOf(protocol.metadata.view())});
-  return terms;
-}
-
 std::size_t termsSize(const MemberTerms& terms) {
   std::size_t sum = 0;
   for (const MemberProtocol& protocol : terms.protocols) sum += protocol.name.size() + protocol.metadata.size();
@@ -33,6 +20,15 @@ std::string joinReason(const protocol::JoinGroupRequest& request, std::size_t ma
 }
 
 }  // namespace
+
+MemberTerms termsOf(const protocol::JoinGroupRequest& request) {
+  MemberTerms terms{.rebalanceTimeout = Millis(request.rebalanceTimeoutMs),
+                    .sessionTimeout = Millis(request.sessionTimeoutMs)};
+  terms.protocols.reserve(request.protocols.size());
+  for (const auto& protocol : request.protocols)
+    terms.protocols.push_back({.name = protocol.name, .metadata = Buffer::copyOf(protocol.metadata.view())});
+  return terms;
+}
 
 void ClassicProtocol::JoinCall::reject(ErrorCode error, std::string memberId) {
   protocol::JoinGroupResponse response;

@@ -1,0 +1,42 @@
+#include "config/consumer_groups.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "config/node_config.h"
+
+namespace klamm::broker::config {
+
+Result<std::vector<std::string>> consumerAssignorsOf(const BrokerConfig& config) {
+  constexpr BrokerKey kKey("group.consumer.assignors");
+  std::vector<std::string> names;
+  for (std::string name : config.list(kKey)) {
+    if (name == "org.apache.kafka.coordinator.group.assignor.UniformAssignor") name = "uniform";
+    if (name == "org.apache.kafka.coordinator.group.assignor.RangeAssignor") name = "range";
+    if (name != "uniform" && name != "range")
+      return invalidValue(config.text(kKey), kKey, "the broker's assignors are uniform and range");
+    if (std::count(names.begin(), names.end(), name) == 0) names.push_back(std::move(name));
+  }
+  return names;
+}
+
+Status checkConsumerGroups(const BrokerConfig& config) {
+  KLAMM_TRY(consumerAssignorsOf(config));
+  for (const auto& [key, min, max] :
+       {kConsumerSessionTimeout, kConsumerHeartbeatInterval, kConsumerAssignmentInterval}) {
+    if (config.number(key) >= config.number(min) && config.number(key) <= config.number(max)) continue;
+    return invalidValue(config.text(key), key,
+                        fmt::format("it must be between {} ({}) and {} ({})", min.row().name, config.text(min),
+                                    max.row().name, config.text(max)));
+  }
+  const BrokerKey interval = kConsumerHeartbeatInterval.value;
+  if (config.number(interval) >= config.number(kConsumerSessionTimeout.value))
+    return invalidValue(config.text(interval), interval, "it must be less than group.consumer.session.timeout.ms");
+  constexpr BrokerKey kProtocols("group.coordinator.rebalance.protocols");
+  const std::vector<std::string> protocols = config.list(kProtocols);
+  if (std::count(protocols.begin(), protocols.end(), "classic") != 0) return {};
+  return invalidValue(config.text(kProtocols), kProtocols, "it must contain classic");
+}
+
+}  // namespace klamm::broker::config

@@ -1,0 +1,35 @@
+#pragma once
+// Compiles and matches subscription patterns away from the loop.
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/lifetime.h"
+#include "coordinator/group/group_records.h"
+#include "image/cluster_image.h"
+#include "work/executor.h"
+#include "work/slices.h"
+
+namespace klamm::broker::coordinator {
+
+/// Patterns use RE2's syntax and must match the whole name. Callbacks run on the loop, unless the resolver is destroyed
+/// first. Threading: the loop.
+class RegexResolver {
+ public:
+  RegexResolver(net::Loop& loop, Executor& compute) : loop_(loop), compute_(compute), slices_(loop) {}
+
+  /// Calls `done` with an error if the pattern is invalid.
+  void validate(std::string pattern, std::function<void(Status)> done);
+  /// Calls `done` with the matching topics that the query may describe, always after this call has returned.
+  void resolve(PatternQuery query, std::shared_ptr<const image::ClusterImage> image,
+               std::function<void(const PatternQuery&, const ResolvedPattern&)> done);
+
+ private:
+  net::Loop& loop_;
+  Executor& compute_;
+  Slices slices_;
+  Lifetime lifetime_;
+};
+
+}  // namespace klamm::broker::coordinator

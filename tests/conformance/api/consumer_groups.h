@@ -1,0 +1,47 @@
+#pragma once
+// Fixture for the tests of consumer groups (KIP-848).
+
+#include "conformance/api/groups.h"
+#include "protocol/68_consumer_group_heartbeat.h"
+#include "protocol/69_consumer_group_describe.h"
+
+namespace klamm::conformance {
+
+class ConsumerGroups : public Groups {
+ protected:
+  using Beat = protocol::ConsumerGroupHeartbeatRequest;
+  using Beaten = protocol::ConsumerGroupHeartbeatResponse;
+
+  /// Returns a heartbeat with every field, which owns `owned` of the test's topic.
+  Beat beatOf(const std::string& member, std::int32_t epoch = 0, const std::vector<std::int32_t>& owned = {}) const {
+    Beat request{.groupId = group_, .memberId = member, .memberEpoch = epoch, .rebalanceTimeoutMs = 30'000};
+    request.subscribedTopicNames = {topic_};
+    request.topicPartitions.emplace();
+    if (!owned.empty()) request.topicPartitions->push_back({topicId_, owned});
+    return request;
+  }
+  Beaten beat(const Beat& request, std::int16_t version = 1) { return client_.call(request, version); }
+  static std::vector<std::int32_t> assignedIn(const Beaten& response) {
+    std::vector<std::int32_t> partitions;
+    if (response.assignment)
+      for (const auto& topic : response.assignment->topicPartitions) partitions = topic.partitions;
+    std::sort(partitions.begin(), partitions.end());
+    return partitions;
+  }
+  /// Repeats the heartbeat until the member is assigned `count` partitions. The broker may delay an assignment.
+  Beaten awaitAssigned(Beat request, std::size_t count) {
+    Beaten response;
+    EXPECT_TRUE(eventually([&] {
+      response = beat(request);
+      request.memberEpoch = response.memberEpoch;
+      return response.errorCode != ErrorCode::None || assignedIn(response).size() == count;
+    }));
+    EXPECT_EQ(response.errorCode, ErrorCode::None);
+    return response;
+  }
+  protocol::ConsumerGroupDescribeResponse::DescribedGroup describeConsumers(std::int16_t version = 1) {
+    return client_.call(protocol::ConsumerGroupDescribeRequest{{group_}, true}, version).groups.at(0);
+  }
+};
+
+}  // namespace klamm::conformance
