@@ -52,9 +52,7 @@ Config consumerConfig(const StepContext& context, const std::string& group = {})
   config.merge({{"default.api.timeout.ms", text(context, kCall)},
                 {"fetch.max.wait.ms", "100"},
                 {"auto.offset.reset", "earliest"},
-                {"session.timeout.ms", text(context, 6s)},
                 {"max.poll.interval.ms", text(context, 6s)},
-                {"heartbeat.interval.ms", "50"},
                 {"enable.auto.commit", "false"}});
   if (!group.empty()) config.set("group.id", group);
   return config;
@@ -165,14 +163,26 @@ void consumeAssigned(const StepContext& context) {
   consumer.close(context.timeoutFactor * kClose);
 }
 
-void consumeInGroup(const StepContext& context) {
-  TextConsumer consumer(consumerConfig(context, context.fresh));
-  consumer.subscribe({kTopic});
+void consumeAsMember(const StepContext& context, TextConsumer& consumer) {
   pollSome(context, consumer);
   for (int i = 0; i < 3; ++i) (void)consumer.poll(100ms);  // heartbeats
   consumer.commitSync();
   (void)consumer.committed({kPartition});
   consumer.close(context.timeoutFactor * kClose);
+}
+
+void consumeInGroup(const StepContext& context) {
+  TextConsumer consumer(consumerConfig(context, context.fresh)
+                            .set("session.timeout.ms", text(context, 6s))
+                            .set("heartbeat.interval.ms", "50"));
+  consumer.subscribe({kTopic});
+  consumeAsMember(context, consumer);
+}
+
+void consumeInConsumerGroup(const StepContext& context) {
+  TextConsumer consumer(consumerConfig(context, context.fresh).set("group.protocol", "consumer"));
+  consumer.subscribe(SubscriptionPattern{kTopic});
+  consumeAsMember(context, consumer);
 }
 
 void consumeFromAnEpoch(const StepContext& context) {
@@ -207,6 +217,7 @@ const std::vector<Step>& clientSteps() {
       {"produce", 4 * kCall + kClose, produce},
       {"consume, assigned", kRecords + 7 * kCall + kClose, consumeAssigned},
       {"consume, in a group", kRecords + 3 * 100ms + 2 * kCall + kClose, consumeInGroup},
+      {"consume, in a consumer group", kRecords + 3 * 100ms + 2 * kCall + kClose, consumeInConsumerGroup},
       {"consume, from an epoch", kRecords + kClose, consumeFromAnEpoch},
       {"list and describe topics", 3 * kCall, listAndDescribe},
       {"log in", kCall,

@@ -71,6 +71,8 @@ void addApp(Draw& draw, Plan& plan, AppKind kind, const std::string& name) {
   if (kind == AppKind::Writer) configureWriter(draw, app);
   if (kind == AppKind::Reader || kind == AppKind::Member) configureReader(draw, app);
   if (kind == AppKind::Member) configureMember(draw, app);
+  if (kind == AppKind::Member && plan.isCooperative())
+    app.config["partition.assignment.strategy"] = {"cooperative-sticky", "cooperative-sticky"};
   if (plan.hasRacks) app.config["client.rack"] = {std::to_string(draw.from(1, plan.brokers)), ""};
 }
 

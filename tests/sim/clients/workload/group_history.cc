@@ -14,6 +14,11 @@ void GroupHistory::read(const std::string& member, std::int32_t partition, std::
   reached = std::max(reached, offset + 1);
 }
 
+void GroupHistory::assigned(std::int32_t partition, std::int32_t generation) {
+  std::int32_t& latest = partitions_[partition].assignedIn;
+  latest = std::max(latest, generation);
+}
+
 std::uint64_t GroupHistory::beginCommit(std::int32_t partition, std::int64_t offset, std::int32_t generation) {
   const std::uint64_t number = ++lastCommit_;
   partitions_[partition].commits[number] = {.number = number, .offset = offset, .generation = generation};
@@ -31,12 +36,15 @@ void GroupHistory::stored(const CommitSeen& commit) {
   state.isLastAbandoned = !commit.connection->isOpen();
 }
 
-const char* GroupHistory::violationOf(const Partition& state, const CommitSeen& commit) {
+const char* GroupHistory::violationOf(const Partition& state, const CommitSeen& commit) const {
   if (commit.offset > state.reached) return "an offset is committed past what was returned";
   const CommitSeen& last = state.last;
   const bool isAutomatic = commit.metadata.empty();
-  if (!isAutomatic && state.commits.at(std::stoull(commit.metadata)).generation != commit.generation)
-    return "a commit crosses a rebalance";
+  if (!isAutomatic) {
+    const std::int32_t madeIn = state.commits.at(std::stoull(commit.metadata)).generation;
+    if (context_.plan.isCooperative() ? madeIn < state.assignedIn : madeIn != commit.generation)
+      return "a commit crosses a rebalance";
+  }
   if (last.member != commit.member || last.generation != commit.generation) return nullptr;
   // A client cannot recall a request that it wrote to a connection before abandoning it.
   if (last.connection != commit.connection && (!commit.connection->isOpen() || state.isLastAbandoned)) return nullptr;

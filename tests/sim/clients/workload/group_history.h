@@ -27,6 +27,7 @@ class GroupHistory {
 
   /// Notes that a member read this record. `isFirst` marks its first record since it was assigned the partition.
   void read(const std::string& member, std::int32_t partition, std::int64_t offset, bool isFirst);
+  void assigned(std::int32_t partition, std::int32_t generation);
   /// Returns the number of the call. The commit must carry it as its metadata.
   [[nodiscard]] std::uint64_t beginCommit(std::int32_t partition, std::int64_t offset, std::int32_t generation);
   void commitSucceeded(std::int32_t partition, std::uint64_t number);
@@ -41,6 +42,7 @@ class GroupHistory {
  private:
   struct Partition {
     std::int64_t reached = 0;
+    std::int32_t assignedIn = -1;  ///< the latest generation in which a member gained it
     std::map<std::uint64_t, CommitCall> commits = {};
     CommitSeen last = {};          ///< the last stored commit
     bool isLastAbandoned = false;  ///< it came from a connection that was closed by then
@@ -48,7 +50,7 @@ class GroupHistory {
   /// Called when the coordinator stores an offset.
   void stored(const CommitSeen& commit);
   /// Returns the invariant that this commit violates, or null.
-  [[nodiscard]] static const char* violationOf(const Partition& state, const CommitSeen& commit);
+  [[nodiscard]] const char* violationOf(const Partition& state, const CommitSeen& commit) const;
   void seeksCoordinator(const Request& request);
 
   Context& context_;

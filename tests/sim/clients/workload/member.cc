@@ -22,10 +22,13 @@ void Member::run() {
     Config config = configOf(context_, app_);
     config.set("group.id", kGroup).set("auto.offset.reset", "earliest");
     Consumer consumer(config);
+    consumer_ = &consumer;
+    isClosing_ = false;
     consumer.subscribe({Context::kTopic}, std::shared_ptr<RebalanceListener>(std::shared_ptr<void>(), this));
     lastPolled_ = context_.world.now();
     Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
     live(consumer, wakeups);
+    isClosing_ = true;
     if (context_.isOver()) return;
     notePause();
     context_.within(app_.time("request.timeout.ms"), app_.name, "close()",
@@ -179,20 +182,26 @@ bool Member::commitSync(Consumer& consumer, Millis timeout) {
 
 void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
   context_.world.trace().logEvent("{} gets partitions {}", app_.name, listOf(partitions));
-  if (!owned_.empty()) context_.reportViolation("partitions are assigned before the old ones were revoked", app_.name);
-  for (const TopicPartition& one : partitions) owned_.insert(one.partition);
-  longestPause_ = {};
+  if (owned_.empty())
+    longestPause_ = {};
+  else if (!context_.plan.isCooperative())
+    context_.reportViolation("partitions are assigned before the old ones were revoked", app_.name);
+  for (const TopicPartition& one : partitions) {
+    if (!owned_.insert(one.partition).second) context_.reportViolation("a partition is assigned twice", app_.name);
+    group_.assigned(one.partition, consumer_->groupMetadata().generationId);
+  }
 }
 
 void Member::onPartitionsRevoked(const TopicPartitions& partitions) {
   if (mustLose_) context_.reportViolation("a member that was silent for too long gets onPartitionsRevoked", app_.name);
-  giveUp(partitions, "gives back");
+  giveUp(partitions, "gives back", context_.plan.isCooperative());
 }
 
 void Member::onPartitionsLost(const TopicPartitions& partitions) {
-  if (!std::exchange(mustLose_, false) && isKept())
+  const bool mayBeJoining = isClosing_ && context_.plan.isCooperative();  // then it cannot commit
+  if (!std::exchange(mustLose_, false) && !mayBeJoining && isKept())
     context_.reportViolation("a member loses its partitions without cause", app_.name);
-  giveUp(partitions, "loses");
+  giveUp(partitions, "loses", false);
 }
 
 /// A group survives a coordinator change.
@@ -207,13 +216,15 @@ bool Member::isKept() const {
              });
 }
 
-void Member::giveUp(const TopicPartitions& partitions, const char* call) {
+void Member::giveUp(const TopicPartitions& partitions, const char* call, bool mayKeepSome) {
   context_.world.trace().logEvent("{} {} partitions {}", app_.name, call, listOf(partitions));
-  std::set<std::int32_t> given;
-  for (const TopicPartition& one : partitions) given.insert(one.partition);
-  if (given != owned_) context_.reportViolation("the revoked partitions differ from the assigned ones", app_.name);
-  owned_.clear();
-  next_.clear();
+  bool wasOwned = true;
+  for (const TopicPartition& one : partitions) {
+    wasOwned = owned_.erase(one.partition) == 1 && wasOwned;
+    next_.erase(one.partition);
+  }
+  if (!wasOwned || (!mayKeepSome && !owned_.empty()))
+    context_.reportViolation("the revoked partitions differ from the assigned ones", app_.name);
 }
 
 }  // namespace klamm::sim

@@ -45,7 +45,7 @@ class Member final : public RebalanceListener {
   void commitWithShortTimeout(Consumer& consumer);
   void commitAsync(Consumer& consumer);
   [[nodiscard]] bool commitSync(Consumer& consumer, Millis timeout);
-  void giveUp(const TopicPartitions& partitions, const char* call);
+  void giveUp(const TopicPartitions& partitions, const char* call, bool mayKeepSome);
   /// Returns a partition with unread records, or -1. A partition that was added later counts only if this member owns
   /// it.
   [[nodiscard]] std::int32_t behind() const;
@@ -59,11 +59,13 @@ class Member final : public RebalanceListener {
   const App& app_;
   GroupHistory& group_;
   std::unique_ptr<Random> random_;
+  Consumer* consumer_ = nullptr;
   std::set<std::int32_t> owned_;
   std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition
   TimePoint lastPolled_ = {};
   Duration longestPause_ = {};  ///< longest gap between polls since the last assignment
   bool wasWoken_ = false;
+  bool isClosing_ = false;
   bool mustLose_ = false;  ///< it stopped polling for too long and must be notified of lost partitions
 };
 

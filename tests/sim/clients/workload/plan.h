@@ -133,6 +133,8 @@ struct Plan {
   [[nodiscard]] Millis healthyAt() const { return std::max(works, calmAt() + recovery()); }
   /// Returns the extra time that a group may need to expire a dead member and rebalance.
   [[nodiscard]] Millis groupRecovery() const;
+  /// Returns true if the group's members keep their partitions during a rebalance.
+  [[nodiscard]] bool isCooperative() const { return seed % 3 == 1; }
 };
 
 /// Each run has at most two common fault kinds, which finds more bugs than using all of them. A seed that ends in 8 has
