@@ -166,7 +166,7 @@ void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
 
 void Engine::clusterChanged(const client::Snapshot& cluster) {
   const TimePoint now = parts_.clock.now();
-  if (allTopics_) matchPattern(*cluster, now);
+  if (allTopics_ && !closing_) matchPattern(*cluster, now);
   raiseTopicErrors(*cluster);
   if (settings_.hasGroup) membership_->clusterChanged(cluster, now);
   positions_.clusterChanged(*cluster);

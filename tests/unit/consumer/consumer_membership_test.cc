@@ -323,6 +323,16 @@ TEST(ConsumerMembership, ABrokerPatternUsesIdsSoThatItCreatesNoTopic) {
   EXPECT_EQ(ConsumerFixture().backend->subscribeOnBroker({"t.*"}, {}).code(), ErrorCode::IllegalState);
 }
 
+TEST(ConsumerMembership, DoesNotRejoinWhenItsPatternMatchesMoreWhileItCloses) {
+  ModernMember member;
+  ASSERT_FALSE(member.backend->subscribePattern("t.*", {}));
+  (void)member.poll();
+  (void)member.answer(1, ById());
+  member.engine().close(GroupMembershipOperation::Default, [] {});
+  member.createTopic("t2", kSecondId);
+  EXPECT_TRUE(member.isQuiet());
+}
+
 TEST(CloseOptions, DecideWhetherTheMemberLeavesInBothProtocols) {
   using enum GroupMembershipOperation;
   struct Case {

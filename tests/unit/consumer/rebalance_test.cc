@@ -113,7 +113,9 @@ TEST(CooperativeRebalance, MissedSync) {
   (void)member.answerJoin();
   member.answerSync({}, ErrorCode::RebalanceInProgress);
   member.broker.append(kT0, 1);
-  member.run();
+  member.broker.heartbeat = ErrorCode::RebalanceInProgress;
+  member.advance(3s);
+  EXPECT_EQ(member.broker.heartbeat, ErrorCode::None) << "heartbeats should continue while the application is busy";
   EXPECT_EQ(member.poll(), Offsets{4});
   EXPECT_EQ(member.answerJoin().ownedPartitions, kBoth);
   EXPECT_EQ(member.listener->lines, Lines{});
@@ -171,6 +173,18 @@ TEST(CooperativeRebalance, RevokedStopsFirst) {
   EXPECT_EQ(member.listener->lines, (Lines{"revoked t-1", "assigned"}));
   EXPECT_EQ(member.answerJoin().ownedPartitions, TopicPartitions{kT0}) << "should rejoin without another poll";
   member.listener->inRevoked = nullptr;
+}
+
+TEST(CooperativeRebalance, DoesNotWaitToCommitTheOffsetsOfADeletedTopic) {
+  for (const ErrorCode code : {ErrorCode::UnknownTopicId, ErrorCode::UnknownTopicOrPartition}) {
+    CooperativeMember member;
+    (void)member.beginRebalance();
+    (void)member.answerJoin();
+    member.answerSync({});
+    member.broker.commitErrors = {code};
+    (void)member.poll();
+    EXPECT_EQ(member.listener->lines, (Lines{"revoked t-0 t-1", "assigned"}));
+  }
 }
 
 TEST(CooperativeRebalance, MixedAssignors) {

@@ -193,10 +193,12 @@ Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::share
     return Error(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
   {
     const MutexLock lock(shared_->mutex);
-    if (auto status = shared_->subscriptions.subscribeOnBroker(std::move(pattern.pattern)); !status)
-      return status.error();
+    if (shared_->subscriptions.brokerPattern() != pattern.pattern) {
+      if (auto status = shared_->subscriptions.subscribeOnBroker(std::move(pattern.pattern)); !status)
+        return status.error();
+      requestJoin(/*subscribed=*/true);
+    }
   }
-  requestJoin(/*subscribed=*/true);
   listener_ = std::move(listener);
   return {};
 }

@@ -73,7 +73,8 @@ void NetworkConsumer::stopRevoked(Reconciliation& current, TimePoint now) {
   if (!offsets.empty() && event.revoked.empty())
     startAutoCommit(std::move(offsets), now);
   else if (!offsets.empty())
-    current.commit = startAwaitedCommit({.offsets = std::move(offsets), .deadline = current.giveUpAt});
+    current.commit = startAwaitedCommit(
+        {.offsets = std::move(offsets), .givesUpOnDeletedTopics = true, .deadline = current.giveUpAt});
   current.step = Reconciliation::Step::Commit;
 }
 

@@ -42,11 +42,6 @@ void ClassicMembership::transitionTo(State to) {
   mayJoin_ = false;
 }
 
-bool ClassicMembership::heartbeats() const noexcept {
-  return hasGeneration() && (state_ == State::Stable || state_ == State::Releasing || state_ == State::Assigning ||
-                             state_ == State::Syncing);
-}
-
 // ---- events ---------------------------------------------------------------------------------------------------------
 
 void ClassicMembership::subscribe(const std::set<std::string>& topics, TimePoint now) {
@@ -237,6 +232,7 @@ void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint 
   failures_ = 0;
   memberId_ = response.memberId;
   generation_ = response.generationId;
+  hasRejoined_ = false;
   chosen_ = *chosen;
   lastHeard_ = now;
   nextHeartbeat_ = now + settings_.heartbeatInterval;
@@ -328,6 +324,7 @@ void ClassicMembership::sendJoin(GroupActions& actions) {
     entry.metadata = std::move(*bytes);
   }
   joinedTopics_ = topics_;
+  hasRejoined_ = true;
   rejoinAgain_ = false;
   mayJoin_ = false;
   const Duration timeout = std::max(settings_.requestTimeout, settings_.maxPollInterval + kJoinLapse);

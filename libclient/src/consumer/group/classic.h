@@ -89,7 +89,7 @@ class ClassicMembership final : public Membership {
   [[nodiscard]] bool owns() const noexcept {
     return state_ == State::Stable || state_ == State::Releasing || !owned_.empty();
   }
-  [[nodiscard]] bool heartbeats() const noexcept;
+  [[nodiscard]] bool heartbeats() const noexcept { return hasGeneration() && !hasRejoined_; }
   [[nodiscard]] bool wantsToJoin() const noexcept {
     return state_ == State::Joining && !step_.isOpen() && (!topics_.empty() || !memberId_.empty());
   }
@@ -134,6 +134,7 @@ class ClassicMembership final : public Membership {
   std::vector<Bytes> userData_;
   std::string rejoinReason_;
   bool mayJoin_ = false;      ///< a poll has allowed the next JoinGroup
+  bool hasRejoined_ = false;  ///< a JoinGroup was sent after the one that gave the generation
   bool rejoinAgain_ = false;  ///< something changed while joining
 
   // Leader only.

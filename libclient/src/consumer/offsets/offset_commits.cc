@@ -119,6 +119,10 @@ std::string nameOf(const OffsetCommits::Commit& commit, const std::string& name,
   return found == commit.topicIds.end() ? name : found->first.topic;
 }
 
+bool isUnknownTopic(ErrorCode code) {
+  return code == ErrorCode::UnknownTopicOrPartition || code == ErrorCode::UnknownTopicId;
+}
+
 /// Returns the overall error of a response.
 Error commitError(const OffsetCommits::Commit& commit, const protocol::OffsetCommitResponse& response) {
   Error first;
@@ -127,9 +131,10 @@ Error commitError(const OffsetCommits::Commit& commit, const protocol::OffsetCom
       if (partition.errorCode == ErrorCode::None) continue;
       Error error = client::errorAbout(partition.errorCode, "committing " + nameOf(commit, topic.name, topic.topicId) +
                                                                 "-" + std::to_string(partition.partitionIndex));
-      // Report a topic authorization failure only if there is no other error, since other errors affect the whole
-      // group.
-      if (!first || first.code() == ErrorCode::TopicAuthorizationFailed) first = std::move(error);
+      // Report an error about one topic only if there is no other, since other errors affect the whole group.
+      const bool isOutranked = first.code() == ErrorCode::TopicAuthorizationFailed ||
+                               (isUnknownTopic(first.code()) && error.code() != ErrorCode::TopicAuthorizationFailed);
+      if (!first || (isOutranked && error.code() != first.code())) first = std::move(error);
     }
   }
   return first;
@@ -296,6 +301,7 @@ void OffsetCommits::retry(const CommitPtr& commit) {
 void OffsetCommits::commitRefused(const CommitPtr& open, std::int32_t generation, const Error& error,
                                   Reaction reaction) {
   Commit& commit = *open;
+  if (commit.givesUpOnDeletedTopics && isUnknownTopic(error.code())) return finish(commit, error);
   const bool mayRetry = commit.untilDeadline && !*commit.abandoned;
   const bool concernsMember = reaction == Reaction::Rejoin || reaction == Reaction::LoseGeneration ||
                               reaction == Reaction::LoseMember || reaction == Reaction::Fence;

@@ -57,6 +57,7 @@ class OffsetCommits {
     /// The topics that the offsets were read from, where known. An offset is never stored for a recreated topic.
     std::map<TopicPartition, Uuid> topicIds = {};
     bool untilDeadline = false;
+    bool givesUpOnDeletedTopics = false;  ///< a rebalance waits for this commit, so it must not wait for a topic
     Committer committer = Committer::Outsider;
     bool isIncomplete = false;  ///< release() has removed offsets, so the commit fails even if the rest is stored
     TimePoint deadline = {};
