@@ -11,7 +11,9 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCES = ROOT / "broker-ref" / "src"
-ROW = re.compile(r'^KLAMM_(BROKER|TOPIC)\("([^"]+)".*?, (Yes|FileOnly|NotYet|NotNeeded|Rejected), "?([\w.]*)"?,', re.M)
+ROW = re.compile(
+    r'^KLAMM_(BROKER|TOPIC|GROUP)\("([^"]+)".*?, (Yes|FileOnly|NotYet|NotNeeded|Rejected), "?([\w.]*)"?,', re.M
+)
 # These files only validate or describe the keys that they name.
 NOT_READERS = {"file_check.cc", "group_keys.cc", "ignored_keys.cc", "configs_control.cc", "effective_config.cc"}
 # The code builds these names from parts, or converts their unit in effective_config.cc.
@@ -33,7 +35,7 @@ def main():
     client = ROOT / "libclient" / "src"
     paths = [*SOURCES.rglob("*"), *(client / "security").rglob("*"), client / "net" / "tls" / "settings.cc"]
     code = "".join(path.read_text() for path in paths if path.suffix in (".h", ".cc") and path.name not in NOT_READERS)
-    table = (SOURCES / "config" / "config.def").read_text()
+    table = "".join((SOURCES / "config" / name).read_text() for name in ("config.def", "group_keys.def"))
     rows = ROW.findall(table)
     assert len(rows) == table.count("\nKLAMM_"), "a row was not understood"
     read = (set(re.findall(r'"([a-z][\w.]+)"', code)) | READ_INDIRECTLY) - NAMED_WITHOUT_EFFECT
@@ -46,7 +48,7 @@ def main():
         if kind == "BROKER" and name in dynamic:
             expected = ["Yes"]
         elif name in read:
-            expected = ["Yes" if kind == "TOPIC" or update == "ReadOnly" else "FileOnly"]
+            expected = ["Yes" if kind != "BROKER" or update == "ReadOnly" else "FileOnly"]
         if acts not in expected:
             problems.append(f"config.def: {name} is marked {acts}, but the code suggests {' or '.join(expected)}")
     print("\n".join([*problems, f"configuration keys: {len(rows)} rows, {len(problems)} problems"]))

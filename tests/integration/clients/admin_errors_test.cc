@@ -171,16 +171,46 @@ TEST_F(AdminErrorsList, AGroupWithMembersCanBeDescribedButNotAlteredOrDeleted) {
                UnknownMemberIdException);
   const auto listed = admin().listGroups({.groupStates = {"Stable"}, .groupTypes = {"Classic"}}).get();
   EXPECT_TRUE(std::any_of(listed.begin(), listed.end(), [&](const GroupListing& one) {
-    return one.groupId == group && one.protocolType == "consumer";
+    return one.groupId == group && one.protocolType == "consumer" && one.type == "Classic";
   }));
   const auto empty = admin().listGroups({.groupStates = {"Empty"}}).get();
   EXPECT_FALSE(std::any_of(empty.begin(), empty.end(), [&](const GroupListing& one) { return one.groupId == group; }));
+}
+
+TEST_F(AdminErrorsList, RemovesMembersThatHaveStopped) {
+  const std::string topic = makeTopic("stopped");
+  const std::string group = uniqueName("stopped");
+  const auto describe = [&] { return admin().describeClassicGroups({group}).values.at(group).get(); };
+  const auto joinAndStop = [&] {
+    TextConsumer member(reading(group, {{"group.instance.id", "static"}}));
+    member.subscribe({topic});
+    eventually("it has joined", [&] {
+      (void)member.poll(20ms);
+      return !member.assignment().empty();
+    });
+  };
+  joinAndStop();
+  const ClassicGroupDescription before = describe();
+  EXPECT_EQ(before.protocol + " " + before.protocolData + " " + before.state, "consumer range Stable");
+  EXPECT_EQ(before.members.at(0).assignment, (TopicPartitions{{topic, 0}}));
+  const auto removed = admin().removeMembersFromConsumerGroup(group, {"static", "other", "static"}, {.reason = "test"});
+  EXPECT_NO_THROW(removed.values.at("static").get());
+  EXPECT_THROW(removed.values.at("other").get(), UnknownMemberIdException);
+  EXPECT_EQ(describe().state, "Empty");
+  joinAndStop();
+  admin().removeAllMembersFromConsumerGroup(group).get();
+  EXPECT_EQ(describe().state, "Empty");
+  EXPECT_NO_THROW(admin().removeAllMembersFromConsumerGroup(group).get()) << "an empty group needs no request";
+  EXPECT_THROW((void)admin().removeMembersFromConsumerGroup(group, {}), IllegalArgumentException);
 }
 
 TEST_F(AdminErrorsList, AMissingGroupIsReported) {
   const std::string topic = makeTopic("lonely");
   const std::string group = uniqueName("nobody");
   EXPECT_THROW(admin().describeConsumerGroups({group}).all.get(), GroupIdNotFoundException);
+  EXPECT_THROW(admin().describeClassicGroups({group}).all.get(), GroupIdNotFoundException);
+  EXPECT_THROW(admin().removeAllMembersFromConsumerGroup(group).get(), GroupIdNotFoundException);
+  EXPECT_THROW(admin().removeMembersFromConsumerGroup(group, {"static"}).all.get(), UnknownMemberIdException);
   EXPECT_THROW(admin().deleteConsumerGroups({group}).all.get(), GroupIdNotFoundException);
   EXPECT_THROW(admin().deleteConsumerGroupOffsets(group, {{topic, 0}}).all.get(), GroupIdNotFoundException);
   EXPECT_TRUE(admin().listConsumerGroupOffsets({{group, std::nullopt}}).values.at(group).get().empty());

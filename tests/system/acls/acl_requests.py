@@ -74,6 +74,7 @@ class Requests:
 
     def resources(self, **fields):
         resources = [dict(resourceType=2, resourceName=name, **fields) for name in self.names()]
+        resources += [dict(resourceType=32, resourceName=self.name(), **fields)] * self.flip()
         return resources + [dict(resourceType=4, resourceName="", **fields)] * self.flip()
 
     def acl_filter(self, principals):
