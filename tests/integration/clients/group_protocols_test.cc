@@ -26,6 +26,11 @@ struct Recorded {
 
 class GroupProtocols : public ClientTest {
  protected:
+  /// Apache Kafka's default interval would make each handover take ten seconds.
+  void SetUp() override {
+    const ConfigResource group{ConfigResource::Type::Group, group_};
+    admin().incrementalAlterConfigs({{group, {{.name = "consumer.heartbeat.interval.ms", .value = "500"}}}}).all.get();
+  }
   Config cooperative() {
     return reading(group_, {{"partition.assignment.strategy", "cooperative-sticky"}, {"heartbeat.interval.ms", "100"}});
   }

@@ -188,6 +188,7 @@ transaction.abort.timed.out.transaction.cleanup.interval.ms=500
 share.coordinator.state.topic.replication.factor={copies}
 share.coordinator.state.topic.min.isr={max(1, copies - 1)}
 group.initial.rebalance.delay.ms=0
+group.consumer.min.heartbeat.interval.ms=500
 broker.heartbeat.interval.ms=1000
 broker.session.timeout.ms=6000
 """
