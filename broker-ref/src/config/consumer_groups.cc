@@ -8,6 +8,11 @@
 
 namespace klamm::broker::config {
 
+std::int64_t valueOf(const BrokerConfig& config, const RangedKey& key) {
+  const std::int64_t value = config.number(key.value);
+  return config.isSet(key.value) ? value : std::max(value, config.number(key.min));
+}
+
 Result<std::vector<std::string>> consumerAssignorsOf(const BrokerConfig& config) {
   constexpr BrokerKey kKey("group.consumer.assignors");
   std::vector<std::string> names;
@@ -25,13 +30,14 @@ Status checkConsumerGroups(const BrokerConfig& config) {
   KLAMM_TRY(consumerAssignorsOf(config));
   for (const auto& [key, min, max] :
        {kConsumerSessionTimeout, kConsumerHeartbeatInterval, kConsumerAssignmentInterval}) {
-    if (config.number(key) >= config.number(min) && config.number(key) <= config.number(max)) continue;
+    const std::int64_t value = valueOf(config, {key, min, max});
+    if (value >= config.number(min) && value <= config.number(max)) continue;
     return invalidValue(config.text(key), key,
                         fmt::format("it must be between {} ({}) and {} ({})", min.row().name, config.text(min),
                                     max.row().name, config.text(max)));
   }
   const BrokerKey interval = kConsumerHeartbeatInterval.value;
-  if (config.number(interval) >= config.number(kConsumerSessionTimeout.value))
+  if (valueOf(config, kConsumerHeartbeatInterval) >= valueOf(config, kConsumerSessionTimeout))
     return invalidValue(config.text(interval), interval, "it must be less than group.consumer.session.timeout.ms");
   constexpr BrokerKey kProtocols("group.coordinator.rebalance.protocols");
   const std::vector<std::string> protocols = config.list(kProtocols);

@@ -25,6 +25,8 @@ inline constexpr RangedKey kConsumerAssignmentInterval{"group.consumer.assignmen
                                                        "group.consumer.min.assignment.interval.ms",
                                                        "group.consumer.max.assignment.interval.ms"};
 
+/// Returns the key's value. Our defaults are lower than Kafka's, so an unset key yields to the limits that a file sets.
+[[nodiscard]] std::int64_t valueOf(const BrokerConfig& config, const RangedKey& key);
 /// Returns the short names of group.consumer.assignors, which may also list Kafka's classes.
 [[nodiscard]] Result<std::vector<std::string>> consumerAssignorsOf(const BrokerConfig& config);
 /// Checks that the settings agree with each other.

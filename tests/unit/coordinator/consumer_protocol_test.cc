@@ -1,5 +1,6 @@
 // Members of a consumer group: epochs, reconciliation, timeouts, patterns and offsets.
 
+#include "config/consumer_groups.h"
 #include "unit/coordinator/consumer_fixture.h"
 
 namespace klamm::broker::coordinator {
@@ -258,6 +259,26 @@ TEST_F(ConsumerGroups, AFullGroupAdmitsOnlyItsOwnMembers) {
   EXPECT_EQ(beat(b_), ErrorCode::GroupMaxSizeReached);
   quit(a_, kStaticLeaveEpoch);
   b_.instance = "i";
+  EXPECT_EQ(beat(b_), ErrorCode::None);
+}
+
+TEST(ConsumerGroupSettings, OurLowDefaultYieldsToAMinimumThatSuitsKafkas) {
+  const auto config = config::BrokerConfig::make({{"group.consumer.min.heartbeat.interval.ms", "1000"}}).value();
+  EXPECT_TRUE(config::checkConsumerGroups(config));
+  EXPECT_EQ(GroupConfig::from(config).heartbeatInterval.value, Millis(1000));
+}
+
+TEST_F(ConsumerGroups, SubscriptionsAreLimitedPerMemberAndPerGroup) {
+  config_.maxMemberTopics = 2;
+  config_.maxGroupTopics = 3;
+  a_.topics = {"t", "u", "v"};
+  EXPECT_EQ(beat(a_), ErrorCode::GroupMaxSizeReached);
+  a_.topics = {"t", "u"};
+  b_.topics = {"t", "v"};
+  EXPECT_EQ(beat(a_), ErrorCode::None);
+  EXPECT_EQ(beat(b_), ErrorCode::GroupMaxSizeReached);
+  EXPECT_EQ(beat(a_), ErrorCode::None);
+  quit(a_);
   EXPECT_EQ(beat(b_), ErrorCode::None);
 }
 

@@ -25,10 +25,14 @@ class Migration : public ConsumerFixture {
     std::string id = {};
     std::int32_t generation = -1;
     Numbers owned = {};
+    Numbers claimed = {};  ///< by its next JoinGroup, as if it were cooperative
   };
 
   Call<JoinGroupResponse> startJoin(const Classic& member) {
-    const std::string metadata(protocol::encodeVersioned(protocol::ConsumerProtocolSubscription{{"t"}}, 3)->text());
+    const std::string metadata(
+        protocol::encodeVersioned(
+            protocol::ConsumerProtocolSubscription{.topics = {"t"}, .ownedPartitions = {{"t", member.claimed}}}, 3)
+            ->text());
     return joinTwice(
         {.memberId = member.id, .instance = member.instance, .protocols = {{"range", metadata}, {"sticky", metadata}}});
   }
@@ -150,6 +154,45 @@ TEST_F(Migration, ARejectedDowngradeChangesNothing) {
   EXPECT_EQ(quit(a_), ErrorCode::None);
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
   EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::RebalanceInProgress);
+}
+
+TEST_F(Migration, AnUpgradeAssignsPartitionsThatTheClassicLeaderHasNotSeen) {
+  startClassic(assignmentOf({2}));
+  Peer upgraded{.id = "y2", .instance = "y"};
+  converge({&x_}, {&upgraded});
+}
+
+TEST_F(Migration, AnUpgradeBetweenTwoCooperativeRoundsWaitsForTheWithheldPartitions) {
+  y_.claimed = {2, 3};
+  startClassic(assignmentOf({}));
+  y_.owned = {2, 3};  // its listener is still running
+  converge({&x_, &y_}, {&a_, &b_});
+}
+
+TEST_F(Migration, ADowngradeRemembersWhatAMemberHasNotGivenUp) {
+  startClassic();
+  beat(a_);
+  quit(a_);
+  converge({&x_, &y_}, {&b_});
+}
+
+TEST_F(Migration, ADowngradesRebalanceSurvivesAFailover) {
+  startClassic();
+  converge({&x_, &y_}, {&a_});
+  quit(a_);
+  restart();
+  EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::RebalanceInProgress);
+  const auto first = startJoin(x_);
+  startJoin(y_);
+  EXPECT_FALSE(first->leader.empty());
+}
+
+TEST_F(Migration, TheLastNewMemberLeavesEvenIfTheClassicGroupIsTooLarge) {
+  startClassic();
+  converge({&x_, &y_}, {&a_});
+  writer_.maxBytes = 400;
+  quit(a_);
+  converge({&x_, &y_}, {});
 }
 
 TEST_F(Migration, ADowngradeWithAStaleAssignmentRebalances) {

@@ -116,8 +116,8 @@ Millis ClassicGroup::rebalanceTimeout() const noexcept {
 }
 
 bool ClassicGroup::electJoinedLeader() {
-  if (!leaderId_) return false;
-  if (const auto it = members_.find(*leaderId_); it != members_.end() && it->second.isAwaitingJoin()) return true;
+  const auto leader = leaderId_ ? members_.find(*leaderId_) : members_.end();
+  if (leader != members_.end() && leader->second.isAwaitingJoin()) return true;
   for (const auto& [id, member] : members_) {
     if (!member.isAwaitingJoin()) continue;
     leaderId_ = id;

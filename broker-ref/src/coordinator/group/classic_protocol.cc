@@ -352,6 +352,8 @@ void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, Step& step) {
   for (const auto& [id, member] : group.members()) scheduleSession(group, id, member.terms().sessionTimeout, now);
   if (group.members().size() > static_cast<std::size_t>(config_.maxSize) && group.canRebalance()) {
     prepareRebalance(group, "loaded with more members than group.max.size", now, step);
+  } else if (group.isIn(GroupState::Stable) && !group.leaderId()) {
+    prepareRebalance(group, "it was a consumer group", now, step);
   }
 }
 

@@ -33,6 +33,12 @@ std::uint64_t topicHash(const image::ClusterImage& image, std::string_view name)
 
 }  // namespace
 
+Assignment ConsumerMember::owned() const {
+  OwnedPartitions all = current.assigned;
+  all.insert(current.revoking.begin(), current.revoking.end());
+  return partitionsOf(all);
+}
+
 // --- records ---------------------------------------------------------------------------------------------------------
 
 void ConsumerGroup::apply(const ConsumerRecord& record) {
@@ -89,7 +95,10 @@ ConsumerMember* ConsumerGroup::memberFor(const std::string& memberId, bool hasVa
 
 void ConsumerGroup::count(ConsumerMember& member, int change) {
   MemberMetadata& metadata = member.metadata;
+  const std::size_t distinct = subscriptions_.size();
   addCount(subscriptions_, metadata.topics, change);
+  if (subscriptions_.size() > distinct) subscribedNames_ += metadata.topics.list().size();
+  if (subscriptions_.size() < distinct) subscribedNames_ -= metadata.topics.list().size();
   if (change > 0) metadata.topics = subscriptions_.find(metadata.topics)->first;
   count(metadata.topics, change);
   if (!metadata.pattern.empty()) addCount(patterns_, metadata.pattern, change);

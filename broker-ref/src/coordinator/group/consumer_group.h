@@ -29,6 +29,8 @@ struct ConsumerMember {
   Assignment target = {};
 
   [[nodiscard]] bool isClassic() const noexcept { return metadata.classic.has_value(); }
+  /// Returns its assigned partitions and those that it has yet to give up.
+  [[nodiscard]] Assignment owned() const;
   [[nodiscard]] bool hasReached(std::int32_t targetEpoch) const noexcept {
     return current.state == MemberState::Stable && current.epoch == targetEpoch;
   }
@@ -78,6 +80,10 @@ class ConsumerGroup {
                                             const std::optional<std::string>& newVote = {}) const;
 
   [[nodiscard]] bool isSubscribedTo(const std::string& topic) const { return topics_.contains(topic); }
+  /// Returns the number of subscriptions to each topic.
+  [[nodiscard]] const std::map<std::string, int>& topics() const noexcept { return topics_; }
+  /// Returns the total length of the distinct subscriptions.
+  [[nodiscard]] std::size_t subscribedNames() const noexcept { return subscribedNames_; }
   [[nodiscard]] int subscribersOfPattern(const std::string& pattern) const;
   /// Returns null until the pattern is resolved.
   [[nodiscard]] const ResolvedPattern* resolved(const std::string& pattern) const;
@@ -114,6 +120,7 @@ class ConsumerGroup {
   std::map<std::string, int> votes_;
   std::map<std::string, int> classicProtocols_;
   std::size_t classicMembers_ = 0;
+  std::size_t subscribedNames_ = 0;
   /// Caches the hash of topics_ for the image with this offset.
   mutable std::optional<std::int64_t> hashedOffset_;
   mutable std::uint64_t hash_ = 0;

@@ -15,7 +15,7 @@ using Kind = TimerKey::Kind;
 
 /// Delay before retrying a removal whose records were rejected.
 constexpr Millis kRemovalRetryDelay{1'000};
-/// How long a pattern's resolution may take before a heartbeat starts another.
+/// How long after a search that is unanswered, or whose result was rejected, a heartbeat may ask for another.
 constexpr Millis kResolveTimeout{10'000};
 /// Kafka's interval for resolving a pattern although no topic was created.
 constexpr std::int64_t kPatternRefreshMillis = 600'000;
@@ -159,6 +159,19 @@ Status ConsumerProtocol::checkRoom(std::size_t members) const {
               fmt::format("The group is full: group.consumer.max.size is {}.", config_.consumerMaxSize));
 }
 
+Status ConsumerProtocol::checkSubscription(const ConsumerGroup& group, const ConsumerMember* member,
+                                           const std::vector<std::string>& topics) const {
+  if (topics.size() > config_.maxMemberTopics) {
+    return fail(ErrorCode::GroupMaxSizeReached,
+                fmt::format("A member may name at most {} topics.", config_.maxMemberTopics));
+  }
+  // A member that only repeats its subscription must not lose its place.
+  const bool grows = member == nullptr || topics.size() > member->metadata.topics.list().size();
+  if (!grows || group.subscribedNames() + topics.size() <= config_.maxGroupTopics) return {};
+  return fail(ErrorCode::GroupMaxSizeReached,
+              fmt::format("The group's different subscriptions may name at most {} topics.", config_.maxGroupTopics));
+}
+
 Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group, const ConsumerHeartbeat& call) const {
   const ConsumerGroupHeartbeatRequest& request = call.request;
   const ConsumerMember* instance = group.staticMember(request.instanceId);
@@ -173,6 +186,7 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
     return fail(ErrorCode::UnreleasedInstanceId,
                 fmt::format("Member {} still uses instance id {}.", instance->id, *request.instanceId));
   }
+  if (request.subscribedTopicNames) KLAMM_TRY(checkSubscription(group, member, *request.subscribedTopicNames));
   KLAMM_TRY(call.pattern);
   return member;
 }
@@ -328,7 +342,13 @@ void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members
                               Step& step) {
   for (const ConsumerMember* member : members)
     log_.info("group {}: removing member {}: {}", shown(group.groupId()), shown(member->id), reason);
-  if (canDowngrade(group, members)) return downgrade(group, members, true, nullptr, now, step);
+  if (!canDowngrade(group, members)) return erase(group, members, step);
+  downgrade(group, members, true, nullptr, now, step);
+  // The classic group's record may exceed a batch. The others then stay in the consumer group.
+  step.ifRejected = [this, &group, members](Step& next, Moment) { erase(group, members, next); };
+}
+
+void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members, Step& step) {
   for (const ConsumerMember* member : members) group.collectTombstones(member->id, step.records);
   updateEpoch(group, members, nullptr, true, step);
   if (members.size() == group.members().size())
@@ -359,7 +379,10 @@ void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer
   const ConsumerMember* member = group.member(timer.memberId);
   if (member == nullptr || timer.kind == Kind::Pattern) return;
   remove(group, {member}, timer.kind == Kind::Session ? "its session timed out" : "its rebalance timed out", now, step);
-  step.ifRejected = [this, timer](Step&, Moment later) { timers_.schedule(timer, later.at + kRemovalRetryDelay); };
+  step.ifRejected = [this, timer, otherwise = std::move(step.ifRejected)](Step& next, Moment later) {
+    timers_.schedule(timer, later.at + kRemovalRetryDelay);
+    if (otherwise) otherwise(next, later);
+  };
 }
 
 void ConsumerProtocol::onLoaded(const ConsumerGroup& group, Moment now) {
@@ -393,11 +416,13 @@ void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::str
 }
 
 void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& result, Step& step) {
-  timers_.cancel({Kind::Pattern, query.groupId, query.pattern});
+  const TimerKey running{Kind::Pattern, query.groupId, query.pattern};
+  timers_.cancel(running);
   const ConsumerGroup* group = find(query.groupId);
   if (group == nullptr || group->subscribersOfPattern(query.pattern) == 0 || result.version < patternsValidFrom_)
     return;
   step.records.emplace_back(ConsumerRecord::of(query.groupId, query.pattern, result));
+  step.ifRejected = [this, running](Step&, Moment later) { timers_.schedule(running, later.at + kResolveTimeout); };
   const TopicNames before = group->matchesOf(query.pattern);
   if (before == result.topics) return;
   ConsumerGroup::TopicChanges changes;
@@ -452,9 +477,7 @@ protocol::ConsumerGroupDescribeResponse::DescribedGroup ConsumerProtocol::descri
                                  .subscribedTopicNames = member.metadata.topics.toVector(),
                                  .subscribedTopicRegex = member.metadata.pattern,
                                  .memberType = static_cast<std::int8_t>(member.isClassic() ? 0 : 1)});
-    OwnedPartitions owned = member.current.assigned;
-    owned.insert(member.current.revoking.begin(), member.current.revoking.end());
-    describePartitions(partitionsOf(owned), *image_, described.members.back().assignment);
+    describePartitions(member.owned(), *image_, described.members.back().assignment);
     describePartitions(member.target, *image_, described.members.back().targetAssignment);
   }
   return described;

@@ -103,6 +103,8 @@ class ConsumerProtocol {
   void serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, Step& step);
   void finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, Step& step);
   [[nodiscard]] Status checkRoom(std::size_t members) const;
+  [[nodiscard]] Status checkSubscription(const ConsumerGroup& group, const ConsumerMember* member,
+                                         const std::vector<std::string>& topics) const;
   /// Writes a new, changed or replaced member. Returns true if its subscription changed.
   bool store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
              const MemberMetadata& metadata, Step& step);
@@ -116,6 +118,7 @@ class ConsumerProtocol {
   /// Moves the member towards its target.
   void advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, Step& step);
   void remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now, Step& step);
+  void erase(const ConsumerGroup& group, const Members& members, Step& step);
   void resolveIfStale(const ConsumerGroup& group, const std::string& pattern, const TopicPermission& mayDescribe,
                       Moment now, Step& step);
   void keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now);

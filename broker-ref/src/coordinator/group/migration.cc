@@ -66,9 +66,10 @@ tl::unexpected<Error> cannotUpgrade(const ClassicGroup& group, std::string_view 
               fmt::format("Cannot upgrade classic group {} to a consumer group: {}.", group.groupId(), reason));
 }
 
-/// Adds a member's records to the consumer group that is being built.
-Status convertMember(const ClassicGroup& from, const ClassicMember& member, const image::ClusterImage& image,
-                     ConsumerGroup& to) {
+/// Adds a member's records to the consumer group that is being built. Returns the partitions that it claimed when it
+/// last joined.
+Result<Assignment> convertMember(const ClassicGroup& from, const ClassicMember& member,
+                                 const image::ClusterImage& image, ConsumerGroup& to) {
   // During a rebalance, a new member may not support the last generation's protocol.
   Buffer bytes = member.metadata(from.protocolName().value_or(""));
   if (bytes.empty()) bytes = member.terms().protocols.front().metadata;
@@ -92,13 +93,38 @@ Status convertMember(const ClassicGroup& from, const ClassicMember& member, cons
   to.apply(ConsumerRecord::of(to.groupId(), member.memberId, std::move(metadata)));
   to.apply(ConsumerRecord::of(to.groupId(), member.memberId, assignment));
   to.apply(ConsumerRecord::of(to.groupId(), member.memberId, std::move(current)));
-  return {};
+  return withTopicIds(subscription->ownedPartitions, image);
+}
+
+/// A cooperative member may still be reading a partition that it claimed and that the leader then gave to nobody.
+void keepClaim(const std::string& memberId, const Assignment& claimed, ConsumerGroup& group) {
+  CurrentAssignment current = group.member(memberId)->current;
+  for (const PartitionId& partition : claimed)
+    if (!group.isOwned(partition)) current.revoking.emplace(partition, current.epoch);
+  if (current.revoking.empty()) return;
+  current.state = MemberState::UnrevokedPartitions;
+  group.apply(ConsumerRecord::of(group.groupId(), memberId, std::move(current)));
+}
+
+/// Returns false if a partition has no owner, e.g. because the classic leader has not noticed it yet.
+bool ownsAllPartitions(const ConsumerGroup& group, const image::ClusterImage& image) {
+  for (const auto& [name, subscriptions] : group.topics()) {
+    const image::TopicImage* topic = image.topic(name);
+    for (std::int32_t index = 0; topic != nullptr && index < std::ssize(topic->partitions); ++index)
+      if (!group.isOwned({topic->id, index})) return false;
+  }
+  return true;
 }
 
 Result<std::vector<CoordinatorRecord>> upgradeRecords(const ClassicGroup& group, const image::ClusterImage& image) {
   const std::string& groupId = group.groupId();
   ConsumerGroup converted(groupId);
-  for (const auto& [id, member] : group.members()) KLAMM_TRY(convertMember(group, member, image, converted));
+  std::map<std::string, Assignment> claims;
+  for (const auto& [id, member] : group.members()) {
+    KLAMM_TRY_ASSIGN(claims[id], convertMember(group, member, image, converted));
+  }
+  const bool isComplete = group.isIn(GroupState::Stable) && ownsAllPartitions(converted, image);
+  for (const auto& [id, claimed] : claims) keepClaim(id, claimed, converted);
   std::vector<CoordinatorRecord> records = {GroupRecord{.group = groupId}};
   for (const auto& [id, member] : converted.members()) {
     records.emplace_back(ConsumerRecord::of(groupId, id, member.metadata));
@@ -106,16 +132,17 @@ Result<std::vector<CoordinatorRecord>> upgradeRecords(const ClassicGroup& group,
     records.emplace_back(ConsumerRecord::of(groupId, id, member.current));
   }
   const std::int32_t epoch = group.members().empty() ? 1 : std::max(group.generation(), 1);
-  // The assignment of an unfinished rebalance is incomplete. Without a hash, the next step replaces it.
-  const std::int64_t hash = group.isIn(GroupState::Stable) ? converted.metadataHash(image) : 0;
+  // Without a hash, the next step replaces an incomplete assignment.
+  const std::int64_t hash = isComplete ? converted.metadataHash(image) : 0;
   records.emplace_back(ConsumerRecord::of(groupId, {}, GroupEpoch{epoch, hash}));
   records.emplace_back(ConsumerRecord::of(groupId, {}, TargetEpoch{epoch, 0}));
   return records;
 }
 
-/// Returns the classic group's record. Each member gets its target assignment.
+/// Returns the classic group's record. A group that `rebalances` has no leader, which tells whoever loads it to
+/// rebalance too. Its members keep what they own until then. Otherwise each gets its target.
 protocol::GroupMetadataValue downgradeRecord(const ConsumerGroup& group, const std::set<const ConsumerMember*>& leaving,
-                                             const image::ClusterImage& image, Moment now) {
+                                             bool rebalances, const image::ClusterImage& image, Moment now) {
   ClassicGroup classic(group.groupId());
   for (const auto& [id, member] : group.members()) {
     if (leaving.contains(&member)) continue;
@@ -131,8 +158,11 @@ protocol::GroupMetadataValue downgradeRecord(const ConsumerGroup& group, const s
   classic.beginGeneration(now);  // selects the protocol
   protocol::GroupMetadataValue value = classic.toRecord();
   value.generation = group.epoch().epoch;
-  for (auto& member : value.members)
-    member.assignment = encodeAssignment(group.member(member.memberId)->target, member.subscription, image);
+  if (rebalances) value.leader.reset();
+  for (auto& stored : value.members) {
+    const ConsumerMember& member = *group.member(stored.memberId);
+    stored.assignment = encodeAssignment(rebalances ? member.owned() : member.target, stored.subscription, image);
+  }
   return value;
 }
 
@@ -193,18 +223,17 @@ void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leav
   const std::string groupId = group.groupId();
   group.collectTombstones(step.records);
   step.records.emplace_back(
-      GroupRecord{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, *image_, now)});
+      GroupRecord{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, rebalances, *image_, now)});
   // The record holds only the selected protocol, but the members' others still count in the next vote.
   std::map<std::string, MemberTerms> terms;
   for (const auto& [id, member] : group.members())
     if (member.isClassic()) terms.emplace(id, classicTermsOf(member.metadata));
-  step.then = [this, groupId, terms, rebalances, update](Step& next, ErrorCode error, Moment later) {
+  step.then = [this, groupId, terms, update](Step& next, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) {
       ClassicGroup& converted = *findGroup<ClassicGroup>(groups_, groupId);
       log_.info("group {} is now a classic group", shown(groupId));
       for (auto& [id, member] : converted.members()) converted.setTerms(member, terms.at(id));
       classic_.onLoaded(converted, later, next);
-      if (rebalances) classic_.prepareRebalance(converted, "it was a consumer group", later, next);
     }
     if (update != nullptr) update->done(*update, next, error, later);
   };
@@ -254,6 +283,8 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
   if (request.groupInstanceId) metadata.instanceId = request.groupInstanceId;
   metadata.clientId = info.clientId;
   metadata.clientHost = info.clientHost;
+  if (const Status room = checkSubscription(group, before, subscription->topics); !room)
+    return step.reply(std::move(respond), {.errorCode = room.error().code()});
   setTerms(metadata, termsOf(request), *subscription);
   const bool downgrades = request.groupInstanceId && before != nullptr && !before->isClassic() &&
                           config_.allowsDowngrade && group.classicMemberCount() + 1 == group.members().size() &&

@@ -1,8 +1,10 @@
 #pragma once
 // Compiles and matches subscription patterns away from the loop.
 
+#include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/lifetime.h"
@@ -14,21 +16,31 @@
 namespace klamm::broker::coordinator {
 
 /// Patterns use RE2's syntax and must match the whole name. Callbacks run on the loop, unless the resolver is destroyed
-/// first. Threading: the loop.
+/// first.
+///
+/// Produce requests use the same worker, and a pattern may be slow. So the searches take turns, one short job at a
+/// time. Threading: the loop.
 class RegexResolver {
  public:
   RegexResolver(net::Loop& loop, Executor& compute) : loop_(loop), compute_(compute), slices_(loop) {}
 
   /// Calls `done` with an error if the pattern is invalid.
   void validate(std::string pattern, std::function<void(Status)> done);
-  /// Calls `done` with the matching topics that the query may describe, always after this call has returned.
+  /// Calls `done` with the matching topics that the query may describe, always after this call has returned. Ignores
+  /// the query if the same search is under way, or if too many others are.
   void resolve(PatternQuery query, std::shared_ptr<const image::ClusterImage> image,
                std::function<void(const PatternQuery&, const ResolvedPattern&)> done);
 
  private:
+  struct Search;
+  void runNext();
+  void finishJob(bool hasFailed);
+
   net::Loop& loop_;
   Executor& compute_;
   Slices slices_;
+  std::deque<std::shared_ptr<Search>> searches_;            ///< the first one is on the worker
+  std::set<std::pair<std::string, std::string>> underWay_;  ///< their groups and patterns
   Lifetime lifetime_;
 };
 
