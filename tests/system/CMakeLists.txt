@@ -44,6 +44,7 @@ klamm_system_test(clients TIER full TARGETS programs klamm-peer NEEDS kcat confl
 klamm_system_test(transaction_clients TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams kcat confluent aiokafka kafkajs)
 klamm_system_test(exactly_once TIER full TARGETS programs exactly-once NEEDS kafka streams kcat)
 klamm_system_test(retention TIER full TARGETS programs)
+klamm_system_test(consumer_group_log STARTS_KAFKA TIER full TARGETS programs NEEDS kafka)
 klamm_system_test(compacted_state TIER full TARGETS programs NEEDS kafka streams kcat)
 
 foreach(name quorum_tools quorum_kafka voters kafka_broker security_tools_kafka verifiable_kafka mixed_groups_kafka logins_kafka)
