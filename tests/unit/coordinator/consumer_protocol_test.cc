@@ -295,13 +295,16 @@ TEST_F(ConsumerGroups, OffsetsExpireOnceNobodySubscribes) {
   EXPECT_EQ(runtime_->shard().size(), 0U);
 }
 
-TEST_F(ConsumerGroups, TheTargetsOfALargeGroupMayExceedOneBatch) {
+TEST_F(ConsumerGroups, ALargeGroupWaitsLongerAndItsTargetsMayExceedOneBatch) {
   writer_.maxBytes = 2'000;
-  config_.assignmentInterval.value = 1s;
+  config_.assignmentInterval.value = 1ms;
   topics_.add("wide", 2, 200);
   publish();
   for (int i = 0; i < 200; ++i) send(fullRequest({.id = std::to_string(i), .topics = {"wide"}}));
-  advance(1s);
+  advance(9ms);
+  beat(a_);
+  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning);
+  advance(1ms);
   EXPECT_EQ(beat(a_), ErrorCode::None);
   EXPECT_EQ(consumers().member("199")->target.size(), 1U);
   EXPECT_EQ(consumers().member("199")->metadata.topics.list().data(),

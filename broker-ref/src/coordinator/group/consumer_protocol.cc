@@ -77,6 +77,16 @@ MemberMetadata updatedBy(const ConsumerHeartbeat& call, MemberMetadata metadata)
   return metadata;
 }
 
+/// A very large group waits longer. If assigning took as long as the interval, every join would run the assignor.
+bool isAssignmentDue(const ConsumerGroup& group, Millis interval, Moment now) {
+  constexpr std::int64_t kMembersPerMillisecond = 20;
+  if (interval == Millis(0)) return true;
+  const std::int64_t wait =
+      std::max<std::int64_t>(interval.count(), std::ssize(group.members()) / kMembersPerMillisecond);
+  // A timestamp in the future comes from a clock that was set back, or from another broker's.
+  return group.target().timestamp > now.wallMillis || group.target().timestamp <= now.wallMillis - wait;
+}
+
 void addChanges(ConsumerGroup::TopicChanges& changes, const TopicNames& topics, int change) {
   for (const std::string& topic : topics.list()) changes[topic] += change;
 }
@@ -290,17 +300,13 @@ void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<
   updateEpoch(group, {}, nullptr, false, step);
   if (!step.records.empty()) return afterReplay(&ConsumerProtocol::assign, update, now, step);
 
-  const TargetEpoch& target = group.target();
-  if (target.epoch < group.epoch().epoch) {
-    const Millis interval = setting(group.groupId(), "consumer.assignment.interval.ms", config_.assignmentInterval);
-    // A timestamp in the future comes from a clock that was set back, or from another broker's.
-    if (target.timestamp > now.wallMillis || target.timestamp <= now.wallMillis - interval.count()) {
-      // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed
-      // again.
-      step.atomic = false;
-      buildTargetAssignment(group, *image_, group.assignor(config_.assignors), now.wallMillis, step.records);
-      log_.info("group {}: epoch {}, {} members", shown(group.groupId()), group.epoch().epoch, group.members().size());
-    }
+  if (group.target().epoch < group.epoch().epoch &&
+      isAssignmentDue(group, setting(group.groupId(), "consumer.assignment.interval.ms", config_.assignmentInterval),
+                      now)) {
+    // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed again.
+    step.atomic = false;
+    buildTargetAssignment(group, *image_, group.assignor(config_.assignors), now.wallMillis, step.records);
+    log_.info("group {}: epoch {}, {} members", shown(group.groupId()), group.epoch().epoch, group.members().size());
   }
   afterReplay(update->advances ? &ConsumerProtocol::advance : nullptr, update, now, step);
 }
