@@ -11,9 +11,11 @@ import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.Cluster;
 import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
@@ -80,6 +82,9 @@ public final class Interpreter {
         if (value instanceof ConsumerGroupDescription group)
             return group.groupState()
                 + group.members().stream().map(m -> "," + m.clientId()).sorted().collect(joining());
+        if (value instanceof ConsumerGroupMetadata member)
+            return (member.generationId() > 0 ? "generation" : "none")
+                + (member.memberId().isEmpty() ? ",none," : ",member,") + show(member.groupInstanceId());
         if (value instanceof Headers headers) {
             String text = "";
             for (Header header : headers) text += "," + header.key() + "/" + show(header.value());
@@ -123,6 +128,29 @@ public final class Interpreter {
         }
     }
 
+    /** A cooperative assignor with a predictable result: partition n goes to subscriber n, modulo their number. */
+    public static final class ModuloAssignor implements ConsumerPartitionAssignor {
+        public String name() { return "modulo"; }
+        public List<RebalanceProtocol> supportedProtocols() { return List.of(RebalanceProtocol.COOPERATIVE); }
+
+        public GroupAssignment assign(Cluster cluster, GroupSubscription group) {
+            Map<TopicPartition, String> owners = new HashMap<>();
+            Map<String, List<String>> subscribers = new HashMap<>();
+            Map<String, Assignment> assignments = new HashMap<>();
+            new TreeMap<>(group.groupSubscription()).forEach((id, member) -> {
+                member.ownedPartitions().forEach(partition -> owners.put(partition, id));
+                member.topics().forEach(topic -> subscribers.computeIfAbsent(topic, key -> new ArrayList<>()).add(id));
+                assignments.put(id, new Assignment(new ArrayList<>()));
+            });
+            subscribers.forEach((topic, ids) -> cluster.partitionsForTopic(topic).forEach(info -> {
+                TopicPartition partition = new TopicPartition(topic, info.partition());
+                String id = ids.get(info.partition() % ids.size());
+                if (owners.getOrDefault(partition, id).equals(id)) assignments.get(id).partitions().add(partition);
+            }));
+            return new GroupAssignment(assignments);
+        }
+    }
+
     static String drain(List<?> values) {
         String text = show(values);
         values.clear();
@@ -133,6 +161,7 @@ public final class Interpreter {
         final Set<String> accepted = new HashSet<>();
         final List<String> events = new ArrayList<>();
         final KafkaConsumer<String, String> consumer;
+        ConsumerGroupMetadata kept;
 
         ConsumerCalls(boolean isStrict, Map<String, Object> config) {
             Deserializer<String> deserializer = (topic, bytes) -> {
@@ -140,8 +169,17 @@ public final class Interpreter {
                 if (isStrict && text.startsWith("bad") && !accepted.contains(text)) throw new RuntimeException("bad");
                 return text;
             };
+            config.replace("partition.assignment.strategy", "modulo", List.of(ModuloAssignor.class));
             consumer = new KafkaConsumer<>(config, deserializer, deserializer);
         }
+
+        ConsumerGroupMetadata takeGroupMetadata() {
+            ConsumerGroupMetadata member = kept != null ? kept : consumer.groupMetadata();
+            kept = null;
+            return member;
+        }
+
+        Listener listener(List<String> args) { return new Listener(consumer, args.get(0), events); }
 
         Object call(String verb, List<String> args) throws Exception {
             return switch (verb) {
@@ -150,6 +188,7 @@ public final class Interpreter {
                 case "commitAsync" -> commitAsync(partitionsOf(args));
                 case "events" -> drain(events);
                 case "generation" -> consumer.groupMetadata().generationId();
+                case "groupMetadata" -> consumer.groupMetadata();
                 case "assignment" -> consumer.assignment();
                 case "subscription" -> consumer.subscription();
                 case "paused" -> consumer.paused();
@@ -167,7 +206,10 @@ public final class Interpreter {
 
         String change(String verb, List<String> args) {
             switch (verb) {
-                case "subscribe" -> consumer.subscribe(after(args, 1), new Listener(consumer, args.get(0), events));
+                case "subscribe" -> consumer.subscribe(after(args, 1), listener(args));
+                case "subscribePattern" -> consumer.subscribe(Pattern.compile(args.get(1)), listener(args));
+                case "subscribeOnBroker" -> consumer.subscribe(new SubscriptionPattern(args.get(1)), listener(args));
+                case "keepGroupMetadata" -> kept = consumer.groupMetadata();
                 case "unsubscribe" -> consumer.unsubscribe();
                 case "assign" -> consumer.assign(partitionsOf(args));
                 case "seek" -> consumer.seek(partitionOf(args.get(0)), numberOf(args.get(0)));
@@ -181,7 +223,8 @@ public final class Interpreter {
                 }
                 case "enforceRebalance" -> consumer.enforceRebalance();
                 case "wakeup" -> consumer.wakeup();
-                case "close" -> consumer.close();
+                case "close" -> consumer.close(CloseOptions.groupMembershipOperation(
+                    CloseOptions.GroupMembershipOperation.valueOf(args.isEmpty() ? "DEFAULT" : args.get(0))));
                 case "accept" -> accepted.addAll(args);
                 default -> throw new Error("unknown consumer call " + verb);
             }
@@ -238,7 +281,7 @@ public final class Interpreter {
                 case "initTransactions" -> producer.initTransactions();
                 case "beginTransaction" -> producer.beginTransaction();
                 case "sendOffsetsToTransaction" -> producer.sendOffsetsToTransaction(
-                    offsetsOf(after(args, 1)), consumers.get(args.get(0)).consumer.groupMetadata());
+                    offsetsOf(after(args, 1)), consumers.get(args.get(0)).takeGroupMetadata());
                 case "commitTransaction" -> producer.commitTransaction();
                 case "abortTransaction" -> producer.abortTransaction();
                 case "close" -> producer.close();
@@ -301,6 +344,13 @@ public final class Interpreter {
                 var result = admin.deleteConsumerGroupOffsets(group, partitionsOf(after(args, 1)));
                 yield mapOf(after(args, 1), Interpreter::keyOf, word -> result.partitionResult(partitionOf(word)));
             }
+            case "removeMember" -> {
+                MemberToRemove member = new MemberToRemove(args.get(1));
+                var options = new RemoveMembersFromConsumerGroupOptions(List.of(member));
+                yield Map.of(args.get(1), admin.removeMembersFromConsumerGroup(group, options).memberResult(member));
+            }
+            case "removeAllMembers" ->
+                admin.removeMembersFromConsumerGroup(group, new RemoveMembersFromConsumerGroupOptions()).all();
             case "describeTransactions" -> mapOf(args, id -> id, admin.describeTransactions(args)::description);
             case "fenceProducers" -> admin.fenceProducers(args).fencedProducers();
             default -> callAboutTopics(verb, args);

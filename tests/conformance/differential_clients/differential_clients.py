@@ -9,8 +9,10 @@ import sys
 import threading
 import time
 
-from execution import EXTRA_REBALANCE, STEP_SECONDS, Run, Stuck
+from calls import STEP_SECONDS, Stuck
+from execution import Run
 from generator import generate
+from group import EXTRA_REBALANCE
 from klammtest import KlammCluster, kafka, stress
 from klammtest.run import BIN
 
@@ -25,6 +27,9 @@ transaction.state.log.min.isr=1
 transaction.state.log.num.partitions=2
 log.retention.ms=-1
 broker.session.timeout.ms=60000
+group.consumer.min.heartbeat.interval.ms=100
+group.consumer.heartbeat.interval.ms=100
+group.consumer.assignment.interval.ms=0
 """
 # The rows of docs/deviations.md that programs can see: for each kind of step, pairs of Java's word and Klamm's.
 MUST_ABORT = [
@@ -36,7 +41,11 @@ DEVIATIONS = {
     "send": MUST_ABORT,
     "send_too_large": [("!RecordTooLargeException", "!TransactionAbortableException")],
     "transact": MUST_ABORT,
-    "end_transaction": [*MUST_ABORT, ("!ProducerFencedException", "!TransactionAbortableException")],
+    "end_transaction": [
+        *MUST_ABORT,
+        ("!ProducerFencedException", "!TransactionAbortableException"),
+        ("!FencedInstanceIdException", "!TransactionAbortableException"),
+    ],
 }
 JAVA_RUNS = 3
 SHRINK_SECONDS = 60

@@ -3,75 +3,23 @@
 Any list of steps is a valid program, so that a failing one can be shrunk: a step that would be a race is skipped.
 """
 import collections
-import contextlib
-import dataclasses
 import time
 
-from generator import GROUP, OUT_OF_RANGE, PARTITIONS, TOPICS
+from calls import Rejected, Skipped, Stuck, attempts, numbers, pairs, threw, wait_for
+from generator import OUT_OF_RANGE, PARTITIONS, TOPICS
+from group import EXTRA_REBALANCE, GroupSteps
 
-STEP_SECONDS = 40
-EXTRA_REBALANCE = "the group rebalanced without need"
-CLIENT_SETTINGS = ["retry.backoff.ms=10", "retry.backoff.max.ms=100", "enable.metrics.push=false"]
 # Auto commit then happens only in a rebalance and in close().
-CONSUMER_SETTINGS = ["auto.commit.interval.ms=3600000", "heartbeat.interval.ms=100", "fetch.max.wait.ms=50"]
+CONSUMER_SETTINGS = ["auto.commit.interval.ms=3600000", "fetch.max.wait.ms=50"]
 PRODUCER_SETTINGS = ["max.request.size=5000", "transaction.timeout.ms=600000"]
 
 
-class Stuck(Exception):
-    """The program cannot go on."""
-
-
-class Rejected(Exception):
-    """A call threw an exception, which ends its step."""
-
-
-class Skipped(Exception):
-    """The step's client does not exist, or its result would depend on timing."""
-
-
-def attempts(goal):
-    """Yields until the step's time is over."""
-    deadline = time.monotonic() + STEP_SECONDS
-    while time.monotonic() < deadline:
-        yield
-        time.sleep(0.005)
-    raise Stuck(f"not within {STEP_SECONDS} s: {goal}")
-
-
-def wait_for(goal, condition):
-    next(True for _ in attempts(goal) if condition())
-
-
-def pairs(words):
-    return [word.split("=", 1) for word in words]
-
-
-def numbers(words):
-    return {key: int(value) for key, value in pairs(words)}
-
-
-def threw(reply):
-    return bool(reply) and reply[0].startswith("!")
-
-
-@dataclasses.dataclass
-class Client:
-    settings: dict
-    topics: frozenset = frozenset()  # a consumer's subscription
-    has_joined: bool = False
-    assigned_after_joining: bool = False
-    in_transaction: bool = False
-    has_sent: bool = False  # in this transaction
-    has_failed: bool = False  # in this transaction
-    is_fenced: bool = False
-
-
-class Run:
-    """The public methods are the steps. `channel` sends a line to the interpreter and returns its reply."""
+class Run(GroupSteps):
+    """The public methods are the steps."""
 
     def __init__(self, cluster, channel, prefix):
-        self.cluster, self.channel, self.prefix = cluster, channel, prefix
-        self.clients, self.members, self.topics, self.has_moved_leader = {}, set(), set(), False
+        super().__init__(channel, cluster.bootstrap, prefix)
+        self.cluster, self.topics = cluster, set()
 
     def results(self, program):
         """Yields the result of each step. A result that starts with STUCK is the last one."""
@@ -93,29 +41,6 @@ class Run:
             with self.cluster.connect() as wire:
                 for topic in self.topics:
                     wire.delete(self._real(topic))
-
-    def _real(self, text):
-        return text.replace("$", self.prefix)
-
-    def _client(self, name):
-        if name not in self.clients:
-            raise Skipped
-        return self.clients[name]
-
-    def _try(self, client, *words):
-        self._client(client)
-        return self.channel(self._real(" ".join(map(str, [client, *words])))).replace(self.prefix, "$").split()
-
-    def _call(self, *words):
-        if threw(reply := self._try(*words)):
-            raise Rejected(" ".join(reply))
-        return reply
-
-    def _create(self, name, settings, *options):
-        settings = [f"bootstrap.servers={self.cluster.bootstrap}", f"client.id={name}", *CLIENT_SETTINGS, *settings]
-        self.clients[name] = Client(dict(pairs(settings)))
-        if reply := self._try(name, "new", *options, *settings):
-            raise Stuck(f"cannot create {name}: {reply}")
 
     def _end_offsets(self, isolation="read_uncommitted"):
         return numbers(self._call("admin", "listOffsets", isolation, *(f"{name}=-1" for name in PARTITIONS)))
@@ -142,25 +67,12 @@ class Run:
 
     def assign(self, consumer, *partitions):
         self._call(consumer, "assign", *partitions)
-        self.clients[consumer].assigned_after_joining = self.clients[consumer].has_joined
-
-    def _positions(self, consumer, notes):
-        """Asks for all positions, because asking for one starts the lookup of the others."""
-        partitions = sorted(self._call(consumer, "assignment"))
-        if self._try(consumer, "position", *partitions) == ["!NoOffsetForPartitionException"]:
-            notes.append(f"{consumer}:!NoOffsetForPartitionException")
-            self._call(consumer, "seekToBeginning")
-        return numbers(self._call(consumer, "position", *partitions))
+        client = self.clients[consumer]
+        client.assigned_after_joining = client.has_joined
 
     def positions(self, consumer):
         notes = []
         return [f"{partition}={offset}" for partition, offset in self._positions(consumer, notes).items()] + notes
-
-    def _validate_positions(self, consumer):
-        """A commit omits the positions that await validation after a leader change."""
-        if self.has_moved_leader:
-            with contextlib.suppress(Rejected):
-                self._positions(consumer, [])
 
     def commit(self, consumer, *words):
         self._validate_positions(consumer)
@@ -180,12 +92,15 @@ class Run:
 
     def wakeup(self, consumer, *words):
         """Calls wakeup(), makes a call, and then finds out whether the wakeup is still pending."""
+        is_classic = self._client(consumer).is_classic
+        if not is_classic and words[0] in ("beginningOffsets", "endOffsets", "offsetsForTimes"):
+            raise Skipped  # a deviation: Java does not interrupt these calls
         self._validate_positions(consumer)
         self._try(consumer, "wakeup")
         results = self.call(consumer, *words)
         if words[0] != "poll":  # the interrupted request may or may not have been sent
             results += ["again:", *self.call(consumer, *words)]
-        return [*results, "then:", *self.call(consumer, "endOffsets", PARTITIONS[0])]
+        return [*results, "then:", *self.call(consumer, "endOffsets" if is_classic else "committed", PARTITIONS[0])]
 
     def interrupt_poll(self, consumer):
         """Calls wakeup() from another thread while poll() waits."""
@@ -201,77 +116,6 @@ class Run:
         if self._call(consumer, "events"):
             raise Stuck(EXTRA_REBALANCE)
         return reply
-
-    # The group. Between steps it is stable, and its members are the subscribers that have polled.
-
-    def subscribe(self, consumer, listener, *topics):
-        if any(
-            other.topics and other.topics != set(topics) for name, other in self.clients.items() if name != consumer
-        ):
-            raise Skipped  # the number of rebalances would depend on the age of the leader's metadata
-        self._call(consumer, "subscribe", listener, *topics)
-        before, self.clients[consumer].topics = self.clients[consumer].topics, frozenset(topics)
-        return self._rebalance() if consumer in self.members and before != frozenset(topics) else []
-
-    def enforce_rebalance(self, consumer):
-        if consumer not in self.members:
-            raise Skipped
-        self._call(consumer, "enforceRebalance")
-        return self._rebalance()
-
-    def leave(self, consumer, verb, after_wakeup=None):
-        self._validate_positions(consumer)
-        if after_wakeup:
-            self._try(consumer, "wakeup")
-        results = self._try(consumer, verb) + self._try(consumer, "events")
-        self.clients[consumer].topics = frozenset()
-        if consumer in self.members:
-            self.members.remove(consumer)
-            for _ in attempts(f"{consumer} leaves the group"):
-                if consumer not in self._describe_group():
-                    break
-                self._try(consumer, "endOffsets", PARTITIONS[0])  # Java may not have sent its request yet
-            results += self._rebalance()
-        return results
-
-    def join(self, consumer):
-        if not self._client(consumer).topics or consumer in self.members:
-            return []
-        self.members.add(consumer)
-        self.clients[consumer].has_joined, self.clients[consumer].assigned_after_joining = True, False
-        return self._rebalance()
-
-    def _describe_group(self):
-        """Returns the group's state, followed by its members."""
-        [(_, description)] = pairs(self._call("admin", "describeConsumerGroups", GROUP))
-        return description.split(",")
-
-    def _rebalance(self):
-        """Polls all members, with their partitions paused, until each has its new assignment."""
-        events = {member: [] for member in sorted(self.members)}
-        for member in events:
-            self._positions(member, [])  # otherwise, a pending reset would race with the revocation's commit
-            self._call(member, "pause", *self._call(member, "assignment"))
-        for _ in attempts("the group becomes stable") if events else ():
-            for member, seen in events.items():
-                seen += [word for word in self._try(member, "poll", 10) if word != "!NoOffsetForPartitionException"]
-                seen += self._call(member, "events")
-            if self._is_stable(events):
-                break
-        if any(event.startswith("assigned") for seen in events.values() for event in seen[:-1]):
-            raise Stuck(EXTRA_REBALANCE)
-        notes = [f"{member}:{event}" for member, seen in events.items() for event in seen]
-        for member in events:
-            self._call(member, "resume", *self._positions(member, notes))
-        return notes
-
-    def _is_stable(self, events):
-        state, *members = self._describe_group()
-        if strangers := set(members) - self.members:
-            raise Stuck(f"{', '.join(sorted(strangers))} joined the group without polling")
-        if state != "Stable" or not all(seen and seen[-1].startswith("assigned") for seen in events.values()):
-            return False
-        return len({self._call(member, "generation")[0] for member in events}) == 1
 
     # Producers.
 

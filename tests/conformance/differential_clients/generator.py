@@ -12,6 +12,26 @@ GROUP, TRANSACTIONAL_IDS = "$g", ["$x", "$y"]
 OUT_OF_RANGE = 100_000
 
 
+def classic(*assignors):
+    names = [name if name == "modulo" else f"org.apache.kafka.clients.consumer.{name}Assignor" for name in assignors]
+    return ["heartbeat.interval.ms=100", *([f"partition.assignment.strategy={','.join(names)}"] if names else [])]
+
+
+# The settings that all consumers of a program share, and the share of static members. Seeds take them in turn.
+PROTOCOLS = [
+    (classic(), 0.2),
+    (["group.protocol=consumer"], 0.2),
+    (classic("modulo"), 0.2),
+    (classic("RoundRobin"), 0.5),
+    (["group.protocol=consumer", "group.remote.assignor=range"], 1),
+    (classic("CooperativeSticky"), 0.2),
+    (classic("Sticky"), 0.2),
+    (["group.protocol=consumer", "group.remote.assignor=uniform"], 0.5),
+    (classic("CooperativeSticky", "Range"), 0),
+    (["group.protocol=consumer", "group.remote.assignor=range"], 0),
+]
+
+
 class Generator:
     """Tracks just enough state to make most steps meaningful. The others test how the clients reject a call."""
 
@@ -20,7 +40,10 @@ class Generator:
         self.steps, self.producers, self.in_transaction = [], [], set()
         self.consumers = {}  # name: the partitions that it may have
         self.bad_share = self.pick(0, 0.1, 0.25)
-        self.subscriber_share, self.group_topics = self.pick(0, 0.5, 1), self.some(TOPICS)
+        self.subscriber_share, self.group_topics = self.pick(0, 0.5, 1, 1), self.some(TOPICS)
+        self.protocol, self.static_share = PROTOCOLS[seed % len(PROTOCOLS)]
+        on_broker = ["subscribeOnBroker"] if "group.protocol=consumer" in self.protocol else []
+        self.subscribe = self.pick("subscribe", "subscribe", *on_broker)
 
     def pick(self, *choices):
         return self.random.choice(choices)
@@ -41,15 +64,15 @@ class Generator:
         self.add("new_producer", "p0", self.compression())
         self.send("p0")
         self.new_consumer()
-        weights = {self.new_consumer: 2, self.read: 10, self.move: 6, self.commit: 4, self.look_up: 3}
-        weights |= {self.change_membership: 3, self.wakeup: 2, self.plain_send: 4, self.transaction_step: 10}
+        weights = {self.new_consumer: 3, self.read: 10, self.move: 6, self.commit: 4, self.look_up: 3}
+        weights |= {self.change_membership: 6, self.wakeup: 2, self.plain_send: 4, self.transaction_step: 10}
         weights |= {self.group_admin: 3, self.topic_admin: 2, self.move_leader: 1}
         weights = {kind: weight * self.pick(0.2, 1, 1, 3) for kind, weight in weights.items()}
         while len(self.steps) < 50:
             self.one_of(weights)
         for consumer in self.consumers:
             self.add("read", consumer, "skip", "position_first")
-            self.add("leave", consumer, "close")
+            self.add("close", consumer, "LEAVE_GROUP")
         self.add("call", "admin", "listConsumerGroupOffsets", GROUP)
         return self.steps
 
@@ -75,12 +98,15 @@ class Generator:
             f"max.partition.fetch.bytes={self.pick(1, 1_000_000, 1_000_000)}",
         ]
         if self.chance(0.9):
-            settings += [f"group.id={GROUP}", f"enable.auto.commit={self.pick('true', 'false')}"]
+            settings += [f"group.id={GROUP}", f"enable.auto.commit={self.pick('true', 'false')}", *self.protocol]
+            if self.chance(self.static_share):
+                settings.append(f"group.instance.id=i{self.random.randint(0, 9)}{name}")  # in any order
         self.add("new_consumer", name, self.pick("strict", "strict", "lenient"), *settings)
         self.choose_partitions(name)
 
     def close(self, consumer):
-        self.add("leave", consumer, "close", *self.pick([], ["after_wakeup"]))
+        operation = self.pick("DEFAULT", "DEFAULT", "LEAVE_GROUP", "REMAIN_IN_GROUP")
+        self.add("close", consumer, operation, *self.pick([], ["after_wakeup"]))
         if self.chance(0.3):
             self.add("call", consumer, *self.pick(self.query(), ("close",), ("poll", 0), ("commitSync",)))
         del self.consumers[consumer]
@@ -89,7 +115,7 @@ class Generator:
         if self.chance(self.subscriber_share):
             topics = self.some(TOPICS) if self.chance(0.1) else self.group_topics
             self.consumers[consumer] = [name for name in PARTITIONS if name.split(":")[0] in topics]
-            self.add("subscribe", consumer, self.pick("nothing", "commit", "seek"), *topics)
+            self.add("subscribe", consumer, self.subscribe, self.pick("nothing", "commit", "seek"), *topics)
             if self.chance(0.6):
                 self.add("join", consumer)
         else:
@@ -103,10 +129,15 @@ class Generator:
 
     def change_membership(self):
         consumer = self.consumer()
-        if self.chance(0.2):
-            return self.add("enforce_rebalance", consumer)
+        if self.chance(0.3):
+            self.add("keep_group_metadata", consumer)
+        if self.chance(0.3):
+            return self.add(self.pick("enforce_rebalance", "evict"), consumer)
+        if self.chance(self.static_share / 2):
+            name, *arguments = self.pick(("restart", "close"), ("restart", "unsubscribe"), ("duplicate",))
+            return self.add(name, consumer, *arguments)
         if self.chance(0.5):
-            self.add("leave", consumer, "unsubscribe")
+            self.add("unsubscribe", consumer)
         self.choose_partitions(consumer)
 
     def read(self):

@@ -4,6 +4,7 @@
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <future>
@@ -86,6 +87,11 @@ Text show(const ConsumerGroupDescription& group) {
   return text;
 }
 
+Text show(const ConsumerGroupMetadata& member) {
+  return Text(member.generationId > 0 ? "generation" : "none") + (member.memberId.empty() ? ",none," : ",member,") +
+         show(member.groupInstanceId);
+}
+
 template <class T>
 Text list(const std::vector<T>& values) {
   Text text;
@@ -154,20 +160,50 @@ struct StrictDeserializer : Deserializer<Text> {
   std::set<Text> accepted;
 };
 
+/// A cooperative assignor with a predictable result: partition n goes to subscriber n, modulo their number.
+struct ModuloAssignor : PartitionAssignor {
+  std::string_view name() const override { return "modulo"; }
+  bool supportsCooperative() const override { return true; }
+  MemberAssignments assign(const PartitionsByTopic& topics, const MemberSubscriptions& members) override {
+    std::map<TopicPartition, Text> owners;
+    std::map<Text, Words> subscribers;
+    for (const auto& [id, member] : members) {
+      for (const TopicPartition& partition : member.ownedPartitions) owners[partition] = id;
+      for (const Text& topic : member.topics) subscribers[topic].push_back(id);
+    }
+    MemberAssignments assignments;
+    for (const auto& [topic, partitions] : topics) {
+      for (std::size_t n = 0; n < partitions.size(); ++n) {
+        const TopicPartition partition{topic, static_cast<std::int32_t>(n)};
+        const Text& id = subscribers[topic].at(n % subscribers[topic].size());
+        if (owners.try_emplace(partition, id).first->second == id) assignments[id].partitions.push_back(partition);
+      }
+    }
+    return assignments;
+  }
+};
+
+CloseOptions closeOptionsOf(const Words& args) {
+  if (args.empty() || args[0] == "DEFAULT") return {};
+  using enum GroupMembershipOperation;
+  return {.groupMembershipOperation = args[0] == "LEAVE_GROUP" ? LeaveGroup : RemainInGroup};
+}
+
 class ConsumerCalls {
  public:
-  ConsumerCalls(bool isStrict, const Config& config)
-      : consumer_(config, {.keyDeserializer = isStrict ? strict_ : nullptr,
-                           .valueDeserializer = isStrict ? strict_ : nullptr}) {}
+  ConsumerCalls(bool isStrict, const Words& settings) : consumer_(configOf(settings), optionsFor(isStrict, settings)) {}
 
-  ConsumerGroupMetadata groupMetadata() const { return consumer_.groupMetadata(); }
+  ConsumerGroupMetadata takeGroupMetadata() {
+    return kept_ ? *std::exchange(kept_, std::nullopt) : consumer_.groupMetadata();
+  }
 
   Text call(const Text& verb, const Words& args) {
     if (verb == "poll") return poll(Millis(std::stoi(args.at(0))));
     if (verb == "pollUntilWakeup") return pollUntilWakeup();
     if (verb == "commitAsync") return commitAsync(partitionsOf(args));
     if (verb == "events") return std::exchange(events_, {});
-    if (verb == "generation") return show(groupMetadata().generationId);
+    if (verb == "generation") return show(consumer_.groupMetadata().generationId);
+    if (verb == "groupMetadata") return show(consumer_.groupMetadata());
     if (verb == "assignment") return list(consumer_.assignment());
     if (verb == "subscription") return list(consumer_.subscription());
     if (verb == "paused") return list(consumer_.paused());
@@ -207,8 +243,20 @@ class ConsumerCalls {
     Text action;
   };
 
+  ConsumerOptions<Text, Text> optionsFor(bool isStrict, const Words& settings) const {
+    ConsumerOptions<Text, Text> options;
+    if (isStrict) options.keyDeserializer = options.valueDeserializer = strict_;
+    if (std::count(settings.begin(), settings.end(), "partition.assignment.strategy=modulo") > 0)
+      options.assignors = {std::make_shared<ModuloAssignor>()};
+    return options;
+  }
+
   void change(const Text& verb, const Words& args) {
-    if (verb == "subscribe") return consumer_.subscribe(after(args, 1), std::make_shared<Listener>(*this, args.at(0)));
+    const auto listener = [&] { return std::make_shared<Listener>(*this, args.at(0)); };
+    if (verb == "subscribe") return consumer_.subscribe(after(args, 1), listener());
+    if (verb == "subscribePattern") return consumer_.subscribePattern(args.at(1), listener());
+    if (verb == "subscribeOnBroker") return consumer_.subscribe(SubscriptionPattern{args.at(1)}, listener());
+    if (verb == "keepGroupMetadata") return static_cast<void>(kept_ = consumer_.groupMetadata());
     if (verb == "unsubscribe") return consumer_.unsubscribe();
     if (verb == "assign") return consumer_.assign(partitionsOf(args));
     if (verb == "seek") return consumer_.seek(partitionOf(args.at(0)), std::stoll(valueOf(args.at(0))));
@@ -219,7 +267,7 @@ class ConsumerCalls {
     if (verb == "commitSync") return args.empty() ? consumer_.commitSync() : consumer_.commitSync(offsetsOf(args));
     if (verb == "enforceRebalance") return consumer_.enforceRebalance();
     if (verb == "wakeup") return consumer_.wakeup();
-    if (verb == "close") return consumer_.close();
+    if (verb == "close") return consumer_.close(closeOptionsOf(args));
     if (verb == "accept") return strict_->accepted.insert(args.begin(), args.end());
     throw std::invalid_argument("unknown consumer call " + verb);
   }
@@ -267,6 +315,7 @@ class ConsumerCalls {
 
   std::shared_ptr<StrictDeserializer> strict_ = std::make_shared<StrictDeserializer>();
   Text events_;
+  std::optional<ConsumerGroupMetadata> kept_;
   Consumer<Text, Text> consumer_;
 };
 
@@ -274,10 +323,10 @@ class ProducerCalls {
  public:
   explicit ProducerCalls(const Config& config) : producer_(config) {}
 
-  Text call(const Text& verb, const Words& args, const std::map<Text, ConsumerCalls>& consumers) {
+  Text call(const Text& verb, const Words& args, std::map<Text, ConsumerCalls>& consumers) {
     if (verb == "results") return results();
     if (verb == "sendOffsetsToTransaction")
-      producer_.sendOffsetsToTransaction(offsetsOf(after(args, 1)), consumers.at(args.at(0)).groupMetadata());
+      producer_.sendOffsetsToTransaction(offsetsOf(after(args, 1)), consumers.at(args.at(0)).takeGroupMetadata());
     else
       change(verb, args);
     return "";
@@ -350,6 +399,8 @@ Text callAdmin(Admin& admin, const Text& verb, const Words& args) {
     return list(admin.alterConsumerGroupOffsets(args.at(0), offsetsOf(after(args, 1))));
   if (verb == "deleteConsumerGroupOffsets")
     return list(admin.deleteConsumerGroupOffsets(args.at(0), partitionsOf(after(args, 1))));
+  if (verb == "removeMember") return list(admin.removeMembersFromConsumerGroup(args.at(0), after(args, 1)));
+  if (verb == "removeAllMembers") return resultOf(admin.removeAllMembersFromConsumerGroup(args.at(0)).share());
   if (verb == "describeTransactions") return list(admin.describeTransactions(args));
   if (verb == "fenceProducers") return list(admin.fenceProducers(args));
   return callAboutTopics(admin, verb, args);
@@ -366,8 +417,9 @@ class Clients {
 
  private:
   Text create(const Text& client, const Words& args) {
+    consumers_.erase(client);  // a restarted consumer keeps its name
     if (client.starts_with('c'))
-      consumers_.try_emplace(client, args.at(0) == "strict", configOf(after(args, 1)));
+      consumers_.try_emplace(client, args.at(0) == "strict", after(args, 1));
     else if (client.starts_with('p'))
       producers_.try_emplace(client, configOf(args));
     else
