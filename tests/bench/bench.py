@@ -79,6 +79,15 @@ def commit():
     )
 
 
+def conditions(idle):
+    """Returns the start of a sentence that says when and where a table was measured."""
+    run = machine.description()
+    return (
+        f"{time.strftime('%Y-%m-%d')}, commit {commit()}: {run['processors']} × {run['model']}, "
+        f"{idle:.0f} % idle before the run"
+    )
+
+
 def replace_section(page, heading, section):
     """Replaces the text from `heading` to the next heading of a Markdown page."""
     page.write_text(re.sub(f"(?ms)^{heading}.*?(?=^## )", lambda _: section, page.read_text()))

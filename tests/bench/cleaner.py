@@ -178,10 +178,8 @@ def results(ours, theirs):
 
 
 def conditions(options, idle):
-    run = machine.description()
     return (
-        f"{time.strftime('%Y-%m-%d')}, commit {bench.commit()}: {run['processors']} × {run['model']}, "
-        f"{idle:.0f} % idle before the run, data on {machine.file_system(options.data)}.\n"
+        f"{bench.conditions(idle)}, data on {machine.file_system(options.data)}.\n"
         f"{options.megabytes:,} MB with {options.keys:,} keys.\n"
     )
 

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstring>
 #include <exception>
+#include <iostream>
 #include <thread>
 
 #include "bench_client.h"
@@ -173,6 +174,42 @@ class Writer {
   TextProducer producer_;
 };
 
+/// One member of ./dev bench groups. groups.py describes the events.
+void runMember(const std::stop_token& stop, const std::string& name, const Config& config, const std::string& topic) {
+  const auto report = [&name](const char* event, const auto& partitions) {
+    const auto now = std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch());
+    std::string line = std::to_string(now.count()) + " " + name + " " + event;
+    for (const TopicPartition& one : partitions) line.append(" ").append(std::to_string(one.partition));
+    std::puts(line.c_str());
+    std::fflush(stdout);
+  };
+  Consumer<BytesView, BytesView> consumer(config);
+  RebalanceCallbacks callbacks;
+  callbacks.onPartitionsRevoked = [&](const TopicPartitions& partitions) { report("revoked", partitions); };
+  callbacks.onPartitionsAssigned = [&](const TopicPartitions& partitions) { report("assigned", partitions); };
+  report("joining", TopicPartitions());
+  consumer.subscribe({topic}, std::move(callbacks));
+  while (!stop.stop_requested()) {
+    const auto records = consumer.poll(stop);
+    report("read", records.partitions());
+  }
+  consumer.close();
+  report("closed", TopicPartitions());
+}
+
+void groups(const Arguments& arguments) {
+  Config config = configOf(arguments);
+  std::map<std::string, std::jthread> members;
+  for (std::string command, name, group; std::cin >> command >> name;) {
+    if (command == "stop") {
+      members.erase(name);
+    } else if (std::cin >> group) {
+      config.set("group.id", group);
+      members[name] = std::jthread(runMember, name, config, arguments.text("topic"));
+    }
+  }
+}
+
 void run(const Arguments& arguments) {
   if (arguments.mode() == "produce")
     produce(arguments);
@@ -184,6 +221,8 @@ void run(const Arguments& arguments) {
     endToEnd(arguments);
   else if (arguments.mode() == "transactions")
     runTransactionLoads<Writer>(arguments);
+  else if (arguments.mode() == "groups")
+    groups(arguments);
   else
     throw std::runtime_error("unknown mode " + arguments.mode());
 }
