@@ -1,11 +1,17 @@
 #!/usr/bin/env python3
-"""Runs Java and Klamm members in one classic group.
+"""Runs groups that mix Java, librdkafka, franz-go and Klamm members. These groups share a broker:
+
+  eager        a classic group with range, roundrobin or sticky, by the seed
+  cooperative  a classic group with cooperative-sticky
+  consumer     a group with group.protocol=consumer (KIP-848)
+  upgrade      goes from eager to cooperative in two rolling restarts
+  migration    goes from classic to consumer and back, again and again, in rolling restarts
 
 Members join, leave, crash, return, freeze and replace each other. The topic grows, and the broker is killed and
 restarted.
 
-Each round performs one or more actions chosen by the seed; the first rounds cover every action once. After a round,
-every partition must have an owner and every acknowledged record must be read. A Java and a Klamm producer send
+Each round performs one or more actions chosen by the seed; the first rounds cover every action once, or two rolling
+restarts. After a round, every partition must have an owner and every acknowledged record must be read. A producer sends
 throughout. At the end, the members' output is checked against klammtest/invariants.py and the broker's committed
 offsets.
 """
@@ -14,24 +20,64 @@ import json
 import random
 import signal
 import sys
-import tempfile
+import threading
 import time
 
 from klammtest import invariants, kafka, stress
-from klammtest.broker import KlammBroker
+from klammtest.broker import KlammBroker, overrides
 from klammtest.invariants import Partition
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import ROOT, klamm
-from klammtest.verifiable import MAKES, VerifiableClient, clients, committed_offsets, now_ms
+from klammtest.verifiable import VerifiableClient, clients, committed_offsets, now_ms, start_member
 
+MAKES = ["klamm", "java", "librdkafka", "franz"]
+SCENARIOS = ["eager", "cooperative", "consumer", "upgrade", "migration"]
 PARTITIONS = 6  # initial count
 MOST_PARTITIONS = 9
-MAX_MEMBERS = 5  # fewer than the partitions, so the range assignor gives each member one
-STATIC_NAMES = ["static-a", "static-b"]
-SESSION_MS = 8_000  # heartbeats are sent every second, so only a stalled machine loses a live member
+MAX_MEMBERS = 5  # fewer than the partitions, so that each member gets one
+SESSION_MS, HEARTBEAT_MS = 8_000, 1_000  # only a stalled machine loses a live member
 SETTLE_SECONDS = 180  # session expiry and a rebalance take 10 s; the rest allows for slow JVM starts
-RANGE = "org.apache.kafka.clients.consumer.RangeAssignor"
-KAFKAS_DEFAULT = RANGE + ",org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
+STARTING = threading.Lock()  # groups start one after another, because each starts a JVM
+BROKER_SETTINGS = {
+    "group.consumer.session.timeout.ms": SESSION_MS,
+    "group.consumer.min.session.timeout.ms": SESSION_MS,
+    "group.consumer.heartbeat.interval.ms": HEARTBEAT_MS,
+    "group.consumer.min.heartbeat.interval.ms": HEARTBEAT_MS,
+}
+
+
+class Stage(collections.namedtuple("Stage", "protocol assignors")):
+    """How members are configured between two rolling restarts. The group must select the first assignor."""
+
+    def makes(self):
+        """librdkafka has no eager sticky assignor, and refuses a list of eager and cooperative ones."""
+        has_librdkafka = len(self.assignors) == 1 and self.assignors != ["sticky"]
+        return [make for make in MAKES if make != "librdkafka" or has_librdkafka]
+
+    def is_eager(self, make):
+        """franz-go follows the assignor that the group selects. The others are eager if any of their own is."""
+        cooperative = [name == "cooperative-sticky" for name in self.assignors]
+        return self.protocol == "classic" and not (any if make == "franz" else all)(cooperative)
+
+    def settings(self):
+        common = {"group.protocol": self.protocol, "metadata.max.age.ms": 2000}  # new partitions are seen soon
+        if self.protocol == "consumer":
+            return common | {"group.remote.assignor": self.assignors[0]}
+        timeouts = {"session.timeout.ms": SESSION_MS, "heartbeat.interval.ms": HEARTBEAT_MS}
+        return common | timeouts | {"partition.assignment.strategy": ",".join(self.assignors)}
+
+
+def stages_of(scenario, seed):
+    eager = Stage("classic", [["sticky", "range", "roundrobin"][seed % 3]])
+    cooperative = Stage("classic", ["cooperative-sticky"])
+    consumer = Stage("consumer", [["range", "uniform"][seed % 2]])
+    return {
+        "eager": [eager],
+        "cooperative": [cooperative],
+        "consumer": [consumer],
+        "upgrade": [eager, Stage("classic", cooperative.assignors + eager.assignors), cooperative],
+        "migration": [[eager, cooperative][seed // 2 % 2], consumer],
+    }[scenario]
 
 
 class GroupError(AssertionError):
@@ -41,92 +87,74 @@ class GroupError(AssertionError):
 class MixedGroup:
     """One group over its whole life. Threading: one thread."""
 
-    def __init__(self, broker, seed, started, options):
-        self.broker, self.bootstrap, self.started = broker, broker.bootstrap, started
-        self.options = ["--command-config", options]
-        self.rng = random.Random(seed)
+    def __init__(self, broker, broker_lock, scenario, seed, started):
+        """`broker_lock` keeps a tool from running while another group restarts the broker."""
+        self.broker, self.broker_lock, self.scenario, self.started = broker, broker_lock, scenario, started
+        self.rng = random.Random(f"{scenario} {seed}")
         self.partitions = PARTITIONS
-        self.topic = self.group = f"mixed-{seed}"
+        self.topic = self.group = scenario
+        self.stages, self.rolls = stages_of(scenario, seed), 0
+        self.stage = self.stages[0]
+        # With KIP-848, a static member keeps its instance id until it leaves or its session expires.
+        self.may_replace = all(stage.protocol == "classic" for stage in self.stages)
         self.members, self.consumers, self.producers = [], [], []
         self.done = collections.Counter()
         self.slowest = 0.0
-        self.deck = [
-            self.join,
-            self.join_static,
-            self.leave,
-            self.crash,
-            self.crash_and_return,
-            self.replace,
-            self.freeze,
-            self.grow,
-            self.restart_broker,
-        ]
-        self.rng.shuffle(self.deck)
-        klamm(
-            "topics",
-            "--bootstrap-server",
-            self.bootstrap,
-            "--create",
-            "--topic",
-            self.topic,
-            "--partitions",
-            PARTITIONS,
-        )
-        for make in MAKES:
-            prefix = 1 + len(self.producers)
-            self.producers.append(
-                self.start(
-                    make,
-                    "producer",
-                    f"{make}-producer",
-                    "--throughput",
-                    40,
-                    "--repeating-keys",
-                    29,
-                    "--value-prefix",
-                    prefix,
-                )
-            )
-        for make in MAKES:
-            self.join(make)
-        self.settle()
+        self.deck = [self.roll] * (2 * len(MAKES))
+        if len(self.stages) == 1:
+            self.deck = [self.join, self.leave, self.crash, self.crash_and_return, self.restart, self.replace]
+            self.deck += [self.freeze, self.grow, self.restart_broker if scenario == "consumer" else self.join_static]
+            self.rng.shuffle(self.deck)
 
-    def start(self, make, role, name, *args):
-        client = VerifiableClient(make, role, name, self.bootstrap, self.topic, *args, *self.options)
-        self.started.append(client)
-        return client
+    def start(self):
+        self.tool("topics", "--create", "--topic", self.topic, "--partitions", PARTITIONS)
+        make = "java" if self.scenario == "eager" else "klamm"
+        args = [
+            "--throughput",
+            15,
+            "--repeating-keys",
+            29,
+            "--command-config",
+            self.broker.home / "producer.properties",
+        ]
+        self.producers.append(VerifiableClient(make, "producer", "producer", self.broker.bootstrap, self.topic, *args))
+        self.started += self.producers
+        for join in self.rng.sample([self.join_static] + [self.join] * (len(MAKES) - 1), len(MAKES)):
+            join()
+        self.settle()
+        self.await_stage()
+
+    def tool(self, name, *args):
+        with self.broker_lock:
+            return klamm(name, "--bootstrap-server", self.broker.bootstrap, *args).stdout.decode()
+
+    def offsets(self):
+        with self.broker_lock:
+            return committed_offsets(self.broker.bootstrap, self.group)
 
     # Actions.
 
-    def join(self, make=None, static=None):
-        make = make or self.rng.choice(MAKES)
-        name = f"m{len(self.consumers)}-{make}" + (f"-{static}" if static else "")
-        args = [
-            "--group-id",
-            self.group,
-            "--session-timeout",
-            SESSION_MS,
-            "--verbose",
-            "--assignment-strategy",
-            self.rng.choice([RANGE, KAFKAS_DEFAULT]),
-        ]
-        member = self.start(make, "consumer", name, *args, *(["--group-instance-id", static] if static else []))
-        member.static = static
-        self.members.append(member)
-        self.consumers.append(member)
+    def join(self, static=None, any_make=False):
+        """Prefers a make that the group lacks."""
+        absent = [make for make in self.stage.makes() if all(member.make != make for member in self.members)]
+        make = self.rng.choice(self.stage.makes() if any_make or not absent else absent)
+        name = f"{self.group}-{len(self.consumers)}-{make}" + (f"-{static}" if static else "")
+        settings = self.stage.settings() | {"group.id": self.group} | ({"group.instance.id": static} if static else {})
+        member = start_member(make, name, self.broker, self.topic, settings)
+        member.static, member.stage, member.run.eager = static, self.stage, self.stage.is_eager(make)
+        for one in (self.started, self.members, self.consumers):
+            one.append(member)
         return f"join {name}"
 
     def join_static(self):
-        free = [name for name in STATIC_NAMES if name not in [member.static for member in self.members]]
-        return self.join(static=self.rng.choice(free)) if free else self.join()
+        return self.join(static=f"static{len(self.consumers)}")
 
     def pick(self):
-        member = self.rng.choice(self.members)
-        self.members.remove(member)
-        return member
+        return self.rng.choice(self.members)
 
-    def leave(self):
-        member = self.pick()
+    def leave(self, member=None):
+        member = member or self.pick()
+        self.members.remove(member)
         # A member that joined in this round may not handle signals yet.
         self.wait_for(lambda: member.counts["startup_complete"], f"{member.name} has started")
         code = member.stop(number=self.rng.choice([signal.SIGTERM, signal.SIGINT]))
@@ -134,35 +162,50 @@ class MixedGroup:
             raise GroupError(f"{member.name} ended with {code}\n{member.log_text()[-2000:]}")
         return f"leave {member.name}"
 
-    def crash(self):
-        member = self.pick()
+    def restart(self, member=None):
+        """A static member's successor takes over its partitions."""
+        member = member or self.pick()
+        self.wait_for(lambda: member.counts["partitions_assigned"], f"{member.name} is a member")
+        return f"{self.leave(member)}, {self.join(static=member.static)}"
+
+    def roll(self):
+        """Restarts one member with the next stage's settings."""
+        if all(member.stage == self.stage for member in self.members):
+            self.rolls += 1
+            self.stage = self.stages[self.rolls % len(self.stages)]
+        return self.restart(next(member for member in self.members if member.stage != self.stage))
+
+    def crash(self, member=None):
+        member = member or self.pick()
+        self.members.remove(member)
         member.kill()
         return f"crash {member.name}"
 
-    def crash_and_return(self, static=None):
-        """A static member rejoins (as Java or Klamm) within its session timeout and keeps its partitions."""
+    def crash_and_return(self):
+        """A static member rejoins, as any make, within its session timeout and keeps its partitions."""
         member = self.pick()
-        member.kill()
-        return f"crash {member.name}, {self.join(static=member.static or static)}"
+        return f"{self.crash(member)}, {self.join(member.static if self.may_replace else None, any_make=True)}"
 
     def replace(self):
         """Starts a second process with a static member's instance id. The first is fenced and exits."""
         static = [member for member in self.members if member.static]
         if not static:
-            return self.crash_and_return(static=STATIC_NAMES[0])
+            return f"{self.crash()}, {self.join_static()}"
+        if not self.may_replace:
+            return self.restart(self.rng.choice(static))
         member = self.rng.choice(static)
         self.wait_for(
             lambda: member.counts["partitions_assigned"], f"{member.name} is a member"
         )  # otherwise it might join second
         self.members.remove(member)
-        words = f"replace {member.name}, {self.join(static=member.static)}"
+        words = f"replace {member.name}, {self.join(member.static, any_make=True)}"
         member.run.replaced_by = self.members[-1].name
         member.finish(SETTLE_SECONDS)
         return words
 
     def freeze(self):
         """Freezes a member past its session timeout. It resumes while other members read its partitions."""
-        member = self.rng.choice(self.members)
+        member = self.pick()
         member.run.frozen.append(now_ms())
         member.process.send_signal(signal.SIGSTOP)
         time.sleep(SESSION_MS / 1000 + 2)
@@ -173,31 +216,25 @@ class MixedGroup:
         """Adds a partition. The group leader sees it in the metadata and reassigns."""
         if self.partitions < MOST_PARTITIONS:
             self.partitions += 1
-            klamm(
-                "topics",
-                "--bootstrap-server",
-                self.bootstrap,
-                "--alter",
-                "--topic",
-                self.topic,
-                "--partitions",
-                self.partitions,
-            )
+            self.tool("topics", "--alter", "--topic", self.topic, "--partitions", self.partitions)
         return f"grow to {self.partitions} partitions"
 
     def restart_broker(self):
         """Kills and restarts the broker, which reloads the group and its offsets from the log."""
-        self.broker.restart(pause=self.rng.choice([0, 0, 1, 3]))
+        with self.broker_lock:
+            self.broker.restart(pause=self.rng.choice([0, 0, 1, 3]))
         return "kill and start the broker"
 
     def actions(self):
         if self.deck:
             return [self.deck.pop()]
+        if self.scenario == "migration" and self.rng.random() < 0.5:
+            return [self.roll]
         few, many = len(self.members) <= 2, len(self.members) >= MAX_MEMBERS
-        choice = [self.join, self.join, self.join_static] * (not many) + [self.leave, self.leave, self.crash] * (
-            not few
-        )
-        choice += [self.crash_and_return, self.replace, self.freeze] * 2 + [self.restart_broker]
+        choice = [self.crash_and_return, self.restart, self.replace, self.freeze] * 2
+        choice += [self.join, self.join, self.join_static] * (not many)
+        choice += [self.leave, self.leave, self.crash] * (not few)
+        choice += [self.restart_broker] * (self.scenario == "consumer")  # the other groups share that broker
         choice += [self.grow] * (self.partitions < MOST_PARTITIONS)
         return self.rng.choices(choice, k=self.rng.choice([1, 1, 1, 2, 3]))
 
@@ -223,7 +260,7 @@ class MixedGroup:
         while True:
             for client in [*self.members, *self.producers]:
                 if not client.alive:
-                    raise GroupError(f"{client.name} ended by itself\n{client.log_text()[-3000:]}")
+                    self.on_exit(client)
             held = [member.held for member in self.members]  # all alive, see above
             owned = all(held) and sorted(number for numbers in held for number in numbers) == list(
                 range(self.partitions)
@@ -243,6 +280,26 @@ class MixedGroup:
         took = time.monotonic() - begin
         self.slowest = max(self.slowest, took)
         return took
+
+    def on_exit(self, client):
+        """A static librdkafka member can fence itself after its session times out (librdkafka#3437). Restarts it."""
+        log = client.log_text()
+        if not (client.make == "librdkafka" and "|SESSTMOUT|" in log and "Static consumer fenced" in log):
+            raise GroupError(f"{client.name} ended by itself with {client.process.returncode}\n{log[-3000:]}")
+        client.finish()
+        self.members.remove(client)
+        self.join(static=client.static)
+
+    def await_stage(self):
+        """Unless a rolling restart is under way, waits until the broker reports the stage's protocol and assignor."""
+
+        def is_reported():
+            state = self.tool("consumer-groups", "--describe", "--state", "--group", self.group)
+            listed = self.tool("consumer-groups", "--list", "--type", self.stage.protocol)
+            return self.stage.assignors[0] in state.split() and self.group in listed.split()
+
+        if all(member.stage == self.stage for member in self.members):
+            self.wait_for(is_reported, f"the group has reached {self.stage}")
 
     @staticmethod
     def wait_for(condition, what, seconds=SETTLE_SECONDS):
@@ -266,14 +323,14 @@ class MixedGroup:
         for producer in self.producers:
             producer.stop()
         producers, self.producers = self.producers, []
-        ends = committed_offsets(self.bootstrap, self.group)[1]
+        ends = self.offsets()[1]
         self.wait_for(
             lambda: all(self.reached(self.consumers).get(partition, -1) == end - 1 for partition, end in ends.items()),
             f"the end {ends} is read",
         )
         for member in self.members:
             member.stop()
-        committed = committed_offsets(self.bootstrap, self.group)[0]
+        committed = self.offsets()[0]
         found = [
             f"{client.name} wrote no JSON: {client.bad_lines[:2]}"
             for client in self.consumers + producers
@@ -288,7 +345,15 @@ class MixedGroup:
         found += invariants.check_topic(
             [producer.run for producer in producers], [consumer.run for consumer in self.consumers], named(ends)
         )
-        if committed != ends:
+        # The members do not repeat a commit that a rebalance has failed.
+        failed = {
+            (entry["partition"], entry["offset"])
+            for consumer in self.consumers
+            for event in consumer.run.events
+            if event["name"] == "offsets_committed" and not event["success"]
+            for entry in event["offsets"]
+        }
+        if set(ends.items()) - set(committed.items()) - failed:
             found.append(f"everything was read, but the committed offsets are {committed}, not {ends}")
         self.records = sum(ends.values())
         return found
@@ -305,49 +370,52 @@ def keep_evidence(folder, broker, started):
     (folder / "broker.log").write_text(broker.log_text())
 
 
-def run_rounds(broker, rounds, seed, report):
+def run_rounds(group, rounds, report):
     """Runs the rounds and returns a summary line. Raises AssertionError on failure."""
     begin = time.monotonic()
-    with tempfile.NamedTemporaryFile("w", suffix=".properties") as options, clients() as started:
-        options.write(
-            "metadata.max.age.ms=2000\nheartbeat.interval.ms=1000\n"
-        )  # new partitions and rebalances are seen soon
-        options.flush()
-        try:
-            group = MixedGroup(broker, seed, started, options.name)
-            for number in range(1, rounds + 1):
-                words = group.one_round()
-                took = group.settle()
-                report(f"round {number}/{rounds}: {words}; {len(group.members)} members, settled in {took:.1f} s")
-            found = group.finish()
-            if found:
-                raise GroupError(f"{len(found)} violations:\n" + "\n".join(map(str, found[:20])))
-        except AssertionError as error:
-            folder = ROOT / "build" / "groups" / f"{type(broker).__name__}-{seed}"
-            keep_evidence(folder, broker, started)
-            raise GroupError(f"{error}\nall lines and logs are in {folder}") from None
-        makes = collections.Counter(consumer.make for consumer in group.consumers)
+    with STARTING:
+        group.start()
+    for number in range(1, rounds + 1):
+        words = group.one_round()
+        took = group.settle()
+        report(f"round {number}/{rounds}: {words}; {len(group.members)} members, settled in {took:.1f} s")
+        group.await_stage()
+    if found := group.finish():
+        raise GroupError(f"{len(found)} violations:\n" + "\n".join(map(str, found[:20])))
+    makes = collections.Counter(consumer.make for consumer in group.consumers)
     actions = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(group.done.items()))
     return (
-        f"{rounds} rounds ({actions}), {makes['java']} Java and {makes['klamm']} Klamm members, "
-        f"{group.records} records, "
-        f"each read, one owner each; slowest settling {group.slowest:.1f} s; {time.monotonic() - begin:.0f} s in all"
+        f"{rounds} rounds ({actions}), members {dict(makes)}, {group.records} records, each read, one owner each; "
+        f"slowest settling {group.slowest:.1f} s; {time.monotonic() - begin:.0f} s in all"
     )
 
 
-def run_seed(seed, rounds, on_kafka):
-    """One run on a new broker. Returns whether it passed."""
-    with (SmallKafkaCluster() if on_kafka else KlammBroker()).start() as broker:
+def run_scenario(broker, broker_lock, scenario, seed, rounds):
+    """Returns whether it passed."""
 
-        def report(line):
-            print(f"groups on {broker.name}, seed {seed}: {line}", flush=True)
+    def report(line):
+        print(f"{scenario} on {broker.name}, seed {seed}: {line}\n", end="", flush=True)
 
+    with clients() as started:
         try:
-            report(f"passed: {run_rounds(broker, rounds, seed, report)}")
+            report(f"passed: {run_rounds(MixedGroup(broker, broker_lock, scenario, seed, started), rounds, report)}")
         except AssertionError as error:
-            report(f"FAILED: {error}\n{stress.repeat_hint('groups', seed, on_kafka, '--rounds', rounds)}")
+            folder = ROOT / "build" / "groups" / f"{type(broker).__name__}-{scenario}-{seed}"
+            keep_evidence(folder, broker, started)
+            hint = stress.repeat_hint("groups", seed, isinstance(broker, SmallKafkaCluster), "--rounds", rounds)
+            report(f"FAILED: {error}\nall lines and logs are in {folder}\n{hint}")
             return False
     return True
+
+
+def run_seed(seed, rounds, on_kafka, scenarios=SCENARIOS):
+    """Runs the scenarios at the same time on a new broker. Returns whether all passed."""
+    lines = "".join(f"{key}={value}\n" for key, value in BROKER_SETTINGS.items())
+    with SmallKafkaCluster(1, lines) if on_kafka else KlammBroker(*overrides(BROKER_SETTINGS)) as broker:
+        broker.start()
+        (broker.home / "producer.properties").write_text("metadata.max.age.ms=2000\n")
+        lock = threading.Lock()
+        return all(stress.run_all(lambda one: run_scenario(broker, lock, one, seed, rounds), scenarios, len(scenarios)))
 
 
 def main():
@@ -355,10 +423,14 @@ def main():
     parser.add_argument(
         "--rounds", type=stress.positive, default=50, metavar="N", help="rounds in each run (%(default)s)"
     )
+    parser.add_argument("--only", action="append", choices=SCENARIOS, help="run only this group; may be repeated")
     options = parser.parse_args()
     kafka.jars()  # before several runs would fetch them at once
-    seeds = range(options.seed, options.seed + options.runs)
-    return int(not all(stress.run_all(lambda seed: run_seed(seed, options.rounds, options.kafka), seeds, options.jobs)))
+
+    def run(seed):
+        return run_seed(seed, options.rounds, options.kafka, options.only or SCENARIOS)
+
+    return int(not all(stress.run_all(run, range(options.seed, options.seed + options.runs), options.jobs)))
 
 
 if __name__ == "__main__":

@@ -6,14 +6,15 @@ import os
 import unittest
 
 from klammtest import harness
+from klammtest.verifiable import OTHER_MAKES
 
 import mixed_groups
 
-ROUNDS = 9  # covers each action once
+ROUNDS = 9  # covers each action once, or two rolling restarts
 
 
 def play(test, on_kafka):
-    harness.need("java")
+    harness.need("java", OTHER_MAKES["librdkafka"][0], OTHER_MAKES["franz"][0])
     seed = int(os.environ.get("KLAMM_SEED", "1"))
     test.assertTrue(mixed_groups.run_seed(seed, ROUNDS, on_kafka))
 

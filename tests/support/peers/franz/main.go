@@ -16,6 +16,7 @@ import (
 
 const usage = `usage: franz produce BOOTSTRAP TOPIC CODEC          (records on stdin)
        franz consume BOOTSTRAP TOPIC GROUP COUNT     (records on stdout, offsets committed)
+       franz member BOOTSTRAP TOPIC KEY=VALUE...     (events on stdout)
        franz login BOOTSTRAP TOPIC COUNT             (a login as JSON on stdin; see tests/system/security/logins.py)
        franz bench produce|consume|latency|end-to-end --NAME VALUE...    (for ./dev bench)`
 
@@ -108,6 +109,8 @@ func main() {
 		count, err := strconv.Atoi(args[4])
 		fatal(err)
 		consume(ctx, args[1], args[2], args[3], count)
+	case len(args) > 3 && args[0] == "member":
+		os.Exit(member(args[1], args[2], args[3:]))
 	case len(args) == 4 && args[0] == "login":
 		count, err := strconv.Atoi(args[3])
 		fatal(err)

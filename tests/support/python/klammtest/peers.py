@@ -17,6 +17,7 @@ CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 KAFKAJS = "kafkajs@2.2.4"
+PLATFORMATIC = "@platformatic/kafka@2.15.0"
 OIDC = "oauth2-mock-server@7.2.1"  # later versions need a newer Node.js than Debian 12 has
 # Versions of the formatters differ in their output, so Debian's would not do on both releases.
 CLANG_FORMAT = "clang-format==23.1.5"
@@ -78,6 +79,10 @@ def npm_install(name, package):
 
 def kafkajs():
     return npm_install("kafkajs", KAFKAJS)
+
+
+def platformatic():
+    return npm_install("platformatic", PLATFORMATIC)
 
 
 def oidc():
@@ -233,6 +238,7 @@ FETCHERS = {
     "franz": franz,
     "streams": java_peers,
     "kafkajs": kafkajs,
+    "platformatic": platformatic,
     "oidc": oidc,
     "linters": formatters,
 }

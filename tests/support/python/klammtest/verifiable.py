@@ -11,13 +11,35 @@ import time
 
 from . import kafka
 from .invariants import Run
-from .run import BIN, klamm
+from .run import BIN, PEERS, ROOT, klamm
 
 MAKES = ["klamm", "java"]
+SOURCES = ROOT / "tests" / "support" / "peers"
+# These have only a consumer, with a command line of its own. Use start_member().
+OTHER_MAKES = {
+    "librdkafka": [PEERS / "venv" / "bin" / "python3", SOURCES / "confluent.py"],
+    "franz": [PEERS / "franz"],
+    "platformatic": ["env", f"NODE_PATH={PEERS}/platformatic/node_modules", "node", SOURCES / "platformatic.mjs"],
+}
+ASSIGNOR_CLASSES = {
+    "range": "RangeAssignor",
+    "roundrobin": "RoundRobinAssignor",
+    "sticky": "StickyAssignor",
+    "cooperative-sticky": "CooperativeStickyAssignor",
+}
 
 
 def now_ms():
     return time.time_ns() // 1_000_000
+
+
+def command_line(make, role, bootstrap, topic, args):
+    if make in OTHER_MAKES:
+        return [*OTHER_MAKES[make], "member", bootstrap, topic, *args]
+    words = ["--bootstrap-server", bootstrap, "--topic", topic, *map(str, args)]
+    if make == "klamm":
+        return [str(BIN / f"klamm-verifiable-{role}"), *words]
+    return kafka.tool(f"kafka-verifiable-{role}", *words)
 
 
 class VerifiableClient:
@@ -28,12 +50,6 @@ class VerifiableClient:
     """
 
     def __init__(self, make, role, name, bootstrap, topic, *args, limited=False):
-        words = ["--bootstrap-server", bootstrap, "--topic", topic, *map(str, args)]
-        command = (
-            [str(BIN / f"klamm-verifiable-{role}"), *words]
-            if make == "klamm"
-            else kafka.tool(f"kafka-verifiable-{role}", *words)
-        )
         self.make, self.role, self.name = make, role, name
         self.run = Run(name, [], end="running", limited=limited)
         self.bad_lines = []
@@ -43,7 +59,7 @@ class VerifiableClient:
         self.log = tempfile.TemporaryFile()
         # A shell's background jobs ignore SIGINT, and a JVM would inherit that.
         self.process = subprocess.Popen(
-            command,
+            command_line(make, role, bootstrap, topic, args),
             stdout=subprocess.PIPE,
             stderr=self.log,
             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
@@ -115,6 +131,24 @@ class VerifiableClient:
             f"{self.name}: {dict(self.counts)}, reached {self.reached}, {'alive' if self.alive else 'ended'}, "
             f"bad lines {self.bad_lines[:3]}, log:\n{self.log_text()[-3000:]}"
         )
+
+
+def start_member(make, name, broker, topic, settings):
+    """Starts a consumer of any make that reports every record. Assignors have their short names in `settings`."""
+    lines = [f"{key}={value}" for key, value in settings.items()]
+    if make in OTHER_MAKES:
+        return VerifiableClient(make, "consumer", name, broker.bootstrap, topic, *lines)
+    file = broker.home / f"{name}.properties"
+    file.write_text("\n".join(lines))
+    args = ["--verbose", "--command-config", file]
+    # The tools override these settings, even with an option's default.
+    for key in ("group.id", "group.protocol", "group.remote.assignor", "group.instance.id", "session.timeout.ms"):
+        if key in settings:
+            args += ["--" + key.removesuffix(".ms").replace(".", "-"), settings[key]]
+    if names := settings.get("partition.assignment.strategy"):
+        classes = (f"org.apache.kafka.clients.consumer.{ASSIGNOR_CLASSES[name]}" for name in names.split(","))
+        args += ["--assignment-strategy", ",".join(classes)]
+    return VerifiableClient(make, "consumer", name, broker.bootstrap, topic, *args)
 
 
 @contextlib.contextmanager
