@@ -205,7 +205,7 @@ def second_member(cluster, groups):
             time.sleep(HEARTBEAT_MS / 1000 / groups)
         members.settle(2 * groups)
         longest = max(members.times["assigned"][name] - members.times["joining"][name] for name in seconds)
-        yield f"{KIP_848}: a second member has its partition, at the default heartbeat interval (s)", 1.5, longest / 1000
+        yield f"{KIP_848}: a second member has its partition, with default heartbeats (s)", 1.5, longest / 1000
 
 
 def compact(value):
