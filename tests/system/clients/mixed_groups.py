@@ -46,12 +46,12 @@ BROKER_SETTINGS = {
 }
 
 
-class Stage(collections.namedtuple("Stage", "protocol assignors")):
+class Stage(collections.namedtuple("Stage", "protocol assignors with_librdkafka", defaults=[True])):
     """How members are configured between two rolling restarts. The group must select the first assignor."""
 
     def makes(self):
         """librdkafka has no eager sticky assignor, and refuses a list of eager and cooperative ones."""
-        has_librdkafka = len(self.assignors) == 1 and self.assignors != ["sticky"]
+        has_librdkafka = self.with_librdkafka and len(self.assignors) == 1 and self.assignors != ["sticky"]
         return [make for make in MAKES if make != "librdkafka" or has_librdkafka]
 
     def is_eager(self, make):
@@ -71,12 +71,14 @@ def stages_of(scenario, seed):
     eager = Stage("classic", [["sticky", "range", "roundrobin"][seed % 3]])
     cooperative = Stage("classic", ["cooperative-sticky"])
     consumer = Stage("consumer", [["range", "uniform"][seed % 2]])
+    # librdkafka's cooperative leader puts user data in the assignments, so both brokers refuse to convert its group.
+    convertible = cooperative._replace(with_librdkafka=False)
     return {
         "eager": [eager],
         "cooperative": [cooperative],
         "consumer": [consumer],
         "upgrade": [eager, Stage("classic", cooperative.assignors + eager.assignors), cooperative],
-        "migration": [[eager, cooperative][seed // 2 % 2], consumer],
+        "migration": [[eager, convertible][seed // 2 % 2], consumer],
     }[scenario]
 
 
