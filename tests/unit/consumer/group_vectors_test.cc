@@ -90,6 +90,10 @@ TEST(ConsumerProtocol, ReadsFutureVersionsAsLatestKnownVersion) {
             (TopicPartitions{{"b", 1}, {"a", 4}, {"a", 0}}));
 }
 
+TEST(ConsumerProtocol, ReadsAVersion1SubscriptionWithoutOwnedPartitions) {
+  EXPECT_EQ(decodeSubscription(bytesOf("000100000001000174ffffffff")).value().topics, std::vector<std::string>{"t"});
+}
+
 TEST(ConsumerProtocol, RejectsMalformedMessages) {
   EXPECT_FALSE(decodeSubscription(bytesOf("00")));
   EXPECT_FALSE(decodeSubscription(bytesOf("ffff00000000")));

@@ -78,8 +78,7 @@ Result<Assignment> convertMember(const ClassicGroup& from, const ClassicMember& 
                                                : decodeEmbedded<ConsumerProtocolAssignment>(member.assignment);
   if (!subscription || !given) return cannotUpgrade(from, "a member's subscription or assignment is malformed");
   if (given->userData && !given->userData->empty())
-    return cannotUpgrade(from,
-                         "its assignor sends user data, which would be lost. Switch to a built-in assignor first");
+    return cannotUpgrade(from, "its assignor sends user data, which would be lost. Switch to the range assignor first");
 
   const Assignment assignment = withTopicIds(given->assignedPartitions, image);
   CurrentAssignment current{.epoch = from.generation(), .previousEpoch = from.generation()};
