@@ -56,6 +56,7 @@ class ClusterSnapshot {
   NodeId controllerId = -1;
   std::map<NodeId, Node> nodes = {};
   TopicMap topics = {};
+  bool hasAllTopics = false;  ///< otherwise it has only the topics that were in use
   std::unordered_map<Uuid, std::string> namesById = {};
 
   /// Returns null if the snapshot lacks the topic. A topic that the broker rejected is present, with an error.

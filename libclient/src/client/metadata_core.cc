@@ -109,6 +109,7 @@ TimePoint MetadataCore::nextAttempt() const {
 protocol::MetadataRequest MetadataCore::request() {
   inFlight_ = true;
   sentWants_ = wants_;
+  sentAllTopics_ = allTopics_;
   protocol::MetadataRequest request;
   request.allowAutoTopicCreation = allowAutoTopicCreation_;
   request.topics.reset();
@@ -145,6 +146,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   next->updatedAt = now;
   next->clusterId = response.clusterId.value_or("");
   next->controllerId = response.controllerId;
+  next->hasAllTopics = sentAllTopics_;
   for (const auto& broker : response.brokers) {
     next->nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
   }

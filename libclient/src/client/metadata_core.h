@@ -77,6 +77,7 @@ class MetadataCore {
   std::uint64_t wants_ = 0;        ///< incremented each time an update is needed
   std::uint64_t servedWants_ = 0;  ///< value of wants_ when the last successful request was sent
   std::uint64_t sentWants_ = 0;    ///< value of wants_ when the request in flight was sent
+  bool sentAllTopics_ = false;     ///< value of allTopics_ when the request in flight was sent
   bool inFlight_ = false;
   TimePoint notBefore_ = {};  ///< back-off
   TimePoint staleAt_ = TimePoint::max();

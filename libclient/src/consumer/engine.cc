@@ -127,6 +127,7 @@ void Engine::takeSubscription(TimePoint now) {
 }
 
 void Engine::matchPattern(const client::ClusterSnapshot& cluster, TimePoint now) {
+  if (!cluster.hasAllTopics) return;  // the member would join with some of its topics, and then again with all
   std::vector<std::string> all;
   for (const auto& [name, topic] : cluster.topics) {
     const bool exists =

@@ -68,7 +68,7 @@ class Run(GroupSteps):
     def assign(self, consumer, *partitions):
         self._call(consumer, "assign", *partitions)
         client = self.clients[consumer]
-        client.assigned_after_joining = client.has_joined
+        client.assigned_after_joining = client.has_joined and client.is_classic
 
     def positions(self, consumer):
         notes = []

@@ -43,7 +43,7 @@ class Generator:
         self.subscriber_share, self.group_topics = self.pick(0, 0.5, 1, 1), self.some(TOPICS)
         self.protocol, self.static_share = PROTOCOLS[seed % len(PROTOCOLS)]
         on_broker = ["subscribeOnBroker"] if "group.protocol=consumer" in self.protocol else []
-        self.subscribe = self.pick("subscribe", "subscribe", *on_broker)
+        self.subscribe = self.pick("subscribe", "subscribe", "subscribePattern", *on_broker)
 
     def pick(self, *choices):
         return self.random.choice(choices)
@@ -115,7 +115,8 @@ class Generator:
         if self.chance(self.subscriber_share):
             topics = self.some(TOPICS) if self.chance(0.1) else self.group_topics
             self.consumers[consumer] = [name for name in PARTITIONS if name.split(":")[0] in topics]
-            self.add("subscribe", consumer, self.subscribe, self.pick("nothing", "commit", "seek"), *topics)
+            method = self.pick("subscribe", "subscribePattern") if self.chance(0.05) else self.subscribe
+            self.add("subscribe", consumer, method, self.pick("nothing", "commit", "seek"), *topics)
             if self.chance(0.6):
                 self.add("join", consumer)
         else:

@@ -75,7 +75,6 @@ class GroupSteps(Calls):
     def unsubscribe(self, consumer):
         client = self._client(consumer)
         results = self._leave(consumer, client.instance_id is not None, "unsubscribe")
-        client.assigned_after_joining |= client.has_joined and not client.is_classic  # only Java forgets the member
         return results if client.assigned_after_joining else results + self._try(consumer, "groupMetadata")
 
     def close(self, consumer, operation, after_wakeup=None):

@@ -30,6 +30,7 @@ class FakeMetadata final : public client::Metadata {
   void setTopic(const std::string& name, int partitions, ErrorCode error = ErrorCode::None, std::int32_t epoch = 5) {
     auto next = std::make_shared<client::ClusterSnapshot>(*snapshot_);
     ++next->version;
+    next->hasAllTopics = hasAllTopics_;
     next->nodes[1] = {1, "one", 9092, {}};
     auto topic = std::make_shared<client::TopicMetadata>();
     topic->name = name;
@@ -61,7 +62,8 @@ class FakeMetadata final : public client::Metadata {
   void removeListener(std::uint64_t id) override { listeners_[id - 1] = nullptr; }
   void await(std::uint64_t, TimePoint, Waiter) override {}
 
-  Uuid topicId_;  ///< for the next setTopic()
+  Uuid topicId_;              ///< for the next setTopic()
+  bool hasAllTopics_ = true;  ///< for the next setTopic()
   std::vector<std::string> topics_;
   std::vector<Uuid> ids_;
   bool all_ = false;

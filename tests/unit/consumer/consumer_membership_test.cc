@@ -201,6 +201,28 @@ TEST(ConsumerMembership, LeaveBeforeFirstResponse) {
   member.broker.holdsGroup = false;
 }
 
+TEST(ConsumerMembership, NamesNoMemberForATransactionAfterItUnsubscribes) {
+  ModernMember member;
+  member.join();
+  ASSERT_FALSE(member.backend->unsubscribe());
+  ConsumerGroupMetadata former;
+  ASSERT_FALSE(member.backend->groupMetadata(former));
+  EXPECT_EQ(former.generationId, -1);
+  EXPECT_EQ(former.memberId, "");
+}
+
+TEST(ConsumerMembership, GoesOnAfterItsListenerThrows) {
+  ModernMember member;
+  member.join();
+  (void)member.answerLater(1, ById{{kFirstId, {0}}});
+  member.listener->inRevoked = [] { throw std::runtime_error("listener"); };
+  EXPECT_THROW((void)member.pollError(), std::runtime_error);
+  member.listener->inRevoked = nullptr;
+  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0}}})) << "should release t-1 without another poll";
+  (void)member.poll();
+  EXPECT_EQ(member.listener->lines, (Lines{"revoked t-1", "assigned"}));
+}
+
 TEST(ConsumerMembership, CommitWithOlderEpoch) {
   ModernMember member;
   member.join();

@@ -211,6 +211,19 @@ TEST(CooperativeRebalance, ClosingDuringAJoinReportsThePartitionsAsLost) {
   EXPECT_EQ(member.listener->lines, Lines{"lost t-0 t-1"});
 }
 
+TEST(PatternSubscription, JoinsOnlyOnceTheMetadataHasAllTopics) {
+  ConsumerFixture fixture;
+  fixture.metadata.hasAllTopics_ = false;
+  fixture.metadata.setTopic("t1", 1);  // from an earlier call about this topic
+  ASSERT_FALSE(fixture.backend->subscribePattern("t[12]", {}));
+  (void)fixture.poll();
+  EXPECT_EQ(fixture.broker.joins, 0);
+  fixture.metadata.hasAllTopics_ = true;
+  fixture.metadata.setTopic("t2", 1);
+  (void)fixture.poll();
+  EXPECT_EQ(fixture.broker.joins, 1);
+}
+
 TEST(OwnAssignor, ExchangesUserDataInsidePoll) {
   CooperativeMember member;
   member.assignor().script = [](const PartitionsByTopic& topics, const MemberSubscriptions& members) {

@@ -213,6 +213,7 @@ void NetworkConsumer::dropSubscription(const std::string& reason) {
     shared_->groupEvents.clear();
     shared_->errors.clear();
   }
+  if (settings_.group.protocol == GroupProtocol::Consumer) assignee_ = {};  // as in Java, a classic member keeps it
   hasAssignment_ = false;
   reconciliation_.reset();
   dueJoin_.reset();
