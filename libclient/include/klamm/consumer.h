@@ -186,6 +186,7 @@ class Consumer {
 
   /// Returns this consumer's group id, generation and member id, for Producer::sendOffsetsToTransaction().
   /// They identify the last assignment that poll() delivered, even if the member has been evicted since then.
+  /// With group.protocol=consumer, the generation is the member's current epoch, and unsubscribe() clears both.
   [[nodiscard]] ConsumerGroupMetadata groupMetadata() const;
 
   /// Returns the consumer's metrics, under Kafka's names.
