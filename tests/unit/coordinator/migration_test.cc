@@ -200,8 +200,18 @@ TEST_F(Migration, ADowngradeWithAStaleAssignmentRebalances) {
   beat(a_);
   converge({&x_}, {&a_, &b_});
   quit(b_);
-  EXPECT_EQ(rejoin(y_), ErrorCode::RebalanceInProgress);
+  EXPECT_EQ(rejoin(y_), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(y_.generation, 0) << "as in Kafka, the new member has no epoch yet";
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
+}
+
+TEST_F(Migration, ADowngradeByAJoinWithOtherTopicsKeepsTheGeneration) {
+  a_.instance = "y";
+  beat(a_);
+  converge({&x_}, {&a_});
+  const std::string metadata(protocol::encodeVersioned(protocol::ConsumerProtocolSubscription{{"other"}}, 3)->text());
+  joinTwice({.instance = "y", .protocols = {{"range", metadata}}});
+  EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::RebalanceInProgress) << "x must not lose its partitions";
 }
 
 TEST_F(Migration, AClassicMemberThatDoesNotRejoinIsRemoved) {
@@ -245,6 +255,7 @@ TEST_F(Migration, AnEmptyGroupChangesItsTypeAndKeepsItsOffsets) {
   commitAs("", -1, 0);
   EXPECT_EQ(beat(a_), ErrorCode::None);
   quit(a_);
+  EXPECT_EQ(startJoin({.id = "stranger"})->errorCode, ErrorCode::UnknownMemberId);
   EXPECT_TRUE(isConsumerGroup());
   stableMember();
   EXPECT_EQ(state(), GroupState::Stable);

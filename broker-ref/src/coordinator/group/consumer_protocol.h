@@ -92,6 +92,8 @@ class ConsumerProtocol {
     MemberReport report = {};
     bool advances = true;  ///< false if the response cannot carry an assignment
     bool assignmentChanged = false;
+    std::int32_t groupEpoch = 0;   ///< before a JoinGroup; the generation if that request downgrades the group
+    std::int32_t memberEpoch = 0;  ///< for that request's response
     std::function<void(const Update&, Step&, ErrorCode, Moment)> done = {};
   };
   using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<Update>&, Moment, Step&);

@@ -156,7 +156,6 @@ protocol::GroupMetadataValue downgradeRecord(const ConsumerGroup& group, const s
   classic.transitionTo(GroupState::PreparingRebalance, now);
   classic.beginGeneration(now);  // selects the protocol
   protocol::GroupMetadataValue value = classic.toRecord();
-  value.generation = group.epoch().epoch;
   if (rebalances) value.leader.reset();
   for (auto& stored : value.members) {
     const ConsumerMember& member = *group.member(stored.memberId);
@@ -221,8 +220,10 @@ void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leav
                                  const std::shared_ptr<Update>& update, Moment now, Step& step) {
   const std::string groupId = group.groupId();
   group.collectTombstones(step.records);
-  step.records.emplace_back(
-      GroupRecord{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, rebalances, *image_, now)});
+  GroupRecord record{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, rebalances, *image_, now)};
+  // The join may have raised the epoch. The other members need theirs to commit before they rejoin.
+  record.value->generation = update != nullptr ? update->groupEpoch : group.epoch().epoch;
+  step.records.emplace_back(std::move(record));
   // The record holds only the selected protocol, but the members' others still count in the next vote.
   std::map<std::string, MemberTerms> terms;
   for (const auto& [id, member] : group.members())
@@ -246,6 +247,7 @@ void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std:
       group.target().epoch < group.epoch().epoch || group.metadataHash(*image_) != group.epoch().metadataHash;
   for (const auto& [id, member] : group.members())
     isStale = isStale || (id != update->memberId && !member.hasReached(group.target().epoch));
+  update->memberEpoch = isStale ? group.member(update->memberId)->current.epoch : update->groupEpoch;
   downgrade(group, {}, isStale, update, now, step);
 }
 
@@ -289,7 +291,8 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
                           config_.allowsDowngrade && group.classicMemberCount() + 1 == group.members().size() &&
                           group.members().size() <= static_cast<std::size_t>(config_.maxSize);
 
-  const auto update = std::make_shared<Update>(Update{.groupId = group.groupId(), .memberId = memberId});
+  const auto update = std::make_shared<Update>(
+      Update{.groupId = group.groupId(), .memberId = memberId, .groupEpoch = group.epoch().epoch});
   update->report = {withTopicIds(subscription->ownedPartitions, *image_),
                     store(group, before, memberId, metadata, step)};
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
@@ -307,7 +310,7 @@ protocol::JoinGroupResponse ConsumerProtocol::finishJoin(const Update& update, c
   protocol::JoinGroupResponse response{
       .protocolType = std::string(kConsumerType), .protocolName = protocolName, .memberId = update.memberId};
   if (const ClassicGroup* converted = findGroup<ClassicGroup>(groups_, update.groupId)) {
-    response.generationId = converted->generation();
+    response.generationId = update.memberEpoch;
     response.protocolName = converted->protocolName();
     return response;
   }
