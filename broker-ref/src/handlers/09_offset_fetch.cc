@@ -90,7 +90,8 @@ struct PendingFetch {
     for (auto& group : groups) rejectedTopics.push_back(std::exchange(group.topics, {}));
     for (std::size_t i = 0; i < reported.size(); ++i) add(parts[i], std::move(reported[i]));
     for (std::size_t i = 0; i < groups.size(); ++i)
-      std::move(rejectedTopics[i].begin(), rejectedTopics[i].end(), std::back_inserter(groups[i].topics));
+      if (groups[i].errorCode == ErrorCode::None)
+        std::move(rejectedTopics[i].begin(), rejectedTopics[i].end(), std::back_inserter(groups[i].topics));
     if (!protocol::versions::offset_fetch_request::kGroups.contains(version))
       return reply(single(std::move(groups.front()), named, version));
     OffsetFetchResponse response;

@@ -68,6 +68,9 @@ TEST_F(ConsumerGroupHeartbeat, HandsOverAPartitionAndFencesOldEpochs) {
   EXPECT_EQ(commit("", -1), ErrorCode::UnknownMemberId);
   const protocol::OffsetFetchRequest stale{.groups = {{.groupId = group_, .memberId = "a", .memberEpoch = 2}}};
   EXPECT_EQ(client_.call(stale, 9).groups.at(0).errorCode, ErrorCode::StaleMemberEpoch);
+  protocol::OffsetFetchRequest unknownTopic = stale;
+  unknownTopic.groups.at(0).topics.emplace().push_back({"", Uuid{1, 2}, {0}});
+  EXPECT_TRUE(client_.call(unknownTopic, 10).groups.at(0).topics.empty()) << "the group's error hides the topic's";
 }
 
 TEST_F(ConsumerGroupHeartbeat, AStaticMemberIsReplacedAfterItLeaves) {
