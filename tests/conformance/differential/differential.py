@@ -11,13 +11,18 @@ from klammtest.run import BIN
 
 PROGRAM = BIN / "klamm-differential"
 # Makes Kafka predictable: it handles requests in order, responds immediately, compacts logs at once, and has room for
-# the fetch sessions of earlier runs.
+# the fetch sessions of earlier runs. Its consumer groups get their assignments at once, from an assignor with only one
+# valid result, and their members do not time out.
 CONFIG = """num.network.threads=1
 num.io.threads=1
 group.coordinator.append.linger.ms=0
 log.cleaner.backoff.ms=50
 log.segment.delete.delay.ms=1000
 max.incremental.fetch.session.cache.slots=1000000
+group.consumer.assignors=range,uniform
+group.consumer.assignment.interval.ms=0
+group.consumer.session.timeout.ms=300000
+group.consumer.max.session.timeout.ms=300000
 """
 
 

@@ -1,17 +1,18 @@
 // Random request sequences from group members and admin tools.
 
+#include "conformance/differential/groups.h"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 
-#include "conformance/differential/suite.h"
 #include "conformance/differential/topics.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
 #include "protocol/10_find_coordinator.h"
-#include "protocol/11_join_group.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/13_leave_group.h"
 #include "protocol/14_sync_group.h"
@@ -19,31 +20,85 @@
 #include "protocol/16_list_groups.h"
 #include "protocol/42_delete_groups.h"
 #include "protocol/47_offset_delete.h"
+#include "protocol/records/consumer_protocol_assignment.h"
 #include "protocol/records/consumer_protocol_subscription.h"
 #include "protocol/stored_record.h"
 
 namespace klamm::differential {
 namespace {
 
-/// The connection for requests that never block on other requests.
-constexpr const char* kControl = "control";
+/// Kafka never answers a member that leaves while its SyncGroup waits: see docs/deviations.md.
+bool awaitsSync(const Peer& peer, const std::string& member) {
+  return peer.isBusy(member) && peer.word("sent " + member) == "sync";
+}
 
-/// A member's identity in requests. The peer stores its state by group and name.
-struct Member {
-  std::string group = {};
-  std::string name = {};
-  bool isStatic = false;
+/// Returns the subscription of a consumer of `topic`, or garbage if `topic` is empty.
+Buffer subscriptionTo(const Peer& peer, const std::string& topic) {
+  if (topic.empty()) return Buffer::copyOf("no subscription");
+  protocol::ConsumerProtocolSubscription subscription;
+  subscription.topics = {peer.name(topic)};
+  return *protocol::encodeVersioned(subscription, 1);
+}
 
-  [[nodiscard]] std::string key(const std::string& what) const { return what + " " + group + " " + name; }
-  [[nodiscard]] std::string id(const Peer& peer) const { return peer.word(key("id")); }
-  [[nodiscard]] std::optional<std::string> instance() const {
-    return isStatic ? std::optional<std::string>("static-" + name) : std::nullopt;
+/// Creates the offsets topic and waits until all its partitions are loaded.
+void awaitCoordinators(Peer& peer) {
+  constexpr int kMaxTries = 3'000;
+  constexpr int kGroups = 200;  // enough to reach every partition
+  protocol::FindCoordinatorRequest find;
+  find.coordinatorKeys = {peer.name("g1")};
+  protocol::DescribeGroupsRequest describe;
+  for (int i = 0; i < kGroups; ++i) describe.groups.push_back(peer.name(std::to_string(i)));
+  for (int i = 0; i < kMaxTries; ++i) {
+    (void)peer.call(find, 4);
+    const auto groups = peer.call(describe, 5).groups;
+    if (std::all_of(groups.begin(), groups.end(), [](const auto& one) { return one.errorCode == ErrorCode::None; }))
+      return;
+    ::usleep(10'000);
   }
-  [[nodiscard]] std::string text() const { return (isStatic ? "static member " : "member ") + name; }
-};
+  throw std::runtime_error(peer.broker() + ": the group coordinators did not become available");
+}
 
-/// Which id a request carries, and which generation.
-enum class Identity { Own, None, Unknown, OldGeneration, NextGeneration, NoGeneration };
+/// A coordinator handles a group's requests in order, so DescribeGroups acts as a barrier. Send it twice, because an
+/// earlier request on another connection may be read late.
+void passQueue(Peer& peer) {
+  peer.awaitResponses(kControl);
+  protocol::DescribeGroupsRequest request;
+  request.groups = {peer.name("g1"), peer.name("g2")};
+  for (int i = 0; i < 2; ++i) (void)peer.call(request, 0);
+}
+
+/// When the group leader leaves, Kafka picks the next one in hash table order of random ids, so the brokers may differ.
+Verdict checkLeader(const Json& ours, const Json& kafkas) {
+  const auto of = [](const Json& response, const char* key) {
+    return response.is_object() && response.contains(key) ? response[key].get<std::string>() : std::string();
+  };
+  const std::string leader = of(kafkas, "leader");
+  const bool isFree = !leader.empty() && !of(ours, "leader").empty() && leader != of(ours, "leader") &&
+                      !of(kafkas, "leaderBefore").empty() && leader != of(kafkas, "leaderBefore");
+  return isFree ? Verdict::Undecided : Verdict::Different;
+}
+
+/// Replaces an assignment's bytes with its contents, because its topics may come in any order. Returns the partitions.
+Peer::Partitions readAssignment(Peer& peer, const Buffer& bytes, Json& json) {
+  const auto assignment =
+      protocol::decodeVersioned<protocol::ConsumerProtocolAssignment>(bytes, protocol::NewerVersions::ReadAsNewest);
+  if (!assignment) return {};
+  Peer::Partitions partitions;
+  Json names = Json::array();
+  for (const auto& topic : assignment->assignedPartitions) {
+    for (const std::int32_t index : topic.partitions) {
+      partitions.emplace(topicId(peer, topic.topic.substr(peer.prefix().size())), index);
+      names.push_back(fmt::format("{}-{}", topic.topic, index));
+    }
+  }
+  peer.sort(names);
+  json = {{"version", protocol::storedPrefix(bytes).value_or(-1)},
+          {"partitions", names},
+          {"hasUserData", assignment->userData.has_value()}};
+  return partitions;
+}
+
+}  // namespace
 
 std::string textOf(Identity identity) {
   switch (identity) {
@@ -74,26 +129,7 @@ std::int32_t generationOf(const Peer& peer, const Member& member, Identity ident
   return generation + (identity == Identity::NextGeneration ? 1 : identity == Identity::OldGeneration ? -1 : 0);
 }
 
-/// Creates the offsets topic and waits until all its partitions are loaded.
-void awaitCoordinators(Peer& peer) {
-  constexpr int kMaxTries = 3'000;
-  constexpr int kGroups = 200;  // enough to reach every partition
-  protocol::FindCoordinatorRequest find;
-  find.coordinatorKeys = {peer.name("g1")};
-  protocol::DescribeGroupsRequest describe;
-  for (int i = 0; i < kGroups; ++i) describe.groups.push_back(peer.name(std::to_string(i)));
-  for (int i = 0; i < kMaxTries; ++i) {
-    (void)peer.call(find, 4);
-    const auto groups = peer.call(describe, 5).groups;
-    if (std::all_of(groups.begin(), groups.end(), [](const auto& one) { return one.errorCode == ErrorCode::None; }))
-      return;
-    ::usleep(10'000);
-  }
-  throw std::runtime_error(peer.broker() + ": the group coordinators did not become available");
-}
-
-/// Restarts the broker. Members keep their state. Waiting requests get no response.
-Step restart() {
+Step GroupSteps::restart() {
   return {"the broker is killed and started again", [](Peer& peer) {
             peer.restart();
             awaitTopic(peer, "t1");
@@ -102,92 +138,44 @@ Step restart() {
           }};
 }
 
-/// Kafka never answers a member that leaves while its SyncGroup waits: see docs/deviations.md.
-bool awaitsSync(const Peer& peer, const std::string& member) {
-  return peer.isBusy(member) && peer.word("sent " + member) == "sync";
+std::vector<Step> GroupSteps::make() {
+  std::vector<Step> steps{{"topics t1 and t2 with 2 partitions",
+                           [](Peer& peer) {
+                             createTopic(peer, "t1", 2);
+                             createTopic(peer, "t2", 2);
+                           },
+                           true}};
+  const std::int64_t count = chance_.between(10, 40);
+  const bool restarts = chance_.percent(2);
+  while (static_cast<std::int64_t>(steps.size()) <= count) {
+    if (restarts && static_cast<std::int64_t>(steps.size()) == count / 2) steps.push_back(restart());
+    steps.push_back(next());
+  }
+  return steps;
 }
 
-/// Generates the steps of one sequence.
-class GroupSteps {
- public:
-  explicit GroupSteps(Random& random) : chance_(random) {}
-
-  [[nodiscard]] std::vector<Step> make() {
-    std::vector<Step> steps{{"topics t1 and t2 with 2 partitions",
-                             [](Peer& peer) {
-                               createTopic(peer, "t1", 2);
-                               createTopic(peer, "t2", 2);
-                             },
-                             true}};
-    const std::int64_t count = chance_.between(10, 40);
-    const bool restarts = chance_.percent(2);
-    while (static_cast<std::int64_t>(steps.size()) <= count) {
-      if (restarts && static_cast<std::int64_t>(steps.size()) == count / 2) steps.push_back(restart());
-      steps.push_back(next());
-    }
-    return steps;
-  }
-
- private:
-  [[nodiscard]] Step next() {
-    switch (chance_.weighted({32, 20, 8, 7, 9, 8, 3, 6, 4, 3})) {
-      case 0:
-        return join();
-      case 1:
-        return sync();
-      case 2:
-        return heartbeat();
-      case 3:
-        return leave();
-      case 4:
-        return commit();
-      case 5:
-        return fetch();
-      case 6:
-        return deleteOffsets();
-      case 7:
-        return describe();
-      case 8:
-        return list();
-      default:
-        return deleteGroups();
-    }
-  }
-
-  std::string group() { return chance_.percent(93) ? "g1" : "g2"; }
-  Member member() {
-    const std::string name = chance_.oneOf<std::string>({"a", "a", "b", "b", "c", "d"});
-    return {.group = group(), .name = name, .isStatic = name == "d" || (name == "c" && chance_.percent(50))};
-  }
-  Identity identity() {
-    if (chance_.percent(80)) return Identity::Own;
-    return chance_.oneOf<Identity>(
-        {Identity::None, Identity::Unknown, Identity::OldGeneration, Identity::NextGeneration, Identity::NoGeneration});
-  }
-
-  Step join();
-  Step sync();
-  Step heartbeat();
-  Step leave();
-  Step commit();
-  Step fetch();
-  Step deleteOffsets();
-  Step describe();
-  Step list();
-  Step deleteGroups();
-
-  Chance chance_;
-};
-
-/// Returns the subscription of a consumer of `topic`, or garbage if `topic` is empty.
-Buffer subscriptionTo(const Peer& peer, const std::string& topic) {
-  if (topic.empty()) return Buffer::copyOf("no subscription");
-  protocol::ConsumerProtocolSubscription subscription;
-  subscription.topics = {peer.name(topic)};
-  return *protocol::encodeVersioned(subscription, 1);
+Step GroupSteps::next() {
+  using Kind = Step (GroupSteps::*)();
+  constexpr std::array<Kind, 10> kKinds = {&GroupSteps::join,          &GroupSteps::sync,     &GroupSteps::heartbeat,
+                                           &GroupSteps::leave,         &GroupSteps::commit,   &GroupSteps::fetch,
+                                           &GroupSteps::deleteOffsets, &GroupSteps::describe, &GroupSteps::list,
+                                           &GroupSteps::deleteGroups};
+  return (this->*kKinds.at(chance_.weighted({32, 20, 8, 7, 9, 8, 3, 6, 4, 3})))();
 }
 
-/// Updates the member from the response, as a client would.
+Member GroupSteps::member() {
+  const std::string name = chance_.oneOf<std::string>({"a", "a", "b", "b", "c", "d"});
+  Member chosen{.group = group(), .name = name};
+  if (name == "d" || (name == "c" && chance_.percent(50))) chosen.instance = "static-" + name;
+  return chosen;
+}
+
+Identity GroupSteps::identity() {
+  if (chance_.percent(80)) return Identity::Own;
+  return chance_.oneOf<Identity>(
+      {Identity::None, Identity::Unknown, Identity::OldGeneration, Identity::NextGeneration, Identity::NoGeneration});
+}
+
 void learn(Peer& peer, const Member& member, const protocol::JoinGroupResponse& response, Json& json) {
   if (response.errorCode == ErrorCode::None || response.errorCode == ErrorCode::MemberIdRequired)
     peer.words[member.key("id")] = response.memberId;
@@ -209,7 +197,7 @@ Step GroupSteps::join() {
   const Identity identity = chance_.percent(93)
                                 ? Identity::Own
                                 : chance_.oneOf<Identity>({Identity::None, Identity::None, Identity::Unknown});
-  const std::int16_t version = chance_.version(who.isStatic ? 5 : 0, 9);
+  const std::int16_t version = chance_.version(who.instance ? 5 : 0, 9);
   // Kafka breaks ties by hash table order, which is alphabetical for these names.
   const auto protocols = chance_.oneOf<std::vector<std::string>>(
       {{"range"}, {"range"}, {"range", "spread"}, {"spread", "range"}, {"range", "roundrobin"}, {"spread"}, {}});
@@ -226,7 +214,7 @@ Step GroupSteps::join() {
             request.sessionTimeoutMs = session;
             request.rebalanceTimeoutMs = 300'000;
             request.memberId = idOf(peer, who, identity);
-            request.groupInstanceId = who.instance();
+            request.groupInstanceId = who.instance;
             request.protocolType = type;
             for (const std::string& protocol : protocols) {
               request.protocols.emplace_back().name = protocol;
@@ -240,48 +228,54 @@ Step GroupSteps::join() {
           }};
 }
 
-Step GroupSteps::sync() {
-  const Member who = member();
+Step GroupSteps::sync() { return syncOf(member()); }
+
+Step GroupSteps::syncOf(const Member& who) {
   const Identity how = identity();
-  const std::int16_t version = chance_.version(who.isStatic ? 3 : 0, 5);
+  const std::int16_t version = chance_.version(who.instance ? 3 : 0, 5);
   const std::string protocol = chance_.percent(90) ? "" : chance_.oneOf<std::string>({"range", "other"});
   const bool assigns = chance_.percent(90);
-  return {fmt::format("{} syncs in {} (version {}{}{}){}", who.text(), who.group, version,
-                      protocol.empty() ? "" : ", protocol " + protocol, assigns ? "" : ", no assignments", textOf(how)),
-          [=](Peer& peer) {
-            if (peer.isBusy(who.name)) return;
-            protocol::SyncGroupRequest request;
-            request.groupId = peer.name(who.group);
-            request.memberId = idOf(peer, who, how);
-            request.generationId = generationOf(peer, who, how);
-            request.groupInstanceId = who.instance();
-            request.protocolType = "consumer";
-            request.protocolName = protocol.empty() ? peer.word(who.key("protocol")) : protocol;
-            const std::string id = who.id(peer);
-            if (assigns && id == peer.word(fmt::format("leader {} {}", who.group, request.generationId))) {
-              const std::string members = peer.word("members " + who.group);
-              for (std::size_t at = 0, end = 0; (end = members.find('\n', at)) != std::string::npos; at = end + 1) {
-                auto& assignment = request.assignments.emplace_back();
-                assignment.memberId = members.substr(at, end - at);
-                assignment.assignment = Buffer::copyOf("for " + assignment.memberId.substr(0, 1));
-              }
-            }
-            peer.words["sent " + who.name] = "sync";
-            peer.send(who.name, request, version);
-          }};
+  return {
+      fmt::format("{} syncs in {} (version {}{}{}){}", who.text(), who.group, version,
+                  protocol.empty() ? "" : ", protocol " + protocol, assigns ? "" : ", no assignments", textOf(how)),
+      [=](Peer& peer) {
+        if (peer.isBusy(who.name)) return;
+        protocol::SyncGroupRequest request;
+        request.groupId = peer.name(who.group);
+        request.memberId = idOf(peer, who, how);
+        request.generationId = generationOf(peer, who, how);
+        request.groupInstanceId = who.instance;
+        request.protocolType = "consumer";
+        request.protocolName = protocol.empty() ? peer.word(who.key("protocol")) : protocol;
+        const std::string id = who.id(peer);
+        if (assigns && id == peer.word(fmt::format("leader {} {}", who.group, request.generationId))) {
+          const std::string members = peer.word("members " + who.group);
+          for (std::size_t at = 0, end = 0; (end = members.find('\n', at)) != std::string::npos; at = end + 1) {
+            auto& assignment = request.assignments.emplace_back();
+            assignment.memberId = members.substr(at, end - at);
+            const std::string share = peer.word("share " + assignment.memberId);
+            assignment.assignment = Buffer::copyOf(share.empty() ? "for " + assignment.memberId.substr(0, 1) : share);
+          }
+        }
+        peer.words["sent " + who.name] = "sync";
+        peer.send(who.name, request, version, [&peer, who](const protocol::SyncGroupResponse& response, Json& json) {
+          if (response.errorCode == ErrorCode::None)
+            who.assign(peer, readAssignment(peer, response.assignment, json["assignment"]));
+        });
+      }};
 }
 
 Step GroupSteps::heartbeat() {
   const Member who = member();
   const Identity how = identity();
-  const std::int16_t version = chance_.version(who.isStatic ? 3 : 0, 4);
+  const std::int16_t version = chance_.version(who.instance ? 3 : 0, 4);
   return {fmt::format("{} sends a heartbeat to {} (version {}){}", who.text(), who.group, version, textOf(how)),
           [=](Peer& peer) {
             protocol::HeartbeatRequest request;
             request.groupId = peer.name(who.group);
             request.memberId = idOf(peer, who, how);
             request.generationId = generationOf(peer, who, how);
-            request.groupInstanceId = who.instance();
+            request.groupInstanceId = who.instance;
             peer.send(kControl, request, version);
           }};
 }
@@ -289,7 +283,7 @@ Step GroupSteps::heartbeat() {
 Step GroupSteps::leave() {
   const Member who = member();
   const Identity how = identity();
-  const std::int16_t version = chance_.version(who.isStatic ? 3 : 0, 5);
+  const std::int16_t version = chance_.version(who.instance ? 3 : 0, 5);
   const bool another = version >= 3 && chance_.percent(20);
   return {fmt::format("{} leaves {} (version {}){}{}", who.text(), who.group, version, textOf(how),
                       another ? ", and is removed with it static member d" : ""),
@@ -301,7 +295,7 @@ Step GroupSteps::leave() {
               request.memberId = idOf(peer, who, how);
             } else {
               request.members.emplace_back().memberId = idOf(peer, who, how);
-              request.members.back().groupInstanceId = who.instance();
+              request.members.back().groupInstanceId = who.instance;
               if (another) request.members.emplace_back().groupInstanceId = "static-d";
             }
             peer.send(kControl, request, version);
@@ -312,11 +306,12 @@ Step GroupSteps::commit() {
   const Member who = member();
   const bool alone = chance_.percent(30);
   const Identity how = identity();
-  const std::int16_t version = chance_.version(who.isStatic && !alone ? 7 : 2, 10);
+  const std::int16_t version =
+      chance_.version(std::max<std::int16_t>(who.instance && !alone ? 7 : 2, oldestOffsetsVersion()), 10);
   const std::string topic = chance_.oneOf<std::string>({"t1", "t1", "t2", "unknown"});
   const auto partition = static_cast<std::int32_t>(chance_.between(0, 2));
   const std::int64_t offset = chance_.between(-1, 50);
-  const std::size_t note = chance_.percent(95) ? 4 : 5'000;
+  const std::size_t note = metadataSize();
   return {fmt::format("{} commits offset {} of {}-{} to {} (version {}, {} bytes of metadata){}",
                       alone ? "a tool" : who.text(), offset, topic, partition, who.group, version, note,
                       alone ? "" : textOf(how)),
@@ -326,10 +321,10 @@ Step GroupSteps::commit() {
             if (!alone) {
               request.memberId = idOf(peer, who, how);
               request.generationIdOrMemberEpoch = generationOf(peer, who, how);
-              request.groupInstanceId = who.instance();
+              request.groupInstanceId = who.instance;
             }
             request.topics.emplace_back().name = peer.name(topic);
-            request.topics.back().topicId = Uuid::parse(peer.word("id " + topic)).value_or(Uuid{1, 2});
+            request.topics.back().topicId = topicId(peer, topic);
             auto& out = request.topics.back().partitions.emplace_back();
             out.partitionIndex = partition;
             out.committedOffset = offset;
@@ -344,7 +339,7 @@ Step GroupSteps::commit() {
 
 Step GroupSteps::fetch() {
   const Member who = member();
-  const std::int16_t version = chance_.version(1, 10);
+  const std::int16_t version = chance_.version(oldestOffsetsVersion(), 10);
   const bool all = version >= 2 && chance_.percent(50);
   const bool asMember = version >= 9 && chance_.percent(50);
   const std::string topic = chance_.oneOf<std::string>({"t1", "t2", "unknown"});
@@ -364,9 +359,7 @@ Step GroupSteps::fetch() {
               if (asMember) group.memberId = who.id(peer);
               if (asMember) group.memberEpoch = generationOf(peer, who, Identity::Own);
               group.topics.reset();
-              if (!all)
-                group.topics.emplace().push_back(
-                    {peer.name(topic), Uuid::parse(peer.word("id " + topic)).value_or(Uuid{1, 2}), partitions});
+              if (!all) group.topics.emplace().push_back({peer.name(topic), topicId(peer, topic), partitions});
             }
             peer.send(kControl, request, version, [&peer, all](const protocol::OffsetFetchResponse&, Json& json) {
               if (!all) return;
@@ -398,9 +391,18 @@ Step GroupSteps::describe() {
             protocol::DescribeGroupsRequest request;
             request.groups = {peer.name(which)};
             request.includeAuthorizedOperations = operations;
-            peer.send(kControl, request, version, [&peer](const protocol::DescribeGroupsResponse&, Json& json) {
-              peer.sort(json["groups"][0]["members"]);
-            });
+            peer.send(kControl, request, version,
+                      [&peer](const protocol::DescribeGroupsResponse& response, Json& json) {
+                        Json& members = json["groups"][0]["members"];
+                        for (std::size_t i = 0; const auto& member : response.groups.front().members) {
+                          Json& assignment = members[i++]["memberAssignment"];
+                          (void)readAssignment(peer, member.memberAssignment, assignment);
+                          // After a downgrade, these differ until the group has rebalanced: see docs/deviations.md.
+                          if (assignment.is_object() && response.groups.front().groupState != "Stable")
+                            assignment.erase("partitions");
+                        }
+                        peer.sort(members);
+                      });
           }};
 }
 
@@ -409,7 +411,8 @@ Step GroupSteps::list() {
   std::vector<std::string> states;
   std::vector<std::string> types;
   if (version >= 4 && chance_.percent(60))
-    states = {chance_.oneOf<std::string>({"Stable", "stable", "Empty", "PreparingRebalance", "Dead", "nonsense"}),
+    states = {chance_.oneOf<std::string>(
+                  {"Stable", "stable", "Empty", "PreparingRebalance", "Dead", "nonsense", "Assigning", "reconciling"}),
               "CompletingRebalance"};
   if (version >= 5 && chance_.percent(60))
     types = {chance_.oneOf<std::string>({"classic", "Classic", "consumer", "nonsense"})};
@@ -437,28 +440,6 @@ Step GroupSteps::deleteGroups() {
             peer.send(kControl, request, version);
           }};
 }
-
-/// A coordinator handles a group's requests in order, so DescribeGroups acts as a barrier. Send it twice, because an
-/// earlier request on another connection may be read late.
-void passQueue(Peer& peer) {
-  peer.awaitResponses(kControl);
-  protocol::DescribeGroupsRequest request;
-  request.groups = {peer.name("g1"), peer.name("g2")};
-  for (int i = 0; i < 2; ++i) (void)peer.call(request, 0);
-}
-
-/// When the group leader leaves, Kafka picks the next one in hash table order of random ids, so the brokers may differ.
-Verdict checkLeader(const Json& ours, const Json& kafkas) {
-  const auto of = [](const Json& response, const char* key) {
-    return response.is_object() && response.contains(key) ? response[key].get<std::string>() : std::string();
-  };
-  const std::string leader = of(kafkas, "leader");
-  const bool isFree = !leader.empty() && !of(ours, "leader").empty() && leader != of(ours, "leader") &&
-                      !of(kafkas, "leaderBefore").empty() && leader != of(kafkas, "leaderBefore");
-  return isFree ? Verdict::Undecided : Verdict::Different;
-}
-
-}  // namespace
 
 Suite groupsSuite() {
   return {.name = "groups",

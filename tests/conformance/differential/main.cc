@@ -71,9 +71,12 @@ struct Directory {
   }
 };
 
-/// klamm-broker's configuration.
+/// klamm-broker's configuration. differential.py has Apache Kafka's.
 std::vector<std::pair<std::string, std::string>> configOf(const Arguments& arguments) {
-  std::vector<std::pair<std::string, std::string>> config{{"max.incremental.fetch.session.cache.slots", "1000000"}};
+  std::vector<std::pair<std::string, std::string>> config{
+      {"max.incremental.fetch.session.cache.slots", "1000000"}, {"group.consumer.assignors", "range,uniform"},
+      {"group.consumer.assignment.interval.ms", "0"},           {"group.consumer.heartbeat.interval.ms", "5000"},
+      {"group.consumer.session.timeout.ms", "300000"},          {"group.consumer.max.session.timeout.ms", "300000"}};
   for (const std::string& setting : arguments.settings) {
     const std::size_t end = setting.find('=');
     if (end == std::string::npos) throw std::runtime_error("--set takes KEY=VALUE, not '" + setting + "'");
@@ -148,7 +151,7 @@ int compare(const Arguments& arguments) {
                     .start = [&] { process.start(); }};
   const Broker kafka = findKafka(arguments.kafkaHome);
   std::size_t differences = 0;
-  for (const Suite& suite : {sessionsSuite(), timesSuite(), groupsSuite()})
+  for (const Suite& suite : {sessionsSuite(), timesSuite(), groupsSuite(), consumersSuite()})
     if (arguments.what.empty() || arguments.what == suite.name) differences += runSuite(suite, arguments, ours, kafka);
   return differences == 0 ? 0 : 1;
 }
@@ -161,11 +164,12 @@ int main(int argc, char** argv) {
   CLI::App app("Sends random sequences of requests to klamm-broker and to Apache Kafka and compares the responses.",
                "klamm-differential");
   app.add_option("what", arguments.what,
-                 "groups: members and tools of consumer groups\n"
+                 "groups: members and tools of classic groups\n"
+                 "consumers: consumer groups (KIP-848) and migration\n"
                  "sessions: incremental fetches\n"
                  "times: offsets by time\n"
                  "default: all")
-      ->check(CLI::IsMember({"groups", "sessions", "times"}));
+      ->check(CLI::IsMember({"groups", "consumers", "sessions", "times"}));
   app.add_option("--runs", arguments.runs, "sequences of each kind (300)");
   app.add_option("--seed", arguments.seed, "seed of the first sequence (1)");
   app.add_option("--jobs", "must be 1")->check([](const std::string& jobs) {

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/uuid.h"
 #include "protocol/codec.h"
 #include "protocol/frame.h"
 #include "support/net/socket.h"
@@ -45,6 +46,8 @@ class Peer {
 
   std::map<std::string, std::string> words = {};
   std::map<std::string, std::int64_t> numbers = {};
+  using Partitions = std::set<std::pair<Uuid, std::int32_t>>;
+  std::map<std::string, Partitions> partitions = {};
   [[nodiscard]] std::string word(const std::string& key) const;
   [[nodiscard]] std::int64_t number(const std::string& key, std::int64_t otherwise) const;
 

@@ -32,6 +32,7 @@ struct Suite {
   std::function<Verdict(const Json&, const Json&)> check = [](const Json&, const Json&) { return Verdict::Different; };
 };
 
+[[nodiscard]] Suite consumersSuite();
 [[nodiscard]] Suite groupsSuite();
 [[nodiscard]] Suite sessionsSuite();
 [[nodiscard]] Suite timesSuite();

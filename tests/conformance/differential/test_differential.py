@@ -30,6 +30,7 @@ class CompareTest(unittest.TestCase):
     def test_a_differently_configured_broker_is_detected(self):
         mutants = {
             "groups": "offset.metadata.max.bytes=3",  # commits carry 4 bytes
+            "consumers": "group.consumer.heartbeat.interval.ms=6000",
             "sessions": "max.incremental.fetch.session.cache.slots=0",
             "times": "log.message.timestamp.before.max.ms=1000",
         }

@@ -62,6 +62,10 @@ void createTopic(Peer& peer, const std::string& word, std::int32_t partitions,
   waitUntil(peer, topic.name, partitions, true);
 }
 
+Uuid topicId(const Peer& peer, const std::string& word) {
+  return Uuid::parse(peer.word("id " + word)).value_or(Uuid{1, 2});
+}
+
 void awaitTopic(Peer& peer, const std::string& word) {
   waitUntil(peer, peer.name(word), static_cast<std::int32_t>(peer.number("topic " + word, 0)), true);
 }

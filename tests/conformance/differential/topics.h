@@ -16,6 +16,8 @@ namespace klamm::differential {
 /// plus its incarnation ("t1/2" after one deletion).
 void createTopic(Peer& peer, const std::string& word, std::int32_t partitions,
                  const std::map<std::string, std::string>& config = {});
+/// Returns the id of the topic's latest incarnation, or an id that no topic has.
+[[nodiscard]] Uuid topicId(const Peer& peer, const std::string& word);
 /// Waits until the topic's partitions are served again after a restart.
 void awaitTopic(Peer& peer, const std::string& word);
 /// Deletes the topic, if it exists, and waits until its partitions are gone.
