@@ -35,10 +35,10 @@ function(klamm_mutants target folder sources)
     list(TRANSFORM lines REPLACE "^file " "")
     list(APPEND changed ${lines})
     foreach(line ${lines})
-      set_source_files_properties(${patched}/${line} PROPERTIES KLAMM_COPY_OF ${sources}/${line})
+      cmake_path(SET original NORMALIZE ${sources}/${line})  # the cluster's mutants also patch the client
+      set_source_files_properties(${patched}/${line} PROPERTIES KLAMM_COPY_OF ${original})
+      list(APPEND originals ${original})
     endforeach()
-    list(TRANSFORM lines PREPEND ${sources}/)
-    list(APPEND originals ${lines})
   endforeach()
   list(REMOVE_DUPLICATES originals)
   foreach(original ${originals})
@@ -106,7 +106,7 @@ klamm_cases(sim.cluster_schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
 add_library(klamm_sim_cluster STATIC cluster/applications.cc cluster/client_machine.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
-  cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/fiber.cc core/memory.cc)
+  cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/fiber.cc core/memory.cc)
 klamm_harness_settings(klamm_sim_cluster)
 target_link_libraries(klamm_sim_cluster PUBLIC klamm_sim_nodes klamm_producer klamm_consumer)
 

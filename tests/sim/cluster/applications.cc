@@ -22,7 +22,8 @@ class Applications::Member final : public RebalanceListener {
 
   void run() {
     consumer_.subscribe({kTopic}, std::shared_ptr<RebalanceListener>(std::shared_ptr<void>(), this));
-    while (!owner_.isDone() && (owner_.isFinishing_ || !cluster_.onceIn(100))) {
+    while (!owner_.isDone() &&
+           (owner_.isFinishing_ || !cluster_.onceIn(owner_.protocol_ == Protocol::Eager ? 100 : 25))) {
       for (const auto& record : consumer_.poll(300ms)) take(record.partition, record.offset, *record.value);
       try {
         if (cluster_.onceIn(2)) commit();
@@ -35,19 +36,44 @@ class Applications::Member final : public RebalanceListener {
   }
 
  private:
-  void onPartitionsAssigned(const TopicPartitions&) override {}
-  void onPartitionsRevoked(const TopicPartitions&) override { next_.clear(); }
+  void onPartitionsAssigned(const TopicPartitions& partitions) override {
+    for (const TopicPartition& one : partitions)
+      owner_.ownership_.take(name_, consumer_.groupMetadata().memberId, one.partition);
+  }
+
+  /// A slow listener gives the other members time to take a partition too early.
+  void onPartitionsRevoked(const TopicPartitions& partitions) override {
+    if (owner_.protocol_ != Protocol::Eager && cluster_.onceIn(2)) owner_.machine_.sleep(Millis(cluster_.below(1500)));
+    for (const TopicPartition& one : partitions) {
+      next_.erase(one.partition);
+      owner_.ownership_.release(name_, one.partition);
+    }
+  }
 
   [[nodiscard]] Config config() {
     Config config = owner_.configOf(name_);
     config.set("group.id", "readers").set("auto.offset.reset", "earliest").set("enable.auto.commit", "false");
-    config.set("session.timeout.ms", "6000").set("heartbeat.interval.ms", "1000").set("max.poll.interval.ms", "8000");
+    config.set("max.poll.interval.ms", "8000");
+    Protocol protocol = owner_.protocol_;
+    if (protocol == Protocol::Mixed)
+      protocol =
+          cluster_.anyOf<Protocol>({Protocol::Eager, Protocol::Cooperative, Protocol::Consumer, Protocol::Consumer});
+    // A loaded group knows only its selected assignor, so all classic members must prefer the same one.
+    if (protocol == Protocol::Eager && owner_.protocol_ == Protocol::Mixed)
+      config.set("partition.assignment.strategy", "cooperative-sticky,range");
+    if (protocol == Protocol::Cooperative) config.set("partition.assignment.strategy", "cooperative-sticky");
+    if (protocol == Protocol::Consumer)
+      config.set("group.protocol", "consumer").set("group.remote.assignor", cluster_.onceIn(3) ? "range" : "uniform");
+    else
+      config.set("session.timeout.ms", "6000").set("heartbeat.interval.ms", "1000");
     return config.set("client.rack", fmt::format("rack{}", 1 + cluster_.below(cluster_.brokers())));
   }
 
   void take(std::int32_t partition, std::int64_t offset, const std::string& value) {
     owner_.invariants_.history({kTopic, partition})
         .expectCommitted(offset, value, "a consumer reads past the high watermark");
+    if (!owner_.ownership_.holds(name_, partition))
+      cluster_.reportViolation("a consumer reads a partition that it does not own", "{}: {}", name_, partition);
     std::int64_t& read = owner_.progress(partition).read;
     std::int64_t& next = next_.try_emplace(partition, offset).first->second;
     if (offset != next || offset > read || value != std::to_string(offset))
@@ -94,15 +120,18 @@ class Applications::Member final : public RebalanceListener {
   Applications& owner_;
   Cluster& cluster_;
   std::string name_;
-  std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition, since the last rebalance
+  std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition, since it was assigned
   Consumer<std::string, std::string> consumer_;
 };
 
 void Applications::start() {
   startThread([this] { produce(); });
-  for (int member = 1 + cluster_.below(2); member > 0; --member) {
+  for (int member = (protocol_ == Protocol::Eager ? 1 : 2) + cluster_.below(2); member > 0; --member) {
     startThread([this, member] {
-      while (!isDone()) Member(*this, fmt::format("consumer{}", member)).run();
+      while (!isDone()) {
+        if (protocol_ != Protocol::Eager) machine_.sleep(Millis(cluster_.below(1500)));  // so that partitions move
+        Member(*this, fmt::format("consumer{}", member)).run();
+      }
     });
   }
 }

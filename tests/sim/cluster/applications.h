@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/cluster/ownership.h"
 #include "sim/cluster/workload.h"
 
 namespace klamm::cluster_sim {
@@ -13,7 +14,11 @@ namespace klamm::cluster_sim {
 /// Threading: the threads of the ClientMachine.
 class Applications final : public Workload {
  public:
-  using Workload::Workload;
+  /// How the members rebalance. In a mixed group, each new member picks one of the other three.
+  enum class Protocol : std::uint8_t { Eager, Consumer, Cooperative, Mixed };
+
+  Applications(Cluster& cluster, Invariants& invariants, ClientMachine& machine, Protocol protocol)
+      : Workload(cluster, invariants, machine), protocol_(protocol) {}
   void start() override;
 
  private:
@@ -30,6 +35,8 @@ class Applications final : public Workload {
   [[nodiscard]] bool isDone() const;
   [[nodiscard]] Progress& progress(std::int32_t partition) { return progress_.at(static_cast<std::size_t>(partition)); }
 
+  Protocol protocol_;
+  Ownership ownership_{cluster_, invariants_};
   std::array<Progress, kPartitions> progress_ = {};
   int commits_ = 0;
 };

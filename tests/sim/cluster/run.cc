@@ -34,6 +34,8 @@ constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
       .hasSecondDirectory = random->below(2) == 0,
       .config = {{"min.insync.replicas", "2"},
                  {"offsets.topic.num.partitions", "1"},
+                 {"group.consumer.min.session.timeout.ms", "3000"},
+                 {"group.consumer.session.timeout.ms", "3000"},
                  {"transaction.state.log.num.partitions", "1"},
                  {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"},
                  {"broker.heartbeat.interval.ms", "500"},
@@ -61,7 +63,8 @@ class Run {
       workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
       faults_.includeTransactions();
     } else {
-      workload_ = std::make_unique<Applications>(cluster_, invariants_, machine_);
+      const auto protocol = static_cast<Applications::Protocol>(seed % 4);
+      workload_ = std::make_unique<Applications>(cluster_, invariants_, machine_, protocol);
     }
     if (!cleans(seed)) return;
     copyTime_ = kLongerCopy;

@@ -23,7 +23,8 @@ Config Workload::configOf(const std::string& name) {
 }
 
 bool Workload::mayReachReplacedCoordinator() {
-  for (std::int32_t id = 1; id <= cluster_.brokers(); ++id) {
+  for (std::int32_t id = 1; id <= cluster_.twin(); ++id) {  // the twin may be a frozen process whose id was taken over
+    if (id > cluster_.brokers() && id != cluster_.twin()) continue;
     const broker::Partition* replica = cluster_.replica(id, kOffsets);
     if (replica != nullptr && replica->leaderEpoch() < invariants_.history(kOffsets).leaderEpoch()) return true;
   }

@@ -133,7 +133,7 @@ def write(mutants, sources, out):
     patched, rows, errors = apply_all(mutants, sources)
     exit_on_errors(errors)
     for source, code in patched.items():
-        target = out / source
+        target = (out / source).resolve()
         target.parent.mkdir(parents=True, exist_ok=True)
         target.write_text(HEAD.format(sources / source) + code)
     (out / "names.cc").write_text(TABLE.format("".join(rows)))
