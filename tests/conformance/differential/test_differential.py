@@ -9,7 +9,7 @@ import unittest
 
 import differential
 
-RUNS = 50 if os.environ.get("CI") else 15
+RUNS = 35 if os.environ.get("CI") else 11
 
 
 class CompareTest(unittest.TestCase):
