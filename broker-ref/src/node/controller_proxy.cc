@@ -41,6 +41,10 @@ void setFailure(Response& response, ErrorCode error) {
     entry.errorCode = error;
     if constexpr (requires { entry.errorMessage; }) entry.errorMessage = std::string(errorSentence(error));
   }
+  if constexpr (std::is_same_v<Response, protocol::AlterPartitionReassignmentsResponse>) {  // its handler repeats errors
+    for (auto& topic : response.responses)
+      for (auto& partition : topic.partitions) partition.errorCode = error;
+  }
 }
 
 // These return whether an image reflects a response. Older versions of a response have no topic ids.

@@ -41,6 +41,8 @@ class GroupSteps(Calls):
         client, subscription = self._client(consumer), (method, *sorted(topics))
         if any(other.subscription not in ((), subscription) for other in self.clients.values() if other is not client):
             raise Skipped  # the number of rebalances would depend on the age of the leader's metadata
+        if method == "subscribeOnBroker" and client.is_classic:
+            raise Skipped  # both clients refuse, but with different types of exception (docs/deviations.md)
         is_change = consumer in self.members and client.subscription != subscription
         if is_change and method == client.subscription[0] == "subscribeOnBroker":
             raise Skipped  # Apache Kafka resolves a group's patterns only once in 10 seconds

@@ -245,17 +245,17 @@ class ReplicaToolsTest(ComparedTools):
 
     def test_our_broker_reports_a_timeout_for_each_partition(self):
         """Java's client checks only the per-partition results in the response."""
-        with KlammCluster(2).start() as pair, pair.connect(1) as wire:
-            self.assertEqual(wire.create("t", 1), 0)
-            pair.kill(2)
-            partition = b"\x02\x02t\x02" + struct.pack(">i", 0)
-            response = wire.request(
-                45,
-                0,
-                struct.pack(">i", 100) + partition + b"\x03" + struct.pack(">ii", 1, 2) + b"\0\0\0",
-                flexible=True,
-            )
-            self.assertIn(partition + struct.pack(">h", REQUEST_TIMED_OUT), response.data)
+        partition = b"\x02\x02t\x02" + struct.pack(">i", 0)
+        request = struct.pack(">i", 100) + partition + b"\x03" + struct.pack(">ii", 1, 2) + b"\0\0\0"
+        for leader_survives in (True, False):
+            with self.subTest(leader_survives=leader_survives), KlammCluster(2).start() as pair:
+                leader, _ = pair.leader()
+                survivor = leader if leader_survives else 3 - leader
+                with pair.connect(survivor) as wire:
+                    self.assertEqual(wire.create("t", 1), 0)
+                    pair.kill(3 - survivor)
+                    response = wire.request(45, 0, request, flexible=True)
+                self.assertIn(partition + struct.pack(">h", REQUEST_TIMED_OUT), response.data)
 
     def test_offsets_are_listed(self):
         self.create("one", [3, 1], records=5)
