@@ -119,6 +119,9 @@ class Metadata {
   virtual void await(std::uint64_t after, TimePoint deadline, Waiter waiter) = 0;
 };
 
+/// One such topic name would keep a whole request from being encoded.
+[[nodiscard]] inline bool isTooLong(std::string_view name) noexcept { return name.size() > INT16_MAX; }
+
 /// Explains why a partition is unavailable, e.g. "topic 'x' does not exist". Empty if the metadata shows no reason.
 [[nodiscard]] std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& partition);
 

@@ -1,7 +1,6 @@
 #include "client/metadata_core.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "client/reaction.h"
@@ -28,11 +27,6 @@ bool isRetriableFailure(const TopicMetadata& topic) {
   const auto passes = [](ErrorCode error) { return client::isRetriableFailure(protocol::ApiKey::Metadata, error); };
   return passes(topic.error) || std::any_of(topic.partitions.begin(), topic.partitions.end(),
                                             [&](const auto& one) { return passes(one.error); });
-}
-
-/// One such name would keep the whole request from being encoded.
-bool isTooLong(std::string_view name) noexcept {
-  return name.size() > static_cast<std::size_t>(std::numeric_limits<std::int16_t>::max());
 }
 
 /// Gives a name that we cannot send the error that a broker would give it.

@@ -15,6 +15,38 @@
 namespace klamm::consumer {
 namespace {
 
+/// Leaves out topics with errors. With `isStrict`, only unknown topics are left out, and other errors are returned.
+Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& response, bool isStrict) {
+  std::map<std::int32_t, Node> nodes;
+  for (const auto& broker : response.brokers)
+    nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
+  const auto nodesOf = [&](const std::vector<std::int32_t>& ids) {
+    std::vector<Node> result;
+    for (const std::int32_t id : ids) result.push_back(nodes.count(id) != 0 ? nodes[id] : Node{id, "", -1, {}});
+    return result;
+  };
+  PartitionsByTopic topics;
+  for (const auto& topic : response.topics) {
+    if (!topic.name || topic.errorCode == ErrorCode::UnknownTopicOrPartition) continue;
+    if (topic.errorCode != ErrorCode::None) {
+      if (isStrict) return klamm::fail(client::errorAbout(topic.errorCode, "topic '" + *topic.name + "'"));
+      continue;
+    }
+    auto& infos = topics[*topic.name];
+    for (const auto& one : topic.partitions) {
+      PartitionInfo& info = infos.emplace_back();
+      info.topic = *topic.name;
+      info.partition = one.partitionIndex;
+      if (const auto leader = nodes.find(one.leaderId); leader != nodes.end()) info.leader = leader->second;
+      info.replicas = nodesOf(one.replicaNodes);
+      info.inSyncReplicas = nodesOf(one.isrNodes);
+      info.offlineReplicas = nodesOf(one.offlineReplicas);
+    }
+    std::ranges::sort(infos, {}, &PartitionInfo::partition);
+  }
+  return topics;
+}
+
 /// Maximum rounds per run() before yielding to other tasks.
 constexpr int kMaxRounds = 100;
 
@@ -99,7 +131,6 @@ void Engine::runRounds() {
 
 void Engine::step(TimePoint now) {
   if (!closing_) updateTopicsOfInterest();
-  runTopicQueries(now);
   if (settings_.hasGroup) runMembership(now);
   if (commits_) wantBy(commits_->run(now));
   wantBy(queries_.run(now));
@@ -178,7 +209,6 @@ void Engine::clusterChanged(const client::Snapshot& cluster) {
 void Engine::updateTopicsOfInterest() {
   std::set<std::string> topics = membership_->groupTopics();
   queries_.addTopics(topics);
-  for (const TopicQuery& query : topicQueries_) topics.insert(query.topic);
   bool all = false;
   bool byId = false;
   {
@@ -223,85 +253,29 @@ void Engine::watchMetadata() {
                               watchesMetadata_ = false;
                               return;
                             }
-                            refuseAll(error);
+                            const MutexLock lock(shared_.mutex);
+                            shared_.raise(error);
                           }
                           watchMetadata();
                         }));
 }
 
-/// Fails the pending topic queries or, if there are none, the next poll().
-void Engine::refuseAll(const Error& error) {
-  const auto queries = std::exchange(topicQueries_, {});
-  for (const TopicQuery& query : queries) query.done(klamm::fail(error));
-  if (!queries.empty()) return;
-  const MutexLock lock(shared_.mutex);
-  shared_.raise(error);
-}
-
-void Engine::describeTopic(std::string topic, TimePoint deadline, TopicDone done) {
-  topicQueries_.push_back({std::move(topic), deadline, std::move(done), parts_.metadata.version()});
-  run();
-}
-
-void Engine::runTopicQueries(TimePoint now) {
-  if (topicQueries_.empty()) return;
-  const client::Snapshot cluster = parts_.metadata.snapshot();
-  std::vector<TopicQuery> open;
-  for (TopicQuery& query : std::exchange(topicQueries_, {})) {
-    const client::TopicMetadata* topic = cluster->topic(query.topic);
-    const bool mayExistByNow = topic != nullptr && topic->error == ErrorCode::UnknownTopicOrPartition &&
-                               cluster->version == query.startVersion && now < query.deadline;
-    if (topic != nullptr && topic->error != ErrorCode::LeaderNotAvailable && !mayExistByNow) {
-      query.done(cluster);
-      again_ = true;  // drops the topic, so that the next query needs no backoff
-    } else if (query.deadline <= now) {
-      query.done(
-          klamm::fail(ErrorCode::RequestTimedOut, "no metadata for topic '" + query.topic + "' arrived in time"));
-    } else {
-      if (topic != nullptr) parts_.metadata.requestUpdate("topic '" + query.topic + "' is not available yet");
-      wantBy(query.deadline);
-      open.push_back(std::move(query));
-    }
-  }
-  for (TopicQuery& query : open) topicQueries_.push_back(std::move(query));
-}
-
-void Engine::listTopics(TopicsDone done) {
+void Engine::describeTopics(const std::optional<std::string>& only, TimePoint deadline, TopicsDone done) {
   protocol::MetadataRequest request;
   request.topics = std::nullopt;
+  if (only) {
+    auto known = parts_.metadata.snapshot()->partitionInfos(*only);
+    if (!known.empty()) return done(PartitionsByTopic{{*only, std::move(known)}});
+    if (client::isTooLong(*only)) return done(klamm::fail(ErrorCode::InvalidTopicException, "the name is too long"));
+    request.topics.emplace().emplace_back().name = *only;
+    request.allowAutoTopicCreation = settings_.client.allowAutoTopicCreation;
+  }
   client::CallOptions options;
-  options.timeout = settings_.group.requestTimeout;
-  auto held = std::make_shared<TopicsDone>(std::move(done));
+  options.timeout = std::min<Duration>(settings_.group.requestTimeout, deadline - parts_.clock.now());
   parts_.network.send<protocol::MetadataRequest>(
       client::kAnyNode, client::Channel::General, std::move(request), options,
-      [held](Result<protocol::MetadataResponse> response) {
-        if (!response) {
-          (*held)(klamm::fail(response.error()));
-          return;
-        }
-        std::map<std::int32_t, Node> nodes;
-        for (const auto& broker : response->brokers)
-          nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
-        const auto nodesOf = [&](const std::vector<std::int32_t>& ids) {
-          std::vector<Node> result;
-          for (const std::int32_t id : ids) result.push_back(nodes.count(id) != 0 ? nodes[id] : Node{id, "", -1, {}});
-          return result;
-        };
-        std::map<std::string, std::vector<PartitionInfo>> topics;
-        for (const auto& topic : response->topics) {
-          if (!topic.name || topic.errorCode != ErrorCode::None) continue;
-          auto& infos = topics[*topic.name];
-          for (const auto& one : topic.partitions) {
-            PartitionInfo& info = infos.emplace_back();
-            info.topic = *topic.name;
-            info.partition = one.partitionIndex;
-            if (const auto leader = nodes.find(one.leaderId); leader != nodes.end()) info.leader = leader->second;
-            info.replicas = nodesOf(one.replicaNodes);
-            info.inSyncReplicas = nodesOf(one.isrNodes);
-            info.offlineReplicas = nodesOf(one.offlineReplicas);
-          }
-        }
-        (*held)(std::move(topics));
+      [done = std::move(done), isStrict = only.has_value()](Result<protocol::MetadataResponse> response) {
+        done(response ? partitionsIn(*response, isStrict) : klamm::fail(response.error()));
       });
 }
 

@@ -26,6 +26,8 @@
 
 namespace klamm::consumer {
 
+using PartitionsByTopic = std::map<std::string, std::vector<PartitionInfo>>;
+
 /// The engine's dependencies.
 struct EngineParts {
   client::NetworkClient& network;
@@ -81,12 +83,10 @@ class Engine {
   void listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done);
   /// Looks up an assigned partition's end offset, for currentLag(). Holds `partition` until the lookup finishes.
   void learnEnd(const std::shared_ptr<const TopicPartition>& partition);
-  /// Waits until the metadata has a definite result for the topic.
-  using TopicDone = std::function<void(Result<client::Snapshot>)>;
-  void describeTopic(std::string topic, TimePoint deadline, TopicDone done);
-  /// Asks for all topics once.
-  using TopicsDone = std::function<void(Result<std::map<std::string, std::vector<PartitionInfo>>>)>;
-  void listTopics(TopicsDone done);
+  /// Asks once for one topic, or for all. An unknown topic is left out. As in Java, a topic that the metadata already
+  /// has needs no request, and a request does not change the metadata.
+  using TopicsDone = std::function<void(Result<PartitionsByTopic>)>;
+  void describeTopics(const std::optional<std::string>& only, TimePoint deadline, TopicsDone done);
   /// Ends the membership and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
   /// timeout.
   void close(GroupMembershipOperation operation, std::function<void()> done);
@@ -96,16 +96,8 @@ class Engine {
   }
 
  private:
-  struct TopicQuery {
-    std::string topic = {};
-    TimePoint deadline = {};
-    TopicDone done = {};
-    std::uint64_t startVersion = 0;  ///< the metadata version at the time of the call
-  };
-
   void listenToMetadata();
   void watchMetadata();
-  void refuseAll(const Error& error);
   void takeSubscription(TimePoint now);
   void runRounds();
   void step(TimePoint now);
@@ -124,7 +116,6 @@ class Engine {
   void clusterChanged(const client::Snapshot& cluster);
   void matchPattern(const client::ClusterSnapshot& cluster, TimePoint now);
   void raiseTopicErrors(const client::ClusterSnapshot& cluster);
-  void runTopicQueries(TimePoint now);
   void updateTopicsOfInterest();
   void updateTopicIds(std::vector<Uuid> ids);
   void wantBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
@@ -154,7 +145,6 @@ class Engine {
   bool allTopics_ = false;
   bool patternResolved_ = false;
   std::uint64_t departures_ = 0;
-  std::vector<TopicQuery> topicQueries_;
   bool coordinatorWasKnown_ = false;
   std::size_t parked_ = 0;  ///< number of pending JoinGroup and SyncGroup requests
 

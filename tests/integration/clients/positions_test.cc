@@ -176,6 +176,15 @@ TEST_F(PositionsList, LagIsTheDistanceFromPositionToEndOffset) {
   EXPECT_THROW((void)consumer.currentLag({topic, 4}), IllegalStateException);
 }
 
+TEST_F(PositionsList, PartitionsForReportsMissingAndInvalidTopicsToAPatternSubscriber) {
+  const std::string topic = makeTopic("matched", 1);
+  TextConsumer consumer(reading(topic, {{"allow.auto.create.topics", "false"}}));
+  consumer.subscribePattern(topic);
+  eventually("the pattern matches", [&] { return consumer.poll(10ms).isEmpty() && !consumer.assignment().empty(); });
+  EXPECT_TRUE(consumer.partitionsFor(uniqueName("nowhere"), 10s).empty());
+  EXPECT_THROW((void)consumer.partitionsFor("in/valid", 10s), InvalidTopicException);
+}
+
 TEST_F(PositionsList, TopicsAndTheirPartitionsAreReported) {
   const std::string topic = makeTopic("told", 3);
   TextConsumer consumer(reading("", {{"allow.auto.create.topics", "false"}}));

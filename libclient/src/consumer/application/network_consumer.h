@@ -162,6 +162,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   // Waiting.
   /// Extra time to wait after a deadline, so that the engine's more specific timeout error can arrive.
   static constexpr Millis kResultGracePeriod{100};
+  /// Describes one topic or all of them, and retries until the timeout.
+  [[nodiscard]] Error describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out);
   [[nodiscard]] TimePoint deadlineOf(Timeout timeout) const;
   [[nodiscard]] Error takeWakeup();
   /// Adds the last connection failure to a timeout; returns other errors unchanged.

@@ -329,39 +329,33 @@ Error NetworkConsumer::offsetsForTimes(const std::map<TopicPartition, std::int64
 }
 
 Error NetworkConsumer::partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) {
-  const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  const TimePoint deadline = deadlineOf(timeout);
-  auto found = callEngine<client::Snapshot>(
-      deadline + kResultGracePeriod,
-      [topic, deadline](Engine& engine, auto done) { engine.describeTopic(topic, deadline, std::move(done)); });
-  if (!found) return found.error();
-  const client::TopicMetadata* known = (*found)->topic(topic);
-  if (known != nullptr &&
-      (known->error == ErrorCode::TopicAuthorizationFailed || known->error == ErrorCode::InvalidTopicException)) {
-    return client::errorAbout(known->error, "topic '" + topic + "'");
-  }
-  out = (*found)->partitionInfos(topic);
+  PartitionsByTopic found;
+  if (Error error = describeTopics(topic, timeout, found)) return error;
+  out = std::move(found[topic]);
   return {};
 }
 
-Error NetworkConsumer::listTopics(Timeout timeout, std::map<std::string, std::vector<PartitionInfo>>& out) {
+Error NetworkConsumer::listTopics(Timeout timeout, PartitionsByTopic& out) { return describeTopics({}, timeout, out); }
+
+Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  using Topics = std::map<std::string, std::vector<PartitionInfo>>;
   const TimePoint deadline = deadlineOf(timeout);
   for (;;) {
-    auto found = callEngine<Topics>(deadline, [](Engine& engine, auto done) { engine.listTopics(std::move(done)); });
+    auto found = callEngine<PartitionsByTopic>(
+        deadline + kResultGracePeriod,
+        [only, deadline](Engine& engine, auto done) { engine.describeTopics(only, deadline, std::move(done)); });
     if (found) {
       out = std::move(*found);
       return {};
     }
-    if (!found.error().retriable() || clock_.now() >= deadline) return found.error();
-    // The connection was lost. Retry on a new one.
+    if (!found.error().retriable()) return found.error();
     const TimePoint again = std::min<TimePoint>(deadline, clock_.now() + settings_.group.retryBackoff);
     for (std::uint64_t seen = 0; clock_.now() < again;) {
       if (Error error = waitForChange(seen, again)) return error;
     }
+    if (clock_.now() >= deadline)
+      return Error(ErrorCode::RequestTimedOut, "no metadata arrived in time: " + found.error().message());
   }
 }
 
