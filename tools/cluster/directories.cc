@@ -24,19 +24,10 @@
 namespace klamm::tools {
 namespace {
 
-/// Returns ports that are currently free.
-std::vector<int> freePorts(int count) {
-  const auto loop = net::makeLoop();
-  const auto transport = net::makeTransport(*loop, {});
-  std::vector<std::unique_ptr<net::Listener>> listeners;  // kept open so that the ports are distinct
-  std::vector<int> ports;
-  for (int i = 0; i < count; ++i) {
-    auto listener = transport->listen({"127.0.0.1", 0}, {}, [](const auto&) { return nullptr; });
-    if (!listener) throw ToolError("there is no free port: " + listener.error().context());
-    ports.push_back((*listener)->local().port);
-    listeners.push_back(*std::move(listener));
-  }
-  return ports;
+int portForNode() {
+  const auto port = net::holdPortForChild();
+  if (!port) throw ToolError("there is no free port: " + port.error().context());
+  return *port;
 }
 
 /// Reads a node's file, and rejects it if klamm-broker would.
@@ -175,7 +166,8 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int c
   if (const auto missing = std::find_if_not(nodes.begin(), nodes.end(), exists);
       std::any_of(nodes.begin(), nodes.end(), exists))
     throw ToolError(missing->file + " is missing, but the directory contains a cluster");
-  const std::vector<int> ports = freePorts(2 * count);
+  std::vector<int> ports(static_cast<std::size_t>(2 * count));
+  std::ranges::generate(ports, portForNode);
   std::string voters;
   for (int i = 0; i < count; ++i)
     voters += fmt::format("{}{}@127.0.0.1:{}", i == 0 ? "" : ",", i + 1, ports[static_cast<std::size_t>(2 * i)]);

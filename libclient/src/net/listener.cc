@@ -73,6 +73,12 @@ bool isShortage(int error) { return error == EMFILE || error == ENFILE || error 
 
 }  // namespace
 
+Result<std::uint16_t> holdPortForChild() {
+  KLAMM_TRY_ASSIGN(const int socket, openSocket(numericAddress("127.0.0.1", 0).front(), std::nullopt));
+  allowReuse(socket, true);
+  return SocketAddress::localOf(socket).toEndpoint().port;
+}
+
 Result<std::unique_ptr<Listener>> SocketListener::open(SocketTransport& transport, const Endpoint& at,
                                                        const ListenOptions& options, AcceptHandler accept) {
   const std::string host = at.host.empty() ? "0.0.0.0" : at.host;
