@@ -41,7 +41,8 @@ void setFailure(Response& response, ErrorCode error) {
     entry.errorCode = error;
     if constexpr (requires { entry.errorMessage; }) entry.errorMessage = std::string(errorSentence(error));
   }
-  if constexpr (std::is_same_v<Response, protocol::AlterPartitionReassignmentsResponse>) {  // its handler repeats errors
+  // This handler has repeated the error for each partition.
+  if constexpr (std::is_same_v<Response, protocol::AlterPartitionReassignmentsResponse>) {
     for (auto& topic : response.responses)
       for (auto& partition : topic.partitions) partition.errorCode = error;
   }
