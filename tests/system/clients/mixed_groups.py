@@ -355,7 +355,7 @@ class MixedGroup:
             if event["name"] == "offsets_committed" and not event["success"]
             for entry in event["offsets"]
         }
-        if set(ends.items()) - set(committed.items()) - failed:
+        if {(partition, end) for partition, end in ends.items() if end > 0} - set(committed.items()) - failed:
             found.append(f"everything was read, but the committed offsets are {committed}, not {ends}")
         self.records = sum(ends.values())
         return found

@@ -344,6 +344,17 @@ class WrongCallsTest(SystemTest):
                         self.assertEqual(client.stop(seconds=20), 128 + signal.SIGTERM)
                         self.assertEqual(client.counts["shutdown_complete"], 1)
 
+    def test_close_timeout_limits_the_wait_for_a_frozen_broker(self):
+        with KlammBroker().start() as broker, clients() as started:
+            create_served_topic(broker.bootstrap, "t")
+            words = ("--group-id", "g", "--group-protocol", "consumer", "--close-timeout", 100)
+            client = VerifiableClient("klamm", "consumer", "hasty", broker.bootstrap, "t", *words)
+            started.append(client)
+            self.wait_until(lambda: client.held, "it has partitions")
+            broker.signal(1, signal.SIGSTOP)
+            self.assertEqual(client.stop(seconds=4), 128 + signal.SIGTERM)
+            self.assertEqual(client.counts["shutdown_complete"], 1)
+
 
 class VerifiableOnKlammBrokerTest(Pairings, SystemTest):
     fields = list

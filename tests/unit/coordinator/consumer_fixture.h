@@ -85,12 +85,15 @@ class ConsumerFixture : public GroupFixture {
       for (Peer* peer : peers) EXPECT_EQ(beat(*peer), ErrorCode::None) << peer->id;
   }
   /// Commits an offset of topic "t".
-  ErrorCode commitAs(const std::string& member, std::int32_t epoch, std::int32_t partition, RequestInfo info = {9}) {
+  ErrorCode commitAs(const std::string& member, std::int32_t epoch, std::int32_t partition, RequestInfo info = {9},
+                     std::string metadata = {}) {
     const OffsetCommitRequest request{
         .groupId = "g",
         .generationIdOrMemberEpoch = epoch,
         .memberId = member,
-        .topics = {{.name = "t", .topicId = TestTopics::idOf(1), .partitions = {{.partitionIndex = partition}}}}};
+        .topics = {{.name = "t",
+                    .topicId = TestTopics::idOf(1),
+                    .partitions = {{.partitionIndex = partition, .committedMetadata = std::move(metadata)}}}}};
     Call<OffsetCommitResponse> call;
     runtime_->run(
         [&](GroupShard& shard, Moment now) { return shard.commitOffsets(info, request, call.callback(), now); });

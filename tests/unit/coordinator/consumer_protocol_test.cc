@@ -103,6 +103,8 @@ TEST_F(ConsumerGroups, CommitWithOlderEpoch) {
   restart();
   EXPECT_EQ(commitAs("a", 2, 0), ErrorCode::None);
   EXPECT_EQ(commitAs("a", 2, 3), ErrorCode::StaleMemberEpoch);
+  EXPECT_EQ(commitAs("a", 2, 3, {9}, std::string(5000, 'm')), ErrorCode::StaleMemberEpoch)
+      << "also with large metadata";
   EXPECT_EQ(commitAs("a", 3, 3), ErrorCode::None) << "the current epoch may commit any partition";
   EXPECT_EQ(commitAs("a", 4, 0), ErrorCode::StaleMemberEpoch);
   quit(b_);

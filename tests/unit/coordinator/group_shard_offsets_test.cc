@@ -173,6 +173,14 @@ TEST_F(Offsets, DeleteSucceedsUnlessAMemberSubscribesToTheTopic) {
   EXPECT_EQ(deleteOffset("none").errorCode, ErrorCode::GroupIdNotFound);
 }
 
+TEST_F(Offsets, DeleteProtectsTheNewTopicsOfAStaticMemberThatReturns) {
+  (void)stableMember({.instance = "i", .protocols = {{"range", subscriptionTo({"t"})}}});
+  ASSERT_TRUE(join({.instance = "i", .protocols = {{"range", subscriptionTo({"u"})}}}).hasResponse());
+  ASSERT_EQ(state(), GroupState::Stable);
+  EXPECT_EQ(deleteOffset("g", "u").topics.front().partitions.front().errorCode, ErrorCode::GroupSubscribedToTopic);
+  EXPECT_EQ(deleteOffset("g", "t").topics.front().partitions.front().errorCode, ErrorCode::None);
+}
+
 TEST_F(Offsets, DeleteIsRejectedIfASubscriptionCannotBeParsed) {
   stableMember();
   EXPECT_EQ(deleteOffset("g").topics.front().partitions.front().errorCode, ErrorCode::GroupSubscribedToTopic);
