@@ -352,7 +352,10 @@ class WrongCallsTest(SystemTest):
             started.append(client)
             self.wait_until(lambda: client.held, "it has partitions")
             broker.signal(1, signal.SIGSTOP)
-            self.assertEqual(client.stop(seconds=4), 128 + signal.SIGTERM)
+            try:
+                self.assertEqual(client.stop(seconds=4), 128 + signal.SIGTERM)
+            finally:
+                broker.signal(1, signal.SIGCONT)
             self.assertEqual(client.counts["shutdown_complete"], 1)
 
 
