@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <cstdint>
+#include <functional>
 #include <iosfwd>
 #include <string>
 #include <string_view>
@@ -57,6 +58,9 @@ class [[nodiscard]] Error {
   bool isFatal_ = false;
   std::string context_;
 };
+
+/// Receives the result of a non-blocking call, such as Producer::flushAsync().
+using DoneCallback = std::function<void(const Error&)>;
 
 /// Prints a code's name and number: "LEADER_NOT_AVAILABLE (5)".
 std::ostream& operator<<(std::ostream& out, ErrorCode code);

@@ -1,0 +1,30 @@
+#pragma once
+// The descriptor that an application's event loop watches.
+
+#include "base/clock.h"
+
+namespace klamm {
+
+/// A descriptor that is readable from a given time on. It is a timerfd, so no thread has to signal a deadline. Each
+/// call replaces the previous time and causes a new edge, which edge-triggered loops need.
+///
+/// Threading: any thread, or a signal handler.
+class ReadySignal {
+ public:
+  static constexpr TimePoint kNow = TimePoint::min();
+  static constexpr TimePoint kNever = TimePoint::max();
+
+  /// Throws KafkaException when the process has no descriptor left.
+  ReadySignal();
+  ~ReadySignal();
+  ReadySignal(const ReadySignal&) = delete;
+  ReadySignal& operator=(const ReadySignal&) = delete;
+
+  [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
+  void readyAt(TimePoint when) noexcept;
+
+ private:
+  const int descriptor_;
+};
+
+}  // namespace klamm
