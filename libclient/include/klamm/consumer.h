@@ -209,8 +209,52 @@ class Consumer {
   template <class = void>  // so that `{}` selects the overload above
   void close(const CloseOptions& options);
 
+  // For event loops. These calls never block, and neither does poll(0ms). Unless the call throws, its callback runs
+  // exactly once. Commit and lookup callbacks need no poll(): they run on the I/O thread, or inside the call if there
+  // is nothing to do. Closing the consumer fails them with Closed. They must not block or call the consumer.
+
+  /// Returns a descriptor that is readable whenever poll() has work: records, a rebalance, an error, a commit callback,
+  /// a due auto commit, or a third of max.poll.interval.ms without a poll. Call poll(0ms) once per notification; it may
+  /// return nothing. Do not read or close the descriptor. It stays readable once the consumer is closed.
+  [[nodiscard]] int readyDescriptor();
+
+  /// Lets onPartitionsRevoked() return before its work is done. The member keeps the partitions and may commit them
+  /// until you release the token, for up to max.poll.interval.ms. Keep polling meanwhile. The token is empty if the
+  /// partitions are lost, and inside unsubscribe() or close(). Throws IllegalStateException outside the listener.
+  [[nodiscard]] RevocationToken extendRevocation();
+
+  /// Like commitSync(), but passes the result to `callback`. std::nullopt commits all records returned by poll().
+  void commitWithRetries(std::optional<OffsetMap> offsets, DoneCallback callback, std::optional<Millis> timeout = {}) {
+    throwIfError(backend_->commitWithRetries(std::move(offsets), timeout, std::move(callback)));
+  }
+
+  /// These work like the lookups without "Async", but pass the result to `callback`.
+  void committedAsync(const TopicPartitions& partitions, LookupCallback<OffsetAndMetadata> callback,
+                      std::optional<Millis> timeout = {}) {
+    throwIfError(backend_->committedAsync(partitions, timeout, std::move(callback)));
+  }
+  void beginningOffsetsAsync(const TopicPartitions& partitions, LookupCallback<std::int64_t> callback,
+                             std::optional<Millis> timeout = {}) {
+    throwIfError(backend_->beginningOffsetsAsync(partitions, timeout, std::move(callback)));
+  }
+  void endOffsetsAsync(const TopicPartitions& partitions, LookupCallback<std::int64_t> callback,
+                       std::optional<Millis> timeout = {}) {
+    throwIfError(backend_->endOffsetsAsync(partitions, timeout, std::move(callback)));
+  }
+  void offsetsForTimesAsync(const Offsets& times, LookupCallback<std::optional<OffsetAndTimestamp>> callback,
+                            std::optional<Millis> timeout = {}) {
+    throwIfError(backend_->offsetsForTimesAsync(times, timeout, std::move(callback)));
+  }
+
+  /// Starts to close the consumer. Keep polling: poll() performs the steps of close(), and returns no more records. The
+  /// last poll() calls `callback`, which must not destroy the consumer. If it is already closed, this call does.
+  void closeAsync(DoneCallback callback, const CloseOptions& options = {}) {
+    throwIfError(backend_->closeAsync(options, std::move(callback)));
+  }
+
  private:
   friend class detail::TransformLoop;
+  friend struct detail::LoopAccess;
 
   void installInterceptors(std::vector<std::shared_ptr<ConsumerInterceptor<K, V>>> interceptors, const Config& config);
   void requireDeserializers() const;
@@ -499,6 +543,20 @@ template <class K, class V>
 template <class>
 void Consumer<K, V>::close(const CloseOptions& options) {
   if (backend_) throwIfError(backend_->close(options));
+}
+
+template <class K, class V>
+int Consumer<K, V>::readyDescriptor() {
+  int result = -1;
+  throwIfError(backend_->readyDescriptor(result));
+  return result;
+}
+
+template <class K, class V>
+RevocationToken Consumer<K, V>::extendRevocation() {
+  RevocationToken result;
+  throwIfError(backend_->extendRevocation(result));
+  return result;
 }
 
 template <class K, class V>

@@ -17,7 +17,8 @@ namespace [[gnu::visibility("default")]] klamm {
 
 namespace detail {
 class TransformLoop;
-}
+struct LoopAccess;
+}  // namespace detail
 
 /// The records from one poll, grouped by partition and ordered within each.
 ///
@@ -82,6 +83,7 @@ class ConsumerRecords {
 
  private:
   friend class detail::TransformLoop;
+  friend struct detail::LoopAccess;
 
   /// Returns an iterator to the record number `index`, with which `partition` starts.
   [[nodiscard]] Iterator iteratorAt(std::size_t partition, std::size_t index) const noexcept;

@@ -6,6 +6,7 @@
 #include <klamm/record.h>
 
 #include <functional>
+#include <memory>
 #include <utility>
 
 namespace [[gnu::visibility("default")]] klamm {
@@ -42,6 +43,21 @@ struct RebalanceCallbacks {
   std::function<void(const TopicPartitions&)> onPartitionsRevoked = {};
   std::function<void(const TopicPartitions&)> onPartitionsAssigned = {};
   std::function<void(const TopicPartitions&)> onPartitionsLost = {};
+};
+
+/// Keeps revoked partitions from moving to another member; see Consumer::extendRevocation(). The revocation continues
+/// once every copy is released or destroyed. Threading: value type. It may outlive the consumer.
+class RevocationToken {
+ public:
+  RevocationToken() noexcept = default;
+  explicit RevocationToken(std::shared_ptr<const void> hold) noexcept : hold_(std::move(hold)) {}
+
+  void release() noexcept { hold_.reset(); }
+  /// Returns false if the token is released, or if the revocation could not be extended.
+  [[nodiscard]] explicit operator bool() const noexcept { return hold_ != nullptr; }
+
+ private:
+  std::shared_ptr<const void> hold_;
 };
 
 namespace detail {

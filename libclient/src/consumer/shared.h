@@ -13,7 +13,9 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "base/ready_signal.h"
 #include "base/result.h"
+#include "client/pending_callbacks.h"
 #include "consumer/fetch/fetch_metrics.h"
 #include "consumer/fetch/fetcher.h"
 #include "consumer/group/membership.h"
@@ -61,8 +63,11 @@ struct ConsumerShared {
   FetchMetrics metrics KLAMM_GUARDED_BY(mutex);
   std::uint64_t changes KLAMM_GUARDED_BY(mutex) = 0;  ///< incremented by change()
   bool waiting KLAMM_GUARDED_BY(mutex) = false;
+  bool loopIsWaiting KLAMM_GUARDED_BY(mutex) = false;  ///< the next change makes `ready` readable
 
   net::Wakeup wake;
+  std::atomic<ReadySignal*> ready{nullptr};  ///< set by the first readyDescriptor()
+  client::PendingCallbacks callbacks;
   std::atomic<bool> wakeupRequested{false};
   std::atomic<TimePoint::rep> lastPoll{0};
   std::atomic<bool> failed{false};  ///< the I/O thread has stopped after an exception
@@ -70,10 +75,13 @@ struct ConsumerShared {
 
   /// Ends the application's current and later calls with a fatal error.
   void fail(const Error& error) KLAMM_EXCLUDES(mutex) {
-    const MutexLock lock(mutex);
-    failure = error;
-    failed.store(true, std::memory_order_release);
-    notify();
+    {
+      const MutexLock lock(mutex);
+      failure = error;
+      failed.store(true, std::memory_order_release);
+      notify();
+    }
+    callbacks.failAll(error);
   }
 
   /// Returns true if partitions were lost and poll() has not reported it yet.
@@ -85,6 +93,7 @@ struct ConsumerShared {
   /// signal after unlocking, because the woken thread takes the lock immediately.
   [[nodiscard]] bool change() KLAMM_REQUIRES(mutex) {
     ++changes;
+    if (std::exchange(loopIsWaiting, false)) ready.load()->readyAt(ReadySignal::kNow);
     return std::exchange(waiting, false);
   }
   void notify() KLAMM_REQUIRES(mutex) {

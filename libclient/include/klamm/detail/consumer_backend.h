@@ -26,6 +26,10 @@ namespace [[gnu::visibility("default")]] klamm {
 /// Receives the result of a commit. Runs inside poll(), commitSync() or close() on the application's thread.
 using CommitCallback = std::function<void(const OffsetMap&, const Error&)>;
 
+/// Receives the result of an offset lookup, which is empty on error. Runs on the consumer's I/O thread.
+template <class Offset>
+using LookupCallback = std::function<void(std::map<TopicPartition, Offset>, const Error&)>;
+
 /// A regular expression that the broker matches against topic names, in RE2 syntax. Threading: value type.
 struct SubscriptionPattern {
   std::string pattern = {};
@@ -117,6 +121,22 @@ class ConsumerBackend {
   /// Finishes within the timeout even if the network fails. Returns the first error encountered.
   virtual Error close(const CloseOptions& options) = 0;
   Error close(Millis timeout) { return close(CloseOptions{.timeout = timeout}); }
+
+  // For event loops. If one of these returns an error, its callback never runs.
+  virtual Error readyDescriptor(int& out) = 0;
+  /// Returns a pointer that expires when the consumer is destroyed. Call readyDescriptor() first.
+  [[nodiscard]] virtual std::weak_ptr<const void> lifetime() const noexcept = 0;
+  virtual Error extendRevocation(RevocationToken& out) = 0;
+  virtual Error commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) = 0;
+  virtual Error committedAsync(const TopicPartitions& partitions, Timeout timeout,
+                               LookupCallback<OffsetAndMetadata> callback) = 0;
+  virtual Error beginningOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
+                                      LookupCallback<std::int64_t> callback) = 0;
+  virtual Error endOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
+                                LookupCallback<std::int64_t> callback) = 0;
+  virtual Error offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
+                                     LookupCallback<std::optional<OffsetAndTimestamp>> callback) = 0;
+  virtual Error closeAsync(const CloseOptions& options, DoneCallback callback) = 0;
 };
 
 /// Creates the backend. Returns null and sets `error` if the configuration is invalid.

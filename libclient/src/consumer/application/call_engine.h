@@ -15,10 +15,10 @@ void NetworkConsumer::callEngine(Task task) {
 }
 
 template <class T, class Task>
-Result<T> NetworkConsumer::callEngine(TimePoint deadline, Task task, bool interruptible) {
+Result<T> NetworkConsumer::callEngine(TimePoint deadline, Task task) {
   const auto awaited = std::make_shared<Awaited<T>>();
   callEngine([task = std::move(task), done = completing(awaited)](Engine& engine) mutable { task(engine, done); });
-  return await(*awaited, deadline, interruptible);
+  return await(*awaited, deadline);
 }
 
 template <class T>
@@ -31,9 +31,9 @@ std::function<void(Result<T>)> NetworkConsumer::completing(std::shared_ptr<Await
 }
 
 template <class T>
-Result<T> NetworkConsumer::await(Awaited<T>& awaited, TimePoint deadline, bool interruptible) {
+Result<T> NetworkConsumer::await(Awaited<T>& awaited, TimePoint deadline) {
   // A pending wakeup interrupts this call even if its result arrives at once.
-  if (Error error = interruptible ? takeWakeup() : Error()) return klamm::fail(std::move(error));
+  if (Error error = takeWakeup()) return klamm::fail(std::move(error));
   for (;;) {
     std::uint64_t seen = 0;
     {
@@ -43,7 +43,7 @@ Result<T> NetworkConsumer::await(Awaited<T>& awaited, TimePoint deadline, bool i
     }
     const TimePoint now = clock_.now();
     if (now >= deadline) return klamm::fail(withCause({ErrorCode::RequestTimedOut, "the timeout has expired"}));
-    if (Error error = waitForChange(seen, deadline, interruptible)) return klamm::fail(std::move(error));
+    if (Error error = waitForChange(seen, deadline)) return klamm::fail(std::move(error));
   }
   if (!*awaited.result) return klamm::fail(withCause(awaited.result->error()));
   return std::move(*awaited.result);

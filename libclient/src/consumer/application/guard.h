@@ -28,10 +28,14 @@ class NetworkConsumer::Guard {
       error_ = backend.shared_->failure;
   }
   ~Guard() {
-    if (entered_ && --backend_.depth_ == 0) backend_.user_.store({}, std::memory_order_release);
+    if (!entered_ || --backend_.depth_ != 0) return;
+    if (backend_.ready_) backend_.rearm();  // any call may have made work for poll(), or left some
+    backend_.user_.store({}, std::memory_order_release);
   }
   Guard(const Guard&) = delete;
   Guard& operator=(const Guard&) = delete;
+  /// Returns true if this thread may use the consumer's state, even if the consumer is closed or has failed.
+  [[nodiscard]] bool entered() const noexcept { return entered_; }
   /// Returns the error that the call must fail with, if any.
   [[nodiscard]] const Error& error() const noexcept { return error_; }
 

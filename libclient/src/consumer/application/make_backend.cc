@@ -70,7 +70,7 @@ std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error
     error = client.error();
     return nullptr;
   }
-  auto shared = std::make_unique<consumer::ConsumerShared>(settings->reset, (*client)->loop().clock());
+  auto shared = std::make_shared<consumer::ConsumerShared>(settings->reset, (*client)->loop().clock());
   auto thread = std::make_unique<consumer::ClientThread>(std::move(*client), *settings, *shared);
   return std::make_unique<consumer::NetworkConsumer>(std::move(*settings), std::move(shared), std::move(thread));
 }

@@ -17,19 +17,9 @@ namespace {
 /// Kafka's default timeout for close().
 constexpr Millis kCloseTimeout{30'000};
 
-/// Runs a step and saves the first exception, so that later steps run even if a listener or callback throws.
-template <class Step>
-void keepFirstException(std::exception_ptr& first, Step step) {
-  try {
-    step();
-  } catch (...) {
-    if (!first) first = std::current_exception();
-  }
-}
-
 }  // namespace
 
-NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::unique_ptr<ConsumerShared> shared,
+NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
                                  std::unique_ptr<EngineThread> thread)
     : settings_(std::move(settings)),
       shared_(std::move(shared)),
@@ -103,8 +93,9 @@ Error NetworkConsumer::waitForChange(std::uint64_t& seen, TimePoint deadline, bo
 
 void NetworkConsumer::wakeup() noexcept {
   if (!home_.isHere()) return;  // the descriptor is shared with the parent
-  shared_->wakeupRequested.store(true, std::memory_order_release);
+  shared_->wakeupRequested.store(true);
   shared_->wake.signal();
+  if (ReadySignal* ready = shared_->ready.load()) ready->readyAt(ReadySignal::kNow);
 }
 
 void NetworkConsumer::postRun() noexcept {
@@ -203,36 +194,6 @@ Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::share
   return {};
 }
 
-void NetworkConsumer::dropSubscription(const std::string& reason) {
-  std::uint64_t departures = 0;
-  {
-    const MutexLock lock(shared_->mutex);
-    departures = ++shared_->departures;
-    shared_->subscriptions.unsubscribe();
-    shared_->fetched.clear();
-    shared_->groupEvents.clear();
-    shared_->errors.clear();
-  }
-  if (settings_.group.protocol == GroupProtocol::Consumer) assignee_ = {};  // as in Java, a classic member keeps it
-  hasAssignment_ = false;
-  reconciliation_.reset();
-  dueJoin_.reset();
-  listener_.reset();
-  nextAutoCommit_ = TimePoint::max();
-  callEngine([reason, departures](Engine& engine) { engine.leave(reason, departures); });
-}
-
-Error NetworkConsumer::unsubscribe() {
-  const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
-  std::exception_ptr thrown;
-  keepFirstException(thrown, [&] { notifyLeaving(); });  // while the listener can still commit
-  if (!closed_) dropSubscription("the consumer unsubscribed from all topics");
-  if (thrown) std::rethrow_exception(thrown);
-  return {};
-}
-
 Error NetworkConsumer::assign(TopicPartitions partitions) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
@@ -308,63 +269,6 @@ Error NetworkConsumer::metrics(Metrics& out) {
                  "assigned-partitions",
                  {{"client-id", id}},
                  static_cast<double>(shared_->subscriptions.assignedCount())});
-  return {};
-}
-
-// ---- end ------------------------------------------------------------------------------------------------------------
-
-/// As in Java, a failed auto commit is only logged, since the application did not request it.
-void NetworkConsumer::closeGroup(TimePoint deadline) {
-  OffsetMap offsets;
-  {
-    const MutexLock lock(shared_->mutex);
-    offsets = shared_->subscriptions.allConsumed();
-    if (!settings_.autoCommit || unwinding_) offsets.clear();
-    // A member without a valid generation cannot commit.
-    if (shared_->subscriptions.isByGroup() && shared_->groupMetadata.generationId < 0) offsets.clear();
-  }
-  if (!offsets.empty()) {
-    if (const Error error = commitNow(std::move(offsets), deadline, false))
-      thread_->log().warn("closing the consumer: the final positions were not committed: {}", error.message());
-  }
-  std::uint64_t seen = 0;
-  for (bool pending = true; pending && clock_.now() < deadline;) {
-    {
-      const MutexLock lock(shared_->mutex);
-      pending = shared_->commitsInFlight > 0;
-    }
-    if (pending && waitForChange(seen, deadline, false)) break;  // the client has failed
-  }
-  runCommitCallbacks();
-}
-
-void NetworkConsumer::closeEngine(GroupMembershipOperation operation, TimePoint deadline) {
-  const auto left = callEngine<void>(
-      deadline, [operation](Engine& engine, auto done) { engine.close(operation, [done] { done({}); }); }, false);
-  if (!left) thread_->log().warn("closing the consumer: timed out leaving the group");
-}
-
-Error NetworkConsumer::close(const CloseOptions& options) {
-  if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
-  const Guard guard(*this);
-  if (guard.error().code() == ErrorCode::Closed) return {};
-  if (guard.error() && !guard.error().fatal()) return guard.error();  // a failed consumer can be closed
-  if (options.timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
-  if (std::exchange(closing_, true)) return {};  // called by a listener or callback that close() runs
-  unwinding_ = std::uncaught_exceptions() > exceptionsAtStart_;
-  const TimePoint deadline = deadlineOf(options.timeout);
-  std::exception_ptr thrown;
-  keepFirstException(thrown, [&] { closeGroup(deadline); });
-  keepFirstException(thrown, [&] { notifyLeaving(); });
-  keepFirstException(thrown, [&] { closeEngine(options.groupMembershipOperation, deadline); });
-  thread_->stop();
-  closed_ = true;
-  keepFirstException(thrown, [&] {
-    thread_->engine().failUnsentCommits(shared_->failed ? shared_->failure : Error(ErrorCode::Closed));
-  });
-  keepFirstException(thrown, [&] { runCommitCallbacks(); });
-  if (observer_) observer_->onClose();
-  if (thrown) std::rethrow_exception(thrown);
   return {};
 }
 

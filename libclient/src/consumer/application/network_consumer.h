@@ -43,7 +43,7 @@ class EngineThread {
 /// shared with the engine. Its mutex is never held during a listener, callback or wait.
 class NetworkConsumer final : public detail::ConsumerBackend {
  public:
-  NetworkConsumer(ConsumerSettings settings, std::unique_ptr<ConsumerShared> shared,
+  NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
                   std::unique_ptr<EngineThread> thread);
   ~NetworkConsumer() override;
   /// Does nothing in a forked child, because the resources belong to the parent.
@@ -86,17 +86,42 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void wakeup() noexcept override;
   using ConsumerBackend::close;
   Error close(const CloseOptions& options) override;
+  Error readyDescriptor(int& out) override;
+  [[nodiscard]] std::weak_ptr<const void> lifetime() const noexcept override { return ready_; }
+  Error extendRevocation(RevocationToken& out) override;
+  Error commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) override;
+  Error committedAsync(const TopicPartitions& partitions, Timeout timeout,
+                       LookupCallback<OffsetAndMetadata> callback) override;
+  Error beginningOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
+                              LookupCallback<std::int64_t> callback) override;
+  Error endOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
+                        LookupCallback<std::int64_t> callback) override;
+  Error offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
+                             LookupCallback<std::optional<OffsetAndTimestamp>> callback) override;
+  Error closeAsync(const CloseOptions& options, DoneCallback callback) override;
 
  private:
   class Guard;
   /// The group event that poll() is applying. After std::bad_alloc, the next poll() continues with the same step.
   struct Reconciliation {
-    enum class Step : std::uint8_t { Stop, Commit, Revoke, Assign, Acknowledge };
+    enum class Step : std::uint8_t { Stop, Commit, Revoke, Release, Assign, Acknowledge };
     GroupEvent event = {};
     Step step = Step::Stop;
-    TimePoint giveUpAt = {};                     ///< when to stop waiting for the commit
+    TimePoint giveUpAt = {};                     ///< when to stop waiting for the commit or a RevocationToken
     std::shared_ptr<Awaited<void>> commit = {};  ///< the automatic commit of the revoked partitions
     std::exception_ptr thrown = {};              ///< the first exception of a listener or assignor
+  };
+  /// A close() or closeAsync() in progress.
+  struct Closing {
+    enum class Step : std::uint8_t { Commit, AwaitCommit, AwaitAllCommits, Notify, AwaitToken, Leave, AwaitLeave, End };
+    GroupMembershipOperation operation = {};
+    TimePoint deadline = {};
+    Step step = Step::Commit;
+    bool blocks = false;                          ///< close() has been called
+    bool isRunning = false;                       ///< runClose() is on the stack, and may have called the application
+    std::shared_ptr<Awaited<void>> request = {};  ///< the final commit, and then the departure from the group
+    std::vector<DoneCallback> callbacks = {};
+    std::exception_ptr thrown = {};  ///< the first exception of a listener or callback
   };
   enum class Turn : std::uint8_t { Go, Blocked };
 
@@ -122,8 +147,10 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Lets the engine look up positions and, for Demand::Records, fetch.
   void demand(Demand level);
   /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Subtracts the wait from
-  /// `timeout`, and fails with RequestTimedOut if that is too short.
+  /// `timeout`, and fails with RequestTimedOut if that is too short. The next call then continues the wait.
   [[nodiscard]] Error checkSilence(TimePoint now, Millis& timeout);
+  /// Returns the longest time that may pass between two polls while the consumer is idle.
+  [[nodiscard]] Duration idlePollInterval() const noexcept;
   void maybeAutoCommit(TimePoint now);
   void startAutoCommit(OffsetMap offsets, TimePoint now);
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
@@ -139,11 +166,12 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Turn runGroupEvents(TimePoint now);
   /// Moves the next event, if any, to reconciliation_.
   void takeGroupEvent();
-  /// Applies reconciliation_. Returns false if it has to wait for its commit.
+  /// Applies reconciliation_. Returns false if it has to wait for its commit or a RevocationToken.
   [[nodiscard]] bool reconcile(TimePoint now);
   void stopRevoked(Reconciliation& current, TimePoint now);
-  [[nodiscard]] bool awaitsCommit(const Reconciliation& current, TimePoint now);
+  [[nodiscard]] bool mustWait(const Reconciliation& current, TimePoint now) const KLAMM_REQUIRES(shared_->mutex);
   void revoke();
+  void releaseRevoked();
   void adopt();
   void lead(Reconciliation& current);
   /// Runs the application's code, and saves its exception. reconciliation_ is empty afterwards if it has unsubscribed.
@@ -155,9 +183,29 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Returns true until the engine has seen the last startJoin(), which may revoke the partitions.
   [[nodiscard]] bool isJoinPending();
   /// Reports partitions to the listener as revoked or lost. Does nothing if called recursively.
-  void notifyRevoked(const TopicPartitions& partitions, bool lost);
+  void notifyRevoked(const TopicPartitions& partitions, bool lost, bool mayExtend);
   /// Notifies the listener before the member leaves its group.
-  void notifyLeaving();
+  void notifyLeaving(bool mayExtend);
+
+  // The descriptor for event loops: readiness.cc
+  void rearm() noexcept;
+  /// Returns when poll() has work, unless the engine reports a change earlier.
+  [[nodiscard]] TimePoint nextWork(TimePoint now) const KLAMM_REQUIRES(shared_->mutex);
+  [[nodiscard]] bool hasRecords() const KLAMM_REQUIRES(shared_->mutex);
+
+  // Leaving and closing: close.cc
+  void dropSubscription(const std::string& reason);
+  [[nodiscard]] Error beginClose(const CloseOptions& options);
+  /// Returns true between closeAsync() and its callback.
+  [[nodiscard]] bool closesInPoll() const noexcept { return closing_ && !closing_->isRunning && !closed_; }
+  /// Performs the steps of closing_. Returns early if one has to wait past `until`.
+  void runClose(TimePoint until);
+  /// Returns when the current step stops waiting. That is in the past if it has nothing to wait for.
+  [[nodiscard]] TimePoint closeStepDue() const KLAMM_REQUIRES(shared_->mutex);
+  void runCloseStep();
+  void startFinalCommit();
+  [[nodiscard]] Error closeRequestError();
+  void finishClose();
 
   // Waiting.
   /// Extra time to wait after a deadline, so that the engine's more specific timeout error can arrive.
@@ -175,12 +223,12 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void callEngine(Task task);
   /// Runs `task(engine, done)` on the I/O thread, and waits until it calls `done` with a Result<T>.
   template <class T, class Task>
-  [[nodiscard]] Result<T> callEngine(TimePoint deadline, Task task, bool interruptible = true);
+  [[nodiscard]] Result<T> callEngine(TimePoint deadline, Task task);
   /// Returns a function that stores the result and wakes the application's thread.
   template <class T>
   [[nodiscard]] std::function<void(Result<T>)> completing(std::shared_ptr<Awaited<T>> awaited);
   template <class T>
-  [[nodiscard]] Result<T> await(Awaited<T>& awaited, TimePoint deadline, bool interruptible);
+  [[nodiscard]] Result<T> await(Awaited<T>& awaited, TimePoint deadline);
   /// Schedules the engine. If memory runs out, the next poll() retries.
   void postRun() noexcept;
   /// Schedules the engine if the fetcher is waiting for the buffer to drain.
@@ -189,7 +237,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error needGroup() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Error prepareCommit(std::optional<OffsetMap>& offsets);
-  [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline, bool interruptible);
+  [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline);
   void startCommit(OffsetCommits::Commit commit);
   /// Starts a commit that is retried until the deadline.
   [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaitedCommit(OffsetCommits::Commit commit);
@@ -197,31 +245,34 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void observe(OffsetCommits::Commit& commit);
   [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
   [[nodiscard]] Error setPaused(const TopicPartitions& partitions, bool paused);
-  [[nodiscard]] Error listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& out);
-  [[nodiscard]] Error edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
-                                  std::map<TopicPartition, std::int64_t>& out);
-  void dropSubscription(const std::string& reason);
-  void closeGroup(TimePoint deadline);
-  void closeEngine(GroupMembershipOperation operation, TimePoint deadline);
+  /// Runs an offset lookup. `to` is either the map to fill, which blocks, or a callback.
+  template <class Query, class Offset>
+  [[nodiscard]] Error lookUp(Query query, Timeout timeout, std::map<TopicPartition, Offset>& to);
+  template <class Query, class Offset>
+  [[nodiscard]] Error lookUp(Query query, Timeout timeout, LookupCallback<Offset>& to);
 
   const ConsumerSettings settings_;
   const HomeProcess home_;
-  std::unique_ptr<ConsumerShared> shared_;
+  std::shared_ptr<ReadySignal> ready_;      ///< null until readyDescriptor()
+  std::shared_ptr<ConsumerShared> shared_;  ///< a RevocationToken holds it weakly
   std::unique_ptr<EngineThread> thread_;
   const Clock& clock_;
 
   std::atomic<std::thread::id> user_{};
   int depth_ = 0;  ///< nesting depth of calls from listeners and callbacks
-  bool closing_ = false;
+  std::optional<Closing> closing_;
   bool closed_ = false;
   bool notifyingRevoked_ = false;
-  bool draining_ = false;  ///< poll() is reading from the buffer, so a deserializer must not clear it
+  bool mayExtend_ = false;               ///< the listener that is running may extend its revocation
+  std::weak_ptr<const void> extension_;  ///< expires when the application has released its RevocationTokens
+  bool draining_ = false;                ///< poll() is reading from the buffer, so a deserializer must not clear it
   const int exceptionsAtStart_ = std::uncaught_exceptions();
   bool unwinding_ = false;       ///< close() runs because of an exception, and must not commit
   bool runIsDue_ = false;        ///< postRun() ran out of memory
   bool inGroupEvent_ = false;    ///< a listener or assignor is running, so a nested poll() must not start another
   std::optional<bool> dueJoin_;  ///< present if Engine::join is due; true if the subscription is new
   std::shared_ptr<Awaited<void>> pendingJoin_;
+  std::shared_ptr<Awaited<void>> silenceCheck_;  ///< see checkSilence()
   std::shared_ptr<RebalanceListener> listener_;
   std::shared_ptr<detail::ConsumerObserver> observer_;
   std::optional<Reconciliation> reconciliation_;

@@ -1,4 +1,4 @@
-// Commits, positions and offset queries.
+// Commits, positions and topic metadata.
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,6 @@
 #include "consumer/application/call_engine.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
-#include "protocol/special_timestamps.h"
 
 namespace klamm::consumer {
 namespace {
@@ -80,11 +79,11 @@ std::shared_ptr<Awaited<void>> NetworkConsumer::startAwaitedCommit(OffsetCommits
   return awaited;
 }
 
-Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline, bool interruptible) {
+Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
       startAwaitedCommit({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
-  const Result<void> result = await(*awaited, deadline + kResultGracePeriod, interruptible);
+  const Result<void> result = await(*awaited, deadline + kResultGracePeriod);
   *abandoned = true;
   return result ? Error() : result.error();
 }
@@ -112,7 +111,7 @@ Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout time
   runCommitCallbacks();
   if (closed_) return Error(ErrorCode::Closed, "a commit callback has closed the consumer");
   if (offsets->empty()) return {};
-  if (Error error = commitNow(std::move(*offsets), deadline, true)) return error;
+  if (Error error = commitNow(std::move(*offsets), deadline)) return error;
   runCommitCallbacks();
   return {};
 }
@@ -135,19 +134,17 @@ Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallb
   return {};
 }
 
-Error NetworkConsumer::committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) {
+Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  if (Error error = needGroup()) return error;
-  out.clear();
-  if (partitions.empty()) return {};
-  const TimePoint deadline = deadlineOf(timeout);
-  auto found = callEngine<OffsetMap>(deadline + kResultGracePeriod, [partitions, deadline](Engine& engine, auto done) {
-    engine.lookUpCommitted({partitions, deadline, std::move(done)});
+  if (Error error = prepareCommit(offsets)) return error;
+  return shared_->callbacks.track(std::move(callback), thread_->log(), [&](const DoneCallback& done) {
+    if (offsets->empty()) return done({});
+    startCommit({.offsets = std::move(*offsets),
+                 .untilDeadline = true,
+                 .deadline = deadlineOf(timeout),
+                 .done = [this, done](const Error& error) { done(withCause(error)); }});
   });
-  if (!found) return found.error();
-  out = std::move(*found);
-  return {};
 }
 
 // ---- positions ------------------------------------------------------------------------------------------------------
@@ -272,61 +269,7 @@ Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional
   return {};
 }
 
-// ---- offset queries -------------------------------------------------------------------------------------------------
-
-Error NetworkConsumer::listOffsets(OffsetTargets targets, Timeout timeout, FoundOffsets& out) {
-  if (targets.empty()) return {};
-  const TimePoint deadline = deadlineOf(timeout);
-  auto found = callEngine<FoundOffsets>(deadline + kResultGracePeriod,
-                                        [targets = std::move(targets), deadline](Engine& engine, auto done) {
-                                          engine.listOffsets(targets, deadline, std::move(done));
-                                        });
-  if (!found) return found.error();
-  out = std::move(*found);
-  return {};
-}
-
-Error NetworkConsumer::edgeOffsets(const TopicPartitions& partitions, std::int64_t timestamp, Timeout timeout,
-                                   std::map<TopicPartition, std::int64_t>& out) {
-  OffsetTargets targets;
-  for (const TopicPartition& partition : partitions) targets[partition] = timestamp;
-  FoundOffsets found;
-  if (Error error = listOffsets(std::move(targets), timeout, found)) return error;
-  out.clear();
-  for (const auto& [partition, offset] : found) out[partition] = offset.offset;
-  return {};
-}
-
-Error NetworkConsumer::beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
-                                        std::map<TopicPartition, std::int64_t>& out) {
-  const Guard guard(*this);
-  return guard.error() ? guard.error() : edgeOffsets(partitions, protocol::kEarliestTimestamp, timeout, out);
-}
-
-Error NetworkConsumer::endOffsets(const TopicPartitions& partitions, Timeout timeout,
-                                  std::map<TopicPartition, std::int64_t>& out) {
-  const Guard guard(*this);
-  return guard.error() ? guard.error() : edgeOffsets(partitions, protocol::kLatestTimestamp, timeout, out);
-}
-
-Error NetworkConsumer::offsetsForTimes(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
-                                       std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& out) {
-  const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  for (const auto& [partition, time] : times) {
-    if (time < 0)
-      return Error(ErrorCode::IllegalArgument, "the target time for partition " + partition.toString() + " is " +
-                                                   std::to_string(time) + ": the target time cannot be negative");
-  }
-  FoundOffsets found;
-  if (Error error = listOffsets(times, timeout, found)) return error;
-  out.clear();
-  for (const auto& [partition, offset] : found) {
-    auto& entry = out[partition];
-    if (offset.offset >= 0) entry = OffsetAndTimestamp{offset.offset, offset.timestamp, offset.leaderEpoch};
-  }
-  return {};
-}
+// ---- topics ---------------------------------------------------------------------------------------------------------
 
 Error NetworkConsumer::partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) {
   PartitionsByTopic found;

@@ -41,24 +41,44 @@ NetworkConsumer::PollStatus NetworkConsumer::pollStatus(TimePoint now) {
 
 Error NetworkConsumer::checkSilence(TimePoint now, Millis& timeout) {
   const TimePoint last{TimePoint::duration(shared_->lastPoll.load(std::memory_order_relaxed))};
-  if (now < last || now - last < settings_.group.maxPollInterval) return {};
-  const Result<void> judged =
-      callEngine<void>(after(clock_.now(), std::max(timeout, kResultGracePeriod)), [](Engine& engine, auto done) {
-        engine.run();
-        done({});
-      });
+  if (!silenceCheck_ && (now < last || now - last < settings_.group.maxPollInterval)) return {};
+  if (!silenceCheck_) {
+    auto check = std::make_shared<Awaited<void>>();
+    callEngine([done = completing(check)](Engine& engine) {
+      engine.run();
+      done({});
+    });
+    silenceCheck_ = std::move(check);
+  }
+  const Millis wait = timeout == Millis(0) ? timeout : std::max(timeout, kResultGracePeriod);
+  const Result<void> judged = await(*silenceCheck_, after(clock_.now(), wait));
   timeout -= std::min(timeout, std::chrono::duration_cast<Millis>(clock_.now() - now));
-  return judged ? Error() : judged.error();
+  if (!judged) {
+    const MutexLock lock(shared_->mutex);
+    // The membership's timer has usually noticed the gap already.
+    if (judged.error().code() != ErrorCode::RequestTimedOut || !shared_->lossIsUnreported()) return judged.error();
+  }
+  silenceCheck_.reset();
+  return {};
+}
+
+Duration NetworkConsumer::idlePollInterval() const noexcept {
+  return std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
 }
 
 Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
   const Guard guard(*this);
-  if (guard.error()) return guard.error();
+  if (guard.error() && !(guard.entered() && closesInPoll())) return guard.error();  // a failed consumer can close
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout must not be negative");
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
+  if (closesInPoll()) {
+    notePoll(clock_.now());
+    runClose(deadlineOf(timeout));
+    return {};
+  }
   if (options.stop.stop_requested()) return {};
-  const TimePoint begun = clock_.coarseNow();
-  if (hasAssignment_) {  // the partitions may be lost
+  const TimePoint begun = ready_ ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
+  if (hasAssignment_) {                                                // the partitions may be lost
     if (Error error = checkSilence(begun, timeout)) return error.code() == ErrorCode::RequestTimedOut ? Error() : error;
   }
   PollStatus seen = pollStatus(begun);
@@ -84,8 +104,8 @@ Error NetworkConsumer::awaitProgress(PollStatus& seen, TimePoint deadline, detai
     shared->notify();
   });
   // Wait in slices and record a poll after each, so that a long poll does not exceed max.poll.interval.ms.
-  const Duration slice = std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
-  while (seen.now < deadline && !closed_ && !options.stop.stop_requested()) {
+  const Duration slice = idlePollInterval();
+  while (seen.now < deadline && !closed_ && !closesInPoll() && !options.stop.stop_requested()) {
     TimePoint due = std::max(nextAutoCommit_, repeatAutoCommitAt_);
     if (reconciliation_ || pendingJoin_)  // no automatic commit starts meanwhile
       due = reconciliation_ && !inGroupEvent_ ? reconciliation_->giveUpAt : deadline;

@@ -5,6 +5,7 @@
 
 #include "consumer/application/at_end.h"
 #include "consumer/application/call_engine.h"
+#include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
@@ -12,11 +13,11 @@ namespace klamm::consumer {
 NetworkConsumer::Turn NetworkConsumer::runGroupEvents(TimePoint now) {
   if (inGroupEvent_) return closed_ ? Turn::Blocked : Turn::Go;
   for (;;) {
-    if (closed_) return Turn::Blocked;       // closed by a listener or callback
-    const bool isPending = isJoinPending();  // read first, so that the events of a finished call are seen
+    if (closed_ || closesInPoll()) return Turn::Blocked;  // closed by a listener or callback
+    const bool isPending = isJoinPending();               // read first, so that the events of a finished call are seen
     if (!reconciliation_) takeGroupEvent();
     if (reconciliation_) {
-      // While the commit is under way, the partitions that stay keep delivering.
+      // While it waits, the partitions that stay keep delivering.
       if (!reconcile(now)) return reconciliation_->event.revokesAll || isPending ? Turn::Blocked : Turn::Go;
     } else if (dueJoin_) {
       startJoin();
@@ -40,12 +41,20 @@ bool NetworkConsumer::reconcile(TimePoint now) {
     return true;
   }
   const auto isAt = [this](Step step) { return reconciliation_ && !closed_ && reconciliation_->step == step; };
+  const auto waits = [&] {
+    const MutexLock lock(shared_->mutex);
+    return mustWait(*reconciliation_, now);
+  };
   if (isAt(Step::Stop)) stopRevoked(*reconciliation_, now);
   if (isAt(Step::Commit)) {
-    if (awaitsCommit(*reconciliation_, now)) return false;
+    if (waits()) return false;
     reconciliation_->step = Step::Revoke;
   }
   if (isAt(Step::Revoke)) revoke();
+  if (isAt(Step::Release)) {
+    if (waits()) return false;
+    releaseRevoked();
+  }
   if (isAt(Step::Assign)) adopt();
   if (!reconciliation_) return true;
   const GroupEvent& event = reconciliation_->event;
@@ -78,9 +87,10 @@ void NetworkConsumer::stopRevoked(Reconciliation& current, TimePoint now) {
   current.step = Reconciliation::Step::Commit;
 }
 
-bool NetworkConsumer::awaitsCommit(const Reconciliation& current, TimePoint now) {
-  const MutexLock lock(shared_->mutex);
-  return current.commit && !current.commit->result && now < current.giveUpAt && !shared_->lossIsUnreported();
+bool NetworkConsumer::mustWait(const Reconciliation& current, TimePoint now) const {
+  if (now >= current.giveUpAt || shared_->lossIsUnreported()) return false;
+  if (current.step == Reconciliation::Step::Release) return !extension_.expired();
+  return current.step == Reconciliation::Step::Commit && current.commit && !current.commit->result;
 }
 
 template <class Call>
@@ -104,11 +114,20 @@ void NetworkConsumer::revoke() {
   const bool lost = event.kind == GroupEvent::Kind::Lose;
   const bool revokesAll = event.revokesAll;
   const TopicPartitions revoked = event.revoked;  // copied, because the listener may unsubscribe
-  if (!revoked.empty() || (revokesAll && !lost)) callApplication([&] { notifyRevoked(revoked, lost); });
+  if (!revoked.empty() || (revokesAll && !lost))
+    callApplication([&] { notifyRevoked(revoked, lost, /*mayExtend=*/true); });
   if (!reconciliation_) return;
+  reconciliation_->step = Reconciliation::Step::Release;
+  if (reconciliation_->thrown) extension_.reset();  // this poll() must throw it
+}
+
+void NetworkConsumer::releaseRevoked() {
+  const bool isExtended = !std::exchange(extension_, {}).expired();
+  const MutexLock lock(shared_->mutex);
+  if (isExtended && shared_->lossIsUnreported()) return reconciliation_.reset();  // the Lose event reports them
+  const bool revokesAll = reconciliation_->event.revokesAll;
   reconciliation_->step = Reconciliation::Step::Assign;
   if (revokesAll) hasAssignment_ = false;
-  const MutexLock lock(shared_->mutex);
   shared_->subscriptions.dropRevoked();
   if (revokesAll) shared_->fetched.clear();
 }
@@ -180,10 +199,11 @@ bool NetworkConsumer::isJoinPending() {
   return pendingJoin_ != nullptr;
 }
 
-void NetworkConsumer::notifyRevoked(const TopicPartitions& partitions, bool lost) {
+void NetworkConsumer::notifyRevoked(const TopicPartitions& partitions, bool lost, bool mayExtend) {
   const auto listener = listener_;  // copied, because it may unsubscribe
   if (!listener || notifyingRevoked_) return;
   notifyingRevoked_ = true;
+  mayExtend_ = mayExtend && !lost;
   const AtEnd notified([this] { notifyingRevoked_ = false; });
   if (lost)
     listener->onPartitionsLost(partitions);
@@ -191,16 +211,37 @@ void NetworkConsumer::notifyRevoked(const TopicPartitions& partitions, bool lost
     listener->onPartitionsRevoked(partitions);
 }
 
+Error NetworkConsumer::extendRevocation(RevocationToken& out) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (!notifyingRevoked_) return Error(ErrorCode::IllegalState, "only onPartitionsRevoked() can extend a revocation");
+  std::shared_ptr<const void> hold = mayExtend_ ? extension_.lock() : nullptr;
+  if (mayExtend_ && !hold) {
+    hold.reset(this, [weak = std::weak_ptr(shared_), home = home_](const void*) {
+      const auto shared = weak.lock();
+      if (!shared || !home.isHere()) return;
+      const MutexLock lock(shared->mutex);
+      shared->notify();
+    });
+    extension_ = hold;
+  }
+  out = RevocationToken(std::move(hold));
+  return {};
+}
+
 /// As in Java, partitions count as lost if the listener could not commit them.
-void NetworkConsumer::notifyLeaving() {
+void NetworkConsumer::notifyLeaving(bool mayExtend) {
   TopicPartitions partitions;
   bool lost = false;
   {
     const MutexLock lock(shared_->mutex);
     partitions = shared_->subscriptions.assigned();
     lost = unwinding_ || shared_->groupMetadata.generationId < 0 || shared_->isRebalancing;
+    if (reconciliation_ && reconciliation_->step == Reconciliation::Step::Release) {  // the listener knows of these
+      for (const TopicPartition& revoked : reconciliation_->event.revoked) std::erase(partitions, revoked);
+    }
   }
-  if (!partitions.empty()) notifyRevoked(partitions, lost);
+  if (!partitions.empty()) notifyRevoked(partitions, lost, mayExtend);
 }
 
 }  // namespace klamm::consumer

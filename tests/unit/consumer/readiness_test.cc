@@ -1,0 +1,217 @@
+// A consumer that is polled only when its descriptor says so, and its calls that never block.
+
+#include <poll.h>
+#include <sys/timerfd.h>
+
+#include "consumer_fixture.h"
+
+namespace klamm::consumer {
+namespace {
+
+using namespace std::chrono_literals;
+using Lines = std::vector<std::string>;
+using Codes = std::vector<ErrorCode>;
+
+/// A member that owns t-0. Its clock is ahead of the system's and never moves by itself, so a call that waits hangs.
+struct LoopMember : ConsumerFixture {
+  explicit LoopMember(bool autoCommit = false) : ConsumerFixture(settingsWith(autoCommit)) {
+    clock.advance(systemClock().now().time_since_epoch() + 24h);
+    EXPECT_FALSE(backend->readyDescriptor(descriptor));
+    EXPECT_FALSE(isReady()) << "poll() would throw without a subscription";
+    EXPECT_FALSE(backend->subscribe({"t"}, listener));
+    serve();
+    EXPECT_EQ(std::exchange(listener->lines, {}), Lines{"assigned t-0"});
+  }
+  ~LoopMember() { listener->inRevoked = nullptr; }
+  static ConsumerSettings settingsWith(bool autoCommit) {
+    ConsumerSettings settings = earliest();
+    settings.autoCommit = autoCommit;
+    settings.autoCommitInterval = 70s;
+    settings.maxPollRecords = 2;
+    return settings;
+  }
+  /// Returns true if the descriptor is readable, or would be at the test's time.
+  bool isReady() const {
+    itimerspec timer = {};
+    const TimePoint now = systemClock().now();
+    ::timerfd_gettime(descriptor, &timer);
+    const Duration left = std::chrono::seconds(timer.it_value.tv_sec) + Duration(timer.it_value.tv_nsec);
+    if (left > 1h) return now + left <= clock.now();
+    pollfd watched{descriptor, POLLIN, 0};
+    return ::poll(&watched, 1, 100) == 1;
+  }
+  /// Polls for as long as the descriptor is ready. Returns the number of records.
+  std::size_t serve() {
+    std::size_t records = 0;
+    for (int turn = 0; turn < 20; ++turn) {
+      if (isClosed || !isReady()) return records;
+      records += poll().size();
+    }
+    ADD_FAILURE() << "the descriptor stays readable, so the loop would spin";
+    return records;
+  }
+  /// Lets time pass in steps that keep the session alive.
+  void idle(std::chrono::seconds time, bool serves = true) {
+    for (; time > 0s; time -= 10s) {
+      advance(std::min(time, 10s));
+      if (serves) serve();
+    }
+  }
+  void produce(int count) {
+    broker.append(kT0, count);
+    run();
+  }
+  void extendRevocations() {
+    listener->inRevoked = [this] { EXPECT_FALSE(backend->extendRevocation(token)); };
+  }
+  void startExtendedRebalance() {
+    extendRevocations();
+    broker.heartbeat = ErrorCode::RebalanceInProgress;
+    idle(3s);
+    EXPECT_EQ(std::exchange(listener->lines, {}), Lines{"revoked t-0"});
+  }
+  DoneCallback noting() {
+    return [this](const Error& error) { results.push_back(error.code()); };
+  }
+  void startClose() {
+    EXPECT_FALSE(backend->closeAsync({}, [this](const Error&) { EXPECT_FALSE(std::exchange(isClosed, true)); }));
+    serve();
+  }
+
+  int descriptor = -1;
+  std::shared_ptr<Listener> listener = std::make_shared<Listener>();
+  RevocationToken token;
+  Codes results;
+  bool isClosed = false;
+};
+
+TEST(Readiness, AMemberOfAnIdleTopicIsNotEvicted) {
+  LoopMember member;
+  member.idle(80s, /*serves=*/false);
+  EXPECT_FALSE(member.isReady());
+  member.idle(20s, /*serves=*/false);
+  EXPECT_TRUE(member.isReady()) << "a third of max.poll.interval.ms has passed";
+  member.idle(15min);
+  EXPECT_EQ(member.listener->lines, Lines{});
+  EXPECT_FALSE(member.broker.left);
+}
+
+TEST(Readiness, APollThatLeavesRecordsSignalsAgain) {
+  LoopMember member;
+  member.produce(7);
+  EXPECT_EQ(member.serve(), 7U);
+}
+
+TEST(Readiness, CallsBetweenPollsSignalTheirWork) {
+  LoopMember member;
+  member.produce(3);
+  ASSERT_FALSE(member.backend->pause({kT0}));
+  EXPECT_FALSE(member.isReady());
+  ASSERT_FALSE(member.backend->resume({kT0}));
+  EXPECT_EQ(member.serve(), 3U);
+  ASSERT_FALSE(member.backend->seekToBeginning({}));
+  EXPECT_TRUE(member.isReady());
+  member.serve();
+  member.backend->wakeup();
+  ASSERT_FALSE(member.backend->pause({}));  // must not take the signal back
+  EXPECT_TRUE(member.isReady());
+  EXPECT_EQ(member.pollError().code(), ErrorCode::Wakeup);
+}
+
+TEST(Readiness, ADueAutoCommitSignals) {
+  LoopMember member(/*autoCommit=*/true);
+  member.produce(2);
+  member.serve();
+  member.clock.coarseLag = 4ms;
+  member.idle(70s);
+  EXPECT_EQ(member.broker.committed[kT0].offset, 2);
+}
+
+TEST(Readiness, APollAfterALongGapDoesNotWaitForTheIoThread) {
+  LoopMember member;
+  member.produce(2);
+  member.isBusy = true;
+  member.clock.advance(6min);
+  EXPECT_EQ(member.serve(), 0U);
+  member.catchUp();
+  member.serve();
+  EXPECT_EQ(member.listener->lines.at(0), "lost t-0");
+}
+
+TEST(Readiness, ATokenKeepsRevokedPartitionsUntilTheirWorkIsCommitted) {
+  LoopMember member;
+  EXPECT_EQ(member.backend->extendRevocation(member.token).code(), ErrorCode::IllegalState);
+  const int joins = member.broker.joins;
+  member.startExtendedRebalance();
+  member.produce(2);
+  EXPECT_EQ(member.serve(), 0U);
+  ASSERT_FALSE(member.backend->commitWithRetries(OffsetMap{{kT0, {.offset = 1}}}, {}, member.noting()));
+  EXPECT_EQ(member.results, Codes{ErrorCode::None});
+  member.serve();
+  EXPECT_EQ(member.broker.joins, joins);
+  member.token.release();
+  member.serve();
+  EXPECT_EQ(member.listener->lines, Lines{"assigned t-0"});
+}
+
+TEST(Readiness, ATokenThatIsNeverReleasedEndsByTimeoutLossOrClose) {
+  LoopMember late;
+  late.startExtendedRebalance();
+  late.idle(5min);
+  EXPECT_EQ(late.listener->lines, Lines{"assigned t-0"});
+
+  LoopMember evicted;
+  evicted.startExtendedRebalance();
+  evicted.broker.heartbeat = ErrorCode::UnknownMemberId;
+  evicted.idle(3s);
+  EXPECT_EQ(evicted.listener->lines.at(0), "lost t-0");
+
+  LoopMember destroyed;
+  destroyed.startExtendedRebalance();
+  destroyed.backend.reset();
+  EXPECT_EQ(destroyed.listener->lines, Lines{});
+}
+
+TEST(Readiness, PollsCloseTheConsumerStepByStep) {
+  LoopMember member(/*autoCommit=*/true);
+  member.extendRevocations();
+  member.produce(4);
+  EXPECT_EQ(member.poll().size(), 2U);
+  member.broker.holdsCommits = true;
+  member.startClose();
+  EXPECT_EQ(member.listener->lines, Lines{});
+  member.broker.holdsCommits = false;
+  member.idle(1s);
+  EXPECT_EQ(member.listener->lines, Lines{"revoked t-0"});
+  EXPECT_FALSE(member.broker.left);
+  ASSERT_FALSE(member.backend->commitAsync({}, [&](const auto&, const Error&) { member.token.release(); }));
+  member.serve();
+  EXPECT_TRUE(member.isClosed);
+  EXPECT_TRUE(member.broker.left);
+  EXPECT_EQ(member.broker.committed[kT0].offset, 2);
+}
+
+TEST(Readiness, CloseAndFailureEndEachPendingCallOnce) {
+  for (const ErrorCode end : {ErrorCode::Closed, ErrorCode::Cancelled}) {
+    LoopMember member;
+    member.broker.silent = true;
+    const auto found = [&](const auto&, const Error& error) { member.results.push_back(error.code()); };
+    ASSERT_FALSE(member.backend->commitWithRetries({}, 1h, member.noting()));
+    ASSERT_FALSE(member.backend->committedAsync({kT0}, 1h, found));
+    ASSERT_FALSE(member.backend->endOffsetsAsync({kT0}, 1h, found));
+    member.startClose();
+    EXPECT_FALSE(member.isClosed);
+    if (end == ErrorCode::Closed)
+      member.clock.advance(30s);
+    else
+      member.shared->fail(Error(end).asFatal());
+    member.serve();
+    EXPECT_TRUE(member.isClosed);
+    member.broker.silent = false;
+    member.run();  // the responses arrive late
+    EXPECT_EQ(member.results, Codes(3, end));
+  }
+}
+
+}  // namespace
+}  // namespace klamm::consumer
