@@ -123,7 +123,7 @@ class Producer {
   /// same transactional.id and aborts any transaction that they left open.
   void initTransactions();
 
-  /// Starts a transaction. Never blocks.
+  /// Starts a transaction. Never blocks, so a callback may call it.
   void beginTransaction();
 
   /// Adds a consumer group's offsets to the transaction. They take effect only if the transaction commits. Pass the
@@ -150,15 +150,46 @@ class Producer {
   /// Aborts an open transaction if time remains.
   void close(Millis timeout = Millis::max());
 
+  // For event loops. These calls never block, so callbacks may use them too. Unless the call throws or refuses its
+  // record, the callback runs exactly once: on the I/O thread, or inside the call if the result is known at once.
+
+  /// Like send(), but returns WouldBlock if the record would have to wait for metadata, memory or sendOrQueue(). The
+  /// record is then not sent, and `callback` is destroyed. Interceptors see the attempt as a record that failed.
+  [[nodiscard]] Error trySend(const Record& record, SendCallback callback);
+
+  /// Calls `callback` when it is time to repeat this thread's last refused trySend(), which may be refused again. After
+  /// max.block.ms, passes the error that send() would have reported.
+  void whenWritable(DoneCallback callback);
+
+  /// Like send(), but copies a record that has to wait, for up to max.block.ms. Such records are sent in call order,
+  /// though send() may overtake them. Flushes, commits and close() wait for them. The copies do not count towards
+  /// buffer.memory, so limit how many callbacks you have outstanding.
+  void sendOrQueue(const Record& record, SendCallback callback);
+
+  /// These work like the calls without "Async", but pass the result to `callback`.
+  void flushAsync(DoneCallback callback, Millis timeout = Millis::max());
+  void initTransactionsAsync(DoneCallback callback);
+  void sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                     DoneCallback callback);
+  void commitTransactionAsync(DoneCallback callback);
+  void abortTransactionAsync(DoneCallback callback);
+
+  /// Like close(), but calls `callback` once every record has its result. The destructor then stops the I/O thread
+  /// and closes the interceptors, without waiting for a broker.
+  void closeAsync(DoneCallback callback, Millis timeout = Millis::max());
+
  private:
+  using Mode = detail::SendMode;
+
   /// True if keys and values can be sent without a Codec.
   static constexpr bool kIsBuiltIn = detail::BuiltInSerializable<K> && !detail::HasEncoder<K> &&
                                      detail::BuiltInSerializable<V> && !detail::HasEncoder<V>;
 
-  [[gnu::always_inline]] inline void enqueue(const Record& record, std::optional<BytesView> key,
+  [[gnu::always_inline]] inline void submit(Mode mode, const Record& record, SendCallback&& callback);
+  [[gnu::always_inline]] inline void enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
                                              std::optional<BytesView> value, std::span<const Header> headers,
                                              SendCallback&& callback);
-  [[gnu::noinline]] void serializeAndSend(const Record& record, SendCallback&& callback);
+  [[gnu::noinline]] void serializeAndSend(Mode mode, const Record& record, SendCallback&& callback);
   /// Runs the interceptors, if any, and then calls next(record, headers, callback), which may add headers.
   template <class Next>
   void intercept(const Record& record, SendCallback&& callback, Next next);
@@ -209,16 +240,22 @@ Producer<K, V>& Producer<K, V>::operator=(Producer&& other) noexcept {
 
 template <class K, class V>
 inline void Producer<K, V>::send(const Record& record, SendCallback callback) {
+  submit(Mode::Block, record, std::move(callback));
+}
+
+template <class K, class V>
+inline void Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback) {
   if constexpr (kIsBuiltIn) {
     if (!interceptors_ && !options_.keySerializer && !options_.valueSerializer) [[likely]] {
       detail::NumberBytes keyRoom;
       detail::NumberBytes valueRoom;
-      return enqueue(record, record.key ? std::optional(detail::builtInBytes(*record.key, keyRoom)) : std::nullopt,
+      return enqueue(mode, record,
+                     record.key ? std::optional(detail::builtInBytes(*record.key, keyRoom)) : std::nullopt,
                      record.value ? std::optional(detail::builtInBytes(*record.value, valueRoom)) : std::nullopt,
                      {record.headers.data(), record.headers.size()}, std::move(callback));
     }
   }
-  serializeAndSend(record, std::move(callback));
+  serializeAndSend(mode, record, std::move(callback));
 }
 
 template <class K, class V>
@@ -236,7 +273,7 @@ void Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& r
     throwError({ErrorCode::IllegalArgument, "only a record that came from a topic can be forwarded"});
   intercept({.topic = topic, .headers = record.headers}, std::move(callback),
             [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
-              enqueue(changed, record.serializedKey(), record.serializedValue(), headers, std::move(done));
+              enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done));
             });
 }
 
@@ -278,8 +315,9 @@ void Producer<K, V>::close(Millis timeout) {
 }
 
 template <class K, class V>
-inline void Producer<K, V>::enqueue(const Record& record, std::optional<BytesView> key, std::optional<BytesView> value,
-                                    std::span<const Header> headers, SendCallback&& callback) {
+inline void Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
+                                    std::optional<BytesView> value, std::span<const Header> headers,
+                                    SendCallback&& callback) {
   // Inlining and copying field by field keep the record in registers. Storing it and reloading it at different
   // widths would cost more than encoding it.
   detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers};
@@ -287,19 +325,19 @@ inline void Producer<K, V>::enqueue(const Record& record, std::optional<BytesVie
   if (record.timestamp) bytes.timestamp = *record.timestamp;
   if (key) bytes.key = *key;
   if (value) bytes.value = *value;
-  if (Error error = backend_->send(bytes, std::move(callback))) [[unlikely]]
+  if (Error error = detail::sendAs(mode, *backend_, bytes, std::move(callback))) [[unlikely]]
     throwError(std::move(error));
 }
 
 template <class K, class V>
-void Producer<K, V>::serializeAndSend(const Record& original, SendCallback&& callback) {
-  intercept(original, std::move(callback), [this](const Record& record, HeaderList& headers, SendCallback&& done) {
+void Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback) {
+  intercept(original, std::move(callback), [&](const Record& record, HeaderList& headers, SendCallback&& done) {
     detail::ScratchBytes scratch;
     const auto key = detail::serialize(options_.keySerializer.get(), {record.topic, SerializationRole::Key, headers},
                                        record.key, scratch.key);
     const auto value = detail::serialize(
         options_.valueSerializer.get(), {record.topic, SerializationRole::Value, headers}, record.value, scratch.value);
-    enqueue(record, key, value, headers, std::move(done));
+    enqueue(mode, record, key, value, headers, std::move(done));
   });
 }
 
@@ -364,6 +402,57 @@ void Producer<K, V>::commitTransaction() {
 template <class K, class V>
 void Producer<K, V>::abortTransaction() {
   throwIfError(backend_->abortTransaction());
+}
+
+template <class K, class V>
+Error Producer<K, V>::trySend(const Record& record, SendCallback callback) {
+  try {
+    submit(Mode::Refuse, record, std::move(callback));
+    return {};
+  } catch (const WouldBlockException& refused) {
+    return refused.error();
+  }
+}
+
+template <class K, class V>
+void Producer<K, V>::sendOrQueue(const Record& record, SendCallback callback) {
+  submit(Mode::Queue, record, std::move(callback));
+}
+
+template <class K, class V>
+void Producer<K, V>::whenWritable(DoneCallback callback) {
+  throwIfError(backend_->whenWritable(std::move(callback)));
+}
+
+template <class K, class V>
+void Producer<K, V>::flushAsync(DoneCallback callback, Millis timeout) {
+  throwIfError(backend_->flushAsync(timeout, std::move(callback)));
+}
+
+template <class K, class V>
+void Producer<K, V>::initTransactionsAsync(DoneCallback callback) {
+  throwIfError(backend_->initTransactionsAsync(std::move(callback)));
+}
+
+template <class K, class V>
+void Producer<K, V>::sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                                   DoneCallback callback) {
+  throwIfError(backend_->sendOffsetsToTransactionAsync(offsets, group, std::move(callback)));
+}
+
+template <class K, class V>
+void Producer<K, V>::commitTransactionAsync(DoneCallback callback) {
+  throwIfError(backend_->commitTransactionAsync(std::move(callback)));
+}
+
+template <class K, class V>
+void Producer<K, V>::abortTransactionAsync(DoneCallback callback) {
+  throwIfError(backend_->abortTransactionAsync(std::move(callback)));
+}
+
+template <class K, class V>
+void Producer<K, V>::closeAsync(DoneCallback callback, Millis timeout) {
+  throwIfError(backend_->closeAsync(timeout, std::move(callback)));
 }
 
 }  // namespace klamm

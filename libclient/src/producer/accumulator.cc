@@ -287,9 +287,15 @@ std::size_t Accumulator::chunkSize(const OpenBatches& queue, const Batch* batch)
                    ProducerSettings::kDefaultBatchSize, settings_.bufferMemory});
 }
 
+std::size_t Accumulator::memoryFor(const detail::BytesRecord& record) const noexcept {
+  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), settings_.batchSize),
+                  settings_.bufferMemory);
+}
+
 Result<record::BatchMemory> Accumulator::takeMemory(std::size_t bytes, TimePoint& deadline) {
   Result<record::BatchMemory> memory = pool_->take(bytes, MemoryPool::kNoWait);
   if (memory || memory.error().code() != ErrorCode::BufferExhausted) return memory;
+  if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "buffer.memory is full");
   if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
   const LingerSuspension hurry(*this);
   if (onExhausted_) onExhausted_();

@@ -47,6 +47,10 @@ class Accumulator {
                                         SendCallback& callback, TimePoint& deadline,
                                         std::optional<unsigned> pauses = {});
   static constexpr TimePoint kNoDeadlineYet = TimePoint::min();
+  /// With this deadline, append() fails with WouldBlock instead of waiting.
+  static constexpr TimePoint kNeverWait = kNoDeadlineYet + Duration(1);
+  /// Returns the most memory that append() asks the pool for.
+  [[nodiscard]] std::size_t memoryFor(const detail::BytesRecord& record) const noexcept;
   /// The fast path of append(). If the record needs more memory, does nothing and returns a null queue.
   [[nodiscard]] Appended appendToOpen(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
                                       SendCallback& callback);

@@ -71,7 +71,9 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
       transactions_(makeTransactions(random)),
       sender_(
           accumulator_, client_->network(), client_->metadata(), clock, random, client_->log(),
-          [this](TimePoint when) { alarm_.ringAt(when); }, transactions_.get()) {
+          [this](TimePoint when) { alarm_.ringAt(when); }, transactions_.get()),
+      waits_(client_->loop()) {
+  sender_.onDriven([this] { waits_.recheck(); });
   accumulator_.onExhausted([this] { driveOrDefer(); });
   listener_ =
       client_->metadata().addListener([this](const client::Snapshot& snapshot) { sender_.onMetadata(*snapshot); });
@@ -126,19 +128,31 @@ Accumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& r
 }
 
 [[gnu::noinline]] Error NetworkProducer::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback) {
+  const unsigned pauses = accumulator_.pauseCount();
+  if (Error error = checkSend(record)) return error;
+  return admit(record, callback, pauses, /*mayBlock=*/true);
+}
+
+Error NetworkProducer::checkSend(const detail::BytesRecord& record) const {
   if (Error error = checkUsable("send()")) return error;
   if (record.partition && *record.partition < 0)
     return {ErrorCode::IllegalArgument, fmt::format("the partition must be 0 or more, not {}", *record.partition)};
   if (record.timestamp && *record.timestamp < 0)
     return {ErrorCode::IllegalArgument, fmt::format("the timestamp must be 0 or more, not {}", *record.timestamp)};
-  const unsigned pauses = accumulator_.pauseCount();
   if (transactions_ != nullptr && !accumulator_.acceptsRecords()) return transactions_->sendError();
-  const Result<Accumulator::Appended> appended = append(record, callback, pauses);
+  return {};
+}
+
+Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
+                             bool mayBlock) {
+  const Result<Accumulator::Appended> appended = append(record, callback, pauses, mayBlock);
   if (appended) {
     if (appended->newBatch || appended->readyNow) afterAppend(*appended);
-    if (appended->grew && sendsOnCaller_) applyBackpressure(*appended->queue);
+    const bool isFilling = appended->grew || (appended->newBatch && appended->readyNow);
+    if (isFilling && sendsOnCaller_ && mayBlock) applyBackpressure(*appended->queue);
     return {};
   }
+  if (appended.error().code() == ErrorCode::WouldBlock && accumulator_.pauseCount() == pauses) return appended.error();
   Error error = failure();
   if (!error) error = appended.error();
   if (transactions_ != nullptr) {
@@ -147,15 +161,16 @@ Accumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& r
     driveOrDefer();  // a commit may have counted the batch that was refused
     if (paused) return transactions_->sendError();
   }
-  if (!callback) {
-    sender_.reportUnobserved(record.topic, error);
-    return {};
-  }
+  reportFailure(record, callback, error);
+  return {};
+}
+
+void NetworkProducer::reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error) {
+  if (!callback) return sender_.reportUnobserved(record.topic, error);
   const Topic* topic = accumulator_.topics().find(record.topic);
   callback({.topic = topic != nullptr ? std::string_view(topic->name) : record.topic,
             .partition = record.partition.value_or(-1)},
            error);
-  return {};
 }
 
 Error NetworkProducer::checkUsable(std::string_view call) const {
@@ -166,10 +181,11 @@ Error NetworkProducer::checkUsable(std::string_view call) const {
 }
 
 Result<Accumulator::Appended> NetworkProducer::append(const detail::BytesRecord& record, SendCallback& callback,
-                                                      unsigned pauses) {
+                                                      unsigned pauses, bool mayBlock) {
   if (record.topic.empty()) return fail(ErrorCode::InvalidTopicException, "the record has no topic");
   TimePoint deadline = Accumulator::kNoDeadlineYet;         // read the clock only if we have to wait
   if (client_->loop().runsHere()) deadline = clock_.now();  // only this thread frees memory, so it must not wait
+  if (!mayBlock) deadline = Accumulator::kNeverWait;
   KLAMM_TRY_ASSIGN(Topic * topic, usableTopic(record, deadline));
   KLAMM_TRY(checkSize(record));
   KLAMM_TRY_ASSIGN(const std::int32_t partition, choosePartition(*topic, record));
@@ -183,24 +199,32 @@ Result<Topic*> NetworkProducer::usableTopic(const detail::BytesRecord& record, T
     if (table != nullptr && (!record.partition || static_cast<std::size_t>(*record.partition) < table->queues.size()))
       return topic;
   }
-  deadline = clock_.now() + settings_.maxBlock;
+  if (deadline != Accumulator::kNeverWait) deadline = clock_.now() + settings_.maxBlock;
   return awaitTopic(record.topic, record.partition.value_or(-1), deadline);
 }
 
-Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline) {
+Result<Topic*> NetworkProducer::findTopic(std::string_view name, std::int32_t partition,
+                                          const client::ClusterSnapshot& snapshot) {
   Topic& topic = accumulator_.topics().findOrAdd(name);
+  client_->metadata().touch(name);  // after every update, since max.block.ms may exceed metadata.max.idle.ms
+  sender_.applyTopic(topic, snapshot);
+  const PartitionTable* table = topic.table.load(std::memory_order_acquire);
+  if (table != nullptr && partition < static_cast<std::int32_t>(table->queues.size())) return &topic;
+  const client::TopicMetadata* known = snapshot.topic(name);
+  const ErrorCode error = known != nullptr ? known->error : ErrorCode::None;
+  if (error != ErrorCode::None && !isRetriable(error))
+    return fail(client::errorAbout(error, fmt::format("topic '{}'", name)));
+  if (known != nullptr) client_->metadata().requestUpdate("a record's topic or partition is unknown");
+  return nullptr;
+}
+
+Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline) {
   client::Metadata& metadata = client_->metadata();
   client::Snapshot snapshot = metadata.snapshot();
   for (;;) {
-    metadata.touch(name);  // on every iteration, since max.block.ms may exceed metadata.max.idle.ms
-    sender_.applyTopic(topic, *snapshot);
-    const PartitionTable* table = topic.table.load(std::memory_order_acquire);
-    if (table != nullptr && partition < static_cast<std::int32_t>(table->queues.size())) return &topic;
-    const client::TopicMetadata* known = snapshot->topic(name);
-    const ErrorCode error = known != nullptr ? known->error : ErrorCode::None;
-    if (error != ErrorCode::None && !isRetriable(error))
-      return fail(client::errorAbout(error, fmt::format("topic '{}'", name)));
-    if (known != nullptr) metadata.requestUpdate("a record's topic or partition is unknown");
+    if (Result<Topic*> topic = findTopic(name, partition, *snapshot); !topic || *topic != nullptr) return topic;
+    if (deadline == Accumulator::kNeverWait)
+      return fail(ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name));
     if (client_->loop().runsHere()) return fail(cannotWaitFor(name));
     Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);
     if (next) {
@@ -208,12 +232,12 @@ Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t p
       continue;
     }
     if (next.error().code() != ErrorCode::RequestTimedOut) return fail(std::move(next).error());
-    return fail(ErrorCode::RequestTimedOut, describeMissingTopic(name, partition, table, next.error()));
+    return fail(ErrorCode::RequestTimedOut, describeMissingTopic(name, partition, next.error()));
   }
 }
 
-std::string NetworkProducer::describeMissingTopic(std::string_view name, std::int32_t partition,
-                                                  const PartitionTable* table, const Error& wait) const {
+std::string NetworkProducer::describeMissingTopic(std::string_view name, std::int32_t partition, const Error& wait) {
+  const PartitionTable* table = accumulator_.topics().findOrAdd(name).table.load(std::memory_order_acquire);
   const auto waited = std::chrono::duration_cast<Millis>(settings_.maxBlock).count();
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const client::TopicMetadata* known = snapshot->topic(name);
@@ -315,7 +339,6 @@ void NetworkProducer::wakeSender(const Accumulator::Appended& appended) {
     return alarm_.ringAt(TimePoint(Duration(appended.queue->readyAt.load(std::memory_order_acquire))));
   if (sendsOnCaller_) {
     if (!appended.queue->awaitsResponse()) sender_.drive();
-    if (appended.newBatch) applyBackpressure(*appended.queue);
     return;
   }
   // The I/O thread compresses. Application threads help when it falls behind.
@@ -330,9 +353,14 @@ Error NetworkProducer::flush(Millis timeout) {
   if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
   const Accumulator::LingerSuspension hurry(accumulator_);
+  if (!backlog_.await(deadline)) return flushTimedOut(timeout);
   const std::uint64_t next = accumulator_.outstanding().cut();
   driveOrDefer();
   if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return failure();
+  return flushTimedOut(timeout);
+}
+
+Error NetworkProducer::flushTimedOut(Millis timeout) {
   return {
       ErrorCode::RequestTimedOut,
       fmt::format("flush() timed out after {} ms; the producer keeps sending the remaining records", timeout.count())};
@@ -345,17 +373,20 @@ std::unique_ptr<TransactionDriver> NetworkProducer::makeTransactions(Random& ran
                                              drive);
 }
 
+Error NetworkProducer::checkTransactional(TransactionCall call) const {
+  if (Error error = checkUsable(nameOf(call)); error || transactions_ != nullptr) return error;
+  return {ErrorCode::IllegalState, fmt::format("cannot call {} without transactional.id", nameOf(call))};
+}
+
 Error NetworkProducer::transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
-  const auto refuse = [call](ErrorCode code, std::string_view when) {
-    return Error(code, fmt::format("cannot call {} {}", nameOf(call), when));
-  };
-  if (Error error = checkUsable(nameOf(call))) return error;
-  if (transactions_ == nullptr) return refuse(ErrorCode::IllegalState, "without transactional.id");
-  if (client_->loop().runsHere()) return refuse(ErrorCode::IllegalState, "from a callback");
+  if (Error error = checkTransactional(call)) return error;
+  if (client_->loop().runsHere() && call != TransactionCall::Begin)
+    return {ErrorCode::IllegalState, fmt::format("cannot call {} from a callback", nameOf(call))};
+  if (call == TransactionCall::Commit) backlog_.await(TimePoint::max());  // each record there has its own deadline
   return transactions_->call(call, std::move(offsets));
 }
 
-Error NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
+Error NetworkProducer::checkOffsets(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
   if (group.generationId > 0 && group.memberId.empty())
     return {ErrorCode::IllegalArgument, "the group metadata has a generation but no member id"};
   for (const auto& [partition, offset] : offsets) {
@@ -363,6 +394,11 @@ Error NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const 
     return {ErrorCode::IllegalArgument,
             fmt::format("the offset of {} must be 0 or more, not {}", partition.toString(), offset.offset)};
   }
+  return {};
+}
+
+Error NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const ConsumerGroupMetadata& group) {
+  if (Error error = checkOffsets(offsets, group)) return error;
   return transact(TransactionCall::SendOffsets, std::make_shared<const GroupOffsets>(GroupOffsets{offsets, group}));
 }
 
@@ -375,10 +411,11 @@ Error NetworkProducer::close(Millis timeout) {
     if (closed_) return {};
   }
   accumulator_.suspendLinger();
+  const TimePoint deadline = after(clock_.now(), std::max(timeout, Millis(0)));
+  backlog_.await(deadline);
   const std::uint64_t next = accumulator_.outstanding().cut();
   driveOrDefer();
   // Wait without the lock, so that the shortest timeout among concurrent close() calls ends the wait for all.
-  const TimePoint deadline = after(clock_.now(), std::max(timeout, Millis(0)));
   accumulator_.outstanding().waitForOlderThan(next, deadline);
   if (transactions_ != nullptr) transactions_->close(std::min(deadline, clock_.now() + settings_.requestTimeout));
   const MutexLock lock(closeMutex_);
@@ -393,17 +430,28 @@ void NetworkProducer::onClientFailure(const Error& error) {
   if (transactions_ != nullptr) transactions_->failPermanently(error);
   accumulator_.close();
   sender_.failRemaining(error);
+  failBacklog(error);
   accumulator_.outstanding().abandon();
+  callbacks_.failAll(error);
+}
+
+void NetworkProducer::abortRecords() {
+  if (!accumulator_.outstanding().empty() || !backlog_.empty())
+    client_->log().warn("closing the producer with unacknowledged records, which will fail");
+  const Error error(ErrorCode::Closed, "the producer was closed before the record was acknowledged");
+  sender_.abort(error);
+  failBacklog(error);
 }
 
 void NetworkProducer::end() {
   accumulator_.close();
-  if (!accumulator_.outstanding().empty() && !failure())
-    client_->log().warn("closing the producer with unacknowledged records, which will fail");
   // Abort even if nothing is queued, because a concurrent send() may be adding a record.
-  client_->loop().post(
-      [this] { sender_.abort({ErrorCode::Closed, "the producer was closed before the record was acknowledged"}); });
+  client_->loop().post([this] { abortRecords(); });
   accumulator_.outstanding().waitForOlderThan(accumulator_.outstanding().cut(), TimePoint::max());
+  client_->loop().post([this] {
+    waits_.run();  // a commit must report that its outcome is unknown
+    callbacks_.failAll(ErrorCode::Closed);
+  });
   client_->metadata().removeListener(listener_);
   client_->close();
 }

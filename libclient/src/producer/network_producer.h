@@ -4,16 +4,21 @@
 #include <klamm/detail/producer_backend.h>
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <new>
 #include <string>
+#include <thread>
 
 #include "base/clock.h"
 #include "base/process.h"
 #include "base/random.h"
 #include "client/client.h"
+#include "client/pending_callbacks.h"
 #include "producer/accumulator.h"
 #include "producer/alarm.h"
+#include "producer/backlog.h"
+#include "producer/loop_waits.h"
 #include "producer/sender_driver.h"
 #include "producer/settings.h"
 
@@ -40,22 +45,47 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Error close(Millis timeout) override;
   [[nodiscard]] Error partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) override;
   [[nodiscard]] Metrics metrics() const override;
+  [[nodiscard]] Error trySend(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Error whenWritable(DoneCallback callback) override;
+  [[nodiscard]] Error sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Error flushAsync(Millis timeout, DoneCallback callback) override;
+  [[nodiscard]] Error initTransactionsAsync(DoneCallback callback) override;
+  [[nodiscard]] Error sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
+                                                    DoneCallback callback) override;
+  [[nodiscard]] Error commitTransactionAsync(DoneCallback callback) override;
+  [[nodiscard]] Error abortTransactionAsync(DoneCallback callback) override;
+  [[nodiscard]] Error closeAsync(Millis timeout, DoneCallback callback) override;
 
  private:
+  /// What a refused record needs before it can be appended.
+  struct Need {
+    std::string topic = {};
+    std::int32_t partition = -1;
+    std::size_t bytes = 0;
+  };
+
   /// The fast path of send(). If the record needs a wait, a new batch or further checks, does nothing and returns a
   /// null queue.
   [[nodiscard]] Accumulator::Appended appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
   [[nodiscard]] Error sendSlowPath(const detail::BytesRecord& record, SendCallback& callback);
+  /// Returns why a send is invalid.
+  [[nodiscard]] Error checkSend(const detail::BytesRecord& record) const;
+  /// Appends a record or calls its callback with an error. If it does neither, returns WouldBlock or why the record's
+  /// transaction has ended. `pauses` is Accumulator::pauseCount() from before checkSend().
+  [[nodiscard]] Error admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, bool mayBlock);
+  void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
+  /// Returns null if the snapshot lacks the topic or partition, and requests an update.
+  [[nodiscard]] Result<Topic*> findTopic(std::string_view name, std::int32_t partition,
+                                         const client::ClusterSnapshot& snapshot);
   /// Returns the record's topic, waiting for its partition table if necessary.
   [[nodiscard]] Result<Topic*> usableTopic(const detail::BytesRecord& record, TimePoint& deadline);
   [[nodiscard]] Result<Topic*> awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline);
-  [[nodiscard]] std::string describeMissingTopic(std::string_view name, std::int32_t partition,
-                                                 const PartitionTable* table, const Error& wait) const;
+  [[nodiscard]] std::string describeMissingTopic(std::string_view name, std::int32_t partition, const Error& wait);
   [[nodiscard]] Result<std::int32_t> choosePartition(const Topic& topic, const detail::BytesRecord& record) const;
   [[nodiscard]] bool isSmall(const detail::BytesRecord& record) const noexcept;
   [[nodiscard]] Status checkSize(const detail::BytesRecord& record) const;
   [[nodiscard]] Result<Accumulator::Appended> append(const detail::BytesRecord& record, SendCallback& callback,
-                                                     unsigned pauses);
+                                                     unsigned pauses, bool mayBlock);
   /// Schedules the sender after an append. This is the only place that decides when it runs for a new record.
   void afterAppend(const Accumulator::Appended& appended) noexcept;
   /// Drives the sender. If memory runs out, leaves the work to the I/O thread.
@@ -67,6 +97,9 @@ class NetworkProducer final : public detail::ProducerBackend {
   void applyBackpressure(const OpenBatches& queue);
   [[nodiscard]] std::unique_ptr<TransactionDriver> makeTransactions(Random& random);
   [[nodiscard]] Error transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
+  [[nodiscard]] Error checkTransactional(TransactionCall call) const;
+  [[nodiscard]] static Error checkOffsets(const OffsetMap& offsets, const ConsumerGroupMetadata& group);
+  [[nodiscard]] static Error flushTimedOut(Millis timeout);
   /// Returns why `call` is refused: this is a forked child, or the producer has failed or is closed.
   [[nodiscard]] Error checkUsable(std::string_view call) const;
   [[nodiscard]] Error failure() const { return failed_.load(std::memory_order_acquire) ? failure_ : Error(); }
@@ -74,6 +107,30 @@ class NetworkProducer final : public detail::ProducerBackend {
   void onClientFailure(const Error& error);
   /// Fails the remaining records and stops the I/O thread.
   void end() KLAMM_REQUIRES(closeMutex_);
+  /// Fails the remaining records with Closed. Runs on the I/O thread.
+  void abortRecords();
+
+  // The calls that never block: network_producer_async.cc. Their continuations run on the I/O thread.
+  [[nodiscard]] Error sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses);
+  [[nodiscard]] Need needOf(const detail::BytesRecord& record) const;
+  /// Waits for the topic's metadata, and then for memory. Call it on the I/O thread.
+  void whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then);
+  void whenMemoryIsFree(std::size_t bytes, TimePoint deadline, const DoneCallback& then);
+  /// Appends records from the backlog until one has to wait. `waited` is the result of the first record's wait.
+  void drainBacklog(Error waited);
+  /// Appends or fails a record from the backlog. Returns false if it has to wait.
+  [[nodiscard]] bool admitQueued(Backlog::Entry& entry, const Error& waited);
+  void failQueued(Backlog::Entry& entry, const Error& error) noexcept;
+  void failBacklog(const Error& error);
+  /// Waits for the records that are in the backlog now.
+  void afterBacklog(TimePoint deadline, std::function<void(bool isMet)> then);
+  /// Sends all records now, and waits for their callbacks.
+  void afterRecords(TimePoint deadline, std::function<void(bool isMet)> then);
+  [[nodiscard]] Error transactAsync(TransactionCall call, DoneCallback callback,
+                                    const std::shared_ptr<const GroupOffsets>& offsets = {});
+  void startTransactionCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets,
+                            const DoneCallback& done);
+  void closeAfterRecords(TimePoint deadline);
 
   const HomeProcess home_;
   const ProducerSettings settings_;
@@ -85,6 +142,11 @@ class NetworkProducer final : public detail::ProducerBackend {
   Alarm alarm_;                                            ///< for the sender's tick()
   const std::unique_ptr<TransactionDriver> transactions_;  ///< null without transactional.id
   SenderDriver sender_;
+  Backlog backlog_;
+  LoopWaits waits_;
+  client::PendingCallbacks callbacks_;
+  Mutex refusedMutex_;
+  std::map<std::thread::id, Need> refused_ KLAMM_GUARDED_BY(refusedMutex_);  ///< for each thread's whenWritable()
   std::uint64_t listener_ = 0;
   std::atomic<bool> closing_ = false;
   std::atomic<bool> failed_ = false;

@@ -30,14 +30,22 @@ std::uint64_t Outstanding::cut() {
 bool Outstanding::waitForOlderThan(std::uint64_t before, TimePoint deadline) {
   const MutexLock lock(mutex_);
   ++waiting_;
-  const bool done = changed_.waitUntil(mutex_, deadline, [&]() KLAMM_REQUIRES(mutex_) {
-    if (abandoned_) return true;
-    while (!counts_.empty() && counts_.begin()->second == 0 && counts_.begin()->first < before)
-      counts_.erase(counts_.begin());
-    return counts_.empty() || counts_.begin()->first >= before;
-  });
+  const bool done =
+      changed_.waitUntil(mutex_, deadline, [&]() KLAMM_REQUIRES(mutex_) { return noneOlderThan(before); });
   --waiting_;
   return done;
+}
+
+bool Outstanding::hasFinished(std::uint64_t before) {
+  const MutexLock lock(mutex_);
+  return noneOlderThan(before);
+}
+
+bool Outstanding::noneOlderThan(std::uint64_t before) {
+  if (abandoned_) return true;
+  while (!counts_.empty() && counts_.begin()->second == 0 && counts_.begin()->first < before)
+    counts_.erase(counts_.begin());
+  return counts_.empty() || counts_.begin()->first >= before;
 }
 
 void Outstanding::abandon() {

@@ -25,11 +25,15 @@ class Outstanding {
   [[nodiscard]] std::uint64_t cut() KLAMM_EXCLUDES(mutex_);
   /// Waits for all batches of earlier generations. Returns false on timeout.
   bool waitForOlderThan(std::uint64_t generation, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  /// Returns true if waitForOlderThan() would not wait.
+  [[nodiscard]] bool hasFinished(std::uint64_t generation) KLAMM_EXCLUDES(mutex_);
   /// Ends all current and later waits. The counts of a failed producer may never reach zero.
   void abandon() KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] bool empty() const KLAMM_EXCLUDES(mutex_);
 
  private:
+  [[nodiscard]] bool noneOlderThan(std::uint64_t generation) KLAMM_REQUIRES(mutex_);
+
   mutable Mutex mutex_;
   CondVar changed_;
   std::uint64_t current_ KLAMM_GUARDED_BY(mutex_) = 0;

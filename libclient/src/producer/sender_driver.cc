@@ -65,6 +65,7 @@ void SenderDriver::driveOnce() {
   drained_.needsProducerId = false;
   if (transactions_ != nullptr) next = std::min(next, transactions_->drive());
   if (next != TimePoint::max()) wakeAt_(next);
+  if (onDriven_) onDriven_();
 }
 
 template <class Event>

@@ -28,6 +28,9 @@ class SenderDriver {
   SenderDriver(Accumulator& accumulator, client::NetworkClient& network, client::Metadata& metadata, const Clock& clock,
                Random& random, Log log, WakeAt wakeAt, TransactionDriver* transactions = nullptr);
 
+  /// Sets a hook that runs after each drive(), and so after every event, with no locks held. Set it before first use.
+  void onDriven(std::function<void()> hook) { onDriven_ = std::move(hook); }
+
   /// Sends the batches that are ready. After a std::bad_alloc, tick() finishes the work.
   void drive();
   /// Runs the callbacks of all remaining records, after the client has failed. Allocates nothing.
@@ -65,6 +68,7 @@ class SenderDriver {
   const Clock& clock_;
   const Log log_;
   const WakeAt wakeAt_;
+  std::function<void()> onDriven_;
   TransactionDriver* const transactions_;  ///< null without transactional.id
   std::atomic<std::uint32_t> driveRequests_ = 0;
   std::atomic<std::size_t> brokerCount_ = 0;

@@ -30,33 +30,53 @@ void TransactionDriver::publish() noexcept {
 }
 
 Error TransactionDriver::call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
-  {
-    const MutexLock lock(mutex_);
-    if (inCall_) {
-      return {ErrorCode::IllegalState,
-              fmt::format("cannot call {}: another thread is in a transaction call", nameOf(call))};
-    }
-    if (Error error = core_.call(call, std::move(offsets))) return error;
-    publish();
-    if (core_.hasResult()) return core_.takeResult();
-    inCall_ = true;
-  }
-  std::optional<Accumulator::LingerSuspension> hurry;
-  if (call == TransactionCall::Commit || call == TransactionCall::Abort) hurry.emplace(accumulator_);
+  if (std::optional<Error> result = beginCall(call, std::move(offsets))) return *std::move(result);
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   driveSender_();
-  const MutexLock lock(mutex_);
-  if (deadline > clock_.now())
+  if (deadline > clock_.now()) {
+    const MutexLock lock(mutex_);
     changed_.waitUntil(mutex_, deadline, [this]() KLAMM_REQUIRES(mutex_) { return core_.hasResult(); });
+  }
+  return endCall(call);
+}
+
+std::optional<Error> TransactionDriver::beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+  const MutexLock lock(mutex_);
+  if (inCall_)
+    return Error(ErrorCode::IllegalState,
+                 fmt::format("cannot call {}: another transaction call is running", nameOf(call)));
+  if (Error error = core_.call(call, std::move(offsets))) return error;
+  publish();
+  if (core_.hasResult()) return core_.takeResult();
+  inCall_ = true;
+  if (call == TransactionCall::Commit || call == TransactionCall::Abort) hurry_.emplace(accumulator_);
+  return std::nullopt;
+}
+
+bool TransactionDriver::hasResult() const {
+  const MutexLock lock(mutex_);
+  return core_.hasResult();
+}
+
+Error TransactionDriver::endCall(TransactionCall call) {
+  const MutexLock lock(mutex_);
   inCall_ = false;
+  hurry_.reset();
   return core_.hasResult() ? core_.takeResult() : core_.timeoutError(call);
 }
 
+void TransactionDriver::beginClose() {
+  const MutexLock lock(mutex_);
+  core_.beginClose();
+}
+
+bool TransactionDriver::inTransaction() const {
+  const MutexLock lock(mutex_);
+  return core_.inTransaction();
+}
+
 void TransactionDriver::close(TimePoint deadline) {
-  {
-    const MutexLock lock(mutex_);
-    core_.beginClose();
-  }
+  beginClose();
   const bool hasTime = deadline > clock_.now();
   if (hasTime) driveSender_();
   const MutexLock lock(mutex_);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "base/mutex.h"
 #include "client/coordinator_finder.h"
@@ -26,6 +27,16 @@ class TransactionDriver {
   [[nodiscard]] Error call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
   /// Lets a commit finish or aborts the transaction, until `deadline`. After that, all calls fail with Closed.
   void close(TimePoint deadline);
+
+  // The parts of call() and close(), for callers that must not block. They drive the sender after the first part.
+  /// Returns the result if it is known at once. Otherwise endCall() must follow.
+  [[nodiscard]] std::optional<Error> beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets);
+  [[nodiscard]] bool hasResult() const;
+  /// Returns the result, or a timeout if there is none yet.
+  [[nodiscard]] Error endCall(TransactionCall call);
+  void beginClose();
+  [[nodiscard]] bool inTransaction() const;
+
   /// Sends the next request, if any. Returns when to call it again.
   [[nodiscard]] TimePoint drive();
 
@@ -59,6 +70,7 @@ class TransactionDriver {
   TransactionCore core_ KLAMM_GUARDED_BY(mutex_);
   std::uint64_t attempt_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< numbers the attempts, so that each gets one response
   bool inCall_ KLAMM_GUARDED_BY(mutex_) = false;
+  std::optional<Accumulator::LingerSuspension> hurry_ KLAMM_GUARDED_BY(mutex_);  ///< during a commit or an abort
 };
 
 }  // namespace klamm::producer

@@ -30,8 +30,8 @@ class RespondingNetwork final : public client::NetworkClient {
     if (!loop_.post([this, held] { respond(std::move(*held)); }) && *held != nullptr) (*held)->fail(ErrorCode::Closed);
   }
   void respondToHeld() {
-    hold = false;
     loop_.post([this] {
+      hold = false;  // only now, so that no later request overtakes the held ones
       for (auto& call : std::exchange(held_, {})) respond(std::move(call));
     });
   }
@@ -89,6 +89,14 @@ class LoopClient final : public client::Client {
   [[nodiscard]] RespondingNetwork& network() override { return network_; }
   [[nodiscard]] klamm::test::FakeMetadata& metadata() override { return metadata_; }
   [[nodiscard]] client::CoordinatorFinder& coordinators() override { return coordinators_; }
+  void onFailure(std::function<void(const Error&)> hook) override { onFailure_ = std::move(hook); }
+  void reportFailure(const Error& error) {
+    loop_->post([this, error = error] {
+      onFailure_(error);
+      network_.failHeld(error.code());
+      loop_->stop();
+    });
+  }
   void close() override {
     if (!thread_.joinable()) return;
     loop_->post([this] { network_.failHeld(ErrorCode::Closed); });
@@ -108,6 +116,7 @@ class LoopClient final : public client::Client {
   };
   client::ClientSettings settings_;
   Log log_;
+  std::function<void(const Error&)> onFailure_;
   std::unique_ptr<net::Loop> loop_ = net::makeLoop();
   RespondingNetwork network_{*loop_};
   klamm::test::FakeMetadata metadata_;

@@ -22,6 +22,7 @@ class Owned {
   ~Owned() { delete object_; }
 
   T* operator->() const;
+  T& operator*() const { return *operator->(); }
   explicit operator bool() const noexcept { return object_ != nullptr; }
 
  private:

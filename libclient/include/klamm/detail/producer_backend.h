@@ -82,7 +82,34 @@ class ProducerBackend {
   [[nodiscard]] virtual Error close(Millis timeout) = 0;
   [[nodiscard]] virtual Error partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) = 0;
   [[nodiscard]] virtual Metrics metrics() const = 0;
+
+  // For event loops. If one of these returns an error, its callback never runs.
+  [[nodiscard]] virtual Error trySend(const BytesRecord& record, SendCallback&& callback) = 0;
+  [[nodiscard]] virtual Error whenWritable(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Error sendOrQueue(const BytesRecord& record, SendCallback&& callback) = 0;
+  [[nodiscard]] virtual Error flushAsync(Millis timeout, DoneCallback callback) = 0;
+  [[nodiscard]] virtual Error initTransactionsAsync(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Error sendOffsetsToTransactionAsync(const OffsetMap& offsets,
+                                                            const ConsumerGroupMetadata& group,
+                                                            DoneCallback callback) = 0;
+  [[nodiscard]] virtual Error commitTransactionAsync(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Error abortTransactionAsync(DoneCallback callback) = 0;
+  [[nodiscard]] virtual Error closeAsync(Millis timeout, DoneCallback callback) = 0;
 };
+
+/// What a send does with a record that has to wait for metadata or memory.
+enum class SendMode : std::uint8_t {
+  Block,   ///< send()
+  Refuse,  ///< trySend()
+  Queue,   ///< sendOrQueue()
+};
+
+[[nodiscard]] [[gnu::always_inline]] inline Error sendAs(SendMode mode, ProducerBackend& backend,
+                                                         const BytesRecord& record, SendCallback&& callback) {
+  if (mode == SendMode::Block) return backend.send(record, std::move(callback));
+  if (mode == SendMode::Refuse) return backend.trySend(record, std::move(callback));
+  return backend.sendOrQueue(record, std::move(callback));
+}
 
 /// Validates the configuration and starts the I/O thread. Sets `backend` on success.
 [[nodiscard]] Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,

@@ -1,0 +1,119 @@
+// The producer's calls that never block.
+
+#include <gmock/gmock.h>
+#include <klamm/producer.h>
+
+#include <future>
+
+#include "unit/producer/client_fixture.h"
+
+namespace klamm::producer {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::Each;
+
+class ProducerOnALoop : public ::testing::Test {
+ protected:
+  /// Starts a producer whose broker is silent, and fills its memory.
+  void startFull(Duration maxBlock = 1h) {
+    ProducerSettings settings;
+    settings.linger = 1h;
+    settings.maxBlock = maxBlock;
+    settings.bufferMemory = 64 * 1024;
+    auto own = std::make_unique<LoopClient>();
+    client = own.get();
+    client->metadata().setTopic("t", {1});
+    client->network().hold = true;
+    producer.emplace(
+        std::make_unique<NetworkProducer>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
+    Error refused;
+    while (!(refused = producer->trySend(record, noting(sent)))) ++sent;
+    EXPECT_EQ(refused.code(), ErrorCode::WouldBlock);
+  }
+  SendCallback noting(int number) {
+    return [this, number](const RecordMetadata&, const Error& error) {
+      reported.push_back(number);
+      codes.push_back(error.code());
+    };
+  }
+  static DoneCallback fulfilling(std::future<ErrorCode>& future) {
+    const auto promise = std::make_shared<std::promise<ErrorCode>>();
+    future = promise->get_future();
+    return [promise](const Error& error) { EXPECT_NO_THROW(promise->set_value(error.code())); };
+  }
+  void startPendingCalls() {
+    producer->whenWritable(fulfilling(writable));
+    for (int i = 0; i < 100; ++i) producer->sendOrQueue(record, noting(sent++));
+    producer->flushAsync(fulfilling(flushed));
+  }
+
+  const ProducerRecord<std::string, std::string> record{.topic = "t", .value = std::string(3000, 'x')};
+  int sent = 0;
+  std::vector<int> reported;
+  std::vector<ErrorCode> codes;
+  std::future<ErrorCode> writable, flushed, closed;
+  LoopClient* client = nullptr;
+  std::optional<Producer<std::string, std::string>> producer;
+};
+
+TEST_F(ProducerOnALoop, WhenWritableSendsLingeringBatchesAndWaitsForTheirMemory) {
+  startFull();
+  producer->whenWritable(
+      [this, done = fulfilling(writable)](const Error&) { done(producer->trySend(record, nullptr)); });
+  EXPECT_EQ(writable.wait_for(20ms), std::future_status::timeout);
+  client->network().respondToHeld();
+  EXPECT_EQ(writable.get(), ErrorCode::None);
+}
+
+TEST_F(ProducerOnALoop, EveryFlushAndCloseWaitsForQueuedRecordsWhichKeepTheirOrder) {
+  const std::function<void()> waits[] = {[&] { flushed.get(); }, [&] { producer->flush(); }, [&] { producer->close(); },
+                                         [&] {
+                                           producer->closeAsync(fulfilling(closed));
+                                           closed.get();
+                                         }};
+  for (const auto& wait : waits) {
+    startFull();
+    startPendingCalls();
+    EXPECT_EQ(producer->trySend({.topic = "t"}, nullptr).code(), ErrorCode::WouldBlock) << "it would overtake them";
+    client->network().respondToHeld();
+    wait();
+    EXPECT_EQ(std::ssize(reported), sent);
+  }
+  EXPECT_TRUE(std::ranges::is_sorted(reported));
+  EXPECT_THAT(codes, Each(ErrorCode::None));
+}
+
+TEST_F(ProducerOnALoop, EveryWaitEndsIfTheBrokerNeverResponds) {
+  startFull(20ms);
+  startPendingCalls();
+  EXPECT_EQ(writable.get(), ErrorCode::BufferExhausted);
+  producer->flushAsync(fulfilling(flushed), 1ms);
+  EXPECT_EQ(flushed.get(), ErrorCode::RequestTimedOut);
+  std::future<ErrorCode> expired;
+  producer->sendOrQueue(record, [done = fulfilling(expired)](const auto&, const Error& error) { done(error); });
+  EXPECT_EQ(expired.get(), ErrorCode::BufferExhausted);
+  producer->closeAsync(fulfilling(closed), 1ms);
+  EXPECT_EQ(closed.get(), ErrorCode::None);
+  EXPECT_EQ(std::ssize(reported), sent);
+}
+
+TEST_F(ProducerOnALoop, CloseAndFailureEndEachPendingCallOnce) {
+  const std::function<void()> ends[] = {[&] { producer->close(0ms); }, [&] { producer->closeAsync(nullptr, 0ms); },
+                                        [&] { client->reportFailure(Error(ErrorCode::Cancelled).asFatal()); }};
+  for (const auto& end : ends) {
+    startFull();
+    startPendingCalls();
+    producer->closeAsync(fulfilling(closed));
+    end();
+    EXPECT_EQ(closed.get(), ErrorCode::None);
+    producer.reset();
+    EXPECT_NO_THROW(writable.get());
+    EXPECT_NO_THROW(flushed.get());
+    EXPECT_EQ(std::ssize(reported), sent);
+  }
+  EXPECT_THAT(codes, Each(::testing::Ne(ErrorCode::None)));
+}
+
+}  // namespace
+}  // namespace klamm::producer
