@@ -563,5 +563,6 @@ KLAMM_API void klamm_topics_free(klamm_topics_t* topics);
 #endif
 
 #include "klamm_groups.h"
+#include "klamm_loop.h"
 
 #endif

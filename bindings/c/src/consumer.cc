@@ -5,10 +5,16 @@
 #include <vector>
 
 #include "names.h"
+#include "queue.h"
 #include "records.h"
 #include "sized.h"
 
 using namespace klamm;
+
+/// Implements klamm_revocation_t. Threading: one thread at a time.
+struct klamm_revocation : c::Handle<c::Kind::Revocation> {
+  RevocationToken token = {};
+};
 
 namespace {
 
@@ -41,6 +47,17 @@ class CListener final : public RebalanceListener {
   klamm_rebalance_listener_t functions;
   if (Error wrong = c::readSized(given, functions)) return wrong;
   listener = std::make_shared<CListener>(consumer, functions);
+  return {};
+}
+
+[[nodiscard]] Error closeOptionsOf(int64_t timeout_ms, int32_t membership, CloseOptions& options) {
+  static_assert(KLAMM_LEAVE_GROUP == static_cast<int>(GroupMembershipOperation::LeaveGroup) &&
+                KLAMM_REMAIN_IN_GROUP == static_cast<int>(GroupMembershipOperation::RemainInGroup));
+  if (membership < KLAMM_DEFAULT_MEMBERSHIP || membership > KLAMM_REMAIN_IN_GROUP)
+    return c::illegalArgument(
+        "membership must be KLAMM_DEFAULT_MEMBERSHIP, KLAMM_LEAVE_GROUP or KLAMM_REMAIN_IN_GROUP");
+  options.timeout = c::timeoutOf(timeout_ms).value_or(options.timeout);
+  options.groupMembershipOperation = static_cast<GroupMembershipOperation>(membership);
   return {};
 }
 
@@ -141,15 +158,40 @@ int32_t klamm_consumer_close(klamm_consumer_t* consumer, int64_t timeout_ms, kla
 
 int32_t klamm_consumer_close_with(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,
                                   klamm_error_t** error) {
-  static_assert(KLAMM_LEAVE_GROUP == static_cast<int>(GroupMembershipOperation::LeaveGroup) &&
-                KLAMM_REMAIN_IN_GROUP == static_cast<int>(GroupMembershipOperation::RemainInGroup));
   return c::guarded(consumer, error, [&]() -> Error {
-    if (membership < KLAMM_DEFAULT_MEMBERSHIP || membership > KLAMM_REMAIN_IN_GROUP)
-      return c::illegalArgument(
-          "membership must be KLAMM_DEFAULT_MEMBERSHIP, KLAMM_LEAVE_GROUP or KLAMM_REMAIN_IN_GROUP");
     CloseOptions options;
-    options.timeout = c::timeoutOf(timeout_ms).value_or(options.timeout);
-    options.groupMembershipOperation = static_cast<GroupMembershipOperation>(membership);
+    if (Error wrong = closeOptionsOf(timeout_ms, membership, options)) return wrong;
     return consumer->backend->close(options);
   });
+}
+
+int32_t klamm_consumer_close_async(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,
+                                   klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    CloseOptions options;
+    if (Error wrong = closeOptionsOf(timeout_ms, membership, options)) return wrong;
+    return consumer->backend->closeAsync(options, c::Reply(queue, done, user));
+  });
+}
+
+int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, int32_t* descriptor, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
+    return consumer->backend->readyDescriptor(*descriptor);
+  });
+}
+
+int32_t klamm_consumer_extend_revocation(klamm_consumer_t* consumer, klamm_revocation_t** revocation,
+                                         klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (revocation == nullptr) return c::illegalArgument("the output pointer for the revocation is NULL");
+    auto made = std::make_unique<klamm_revocation>();
+    if (Error wrong = consumer->backend->extendRevocation(made->token)) return wrong;
+    *revocation = made->token ? made.release() : nullptr;
+    return {};
+  });
+}
+
+void klamm_revocation_free(klamm_revocation_t* revocation) {
+  if (c::isA(revocation)) delete revocation;
 }

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "consumer.h"
+#include "queue.h"
 
 using namespace klamm;
 
@@ -24,6 +25,13 @@ namespace {
 }
 
 using Offsets = std::map<TopicPartition, std::int64_t>;
+
+[[nodiscard]] Offsets timesIn(const klamm_partitions_t& list) {
+  Offsets times;
+  for (const klamm_partition_t& row : list.rows)
+    times[{.topic = row.topic, .partition = row.partition}] = row.timestamp;
+  return times;
+}
 
 }  // namespace
 
@@ -135,10 +143,7 @@ int32_t klamm_consumer_offsets_for_times(klamm_consumer_t* consumer, const klamm
   using Found = std::map<TopicPartition, std::optional<OffsetAndTimestamp>>;
   return c::giveList<Found>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(times)) return c::illegalArgument("the list is NULL");
-    Offsets asked;
-    for (const klamm_partition_t& row : times->rows)
-      asked[{.topic = row.topic, .partition = row.partition}] = row.timestamp;
-    return consumer->backend->offsetsForTimes(asked, c::timeoutOf(timeout_ms), result);
+    return consumer->backend->offsetsForTimes(timesIn(*times), c::timeoutOf(timeout_ms), result);
   });
 }
 
@@ -150,5 +155,55 @@ int32_t klamm_consumer_partitions_for(klamm_consumer_t* consumer, const char* to
     if (Error wrong = consumer->backend->partitionsFor(topic, c::timeoutOf(timeout_ms), infos)) return wrong;
     for (const PartitionInfo& info : infos) result.push_back({.topic = info.topic, .partition = info.partition});
     return {};
+  });
+}
+
+int32_t klamm_consumer_commit_with_retries(klamm_consumer_t* consumer, const klamm_partitions_t* offsets,
+                                           int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                           klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    std::optional<OffsetMap> what;
+    if (Error wrong = offsetsOrAll(offsets, what)) return wrong;
+    return consumer->backend->commitWithRetries(std::move(what), c::timeoutOf(timeout_ms), c::Reply(queue, done, user));
+  });
+}
+
+int32_t klamm_consumer_committed_async(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
+                                       int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                       klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
+    return consumer->backend->committedAsync(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms),
+                                             c::Reply(queue, done, user));
+  });
+}
+
+int32_t klamm_consumer_beginning_offsets_async(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
+                                               int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                               klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
+    return consumer->backend->beginningOffsetsAsync(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms),
+                                                    c::Reply(queue, done, user));
+  });
+}
+
+int32_t klamm_consumer_end_offsets_async(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
+                                         int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                         klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
+    return consumer->backend->endOffsetsAsync(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms),
+                                              c::Reply(queue, done, user));
+  });
+}
+
+int32_t klamm_consumer_offsets_for_times_async(klamm_consumer_t* consumer, const klamm_partitions_t* times,
+                                               int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                               klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (!c::isA(times)) return c::illegalArgument("the list is NULL");
+    return consumer->backend->offsetsForTimesAsync(timesIn(*times), c::timeoutOf(timeout_ms),
+                                                   c::Reply(queue, done, user));
   });
 }

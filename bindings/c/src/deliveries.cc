@@ -42,6 +42,7 @@ void DeliveryQueue::push(const RecordMetadata& sent, const Error& error, void* u
   } catch (...) {
     ++lost_;
   }
+  if (first) updateReady();
   if (first && waiting_ > 0) arrived_.notifyOne();
 }
 
@@ -54,11 +55,25 @@ std::unique_ptr<klamm_deliveries> DeliveryQueue::take(TimePoint deadline) {
   if (const std::size_t lost = std::exchange(lost_, 0); lost > 0) {
     release(lost);
     if (!nothing()) arrived_.notifyOne();
+    updateReady();
     throw std::bad_alloc();
   }
   if (isFinished()) return nullptr;
   release(filling_->rows.size());
-  return std::exchange(filling_, std::move(next));
+  filling_.swap(next);
+  updateReady();
+  return next;
+}
+
+int DeliveryQueue::readyDescriptor() {
+  const MutexLock lock(mutex_);
+  if (!ready_) ready_.emplace();
+  updateReady();
+  return ready_->descriptor();
+}
+
+void DeliveryQueue::updateReady() noexcept {
+  if (ready_) ready_->readyAt(nothing() ? ReadySignal::kNever : ReadySignal::kNow);
 }
 
 void DeliveryQueue::close() noexcept {

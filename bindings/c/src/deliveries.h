@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "base/ready_signal.h"
 #include "error.h"
 #include "handle.h"
 
@@ -58,16 +60,20 @@ class DeliveryQueue {
   /// Ends current and future waits in take() once all pending sends have their reports.
   void close() noexcept;
   [[nodiscard]] bool isClosed() noexcept;
+  /// Returns a descriptor that is readable while there are reports to take.
+  [[nodiscard]] int readyDescriptor();
 
  private:
   [[nodiscard]] bool nothing() const noexcept KLAMM_REQUIRES(mutex_) { return filling_->rows.empty() && lost_ == 0; }
   [[nodiscard]] bool isFinished() const noexcept KLAMM_REQUIRES(mutex_) { return closed_ && open_.load() == 0; }
   void release(std::size_t count) noexcept KLAMM_REQUIRES(mutex_);
+  void updateReady() noexcept KLAMM_REQUIRES(mutex_);
 
   const std::size_t limit_;
   std::atomic<std::size_t> open_ = 0;
   Mutex mutex_;
   CondVar arrived_;
+  std::optional<ReadySignal> ready_ KLAMM_GUARDED_BY(mutex_);
   bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
   std::size_t waiting_ KLAMM_GUARDED_BY(mutex_) = 0;  // threads in take()
   std::size_t lost_ KLAMM_GUARDED_BY(mutex_) = 0;     // reports dropped for lack of memory

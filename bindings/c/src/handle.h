@@ -21,6 +21,8 @@ enum class Kind : std::uint32_t {
   Token,
   Rebalance,
   Groups,
+  Queue,
+  Revocation,
 };
 
 /// Threading: immutable.

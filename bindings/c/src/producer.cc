@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "config.h"
+#include "queue.h"
 #include "sized.h"
 #include "timeout.h"
 
@@ -72,6 +73,35 @@ constexpr std::size_t kLargestSize = INT32_MAX;
   return {};
 }
 
+template <detail::SendMode mode>
+int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* records, size_t count, size_t* sent,
+                klamm_error_t** error) {
+  std::size_t accepted = 0;
+  const std::int32_t code = c::guarded(producer, error, [&]() -> Error {
+    if (count == 0) return {};
+    if (records == nullptr) return c::illegalArgument("the records are NULL");
+    const std::size_t size = c::sizeOf(records);
+    const auto* at = reinterpret_cast<const unsigned char*>(records);
+    for (; accepted < count; ++accepted, at += size) {
+      if (Error wrong = producer->send<mode>(reinterpret_cast<const klamm_producer_record_t*>(at), size)) return wrong;
+    }
+    return {};
+  });
+  if (sent != nullptr) *sent = accepted;
+  return code;
+}
+
+[[nodiscard]] Error checkDeliveryQueue(const klamm_producer_t* producer) {
+  if (!producer->queue) return {ErrorCode::IllegalState, "the producer was created without delivery_queue_limit"};
+  if (!producer->home.isHere())
+    return Error(ErrorCode::IllegalState, "cannot take deliveries in a forked child").asFatal();
+  return {};
+}
+
+[[nodiscard]] Millis timeoutOrForever(std::int64_t milliseconds) {
+  return milliseconds == KLAMM_DEFAULT_TIMEOUT ? Millis::max() : c::millis(milliseconds);
+}
+
 }  // namespace
 
 void klamm_producer::deliver(const RecordMetadata& sent, const Error& error, void* recordUser) noexcept {
@@ -103,6 +133,7 @@ SendCallback klamm_producer::callbackFor(void* recordUser) {
   return [this, recordUser](const RecordMetadata& sent, const Error& error) { deliver(sent, error, recordUser); };
 }
 
+template <detail::SendMode mode>
 Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t size) {
   klamm_producer_record_t room;
   if (size != sizeof room) [[unlikely]] {  // copy the struct only if it comes from another library version
@@ -121,14 +152,15 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
     if (Error error = checkedHeaders(record, headers)) return error;
     bytes.headers = headers;
   }
-  if (!queue || !home.isHere()) return backend->send(bytes, callbackFor(record.user));  // it refuses a forked child
+  if (!queue || !home.isHere())
+    return detail::sendAs(mode, *backend, bytes, callbackFor(record.user));  // it refuses a forked child
   if (!queue->enter()) {
     if (queue->isClosed()) return {ErrorCode::Closed, "cannot call send() after close()"};
     return {ErrorCode::BufferExhausted,
             "delivery_queue_limit is reached: too many records are in flight or have uncollected deliveries"};
   }
   Entered entered{.queue = *queue, .callback = callbackFor(record.user)};
-  Error error = backend->send(bytes, std::move(entered.callback));
+  Error error = detail::sendAs(mode, *backend, bytes, std::move(entered.callback));
   entered.accepted = !error;
   return error;
 }
@@ -164,19 +196,7 @@ int32_t klamm_producer_send(klamm_producer_t* producer, const klamm_producer_rec
 
 int32_t klamm_producer_send_batch(klamm_producer_t* producer, const klamm_producer_record_t* records, size_t count,
                                   size_t* sent, klamm_error_t** error) {
-  std::size_t accepted = 0;
-  const std::int32_t code = c::guarded(producer, error, [&]() -> Error {
-    if (count == 0) return {};
-    if (records == nullptr) return c::illegalArgument("the records are NULL");
-    const std::size_t size = c::sizeOf(records);
-    const auto* at = reinterpret_cast<const unsigned char*>(records);
-    for (; accepted < count; ++accepted, at += size) {
-      if (Error wrong = producer->send(reinterpret_cast<const klamm_producer_record_t*>(at), size)) return wrong;
-    }
-    return {};
-  });
-  if (sent != nullptr) *sent = accepted;
-  return code;
+  return sendAll<detail::SendMode::Block>(producer, records, count, sent, error);
 }
 
 int32_t klamm_producer_flush(klamm_producer_t* producer, klamm_error_t** error) {
@@ -199,9 +219,7 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
   return c::guarded(producer, error, [&]() -> Error {
     if (deliveries == nullptr) return c::illegalArgument("the output pointer for the deliveries is NULL");
     if (timeout_ms < 0) return c::illegalArgument("the timeout is negative");
-    if (!producer->queue) return {ErrorCode::IllegalState, "the producer was created without delivery_queue_limit"};
-    if (!producer->home.isHere())
-      return Error(ErrorCode::IllegalState, "cannot take deliveries in a forked child").asFatal();
+    if (Error wrong = checkDeliveryQueue(producer)) return wrong;
     auto taken = producer->queue->take(systemClock().now() + c::millis(timeout_ms));
     if (!taken) return {ErrorCode::Closed, "the producer is closed and all deliveries have been collected"};
     *deliveries = taken.release();
@@ -211,8 +229,51 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
 
 int32_t klamm_producer_close(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(producer, error, [&] {
-    Error wrong = producer->backend->close(timeout_ms == KLAMM_DEFAULT_TIMEOUT ? Millis::max() : c::millis(timeout_ms));
+    Error wrong = producer->backend->close(timeoutOrForever(timeout_ms));
     if (!wrong && producer->queue && producer->home.isHere()) producer->queue->close();  // after the last delivery
     return wrong;
+  });
+}
+
+int32_t klamm_producer_ready_descriptor(klamm_producer_t* producer, int32_t* descriptor, klamm_error_t** error) {
+  return c::guarded(producer, error, [&]() -> Error {
+    if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
+    if (Error wrong = checkDeliveryQueue(producer)) return wrong;
+    *descriptor = producer->queue->readyDescriptor();
+    return {};
+  });
+}
+
+int32_t klamm_producer_try_send(klamm_producer_t* producer, const klamm_producer_record_t* records, size_t count,
+                                size_t* sent, klamm_error_t** error) {
+  return sendAll<detail::SendMode::Refuse>(producer, records, count, sent, error);
+}
+
+int32_t klamm_producer_send_or_queue(klamm_producer_t* producer, const klamm_producer_record_t* records, size_t count,
+                                     size_t* sent, klamm_error_t** error) {
+  return sendAll<detail::SendMode::Queue>(producer, records, count, sent, error);
+}
+
+int32_t klamm_producer_when_writable(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                     klamm_error_t** error) {
+  return c::guarded(producer, error,
+                    [&]() -> Error { return producer->backend->whenWritable(c::Reply(queue, done, user)); });
+}
+
+int32_t klamm_producer_flush_async(klamm_producer_t* producer, int64_t timeout_ms, klamm_queue_t* queue,
+                                   klamm_done_fn done, void* user, klamm_error_t** error) {
+  return c::guarded(producer, error, [&]() -> Error {
+    return producer->backend->flushAsync(timeoutOrForever(timeout_ms), c::Reply(queue, done, user));
+  });
+}
+
+int32_t klamm_producer_close_async(klamm_producer_t* producer, int64_t timeout_ms, klamm_queue_t* queue,
+                                   klamm_done_fn done, void* user, klamm_error_t** error) {
+  return c::guarded(producer, error, [&]() -> Error {
+    const auto closed = [deliveries = producer->queue.get(), reply = c::Reply(queue, done, user)](const Error& result) {
+      if (deliveries != nullptr) deliveries->close();
+      reply(result);
+    };
+    return producer->backend->closeAsync(timeoutOrForever(timeout_ms), closed);
   });
 }

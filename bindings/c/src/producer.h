@@ -21,6 +21,7 @@ struct klamm_producer : klamm::c::Handle<klamm::c::Kind::Producer> {
       {};  // declared last, because its callbacks use the other members
 
   void deliver(const klamm::RecordMetadata& sent, const klamm::Error& error, void* recordUser) noexcept;
+  template <klamm::detail::SendMode mode>
   [[nodiscard]] klamm::Error send(const klamm_producer_record_t* record, std::size_t size);
 
  private:

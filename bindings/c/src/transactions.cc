@@ -4,6 +4,7 @@
 
 #include "consumer.h"
 #include "producer.h"
+#include "queue.h"
 
 using namespace klamm;
 
@@ -14,17 +15,26 @@ struct klamm_group_metadata : c::Handle<c::Kind::GroupMetadata> {
 
 namespace {
 
-/// Runs a transaction call. Errors are classified more strictly here: any unexpected error is fatal for the producer.
-template <class Call>
-[[nodiscard]] int32_t transact(klamm_producer_t* producer, klamm_error_t** error, Call call) noexcept {
-  const int32_t code = c::guarded(producer, error, call);
-  if (error == nullptr || *error == nullptr) return code;
-  if (code == KLAMM_ILLEGAL_STATE || code == KLAMM_ILLEGAL_ARGUMENT || code == KLAMM_OUT_OF_MEMORY) return code;
-  klamm_error& failure = **error;
+/// A transaction call's errors are classified more strictly: any unexpected error is fatal for the producer.
+void classify(klamm_error& failure) {
+  const int32_t code = failure.code;
+  if (code == KLAMM_ILLEGAL_STATE || code == KLAMM_ILLEGAL_ARGUMENT || code == KLAMM_OUT_OF_MEMORY) return;
   failure.retriable = code == KLAMM_REQUEST_TIMED_OUT;
   failure.abortable = code == KLAMM_TRANSACTION_ABORTABLE || code == KLAMM_COMMIT_FAILED;
   failure.fatal = !failure.retriable && !failure.abortable;
+}
+
+template <class Call>
+[[nodiscard]] int32_t transact(klamm_producer_t* producer, klamm_error_t** error, Call call) noexcept {
+  const int32_t code = c::guarded(producer, error, call);
+  if (error != nullptr && *error != nullptr) classify(**error);
   return code;
+}
+
+[[nodiscard]] Error checkGroupOffsets(const klamm_partitions_t* offsets, const klamm_group_metadata_t* group) {
+  if (!c::isA(offsets)) return c::illegalArgument("offsets is not a valid list of partitions");
+  if (!c::isA(group)) return c::illegalArgument("group is not valid group metadata");
+  return {};
 }
 
 }  // namespace
@@ -40,8 +50,7 @@ int32_t klamm_producer_begin_transaction(klamm_producer_t* producer, klamm_error
 int32_t klamm_producer_send_offsets_to_transaction(klamm_producer_t* producer, const klamm_partitions_t* offsets,
                                                    const klamm_group_metadata_t* group, klamm_error_t** error) {
   return transact(producer, error, [&] {
-    if (!c::isA(offsets)) return c::illegalArgument("offsets is not a valid list of partitions");
-    if (!c::isA(group)) return c::illegalArgument("group is not valid group metadata");
+    if (Error wrong = checkGroupOffsets(offsets, group)) return wrong;
     return producer->backend->sendOffsetsToTransaction(c::offsetsIn(*offsets), group->value);
   });
 }
@@ -67,4 +76,35 @@ int32_t klamm_consumer_group_metadata(klamm_consumer_t* consumer, klamm_group_me
 
 void klamm_group_metadata_free(klamm_group_metadata_t* group) {
   if (c::isA(group)) delete group;
+}
+
+int32_t klamm_producer_init_transactions_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
+                                               void* user, klamm_error_t** error) {
+  return transact(producer, error, [&]() -> Error {
+    return producer->backend->initTransactionsAsync(c::Reply(queue, done, user, classify));
+  });
+}
+
+int32_t klamm_producer_commit_transaction_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
+                                                void* user, klamm_error_t** error) {
+  return transact(producer, error, [&]() -> Error {
+    return producer->backend->commitTransactionAsync(c::Reply(queue, done, user, classify));
+  });
+}
+
+int32_t klamm_producer_abort_transaction_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
+                                               void* user, klamm_error_t** error) {
+  return transact(producer, error, [&]() -> Error {
+    return producer->backend->abortTransactionAsync(c::Reply(queue, done, user, classify));
+  });
+}
+
+int32_t klamm_producer_send_offsets_to_transaction_async(klamm_producer_t* producer, const klamm_partitions_t* offsets,
+                                                         const klamm_group_metadata_t* group, klamm_queue_t* queue,
+                                                         klamm_done_fn done, void* user, klamm_error_t** error) {
+  return transact(producer, error, [&]() -> Error {
+    if (Error wrong = checkGroupOffsets(offsets, group)) return wrong;
+    return producer->backend->sendOffsetsToTransactionAsync(c::offsetsIn(*offsets), group->value,
+                                                            c::Reply(queue, done, user, classify));
+  });
 }

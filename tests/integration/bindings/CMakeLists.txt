@@ -5,7 +5,7 @@ execute_process(COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/header_example.py 
                 OUTPUT_VARIABLE example COMMAND_ERROR_IS_FATAL ANY)
 file(CONFIGURE OUTPUT header_example.c CONTENT "${example}" @ONLY)
 
-set(sources_c_client main.c arguments.c producing.c consuming.c groups.c transactions.c)
+set(sources_c_client main.c check.c arguments.c producing.c consuming.c groups.c transactions.c)
 set(sources_c_layout layout.c)
 set(sources_c_starved starved.c)
 set(sources_c_header_example ${CMAKE_CURRENT_BINARY_DIR}/header_example.c)
@@ -29,6 +29,11 @@ klamm_test(bindings.unload TIER full TARGETS c_unload COMMAND c_unload $<TARGET_
 if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
+
+add_executable(c_libuv EXCLUDE_FROM_ALL libuv.c check.c)  # only this program needs libuv
+target_compile_options(c_libuv PRIVATE -Wall -Wextra -Werror)
+target_link_libraries(c_libuv PRIVATE klamm::c uv)
+klamm_test(event_loops.libuv TIER full SANITIZED NEEDS libuv TARGETS klamm-broker c_libuv COMMAND ${python} ${here}/test_libuv.py)
 
 # The other tests use Python or a custom malloc, which do not work with sanitizers.
 set(options_c_klamm SANITIZED)

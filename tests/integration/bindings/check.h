@@ -33,6 +33,8 @@
 void fail(const char* file, int line, const char* what);
 void fail_code(const char* file, int line, const char* call, int32_t expected, int32_t got);
 
+/* Takes the cluster from the command line: SERVERS [KEY=VALUE...]. */
+void use_cluster(int count, char** arguments);
 /* Returns the cluster's properties plus a NULL-terminated list of key-value pairs. */
 klamm_config_t* config_with(const char* const* pairs);
 klamm_producer_t* new_producer(const klamm_producer_options_t* options);

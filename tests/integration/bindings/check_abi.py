@@ -24,7 +24,7 @@ def exported(library):
 
 
 def header():
-    text = (HEADERS / "klamm.h").read_text() + (HEADERS / "klamm_groups.h").read_text()
+    text = "".join(path.read_text() for path in HEADERS.glob("*.h"))
     return re.sub(r"/\*.*?\*/", "", text, flags=re.S)
 
 

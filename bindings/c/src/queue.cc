@@ -1,0 +1,82 @@
+#include "queue.h"
+
+#include <atomic>
+
+#include "base/mutex.h"
+#include "base/process.h"
+#include "base/ready_signal.h"
+
+using namespace klamm;
+
+/// Shared by the handle and the pending calls. Threading: any thread.
+struct c::Reply::Queue {
+  HomeProcess home;  // a forked child shares the descriptor
+  ReadySignal ready;
+  Mutex mutex;
+  std::list<Result> results KLAMM_GUARDED_BY(mutex);
+  std::atomic<bool> isFreed = false;
+};
+
+/// Implements klamm_queue_t. Threading: any thread.
+struct klamm_queue : c::Handle<c::Kind::Queue> {
+  const std::shared_ptr<c::Reply::Queue> shared = std::make_shared<c::Reply::Queue>();
+};
+
+c::Reply::Reply(klamm_queue_t* queue, klamm_done_fn done, void* user, Classify classify) : classify_(classify) {
+  if (!isA(queue)) throwError(illegalArgument("the queue is not a valid handle"));
+  if (done == nullptr) throwError(illegalArgument("the callback is NULL"));
+  queue_ = queue->shared;
+  result_ = std::make_shared<std::list<Result>>();
+  result_->push_back({.done = done, .user = user});
+}
+
+void c::Reply::operator()(const Error& error) const noexcept {
+  if (Result& result = result_->front(); error) {
+    try {
+      result.error = &(result.described = describe(error));
+      if (classify_ != nullptr) classify_(result.described);
+    } catch (const std::bad_alloc&) {
+      result.error = &outOfMemory();
+    }
+  }
+  const MutexLock lock(queue_->mutex);
+  if (queue_->results.empty()) queue_->ready.readyAt(ReadySignal::kNow);
+  queue_->results.splice(queue_->results.end(), *result_);
+}
+
+int32_t klamm_queue_new(klamm_queue_t** queue, klamm_error_t** error) {
+  return c::guarded(error, [&]() -> Error {
+    if (queue == nullptr) return c::illegalArgument("the output pointer for the queue is NULL");
+    *queue = new klamm_queue;
+    return {};
+  });
+}
+
+void klamm_queue_free(klamm_queue_t* queue) {
+  if (!c::isA(queue)) return;
+  queue->shared->isFreed = true;
+  delete queue;
+}
+
+int32_t klamm_queue_ready_descriptor(klamm_queue_t* queue, int32_t* descriptor, klamm_error_t** error) {
+  return c::guarded(queue, error, [&]() -> Error {
+    if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
+    *descriptor = queue->shared->ready.descriptor();
+    return {};
+  });
+}
+
+size_t klamm_queue_run(klamm_queue_t* queue) {
+  if (!c::isA(queue) || !queue->shared->home.isHere()) return 0;
+  const auto shared = queue->shared;  // a callback may free the handle
+  std::list<c::Reply::Result> results;
+  {
+    const MutexLock lock(shared->mutex);
+    results.swap(shared->results);
+    shared->ready.readyAt(ReadySignal::kNever);
+  }
+  std::size_t count = 0;
+  for (auto at = results.begin(); at != results.end() && !shared->isFreed; ++at, ++count)
+    at->done(at->offsets.get(), at->error, at->user);
+  return count;
+}
