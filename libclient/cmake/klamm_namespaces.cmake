@@ -25,3 +25,11 @@ endforeach()
 foreach(name bulk_execute connect execute schedule set_done set_error set_value start submit)
   list(APPEND klamm_asio_globals asio_execution_${name}_fn)
 endforeach()
+
+# klamm_use_application_asio(TARGET): lets a test or example use Asio under its real name, as an application does.
+function(klamm_use_application_asio target)
+  target_link_libraries(${target} PRIVATE asio::asio)
+  target_compile_options(${target} PRIVATE -Uasio)
+  # Asio 1.22 does not detect Clang's coroutines.
+  target_compile_definitions(${target} PRIVATE ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1)
+endfunction()

@@ -5,6 +5,7 @@ if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
 add_subdirectory(faults)
+add_subdirectory(event_loops)
 
 # Tests that run complete brokers inside the test process.
 klamm_test_program(embedded_tests embedded klamm_test_certificates klamm_broker klamm::klamm klamm_net)

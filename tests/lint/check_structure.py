@@ -17,6 +17,8 @@ ROOT = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else __file__).resolve()
 ROOT = ROOT if ROOT.is_dir() else ROOT.parents[2]
 HERE = ROOT / "tests" / "lint"
 MAX_FILE, MAX_FUNCTION = 600, 60
+# The only public header that includes another library. Only the optional <klamm/asio.h> includes it.
+ASIO_ADAPTER = "libclient/include/klamm/detail/asio_operations.h"
 
 # Seams: only these files may make these calls. All other code receives time, randomness and the disk as arguments.
 SEAMS = [
@@ -86,6 +88,8 @@ def check_includes(path, text, layers, only):
             continue
         header = match[2]
         target = included_layer(header, layers)
+        if path == ASIO_ADAPTER and target is None:
+            continue
         if layer and target and target not in layers[layer][1]:
             yield f"{path}:{number}: layer {layer} must not include {header} of layer {target}"
         for pattern, folders in only:

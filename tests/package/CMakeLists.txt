@@ -18,6 +18,7 @@ foreach(include libclient/include broker-ref/include)
 endforeach()
 add_library(package_headers OBJECT ${header_sources})
 klamm_compile_settings(package_headers)
+klamm_use_application_asio(package_headers)
 target_include_directories(package_headers PRIVATE ${PROJECT_SOURCE_DIR}/libclient/include ${PROJECT_SOURCE_DIR}/broker-ref/include)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.

@@ -205,7 +205,7 @@ def expect_one_error_before_cxx20(installed, source):
 
 
 def check_headers(installed, work):
-    """The headers compile as C++23, and include only the standard library. CI compiles each on its own."""
+    """The headers compile as C++23, and only asio.h needs more than the standard library. CI compiles each alone."""
     headers = sorted((installed.prefix / "include" / "klamm").rglob("*.h"))
     expect(len(headers) > 20, f"only {len(headers)} headers are installed")
 
@@ -217,7 +217,8 @@ def check_headers(installed, work):
         if "detail" not in header.parts:
             expect_one_error_before_cxx20(installed, source)
     together = work / "all_headers.cc"
-    together.write_text("".join(source.read_text() for source in sources))
+    together.write_text("".join(source.read_text() for source in sources if "asio" not in source.name))
+    adapter = work / "include_klamm_asio.h.cc"
 
     def compiled(source):
         run(
@@ -235,13 +236,15 @@ def check_headers(installed, work):
             "-fsyntax-only",
             source,
         )
+        if "asio" in source.name:
+            return
         for path in pathlib.Path(f"{source}.d").read_text().replace("\\\n", " ").split()[1:]:
             path = os.path.normpath(path)
             own = path.startswith(str(installed.prefix)) or path.startswith(str(work))
             expect(own or SYSTEM.match(path), f"{source.name} includes {path}, which is not in the standard library")
 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        list(pool.map(compiled, sources if os.environ.get("CI") else [together]))
+        list(pool.map(compiled, sources if os.environ.get("CI") else [together, adapter]))
 
 
 def symbols(library, *flags):

@@ -230,6 +230,22 @@ def franz():
     run(go, "build", "-o", program, ".", cwd=SOURCES / "franz", env=environment)
 
 
+def boost():
+    """Unpacks Debian's newest Boost headers. Installing them on Debian 12 would remove Boost 1.74 and matplotlib."""
+
+    def fetch(folder):
+        search = ["apt-cache", "search", "--names-only", r"^libboost1\.[0-9]+-dev$"]
+        lines = subprocess.run(search, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+        if not lines:
+            sys.exit("peers: apt lists no Boost package; run apt-get update")
+        run("apt-get", "download", "-qq", max(lines).split()[0], cwd=folder)
+        package = next(folder.glob("*.deb"))
+        run("dpkg-deb", "--extract", package, folder)
+        package.unlink()
+
+    return fetch_once("boost", "Boost", fetch)
+
+
 FETCHERS = {
     "kafka": apache_kafka,
     "confluent": confluent,
@@ -240,6 +256,7 @@ FETCHERS = {
     "kafkajs": kafkajs,
     "platformatic": platformatic,
     "oidc": oidc,
+    "boost": boost,
     "linters": formatters,
 }
 

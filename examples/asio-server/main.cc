@@ -1,0 +1,74 @@
+// A TCP server on one thread. It stores each line in a topic, and replies with the offset:
+//
+//     asio-server SERVERS TOPIC PORT
+//
+// A connection waits for its reply before it reads on, so a slow cluster slows the clients instead of filling memory.
+
+#include <klamm/asio.h>
+
+#include <asio.hpp>
+#include <csignal>
+#include <cstdio>
+#include <string>
+#include <string_view>
+
+namespace {
+
+using asio::use_awaitable;
+using asio::ip::tcp;
+using Producer = klamm::Producer<std::string_view, std::string_view>;
+
+constexpr std::size_t kMaxLine = 65536;
+
+asio::awaitable<void> serve(tcp::socket socket, Producer& producer, std::string_view topic) {
+  std::string input;
+  for (;;) {  // until a read or write throws
+    const auto size =
+        co_await asio::async_read_until(socket, asio::dynamic_buffer(input, kMaxLine), '\n', use_awaitable);
+    const Producer::Record record{.topic = topic, .value = std::string_view(input).substr(0, size - 1)};
+    std::string reply;
+    try {
+      const klamm::RecordMetadata sent = co_await klamm::asyncSend(producer, record, use_awaitable);
+      reply = "stored at offset " + std::to_string(sent.offset) + "\n";
+    } catch (const klamm::KafkaException& error) {
+      reply = std::string("failed: ") + error.what() + "\n";
+    }
+    input.erase(0, size);
+    co_await asio::async_write(socket, asio::buffer(reply), use_awaitable);
+  }
+}
+
+asio::awaitable<void> acceptClients(tcp::acceptor& acceptor, Producer& producer, std::string_view topic) {
+  for (;;) {
+    tcp::socket socket = co_await acceptor.async_accept(use_awaitable);
+    asio::co_spawn(acceptor.get_executor(), serve(std::move(socket), producer, topic), asio::detached);
+  }
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  if (argc != 4) {
+    std::fprintf(stderr, "usage: asio-server SERVERS TOPIC PORT\n");
+    return 2;
+  }
+  asio::io_context context;  // before the producer, which posts its results here
+  Producer producer({{"bootstrap.servers", argv[1]}});
+  tcp::acceptor acceptor(context,
+                         {asio::ip::address_v4::loopback(), static_cast<asio::ip::port_type>(std::stoi(argv[3]))});
+  auto stop = asio::bind_executor(context, [&](const std::exception_ptr& error) {
+    if (error) std::rethrow_exception(error);
+    context.stop();
+  });
+  asio::co_spawn(context, acceptClients(acceptor, producer, argv[2]), stop);
+  asio::signal_set signals(context, SIGINT, SIGTERM);
+  signals.async_wait(
+      [&](const asio::error_code&, int) { klamm::asyncClose(producer, std::chrono::seconds(10), stop); });
+  std::printf("listening on port %d\n", acceptor.local_endpoint().port());
+  std::fflush(stdout);
+  context.run();
+  return 0;
+} catch (const std::exception& error) {
+  std::fprintf(stderr, "asio-server: %s\n", error.what());
+  return 1;
+}

@@ -1,0 +1,146 @@
+#pragma once
+// Producer and consumer calls for Asio 1.22 or Boost.Asio 1.81, and later versions. No other header needs Asio.
+//
+//     auto records = co_await klamm::asyncPoll(consumer, asio::use_awaitable);
+//     auto sent = co_await klamm::asyncSend(producer, record, asio::use_awaitable);
+//
+// For Boost.Asio, define KLAMM_USE_BOOST_ASIO before you include this file.
+//
+// Each function takes any completion token. A handler's first parameter is a std::exception_ptr, which co_await throws.
+// The handler runs on its associated executor, and never inside the call. Wrap a plain callback in bind_executor(), or
+// it runs on Asio's system threads. A cancelled operation fails with Asio's system_error for operation_aborted.
+//
+// Declare the io_context before the clients. Closing or destroying a client completes its pending operations.
+// If several threads run the io_context, use each consumer from one strand.
+
+#include <klamm/detail/cxx20.h>
+
+#include <klamm/consumer.h>
+#include <klamm/detail/asio_operations.h>
+#include <klamm/producer.h>
+
+#include <concepts>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace [[gnu::visibility("default")]] klamm {
+// Lets one program use both libraries, in different source files.
+#ifdef KLAMM_USE_BOOST_ASIO
+inline namespace with_boost_asio {
+#else
+inline namespace with_asio {
+#endif
+
+/// Sends a record and completes with its RecordMetadata. Records that have to wait keep the order in which their
+/// operations started; see Producer::sendOrQueue(). Views in the record must stay valid until the operation starts.
+/// Cancelling ends the wait, but the record is still sent.
+///
+/// With GCC 12, declare the record as a variable. That compiler destroys braced temporaries in a co_await twice.
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+template <class K, class V, class Token, std::same_as<ProducerRecord<K, V>> Record>  // so that braces do not compile
+#else
+template <class K, class V, class Token, std::same_as<ProducerRecord<K, V>> Record = ProducerRecord<K, V>>
+#endif
+auto asyncSend(Producer<K, V>& producer, Record record, Token&& token) {
+  auto start = [&producer, record = std::move(record)](auto done) { producer.sendOrQueue(record, std::move(done)); };
+  return detail::adapt<RecordMetadata>(std::move(start), std::forward<Token>(token));
+}
+
+/// Like Producer::flush(). Cancelling ends the wait.
+template <class K, class V, class Token>
+auto asyncFlush(Producer<K, V>& producer, Token&& token) {
+  return detail::adapt<>([&producer](auto done) { producer.flushAsync(std::move(done)); }, std::forward<Token>(token));
+}
+
+/// Like Producer::initTransactions(). Transaction calls ignore cancellation, because their outcome would be unknown.
+template <class K, class V, class Token>
+auto asyncInitTransactions(Producer<K, V>& producer, Token&& token) {
+  auto start = [&producer](auto done) { producer.initTransactionsAsync(std::move(done)); };
+  return detail::adapt<>(start, std::forward<Token>(token), detail::OnCancel::Ignore);
+}
+
+/// Like Producer::sendOffsetsToTransaction(). Ignores cancellation.
+template <class K, class V, class Token>
+auto asyncSendOffsetsToTransaction(Producer<K, V>& producer, OffsetMap offsets, ConsumerGroupMetadata group,
+                                   Token&& token) {
+  auto start = [&producer, offsets = std::move(offsets), group = std::move(group)](auto done) {
+    producer.sendOffsetsToTransactionAsync(offsets, group, std::move(done));
+  };
+  return detail::adapt<>(std::move(start), std::forward<Token>(token), detail::OnCancel::Ignore);
+}
+
+/// Like Producer::commitTransaction(). Ignores cancellation.
+template <class K, class V, class Token>
+auto asyncCommitTransaction(Producer<K, V>& producer, Token&& token) {
+  auto start = [&producer](auto done) { producer.commitTransactionAsync(std::move(done)); };
+  return detail::adapt<>(start, std::forward<Token>(token), detail::OnCancel::Ignore);
+}
+
+/// Like Producer::abortTransaction(). Ignores cancellation.
+template <class K, class V, class Token>
+auto asyncAbortTransaction(Producer<K, V>& producer, Token&& token) {
+  auto start = [&producer](auto done) { producer.abortTransactionAsync(std::move(done)); };
+  return detail::adapt<>(start, std::forward<Token>(token), detail::OnCancel::Ignore);
+}
+
+/// Like Producer::close(). Ignores cancellation.
+template <class K, class V, class Token>
+auto asyncClose(Producer<K, V>& producer, Millis timeout, Token&& token) {
+  auto start = [&producer, timeout](auto done) { producer.closeAsync(std::move(done), timeout); };
+  return detail::adapt<>(start, std::forward<Token>(token), detail::OnCancel::Ignore);
+}
+template <class K, class V, class Token>
+auto asyncClose(Producer<K, V>& producer, Token&& token) {
+  return asyncClose(producer, Millis::max(), std::forward<Token>(token));
+}
+
+/// Polls until a position advances, and completes with the ConsumerRecords. Listeners and commit callbacks run on the
+/// handler's executor meanwhile. Do not move the consumer while this is pending.
+///
+/// A cancelled poll has taken no records. But Asio's `||` operator drops the second result if both of its operations
+/// succeed, so end a poll with a cancellation slot or with Consumer::wakeup() instead.
+template <class K, class V, class Token>
+auto asyncPoll(Consumer<K, V>& consumer, Token&& token) {
+  using Records = ConsumerRecords<K, V>;
+  const auto step = [&consumer](Records& records) {
+    records = consumer.poll(Millis(0));
+    return detail::LoopAccess::hasAdvanced(records);
+  };
+  return detail::repeatWhenReady<Records>(consumer, step, std::forward<Token>(token), detail::OnCancel::Abort);
+}
+
+/// Like Consumer::commitSync(). Cancelling ends the wait, but not the commit.
+template <class K, class V, class Token>
+auto asyncCommit(Consumer<K, V>& consumer, OffsetMap offsets, Token&& token) {
+  auto start = [&consumer, offsets = std::move(offsets)](auto done) {
+    consumer.commitWithRetries(offsets, std::move(done));
+  };
+  return detail::adapt<>(std::move(start), std::forward<Token>(token));
+}
+template <class K, class V, class Token>
+auto asyncCommit(Consumer<K, V>& consumer, Token&& token) {
+  auto start = [&consumer](auto done) { consumer.commitWithRetries(std::nullopt, std::move(done)); };
+  return detail::adapt<>(start, std::forward<Token>(token));
+}
+
+/// Like Consumer::close(), but the listener may extend its revocation. Ignores cancellation.
+template <class K, class V, class Token>
+auto asyncClose(Consumer<K, V>& consumer, const CloseOptions& options, Token&& token) {
+  auto step = [&consumer, options, closed = std::shared_ptr<bool>()]() mutable {
+    if (!closed) {
+      closed = std::make_shared<bool>(false);
+      consumer.closeAsync([closed](const Error&) { *closed = true; }, options);
+    }
+    if (!*closed) static_cast<void>(consumer.poll(Millis(0)));
+    return *closed;
+  };
+  return detail::repeatWhenReady<>(consumer, std::move(step), std::forward<Token>(token), detail::OnCancel::Ignore);
+}
+template <class K, class V, class Token>
+auto asyncClose(Consumer<K, V>& consumer, Token&& token) {
+  return asyncClose(consumer, CloseOptions(), std::forward<Token>(token));
+}
+
+}  // namespace with_asio
+}  // namespace klamm

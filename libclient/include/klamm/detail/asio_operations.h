@@ -1,0 +1,205 @@
+#pragma once
+// The two kinds of operation in asio.h: one waits for a callback, and one polls when a consumer is ready.
+
+#include <klamm/consumer.h>
+
+#include <atomic>
+#include <cerrno>
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#ifdef KLAMM_USE_BOOST_ASIO
+#include <boost/asio/associated_cancellation_slot.hpp>
+#include <boost/asio/compose.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/system_executor.hpp>
+#else
+#include <asio/associated_cancellation_slot.hpp>
+#include <asio/compose.hpp>
+#include <asio/executor_work_guard.hpp>
+#include <asio/posix/stream_descriptor.hpp>
+#include <asio/post.hpp>
+#include <asio/system_executor.hpp>
+#endif
+#include <fcntl.h>
+#include <unistd.h>
+
+// These types hold the application's handlers, so they must not be more visible than those.
+namespace klamm::detail {
+
+/// The private parts of a consumer that the operations need.
+struct LoopAccess {
+  template <class K, class V>
+  static std::weak_ptr<const void> lifetime(const Consumer<K, V>& consumer) {
+    return consumer.backend_->lifetime();
+  }
+  /// Allocates nothing, because an exception would lose the records.
+  template <class K, class V>
+  static bool hasAdvanced(const ConsumerRecords<K, V>& records) noexcept {
+    return !records.data_.partitions.empty();
+  }
+};
+
+enum class OnCancel : std::uint8_t { Abort, Ignore };
+
+#ifdef KLAMM_USE_BOOST_ASIO
+inline namespace with_boost_asio {
+namespace io = ::boost::asio;
+using IoErrorCode = ::boost::system::error_code;
+using IoException = ::boost::system::system_error;
+#else
+inline namespace with_asio {
+namespace io = ::asio;
+using IoErrorCode = ::asio::error_code;
+using IoException = ::asio::system_error;
+#endif
+
+inline std::exception_ptr abortedException() {
+  return std::make_exception_ptr(IoException(IoErrorCode(io::error::operation_aborted)));
+}
+
+/// Posts a handler to its executor, with a client's result or a cancellation, whichever comes first. Keeps the executor
+/// running until then. Threading: any thread.
+template <class Handler, class... Results>
+class PendingHandler {
+ public:
+  explicit PendingHandler(Handler handler)
+      : held_(Held{Work(io::get_associated_executor(handler)), std::move(handler)}) {}
+
+  void finish(std::exception_ptr error, Results... results) {
+    if (finished_.exchange(true)) return;
+    const auto executor = held_->work.get_executor();
+    auto invoke = [held = std::move(*held_),
+                   arguments = std::tuple(std::move(error), std::move(results)...)]() mutable {
+      io::get_associated_cancellation_slot(held.handler).clear();
+      std::apply(std::move(held.handler), std::move(arguments));
+    };
+    held_.reset();  // after a cancellation, this object may outlive the executor
+    io::post(executor, std::move(invoke));
+  }
+
+ private:
+  using Work = io::executor_work_guard<io::associated_executor_t<Handler>>;
+  struct Held {
+    Work work;
+    Handler handler;
+  };
+
+  std::optional<Held> held_;
+  std::atomic<bool> finished_ = false;
+};
+
+/// Makes an operation of `start(done)`, which either throws or leads to one call of `done(results..., error)`.
+template <class... Results, class Start, class Token>
+auto adapt(Start start, Token&& token, OnCancel onCancel = OnCancel::Abort) {
+  const auto initiate = [onCancel](auto handler, const Start& begin) {
+    auto slot = io::get_associated_cancellation_slot(handler);
+    const auto pending = std::make_shared<PendingHandler<decltype(handler), Results...>>(std::move(handler));
+    if (onCancel == OnCancel::Abort && slot.is_connected()) {
+      slot.assign([weak = std::weak_ptr(pending)](io::cancellation_type type) {
+        // The work goes on, so this cannot be a total cancellation, which promises no side effects.
+        if (!(type & (io::cancellation_type::terminal | io::cancellation_type::partial))) return;
+        if (const auto cancelled = weak.lock()) cancelled->finish(abortedException(), Results()...);
+      });
+    }
+    try {
+      begin([pending](const Results&... results, const Error& error) {
+        pending->finish(error ? exceptionOf(error) : nullptr, results...);
+      });
+    } catch (...) {
+      pending->finish(std::current_exception(), Results()...);
+    }
+  };
+  return io::async_initiate<Token, void(std::exception_ptr, Results...)>(initiate, token, std::move(start));
+}
+
+/// The implementation of repeatWhenReady(), for async_compose. Threading: the handler's executor.
+template <class Client, class Step, class... Results>
+class ReadyLoop {
+ public:
+  ReadyLoop(Client& consumer, Step step, OnCancel onCancel)
+      : consumer_(consumer), step_(std::move(step)), onCancel_(onCancel) {}
+
+  template <class Self>
+  void operator()(Self& self, IoErrorCode waited = {}) {
+    if (!std::exchange(started_, true)) return start(self);
+    std::tuple<Results...> results;
+    bool isDone = true;
+    if (self.get_cancellation_state().cancelled() != io::cancellation_type::none) error_ = abortedException();
+    try {
+      if (waited) throw IoException(waited);
+      if (!error_ && lifetime_.expired()) throwError({ErrorCode::Closed, "the consumer has been destroyed"});
+      if (!error_) isDone = std::apply(step_, results);
+      if (!isDone && !watch_) watch(self.get_executor());
+    } catch (...) {
+      error_ = std::current_exception();
+    }
+    // A listener may have cancelled the operation during the step.
+    if (!isDone && self.get_cancellation_state().cancelled() != io::cancellation_type::none)
+      error_ = abortedException();
+    if (!isDone && !error_) return watch_->async_wait(io::posix::stream_descriptor::wait_read, std::move(self));
+    watch_.reset();
+    // Calls the handler directly, so that no cancellation comes between taking records and delivering them.
+    std::apply([&](Results&... values) { self.complete(error_, std::move(values)...); }, results);
+  }
+
+ private:
+  /// The first step is posted too, so that a consumer that always has records leaves room for other handlers.
+  template <class Self>
+  void start(Self& self) {
+    if (onCancel_ == OnCancel::Abort)
+      self.reset_cancellation_state(io::enable_total_cancellation());
+    else
+      self.reset_cancellation_state(io::disable_cancellation());
+    try {
+      descriptor_ = consumer_.readyDescriptor();
+      lifetime_ = LoopAccess::lifetime(consumer_);
+    } catch (...) {
+      error_ = std::current_exception();
+    }
+    io::post(std::move(self));
+  }
+
+  /// Watches a duplicate of the descriptor. It outlives the consumer, and two operations can wait at the same time.
+  template <class Executor>
+  void watch(const Executor& executor) {
+    if constexpr (std::is_constructible_v<io::any_io_executor, Executor>)
+      watch_ = std::make_unique<io::posix::stream_descriptor>(io::any_io_executor(executor));
+    else  // as with use_future
+      watch_ = std::make_unique<io::posix::stream_descriptor>(io::system_executor());
+    const int copy = ::fcntl(descriptor_, F_DUPFD_CLOEXEC, 0);
+    if (copy < 0) throw IoException(IoErrorCode(errno, io::error::get_system_category()));
+    try {
+      watch_->assign(copy);
+    } catch (...) {
+      ::close(copy);
+      throw;
+    }
+  }
+
+  Client& consumer_;
+  Step step_;
+  OnCancel onCancel_;
+  bool started_ = false;
+  int descriptor_ = -1;
+  std::weak_ptr<const void> lifetime_;
+  std::unique_ptr<io::posix::stream_descriptor> watch_;
+  std::exception_ptr error_;
+};
+
+/// Makes an operation that calls `step(results...)` each time the consumer is ready, until it returns true or throws.
+template <class... Results, class Client, class Step, class Token>
+auto repeatWhenReady(Client& consumer, Step step, Token&& token, OnCancel onCancel) {
+  return io::async_compose<Token, void(std::exception_ptr, Results...)>(
+      ReadyLoop<Client, Step, Results...>(consumer, std::move(step), onCancel), token);
+}
+
+}  // namespace with_asio
+}  // namespace klamm::detail
