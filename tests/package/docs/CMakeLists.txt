@@ -44,6 +44,7 @@ foreach(line ${listed})  # the pages come last
   endif()
   set_target_properties(docs_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/docs)
 endforeach()
+klamm_use_application_asio(docs_guide_event-loops)
 
 klamm_test(docs.harness TIER full COMMAND ${python} ${pages}/test_pages.py)
 

@@ -17,6 +17,7 @@ EXPECTED = {
     "classklamm_1_1broker_1_1Embedded.html": ["bootstrapServers"],
     "namespaceklamm.html": ["TopicAlreadyExists", "TopicExistsException", "the topic already exists"],
     "namespaceklamm_1_1config.html": ["lingerMs", "linger.ms"],
+    "asio_8h.html": ["asyncSend", "asyncPoll"],
     "klamm_8h.html": ["klamm_producer_"],
 }
 
