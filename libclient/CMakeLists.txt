@@ -18,6 +18,7 @@ klamm_layer(klamm_producer ${src}/producer DEPENDS klamm_client klamm_record)
 klamm_layer(klamm_consumer ${src}/consumer DEPENDS klamm_client klamm_record PRIVATE PkgConfig::RE2)
 klamm_layer(klamm_admin ${src}/admin DEPENDS klamm_client)
 klamm_optimize_less(klamm_admin)
+klamm_layer(klamm_processing ${src}/processing DEPENDS klamm_producer klamm_consumer klamm_admin)
 
 # The target that users link. It combines all layers.
-klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin)
+klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin klamm_processing)

@@ -9,7 +9,7 @@ file(GLOB sources CONFIGURE_DEPENDS clients/fake_broker/*.cc clients/workload/*.
 add_library(klamm_sim_clients STATIC core/connection.cc core/fiber.cc core/memory.cc core/network.cc core/world.cc ${sources}
   clients/subprocess.cc clients/twice.cc)
 klamm_harness_settings(klamm_sim_clients)
-target_link_libraries(klamm_sim_clients PUBLIC klamm_producer klamm_consumer klamm_admin klamm_record klamm_sim_runner)
+target_link_libraries(klamm_sim_clients PUBLIC klamm_producer klamm_consumer klamm_admin klamm_processing klamm_record klamm_sim_runner)
 
 add_executable(klamm-sim-clients clients/main.cc)
 klamm_harness_settings(klamm-sim-clients)

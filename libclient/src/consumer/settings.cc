@@ -76,19 +76,13 @@ Status checkProtocol(const Config& config, const GroupSettings& group, const Ass
   return {};
 }
 
-/// An instance id follows the rules for topic names.
-bool isLegalInstanceId(std::string_view id) noexcept {
-  constexpr std::string_view kLegal = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-  return id.size() <= 249 && id != "." && id != ".." && id.find_first_not_of(kLegal) == std::string_view::npos;
-}
-
 // When it inlines this function, GCC 12 wrongly warns that a message exceeds its string.
 [[gnu::noinline]] Status checkGroup(const Config& config, const ConsumerSettings& settings) {
   if (config.has(key::shareAcknowledgementMode.name))
     return klamm::fail(ErrorCode::InvalidClientConfig, "share.acknowledgement.mode is only for share consumers");
   if (settings.hasGroup && settings.group.groupId.empty())
     return klamm::fail(ErrorCode::InvalidGroupId, "group.id is empty: name a group, or do not set it");
-  if (settings.group.instanceId && !isLegalInstanceId(*settings.group.instanceId)) {
+  if (settings.group.instanceId && !isLegalName(*settings.group.instanceId)) {
     return klamm::fail(ErrorCode::InvalidClientConfig,
                        "group.instance.id must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'");
   }
@@ -99,6 +93,11 @@ bool isLegalInstanceId(std::string_view id) noexcept {
 }
 
 }  // namespace
+
+bool isLegalName(std::string_view name) noexcept {
+  constexpr std::string_view kLegal = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+  return name.size() <= 249 && name != "." && name != ".." && name.find_first_not_of(kLegal) == std::string_view::npos;
+}
 
 Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assignors& own) {
   ConsumerSettings settings;

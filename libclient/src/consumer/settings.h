@@ -4,6 +4,7 @@
 #include <klamm/config.h>
 
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 #include "client/client.h"
@@ -14,6 +15,9 @@
 namespace klamm::consumer {
 
 using Assignors = std::vector<std::shared_ptr<PartitionAssignor>>;
+
+/// Checks the characters and the length of a topic's name or an instance id.
+[[nodiscard]] bool isLegalName(std::string_view name) noexcept;
 
 /// Threading: value type.
 struct ConsumerSettings {

@@ -4,6 +4,7 @@
 #include <klamm/admin.h>
 #include <klamm/broker/embedded.h>
 #include <klamm/consumer.h>
+#include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
 #include <klamm/transform.h>
 

@@ -49,18 +49,14 @@ class ClientThread final : public EngineThread {
 };
 
 }  // namespace
-}  // namespace klamm::consumer
 
-namespace klamm::detail {
-
-std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error,
-                                                     std::vector<std::shared_ptr<PartitionAssignor>> assignors) {
+std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error& error, const Assignors& assignors) {
   const Log log = client::logOf(config);
   if (auto checked = client::checkConfig(config, ClientKind::Consumer, log); !checked) {
     error = checked.error();
     return nullptr;
   }
-  auto settings = consumer::ConsumerSettings::from(config, assignors);
+  auto settings = ConsumerSettings::from(config, assignors);
   if (!settings) {
     error = settings.error();
     return nullptr;
@@ -70,9 +66,18 @@ std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error
     error = client.error();
     return nullptr;
   }
-  auto shared = std::make_shared<consumer::ConsumerShared>(settings->reset, (*client)->loop().clock());
-  auto thread = std::make_unique<consumer::ClientThread>(std::move(*client), *settings, *shared);
-  return std::make_unique<consumer::NetworkConsumer>(std::move(*settings), std::move(shared), std::move(thread));
+  auto shared = std::make_shared<ConsumerShared>(settings->reset, (*client)->loop().clock());
+  auto thread = std::make_unique<ClientThread>(std::move(*client), *settings, *shared);
+  return std::make_unique<NetworkConsumer>(std::move(*settings), std::move(shared), std::move(thread));
+}
+
+}  // namespace klamm::consumer
+
+namespace klamm::detail {
+
+std::unique_ptr<ConsumerBackend> makeConsumerBackend(const Config& config, Error& error,
+                                                     std::vector<std::shared_ptr<PartitionAssignor>> assignors) {
+  return consumer::makeNetworkConsumer(config, error, assignors);
 }
 
 }  // namespace klamm::detail

@@ -100,6 +100,16 @@ class NetworkConsumer final : public detail::ConsumerBackend {
                              LookupCallback<std::optional<OffsetAndTimestamp>> callback) override;
   Error closeAsync(const CloseOptions& options, DoneCallback callback) override;
 
+  // For the parallel consumer, which calls them on its polling thread.
+  /// Returns the positions that are known.
+  [[nodiscard]] OffsetMap positions() const;
+  /// Frees a partition's buffered records, which will be fetched again. Unlike a seek, it remembers the topic's id.
+  void discardFetched(const TopicPartition& partition);
+  /// Overrides auto.offset.reset for one topic.
+  void alwaysResetToEarliest(const std::string& topic);
+  /// Counts as a poll for max.poll.interval.ms. Returns false if the partitions are already lost.
+  [[nodiscard]] bool keepMembership(TimePoint now);
+
  private:
   class Guard;
   /// The group event that poll() is applying. After std::bad_alloc, the next poll() continues with the same step.
@@ -284,5 +294,9 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   TimePoint repeatAutoCommitAt_ = {};  ///< earliest time to commit unchanged positions again
   OffsetMap lastAutoCommit_;
 };
+
+/// Returns null and sets `error` if the configuration is invalid.
+[[nodiscard]] std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error& error,
+                                                                   const Assignors& assignors = {});
 
 }  // namespace klamm::consumer

@@ -313,8 +313,9 @@ Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
     auto& subscriptions = shared_->subscriptions;
     PartitionState* state = subscriptions.find(*fetched.source().partition, fetched.source().incarnation);
     if (state == nullptr) return {};
-    if (error.code() == ErrorCode::OffsetOutOfRange && subscriptions.defaultReset().kind != ResetPolicy::Kind::None) {
-      subscriptions.requestReset(*state, subscriptions.defaultReset());
+    if (error.code() == ErrorCode::OffsetOutOfRange &&
+        subscriptions.defaultReset(*state).kind != ResetPolicy::Kind::None) {
+      subscriptions.requestReset(*state, subscriptions.defaultReset(*state));
       error = {};
     } else if (error.code() == ErrorCode::TopicAuthorizationFailed) {  // report once; the next fetch will fail again
       const Position position = state->position;

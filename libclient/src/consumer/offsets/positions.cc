@@ -330,12 +330,12 @@ void Positions::applyValidation(const Pending& pending,
     return;
   }
   // The log was truncated below the position, so records that we read are gone.
-  if (subscriptions.defaultReset().kind == ResetPolicy::Kind::None) {
+  if (subscriptions.defaultReset(*state).kind == ResetPolicy::Kind::None) {
     raise(*state, Error(ErrorCode::OffsetOutOfRange, "the log of " + pending.partition.toString() +
                                                          " was truncated below offset " +
                                                          std::to_string(state->position.offset)));
   } else if (undefined) {
-    subscriptions.requestReset(*state, subscriptions.defaultReset());
+    subscriptions.requestReset(*state, subscriptions.defaultReset(*state));
   } else {
     subscriptions.startAt(*state, {end.endOffset, end.leaderEpoch, state->position.leaderEpoch}, false);
   }

@@ -201,18 +201,23 @@ void SubscriptionState::seek(PartitionState& state, ResetPolicy::Kind to) {
   suspend(state);
 }
 
-ResetPolicy SubscriptionState::resetAfterRecreation() const noexcept {
-  return defaultReset_.kind == ResetPolicy::Kind::None ? defaultReset_ : ResetPolicy{ResetPolicy::Kind::Earliest, {}};
+ResetPolicy SubscriptionState::defaultReset(const PartitionState& state) const noexcept {
+  return resetToEarliest_.contains(state.name->topic) ? ResetPolicy{ResetPolicy::Kind::Earliest, {}} : defaultReset_;
+}
+
+ResetPolicy SubscriptionState::resetAfterRecreation(const PartitionState& state) const noexcept {
+  return defaultReset(state).kind == ResetPolicy::Kind::None ? defaultReset_
+                                                             : ResetPolicy{ResetPolicy::Kind::Earliest, {}};
 }
 
 bool SubscriptionState::requestInitialReset(PartitionState& state, const Uuid& topicId) {
-  if (defaultReset_.kind == ResetPolicy::Kind::None) return false;
+  if (defaultReset(state).kind == ResetPolicy::Kind::None) return false;
   if (const auto before = revoked_.find(*state.name); before != revoked_.end()) {
     state.readFrom = before->second.readFrom;  // the metadata may show a new topic only after the reset
     state.topicId = topicId.isZero() ? state.readFrom : topicId;
   }
   const bool wasRecreated = !state.readFrom.isZero() && state.readFrom != state.topicId;
-  requestReset(state, wasRecreated ? resetAfterRecreation() : defaultReset_);
+  requestReset(state, wasRecreated ? resetAfterRecreation(state) : defaultReset(state));
   return true;
 }
 
@@ -234,7 +239,7 @@ bool SubscriptionState::topicChanged(PartitionState& state, const Uuid& topicId)
     state.readFrom = topicId;
     return false;
   }
-  requestReset(state, resetAfterRecreation());
+  requestReset(state, resetAfterRecreation(state));
   return true;
 }
 

@@ -156,7 +156,9 @@ class SubscriptionState {
   /// Returns null if the partition is not assigned or its position has jumped since `incarnation`.
   [[nodiscard]] PartitionState* find(const TopicPartition& partition, std::uint64_t incarnation);
 
-  [[nodiscard]] const ResetPolicy& defaultReset() const noexcept { return defaultReset_; }
+  /// Returns auto.offset.reset, unless alwaysResetToEarliest() has replaced it for the partition's topic.
+  [[nodiscard]] ResetPolicy defaultReset(const PartitionState& state) const noexcept;
+  void alwaysResetToEarliest(const std::string& topic) { resetToEarliest_.insert(topic); }
   /// Requests the reset of a partition without a committed offset. `topicId` is from the current metadata. Returns
   /// false if auto.offset.reset is none.
   [[nodiscard]] bool requestInitialReset(PartitionState& state, const Uuid& topicId);
@@ -164,6 +166,8 @@ class SubscriptionState {
   void seek(PartitionState& state, const Position& to);
   void seek(PartitionState& state, ResetPolicy::Kind to);
   void requestReset(PartitionState& state, const ResetPolicy& policy);
+  /// Discards the buffered records and those in flight, but keeps the position.
+  static void refetch(PartitionState& state);
   /// Sets the position that a lookup found.
   void startAt(PartitionState& state, const Position& position, bool validate);
   /// Handles a new leader or epoch. Validates the position first if it has an epoch and the broker supports that.
@@ -184,9 +188,7 @@ class SubscriptionState {
   static void transitionTo(PartitionState& state, PartitionState::Phase to);
   PartitionState makeState(const TopicPartition& partition);
   static void jump(PartitionState& state);
-  /// Discards the buffered records and those in flight, but keeps the position.
-  static void refetch(PartitionState& state);
-  [[nodiscard]] ResetPolicy resetAfterRecreation() const noexcept;
+  [[nodiscard]] ResetPolicy resetAfterRecreation(const PartitionState& state) const noexcept;
   /// Drops buffered records of unsubscribed topics. Called when the topics or partitions change.
   void markLeaving();
 
@@ -198,6 +200,7 @@ class SubscriptionState {
   /// Partitions that were read and then revoked. Deleting a topic causes a rebalance, which must not hide the new id.
   std::map<TopicPartition, PartitionState> revoked_;
   ResetPolicy defaultReset_;
+  std::set<std::string> resetToEarliest_;
   bool isNew_ = false;
   bool awaitsPoll_ = false;
   std::uint64_t nextIncarnation_ = 1;

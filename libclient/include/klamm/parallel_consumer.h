@@ -1,0 +1,176 @@
+#pragma once
+// Handles many records at once, with retries, dead letters and delays.
+
+#include <klamm/detail/cxx20.h>
+
+#include <klamm/attempt.h>
+#include <klamm/config.h>
+#include <klamm/consumer_record.h>
+#include <klamm/detail/owned.h>
+#include <klamm/detail/parallel_backend.h>
+#include <klamm/detail/record_decoding.h>
+#include <klamm/parallel_options.h>
+
+#include <exception>
+#include <new>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+namespace [[gnu::visibility("default")]] klamm {
+
+/// A group member that calls a handler for many records at once, also within one partition.
+///
+///     klamm::ParallelConsumer<std::string, Order> orders(config, {.deadLetterTopic = "orders.dlq"});
+///     orders.run({"orders"}, [&](const auto& record) { charge(*record.value); });  // throw to retry
+///
+/// Delivery is at least once. A record is finished when its handler has returned, or when a retry or dead-letter topic
+/// has acknowledged it. Each partition's lowest unfinished offset is committed. After a crash, a stop or a rebalance,
+/// the records from that offset on are handled again in order, including those that had finished.
+///
+/// The configuration needs group.id. Offsets are committed every auto.commit.interval.ms, which defaults to 1 s here.
+/// A slow handler does not count towards max.poll.interval.ms. Producer keys apply to retries and dead letters.
+///
+/// Threading: thread-safe. Do not destroy or move the consumer while a call is running.
+template <class K, class V>
+class ParallelConsumer {
+ public:
+  using Record = ConsumerRecord<K, V>;
+
+  /// Creates a consumer without waiting for a broker. Throws ConfigException if the configuration or an option is
+  /// invalid, which includes enable.auto.commit=true.
+  explicit ParallelConsumer(const Config& config) : ParallelConsumer(config, {}) {}
+  ParallelConsumer(const Config& config, ParallelOptions<K, V> options);
+
+  /// Creates any missing retry and dead-letter topics, joins the group and handles records. Blocks until stop() is
+  /// called or `stop` is requested, and the consumer has left its group. Call it only once.
+  ///
+  /// `handler` takes `const Record&`, and optionally `Attempt&`. Several threads call it at once. It returns to finish
+  /// the record, and throws to have it retried. A record from a retry topic has its original topic, partition, offset
+  /// and timestamp. A record that cannot be deserialized is rejected, unless the deserializer throws
+  /// RetriableException.
+  ///
+  /// Throws RecordProcessingException if a failed record has nowhere to go, and the exceptions of Consumer::poll() and
+  /// Admin::createTopics(). It first stops as stop() does. Unreachable brokers are retried without a limit.
+  template <class Handler>
+  void run(const std::vector<std::string>& topics, const Handler& handler, std::stop_token stop = {});
+
+  /// Makes run() end, and returns without waiting. Safe to call from a handler or a signal handler, and before run().
+  ///
+  /// No further handler starts. run() waits up to `timeout` for those that are running, by default `drainTimeout`, and
+  /// then abandons them (see Attempt::stopToken). It takes up to 5 s more to commit and to leave the group. It returns
+  /// only when all handlers have returned, because they may use your variables. A second call can shorten the timeout.
+  void stop(std::optional<Millis> timeout = {}) noexcept;
+
+  /// Returns the group "parallel-consumer-metrics": records-in-flight, records-buffered, records-waiting (for a retry
+  /// or a delay), buffered-bytes, assigned-partitions, paused-partitions, records-processed-total, retries-total (in
+  /// memory), retry-topic-records-total, dead-letters-total and records-abandoned-total.
+  [[nodiscard]] Metrics metrics() const { return backend_->metrics(); }
+
+ private:
+  using Raw = detail::ParallelBackend::Record;
+
+  [[nodiscard]] Record deserialize(const Raw& raw, Attempt& attempt) const;
+  template <class T>
+  [[nodiscard]] static std::optional<T> field(Deserializer<T>* deserializer, const Raw& raw, SerializationRole role,
+                                              Attempt& attempt);
+
+  detail::Deserializers<K, V> deserializers_;
+  detail::Owned<detail::ParallelBackend> backend_;
+};
+
+// Implementation details follow.
+
+template <class K, class V>
+ParallelConsumer<K, V>::ParallelConsumer(const Config& config, ParallelOptions<K, V> options)
+    : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)} {
+  if (!detail::Decodable<K> && !deserializers_.key)
+    throwError({ErrorCode::InvalidClientConfig, "the key type needs a klamm::Codec or a keyDeserializer"});
+  if (!detail::Decodable<V> && !deserializers_.value)
+    throwError({ErrorCode::InvalidClientConfig, "the value type needs a klamm::Codec or a valueDeserializer"});
+  detail::ParallelBackend::Options untyped{.ordering = options.ordering,
+                                           .concurrency = options.concurrency,
+                                           .threads = options.threads,
+                                           .maxBufferedBytes = options.maxBufferedBytes,
+                                           .maxUncommittedRecords = options.maxUncommittedRecords,
+                                           .retry = options.retry,
+                                           .retryTopics = std::move(options.retryTopics),
+                                           .deadLetterTopic = std::move(options.deadLetterTopic),
+                                           .springHeaders = options.springHeaders,
+                                           .delay = options.delay,
+                                           .topicDelays = std::move(options.topicDelays),
+                                           .drainTimeout = options.drainTimeout};
+  Error error;
+  backend_ = detail::Owned(detail::makeParallelBackend(config, std::move(untyped), error));
+  throwIfError(std::move(error));
+}
+
+template <class K, class V>
+template <class Handler>
+void ParallelConsumer<K, V>::run(const std::vector<std::string>& topics, const Handler& handler, std::stop_token stop) {
+  constexpr bool kTakesAttempt = std::is_invocable_v<const Handler&, const Record&, Attempt&>;
+  static_assert(kTakesAttempt || std::is_invocable_v<const Handler&, const Record&>,
+                "the handler must take (const Record&) or (const Record&, klamm::Attempt&), and must not be mutable");
+  const auto handle = [&](const Raw& raw, Attempt& attempt) {
+    const Record record = deserialize(raw, attempt);
+    if constexpr (kTakesAttempt)
+      return handler(record, attempt);
+    else
+      return handler(record);
+  };
+  static_assert(std::is_void_v<std::invoke_result_t<decltype(handle), const Raw&, Attempt&>>,
+                "the handler must return nothing: throw to report a failure, or call defer() to finish later");
+  const std::stop_callback onStop(std::move(stop), [this] { this->stop(); });
+  if (const std::exception_ptr failure = backend_->run(topics, handle)) std::rethrow_exception(failure);
+}
+
+template <class K, class V>
+void ParallelConsumer<K, V>::stop(std::optional<Millis> timeout) noexcept {
+  if (backend_) backend_->stop(timeout);
+}
+
+template <class K, class V>
+auto ParallelConsumer<K, V>::deserialize(const Raw& raw, Attempt& attempt) const -> Record {
+  std::optional<K> key = field(deserializers_.key.get(), raw, SerializationRole::Key, attempt);
+  std::optional<V> value = field(deserializers_.value.get(), raw, SerializationRole::Value, attempt);
+  return {.topic = raw.topic,
+          .partition = raw.partition,
+          .offset = raw.offset,
+          .timestamp = raw.timestamp,
+          .timestampType = raw.timestampType,
+          .serializedKeySize = raw.serializedKeySize,
+          .serializedValueSize = raw.serializedValueSize,
+          .key = std::move(key),
+          .value = std::move(value),
+          .headers = raw.headers,
+          .leaderEpoch = raw.leaderEpoch,
+          .source = {raw.source.key, raw.source.value, detail::RecordMemory(&raw.source.memory.owner())}};
+}
+
+template <class K, class V>
+template <class T>
+std::optional<T> ParallelConsumer<K, V>::field(Deserializer<T>* deserializer, const Raw& raw, SerializationRole role,
+                                               Attempt& attempt) {
+  const bool isKey = role == SerializationRole::Key;
+  const std::optional<BytesView>& bytes = isKey ? raw.key : raw.value;
+  if (!bytes) return std::nullopt;
+  const char* const failure = isKey ? "cannot deserialize the key" : "cannot deserialize the value";
+  try {
+    return std::optional<T>(std::in_place, detail::deserialize(deserializer, {raw.topic, role, raw.headers}, *bytes));
+  } catch (const std::bad_alloc&) {
+    throw;  // the record may be good
+  } catch (const RetriableException&) {
+    throw;
+  } catch (const std::exception& thrown) {
+    attempt.reject(std::string(failure).append(": ").append(thrown.what()));
+    throw;
+  } catch (...) {
+    attempt.reject(failure);
+    throw;
+  }
+}
+
+}  // namespace klamm

@@ -1,0 +1,73 @@
+#pragma once
+// The settings of a ParallelConsumer.
+
+#include <klamm/detail/cxx20.h>
+
+#include <klamm/bytes.h>
+#include <klamm/serializer.h>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace [[gnu::visibility("default")]] klamm {
+
+/// Which records are handled one after another, in the order of their offsets.
+enum class Ordering : std::uint8_t {
+  Key,        ///< those of one topic with the same key bytes; records with a null key are unordered
+  Partition,  ///< those of one partition
+  None,
+};
+
+/// Retries in memory. They keep the order, so a failing record holds back its key. Threading: value type.
+struct RetryPolicy {
+  int attempts = 5;              ///< including the first; 1 turns these retries off
+  Millis backoff = Millis(100);  ///< the first pause; it doubles with each failure, and varies by 20% either way
+  Millis maxBackoff = std::chrono::seconds(30);
+};
+
+/// Set the fields that you need, in this order. Threading: value type.
+template <class K, class V>
+struct ParallelOptions {
+  Ordering ordering = Ordering::Key;
+
+  /// Maximum number of records that are handled at once.
+  int concurrency = 16;
+  /// Number of threads that call the handler. 0 means `concurrency`. Handlers that defer need only a few.
+  int threads = 0;
+
+  /// Maximum memory for unfinished records, including about 300 bytes of bookkeeping for each. The partitions get equal
+  /// shares, and each may always hold one record.
+  std::int64_t maxBufferedBytes = std::int64_t{64} << 20;
+  /// How many records of a partition may be read past its committed offset. A crash repeats at most that many.
+  std::int64_t maxUncommittedRecords = 100'000;
+
+  RetryPolicy retry = {};
+  /// After the retries in memory, a record gets one more attempt after each of these delays. It waits in the topic
+  /// TOPIC.GROUP.retry-MILLISECONDS, while later records pass it. Requires Ordering::None and distinct delays.
+  std::vector<Millis> retryTopics = {};
+
+  /// Receives the records that have failed their last attempt, were rejected or cannot be deserialized. They keep their
+  /// key, value and headers, and gain Kafka's __dlq.errors.* headers (KIP-1191). If it is empty, run() throws instead.
+  std::string deadLetterTopic = {};
+  /// Also adds Spring Kafka's kafka_dlt-* headers to dead letters.
+  bool springHeaders = false;
+
+  /// Holds each record until its timestamp plus this time, but never for longer than this time after reading it.
+  Millis delay = Millis(0);
+  /// Replaces `delay` for some of the topics.
+  std::map<std::string, Millis> topicDelays = {};
+
+  /// How long a stop or a rebalance waits for running handlers before it abandons them. A rebalance waits for at most
+  /// half of max.poll.interval.ms.
+  Millis drainTimeout = std::chrono::seconds(10);
+
+  /// A built-in type or one with a Codec needs no deserializer. These are called from all handler threads at once.
+  std::shared_ptr<Deserializer<K>> keyDeserializer = {};
+  std::shared_ptr<Deserializer<V>> valueDeserializer = {};
+};
+
+}  // namespace klamm

@@ -1,0 +1,148 @@
+#include "processing/dispatcher.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/time_limit.h"
+#include "client/cause.h"
+
+namespace klamm::processing {
+namespace {
+
+/// Returns a text like "orders-3 at offset 7 failed in attempt 5: no such account".
+std::string describeFailure(const Work& work, const Outcome& outcome) {
+  const std::string how = outcome.verdict == detail::Verdict::Rejected
+                              ? "was rejected"
+                              : fmt::format("failed in attempt {}", work.attempts);
+  return fmt::format("{} at offset {} {}: {}", work.assignment->partition.toString(), work.offset, how,
+                     outcome.message);
+}
+
+std::exception_ptr processingException(const Work& work, std::string message, const std::exception_ptr& cause) {
+  const RecordProcessingException exception({ErrorCode::ProcessingFailed, std::move(message)},
+                                            work.assignment->partition, work.offset);
+  if (!cause) return std::make_exception_ptr(exception);
+  try {
+    try {
+      std::rethrow_exception(cause);
+    } catch (...) {
+      std::throw_with_nested(exception);
+    }
+  } catch (...) {
+    return std::current_exception();
+  }
+}
+
+}  // namespace
+
+Dispatcher::Dispatcher(const Options& options, const Clock& clock, Log log, std::function<void()> wakePoller)
+    : clock_(clock),
+      log_(std::move(log)),
+      drainTimeout_(options.drainTimeout),
+      wakePoller_(std::move(wakePoller)),
+      scheduler_(options, systemRandom()) {}
+
+void Dispatcher::wakePoller() noexcept {
+  if (!isClosed_ && !std::exchange(isPollerWoken_, true)) wakePoller_();
+}
+
+void Dispatcher::wakeThreads() noexcept {
+  if (idleWorkers_ > 0 && !isWakingWorker_ && scheduler_.canStart() && !isStopping()) {
+    isWakingWorker_ = true;
+    hasWork_.notifyOne();
+  }
+  if (scheduler_.canForward()) hasForward_.notifyOne();
+  if (scheduler_.takeNews()) wakePoller();
+}
+
+void Dispatcher::rearm() {
+  const MutexLock lock(mutex_);
+  isPollerWoken_ = false;
+}
+
+Counts Dispatcher::counts() const {
+  const MutexLock lock(mutex_);
+  return scheduler_.counts();
+}
+
+Work* Dispatcher::nextWork(Work* succeeded) {
+  const MutexLock lock(mutex_);
+  if (succeeded != nullptr) scheduler_.succeed(*succeeded);
+  while (!isClosed_) {
+    Work* work = scheduler_.canStart() && !isStopping() ? &scheduler_.start() : nullptr;
+    wakeThreads();
+    if (work != nullptr) return work;
+    ++idleWorkers_;
+    hasWork_.wait(mutex_);
+    --idleWorkers_;
+    isWakingWorker_ = false;
+  }
+  return nullptr;
+}
+
+void Dispatcher::report(Work& work, const Outcome& outcome, const std::exception_ptr& cause) {
+  if (outcome.verdict == detail::Verdict::Succeeded)
+    return with([&](Scheduler& scheduler) { scheduler.succeed(work); });
+  const std::string failure = describeFailure(work, outcome);
+  if (!work.assignment->stop.stop_requested()) log_.info("{}", failure);
+  const TimePoint now = clock_.now();
+  const MutexLock lock(mutex_);
+  if (scheduler_.fail(work, outcome, now) == Scheduler::Next::GiveUp)
+    abortLocked(processingException(work, failure + "; set a deadLetterTopic to continue past such records", cause));
+  wakeThreads();
+}
+
+std::optional<Forward> Dispatcher::nextForward() {
+  const MutexLock lock(mutex_);
+  while (!isClosed_ && !scheduler_.canForward()) hasForward_.wait(mutex_);
+  if (isClosed_) return std::nullopt;
+  Forward forward = scheduler_.startForward();
+  wakeThreads();
+  return forward;
+}
+
+void Dispatcher::forwarded(const Forward& forward, const std::string& topic, const Error& error) {
+  Work& work = *forward.work;
+  const bool isDeadLetter = forward.retry == nullptr;
+  if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(work, forward.outcome), topic);
+  const MutexLock lock(mutex_);
+  if (scheduler_.forwarded(work, isDeadLetter, !error) == Scheduler::Next::GiveUp) {
+    std::string message =
+        fmt::format("cannot move {} at offset {} to topic '{}': {}", work.assignment->partition.toString(), work.offset,
+                    topic, client::causeOf(error));
+    abortLocked(processingException(work, std::move(message), exceptionOf(error)));
+  }
+  wakeThreads();
+}
+
+void Dispatcher::stop(std::optional<Millis> timeout) noexcept {
+  if (!timeout && isStopping()) return;  // keep the timeout that the application has chosen
+  const TimePoint deadline = after(clock_.now(), std::max(timeout.value_or(drainTimeout_), Millis(0)));
+  const Duration::rep wanted = deadline.time_since_epoch().count();
+  Duration::rep known = stopDeadline_.load();
+  while (wanted < known && !stopDeadline_.compare_exchange_weak(known, wanted)) {
+  }
+}
+
+void Dispatcher::abortLocked(std::exception_ptr failure) noexcept {
+  if (!failure_) failure_ = std::move(failure);
+  stop(std::nullopt);
+  wakePoller();
+}
+
+void Dispatcher::abort(std::exception_ptr failure) noexcept {
+  const MutexLock lock(mutex_);
+  abortLocked(std::move(failure));
+}
+
+std::exception_ptr Dispatcher::close() noexcept {
+  const MutexLock lock(mutex_);
+  isClosed_ = true;
+  hasWork_.notifyAll();
+  hasForward_.notifyAll();
+  return std::exchange(failure_, nullptr);
+}
+
+}  // namespace klamm::processing

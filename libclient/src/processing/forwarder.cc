@@ -1,0 +1,30 @@
+#include "processing/forwarder.h"
+
+#include <optional>
+#include <string>
+
+namespace klamm::processing {
+
+void runForwarder(Dispatcher& dispatcher, detail::ProducerBackend& producer, const Settings& settings,
+                  const Clock& clock) {
+  while (const std::optional<Forward> forward = dispatcher.nextForward()) {
+    const Work& work = *forward->work;
+    const BytesRecord record =
+        work.record.view(work.assignment->partition.partition, work.assignment->stage->isRetry());
+    const FailureReport failure{settings.group, work.attempts, forward->outcome.exceptionType,
+                                forward->outcome.message};
+    const Stage* retry = forward->retry;
+    const std::string& topic = retry != nullptr ? retry->topic : settings.options.deadLetterTopic;
+    const std::int64_t now = clock.wallMillis();  // with its old timestamp, retention could delete the record at once
+    const HeaderList headers = retry != nullptr ? retryHeaders(record, failure, now + retry->delay.count())
+                                                : deadLetterHeaders(record, failure, settings.options.springHeaders);
+    const auto done = [&dispatcher, &topic, sent = *forward](const RecordMetadata&, const Error& error) {
+      dispatcher.guarded([&] { dispatcher.forwarded(sent, topic, error); });
+    };
+    const Error refused = producer.send(
+        {.topic = topic, .timestamp = now, .key = record.key, .value = record.value, .headers = headers}, done);
+    if (refused) done({}, refused);
+  }
+}
+
+}  // namespace klamm::processing

@@ -1,0 +1,86 @@
+#include "processing/intake.h"
+
+#include <klamm/detail/record_decoding.h>
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <string_view>
+
+namespace klamm::processing {
+
+Millis timeUntilDue(std::int64_t dueMillis, std::int64_t nowMillis, Millis delay) noexcept {
+  return Millis(std::clamp<std::int64_t>(dueMillis, nowMillis, nowMillis + delay.count()) - nowMillis);
+}
+
+void Intake::enter(const TopicPartition& partition) {
+  partition_ = partition;
+  const auto stage = stages_.find(partition.topic);
+  stage_ = stage != stages_.end() ? stage->second.get() : nullptr;
+  topicHash_ = std::hash<std::string_view>()(partition.topic);
+  room_ = dispatcher_.with([&](const Scheduler& scheduler) { return scheduler.room(partition); });
+  room_.totalBytes -= bytes_;
+}
+
+std::uint64_t Intake::laneOf(const detail::RawRecord& raw) const noexcept {
+  if (ordering_ == Ordering::None || (ordering_ == Ordering::Key && raw.keySize < 0)) return Work::kNoLane;
+  const std::uint64_t within = ordering_ == Ordering::Partition
+                                   ? static_cast<std::uint64_t>(partition_.partition)
+                                   : std::hash<std::string_view>()(asText(*detail::fieldOf(raw.key, raw.keySize)));
+  return std::max<std::uint64_t>(topicHash_ + within, 1);
+}
+
+void Intake::setDue(Work& work, const detail::RawRecord& raw) const {
+  const std::int64_t now = clock_.wallMillis();
+  std::int64_t due = (raw.timestamp < 0 ? now : std::min(raw.timestamp, now)) + stage_->delay.count();
+  if (stage_->isRetry()) {
+    const ErrorHeaders retry = readRetryHeaders(detail::headersOf(raw));
+    due = retry.dueMillis.value_or(due);
+    work.attempts = std::max(retry.nextAttempt.value_or(1), 1) - 1;
+  }
+  if (const Millis wait = timeUntilDue(due, now, stage_->delay); wait > Millis(0)) work.due = clock_.now() + wait;
+}
+
+std::int32_t Intake::decode(const TopicPartition& partition, const detail::RecordRun& run,
+                            const std::shared_ptr<const void>&, std::size_t index) {
+  records_.resize(index);
+  if (index == 0 || partition != partition_) enter(partition);
+  const std::byte* at = run.first;
+  for (std::int32_t taken = 0; taken < run.count; ++taken) {
+    const detail::RawRecord raw = detail::decodeRecord(run, at);
+    const std::int64_t bytes = (raw.end - at) + std::ssize(partition.topic) + Work::kOverhead;
+    if (!room_.fits(bytes)) {
+      refused_.emplace(partition, bytes);
+      return taken;
+    }
+    Work& work = records_.emplace_back();
+    work.record = StoredRecord(stage_->source, run, {at, raw.end});
+    work.offset = raw.offset;
+    work.bytes = bytes;
+    work.lane = laneOf(raw);
+    if (stage_->delay > Millis(0) || stage_->isRetry()) setDue(work, raw);
+    room_.take(bytes);
+    bytes_ += bytes;
+    at = raw.end;
+  }
+  return run.count;
+}
+
+std::optional<TopicPartition> Intake::admit(const detail::FetchedRecords& fetched, const Log& log) {
+  for (const detail::PartitionRun& run : fetched.partitions) {
+    std::list<Work> own;
+    for (std::size_t i = 0; i < run.count; ++i) own.splice(own.end(), records_, records_.begin());
+    const std::int64_t expected = dispatcher_.with([&](Scheduler& scheduler) {
+      return scheduler.admit(*run.partition, run.from, run.next.offset, std::move(own));
+    });
+    if (expected >= 0 && expected != run.from) {
+      log.warn("{} continues at offset {} instead of {}, because records were deleted", run.partition->toString(),
+               run.from, expected);
+    }
+  }
+  const auto isFull = [this](Scheduler& scheduler) { return scheduler.pauseIfFull(refused_->first, refused_->second); };
+  if (refused_ && dispatcher_.with(isFull)) return refused_->first;
+  return std::nullopt;
+}
+
+}  // namespace klamm::processing

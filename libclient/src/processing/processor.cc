@@ -1,0 +1,284 @@
+#include "processing/processor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/process.h"
+#include "client/config_table.h"
+#include "processing/forwarder.h"
+#include "processing/intake.h"
+#include "processing/topics.h"
+#include "processing/worker.h"
+
+namespace klamm::processing {
+namespace {
+
+/// The time for the last commit of released partitions, and for leaving the group.
+constexpr Duration kFinalCommitTimeout = std::chrono::seconds(5);
+/// Each paused partition would keep a few fetch responses in memory. The others fetch their records again.
+constexpr std::size_t kMaxPausedWithData = 1;
+
+Millis millisUntil(TimePoint deadline, TimePoint now) noexcept {
+  return std::chrono::ceil<Millis>(std::clamp<Duration>(deadline - now, {}, std::chrono::hours(1)));
+}
+
+/// Returns true if a later commit may succeed, or another member will take over.
+bool isTransient(const Error& commitError) noexcept {
+  const ErrorCode code = commitError.code();
+  return commitError.retriable() || code == ErrorCode::RebalanceInProgress || code == ErrorCode::CommitFailed ||
+         code == ErrorCode::StaleMemberEpoch;
+}
+
+}  // namespace
+
+Processor::Processor(Settings settings, std::unique_ptr<consumer::NetworkConsumer> consumer,
+                     std::unique_ptr<detail::ProducerBackend> producer)
+    : settings_(std::move(settings)),
+      log_(client::logOf(settings_.consumer)),
+      consumer_(std::move(consumer)),
+      producer_(std::move(producer)),
+      dispatcher_(std::make_shared<Dispatcher>(settings_.options, clock_, log_, [this] { wake(); })) {}
+
+void Processor::wake() noexcept {
+  consumer_->wakeup();
+  wake_.signal();
+}
+
+void Processor::stop(std::optional<Millis> timeout) noexcept {
+  dispatcher_->stop(timeout);
+  wake();
+}
+
+std::exception_ptr Processor::run(const std::vector<std::string>& topics, const Handler& handler) {
+  if (hasRun_.exchange(true))
+    return exceptionOf({ErrorCode::IllegalState, "run() was already called: create a new ParallelConsumer"});
+  // An exception skips the last commit, because the positions may have passed records that were never admitted.
+  dispatcher_->guarded([&] {
+    Error error = start(topics, handler);
+    while (!error && !dispatcher_->isStopping()) error = step();
+    if (error) dispatcher_->abort(exceptionOf(error));
+    finish();
+  });
+  leaveBy_ = std::min(leaveBy_, clock_.now() + kFinalCommitTimeout);
+  finalOffsets_.clear();
+  dispatcher_->guarded([&] { abandon(assigned()); });
+  std::exception_ptr failure = dispatcher_->close();
+  dispatcher_->guarded([&] { static_cast<void>(consumer_->close(millisUntil(leaveBy_, clock_.now()))); });
+  if (producer_) dispatcher_->guarded([&] { static_cast<void>(producer_->close(Millis(0))); });
+  for (Thread& thread : threads_) thread.join();
+  return failure;
+}
+
+Error Processor::start(const std::vector<std::string>& topics, const Handler& handler) {
+  Result<Stages> stages = settings_.stagesOf(topics);
+  if (!stages) return stages.error();
+  stages_ = std::move(*stages);
+  std::vector<std::string> names;
+  for (const auto& [name, stage] : stages_) names.push_back(name);
+  if (Error error = consumer_->subscribe(names, {std::shared_ptr<void>(), static_cast<RebalanceListener*>(this)}))
+    return error;
+  for (const auto& [name, stage] : stages_) {
+    if (stage->isRetry()) consumer_->alwaysResetToEarliest(name);
+  }
+  threads_.reserve(static_cast<std::size_t>(settings_.options.threads) + 1);
+  if (producer_) {
+    if (Status status = createMissingTopics(settings_, stages_, *dispatcher_, wake_, log_); !status)
+      return status.error();
+    threads_.push_back(startThread(
+        [this] { dispatcher_->guarded([&] { runForwarder(*dispatcher_, *producer_, settings_, clock_); }); }));
+  }
+  // These threads run the application's code, so they keep its signal mask for crash handlers and child processes.
+  for (int i = 0; i < settings_.options.threads; ++i)
+    threads_.emplace_back([this, &handler] { dispatcher_->guarded([&] { runWorker(dispatcher_, handler); }); });
+  return {};
+}
+
+// ---- reading and committing -----------------------------------------------------------------------------------------
+
+Error Processor::step() {
+  dispatcher_->rearm();
+  if (dispatcher_->isStopping()) return {};
+  const TimePoint now = clock_.now();
+  TopicPartitions resumed;
+  const TimePoint nextDue = dispatcher_->with([&](Scheduler& scheduler) {
+    resumed = scheduler.takeResumed();
+    if (scheduler.wantsCommit() && mayCommitEarly_) nextCommit_ = now;
+    return scheduler.advance(now);
+  });
+  for (const TopicPartition& partition : resumed) std::erase(pausedWithData_, partition);
+  if (Error error = consumer_->resume(resumed)) return error;
+  if (now >= nextCommit_) {
+    if (Error error = commitAsync(now)) return error;
+  }
+  return poll(std::min(nextDue, nextCommit_));
+}
+
+Error Processor::poll(TimePoint until) {
+  Intake intake(*dispatcher_, stages_, settings_.options.ordering, clock_);
+  detail::FetchedRecords fetched;
+  const Error error = consumer_->poll(millisUntil(until, clock_.now()), fetched, {.decoder = &intake});
+  const std::optional<TopicPartition> full = intake.admit(fetched, log_);
+  const bool isRefusal = error.code() == ErrorCode::SerializationFailed;
+  if (error && !isRefusal && error.code() != ErrorCode::Wakeup) return error;
+  return full ? pause(*full) : Error();
+}
+
+Error Processor::pause(const TopicPartition& partition) {
+  pausedWithData_.push_back(partition);
+  if (pausedWithData_.size() > kMaxPausedWithData) {
+    consumer_->discardFetched(pausedWithData_.front());
+    pausedWithData_.pop_front();
+  }
+  const Error error = consumer_->pause({partition});
+  return error.code() == ErrorCode::IllegalState ? Error() : error;  // the same poll() may have revoked it
+}
+
+Error Processor::commitAsync(TimePoint now) {
+  const OffsetMap positions = consumer_->positions();
+  Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions); });
+  mayCommitEarly_ = commit.offsets.empty();
+  if (commit.offsets.empty()) {
+    nextCommit_ = now + std::max<Duration>(settings_.commitInterval, Millis(10));
+    return {};
+  }
+  nextCommit_ = TimePoint::max();
+  return consumer_->commitAsync(
+      std::move(commit.offsets),
+      [this, marks = std::move(commit.marks)](const OffsetMap&, const Error& error) { onCommit(marks, error); });
+}
+
+void Processor::onCommit(const std::vector<Commit::Mark>& marks, const Error& error) {
+  if (!error)
+    dispatcher_->with([&](Scheduler& scheduler) { scheduler.committed(marks); });
+  else if (isTransient(error))
+    log_.info("a commit failed and will be repeated: {}", error.message());
+  else
+    dispatcher_->abort(exceptionOf(error));
+  mayCommitEarly_ = !error;
+  nextCommit_ = clock_.now() + (error ? settings_.retryBackoff : settings_.commitInterval);
+  consumer_->wakeup();  // poll() needs a new timeout
+}
+
+// ---- rebalancing and stopping ---------------------------------------------------------------------------------------
+
+TopicPartitions Processor::assigned() {
+  return dispatcher_->with([](const Scheduler& scheduler) { return scheduler.assigned(); });
+}
+
+void Processor::onPartitionsAssigned(const TopicPartitions& partitions) {
+  if (leaveBy_ != TimePoint::max()) return;
+  dispatcher_->with([&](Scheduler& scheduler) {
+    for (const TopicPartition& partition : partitions) {
+      if (const auto stage = stages_.find(partition.topic); stage != stages_.end())
+        scheduler.assign(partition, stage->second);
+    }
+  });
+}
+
+void Processor::onPartitionsRevoked(const TopicPartitions& partitions) {
+  const Duration limit = settings_.maxPollInterval / 2;
+  if (leaveBy_ == TimePoint::max())
+    release(partitions, clock_.now() + std::min<Duration>(settings_.options.drainTimeout, limit));
+  const TimePoint deadline = std::min(leaveBy_, clock_.now() + std::min(kFinalCommitTimeout, limit / 2));
+  if (const Error error = commitFinalOffsets(deadline))
+    log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
+  for (const TopicPartition& partition : partitions) finalOffsets_.erase(partition);
+  consumer_->wakeup();  // the commit may have consumed a wakeup
+}
+
+void Processor::onPartitionsLost(const TopicPartitions& partitions) {
+  finalOffsets_.clear();
+  abandon(partitions);
+}
+
+void Processor::release(const TopicPartitions& partitions, TimePoint deadline) {
+  dispatcher_->with([&](Scheduler& scheduler) { scheduler.drain(partitions); });
+  for (;;) {
+    dispatcher_->rearm();
+    const TimePoint now = clock_.now();
+    const TimePoint until = std::min(deadline, dispatcher_->stopDeadline());
+    const auto [nextDue, isDrained] = dispatcher_->with(
+        [&](Scheduler& scheduler) { return std::pair(scheduler.advance(now), scheduler.isDrained()); });
+    if (!consumer_->keepMembership(now)) return onPartitionsLost(assigned());
+    if (isDrained || now >= until) break;
+    wake_.waitUntil(std::min({until, nextDue, now + Millis(100)}));
+  }
+  OffsetMap all = consumer_->positions();
+  OffsetMap positions;
+  for (const TopicPartition& partition : partitions) positions.insert(all.extract(partition));
+  finalOffsets_ = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions).offsets; });
+  abandon(partitions);
+}
+
+void Processor::abandon(const TopicPartitions& partitions) {
+  const std::int64_t before = dispatcher_->counts().abandoned;
+  std::vector<std::stop_source> stops = dispatcher_->with([&](Scheduler& scheduler) {
+    scheduler.drain(partitions);
+    return scheduler.abandon();
+  });
+  for (std::stop_source& stop : stops) stop.request_stop();
+  for (const TopicPartition& partition : partitions) std::erase(pausedWithData_, partition);
+  if (const std::int64_t count = dispatcher_->counts().abandoned - before; count > 0)
+    log_.warn("abandoned the running work on {} record(s), which will be handled again", count);
+}
+
+Error Processor::commitFinalOffsets(TimePoint deadline) {
+  while (!finalOffsets_.empty()) {
+    const Error error = consumer_->commitSync(finalOffsets_, millisUntil(deadline, clock_.now()));
+    if (!error) break;
+    if (error.code() != ErrorCode::Wakeup || clock_.now() >= deadline) return error;
+  }
+  finalOffsets_.clear();
+  return {};
+}
+
+void Processor::finish() {
+  release(assigned(), TimePoint::max());
+  leaveBy_ = clock_.now() + kFinalCommitTimeout;
+  Error error = commitFinalOffsets(leaveBy_);
+  // A cooperative member keeps its partitions while it rejoins, but can commit only afterwards.
+  while (error.code() == ErrorCode::RebalanceInProgress && clock_.now() < leaveBy_) {
+    error = poll(std::min(leaveBy_, clock_.now() + settings_.retryBackoff));
+    if (!error) error = commitFinalOffsets(leaveBy_);
+  }
+  if (error) log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
+}
+
+Metrics Processor::metrics() const {
+  const Counts counts = dispatcher_->counts();
+  const std::pair<const char*, std::int64_t> values[] = {{"records-in-flight", counts.running},
+                                                         {"records-buffered", counts.buffered},
+                                                         {"records-waiting", counts.waiting},
+                                                         {"buffered-bytes", counts.bytes},
+                                                         {"assigned-partitions", counts.assigned},
+                                                         {"paused-partitions", counts.paused},
+                                                         {"records-processed-total", counts.processed},
+                                                         {"retries-total", counts.retries},
+                                                         {"retry-topic-records-total", counts.retryTopicRecords},
+                                                         {"dead-letters-total", counts.deadLetters},
+                                                         {"records-abandoned-total", counts.abandoned}};
+  Metrics metrics;
+  for (const auto& [name, value] : values)
+    metrics.push_back({"parallel-consumer-metrics", name, {{"group-id", settings_.group}}, static_cast<double>(value)});
+  return metrics;
+}
+
+}  // namespace klamm::processing
+
+namespace klamm::detail {
+
+std::unique_ptr<ParallelBackend> makeParallelBackend(const Config& config, ParallelBackend::Options options,
+                                                     Error& error) {
+  Result<processing::Settings> settings = processing::Settings::from(config, std::move(options));
+  if (!settings) {
+    error = settings.error();
+    return nullptr;
+  }
+  auto consumer = consumer::makeNetworkConsumer(settings->consumer, error);
+  std::unique_ptr<ProducerBackend> producer;
+  if (!error && settings->forwards()) error = makeProducerBackend(settings->producer, nullptr, producer);
+  if (error) return nullptr;
+  return std::make_unique<processing::Processor>(std::move(*settings), std::move(consumer), std::move(producer));
+}
+
+}  // namespace klamm::detail

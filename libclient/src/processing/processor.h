@@ -1,0 +1,70 @@
+#pragma once
+// The polling thread of a ParallelConsumer: it reads, commits, rebalances and stops.
+
+#include <klamm/detail/parallel_backend.h>
+#include <klamm/detail/producer_backend.h>
+
+#include <atomic>
+#include <deque>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/thread.h"
+#include "consumer/application/network_consumer.h"
+#include "net/wakeup.h"
+#include "processing/dispatcher.h"
+
+namespace klamm::processing {
+
+/// Threading: any thread may call stop() and metrics(). Everything else belongs to the thread in run().
+class Processor final : public detail::ParallelBackend, private RebalanceListener {
+ public:
+  /// `producer` is null if there are no retry or dead-letter topics.
+  Processor(Settings settings, std::unique_ptr<consumer::NetworkConsumer> consumer,
+            std::unique_ptr<detail::ProducerBackend> producer);
+
+  std::exception_ptr run(const std::vector<std::string>& topics, const Handler& handler) override;
+  void stop(std::optional<Millis> timeout) noexcept override;
+  Metrics metrics() const override;
+
+ private:
+  void wake() noexcept;
+  [[nodiscard]] Error start(const std::vector<std::string>& topics, const Handler& handler);
+  [[nodiscard]] Error step();
+  [[nodiscard]] Error poll(TimePoint until);
+  [[nodiscard]] Error pause(const TopicPartition& partition);
+  [[nodiscard]] Error commitAsync(TimePoint now);
+  void onCommit(const std::vector<Commit::Mark>& marks, const Error& error);
+
+  void onPartitionsAssigned(const TopicPartitions& partitions) override;
+  void onPartitionsRevoked(const TopicPartitions& partitions) override;
+  void onPartitionsLost(const TopicPartitions& partitions) override;
+  /// Waits for the partitions' active records, adds their offsets to finalOffsets_, and abandons them.
+  void release(const TopicPartitions& partitions, TimePoint deadline);
+  void abandon(const TopicPartitions& partitions);
+  [[nodiscard]] Error commitFinalOffsets(TimePoint deadline);
+  void finish();
+  [[nodiscard]] TopicPartitions assigned();
+
+  const Settings settings_;
+  const Clock& clock_ = systemClock();
+  const Log log_;
+  const std::unique_ptr<consumer::NetworkConsumer> consumer_;
+  const std::unique_ptr<detail::ProducerBackend> producer_;
+  const std::shared_ptr<Dispatcher> dispatcher_;
+  net::Wakeup wake_;  ///< for the waits outside poll()
+  std::atomic<bool> hasRun_ = false;
+  Stages stages_;
+  std::vector<Thread> threads_;
+
+  std::deque<TopicPartition> pausedWithData_;  ///< paused partitions that keep their fetched records, oldest first
+  TimePoint nextCommit_ = {};                  ///< TimePoint::max() while a commit is under way
+  bool mayCommitEarly_ = true;
+  OffsetMap finalOffsets_;                ///< of released partitions that this member still owns
+  TimePoint leaveBy_ = TimePoint::max();  ///< set when all partitions are released for a stop
+};
+
+}  // namespace klamm::processing

@@ -1,0 +1,346 @@
+#include "processing/scheduler.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "base/backoff.h"
+#include "base/check.h"
+
+namespace klamm::processing {
+namespace {
+
+/// These bound the memory for error messages, and for the producer's copies with their error headers.
+constexpr std::size_t kMaxFailed = 1000;
+constexpr std::int64_t kMaxForwardingBytes = 256 * 1024;
+
+bool isDueLater(const Work* a, const Work* b) noexcept { return a->due > b->due; }
+
+std::int64_t firstUnfinished(const Assignment& assignment) noexcept {
+  return assignment.unfinished.empty() ? assignment.nextSequence : assignment.unfinished.front().sequence;
+}
+
+std::int64_t uncommitted(const Assignment& assignment) noexcept {
+  return assignment.nextSequence - assignment.committedSequence;
+}
+
+/// The position is lower than an unfinished offset if the log was truncated or the topic was recreated.
+OffsetAndMetadata safeOffset(const Assignment& assignment, const OffsetAndMetadata& position) {
+  if (assignment.unfinished.empty()) return position;
+  const Work& first = assignment.unfinished.front();
+  OffsetAndMetadata lowest{.offset = first.offset};
+  if (first.sequence < assignment.rewoundAt)
+    lowest.offset = std::min(first.offset, assignment.rewoundTo);
+  else if (first.record.leaderEpoch() >= 0)
+    lowest.leaderEpoch = first.record.leaderEpoch();
+  return lowest.offset < position.offset ? lowest : position;
+}
+
+}  // namespace
+
+// ---- partitions -----------------------------------------------------------------------------------------------------
+
+Assignment* Scheduler::find(const TopicPartition& partition) const {
+  const auto found = current_.find(partition);
+  return found == current_.end() ? nullptr : found->second;
+}
+
+void Scheduler::assign(const TopicPartition& partition, std::shared_ptr<const Stage> stage) {
+  if (current_.contains(partition)) return;
+  Assignment& assignment = assignments_[++lastNumber_];
+  assignment.partition = partition;
+  assignment.stage = std::move(stage);
+  assignment.number = lastNumber_;
+  current_[partition] = &assignment;
+}
+
+TopicPartitions Scheduler::assigned() const {
+  TopicPartitions partitions;
+  for (const auto& [partition, assignment] : current_) partitions.push_back(partition);
+  return partitions;
+}
+
+void Scheduler::drain(const TopicPartitions& partitions) {
+  for (const TopicPartition& partition : partitions) {
+    Assignment* assignment = find(partition);
+    if (assignment == nullptr || std::exchange(assignment->isDraining, true)) continue;
+    assignment->ready.clear();
+    activeInDraining_ += assignment->active;
+  }
+  std::erase_if(turns_, [](const Assignment* one) { return one->isDraining; });
+  std::erase_if(timers_, [](const Work* one) { return one->assignment->isDraining; });
+  std::make_heap(timers_.begin(), timers_.end(), isDueLater);
+}
+
+std::vector<std::stop_source> Scheduler::abandon() {
+  std::vector<std::stop_source> stops;
+  stops.reserve(current_.size());
+  counts_.abandoned += std::exchange(activeInDraining_, 0);
+  std::erase_if(failed_, [](const Forward& one) { return one.work->assignment->isDraining; });
+  std::erase_if(resumed_, [this](const TopicPartition& one) { return find(one)->isDraining; });
+  for (auto at = current_.begin(); at != current_.end();) {
+    Assignment& assignment = *(at++)->second;
+    if (!assignment.isDraining) continue;
+    current_.erase(assignment.partition);
+    assignment.isAbandoned = true;
+    if (assignment.paused) --counts_.paused;
+    stops.push_back(assignment.stop);
+    for (auto next = assignment.unfinished.begin(); next != assignment.unfinished.end();) {
+      Work& work = *next++;
+      if (work.state != Work::State::Running && work.state != Work::State::Forwarding) remove(work);
+    }
+    if (assignment.unfinished.empty()) assignments_.erase(std::uint64_t{assignment.number});
+  }
+  return stops;
+}
+
+// ---- input ----------------------------------------------------------------------------------------------------------
+
+Room Scheduler::room(const TopicPartition& partition) const {
+  const Assignment* assignment = find(partition);
+  if (assignment == nullptr) return {};
+  // The last eighth is for partitions that arrive while the others still hold their earlier, larger shares.
+  const std::int64_t share = options_.maxBufferedBytes / 8 * 7 / std::ssize(current_);
+  return {.records = options_.maxUncommittedRecords - uncommitted(*assignment),
+          .ownBytes = share - assignment->bytes,
+          .totalBytes = options_.maxBufferedBytes - counts_.bytes,
+          .isEmpty = assignment->unfinished.empty()};
+}
+
+std::int64_t Scheduler::admit(const TopicPartition& partition, std::int64_t from, std::int64_t to,
+                              std::list<Work> records) {
+  Assignment* assignment = find(partition);
+  KLAMM_CHECK(assignment != nullptr || records.empty());
+  if (assignment == nullptr) return -1;
+  if (from < assignment->nextOffset) {
+    const bool isRewound = firstUnfinished(*assignment) < assignment->rewoundAt;
+    assignment->rewoundTo = isRewound ? std::min(assignment->rewoundTo, from) : from;
+    assignment->rewoundAt = assignment->nextSequence;
+  }
+  // Without a committed offset, the next owner would apply auto.offset.reset and might skip these records.
+  if (assignment->nextOffset < 0) wantsCommit_ = true;
+  while (!records.empty()) {
+    Work& work = records.front();
+    work.self = records.begin();
+    work.assignment = assignment;
+    work.sequence = assignment->nextSequence++;
+    assignment->unfinished.splice(assignment->unfinished.end(), records, work.self);
+    assignment->bytes += work.bytes;
+    counts_.bytes += work.bytes;
+    ++counts_.buffered;
+    joinLane(work);
+  }
+  return std::exchange(assignment->nextOffset, to);
+}
+
+bool Scheduler::pauseIfFull(const TopicPartition& partition, std::int64_t bytes) {
+  const Room left = room(partition);
+  Assignment* assignment = find(partition);
+  if (left.fits(bytes) || assignment == nullptr) return !left.fits(bytes);
+  if (!assignment->paused) ++counts_.paused;
+  assignment->paused = Assignment::LowWater();
+  if (!left.hasBytes(bytes)) assignment->paused->bytes = assignment->bytes / 2;
+  if (left.records <= 0) assignment->paused->uncommitted = options_.maxUncommittedRecords / 2;
+  return true;
+}
+
+void Scheduler::maybeResume(Assignment& assignment) {
+  if (!assignment.paused || assignment.bytes > assignment.paused->bytes ||
+      uncommitted(assignment) > assignment.paused->uncommitted)
+    return;
+  resumed_.push_back(assignment.partition);
+  assignment.paused.reset();
+  --counts_.paused;
+  hasNews_ = true;
+}
+
+TimePoint Scheduler::advance(TimePoint now) {
+  now_ = std::max(now_, now);
+  while (!timers_.empty() && timers_.front()->due <= now_) {
+    std::pop_heap(timers_.begin(), timers_.end(), isDueLater);
+    Work& work = *timers_.back();
+    timers_.pop_back();
+    makeReady(work);
+  }
+  return timers_.empty() ? TimePoint::max() : timers_.front()->due;
+}
+
+// ---- lanes and queues -----------------------------------------------------------------------------------------------
+
+void Scheduler::joinLane(Work& work) {
+  if (work.lane != Work::kNoLane) work.previousInLane = std::exchange(laneEnds_[work.lane], &work);
+  if (work.previousInLane != nullptr)
+    work.previousInLane->nextInLane = &work;
+  else
+    release(work);
+}
+
+Work* Scheduler::leaveLane(Work& work) noexcept {
+  Work* const previous = work.previousInLane;
+  Work* const next = work.nextInLane;
+  if (previous != nullptr) previous->nextInLane = next;
+  if (next != nullptr)
+    next->previousInLane = previous;
+  else if (previous != nullptr)
+    laneEnds_.find(work.lane)->second = previous;
+  else
+    laneEnds_.erase(work.lane);
+  return previous == nullptr ? next : nullptr;
+}
+
+/// Lets the first record of a lane run as soon as it is due.
+void Scheduler::release(Work& work) {
+  if (work.due <= now_ && !work.assignment->isDraining) return makeReady(work);
+  Work::kStates.move(work.state, Work::State::Waiting);
+  if (work.assignment->isDraining) return;
+  timers_.push_back(&work);
+  std::push_heap(timers_.begin(), timers_.end(), isDueLater);
+  if (timers_.front() == &work) hasNews_ = true;
+}
+
+void Scheduler::makeReady(Work& work) {
+  Work::kStates.move(work.state, Work::State::Ready);
+  auto& ready = work.assignment->ready;
+  ready.emplace_back(work.sequence, &work);
+  std::push_heap(ready.begin(), ready.end(), std::greater());
+  if (ready.size() == 1) turns_.push_back(work.assignment);
+}
+
+void Scheduler::deactivate(Assignment& assignment) noexcept {
+  --assignment.active;
+  if (assignment.isDraining && !assignment.isAbandoned && --activeInDraining_ == 0) hasNews_ = true;
+}
+
+void Scheduler::remove(Work& work) {
+  Work* const successor = leaveLane(work);
+  Assignment& assignment = *work.assignment;
+  assignment.bytes -= work.bytes;
+  counts_.bytes -= work.bytes;
+  --counts_.buffered;
+  assignment.unfinished.erase(work.self);
+  if (successor != nullptr) release(*successor);
+}
+
+void Scheduler::finish(Work& work, std::int64_t& total) {
+  Assignment& assignment = *work.assignment;
+  deactivate(assignment);
+  remove(work);
+  if (assignment.isAbandoned) {
+    if (assignment.unfinished.empty()) assignments_.erase(std::uint64_t{assignment.number});
+    return;
+  }
+  ++total;
+  maybeResume(assignment);
+  if (!wantsCommit_ && firstUnfinished(assignment) - assignment.sentSequence > options_.maxUncommittedRecords / 4)
+    wantsCommit_ = hasNews_ = true;
+}
+
+// ---- handlers -------------------------------------------------------------------------------------------------------
+
+bool Scheduler::canStart() const noexcept {
+  return !turns_.empty() && counts_.running < options_.concurrency && failed_.size() < kMaxFailed;
+}
+
+Work& Scheduler::start() {
+  Assignment& assignment = *turns_.front();
+  auto& ready = assignment.ready;
+  if (ready.size() > 1) turns_.push_back(&assignment);
+  turns_.pop_front();
+  std::pop_heap(ready.begin(), ready.end(), std::greater());
+  Work& work = *ready.back().second;
+  ready.pop_back();
+  KLAMM_CHECK(work.previousInLane == nullptr);
+  Work::kStates.move(work.state, Work::State::Running);
+  ++work.attempts;
+  ++assignment.active;
+  ++counts_.running;
+  return work;
+}
+
+void Scheduler::succeed(Work& work) {
+  --counts_.running;
+  finish(work, counts_.processed);
+}
+
+Scheduler::Next Scheduler::fail(Work& work, const Outcome& outcome, TimePoint now) {
+  Assignment& assignment = *work.assignment;
+  if (assignment.isAbandoned) {
+    succeed(work);  // only frees it
+    return Next::Ignore;
+  }
+  --counts_.running;
+  const bool mayRetry = outcome.verdict != detail::Verdict::Rejected;
+  if (mayRetry && !assignment.stage->isRetry() && work.attempts < options_.retry.attempts) {
+    const ExponentialBackoff backoff{options_.retry.backoff, options_.retry.maxBackoff};
+    now_ = std::max(now_, now);
+    work.due = now + std::min(backoff.after(work.attempts, random_), backoff.limit);
+    ++counts_.retries;
+    deactivate(assignment);
+    release(work);
+    return Next::Retry;
+  }
+  Work::kStates.move(work.state, Work::State::Failed);
+  const Stage* retry = mayRetry ? assignment.stage->next.get() : nullptr;
+  if (retry == nullptr && options_.deadLetterTopic.empty()) {
+    deactivate(assignment);
+    return Next::GiveUp;
+  }
+  failed_.push_back({&work, retry, outcome});
+  return Next::Forward;
+}
+
+bool Scheduler::canForward() const noexcept { return !failed_.empty() && forwardingBytes_ < kMaxForwardingBytes; }
+
+Forward Scheduler::startForward() {
+  Forward forward = std::move(failed_.front());
+  failed_.pop_front();
+  Work::kStates.move(forward.work->state, Work::State::Forwarding);
+  forwardingBytes_ += forward.work->bytes;
+  return forward;
+}
+
+Scheduler::Next Scheduler::forwarded(Work& work, bool isDeadLetter, bool isStored) {
+  forwardingBytes_ -= work.bytes;
+  if (isStored || work.assignment->isAbandoned) {
+    finish(work, isDeadLetter ? counts_.deadLetters : counts_.retryTopicRecords);
+    return Next::Ignore;
+  }
+  Work::kStates.move(work.state, Work::State::Failed);
+  deactivate(*work.assignment);
+  return Next::GiveUp;
+}
+
+// ---- commits --------------------------------------------------------------------------------------------------------
+
+Commit Scheduler::startCommit(const OffsetMap& positions) {
+  wantsCommit_ = false;
+  Commit commit;
+  for (const auto& [partition, position] : positions) {
+    Assignment* assignment = find(partition);
+    if (assignment == nullptr) continue;
+    OffsetAndMetadata offset = safeOffset(*assignment, position);
+    const std::int64_t sequence = assignment->sentSequence = firstUnfinished(*assignment);
+    if (offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;
+    commit.marks.push_back({assignment->number, sequence, offset.offset});
+    commit.offsets.emplace(partition, std::move(offset));
+  }
+  return commit;
+}
+
+void Scheduler::committed(const std::vector<Commit::Mark>& marks) {
+  for (const Commit::Mark& mark : marks) {
+    const auto found = assignments_.find(mark.assignment);
+    if (found == assignments_.end() || found->second.isAbandoned) continue;
+    found->second.committedSequence = mark.sequence;
+    found->second.committedOffset = mark.offset;
+    maybeResume(found->second);
+  }
+}
+
+Counts Scheduler::counts() const noexcept {
+  Counts counts = counts_;
+  counts.waiting = std::ssize(timers_);
+  counts.assigned = std::ssize(current_);
+  return counts;
+}
+
+}  // namespace klamm::processing

@@ -1,0 +1,188 @@
+#pragma once
+// Decides which record runs next, how much each partition may buffer, and which offsets are safe to commit.
+
+#include <klamm/record.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "processing/settings.h"
+#include "processing/work.h"
+
+namespace klamm::processing {
+
+/// A partition, from the time that it is assigned until it is abandoned. If the partition comes back, it gets a new
+/// Assignment, so a late result cannot be mistaken for that of the same offset's new delivery.
+/// Threading: belongs to the Scheduler. The first four members never change.
+struct Assignment {
+  TopicPartition partition = {};
+  std::shared_ptr<const Stage> stage = {};
+  std::uint64_t number = 0;
+  std::stop_source stop = {};
+
+  bool isDraining = false;   ///< no further record starts
+  bool isAbandoned = false;  ///< results no longer count
+  std::list<Work> unfinished = {};
+  std::vector<std::pair<std::int64_t, Work*>> ready = {};  ///< a heap with the lowest sequence on top
+  std::int64_t bytes = 0;
+  std::int64_t active = 0;  ///< records that are running, or on their way to another topic
+
+  /// While the partition is paused: it resumes when both figures have fallen this low.
+  struct LowWater {
+    std::int64_t bytes = INT64_MAX;
+    std::int64_t uncommitted = INT64_MAX;
+  };
+  std::optional<LowWater> paused = {};
+
+  std::int64_t nextOffset = -1;
+  std::int64_t nextSequence = 0;
+  std::int64_t sentSequence = 0;  ///< of the last commit that was started
+  std::int64_t committedSequence = 0;
+  std::int64_t committedOffset = -1;
+  /// The position jumped back to `rewoundTo` just before the record `rewoundAt`. Earlier offsets belong to another log.
+  std::int64_t rewoundAt = 0;
+  std::int64_t rewoundTo = 0;
+};
+
+/// What a partition may still add to the buffer. Threading: value type.
+struct Room {
+  std::int64_t records = 0;
+  std::int64_t ownBytes = 0;    ///< left of its share
+  std::int64_t totalBytes = 0;  ///< left for all partitions
+  bool isEmpty = false;         ///< one record of any size fits
+
+  [[nodiscard]] bool hasBytes(std::int64_t bytes) const noexcept {
+    return isEmpty || (bytes <= ownBytes && bytes <= totalBytes);
+  }
+  [[nodiscard]] bool fits(std::int64_t bytes) const noexcept { return records > 0 && hasBytes(bytes); }
+  void take(std::int64_t bytes) noexcept { *this = {records - 1, ownBytes - bytes, totalBytes - bytes, false}; }
+};
+
+/// Offsets to commit, and what to note when that has succeeded. Threading: value type.
+struct Commit {
+  struct Mark {
+    std::uint64_t assignment = 0;
+    std::int64_t sequence = 0;
+    std::int64_t offset = 0;
+  };
+  OffsetMap offsets = {};
+  std::vector<Mark> marks = {};
+};
+
+/// A failed record to send on. Threading: value type.
+struct Forward {
+  Work* work = nullptr;
+  const Stage* retry = nullptr;  ///< null for a dead letter
+  Outcome outcome = {};
+};
+
+/// See ParallelConsumer::metrics(). Threading: value type.
+struct Counts {
+  std::int64_t running = 0;
+  std::int64_t buffered = 0;
+  std::int64_t waiting = 0;
+  std::int64_t bytes = 0;
+  std::int64_t assigned = 0;
+  std::int64_t paused = 0;
+  std::int64_t processed = 0;
+  std::int64_t retries = 0;
+  std::int64_t retryTopicRecords = 0;
+  std::int64_t deadLetters = 0;
+  std::int64_t abandoned = 0;
+};
+
+/// A pure core. Partitions take turns, and each starts its lowest offset whose lane is free, so that commits advance.
+/// Threading: not synchronized.
+class Scheduler {
+ public:
+  Scheduler(Options options, Random& random) : options_(std::move(options)), random_(random) {}
+
+  // Partitions. Calls ignore those that are not assigned.
+  void assign(const TopicPartition& partition, std::shared_ptr<const Stage> stage);
+  [[nodiscard]] TopicPartitions assigned() const;
+  /// Starts no further record of these partitions.
+  void drain(const TopicPartitions& partitions);
+  /// Returns true if the draining partitions have no active records.
+  [[nodiscard]] bool isDrained() const noexcept { return activeInDraining_ == 0; }
+  /// Removes the draining partitions. Their running records keep their lanes until they end. The caller must stop the
+  /// returned sources.
+  [[nodiscard]] std::vector<std::stop_source> abandon();
+
+  // Input.
+  [[nodiscard]] Room room(const TopicPartition& partition) const;
+  /// Adds the records that moved the consumer's position from `from` to `to`. Returns the previous `to`, or -1.
+  std::int64_t admit(const TopicPartition& partition, std::int64_t from, std::int64_t to, std::list<Work> records);
+  /// Returns true if a record of this size does not fit. The partition is then paused until half of it is free.
+  [[nodiscard]] bool pauseIfFull(const TopicPartition& partition, std::int64_t bytes);
+  [[nodiscard]] TopicPartitions takeResumed() { return std::exchange(resumed_, {}); }
+  /// Makes due records ready. Returns when the next one is due.
+  TimePoint advance(TimePoint now);
+
+  // Handlers. A Work stays valid from start() until its result.
+  [[nodiscard]] bool canStart() const noexcept;
+  [[nodiscard]] Work& start();
+  void succeed(Work& work);
+  enum class Next : std::uint8_t { Ignore, Retry, Forward, GiveUp };
+  /// After GiveUp, the record stays unfinished and keeps its lane.
+  [[nodiscard]] Next fail(Work& work, const Outcome& outcome, TimePoint now);
+
+  // Retry and dead-letter topics. A Work stays valid from startForward() until its result.
+  [[nodiscard]] bool canForward() const noexcept;
+  [[nodiscard]] Forward startForward();
+  /// Returns GiveUp if the record was not stored and still counts.
+  [[nodiscard]] Next forwarded(Work& work, bool isDeadLetter, bool isStored);
+
+  // Commits.
+  /// Returns true if a commit should not wait for the interval.
+  [[nodiscard]] bool wantsCommit() const noexcept { return wantsCommit_; }
+  /// Returns the safe offsets of the partitions in `positions`, unless they are committed already. Every record before
+  /// a position must have been admitted.
+  [[nodiscard]] Commit startCommit(const OffsetMap& positions);
+  void committed(const std::vector<Commit::Mark>& marks);
+
+  /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.
+  [[nodiscard]] bool takeNews() noexcept { return std::exchange(hasNews_, false); }
+  [[nodiscard]] Counts counts() const noexcept;
+
+ private:
+  [[nodiscard]] Assignment* find(const TopicPartition& partition) const;
+  void joinLane(Work& work);
+  /// Returns the record that becomes the first of the lane, if any.
+  [[nodiscard]] Work* leaveLane(Work& work) noexcept;
+  void release(Work& work);
+  void makeReady(Work& work);
+  void deactivate(Assignment& assignment) noexcept;
+  /// Removes a record that has ended, and counts it in `total` unless it was abandoned.
+  void finish(Work& work, std::int64_t& total);
+  void remove(Work& work);
+  void maybeResume(Assignment& assignment);
+
+  const Options options_;
+  Random& random_;
+  TimePoint now_ = {};
+  std::uint64_t lastNumber_ = 0;
+  std::map<std::uint64_t, Assignment> assignments_;  ///< by number; includes abandoned ones with active records
+  std::map<TopicPartition, Assignment*> current_;
+  std::unordered_map<std::uint64_t, Work*> laneEnds_;
+  std::deque<Assignment*> turns_;  ///< those that have ready records
+  std::vector<Work*> timers_;      ///< a heap of the waiting records
+  std::deque<Forward> failed_;
+  std::int64_t forwardingBytes_ = 0;
+  std::int64_t activeInDraining_ = 0;
+  TopicPartitions resumed_;
+  bool wantsCommit_ = false;
+  bool hasNews_ = false;
+  Counts counts_;
+};
+
+}  // namespace klamm::processing

@@ -1,0 +1,129 @@
+#include "processing/settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/time_limit.h"
+#include "client/config_table.h"
+#include "consumer/settings.h"
+
+namespace klamm::processing {
+namespace {
+
+Status require(bool condition, std::string message) {
+  if (condition) return {};
+  return fail(ErrorCode::InvalidClientConfig, std::move(message));
+}
+
+Status requireTopicName(const std::string& name, const char* what) {
+  return require(
+      consumer::isLegalName(name),
+      fmt::format("{} '{}' must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'", what, name));
+}
+
+Status limitDuration(Millis& time, const char* name) {
+  time = withinLimit(time);
+  return require(time >= Millis(0), fmt::format("{} must not be negative", name));
+}
+
+Status checkDurations(Options& options) {
+  KLAMM_TRY(limitDuration(options.retry.backoff, "retry.backoff"));
+  KLAMM_TRY(limitDuration(options.retry.maxBackoff, "retry.maxBackoff"));
+  KLAMM_TRY(limitDuration(options.delay, "delay"));
+  KLAMM_TRY(limitDuration(options.drainTimeout, "drainTimeout"));
+  for (Millis& delay : options.retryTopics) KLAMM_TRY(limitDuration(delay, "a delay in retryTopics"));
+  for (auto& [topic, delay] : options.topicDelays) KLAMM_TRY(limitDuration(delay, "a delay in topicDelays"));
+  return require(
+      options.retry.backoff <= options.retry.maxBackoff,
+      fmt::format("retry.backoff exceeds retry.maxBackoff, which is {} ms", options.retry.maxBackoff.count()));
+}
+
+Status checkOptions(const Options& options) {
+  KLAMM_TRY(require(options.concurrency > 0, "concurrency must be 1 or more"));
+  KLAMM_TRY(require(options.threads >= 0 && options.threads <= options.concurrency,
+                    fmt::format("threads must be between 0 and concurrency, which is {}", options.concurrency)));
+  KLAMM_TRY(require(options.maxBufferedBytes > 0, "maxBufferedBytes must be 1 or more"));
+  KLAMM_TRY(require(options.maxUncommittedRecords > 0, "maxUncommittedRecords must be 1 or more"));
+  KLAMM_TRY(require(options.retry.attempts > 0, "retry.attempts counts the first attempt, so it must be 1 or more"));
+  const std::vector<Millis>& delays = options.retryTopics;
+  KLAMM_TRY(require(delays.empty() || options.ordering == Ordering::None,
+                    "retry topics let later records pass a failed one: set .ordering = klamm::Ordering::None"));
+  KLAMM_TRY(require(std::set(delays.begin(), delays.end()).size() == delays.size(),
+                    "the delays in retryTopics must differ, because each names a topic"));
+  KLAMM_TRY(
+      require(!options.springHeaders || !options.deadLetterTopic.empty(), "springHeaders needs a deadLetterTopic"));
+  if (options.deadLetterTopic.empty()) return {};
+  return requireTopicName(options.deadLetterTopic, "deadLetterTopic");
+}
+
+/// Small fetches, because their buffers come on top of maxBufferedBytes.
+Config consumerConfig(const Config& given) {
+  return Config{{"enable.auto.commit", false},
+                {"auto.commit.interval.ms", 1000},
+                {"fetch.max.bytes", 1024 * 1024},
+                {"max.partition.fetch.bytes", 256 * 1024}}
+      .merge(given);
+}
+
+/// A key waits for its record's acknowledgement, so nothing lingers. Only the topic should limit a record's size.
+Config producerConfig(const Config& given) {
+  Config config{{"linger.ms", 0}, {"batch.size", 16384}, {"max.request.size", 32 * 1024 * 1024}};
+  for (const auto& [name, value] : given.properties()) {
+    if (client::findConfig(name) != nullptr) config.set(name, value);  // the consumer warns about the others
+  }
+  if (given.hasLogger()) config.setLogger(given.logSink(), given.logThreshold());
+  return config.setOAuthBearerTokenCallback(given.oauthBearerTokenCallback());
+}
+
+}  // namespace
+
+Result<Settings> Settings::from(const Config& given, Options options) {
+  KLAMM_TRY(checkDurations(options));
+  KLAMM_TRY(checkOptions(options));
+  if (options.threads == 0) options.threads = options.concurrency;
+  Settings settings{.options = std::move(options)};
+  settings.consumer = consumerConfig(given);
+  settings.producer = producerConfig(given);
+  const auto get = [&](auto key) { return settings.consumer.get(key, ClientKind::Consumer); };
+  settings.group = get(config::groupId);
+  settings.commitInterval = get(config::autoCommitIntervalMs);
+  settings.retryBackoff = get(config::retryBackoffMs);
+  settings.maxPollInterval = get(config::maxPollIntervalMs);
+  KLAMM_TRY(require(!settings.group.empty(), "a ParallelConsumer needs a group.id"));
+  KLAMM_TRY(require(!get(config::enableAutoCommit),
+                    "enable.auto.commit=true would commit unfinished records: remove it from a ParallelConsumer"));
+  KLAMM_TRY(require(!given.has("transactional.id"), "a ParallelConsumer has no transactions: remove transactional.id"));
+  KLAMM_TRY(require(!settings.forwards() || given.get(config::acks, ClientKind::Producer) != Acks::None,
+                    "acks=0 could lose retries and dead letters: remove it"));
+  return settings;
+}
+
+Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const {
+  KLAMM_TRY(require(!topics.empty(), "run() needs at least one topic"));
+  const std::set<std::string> sources(topics.begin(), topics.end());
+  for (const auto& [topic, delay] : options.topicDelays)
+    KLAMM_TRY(require(sources.contains(topic), "topicDelays names '" + topic + "', which run() does not read"));
+  Stages stages;
+  for (const std::string& source : sources) {
+    KLAMM_TRY(require(!source.empty(), "a topic's name is empty"));
+    KLAMM_TRY(requireTopicName(source, "the topic"));
+    std::shared_ptr<const Stage> next;
+    for (auto delay = options.retryTopics.rbegin(); delay != options.retryTopics.rend(); ++delay) {
+      const std::string name = fmt::format("{}.{}.retry-{}", source, group, delay->count());
+      KLAMM_TRY(requireTopicName(name, "the retry topic"));
+      KLAMM_TRY(require(!sources.contains(name), "run() reads the retry topic '" + name + "' by itself: remove it"));
+      next = stages[name] = std::make_shared<const Stage>(Stage{name, source, *delay, next});
+    }
+    const auto own = options.topicDelays.find(source);
+    const Millis delay = own != options.topicDelays.end() ? own->second : options.delay;
+    stages[source] = std::make_shared<const Stage>(Stage{source, source, delay, next});
+  }
+  KLAMM_TRY(require(!stages.contains(options.deadLetterTopic),
+                    "run() must not read its own deadLetterTopic, '" + options.deadLetterTopic + "'"));
+  return stages;
+}
+
+}  // namespace klamm::processing

@@ -1,0 +1,118 @@
+#include "processing/worker.h"
+
+#include <cxxabi.h>
+
+#include <atomic>
+#include <cstdlib>
+#include <exception>
+#include <string>
+#include <typeinfo>
+#include <utility>
+
+namespace klamm::processing {
+namespace {
+
+using detail::Verdict;
+
+std::string nameOf(const std::type_info& type) {
+  const std::unique_ptr<char, void (*)(void*)> name(abi::__cxa_demangle(type.name(), nullptr, nullptr, nullptr),
+                                                    std::free);
+  return name ? name.get() : type.name();
+}
+
+Outcome outcomeOf(Verdict verdict, std::string_view reason) {
+  if (verdict == Verdict::Succeeded) return {};
+  return {verdict, verdict == Verdict::Rejected ? "rejected" : "failed", truncatedMessage(reason)};
+}
+
+/// A deferred attempt ends when both its handler and its handle have a result, so a key never runs twice at once.
+/// Threading: thread-safe.
+class Deferral final : public detail::DeferredState {
+ public:
+  Deferral(std::shared_ptr<Dispatcher> dispatcher, Work& work) : dispatcher_(std::move(dispatcher)), work_(work) {}
+  ~Deferral() override { finish(Verdict::Failed, "the deferred attempt was destroyed without a result"); }
+
+  void finish(Verdict verdict, std::string_view reason) noexcept override {
+    if (isFinished_.exchange(true)) return;
+    dispatcher_->guarded([&] {
+      ofHandle_ = outcomeOf(verdict, reason);
+      arrive();
+    });
+  }
+
+  void handlerReturned(Outcome outcome, std::exception_ptr cause) {
+    ofHandler_ = std::move(outcome);
+    cause_ = std::move(cause);
+    arrive();
+  }
+
+ private:
+  void arrive() {
+    if (!hasOneResult_.exchange(true)) return;
+    dispatcher_->report(work_, ofHandler_.verdict != Verdict::Succeeded ? ofHandler_ : ofHandle_, cause_);
+  }
+
+  const std::shared_ptr<Dispatcher> dispatcher_;
+  Work& work_;
+  std::atomic<bool> isFinished_ = false;
+  std::atomic<bool> hasOneResult_ = false;
+  Outcome ofHandle_;
+  Outcome ofHandler_;
+  std::exception_ptr cause_;
+};
+
+/// Threading: the worker's thread.
+class HandlerCall final : public Attempt {
+ public:
+  HandlerCall(const std::shared_ptr<Dispatcher>& dispatcher, Work& work) : dispatcher_(dispatcher), work_(work) {}
+
+  int number() const noexcept override { return work_.attempts; }
+  std::stop_token stopToken() const noexcept override { return work_.assignment->stop.get_token(); }
+  void reject(std::string_view reason) override { outcome_ = outcomeOf(Verdict::Rejected, reason); }
+  DeferredAttempt defer() override {
+    if (!deferral_) deferral_ = std::make_shared<Deferral>(dispatcher_, work_);
+    return DeferredAttempt(deferral_);
+  }
+
+  /// Returns true if the handler has simply succeeded. Reports every other result.
+  bool run(const detail::ParallelBackend::Handler& handler) {
+    const Assignment& assignment = *work_.assignment;
+    try {
+      handler(work_.record.view(assignment.partition.partition, assignment.stage->isRetry()), *this);
+    } catch (const std::exception& thrown) {
+      noteException(nameOf(typeid(thrown)), thrown.what());
+    } catch (...) {
+      noteException("unknown", "the handler threw something that is not a std::exception");
+    }
+    if (deferral_)
+      deferral_->handlerReturned(std::move(outcome_), std::move(cause_));
+    else if (outcome_.verdict != Verdict::Succeeded)
+      dispatcher_->report(work_, outcome_, cause_);
+    else
+      return true;
+    return false;
+  }
+
+ private:
+  void noteException(std::string type, std::string_view message) {
+    if (outcome_.verdict != Verdict::Rejected) outcome_ = outcomeOf(Verdict::Failed, message);
+    outcome_.exceptionType = std::move(type);
+    cause_ = std::current_exception();
+  }
+
+  const std::shared_ptr<Dispatcher>& dispatcher_;
+  Work& work_;
+  Outcome outcome_;
+  std::exception_ptr cause_;
+  std::shared_ptr<Deferral> deferral_;
+};
+
+}  // namespace
+
+void runWorker(const std::shared_ptr<Dispatcher>& dispatcher, const detail::ParallelBackend::Handler& handler) {
+  Work* succeeded = nullptr;
+  while (Work* work = dispatcher->nextWork(succeeded))
+    succeeded = HandlerCall(dispatcher, *work).run(handler) ? work : nullptr;
+}
+
+}  // namespace klamm::processing
