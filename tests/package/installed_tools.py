@@ -152,6 +152,7 @@ def check_completion(installed, work):
         "configs",
         "acls",
         "delete-records",
+        "redrive",
         "e2e-latency",
         "server-start",
         "server-stop",

@@ -44,6 +44,7 @@ constexpr Tool kTools[] = {
     {"get-offsets", "print the offsets of partitions", getOffsetsCommand, runGetOffsets, "GetOffsetShell"},
     {"delete-records", "delete the records before an offset", deleteRecordsCommand, runDeleteRecords,
      "DeleteRecordsCommand"},
+    {"redrive", "send dead letters back to their topics", redriveCommand, runRedrive},
     {"transactions", "inspect and abort transactions", transactionsCommand, runTransactions, "TransactionsCommand"},
     {"broker", "start klamm-broker", brokerCommand, runBroker},
     {"server-start", "start klamm-broker, with -daemon in the background", serverStartCommand, runServerStart, "Kafka"},

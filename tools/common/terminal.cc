@@ -156,9 +156,9 @@ void reportError(std::string_view line) noexcept {
   sayRaw(text.append(line).append("\n"));
 }
 
-Progress::Progress(std::string_view verb)
+Progress::Progress(std::string_view verb, bool usesOutput)
     : verb_(verb),
-      enabled_(isTerminal(2) && !isTerminal(1)),
+      enabled_(isTerminal(2) && !(usesOutput && isTerminal(1))),
       started_(std::chrono::steady_clock::now()),
       last_(started_) {}
 

@@ -66,8 +66,8 @@ void reportError(std::string_view line) noexcept;
 /// thread.
 class Progress {
  public:
-  /// `verb`: "sent" or "received".
-  explicit Progress(std::string_view verb);
+  /// `verb`: "sent" or "received". Without `usesOutput`, standard output may be a terminal too.
+  explicit Progress(std::string_view verb, bool usesOutput = true);
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
   ~Progress();
