@@ -15,7 +15,6 @@ import collections
 import contextlib
 import itertools
 import random
-import shutil
 import subprocess
 import sys
 import threading
@@ -323,9 +322,7 @@ def run_seed(name, seed, kills, node_kills, cluster_kind=KlammCluster):
                 "transactions", seed, cluster_kind is KafkaNodes, name, "--kills", kills, "--node-kills", node_kills
             )
             print(f"{title}: FAILED: {type(error).__name__}: {error}\nsee {kept}\n{hint}", flush=True)
-            cluster.kill()
-            shutil.rmtree(kept, ignore_errors=True)
-            shutil.copytree(cluster.home, kept)
+            cluster.save_files(kept)
             return False
     print(f"{title}: {summary} ({time.monotonic() - begin:.0f} s)", flush=True)
     return True

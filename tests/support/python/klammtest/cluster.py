@@ -184,6 +184,12 @@ log.dirs={self.data(node)}
 
     # Files.
 
+    def save_files(self, directory):
+        """Kills the nodes, and replaces `directory` with a copy of their files."""
+        self.kill()
+        shutil.rmtree(directory, ignore_errors=True)
+        shutil.copytree(self.home, directory)
+
     def config_file(self, node=1):
         return self.home / f"node{node}.properties"
 

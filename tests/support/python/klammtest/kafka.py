@@ -116,8 +116,8 @@ def server_options():
     return ["-XX:+UseG1GC", *(quick_start_options() if os.environ.get("KLAMM_SHORT_LIVED_KAFKA") else [])]
 
 
-def java(main_class, *args, heap="256m", log="tool", class_path=()):
-    """Returns the command line for one of Kafka's main classes."""
+def java(main_class, *args, heap="256m", log="tool", class_path=(), overriding=()):
+    """Returns the command line for a main class. Kafka's jars come after `overriding` and before `class_path`."""
     jars()
     options = ["-XX:+UseSerialGC", *quick_start_options()] if log == "tool" else server_options()
     return [
@@ -127,7 +127,7 @@ def java(main_class, *args, heap="256m", log="tool", class_path=()):
         "-Djava.awt.headless=true",
         f"-Dlog4j2.configurationFile={HOME}/log4j2-{log}.properties",
         "-cp",
-        ":".join([f"{LIBS}/*", *map(str, class_path)]),
+        ":".join(map(str, [*overriding, f"{LIBS}/*", *class_path])),
         main_class,
         *map(str, args),
     ]

@@ -109,24 +109,39 @@ def streams_jar():
     return fetch_once("streams", artifact, fetch) / f"kafka-streams-{version}.jar"
 
 
-def java_peers():
-    """Compiles the Java programs in transactions/. Returns their class path, without Kafka's jars."""
-    sources, streams = sorted((SOURCES / "transactions").glob("*.java")), streams_jar()
+def compile_java(name, directory, libraries):
+    """Compiles the programs in a directory of the peers. Returns their class path, without Kafka's jars."""
+    sources = sorted((SOURCES / directory).glob("*.java"))
     digest = zlib.crc32(b"".join(source.read_bytes() for source in sources))
 
     def build(folder):
-        run(
-            "javac",
-            "-J-XX:TieredStopAtLevel=1",
-            "-proc:none",
-            "-cp",
-            f"{kafka.LIBS}/*:{streams}",
-            "-d",
-            folder,
-            *sources,
-        )
+        class_path = f"{kafka.jars()}/*:{libraries}"
+        run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", class_path, "-d", folder, *sources)
 
-    return [streams, fetch_once("java", f"the Java peers ({digest:08x})", build)]
+    return [libraries, fetch_once(name, f"the Java peers ({digest:08x})", build)]
+
+
+def java_peers():
+    return compile_java("java", "transactions", streams_jar())
+
+
+def maven_libraries(name):
+    """Fetches the dependencies of NAME/pom.xml. Returns a class path entry for all of them."""
+    pom = SOURCES / name / "pom.xml"
+
+    def fetch(folder):
+        options = ["-DincludeScope=runtime", f"-DoutputDirectory={folder}"]
+        run("mvn", "-B", "-q", "-f", pom, "dependency:copy-dependencies", *options)
+
+    return fetch_once(name, f"the jars of {name} ({zlib.crc32(pom.read_bytes()):08x})", fetch) / "*"
+
+
+def spring():
+    return compile_java("spring-peer", "spring", maven_libraries("spring"))
+
+
+def parallel_consumer():
+    return maven_libraries("parallel_consumer")
 
 
 def list_loaded_classes(folder):
@@ -253,6 +268,8 @@ FETCHERS = {
     "kafkapython": kafka_python,
     "franz": franz,
     "streams": java_peers,
+    "spring": spring,
+    "parallelconsumer": parallel_consumer,
     "kafkajs": kafkajs,
     "platformatic": platformatic,
     "oidc": oidc,
