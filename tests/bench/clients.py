@@ -14,13 +14,15 @@ BATCH, LINGER_MS, IN_FLIGHT, BUFFER = 1_000_000, 5, 5, 32 * 1024 * 1024
 JAVA_SOURCES, JAVA_CLASSES = ROOT / "tests" / "bench" / "java", PEERS / "bench-java"
 
 
-def java_program(name):
-    """Returns the command line of a program in java/, and compiles it if its source has changed."""
+def java_program(name, libraries=()):
+    """Returns the command line of a program in java/, and compiles it if a source has changed."""
     source, target = JAVA_SOURCES / f"{name}.java", JAVA_CLASSES / f"{name}.class"
-    if not target.exists() or target.stat().st_mtime <= source.stat().st_mtime:
+    if not target.exists() or target.stat().st_mtime <= max(path.stat().st_mtime for path in JAVA_SOURCES.iterdir()):
         JAVA_CLASSES.mkdir(parents=True, exist_ok=True)
-        run("javac", "-J-XX:TieredStopAtLevel=1", "-cp", f"{kafka.LIBS}/*", "-d", JAVA_CLASSES, source)
-    return kafka.java(name, heap="512m", log="broker", class_path=[JAVA_CLASSES])  # not a tool's quick-start options
+        paths = ["-cp", ":".join(map(str, [*libraries, kafka.LIBS / "*"])), "-sourcepath", JAVA_SOURCES]
+        run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", *paths, "-d", JAVA_CLASSES, source)
+    # A broker's options, not a tool's quick-start options.
+    return kafka.java(name, heap="512m", log="broker", class_path=[JAVA_CLASSES], overriding=libraries)
 
 
 def idempotence(case):

@@ -2,6 +2,7 @@
 // latency on an open-loop schedule.
 
 #include <klamm/consumer.h>
+#include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
 
 #include <atomic>
@@ -210,6 +211,35 @@ void groups(const Arguments& arguments) {
   }
 }
 
+/// Writes the backlog for process(). The caller checks that the broker has all of it.
+void fill(const Arguments& arguments) {
+  TextProducer producer(configOf(arguments));
+  const std::string& topic = arguments.text("topic");
+  const std::string value(static_cast<std::size_t>(arguments.number("size")), 'v');
+  const std::int64_t count = arguments.number("count"), keys = arguments.number("keys");
+  for (std::int64_t n = 0; n < count; ++n) {
+    const std::string key = std::to_string(n % keys);
+    producer.send({.topic = topic, .key = key, .value = value}, nullptr);
+  }
+}
+
+void process(const Arguments& arguments) {
+  ParallelOptions<std::string, BytesView> options{.concurrency = static_cast<int>(arguments.number("concurrency"))};
+  if (const std::int64_t bytes = arguments.numberOr("buffered-bytes", 0); bytes > 0) {
+    options.maxBufferedBytes = bytes;
+    options.maxUncommittedRecords = arguments.number("count");
+  }
+  const Millis handlerTime(arguments.number("handler-millis"));
+  ParallelConsumer<std::string, BytesView> consumer(configOf(arguments), options);
+  Throughput throughput(arguments);
+  throughput.run([&] {
+    consumer.run({arguments.text("topic")}, [&](const auto&) {
+      if (handlerTime > Millis(0)) std::this_thread::sleep_for(handlerTime);
+      throughput.acknowledge();
+    });
+  });
+}
+
 void run(const Arguments& arguments) {
   if (arguments.mode() == "produce")
     produce(arguments);
@@ -223,6 +253,10 @@ void run(const Arguments& arguments) {
     runTransactionLoads<Writer>(arguments);
   else if (arguments.mode() == "groups")
     groups(arguments);
+  else if (arguments.mode() == "fill")
+    fill(arguments);
+  else if (arguments.mode() == "process")
+    process(arguments);
   else
     throw std::runtime_error("unknown mode " + arguments.mode());
 }

@@ -24,19 +24,19 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** Java's clients in the modes of clients/klamm_client.cc. Kafka's own tools have no keys and only millisecond resolution. */
 public final class BenchClient {
-    private static final Map<String, String> VALUES = new HashMap<>();
-    private static final Properties PRODUCER = new Properties(), CONSUMER = new Properties();
+    static final Map<String, String> VALUES = new HashMap<>();
+    static final Properties PRODUCER = new Properties(), CONSUMER = new Properties();
 
     private static final int BLOCK = 1024;
-    private static final AtomicLong SENT = new AtomicLong(), DONE = new AtomicLong();
+    static final AtomicLong SENT = new AtomicLong(), DONE = new AtomicLong();
     private static volatile boolean over;
 
     private static long[] due, sent;
     private static int counted;
 
-    private static int number(String name) { return Integer.parseInt(VALUES.get(name)); }
+    static int number(String name) { return Integer.parseInt(VALUES.get(name)); }
 
-    private static void read(String[] words) {
+    static void read(String[] words) {
         for (int at = 1; at + 1 < words.length; at += 2) {
             String name = words[at].substring(2), value = words[at + 1];
             if (!name.equals("set")) {
@@ -44,7 +44,7 @@ public final class BenchClient {
                 continue;
             }
             String[] pair = value.split("=", 2);
-            (words[0].equals("consume") ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
+            (List.of("consume", "process").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
         }
         PRODUCER.put("bootstrap.servers", VALUES.get("bootstrap"));
         CONSUMER.put("bootstrap.servers", VALUES.get("bootstrap"));
@@ -100,7 +100,7 @@ public final class BenchClient {
         return consumer;
     }
 
-    private static void abandon(Throwable error) {
+    static void abandon(Throwable error) {
         error.printStackTrace();
         Runtime.getRuntime().halt(1);
     }
@@ -114,7 +114,7 @@ public final class BenchClient {
     }
 
     /** The loop of clients/throughput.h. The warm-up may take half of the records, for the JIT compiler. */
-    private static void measure(Runnable work) throws InterruptedException {
+    static void measure(Runnable work) throws InterruptedException {
         Reading start = await(0, 0);
         for (int n = 0; n < number("threads"); n++) new Thread(work).start();
         if (await(1, 20_000).records == 0) throw new IllegalStateException("no record was acknowledged or read");
