@@ -60,6 +60,7 @@ RedriveSettings redriveSettings(const Arguments& arguments) {
   PropertyMap& properties = settings.properties;
   mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "klamm-redrive");
+  properties.try_emplace("max.request.size", std::to_string(processing::kMaxForwardedBytes));
   // The file may be an application's. Do not take its identities, or settings that could lose a record.
   properties.erase("transactional.id");
   properties.erase("group.instance.id");
@@ -213,6 +214,12 @@ class Redriver {
       throw refusal("it has no key, value or headers of the original record");
     if (origin.topic == topic && origin.partition >= 0 && origin.partition < partitions)
       restored.partition = origin.partition;
+    if (origin.topic && origin.topic != topic && topic.find(".retry-") != std::string::npos) {
+      if (!topic.starts_with(std::string(*origin.topic) + "."))
+        throw refusal(
+            fmt::format("it came from '{}', and --to names another topic's retry topic", escapedBytes(*origin.topic)));
+      processing::addRetryOrigin(restored.headers, origin);
+    }
     return restored;
   }
 

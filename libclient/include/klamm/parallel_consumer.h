@@ -54,7 +54,8 @@ class ParallelConsumer {
   /// RetriableException.
   ///
   /// Throws RecordProcessingException if a failed record has nowhere to go, and the exceptions of Consumer::poll() and
-  /// Admin::createTopics(). It first stops as stop() does. Unreachable brokers are retried without a limit.
+  /// Admin::createTopics(). It first stops as stop() does. Unreachable brokers are retried without a limit, except
+  /// that max.block.ms and delivery.timeout.ms limit the send of a failed record.
   template <class Handler>
   void run(const std::vector<std::string>& topics, const Handler& handler, std::stop_token stop = {});
 

@@ -58,12 +58,16 @@ std::optional<std::string_view> lastValue(const HeadersView& headers, std::strin
   return header && header->value ? std::optional(asText(*header->value)) : std::nullopt;
 }
 
+void addOrigin(HeaderList& headers, std::string_view prefix, const ErrorHeaders& origin) {
+  if (origin.topic) headers.add(headerName(prefix, "original-topic"), *origin.topic);
+  if (origin.partition) headers.add(headerName(prefix, "original-partition"), bigEndianBytes(*origin.partition, 4));
+  if (origin.offset) headers.add(headerName(prefix, "original-offset"), bigEndianBytes(*origin.offset, 8));
+}
+
 void addSpringHeaders(HeaderList& headers, std::string_view prefix, const BytesRecord& record,
                       const FailureReport& failure) {
   const auto add = [&](std::string_view name, std::string_view value) { headers.add(headerName(prefix, name), value); };
-  add("original-topic", record.topic);
-  add("original-partition", bigEndianBytes(record.partition, 4));
-  add("original-offset", bigEndianBytes(record.offset, 8));
+  addOrigin(headers, prefix, {.topic = record.topic, .partition = record.partition, .offset = record.offset});
   add("original-timestamp", bigEndianBytes(record.timestamp, 8));
   add("original-timestamp-type", record.timestampType == TimestampType::LogAppendTime ? "LogAppendTime" : "CreateTime");
   headers.add(kSpringGroup, failure.group);
@@ -148,5 +152,7 @@ ErrorHeaders readRetryHeaders(const HeadersView& headers) {
   result.dueMillis = fromBigEndian<std::int64_t>(lastValue(headers, kDue));
   return result;
 }
+
+void addRetryOrigin(HeaderList& headers, const ErrorHeaders& origin) { addOrigin(headers, kSpringRetryPrefix, origin); }
 
 }  // namespace klamm::processing

@@ -22,6 +22,9 @@ namespace klamm::processing {
 
 using BytesRecord = ConsumerRecord<BytesView, BytesView>;
 
+/// The size limit for forwarded records, which are not compressed and have extra headers.
+inline constexpr std::int32_t kMaxForwardedBytes = 32 * 1024 * 1024;
+
 /// Why a record is forwarded. Threading: value type.
 struct FailureReport {
   std::string_view group = {};
@@ -55,5 +58,7 @@ struct ErrorHeaders {
 
 [[nodiscard]] ErrorHeaders readDeadLetterHeaders(const HeadersView& headers);
 [[nodiscard]] ErrorHeaders readRetryHeaders(const HeadersView& headers);
+/// Adds the topic, partition and offset that the reader of a retry topic should see.
+void addRetryOrigin(HeaderList& headers, const ErrorHeaders& origin);
 
 }  // namespace klamm::processing

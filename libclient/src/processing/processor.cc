@@ -22,10 +22,9 @@ Millis millisUntil(TimePoint deadline, TimePoint now) noexcept {
   return std::chrono::ceil<Millis>(std::clamp<Duration>(deadline - now, {}, std::chrono::hours(1)));
 }
 
-/// Returns true if a later commit may succeed, or another member will take over.
-bool isTransient(const Error& commitError) noexcept {
+bool isCausedByRebalance(const Error& commitError) noexcept {
   const ErrorCode code = commitError.code();
-  return commitError.retriable() || code == ErrorCode::RebalanceInProgress || code == ErrorCode::CommitFailed ||
+  return code == ErrorCode::RebalanceInProgress || code == ErrorCode::CommitFailed ||
          code == ErrorCode::StaleMemberEpoch;
 }
 
@@ -80,6 +79,8 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
   for (const auto& [name, stage] : stages_) {
     if (stage->isRetry()) consumer_->alwaysResetToEarliest(name);
   }
+  // Delays and retries hold the offset back. If it expires, the default of "latest" would skip the whole backlog.
+  consumer_->reportOutOfRange(/*toEarliest=*/!settings_.consumer.has(config::autoOffsetReset.name));
   threads_.reserve(static_cast<std::size_t>(settings_.options.threads) + 1);
   if (producer_) {
     if (Status status = createMissingTopics(settings_, stages_, *dispatcher_, wake_, log_); !status)
@@ -150,9 +151,9 @@ Error Processor::commitAsync(TimePoint now) {
 void Processor::onCommit(const std::vector<Commit::Mark>& marks, const Error& error) {
   if (!error)
     dispatcher_->with([&](Scheduler& scheduler) { scheduler.committed(marks); });
-  else if (isTransient(error))
-    log_.info("a commit failed and will be repeated: {}", error.message());
-  else
+  else if (error.retriable())
+    log_.warn("a commit failed and will be repeated: {}", error.message());
+  else if (!isCausedByRebalance(error))
     dispatcher_->abort(exceptionOf(error));
   mayCommitEarly_ = !error;
   nextCommit_ = clock_.now() + (error ? settings_.retryBackoff : settings_.commitInterval);

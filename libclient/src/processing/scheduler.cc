@@ -137,7 +137,7 @@ bool Scheduler::pauseIfFull(const TopicPartition& partition, std::int64_t bytes)
   Assignment* assignment = find(partition);
   if (left.fits(bytes) || assignment == nullptr) return !left.fits(bytes);
   if (!assignment->paused) ++counts_.paused;
-  assignment->paused = Assignment::LowWater();
+  assignment->paused = Assignment::LowWater{.refusedBytes = bytes};
   if (!left.hasBytes(bytes)) assignment->paused->bytes = assignment->bytes / 2;
   if (left.records <= 0) assignment->paused->uncommitted = options_.maxUncommittedRecords / 2;
   return true;
@@ -151,6 +151,15 @@ void Scheduler::maybeResume(Assignment& assignment) {
   assignment.paused.reset();
   --counts_.paused;
   hasNews_ = true;
+}
+
+/// A partition can gain room without finishing a record: the others free the buffer, or its share grows.
+void Scheduler::reviewPause(Assignment& assignment) {
+  if (!assignment.paused) return;
+  const Room left = room(assignment.partition);
+  if (left.ownBytes >= assignment.bytes && left.hasBytes(assignment.paused->refusedBytes))
+    assignment.paused->bytes = INT64_MAX;
+  maybeResume(assignment);
 }
 
 TimePoint Scheduler::advance(TimePoint now) {
@@ -317,6 +326,7 @@ Commit Scheduler::startCommit(const OffsetMap& positions) {
   for (const auto& [partition, position] : positions) {
     Assignment* assignment = find(partition);
     if (assignment == nullptr) continue;
+    reviewPause(*assignment);
     OffsetAndMetadata offset = safeOffset(*assignment, position);
     const std::int64_t sequence = assignment->sentSequence = firstUnfinished(*assignment);
     if (offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;

@@ -37,10 +37,11 @@ struct Assignment {
   std::int64_t bytes = 0;
   std::int64_t active = 0;  ///< records that are running, or on their way to another topic
 
-  /// While the partition is paused: it resumes when both figures have fallen this low.
+  /// While the partition is paused: it resumes when its bytes and uncommitted records have fallen this low.
   struct LowWater {
     std::int64_t bytes = INT64_MAX;
     std::int64_t uncommitted = INT64_MAX;
+    std::int64_t refusedBytes = 0;  ///< the size of the record that did not fit
   };
   std::optional<LowWater> paused = {};
 
@@ -57,12 +58,12 @@ struct Assignment {
 /// What a partition may still add to the buffer. Threading: value type.
 struct Room {
   std::int64_t records = 0;
-  std::int64_t ownBytes = 0;    ///< left of its share
+  std::int64_t ownBytes = 0;    ///< left of its share, which the last record may exceed
   std::int64_t totalBytes = 0;  ///< left for all partitions
   bool isEmpty = false;         ///< one record of any size fits
 
   [[nodiscard]] bool hasBytes(std::int64_t bytes) const noexcept {
-    return isEmpty || (bytes <= ownBytes && bytes <= totalBytes);
+    return isEmpty || (ownBytes > 0 && bytes <= totalBytes);
   }
   [[nodiscard]] bool fits(std::int64_t bytes) const noexcept { return records > 0 && hasBytes(bytes); }
   void take(std::int64_t bytes) noexcept { *this = {records - 1, ownBytes - bytes, totalBytes - bytes, false}; }
@@ -146,7 +147,7 @@ class Scheduler {
   /// Returns true if a commit should not wait for the interval.
   [[nodiscard]] bool wantsCommit() const noexcept { return wantsCommit_; }
   /// Returns the safe offsets of the partitions in `positions`, unless they are committed already. Every record before
-  /// a position must have been admitted.
+  /// a position must have been admitted. Also resumes those for which other partitions have made room.
   [[nodiscard]] Commit startCommit(const OffsetMap& positions);
   void committed(const std::vector<Commit::Mark>& marks);
 
@@ -166,6 +167,7 @@ class Scheduler {
   void finish(Work& work, std::int64_t& total);
   void remove(Work& work);
   void maybeResume(Assignment& assignment);
+  void reviewPause(Assignment& assignment);
 
   const Options options_;
   Random& random_;

@@ -9,6 +9,7 @@
 #include "base/time_limit.h"
 #include "client/config_table.h"
 #include "consumer/settings.h"
+#include "processing/error_headers.h"
 
 namespace klamm::processing {
 namespace {
@@ -70,7 +71,7 @@ Config consumerConfig(const Config& given) {
 
 /// A key waits for its record's acknowledgement, so nothing lingers. Only the topic should limit a record's size.
 Config producerConfig(const Config& given) {
-  Config config{{"linger.ms", 0}, {"batch.size", 16384}, {"max.request.size", 32 * 1024 * 1024}};
+  Config config{{"linger.ms", 0}, {"batch.size", 16384}, {"max.request.size", kMaxForwardedBytes}};
   for (const auto& [name, value] : given.properties()) {
     if (client::findConfig(name) != nullptr) config.set(name, value);  // the consumer warns about the others
   }

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -34,7 +36,9 @@ Result<std::vector<NewTopic>> missingTopics(const Settings& settings, const Stag
     const TopicDescription& source = found.at(stage->source).value;
     const std::int32_t partitions =
         source.partitions.empty() ? -1 : static_cast<std::int32_t>(source.partitions.size());
-    if (stage->isRetry()) topics.push_back({name, partitions, replicasOf(source)});
+    const Millis retention = stage->delay + std::chrono::days(7);
+    if (stage->isRetry())
+      topics.push_back({name, partitions, replicasOf(source), {{"retention.ms", std::to_string(retention.count())}}});
     deadLetters.replicationFactor = std::max(deadLetters.replicationFactor, replicasOf(source));
   }
   if (!deadLetters.name.empty()) topics.push_back(std::move(deadLetters));
@@ -49,14 +53,15 @@ struct TopicCreation {
   const Stages& stages;
   const Dispatcher& dispatcher;
   net::Wakeup& wake;
+  const Log& log;
   detail::AdminBackend& admin;
 
-  /// Calls `start(callback)` and waits for the outcomes, or until the dispatcher stops.
+  /// Calls `start(callback)` and waits for the result, or until the dispatcher stops.
   template <class T, class Start>
-  Result<detail::Outcomes<std::string, T>> await(Start start) {
-    const auto state = std::make_shared<std::pair<std::atomic<bool>, detail::Outcomes<std::string, T>>>();
-    start([state, wake = &wake](detail::Outcomes<std::string, T> outcomes) {
-      state->second = std::move(outcomes);
+  Result<T> await(Start start) {
+    const auto state = std::make_shared<std::pair<std::atomic<bool>, T>>();
+    start([state, wake = &wake](T result) {
+      state->second = std::move(result);
       state->first = true;
       wake->signal();
     });
@@ -67,20 +72,39 @@ struct TopicCreation {
     return std::move(state->second);
   }
 
-  Status run() {
-    std::vector<std::string> names;
-    for (const auto& [name, stage] : stages) names.push_back(name);
-    if (!settings.options.deadLetterTopic.empty()) names.push_back(settings.options.deadLetterTopic);
-    KLAMM_TRY_ASSIGN(const auto found,
-                     await<TopicDescription>([&](auto done) { admin.describeTopics(names, {}, done); }));
-    KLAMM_TRY_ASSIGN(const auto missing, missingTopics(settings, stages, found));
-    KLAMM_TRY_ASSIGN(const auto created,
-                     await<CreatedTopic>([&](auto done) { admin.createTopics(missing, {}, done); }));
+  Status create(const std::vector<NewTopic>& topics) {
+    using Created = detail::Outcomes<std::string, CreatedTopic>;
+    KLAMM_TRY_ASSIGN(const auto created, await<Created>([&](auto done) { admin.createTopics(topics, {}, done); }));
     for (const auto& [name, outcome] : created) {
       if (outcome.error && outcome.error.code() != ErrorCode::TopicAlreadyExists)
         return fail(client::errorAbout(outcome.error, "cannot create '" + name + "' for failed records"));
     }
     return {};
+  }
+
+  Status warnAboutOldRetryTopics() {
+    using Listed = detail::Outcome<std::map<std::string, TopicListing>>;
+    KLAMM_TRY_ASSIGN(const auto listed, await<Listed>([&](auto done) { admin.listTopics({}, done); }));
+    const std::string infix = "." + settings.group + ".retry-";
+    for (const auto& [name, listing] : listed.value) {
+      if (!stages.contains(name) && stages.contains(name.substr(0, name.rfind(infix))))
+        log.warn("the retry topic '{}' is no longer read: keep its delay in retryTopics, or delete the topic", name);
+    }
+    return {};
+  }
+
+  Status run() {
+    std::vector<std::string> names;
+    for (const auto& [name, stage] : stages) names.push_back(name);
+    if (!settings.options.deadLetterTopic.empty()) names.push_back(settings.options.deadLetterTopic);
+    KLAMM_TRY_ASSIGN(const auto found, await<Descriptions>([&](auto done) { admin.describeTopics(names, {}, done); }));
+    KLAMM_TRY_ASSIGN(const auto missing, missingTopics(settings, stages, found));
+    std::vector<NewTopic> roomy = missing;
+    for (NewTopic& topic : roomy) topic.configs["max.message.bytes"] = std::to_string(kMaxForwardedBytes);
+    Status status = create(roomy);
+    if (!status && !status.error().retriable() && !dispatcher.isStopping())
+      status = create(missing);  // a policy may limit the size
+    return status ? warnAboutOldRetryTopics() : status;
   }
 };
 
@@ -92,7 +116,7 @@ Status createMissingTopics(const Settings& settings, const Stages& stages, const
   const auto admin = detail::makeAdminBackend(settings.producer, error);
   if (error) return fail(std::move(error));
   for (;;) {
-    const Status status = TopicCreation{settings, stages, dispatcher, wake, *admin}.run();
+    const Status status = TopicCreation{settings, stages, dispatcher, wake, log, *admin}.run();
     if (dispatcher.isStopping()) return {};
     if (status || !status.error().retriable()) return status;
     log.warn("still preparing the topics for failed records: {}", status.error().message());

@@ -179,6 +179,9 @@ class RedriveTest(harness.SystemTest):
         group = self.start_processor("--retry-topic=100")
         self.redrive("--to", f"{self.topic}.{group.name}.retry-100")
         group.wait(lambda: sum(event.kind == "start" for event in group.events()) == 20, "it gets the records again")
+        self.assertEqual(
+            len({(one.key, one.partition, one.offset) for one in group.events() if one.kind == "start"}), 10
+        )
         self.assertEqual(len(self.values()), 10)
 
     def test_nothing_is_sent_if_the_group_is_in_use(self):

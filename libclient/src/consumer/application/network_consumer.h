@@ -107,6 +107,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void discardFetched(const TopicPartition& partition);
   /// Overrides auto.offset.reset for one topic.
   void alwaysResetToEarliest(const std::string& topic);
+  /// Warns whenever a position is out of range. With `toEarliest`, that position resets to the start of the log.
+  void reportOutOfRange(bool toEarliest) noexcept { outOfRange_ = {.warns = true, .toEarliest = toEarliest}; }
   /// Counts as a poll for max.poll.interval.ms. Returns false if the partitions are already lost.
   [[nodiscard]] bool keepMembership(TimePoint now);
 
@@ -293,6 +295,10 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   TimePoint nextAutoCommit_ = TimePoint::max();
   TimePoint repeatAutoCommitAt_ = {};  ///< earliest time to commit unchanged positions again
   OffsetMap lastAutoCommit_;
+  struct {
+    bool warns = false;
+    bool toEarliest = false;
+  } outOfRange_;
 };
 
 /// Returns null and sets `error` if the configuration is invalid.

@@ -315,7 +315,9 @@ Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
     if (state == nullptr) return {};
     if (error.code() == ErrorCode::OffsetOutOfRange &&
         subscriptions.defaultReset(*state).kind != ResetPolicy::Kind::None) {
-      subscriptions.requestReset(*state, subscriptions.defaultReset(*state));
+      if (outOfRange_.warns) thread_->log().warn("resetting a position, so records may be missed: {}", error.message());
+      subscriptions.requestReset(*state, outOfRange_.toEarliest ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
+                                                                : subscriptions.defaultReset(*state));
       error = {};
     } else if (error.code() == ErrorCode::TopicAuthorizationFailed) {  // report once; the next fetch will fail again
       const Position position = state->position;
