@@ -74,7 +74,7 @@ endfunction()
 
 add_subdirectory(support)
 
-foreach(layer base compress record protocol security producer consumer admin)
+foreach(layer base compress record protocol security producer consumer admin processing)
   klamm_unit_tests(${layer} klamm_${layer})
 endforeach()
 klamm_unit_tests(net klamm_net klamm_test_support klamm_test_certificates OpenSSL::SSL)

@@ -66,6 +66,7 @@ set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 klamm_test(sim.clients_regressions ${sanitized} TARGETS clients_regressions COMMAND clients_regressions)
 klamm_test(sim.clients_few ${sanitized} TARGETS klamm-sim-clients COMMAND klamm-sim-clients --runs 6)  # each seed takes seconds under a sanitizer
 klamm_test(sim.clients TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 1000 --failures 3)
+klamm_test(sim.clients_processing TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 300 --seed 500000000 --failures 3)
 klamm_test(sim.clients_deterministic TIER full TARGETS klamm-sim-clients TIMEOUT 300 COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
 klamm_test(sim.clients_mutants TIER mutants TARGETS klamm-sim-clients-mutants ${long}
            COMMAND ${bin}/klamm-sim-clients-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)

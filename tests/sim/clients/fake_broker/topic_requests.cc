@@ -20,7 +20,7 @@ void Broker::onCreateTopics(const RequestPtr& request) {
     if (cluster_.image().topic(topic.name) != nullptr)
       result.errorCode = ErrorCode::TopicAlreadyExists;
     else
-      cluster_.createTopic(topic.name, topic.numPartitions);
+      cluster_.createTopic(topic.name, topic.numPartitions < 0 ? 1 : topic.numPartitions);
   }
   respond(request, std::move(response));
 }

@@ -88,4 +88,15 @@ void addApps(Draw& draw, Plan& plan) {
   if (draw.once(5)) addApp(draw, plan, AppKind::Manager, "manager");
 }
 
+void addProcessors(Draw& draw, Plan& plan) {
+  plan.hasProcessors = true;
+  std::erase_if(plan.apps, [](const App& app) { return app.kind != AppKind::Writer; });
+  std::erase_if(plan.faults, [](const Fault& one) { return one.kind == FaultKind::Recreate; });
+  for (int i = draw.from(1, 3); i > 0; --i) {
+    addApp(draw, plan, AppKind::Member, "processor-" + std::to_string(i));  // for a member's settings
+    plan.apps.back().kind = AppKind::Processor;
+    plan.apps.back().config.erase("enable.auto.commit");
+  }
+}
+
 }  // namespace klamm::sim

@@ -8,5 +8,7 @@ namespace klamm::sim {
 
 /// Adds one or two writers, up to two readers, up to three group members and, rarely, a manager.
 void addApps(Draw& draw, Plan& plan);
+/// Replaces everything but the writers with a group of processors.
+void addProcessors(Draw& draw, Plan& plan);
 
 }  // namespace klamm::sim

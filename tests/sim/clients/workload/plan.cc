@@ -131,7 +131,10 @@ Plan planOf(std::uint64_t seed) {
   addApps(draw, plan);
   addFaults(draw, plan);
   plan.writesUntilDeadline = draw.once(5);
-  if (seed % 10 == 8 || seed >= 1'000'000'000) addFloods(draw, plan);
+  if (seed >= 500'000'000 && seed < 1'000'000'000)
+    addProcessors(draw, plan);
+  else if (seed % 10 == 8 || seed >= 1'000'000'000)
+    addFloods(draw, plan);
   return plan;
 }
 

@@ -52,10 +52,11 @@ struct Fault {
 };
 
 enum class AppKind : std::uint8_t {
-  Writer,   ///< a producer
-  Reader,   ///< a consumer that reads all partitions
-  Member,   ///< a consumer in a group
-  Manager,  ///< an admin client
+  Writer,     ///< a producer
+  Reader,     ///< a consumer that reads all partitions
+  Member,     ///< a consumer in a group
+  Manager,    ///< an admin client
+  Processor,  ///< a ParallelConsumer
 };
 
 /// A configuration value, together with the usual value for its key.
@@ -100,7 +101,8 @@ struct Plan {
   Millis works{2000};             ///< writers write for at least this long
   /// If true, writers continue until the recovery deadline. Otherwise they stop as soon as everything works again.
   bool writesUntilDeadline = false;
-  bool hasFloods = false;  ///< writers sometimes send hundreds of KB at once
+  bool hasFloods = false;      ///< writers sometimes send hundreds of KB at once
+  bool hasProcessors = false;  ///< they replace all other consumers
   std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
   std::vector<App> apps = {};
   std::vector<Fault> faults = {};
@@ -138,7 +140,8 @@ struct Plan {
 };
 
 /// Each run has at most two common fault kinds, which finds more bugs than using all of them. A seed that ends in 8 has
-/// floods and size limits, and so does every seed from 1,000,000,000 on.
+/// floods and size limits, and so does every seed from 1,000,000,000 on. From 500,000,000 up to there, seeds have
+/// processors instead.
 [[nodiscard]] Plan planOf(std::uint64_t seed);
 
 }  // namespace klamm::sim

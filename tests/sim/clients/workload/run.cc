@@ -10,6 +10,7 @@
 #include "sim/clients/workload/logs.h"
 #include "sim/clients/workload/manager.h"
 #include "sim/clients/workload/member.h"
+#include "sim/clients/workload/processor.h"
 #include "sim/clients/workload/reader.h"
 #include "sim/clients/workload/writer.h"
 
@@ -19,7 +20,7 @@ namespace {
 /// More than any run needs.
 constexpr std::chrono::minutes kLongest{30};
 
-void runApp(Context& context, GroupHistory& group, const App& app) {
+void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing, const App& app) {
   switch (app.kind) {
     case AppKind::Writer:
       Writer(context, app).run();
@@ -31,15 +32,17 @@ void runApp(Context& context, GroupHistory& group, const App& app) {
       return Member(context, app, group).run();
     case AppKind::Manager:
       return Manager(context, app).run();
+    case AppKind::Processor:
+      return Processor(context, app, processing).run();
   }
 }
 
-void startApps(Context& context, GroupHistory& group) {
+void startApps(Context& context, GroupHistory& group, ProcessingHistory& processing) {
   for (const App& app : context.plan.apps) {
     if (app.kind == AppKind::Writer) ++context.activeWriters;
-    context.world.start(app.name, [&context, &group, &app] {
+    context.world.start(app.name, [&context, &group, &processing, &app] {
       try {
-        runApp(context, group, app);
+        runApp(context, group, processing, app);
       } catch (const std::exception& error) {
         context.reportViolation("an unexpected exception", fmt::format("{}: {}", app.name, error.what()));
       }
@@ -52,7 +55,7 @@ void watchRequests(Context& context) {
   const auto& apps = context.plan.apps;
   context.cluster.onBatch = [&context](const Request& request, BytesView batch) {
     for (const App& app : context.plan.apps) {
-      if (app.name == request.client()) checkBatchSize(context, app, batch);
+      if (app.kind == AppKind::Writer && app.name == request.client()) checkBatchSize(context, app, batch);
     }
   };
   if (context.plan.has(FaultKind::Recreate)) return;  // these checks would need the deleted logs
@@ -85,7 +88,8 @@ struct Running {
         network(world),
         cluster(world, network, settingsOf(plan)),
         context{plan, world, cluster},
-        group(context) {}
+        group(context),
+        processing(context) {}
 
   static Cluster::Settings settingsOf(const Plan& plan) {
     return {.brokers = plan.brokers,
@@ -101,6 +105,7 @@ struct Running {
   Cluster cluster;
   Context context;
   GroupHistory group;
+  ProcessingHistory processing;
 };
 
 void checkEnd(Context& context, GroupHistory& group, World::End end) {
@@ -127,12 +132,12 @@ void countTooLarge(const Cluster& cluster, Report& report) {
 Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
   keepMemory();
   auto running = std::make_unique<Running>(plan, stacks, std::move(listener));
-  auto& [world, network, cluster, context, group] = *running;
+  auto& [world, network, cluster, context, group, processing] = *running;
   world.yieldOnceIn(plan.yieldOnceIn);
   cluster.createTopic(Context::kTopic, plan.partitions);
   scheduleFaults(context);
   watchRequests(context);
-  startApps(context, group);
+  startApps(context, group, processing);
   World::End end = world.run(kLongest);
   if (end == World::End::AllDone && !context.isOver()) {  // the last records are still in flight
     world.start("network", [&world = world] { world.sleep(seconds(1)); });

@@ -1,0 +1,167 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <klamm/admin.h>
+#include <klamm/broker/embedded.h>
+#include <klamm/consumer.h>
+#include <klamm/parallel_consumer.h>
+#include <klamm/producer.h>
+
+#include <latch>
+
+#include "base/clock.h"
+
+namespace klamm::parallel_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Parallel = ParallelConsumer<std::string, std::string>;
+
+class ParallelRun : public testing::Test {
+ protected:
+  ParallelRun() {
+    send("first", 1);
+    admin.alterConsumerGroupOffsets("g", {{jobs, {.offset = 0}}}).all.get();  // auto.offset.reset stays "latest"
+  }
+  void send(const std::string& value, std::int64_t timestamp = systemClock().wallMillis()) {
+    producer.send({.topic = "jobs", .timestamp = timestamp, .key = "k", .value = value, .headers = {{"trace", "7"}}})
+        .get();
+  }
+  std::int64_t committed() { return reader.committed({jobs}).at(jobs).offset; }
+  Parallel::Record firstOf(const std::string& topic) {
+    reader.assign({{topic, 0}});
+    reader.seek({topic, 0}, 0);
+    for (const auto& record : reader.poll(30s)) return record;
+    throw std::runtime_error(topic + " is empty");
+  }
+  static double metric(const Parallel& consumer, std::string_view name) {
+    for (const Metric& one : consumer.metrics()) {
+      if (one.name == name) return one.value;
+    }
+    return -1;
+  }
+  static void awaitAbandonment(const Attempt& attempt) {
+    std::latch stopped(1);
+    const std::stop_callback onStop(attempt.stopToken(), [&] { stopped.count_down(); });
+    stopped.wait();
+  }
+
+  const TopicPartition jobs{"jobs", 0};
+  broker::Embedded cluster = broker::Embedded::start({.config = {{"log.retention.ms", "-1"}}});
+  Config config = cluster.clientConfig().set("group.id", "g").set("enable.auto.commit", false);
+  Admin admin{config};
+  Producer<std::string, std::string> producer{config};
+  Consumer<std::string, std::string> reader{config};
+};
+
+TEST_F(ParallelRun, EachHopReplacesTheErrorHeadersAndGetsTheCurrentTime) {
+  const std::int64_t begun = systemClock().wallMillis();
+  Parallel consumer(config, {.ordering = Ordering::None,
+                             .retry = {.attempts = 2, .backoff = 1ms},
+                             .retryTopics = {100ms, 200ms},
+                             .deadLetterTopic = "dead"});
+  consumer.run({"jobs"}, [&](const auto& record, Attempt& attempt) {
+    EXPECT_EQ(record.topic, "jobs");
+    EXPECT_EQ(record.timestamp, 1);
+    if (attempt.number() == 4) consumer.stop(60s);
+    throw std::runtime_error(std::string(100'000, 'x'));
+  });
+  const auto retry = firstOf("jobs.g.retry-100"), dead = firstOf("dead");
+  EXPECT_EQ(retry.headers.size(), firstOf("jobs.g.retry-200").headers.size());
+  EXPECT_GE(retry.timestamp, begun);
+  EXPECT_GE(dead.timestamp, retry.timestamp + 300);
+  EXPECT_EQ(dead.value, "first");
+  EXPECT_EQ(dead.headers.size(), 7U);
+  EXPECT_TRUE(dead.headers.last("trace"));
+  EXPECT_EQ(dead.headers.last("__dlq.errors.message").value().value->size(), 1024U);
+  EXPECT_EQ(metric(consumer, "retries-total"), 1);
+  EXPECT_EQ(metric(consumer, "retry-topic-records-total"), 2);
+  EXPECT_EQ(metric(consumer, "dead-letters-total"), 1);
+}
+
+TEST_F(ParallelRun, ARetryTopicIsReadFromItsStartWhateverTheResetPolicy) {
+  producer.send({.topic = "jobs.g.retry-1", .value = "waiting"}).get();
+  std::stop_source stop;
+  const auto handler = [&](const auto& record) {
+    if (record.value == "waiting") stop.request_stop();
+  };
+  Parallel(config, {.ordering = Ordering::None, .retryTopics = {1ms}}).run({"jobs"}, handler, stop.get_token());
+}
+
+TEST_F(ParallelRun, AFailedRecordWithNowhereToGoEndsTheRunAndIsNotCommitted) {
+  send("bad");
+  cluster.failRequests("Produce", ErrorCode::TopicAuthorizationFailed);
+  for (const char* deadLetters : {"", "dead"}) {
+    Parallel consumer(config, {.retry = {.attempts = 1}, .deadLetterTopic = deadLetters});
+    const auto dropsItsHandle = [](const auto& record, Attempt& attempt) {
+      if (record.value == "bad") static_cast<void>(attempt.defer());
+    };
+    EXPECT_THROW(consumer.run({"jobs"}, dropsItsHandle), RecordProcessingException);
+    EXPECT_EQ(committed(), 1);
+  }
+}
+
+TEST_F(ParallelRun, AStopAbandonsAHandlerAfterItsTimeout) {
+  send("slow");
+  Parallel consumer(config);
+  consumer.run({"jobs"}, [&](const auto& record, Attempt& attempt) {
+    if (record.value != "slow") return;
+    EXPECT_EQ(metric(consumer, "records-in-flight"), 1);
+    consumer.stop(10ms);
+    awaitAbandonment(attempt);
+  });
+  EXPECT_EQ(committed(), 1);
+}
+
+TEST_F(ParallelRun, ALossStopsTheHandlerAndItsRecordComesAgain) {
+  Parallel consumer(config.set("heartbeat.interval.ms", 50).set("session.timeout.ms", 6000), {.drainTimeout = 1h});
+  int calls = 0;
+  consumer.run({"jobs"}, [&](const auto&, Attempt& attempt) {
+    if (++calls == 2) return consumer.stop();
+    cluster.failRequests("Heartbeat", ErrorCode::IllegalGeneration);
+    awaitAbandonment(attempt);
+  });
+  EXPECT_EQ(metric(consumer, "records-abandoned-total"), 1);
+  EXPECT_EQ(committed(), 1);
+}
+
+TEST_F(ParallelRun, ADelayHoldsARecordButNotUntilATimestampFarAhead) {
+  send("now");
+  send("ahead", systemClock().wallMillis() + 3'000'000);
+  Parallel consumer(config, {.delay = 1h, .topicDelays = {{"jobs", 1s}}});
+  consumer.run({"jobs"}, [&](const auto& record) {
+    if (record.value == "ahead") return consumer.stop();
+    EXPECT_GE(systemClock().wallMillis(), record.timestamp + 1000);
+  });
+}
+
+TEST_F(ParallelRun, AnExpiredOffsetSkipsNothingThatStillExists) {
+  send("kept");
+  admin.deleteRecords({{jobs, {1}}}).all.get();
+  Parallel consumer(config);
+  consumer.run({"jobs"}, [&](const auto&) { consumer.stop(); });
+  EXPECT_EQ(metric(consumer, "records-processed-total"), 1);
+}
+
+TEST_F(ParallelRun, ACreatedTopicHoldsALargeRecordForLongerThanItsDelay) {
+  send(std::string(1'048'400, 'x'));
+  Parallel consumer(config, {.ordering = Ordering::None, .retry = {.attempts = 1}, .retryTopics = {24h * 93}});
+  consumer.run({"jobs"}, [&](const auto& record) {
+    if (record.offset == 0) return;
+    consumer.stop(60s);
+    throw std::runtime_error("down");
+  });
+  EXPECT_EQ(committed(), 2);
+  const ConfigResource topic{ConfigResource::Type::Topic, "jobs.g.retry-8035200000"};
+  EXPECT_THAT(admin.describeConfigs({topic}).values.at(topic).get(),
+              testing::Contains(testing::Field(&ConfigEntry::value, testing::Eq(std::string("8640000000")))));
+}
+
+TEST_F(ParallelRun, UnsafeSettingsAreRefused) {
+  EXPECT_THROW(Parallel(Config(config).set("enable.auto.commit", true)), ConfigException);
+  EXPECT_THROW(Parallel(Config(config).set("acks", 0), {.deadLetterTopic = "dead"}), ConfigException);
+  EXPECT_THROW(Parallel(config, {.retryTopics = {1s}}), ConfigException);
+  EXPECT_THROW(Parallel(config, {.deadLetterTopic = "jobs"}).run({"jobs"}, [](const auto&) {}), ConfigException);
+}
+
+}  // namespace
+}  // namespace klamm::parallel_test
