@@ -6,7 +6,7 @@ if(KLAMM_BUILD_BROKER)
   target_link_libraries(klamm-demo PRIVATE klamm_broker klamm_producer klamm_consumer)  # ./dev demo need not build the admin client
 endif()
 
-set(examples asio-server simple-producer simple-consumer commit-patterns graceful-shutdown worker-pool exactly-once)
+set(examples asio-server simple-producer simple-consumer commit-patterns graceful-shutdown worker-pool order-service exactly-once)
 if(TARGET SQLite::SQLite3)
   list(APPEND examples sqlite-offsets)
 else()

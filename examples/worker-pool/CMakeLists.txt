@@ -4,7 +4,6 @@ project(klamm_example_worker_pool LANGUAGES CXX)
 if(NOT TARGET klamm::klamm)  # not inside Klamm's own build
   find_package(klamm REQUIRED)
 endif()
-find_package(Threads REQUIRED)
 add_executable(worker-pool main.cc)
 target_compile_features(worker-pool PRIVATE cxx_std_20)
-target_link_libraries(worker-pool PRIVATE klamm::klamm Threads::Threads)
+target_link_libraries(worker-pool PRIVATE klamm::klamm)
