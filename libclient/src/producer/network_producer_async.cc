@@ -51,6 +51,9 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
 Error NetworkProducer::sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) {
   const unsigned pauses = accumulator_.pauseCount();
   if (Error error = sendWithoutBlocking(record, callback, pauses); error.code() != ErrorCode::WouldBlock) return error;
+  // Start the lookup now, because the records in front may use up this one's time.
+  if (!record.topic.empty() && accumulator_.topics().find(record.topic) == nullptr)
+    client_->metadata().touch(record.topic);
   const auto start = [this] { client_->loop().post([this] { drainBacklog({}); }); };
   if (backlog_.push(record, callback, clock_.now() + settings_.maxBlock, pauses, start)) return {};
   return checkUsable("send()");

@@ -98,6 +98,16 @@ TEST_F(ProducerOnALoop, EveryWaitEndsIfTheBrokerNeverResponds) {
   EXPECT_EQ(std::ssize(reported), sent);
 }
 
+TEST_F(ProducerOnALoop, AQueuedRecordsTopicIsLookedUpBeforeItsTurn) {
+  startFull();
+  producer->sendOrQueue(record, noting(sent++));
+  producer->sendOrQueue({.topic = "other"}, noting(sent++));
+  producer->closeAsync(fulfilling(closed), 0ms);
+  closed.get();
+  producer->close();
+  EXPECT_THAT(client->metadata().touched, ::testing::Contains("other"));
+}
+
 TEST_F(ProducerOnALoop, CloseAndFailureEndEachPendingCallOnce) {
   const std::function<void()> ends[] = {[&] { producer->close(0ms); }, [&] { producer->closeAsync(nullptr, 0ms); },
                                         [&] { client->reportFailure(Error(ErrorCode::Cancelled).asFatal()); }};
