@@ -94,7 +94,14 @@ void NetworkProducer::drainBacklog(Error waited) {
   for (Backlog::Entry* entry = backlog_.front(); entry != nullptr;
        entry = backlog_.pop() ? backlog_.front() : nullptr) {
     if (admitQueued(*entry, std::exchange(waited, {}))) continue;
-    whenSatisfied(needOf(entry->record), entry->deadline, [this](const Error& result) { drainBacklog(result); });
+    // Wait in slices, so that a record whose transaction has ended does not hold up the next transaction.
+    constexpr Millis kSlice{100};
+    const TimePoint until =
+        transactions_ != nullptr ? std::min(entry->deadline, clock_.now() + kSlice) : entry->deadline;
+    whenSatisfied(needOf(entry->record), until, [this, hasTime = until < entry->deadline](const Error& result) {
+      const bool timedOut = result.code() == ErrorCode::RequestTimedOut || result.code() == ErrorCode::BufferExhausted;
+      drainBacklog(timedOut && hasTime ? Error() : result);
+    });
     break;
   }
   waits_.recheck();

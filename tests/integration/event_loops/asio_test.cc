@@ -170,6 +170,23 @@ TEST_F(OnAsio, ATransactionIncludesTheRecordsThatStillWait) {
   EXPECT_EQ(consumer->committed({{"t", 0}}), offsets);
 }
 
+TEST_F(OnAsio, ARecordOfAnAbortedTransactionDoesNotHoldUpTheNext) {
+  transactional.initTransactions();
+  transactional.beginTransaction();
+  transactional.send(recordOf("aborted")).get();
+  TextProducer::Record misplaced = recordOf("waits for its partition");
+  misplaced.partition = 99;
+  asyncSend(transactional, misplaced, noting());
+  EXPECT_THROW(transactional.flush(20ms), TimeoutException);
+  transactional.abortTransaction();
+  transactional.beginTransaction();
+  asyncSend(transactional, recordOf("next"), noting());
+  EXPECT_NO_THROW(transactional.flush(10s));
+  transactional.close(0ms);
+  run();
+  EXPECT_EQ(outcomes, (Values{"TRANSACTION_ABORTED", "ok"}));
+}
+
 TEST_F(OnAsio, AListenerAwaitsItsCommitBeforePartitionsMove) {
   const auto commit = [&](RevocationToken token) -> Task {
     asio::steady_timer work(strand, 20ms);
