@@ -143,6 +143,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   const std::unique_ptr<TransactionDriver> transactions_;  ///< null without transactional.id
   SenderDriver sender_;
   Backlog backlog_;
+  /// Accumulator::pauseCount() of the transaction whose commitTransactionAsync() waits for the backlog, or -1.
+  std::atomic<std::int64_t> committing_ = -1;
   LoopWaits waits_;
   client::PendingCallbacks callbacks_;
   Mutex refusedMutex_;

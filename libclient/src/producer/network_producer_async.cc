@@ -14,6 +14,7 @@ namespace klamm::producer {
 // ---- records --------------------------------------------------------------------------------------------------------
 
 Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses) {
+  if (committing_ == pauses) return {ErrorCode::IllegalState, "cannot call send(): the transaction is being committed"};
   if (!backlog_.empty()) {
     if (Error error = checkSend(record)) return error;
     return ErrorCode::WouldBlock;
@@ -225,10 +226,16 @@ Error NetworkProducer::transactAsync(TransactionCall call, DoneCallback callback
     const unsigned pauses = accumulator_.pauseCount();
     if (call != TransactionCall::Commit || backlog_.empty() || !accumulator_.acceptsRecords())
       return startTransactionCall(call, offsets, done);
+    committing_ = pauses;  // the commit would not wait for later records
+    const DoneCallback finish = [=, this](const Error& result) {
+      std::int64_t own = pauses;
+      committing_.compare_exchange_strong(own, -1);  // a refused commit leaves the transaction open
+      done(result);
+    };
     afterBacklog(TimePoint::max(), [=, this](bool) {  // each record there has its own deadline
       if (accumulator_.pauseCount() == pauses || !accumulator_.acceptsRecords())
-        return startTransactionCall(call, {}, done);
-      done({ErrorCode::IllegalState, "cannot commit: another transaction began during the call"});
+        return startTransactionCall(call, {}, finish);
+      finish({ErrorCode::IllegalState, "cannot commit: another transaction began during the call"});
     });
   });
 }

@@ -187,6 +187,21 @@ TEST_F(OnAsio, ARecordOfAnAbortedTransactionDoesNotHoldUpTheNext) {
   EXPECT_EQ(outcomes, (Values{"TRANSACTION_ABORTED", "ok"}));
 }
 
+TEST_F(OnAsio, ACommitThatWaitsForQueuedRecordsRefusesLaterOnes) {
+  transactional.initTransactions();
+  cluster.holdRequests("Metadata", {.count = broker::kAllRequests});
+  transactional.beginTransaction();
+  asyncSend(transactional, recordOf("queued"), noting());
+  asyncCommitTransaction(transactional, noting());
+  asyncSend(transactional, recordOf("late"), noting());
+  cluster.heal();
+  run();
+  transactional.beginTransaction();
+  asyncSend(transactional, recordOf("next"), noting());
+  run();
+  EXPECT_EQ(outcomes, (Values{"ILLEGAL_STATE", "ok", "ok", "ok"}));
+}
+
 TEST_F(OnAsio, AListenerAwaitsItsCommitBeforePartitionsMove) {
   const auto commit = [&](RevocationToken token) -> Task {
     asio::steady_timer work(strand, 20ms);
