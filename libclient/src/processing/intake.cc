@@ -18,7 +18,10 @@ void Intake::enter(const TopicPartition& partition) {
   const auto stage = stages_.find(partition.topic);
   stage_ = stage != stages_.end() ? stage->second.get() : nullptr;
   topicHash_ = std::hash<std::string_view>()(partition.topic);
-  room_ = dispatcher_.with([&](const Scheduler& scheduler) { return scheduler.room(partition); });
+  dispatcher_.with([&](Scheduler& scheduler) {
+    room_ = scheduler.room(partition);
+    return scheduler.takeRemoved();  // frees that room, outside the lock
+  });
   room_.totalBytes -= bytes_;
 }
 

@@ -135,6 +135,7 @@ Error Processor::pause(const TopicPartition& partition) {
 }
 
 Error Processor::commitAsync(TimePoint now) {
+  dispatcher_->with([](Scheduler& scheduler) { return scheduler.takeRemoved(); });  // also when no records arrive
   const OffsetMap positions = consumer_->positions();
   Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions); });
   mayCommitEarly_ = commit.offsets.empty();

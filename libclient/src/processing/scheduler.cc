@@ -225,7 +225,7 @@ void Scheduler::remove(Work& work) {
   assignment.bytes -= work.bytes;
   counts_.bytes -= work.bytes;
   --counts_.buffered;
-  assignment.unfinished.erase(work.self);
+  removed_.splice(removed_.end(), assignment.unfinished, work.self);
   if (successor != nullptr) release(*successor);
 }
 

@@ -9,6 +9,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <memory_resource>
 #include <optional>
 #include <stop_token>
 #include <unordered_map>
@@ -126,6 +127,9 @@ class Scheduler {
   /// Returns true if a record of this size does not fit. The partition is then paused until half of it is free.
   [[nodiscard]] bool pauseIfFull(const TopicPartition& partition, std::int64_t bytes);
   [[nodiscard]] TopicPartitions takeResumed() { return std::exchange(resumed_, {}); }
+  /// Returns the records that have ended, for the thread that allocated them to free. Other threads would contend with
+  /// it for malloc's lock.
+  [[nodiscard]] std::list<Work> takeRemoved() noexcept { return std::exchange(removed_, {}); }
   /// Makes due records ready. Returns when the next one is due.
   TimePoint advance(TimePoint now);
 
@@ -175,10 +179,12 @@ class Scheduler {
   std::uint64_t lastNumber_ = 0;
   std::map<std::uint64_t, Assignment> assignments_;  ///< by number; includes abandoned ones with active records
   std::map<TopicPartition, Assignment*> current_;
-  std::unordered_map<std::uint64_t, Work*> laneEnds_;
+  std::pmr::unsynchronized_pool_resource laneMemory_;
+  std::pmr::unordered_map<std::uint64_t, Work*> laneEnds_{&laneMemory_};
   std::deque<Assignment*> turns_;  ///< those that have ready records
   std::vector<Work*> timers_;      ///< a heap of the waiting records
   std::deque<Forward> failed_;
+  std::list<Work> removed_;
   std::int64_t forwardingBytes_ = 0;
   std::int64_t activeInDraining_ = 0;
   TopicPartitions resumed_;

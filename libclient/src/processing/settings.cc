@@ -60,10 +60,11 @@ Status checkOptions(const Options& options) {
   return requireTopicName(options.deadLetterTopic, "deadLetterTopic");
 }
 
-/// Small fetches, because their buffers come on top of maxBufferedBytes.
+/// Small fetches, because their buffers come on top of maxBufferedBytes. Large polls, because each wakes the workers.
 Config consumerConfig(const Config& given) {
   return Config{{"enable.auto.commit", false},
                 {"auto.commit.interval.ms", 1000},
+                {"max.poll.records", 10'000},
                 {"fetch.max.bytes", 1024 * 1024},
                 {"max.partition.fetch.bytes", 256 * 1024}}
       .merge(given);
