@@ -24,7 +24,7 @@ constexpr Option kRedriveOptions[] = {
     {"topic", Takes::Value, "NAME", "The dead-letter topic. Required."},
     {"to", Takes::Value, "NAME",
      "Send all records to this topic, such as one group's retry topic. Default: the topic that each came from."},
-    {"group", Takes::Value, "NAME", "The group that remembers which records were sent. Default: klamm-redrive."},
+    {"group", Takes::Value, "NAME", "The group that stores the progress; not a filter. Default: klamm-redrive."},
     {"max-messages", Takes::Value, "N", "Stop after this many records. Default: all that exist at the start."},
     {"dry-run", Takes::Nothing, "", "Only list the records, each with its origin, its group and why it failed."},
 };

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/time_limit.h"
@@ -10,6 +11,9 @@
 
 namespace klamm::processing {
 namespace {
+
+/// One retry in this time is logged as a warning. An outage fails every record.
+constexpr Duration kWarningInterval = std::chrono::seconds(10);
 
 /// Returns a text like "orders-3 at offset 7 failed in attempt 5: no such account".
 std::string describeFailure(const Work& work, const Outcome& outcome) {
@@ -86,12 +90,22 @@ void Dispatcher::report(Work& work, const Outcome& outcome, const std::exception
   if (outcome.verdict == detail::Verdict::Succeeded)
     return with([&](Scheduler& scheduler) { scheduler.succeed(work); });
   const std::string failure = describeFailure(work, outcome);
-  if (!work.assignment->stop.stop_requested()) log_.info("{}", failure);
   const TimePoint now = clock_.now();
-  const MutexLock lock(mutex_);
-  if (scheduler_.fail(work, outcome, now) == Scheduler::Next::GiveUp)
-    abortLocked(processingException(work, failure + "; set a deadLetterTopic to continue past such records", cause));
-  wakeThreads();
+  bool warns = false;
+  {
+    const MutexLock lock(mutex_);
+    const Scheduler::Next next = scheduler_.fail(work, outcome, now);
+    if (next == Scheduler::Next::GiveUp)
+      abortLocked(processingException(work, failure + "; set a deadLetterTopic to continue past such records", cause));
+    wakeThreads();
+    if (next != Scheduler::Next::Retry) return;
+    warns = now >= nextWarning_;
+    if (warns) nextWarning_ = now + kWarningInterval;
+  }
+  if (warns)
+    log_.warn("{}; retrying", failure);
+  else
+    log_.info("{}; retrying", failure);
 }
 
 std::optional<Forward> Dispatcher::nextForward() {
@@ -109,9 +123,8 @@ void Dispatcher::forwarded(const Forward& forward, const std::string& topic, con
   if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(work, forward.outcome), topic);
   const MutexLock lock(mutex_);
   if (scheduler_.forwarded(work, isDeadLetter, !error) == Scheduler::Next::GiveUp) {
-    std::string message =
-        fmt::format("cannot move {} at offset {} to topic '{}': {}", work.assignment->partition.toString(), work.offset,
-                    topic, client::causeOf(error));
+    std::string message = fmt::format("{}; cannot move it to topic '{}': {}", describeFailure(work, forward.outcome),
+                                      topic, client::causeOf(error));
     abortLocked(processingException(work, std::move(message), exceptionOf(error)));
   }
   wakeThreads();

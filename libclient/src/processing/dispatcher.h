@@ -70,6 +70,7 @@ class Dispatcher {
   bool isWakingWorker_ KLAMM_GUARDED_BY(mutex_) = false;  ///< one at a time, and that one wakes the next
   bool isPollerWoken_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isClosed_ KLAMM_GUARDED_BY(mutex_) = false;
+  TimePoint nextWarning_ KLAMM_GUARDED_BY(mutex_) = {};
   std::exception_ptr failure_ KLAMM_GUARDED_BY(mutex_);
 };
 

@@ -294,7 +294,7 @@ Scheduler::Next Scheduler::fail(Work& work, const Outcome& outcome, TimePoint no
     return Next::GiveUp;
   }
   failed_.push_back({&work, retry, outcome});
-  return Next::Forward;
+  return retry != nullptr ? Next::Retry : Next::DeadLetter;
 }
 
 bool Scheduler::canForward() const noexcept { return !failed_.empty() && forwardingBytes_ < kMaxForwardingBytes; }

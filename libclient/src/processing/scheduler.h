@@ -137,8 +137,8 @@ class Scheduler {
   [[nodiscard]] bool canStart() const noexcept;
   [[nodiscard]] Work& start();
   void succeed(Work& work);
-  enum class Next : std::uint8_t { Ignore, Retry, Forward, GiveUp };
-  /// After GiveUp, the record stays unfinished and keeps its lane.
+  enum class Next : std::uint8_t { Ignore, Retry, DeadLetter, GiveUp };
+  /// A retry is in memory or through a topic. After GiveUp, the record stays unfinished and keeps its lane.
   [[nodiscard]] Next fail(Work& work, const Outcome& outcome, TimePoint now);
 
   // Retry and dead-letter topics. A Work stays valid from startForward() until its result.

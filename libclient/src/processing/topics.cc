@@ -28,7 +28,8 @@ std::int16_t replicasOf(const TopicDescription& topic) {
 
 Result<std::vector<NewTopic>> missingTopics(const Settings& settings, const Stages& stages, const Descriptions& found) {
   for (const auto& [name, outcome] : found) {
-    if (outcome.error && outcome.error.code() != ErrorCode::UnknownTopicOrPartition) return fail(outcome.error);
+    if (outcome.error && outcome.error.code() != ErrorCode::UnknownTopicOrPartition)
+      return fail(client::errorAbout(outcome.error, "cannot describe topic '" + name + "'"));
   }
   std::vector<NewTopic> topics;
   NewTopic deadLetters{.name = settings.options.deadLetterTopic};

@@ -142,7 +142,7 @@ TEST_F(Scheduling, ADeadLetterIsFinishedOnlyByItsAcknowledgement) {
   Scheduler& scheduler = make({.retry = {.attempts = 1}, .deadLetterTopic = "dead"});
   add(first, 0, "aa");
   for (const bool isStored : {true, false}) {
-    ASSERT_EQ(scheduler.fail(scheduler.start(), failure, now), Next::Forward);
+    ASSERT_EQ(scheduler.fail(scheduler.start(), failure, now), Next::DeadLetter);
     Work& work = *scheduler.startForward().work;
     EXPECT_EQ(commit(), work.offset);
     EXPECT_FALSE(scheduler.canStart());
