@@ -9,6 +9,7 @@
 #include <asio.hpp>
 #include <csignal>
 #include <cstdio>
+#include <sstream>
 #include <string>
 #include <string_view>
 
@@ -40,7 +41,13 @@ asio::awaitable<void> serve(tcp::socket socket, Producer& producer, std::string_
 
 asio::awaitable<void> acceptClients(tcp::acceptor& acceptor, Producer& producer, std::string_view topic) {
   for (;;) {
-    tcp::socket socket = co_await acceptor.async_accept(use_awaitable);
+    asio::error_code error;
+    tcp::socket socket = co_await acceptor.async_accept(asio::redirect_error(use_awaitable, error));
+    if (error) {  // e.g. too many open files
+      asio::steady_timer pause(acceptor.get_executor(), std::chrono::milliseconds(100));
+      co_await pause.async_wait(use_awaitable);
+      continue;
+    }
     asio::co_spawn(acceptor.get_executor(), serve(std::move(socket), producer, topic), asio::detached);
   }
 }
@@ -48,14 +55,14 @@ asio::awaitable<void> acceptClients(tcp::acceptor& acceptor, Producer& producer,
 }  // namespace
 
 int main(int argc, char** argv) try {
-  if (argc != 4) {
+  asio::ip::port_type port = 0;
+  if (argc != 4 || !(std::istringstream(argv[3]) >> port)) {
     std::fprintf(stderr, "usage: asio-server SERVERS TOPIC PORT\n");
     return 2;
   }
   asio::io_context context;  // before the producer, which posts its results here
   Producer producer({{"bootstrap.servers", argv[1]}});
-  tcp::acceptor acceptor(context,
-                         {asio::ip::address_v4::loopback(), static_cast<asio::ip::port_type>(std::stoi(argv[3]))});
+  tcp::acceptor acceptor(context, {asio::ip::address_v4::loopback(), port});
   auto stop = asio::bind_executor(context, [&](const std::exception_ptr& error) {
     if (error) std::rethrow_exception(error);
     context.stop();

@@ -13,7 +13,10 @@ struct Order {
 };
 template <>
 struct klamm::Codec<Order> {  // if this throws, the record becomes a dead letter at once
-  static Order decode(std::string_view text) { return {std::stol(std::string(text))}; }
+  static Order decode(std::string_view text) {
+    if (text.empty() || text.find_first_not_of("0123456789") != text.npos) throw std::runtime_error("not an amount");
+    return {std::stol(std::string(text))};
+  }
 };
 
 int main(int argc, char** argv) try {
