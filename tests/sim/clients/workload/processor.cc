@@ -116,15 +116,20 @@ void Processor::runOnce() {
   Config config = configOf(context_, app_);
   config.set("group.id", ProcessingHistory::kGroup).set("auto.offset.reset", "earliest");
   Consumer consumer(config, options());
+  bool hasEnded = false;
   const World::ThreadId stopper = world.start("stopper", [&] {
-    while (!isDone() && (context_.activeWriters == 0 || !draw_.once(30))) world.sleep(Millis(100));
+    while (!hasEnded && !isDone() && (context_.activeWriters == 0 || !draw_.once(30))) world.sleep(Millis(100));
     consumer.stop();
   });
   try {
     consumer.run({Context::kTopic}, [this](const auto& record, Attempt& attempt) { handle(record, attempt); });
   } catch (const std::exception& error) {
-    context_.reportViolation("a processor fails", error.what());
+    // An injected refusal of a forwarded record must end the run. The next one continues at that record.
+    const bool isRefused =
+        context_.plan.has(FaultKind::Errors) && dynamic_cast<const RecordProcessingException*>(&error) != nullptr;
+    if (!isRefused) context_.reportViolation("a processor fails", error.what());
   }
+  hasEnded = true;
   world.join(stopper);
   while (!running_.empty()) world.sleep(Millis(100));  // deferred attempts outlive run()
 }
