@@ -69,8 +69,8 @@ class Client:
 class Calls:
     """`channel` sends a line to the interpreter and returns its reply."""
 
-    def __init__(self, channel, bootstrap, prefix):
-        self.channel, self.bootstrap, self.prefix = channel, bootstrap, prefix
+    def __init__(self, channel, bootstrap, prefix, is_java):
+        self.channel, self.bootstrap, self.prefix, self.is_java = channel, bootstrap, prefix, is_java
         self.clients, self.has_moved_leader = {}, False
 
     def _real(self, text):

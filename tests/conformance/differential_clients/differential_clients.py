@@ -95,7 +95,8 @@ class Comparison:
                     raise Stuck(f"{line[:200]}: the interpreter crashed")
                 return reply
 
-            return list(Run(self.cluster, channel, f"run{next(self.run_numbers)}_").results(program))
+            run = Run(self.cluster, channel, f"run{next(self.run_numbers)}_", is_java=connect == self.connect_java)
+            return list(run.results(program))
 
     def difference(self, program):
         """Returns (step, Java's result, Klamm's result) up to the first difference, or None.

@@ -17,8 +17,8 @@ PRODUCER_SETTINGS = ["max.request.size=5000", "transaction.timeout.ms=600000"]
 class Run(GroupSteps):
     """The public methods are the steps."""
 
-    def __init__(self, cluster, channel, prefix):
-        super().__init__(channel, cluster.bootstrap, prefix)
+    def __init__(self, cluster, channel, prefix, is_java):
+        super().__init__(channel, cluster.bootstrap, prefix, is_java)
         self.cluster, self.topics = cluster, set()
 
     def results(self, program):

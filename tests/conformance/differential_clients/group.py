@@ -222,7 +222,10 @@ class GroupSteps(Calls):
 
     def _events(self, consumer):
         """Returns the new listener calls, and checks that each partition has one owner at most."""
-        events = self._call(consumer, "events")
+        events, client = self._call(consumer, "events"), self.clients[consumer]
+        if self.is_java and not client.is_classic and client.has_joined and consumer not in self.members:
+            # A deviation: Java's close() reports the partitions that unsubscribe() has already revoked.
+            events = [event for event in events if not event.startswith("lost,")]
         for kind, *partitions in (event.split(",") for event in events):
             for partition in partitions:
                 if (owner := self.owners.pop(partition, None)) != (None if kind == "assigned" else consumer):
