@@ -50,8 +50,11 @@ class Run(GroupSteps):
         [(partition, offset)] = numbers([word]).items()
         return word if offset == OUT_OF_RANGE else f"{partition}={min(offset, self._end_offsets()[partition])}"
 
-    def call(self, *words):
-        return sorted(self._try(*words))
+    def call(self, name, *words):
+        has_pattern = self._client(name).subscription[:1] == ("subscribePattern",)
+        if words == ("subscription",) and has_pattern and name not in self.members:
+            raise Skipped  # a deviation: before a poll, the matches depend on the cached metadata
+        return sorted(self._try(name, *words))
 
     def with_offset(self, *words):
         return self.call(*words[:-1], self._settled(words[-1]))
@@ -95,6 +98,8 @@ class Run(GroupSteps):
         is_classic = self._client(consumer).is_classic
         if not is_classic and words[0] in ("beginningOffsets", "endOffsets", "offsetsForTimes"):
             raise Skipped  # a deviation: Java does not interrupt these calls
+        if not is_classic and words == ("commitSync",) and not self._call(consumer, "assignment"):
+            raise Skipped  # Java's empty commit may complete before or after it checks for the wakeup
         self._validate_positions(consumer)
         self._try(consumer, "wakeup")
         results = self.call(consumer, *words)

@@ -46,6 +46,8 @@ class GroupSteps(Calls):
         is_change = consumer in self.members and client.subscription != subscription
         if is_change and method == client.subscription[0] == "subscribeOnBroker":
             raise Skipped  # Apache Kafka resolves a group's patterns only once in 10 seconds
+        if client.subscription and method != client.subscription[0]:
+            listener = client.listener  # a deviation: both clients refuse, but Java installs the listener first
         self._call(consumer, method, listener, *(topics if method == "subscribe" else [f"({'|'.join(topics)})"]))
         client.subscription, client.listener = subscription, listener
         return self._rebalance() if is_change else []
