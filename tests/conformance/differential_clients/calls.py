@@ -50,6 +50,7 @@ class Client:
     arguments: list  # of the call that created it
     subscription: tuple = ()  # the method, followed by the topics
     listener: str = ""
+    has_new_pattern: bool = False  # since the last rebalance
     has_joined: bool = False
     assigned_after_joining: bool = False
     in_transaction: bool = False

@@ -51,8 +51,7 @@ class Run(GroupSteps):
         return word if offset == OUT_OF_RANGE else f"{partition}={min(offset, self._end_offsets()[partition])}"
 
     def call(self, name, *words):
-        has_pattern = self._client(name).subscription[:1] == ("subscribePattern",)
-        if words == ("subscription",) and has_pattern and name not in self.members:
+        if words == ("subscription",) and self._client(name).has_new_pattern:
             raise Skipped  # a deviation: before a poll, the matches depend on the cached metadata
         return sorted(self._try(name, *words))
 

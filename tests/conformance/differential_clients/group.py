@@ -50,6 +50,7 @@ class GroupSteps(Calls):
             listener = client.listener  # a deviation: both clients refuse, but Java installs the listener first
         self._call(consumer, method, listener, *(topics if method == "subscribe" else [f"({'|'.join(topics)})"]))
         client.subscription, client.listener = subscription, listener
+        client.has_new_pattern = method == "subscribePattern"
         return self._rebalance() if is_change else []
 
     def enforce_rebalance(self, consumer):
@@ -105,7 +106,7 @@ class GroupSteps(Calls):
         if after_wakeup:
             self._try(consumer, "wakeup")
         results = self._try(consumer, *words) + self._events(consumer)
-        client.subscription = ()
+        client.subscription, client.has_new_pattern = (), False
         if consumer not in self.members:
             return results
         self.members.remove(consumer)
@@ -191,6 +192,7 @@ class GroupSteps(Calls):
 
     def _resume(self, member, events):
         client, notes = self.clients[member], []
+        client.has_new_pattern = False
         positions = self._positions(member, notes)
         self._call(member, "resume", *positions)
         if not is_eager(client) and client.settings["enable.auto.commit"] == "true":
