@@ -345,7 +345,11 @@ class KafkaToolsTest(SystemTest):
         together = [command for command in expected if command not in alone]
         results = dict(zip(together, harness.java_tools(together)))
         for command in alone:
-            done = java_tool(*command, check=False)
+            for _ in range(5):
+                done = java_tool(*command, check=False)
+                # Kafka's metadata shell may run its command before its loader thread has handed over the image.
+                if b"offset -1, epoch -1" not in done.stdout:
+                    break
             results[command] = done.returncode, done.stdout.decode(), done.stderr.decode()
         for command, (code, output, errors) in results.items():
             with self.subTest(" ".join(map(str, command))):
