@@ -97,7 +97,7 @@ class Run(GroupSteps):
         is_classic = self._client(consumer).is_classic
         if not is_classic and words[0] in ("beginningOffsets", "endOffsets", "offsetsForTimes"):
             raise Skipped  # a deviation: Java does not interrupt these calls
-        if not is_classic and words == ("commitSync",) and not self._call(consumer, "assignment"):
+        if not is_classic and words == ("commitSync",) and not self._positions(consumer, []):
             raise Skipped  # Java's empty commit may complete before or after it checks for the wakeup
         self._validate_positions(consumer)
         self._try(consumer, "wakeup")
