@@ -52,7 +52,7 @@ class Run(GroupSteps):
 
     def call(self, name, *words):
         if words == ("subscription",) and self._client(name).has_new_pattern:
-            raise Skipped  # a deviation: before a poll, the matches depend on the cached metadata
+            return ["skipped"]  # a deviation: before a poll, the matches depend on the cached metadata
         return sorted(self._try(name, *words))
 
     def with_offset(self, *words):
