@@ -6,6 +6,9 @@ if(NOT KLAMM_BUILD_BROKER)
 endif()
 add_subdirectory(faults)
 add_subdirectory(event_loops)
+if(KLAMM_BUILD_BINDINGS AND KLAMM_BUILD_TOOLS)
+  add_subdirectory(python)
+endif()
 
 # Tests that run complete brokers inside the test process.
 klamm_test_program(embedded_tests embedded klamm_test_certificates klamm_broker klamm::klamm klamm_net)

@@ -16,6 +16,7 @@ SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
+PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0"
 KAFKAJS = "kafkajs@2.2.4"
 PLATFORMATIC = "@platformatic/kafka@2.15.0"
 OIDC = "oauth2-mock-server@7.2.1"  # later versions need a newer Node.js than Debian 12 has
@@ -43,11 +44,11 @@ def fetch_once(name, package, fetch):
 
 
 def install(folder, requirement):
-    """Installs a package from PyPI into its own virtual environment, and returns the folder of its programs."""
+    """Installs packages from PyPI into their own virtual environment, and returns the folder of its programs."""
 
     def fetch(venv):
         run(sys.executable, "-m", "venv", venv)
-        run(venv / "bin" / "pip", "install", "-q", "--disable-pip-version-check", requirement)
+        run(venv / "bin" / "pip", "install", "-q", "--disable-pip-version-check", *requirement.split())
 
     return fetch_once(folder, requirement, fetch) / "bin"
 
@@ -65,6 +66,11 @@ def aiokafka():
 def kafka_python():
     """Returns a Python that has kafka-python."""
     return install("kafka-python", KAFKA_PYTHON) / "python3"
+
+
+def pytest():
+    """Returns a Python that has pytest, the other Python clients and what else the Python package's tests use."""
+    return install("pytest", f"{PYTEST} {CONFLUENT} {AIOKAFKA} {KAFKA_PYTHON}") / "python3"
 
 
 def npm_install(name, package):
@@ -266,6 +272,7 @@ FETCHERS = {
     "confluent": confluent,
     "aiokafka": aiokafka,
     "kafkapython": kafka_python,
+    "pytest": pytest,
     "franz": franz,
     "streams": java_peers,
     "spring": spring,

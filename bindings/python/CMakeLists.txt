@@ -1,0 +1,28 @@
+# The Python package. The target klamm-python assembles it from links in <build>/python, which works as PYTHONPATH.
+find_package(Python3 3.11 QUIET COMPONENTS Interpreter Development.Module)
+if(NOT Python3_Development.Module_FOUND)
+  message(STATUS "Not building the Python package: it needs the headers of Python 3.11 or later")
+  return()
+endif()
+
+set(package ${CMAKE_BINARY_DIR}/python/klamm)
+file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.c)
+add_library(klamm-python MODULE EXCLUDE_FROM_ALL ${sources})
+target_compile_definitions(klamm-python PRIVATE Py_LIMITED_API=0x030B0000)
+target_compile_options(klamm-python PRIVATE -Wall -Wextra)
+target_link_libraries(klamm-python PRIVATE klamm::c Python3::Module Threads::Threads)
+set_target_properties(klamm-python PROPERTIES C_STANDARD 11 C_VISIBILITY_PRESET hidden OUTPUT_NAME _native PREFIX "" SUFFIX .abi3.so
+                                              LIBRARY_OUTPUT_DIRECTORY ${package})
+
+file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/klamm klamm/*.py klamm/*.pyi klamm/py.typed)
+file(GLOB stale ${package}/*.py ${package}/*.pyi)
+file(REMOVE ${stale} ${package}/py.typed)
+file(MAKE_DIRECTORY ${package}/bin)
+foreach(module ${modules})
+  file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/klamm/${module} ${package}/${module} SYMBOLIC)
+endforeach()
+if(CMAKE_RUNTIME_OUTPUT_DIRECTORY)
+  foreach(program klamm klamm-broker)
+    file(CREATE_LINK ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${program} ${package}/bin/${program} SYMBOLIC)
+  endforeach()
+endif()

@@ -1,0 +1,19 @@
+# Tests of the Python package. They run with pytest on the package in the build tree.
+macro(klamm_pytest_options file)
+  set(pytest_options NEEDS pytest TARGETS klamm-python klamm-cli klamm-broker
+      COMMAND ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_prepend:${CMAKE_BINARY_DIR}/python
+              ${PROJECT_SOURCE_DIR}/build/peers/pytest/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/${file})
+endmacro()
+
+# klamm_pytest(NAME options of klamm_test...): the suite python.NAME, from test_NAME.py.
+function(klamm_pytest name)
+  klamm_pytest_options(test_${name}.py)
+  klamm_test(python.${name} TIER full TIMEOUT 300 ${ARGN} ${pytest_options})
+endfunction()
+
+# klamm_pytest_on_both(NAME options...): the suites python.NAME.klamm and python.NAME.kafka. KLAMM_TEST_CLUSTER names the broker.
+function(klamm_pytest_on_both name)
+  klamm_pytest_options(test_${name}.py)
+  klamm_test(python.${name}.klamm TIER full TIMEOUT 300 ENVIRONMENT KLAMM_TEST_CLUSTER=klamm ${ARGN} ${pytest_options})
+  klamm_on_kafka(python.${name} kafka ${ARGN} ${pytest_options})
+endfunction()
