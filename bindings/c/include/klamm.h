@@ -89,6 +89,7 @@ typedef struct klamm_producer klamm_producer_t;
 typedef struct klamm_deliveries klamm_deliveries_t;
 typedef struct klamm_consumer klamm_consumer_t;
 typedef struct klamm_records klamm_records_t;
+typedef struct klamm_metrics klamm_metrics_t;
 typedef struct klamm_group_metadata klamm_group_metadata_t;
 typedef struct klamm_admin klamm_admin_t;
 typedef struct klamm_topics klamm_topics_t;
@@ -261,6 +262,8 @@ KLAMM_API int32_t klamm_producer_send_batch(klamm_producer_t* producer, const kl
 /* Sends all queued records immediately and waits for their delivery reports. Blocks for up to delivery.timeout.ms.
  * KLAMM_OK does not mean that the records were stored: check the reports. */
 KLAMM_API int32_t klamm_producer_flush(klamm_producer_t* producer, klamm_error_t** error);
+/* Like klamm_producer_flush(), but returns KLAMM_REQUEST_TIMED_OUT after `timeout_ms`. The records stay queued. */
+KLAMM_API int32_t klamm_producer_flush_for(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error);
 /* Gets the number of partitions in a topic. Blocks for up to max.block.ms. */
 KLAMM_API int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
                                                  klamm_error_t** error);
@@ -407,6 +410,12 @@ KLAMM_API int32_t klamm_consumer_seek_to_end(klamm_consumer_t* consumer, const k
 /* Gets the offset of the next record that poll would return. */
 KLAMM_API int32_t klamm_consumer_position(klamm_consumer_t* consumer, const char* topic, int32_t partition,
                                           int64_t timeout_ms, int64_t* offset, klamm_error_t** error);
+/* Gets the offsets that committing NULL would store. Omits partitions that have no position yet. Never blocks. */
+KLAMM_API int32_t klamm_consumer_positions(klamm_consumer_t* consumer, klamm_partitions_t** offsets,
+                                           klamm_error_t** error);
+/* Gets the distance from a partition's position to its last known end, or -1 if either is unknown. Never blocks. */
+KLAMM_API int32_t klamm_consumer_current_lag(klamm_consumer_t* consumer, const char* topic, int32_t partition,
+                                             int64_t* lag, klamm_error_t** error);
 /* These get the first offset or the end offset of each partition. The end offset follows the last record. With
  * isolation.level=read_committed it is the last stable offset. */
 KLAMM_API int32_t klamm_consumer_beginning_offsets(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
@@ -446,6 +455,26 @@ enum {
 /* Like klamm_consumer_close(), but `membership` chooses whether the member leaves its group. */
 KLAMM_API int32_t klamm_consumer_close_with(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,
                                             klamm_error_t** error);
+
+/* ---- Metrics ----------------------------------------------------------------------------------------------------- */
+
+/* A metric, named as in Java. Averages and maximums cover the client's lifetime, and are NaN until the first sample. */
+typedef struct klamm_metric {
+  size_t struct_size;
+  const char* group; /* such as "producer-metrics" */
+  const char* name;  /* such as "record-send-total" */
+  const struct klamm_property* tags;
+  size_t tag_count;
+  double value;
+} klamm_metric_t;
+
+/* These get a snapshot of a client's metrics. They never block. */
+KLAMM_API int32_t klamm_producer_metrics(klamm_producer_t* producer, klamm_metrics_t** metrics, klamm_error_t** error);
+KLAMM_API int32_t klamm_consumer_metrics(klamm_consumer_t* consumer, klamm_metrics_t** metrics, klamm_error_t** error);
+KLAMM_API size_t klamm_metrics_count(const klamm_metrics_t* metrics);
+/* Returns the metric at `index`, or NULL if out of range. */
+KLAMM_API const klamm_metric_t* klamm_metrics_at(const klamm_metrics_t* metrics, size_t index);
+KLAMM_API void klamm_metrics_free(klamm_metrics_t* metrics);
 
 /* ---- Transactions ------------------------------------------------------------------------------------------------ */
 

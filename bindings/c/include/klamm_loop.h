@@ -104,6 +104,10 @@ KLAMM_API int32_t klamm_consumer_end_offsets_async(klamm_consumer_t* consumer, c
 KLAMM_API int32_t klamm_consumer_offsets_for_times_async(klamm_consumer_t* consumer, const klamm_partitions_t* times,
                                                          int64_t timeout_ms, klamm_queue_t* queue, klamm_done_fn done,
                                                          void* user, klamm_error_t** error);
+/* Like klamm_consumer_partitions_for(), but makes one attempt. Repeat it if the error is retriable. */
+KLAMM_API int32_t klamm_consumer_partitions_for_async(klamm_consumer_t* consumer, const char* topic, int64_t timeout_ms,
+                                                      klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                                      klamm_error_t** error);
 /* Starts to close the consumer, as klamm_consumer_close_with() does. Keep polling until the result arrives or a poll
  * gives KLAMM_CLOSED: the polls perform the steps, and return no more records. */
 KLAMM_API int32_t klamm_consumer_close_async(klamm_consumer_t* consumer, int64_t timeout_ms, int32_t membership,

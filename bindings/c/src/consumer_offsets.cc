@@ -122,6 +122,22 @@ int32_t klamm_consumer_position(klamm_consumer_t* consumer, const char* topic, i
   });
 }
 
+int32_t klamm_consumer_positions(klamm_consumer_t* consumer, klamm_partitions_t** offsets, klamm_error_t** error) {
+  return c::giveList<OffsetMap>(consumer, offsets, error,
+                                [&](auto& result) { return consumer->backend->positions(result); });
+}
+
+int32_t klamm_consumer_current_lag(klamm_consumer_t* consumer, const char* topic, int32_t partition, int64_t* lag,
+                                   klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (topic == nullptr || lag == nullptr) return c::illegalArgument("topic or lag is NULL");
+    std::optional<std::int64_t> result;
+    if (Error wrong = consumer->backend->currentLag({.topic = topic, .partition = partition}, result)) return wrong;
+    *lag = result.value_or(-1);
+    return {};
+  });
+}
+
 int32_t klamm_consumer_beginning_offsets(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
                                          int64_t timeout_ms, klamm_partitions_t** offsets, klamm_error_t** error) {
   return c::giveList<Offsets>(consumer, offsets, error, [&](auto& result) {
@@ -205,5 +221,14 @@ int32_t klamm_consumer_offsets_for_times_async(klamm_consumer_t* consumer, const
     if (!c::isA(times)) return c::illegalArgument("the list is NULL");
     return consumer->backend->offsetsForTimesAsync(timesIn(*times), c::timeoutOf(timeout_ms),
                                                    c::Reply(queue, done, user));
+  });
+}
+
+int32_t klamm_consumer_partitions_for_async(klamm_consumer_t* consumer, const char* topic, int64_t timeout_ms,
+                                            klamm_queue_t* queue, klamm_done_fn done, void* user,
+                                            klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (topic == nullptr) return c::illegalArgument("the topic is NULL");
+    return consumer->backend->partitionsForAsync(topic, c::timeoutOf(timeout_ms), c::Reply(queue, done, user));
   });
 }

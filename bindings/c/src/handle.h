@@ -21,6 +21,7 @@ enum class Kind : std::uint32_t {
   Token,
   Rebalance,
   Groups,
+  Metrics,
   Queue,
   Revocation,
 };

@@ -36,6 +36,7 @@ void add(klamm_partitions& list, const TopicPartition& partition);
 void add(klamm_partitions& list, const TopicPartition& partition, std::int64_t offset);
 void add(klamm_partitions& list, const TopicPartition& partition, const OffsetAndMetadata& offset);
 void add(klamm_partitions& list, const TopicPartition& partition, const std::optional<OffsetAndTimestamp>& found);
+inline void add(klamm_partitions& list, const TopicPartition& partition, const PartitionInfo&) { add(list, partition); }
 
 /// Builds a list from a container of partitions or a map keyed by partition.
 template <class Container>

@@ -200,7 +200,11 @@ int32_t klamm_producer_send_batch(klamm_producer_t* producer, const klamm_produc
 }
 
 int32_t klamm_producer_flush(klamm_producer_t* producer, klamm_error_t** error) {
-  return c::guarded(producer, error, [&] { return producer->backend->flush(Millis::max()); });
+  return klamm_producer_flush_for(producer, KLAMM_DEFAULT_TIMEOUT, error);
+}
+
+int32_t klamm_producer_flush_for(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
+  return c::guarded(producer, error, [&] { return producer->backend->flush(timeoutOrForever(timeout_ms)); });
 }
 
 int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,

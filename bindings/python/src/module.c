@@ -1,10 +1,78 @@
-#include <Python.h>
-#include <klamm.h>
+#include "native.h"
 
-static struct PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "klamm._native", .m_size = -1};
+static PyObject* make_exception;
+
+PyTypeObject* add_type(PyObject* module, PyType_Spec* spec) {
+  PyTypeObject* type = (PyTypeObject*)PyType_FromSpec(spec);
+  if (type != NULL && PyModule_AddType(module, type) < 0) Py_CLEAR(type);
+  return type;
+}
+
+bool add_address(PyObject* module, const char* name, void* function) {
+  return PyModule_AddIntConstant(module, name, (long)function) == 0;
+}
+
+void free_object(void* object) {
+  PyObject* type = (PyObject*)Py_TYPE((PyObject*)object);
+  PyObject_Free(object);
+  Py_DECREF(type);
+}
+
+PyObject* text_of(const char* text) { return PyUnicode_DecodeUTF8(text, (Py_ssize_t)strlen(text), "replace"); }
+
+PyObject* take_exception(void) {
+  PyObject *type, *exception, *traceback;
+  PyErr_Fetch(&type, &exception, &traceback);
+  PyErr_NormalizeException(&type, &exception, &traceback);
+  if (traceback != NULL) PyException_SetTraceback(exception, traceback);
+  Py_XDECREF(type);
+  Py_XDECREF(traceback);
+  return exception;
+}
+
+Failure failure_of(const klamm_error_t* error) {
+  return (Failure){klamm_error_code(error), klamm_error_is_retriable(error), klamm_error_is_abortable(error),
+                   klamm_error_is_fatal(error), klamm_error_message(error)};
+}
+
+PyObject* failure_tuple(Failure failure) {
+  const char* name = klamm_error_code_name(failure.code);
+  return Py_BuildValue("Nisiii", text_of(failure.message != NULL ? failure.message : name), failure.code, name,
+                       failure.retriable, failure.abortable, failure.fatal);
+}
+
+PyObject* exception_of(Failure failure) {
+  PyObject* arguments = failure_tuple(failure);
+  PyObject* exception = arguments != NULL ? PyObject_CallObject(make_exception, arguments) : NULL;
+  Py_XDECREF(arguments);
+  return exception;
+}
+
+PyObject* raise_error(klamm_error_t* error) {
+  PyObject* exception = exception_of(failure_of(error));
+  klamm_error_free(error);
+  if (exception != NULL) PyErr_SetObject((PyObject*)Py_TYPE(exception), exception);
+  Py_XDECREF(exception);
+  return NULL;
+}
+
+static PyObject* exception_at(PyObject* Py_UNUSED(module), PyObject* address) {
+  const klamm_error_t* error = PyLong_AsVoidPtr(address);
+  return PyErr_Occurred() ? NULL : exception_of(failure_of(error));
+}
+
+static PyMethodDef functions[] = {{"exception_at", exception_at, METH_O, NULL}, {0}};
+static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "klamm._native", .m_size = -1,
+                                 .m_methods = functions};
 
 PyMODINIT_FUNC PyInit__native(void) {
-  PyObject* module = PyModule_Create(&definition);
-  if (module != NULL && PyModule_AddStringConstant(module, "version", klamm_version()) < 0) Py_CLEAR(module);
+  PyObject* errors = PyImport_ImportModule("klamm.errors");
+  make_exception = errors != NULL ? PyObject_GetAttrString(errors, "_exception") : NULL;
+  Py_XDECREF(errors);
+  PyObject* module = make_exception != NULL ? PyModule_Create(&definition) : NULL;
+  if (module == NULL) return NULL;
+  if (PyModule_AddStringConstant(module, "version", klamm_version()) < 0 || !add_callbacks(module) ||
+      !add_cursor(module) || !add_mailbox(module) || !add_record(module) || !add_sender(module))
+    Py_CLEAR(module);
   return module;
 }

@@ -34,6 +34,16 @@ static int same(const void* bytes, size_t size, const char* text) {
   return bytes != NULL && size == strlen(text) && memcmp(bytes, text, size) == 0;
 }
 
+/* Returns the first value with this name, and frees the list. */
+static double take_metric(klamm_metrics_t* metrics, const char* name) {
+  const klamm_metric_t* at = NULL;
+  for (size_t i = 0; at == NULL || strcmp(at->name, name) != 0; i++) CHECK((at = klamm_metrics_at(metrics, i)) != NULL);
+  CHECK(at->tag_count > 0 && strcmp(at->tags[0].name, "client-id") == 0);
+  const double value = at->value;
+  klamm_metrics_free(metrics);
+  return value;
+}
+
 void test_fields_of_records(void) {
   const char* topic = new_name("fields");
   create_topic(topic, 1);
@@ -51,8 +61,12 @@ void test_fields_of_records(void) {
   out[1].value = "";       /* its key is null, its value empty */
   klamm_producer_t* producer = new_producer(NULL);
   OK(klamm_producer_send_batch(producer, out, 2, NULL, &error));
+  OK(klamm_producer_flush_for(producer, 60000, &error));
+  klamm_metrics_t* metrics = NULL;
+  OK(klamm_producer_metrics(producer, &metrics, &error));
   OK(klamm_producer_close(producer, INT64_MAX, &error));
   klamm_producer_free(producer);
+  CHECK(take_metric(metrics, "record-send-total") >= 2);
 
   klamm_consumer_t* consumer = new_consumer(new_name("group"));
   klamm_partitions_t* list = one(topic, 0, -1);

@@ -64,6 +64,12 @@ int main(void) {
   FIELD(klamm_rebalance_listener_t, on_assigned);
   FIELD(klamm_rebalance_listener_t, on_lost);
   FIELD(klamm_rebalance_listener_t, user);
+  FIELD(klamm_metric_t, struct_size);
+  FIELD(klamm_metric_t, group);
+  FIELD(klamm_metric_t, name);
+  FIELD(klamm_metric_t, tags);
+  FIELD(klamm_metric_t, tag_count);
+  FIELD(klamm_metric_t, value);
   FIELD(klamm_property_t, name);
   FIELD(klamm_property_t, value);
   FIELD(klamm_new_topic_t, struct_size);

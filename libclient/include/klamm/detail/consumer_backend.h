@@ -96,6 +96,8 @@ class ConsumerBackend {
   virtual Error seekToBeginning(const TopicPartitions& partitions) = 0;
   virtual Error seekToEnd(const TopicPartitions& partitions) = 0;
   virtual Error position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) = 0;
+  /// Gets the offsets that a commit without arguments would store. Never blocks.
+  virtual Error positions(OffsetMap& out) = 0;
   virtual Error committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) = 0;
   virtual Error beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
                                  std::map<TopicPartition, std::int64_t>& out) = 0;
@@ -136,6 +138,9 @@ class ConsumerBackend {
                                 LookupCallback<std::int64_t> callback) = 0;
   virtual Error offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
                                      LookupCallback<std::optional<OffsetAndTimestamp>> callback) = 0;
+  /// Unlike partitionsFor(), makes one attempt.
+  virtual Error partitionsForAsync(const std::string& topic, Timeout timeout,
+                                   LookupCallback<PartitionInfo> callback) = 0;
   virtual Error closeAsync(const CloseOptions& options, DoneCallback callback) = 0;
 };
 

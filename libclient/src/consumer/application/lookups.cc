@@ -32,6 +32,17 @@ struct LogQuery {
   }
 };
 
+/// A lookup of one topic's partitions, at any broker.
+struct TopicQuery {
+  using Found = PartitionsByTopic;
+  std::vector<std::string> targets = {};
+  Error refusal = {};
+
+  void start(Engine& engine, TimePoint deadline, std::function<void(Result<Found>)> done) const {
+    engine.describeTopics(targets.front(), deadline, std::move(done));
+  }
+};
+
 LogQuery edgeQuery(const TopicPartitions& partitions, std::int64_t timestamp) {
   LogQuery query;
   for (const TopicPartition& partition : partitions) query.targets[partition] = timestamp;
@@ -57,6 +68,12 @@ void storeFound(const FoundOffsets& found, std::map<TopicPartition, std::optiona
   for (const auto& [partition, offset] : found) {
     auto& entry = to[partition];
     if (offset.offset >= 0) entry = OffsetAndTimestamp{offset.offset, offset.timestamp, offset.leaderEpoch};
+  }
+}
+
+void storeFound(const PartitionsByTopic& found, std::map<TopicPartition, PartitionInfo>& to) {
+  for (const auto& [topic, partitions] : found) {
+    for (const PartitionInfo& info : partitions) to[{topic, info.partition}] = info;
   }
 }
 
@@ -141,6 +158,11 @@ Error NetworkConsumer::offsetsForTimes(const OffsetTargets& times, Timeout timeo
 Error NetworkConsumer::offsetsForTimesAsync(const OffsetTargets& times, Timeout timeout,
                                             LookupCallback<std::optional<OffsetAndTimestamp>> callback) {
   return lookUp(timeQuery(times), timeout, callback);
+}
+
+Error NetworkConsumer::partitionsForAsync(const std::string& topic, Timeout timeout,
+                                          LookupCallback<PartitionInfo> callback) {
+  return lookUp(TopicQuery{{topic}}, timeout, callback);
 }
 
 }  // namespace klamm::consumer

@@ -76,6 +76,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Error pause(const TopicPartitions& partitions) override;
   Error resume(const TopicPartitions& partitions) override;
   Error paused(TopicPartitions& out) override;
+  Error positions(OffsetMap& out) override;
   Error currentLag(const TopicPartition& partition, std::optional<std::int64_t>& out) override;
   Error groupMetadata(ConsumerGroupMetadata& out) override;
   Error enforceRebalance(std::string reason) override;
@@ -98,6 +99,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
                         LookupCallback<std::int64_t> callback) override;
   Error offsetsForTimesAsync(const std::map<TopicPartition, std::int64_t>& times, Timeout timeout,
                              LookupCallback<std::optional<OffsetAndTimestamp>> callback) override;
+  Error partitionsForAsync(const std::string& topic, Timeout timeout, LookupCallback<PartitionInfo> callback) override;
   Error closeAsync(const CloseOptions& options, DoneCallback callback) override;
 
   // For the parallel consumer, which calls them on its polling thread.

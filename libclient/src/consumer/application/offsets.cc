@@ -213,6 +213,12 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
   }
 }
 
+Error NetworkConsumer::positions(OffsetMap& out) {
+  const Guard guard(*this);
+  if (!guard.error()) out = positions();
+  return guard.error();
+}
+
 Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused) {
   const MutexLock lock(shared_->mutex);
   for (const TopicPartition& partition : partitions) {

@@ -1,0 +1,283 @@
+"""What all clients share: configuration, and closing by a call, by the garbage collector or at exit."""
+import abc
+import asyncio
+import atexit
+import ctypes
+import functools
+import os
+import time
+import warnings
+from collections.abc import Callable, Coroutine
+from ctypes import c_void_p
+from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
+
+from . import _arguments, _library, _native, errors
+from ._driver import LEVELS, Driver, log, run
+from ._library import Handle, call
+from ._types import Config, Token, TokenProvider
+
+T = TypeVar("T")
+P = ParamSpec("P")
+C = TypeVar("C", bound="Core")
+EXIT_TIMEOUT = 10.0
+"""Seconds to close a client after Ctrl-C, or if the application did not."""
+
+_open: set["Core"] = set()
+ctypes.pythonapi.Py_IncRef(ctypes.py_object(_open))  # I/O threads use the mailboxes even while Python shuts down
+
+
+def _setting(key: str, value: object) -> str:
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, (list, tuple)):
+        return ",".join(_setting(key, one) for one in value)
+    if isinstance(value, (str, os.PathLike)):
+        return os.fsdecode(value)
+    if isinstance(value, (int, float)):
+        return str(value)
+    raise _arguments.wrong_type(f"config[{key!r}]", "str, a number, bool, a path or a list", value)
+
+
+def _provide_token(provider: TokenProvider, address: int) -> None:
+    out = c_void_p(address)
+    try:
+        token = _arguments.instance("the result of token_provider", provider(), Token)
+        for name, value in _arguments.pairs("extensions", token.extensions):
+            call("klamm_token_set_extension", out, *_arguments.texts("extensions", (name, value)))
+        call(
+            "klamm_token_set",
+            out,
+            _arguments.text("value", token.value),
+            _arguments.millis("expires_at", token.expires_at),
+        )
+    except Exception as error:
+        call("klamm_token_set_failure", out, f"{type(error).__name__}: {error}".encode(errors="replace"))
+
+
+class Core(abc.ABC):
+    """A client's state and operations, for its blocking and its asyncio form. It stays alive until it is closed."""
+
+    kind: ClassVar[str]  # as in klamm_KIND_new
+
+    def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
+        self.config = {key: _setting(key, value) for key, value in _arguments.pairs("config", config)}
+        self.token_provider = _arguments.function("token_provider", token_provider)
+        self.is_closing = False
+        self.blocks = blocks
+        self._tasks: set[asyncio.Future[Any]] = set()
+        self._driver: Driver | None = Driver(blocks)
+        token_target: object = token_provider and (functools.partial(_provide_token, token_provider), [])
+        self._handle: Handle | None = Handle(self.kind, keep=(self._driver.mailbox, token_target))
+        call(f"klamm_{self.kind}_new", self._native_config(token_target), *self.options(), self._handle.out)
+        _open.add(self)
+
+    def options(self) -> tuple[object, ...]:
+        """Returns the arguments of klamm_KIND_new between the configuration and the output."""
+        return ()
+
+    @abc.abstractmethod
+    async def finish(self, timeout: float | None) -> None:
+        """Waits until the client has closed, or has nothing left to do. May be called again, even concurrently."""
+
+    def stop(self, handle: Handle) -> None:
+        """Closes the client without waiting for a broker."""
+        call(f"klamm_{self.kind}_close", handle, ctypes.c_int64(0))
+
+    def on_exception(self) -> None:
+        """Called before an exception closes the client."""
+
+    def is_inherited(self) -> bool:
+        return self._driver is not None and self._driver.is_inherited()
+
+    @property
+    def is_closed(self) -> bool:
+        return self._handle is None
+
+    @property
+    def driver(self) -> Driver:
+        return self.check_usable()[0]
+
+    @property
+    def handle(self) -> Handle:
+        return self.check_usable()[1]
+
+    def check_usable(self) -> tuple[Driver, Handle]:
+        driver, handle = self._driver, self._handle
+        if driver is None or handle is None:
+            raise self.closed_error()
+        if driver.is_inherited():
+            raise errors.IllegalStateError(f"cannot use this {self.kind} in a forked child: create a new one there")
+        return driver, handle
+
+    def closed_error(self) -> errors.ClosedError:
+        return errors.ClosedError(f"the {self.kind} is closed")
+
+    def seconds_of(self, key: str, default: float) -> float:
+        return int(self.config[key]) / 1000 if key in self.config else default
+
+    def spawn(self, operation: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
+        task = asyncio.create_task(operation)
+        self._tasks.add(task)  # the loop holds it only weakly
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def close(self, timeout: float | None = None) -> None:
+        _arguments.seconds("timeout", timeout)
+        if self.is_inherited():
+            self._driver = self._handle = None
+        if self.is_closed:
+            return
+        if self.blocks:
+            return await self._close(timeout)
+        self.driver.attach()
+        await asyncio.shield(self.spawn(self._close(timeout)))
+
+    async def leave(self, error: BaseException | None) -> None:
+        """Ends a `with` block. A failure to close must not hide the block's exception."""
+        if error is None:
+            return await self.close()
+        self.on_exception()
+        try:
+            await self.close(None if isinstance(error, (Exception, SystemExit)) else EXIT_TIMEOUT)
+        except Exception as failure:
+            self._log_failure(failure)
+
+    def abandon(self, timeout: float = EXIT_TIMEOUT, at_exit: bool = False) -> None:
+        """Closes a client that the application has left open."""
+        if self.is_closed or self.is_inherited():
+            return
+        loop = self.driver.loop
+        if loop and loop.is_running() and not at_exit:
+            loop.call_soon_threadsafe(lambda: self.spawn(self._close_and_log(timeout)))
+            return
+        self.blocks = self.driver.blocks = True
+        run(self._close_and_log(timeout))
+
+    async def _close_and_log(self, timeout: float) -> None:
+        try:
+            self.on_exception()  # nothing says that its work was finished
+            await self._close(timeout)
+        except Exception as failure:
+            self._log_failure(failure)
+
+    def _log_failure(self, failure: Exception) -> None:
+        log.error("closing the %s: %s", self.kind, ": ".join([*getattr(failure, "__notes__", ()), str(failure)]))
+
+    async def _close(self, timeout: float | None) -> None:
+        driver, handle = self._driver, self._handle
+        if driver is None or handle is None:
+            return
+        self.is_closing = True
+        driver.wake()
+        try:
+            await self.finish(timeout)
+        except (asyncio.CancelledError, GeneratorExit):
+            raise  # the loop is ending, so abandon() does the rest
+        except BaseException as error:
+            if not (isinstance(error, errors.ClosedError) and self.is_closed):  # unless another call has closed it
+                self._release(driver, handle)
+                raise
+        self._release(driver, handle)
+        driver.reports.raise_failures()
+
+    def _release(self, driver: Driver, handle: Handle) -> None:
+        self.stop(handle)
+        driver.run_callbacks()
+        self._driver = self._handle = None
+        driver.mailbox.attach(0)
+        driver.collect()
+        driver.detach()
+        _open.discard(self)
+
+    def _native_config(self, token_target: object) -> Handle:
+        config = Handle("config", _library.get(c_void_p, "klamm_config_new"))
+        threshold = next((index for index in (0, 1) if log.isEnabledFor(LEVELS[index])), 2)
+        call("klamm_config_set_log", config, threshold, c_void_p(_native.on_log), c_void_p(id(self.driver.mailbox)))
+        for key, value in self.config.items():
+            call("klamm_config_set", config, _arguments.text("a key in config", key), _arguments.text(key, value))
+        if token_target:
+            call("klamm_config_set_token_callback", config, c_void_p(_native.on_token), c_void_p(id(token_target)))
+        return config
+
+
+@atexit.register
+def _close_all() -> None:
+    """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
+    deadline = time.monotonic() + EXIT_TIMEOUT
+    for core in sorted(_open.copy(), key=lambda core: core.kind != "producer"):
+        core.abandon(max(deadline - time.monotonic(), 1), at_exit=True)
+
+
+class Client(Generic[C]):
+    """The object that the application holds."""
+
+    _core: C
+
+    def _use(self) -> C:
+        return self._core
+
+    def _start(self, core: C) -> None:
+        self._core = core
+        core.driver.mailbox.dispatch(False)  # warnings about the configuration
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError(f"cannot copy or pickle a {type(self).__name__}: pass its config instead")
+
+    def __del__(self) -> None:
+        core = getattr(self, "_core", None)
+        if core and not core.is_closed and not core.is_inherited():
+            was_closing = core.is_closing
+            core.abandon()
+            if not was_closing:
+                warnings.warn(f"unclosed {type(self).__name__}", ResourceWarning, source=self)
+
+
+class BlockingClient(Client[C]):
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        run(self._core.leave(error))
+
+
+class AsyncClient(Client[C]):
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self._core.leave(error)
+
+
+def plain(operation: Callable[Concatenate[C, P], T]) -> Callable[Concatenate[Client[C], P], T]:
+    """Makes a client's method from one of its core that never waits."""
+
+    def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        return operation(self._use(), *arguments, **keywords)
+
+    return _named_like(operation, method)
+
+
+def blocking(operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Client[C], P], T]:
+    """Makes a blocking client's method from a coroutine of its core."""
+
+    def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        return run(operation(self._use(), *arguments, **keywords))
+
+    return _named_like(operation, method)
+
+
+def awaiting(
+    operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]
+) -> Callable[Concatenate[Client[C], P], Coroutine[Any, Any, T]]:
+    """Makes an asyncio client's method from a coroutine of its core."""
+
+    async def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
+        return await operation(self._use(), *arguments, **keywords)
+
+    return _named_like(operation, method)
+
+
+def _named_like(operation: Any, method: T) -> T:
+    operation.__qualname__ = operation.__qualname__.replace("Core.", ".")  # for the messages of TypeError
+    functools.update_wrapper(method, operation)  # type: ignore[arg-type]
+    return method

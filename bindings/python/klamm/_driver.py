@@ -1,0 +1,252 @@
+"""Waits for the C library, on a thread or on an asyncio loop.
+
+Each operation is written once, as a coroutine that makes non-blocking calls and awaits Driver.until(). A blocking
+driver waits in poll(2) and never suspends, so run() finishes the coroutine in one step. Python handles signals during
+poll(2), which is why Ctrl-C interrupts every call.
+"""
+import asyncio
+import contextlib
+import logging
+import math
+import os
+import select
+import time
+from collections.abc import Callable, Coroutine
+from ctypes import c_int32, c_void_p
+from typing import Any, TypeAlias, TypeVar
+
+from . import _library, _native, errors
+
+T = TypeVar("T")
+Condition: TypeAlias = Callable[[], object]
+log = logging.getLogger("klamm")
+LEVELS = (logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
+_SLICE = 0.2  # a signal that another thread receives does not interrupt poll(2)
+
+
+def run(operation: Coroutine[Any, Any, T]) -> T:
+    """Runs an operation of a blocking driver."""
+    try:
+        operation.send(None)
+    except StopIteration as end:
+        return end.value  # type: ignore[no-any-return]
+    raise errors.IllegalStateError("a blocking client cannot await; use klamm.aio")
+
+
+class Pipe:
+    def __init__(self) -> None:
+        self.ends: tuple[int, ...] = ()
+        self._forks = _native.fork_count()
+        self.ends = os.pipe()
+        for end in self.ends:
+            os.set_blocking(end, False)
+
+    def signal(self) -> None:
+        with contextlib.suppress(BlockingIOError):
+            os.write(self.ends[1], b"\0")
+
+    def __del__(self, close: Callable[[int], None] = os.close, forks: Callable[[], int] = _native.fork_count) -> None:
+        for end in getattr(self, "ends", ()):
+            if self._forks == forks():  # a daemon may have closed and reused the numbers
+                close(end)
+
+
+class Reports:
+    """Receives what a mailbox dispatches, and remembers the failures that no callback or future has seen."""
+
+    def __init__(self) -> None:
+        self.pipe = Pipe()  # lives as long as the mailbox
+        self.failure: errors.KafkaError | None = None
+        self.callback_error: Exception | None = None
+        self.failed = 0
+        self._quiet_until = 0.0
+
+    def on_log(self, level: int, line: str) -> None:
+        log.log(LEVELS[level], "%s", line)
+
+    def on_failed_records(self, count: int, error: errors.KafkaError) -> None:
+        self.failure, self.failed = self.failure or error, self.failed + count
+        if not isinstance(error, errors.TransactionAbortedError) and self._may_log():
+            log.error("a record was not delivered (%d since the last flush): %s", self.failed, error)
+
+    def on_callback_error(self, raised: BaseException, error: errors.KafkaError | None) -> None:
+        if not isinstance(raised, Exception):
+            if error:  # the callback may not have started
+                self.on_failed_records(1, error)
+            raise raised
+        self.callback_error = self.callback_error or raised
+        if self._may_log():
+            log.error("on_delivery raised an exception", exc_info=raised)
+
+    def raise_failures(self) -> None:
+        failure, failed, raised = self.failure, self.failed, self.callback_error
+        self.failure, self.failed, self.callback_error = None, 0, None
+        if failure:
+            failure.add_note("1 record was not delivered" if failed == 1 else f"{failed} records were not delivered")
+            raise failure from raised
+        if raised:
+            raise raised
+
+    def _may_log(self) -> bool:
+        if time.monotonic() < self._quiet_until:
+            return False
+        self._quiet_until = time.monotonic() + 1
+        return True
+
+
+class Call:
+    """Receives the result of a C function that takes a klamm_done_fn `done` and its `user`."""
+
+    done = c_void_p(_native.on_done)
+
+    def __init__(self, keep: object = None) -> None:
+        self._outcome: list[Any] = []
+        self._target, self._keep = (self._outcome.append, self._outcome), keep
+        self.user = c_void_p(id(self._target))
+
+    def is_done(self) -> bool:
+        return bool(self._outcome)
+
+    def outcome(self) -> tuple[_library.Rows, errors.KafkaError | None]:
+        if isinstance(self._outcome[0], BaseException):
+            raise self._outcome[0]
+        rows, failure = self._outcome[0]
+        return rows, failure and errors._exception(*failure)
+
+
+class Driver:
+    """Collects one client's results, reports and log lines, and wakes the threads or tasks that wait for them."""
+
+    def __init__(self, blocks: bool) -> None:
+        self.blocks = blocks
+        self.loop: asyncio.AbstractEventLoop | None = None
+        self.reports = Reports()
+        self.mailbox = _native.Mailbox(self.reports, *self.reports.pipe.ends)
+        self.queue = _library.create("queue", "klamm_queue_new")
+        self._results = _library.number(c_int32, "klamm_queue_ready_descriptor", self.queue)
+        self._mail = self.reports.pipe.ends[0]
+        self._calls: set[Call] = set()  # the library points to these, even if their callers were interrupted
+        self._sleepers: dict[Callable[[], None], Condition] = {}
+        self._spare_pipes: list[Pipe] = []
+        self._forks = _native.fork_count()
+
+    def is_inherited(self) -> bool:
+        return self._forks != _native.fork_count()
+
+    def begin(self, call: Call, name: str, *arguments: object) -> Call:
+        """Calls a function whose arguments include `queue`, `call.done` and `call.user`."""
+        self._calls.add(call)
+        try:
+            _library.call(name, *arguments)
+        except errors.KafkaError:
+            self._calls.discard(call)
+            raise
+        return call
+
+    def start(self, name: str, *arguments: object) -> Call:
+        """Calls a function that takes those three after `arguments`."""
+        call = Call()
+        return self.begin(call, name, *arguments, self.queue, call.done, call.user)
+
+    async def result(self, call: Call) -> _library.Rows:
+        await self.until(call.is_done)
+        rows, error = call.outcome()
+        if error:
+            raise error
+        return rows
+
+    async def until(self, condition: Condition, timeout: float = math.inf, descriptor: int | None = None) -> None:
+        """Waits until the condition holds, the seconds have passed or the descriptor is readable."""
+        if self.blocks:
+            self._block(condition, time.monotonic() + timeout, descriptor)
+        else:
+            await self._suspend(condition, timeout, descriptor)
+
+    async def sleep(self, seconds: float) -> None:
+        await self.until(lambda: False, seconds)
+
+    def run_callbacks(self) -> None:
+        """Returns once all reports that have arrived are dispatched."""
+        while not self.mailbox.dispatch(True):
+            time.sleep(0.001)  # another thread is running them
+
+    def wake(self) -> None:
+        """Wakes the waiters whose conditions hold."""
+        for wake, condition in self._sleepers.copy().items():
+            if condition():
+                wake()
+
+    def attach(self) -> asyncio.AbstractEventLoop:
+        """Lets the running loop watch the descriptors."""
+        loop = asyncio.get_running_loop()
+        if loop is not self.loop:
+            if self.loop and self.loop.is_running():
+                raise errors.IllegalStateError("the client is in use on another event loop")
+            self.detach()
+            loop.add_reader(self._results, self.collect)
+            loop.add_reader(self._mail, self.mailbox.dispatch, False)
+            self.loop = loop
+        return loop
+
+    def detach(self) -> None:
+        loop, self.loop = self.loop, None
+        if loop and not loop.is_closed():
+            loop.remove_reader(self._results)
+            loop.remove_reader(self._mail)
+
+    def collect(self) -> None:
+        _library.library.klamm_queue_run(self.queue)
+        self._calls -= {call for call in self._calls.copy() if call.is_done()}
+        self.wake()
+
+    def _block(self, condition: Condition, deadline: float, descriptor: int | None) -> None:
+        try:
+            pipe = self._spare_pipes.pop()
+        except IndexError:
+            pipe = Pipe()
+        watched = select.poll()
+        for one in (pipe.ends[0], self._results, *(() if descriptor is None else (descriptor,))):
+            watched.register(one, select.POLLIN)
+        try:
+            self._sleepers[pipe.signal] = condition
+            while True:
+                is_free = self.mailbox.dispatch(False)
+                left = deadline - time.monotonic()
+                if condition() or left <= 0:
+                    return
+                watched.register(self._mail, select.POLLIN if is_free else 0)
+                ready = dict(watched.poll(1000 * min(left, _SLICE if is_free else 0.001)))
+                if self.is_inherited():
+                    raise errors.IllegalStateError("the process forked during the call")
+                if pipe.ends[0] in ready:
+                    os.read(pipe.ends[0], 4096)
+                if self._results in ready:
+                    self.collect()
+                if descriptor in ready:
+                    return
+        finally:
+            self._sleepers.pop(pipe.signal, None)
+            self._spare_pipes.append(pipe)
+
+    async def _suspend(self, condition: Condition, timeout: float, descriptor: int | None) -> None:
+        if condition():
+            return
+        loop = self.attach()
+        woken = loop.create_future()
+
+        def wake() -> None:
+            if not woken.done() and not loop.is_closed():
+                woken.set_result(None)
+
+        timer = loop.call_later(timeout, wake) if timeout < math.inf else None
+        try:
+            self._sleepers[wake] = condition
+            if descriptor is not None:
+                loop.add_reader(descriptor, wake)
+            await woken
+        finally:
+            del self._sleepers[wake]
+            if timer:
+                timer.cancel()
+            if descriptor is not None and not loop.is_closed():
+                loop.remove_reader(descriptor)

@@ -1,0 +1,102 @@
+"""Runs a consumer's rebalance listeners."""
+import asyncio
+import collections
+import inspect
+from collections.abc import Callable
+from ctypes import c_void_p
+from typing import Any
+
+from . import _library, _native
+from ._client import Core
+from ._types import Listener, TopicPartition
+
+
+class _Callbacks(_library.Sized):
+    _fields_ = [(name, c_void_p) for name in ("on_revoked", "on_assigned", "on_lost", "user")]
+
+
+class Listeners:
+    """The library calls the listeners inside a poll. Coroutines continue afterwards, in order, on a separate task."""
+
+    def __init__(self, core: Core) -> None:
+        self.functions: dict[str, Listener | None] = {}
+        self.task: asyncio.Task[None] | None = None
+        self._core = core
+        self._is_calling = False
+        self._raised: list[BaseException] = []
+        self._due: collections.deque[tuple[Callable[[], Any], _library.Handle | None]] = collections.deque()
+        self._target = (self._on_event, self._raised)
+        self.callbacks = _Callbacks(
+            on_revoked=_native.on_revoked,
+            on_assigned=_native.on_assigned,
+            on_lost=_native.on_lost,
+            user=id(self._target),
+        )
+
+    def is_idle(self) -> bool:
+        return self.task is None or self._core.blocks
+
+    def is_caller(self) -> bool:
+        return self._is_calling or (not self.is_idle() and self.task is asyncio.current_task())
+
+    def cancel(self) -> None:
+        """Stops the coroutines, because the consumer's time to close is up."""
+        if not self._core.blocks:
+            self.functions = {}
+        if self.task and not self.is_idle():
+            self.task.cancel()
+
+    def raise_interruption(self) -> None:
+        if self._raised and isinstance(self._raised[0], KeyboardInterrupt):
+            self.raise_exception()
+
+    def raise_exception(self) -> None:
+        if self._raised:
+            raise self._raised.pop(0)
+
+    def _on_event(self, event: tuple[str, _library.Rows]) -> None:
+        self.notify(event[0], _library.partitions_in(event[1]), may_extend=event[0] == "on_revoked")
+
+    def notify(self, name: str, partitions: list[TopicPartition], may_extend: bool) -> None:
+        listener = self.functions.get(name)
+        if listener is None:
+            return
+        if not self.is_idle():
+            return self._defer(lambda: listener(partitions), may_extend)
+        outer = self._is_calling
+        try:
+            self._is_calling = True
+            result = listener(partitions)
+        finally:
+            self._is_calling = outer
+        if inspect.isawaitable(result):
+            if self._core.blocks:
+                raise TypeError(f"{name} returned an awaitable, which needs klamm.aio and a running loop")
+            self._defer(lambda: result, may_extend)
+
+    def _defer(self, start: Callable[[], Any], may_extend: bool) -> None:
+        core = self._core
+        token = _library.create("revocation", "klamm_consumer_extend_revocation", core.handle) if may_extend else None
+        self._due.append((start, token))
+        if self.task is None:
+            self._spawn()
+
+    def _spawn(self) -> None:
+        self.task = self._core.spawn(self._run(self._due[0][0]))
+        self.task.add_done_callback(self._on_finished)
+
+    async def _run(self, start: Callable[[], Any]) -> None:
+        try:
+            if inspect.isawaitable(result := start()):
+                await result
+        except Exception as error:
+            self._raised.append(error)
+
+    def _on_finished(self, task: object) -> None:
+        self._due.popleft()  # frees the token, which lets the revocation continue
+        self.task = None
+        if self._core.is_closed:
+            return
+        if self._due:
+            self._spawn()
+        self._core.driver.wake()

@@ -1,0 +1,137 @@
+import asyncio
+from collections.abc import Callable, Iterable, Iterator
+from typing import TypeAlias, final
+
+from ._driver import Reports
+from ._types import Data, DeliveryCallback, Headers
+from .errors import KafkaError
+
+# A klamm_partition_t: topic, partition, offset, metadata, leader epoch and timestamp.
+_Row: TypeAlias = tuple[str, int, int, str, int | None, int]
+
+version: str
+# Addresses of callbacks whose `user` is a Mailbox.
+on_delivery: int
+on_log: int
+# Addresses of callbacks whose `user` is a tuple: a function of one argument, and a list for what it raises.
+on_done: int  # passes (rows, the arguments of errors._exception() or None)
+on_token: int  # passes the token's address
+on_assigned: int  # these pass (their name, rows)
+on_revoked: int
+on_lost: int
+
+def exception_at(address: int, /) -> KafkaError:
+    """Converts a klamm_error_t."""
+
+def rows_at(address: int, /) -> list[_Row]:
+    """Converts a klamm_partitions_t."""
+
+def fork_count() -> int:
+    """Returns a number that is one higher in a forked child than in its parent."""
+
+def try_send(
+    mailbox: Mailbox,
+    topic: str,
+    value: Data,
+    key: Data,
+    headers: Headers,
+    partition: int | None,
+    timestamp: int | None,
+    receiver: DeliveryCallback | asyncio.Future[RecordMetadata] | None,
+    /,
+) -> bool:
+    """Dispatches the mailbox and sends. Returns False if the record has to wait, or after a close or fork."""
+
+@final
+class Record:
+    """A consumed record. It is immutable, and can be pickled."""
+
+    def __new__(
+        cls,
+        topic: str,
+        partition: int,
+        offset: int,
+        key: bytes | None = None,
+        value: bytes | None = None,
+        headers: Iterable[tuple[str, bytes | None]] = (),
+        timestamp: int = -1,
+        leader_epoch: int | None = None,
+        is_log_append_time: bool = False,
+    ) -> Record: ...
+    @property
+    def topic(self) -> str: ...
+    @property
+    def partition(self) -> int: ...
+    @property
+    def offset(self) -> int: ...
+    @property
+    def key(self) -> bytes | None: ...
+    @property
+    def value(self) -> bytes | None:
+        """None for a tombstone."""
+    @property
+    def headers(self) -> list[tuple[str, bytes | None]]:
+        """A new list. Names may repeat."""
+    @property
+    def timestamp(self) -> int:
+        """Milliseconds since the Unix epoch."""
+    @property
+    def leader_epoch(self) -> int | None: ...
+    @property
+    def is_log_append_time(self) -> bool:
+        """Whether the broker set the timestamp."""
+
+@final
+class RecordMetadata:
+    """Where a record was stored."""
+
+    @property
+    def topic(self) -> str: ...
+    @property
+    def partition(self) -> int:
+        """-1 if the record failed before it had one."""
+    @property
+    def offset(self) -> int:
+        """-1 with acks=0, or if it is unknown."""
+    @property
+    def timestamp(self) -> int:
+        """Milliseconds since the Unix epoch."""
+
+@final
+class Mailbox:
+    def __new__(cls, owner: Reports, read_end: int, write_end: int, /) -> Mailbox: ...
+    def attach(self, producer: int, /) -> None:
+        """Sets the address of the producer that try_send() uses, or 0."""
+    def dispatch(self, may_nest: bool, /) -> bool:
+        """Passes on the log lines and reports. Returns False if another call is doing that."""
+
+@final
+class Cursor:
+    current: int
+    next: int
+    is_interrupted: bool  # makes iterators call `refill` although there are records
+    @property
+    def records(self) -> list[Record]: ...
+    def poll(self, consumer: int, /) -> None:
+        """Drops the returned records, and appends those of a poll that does not wait."""
+    def iterate(self, refill: Callable[[], bool] | None, /) -> Iterator[Record]:
+        """At the end of the records, the iterator calls `refill`, and stops unless that returns True."""
+
+class Sender:
+    _mailbox: Mailbox
+    def send(
+        self,
+        topic: str,
+        value: Data,
+        *,
+        key: Data = None,
+        headers: Headers = None,
+        partition: int | None = None,
+        timestamp: int | None = None,
+        on_delivery: DeliveryCallback | None = None,
+    ) -> None:
+        """Queues a record. Waits up to max.block.ms for metadata and buffer space.
+
+        A later send(), poll(), flush() or close() calls on_delivery(metadata, error). Without a callback, a failure
+        is logged, and the next flush() or close() raises it.
+        """

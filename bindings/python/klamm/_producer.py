@@ -1,0 +1,318 @@
+"""The producer's operations."""
+import asyncio
+import collections
+import contextlib
+import dataclasses
+import sys
+import time
+from collections.abc import AsyncIterator, Iterator
+from ctypes import byref, c_size_t, c_void_p
+from typing import Any, TypeAlias
+
+from . import _arguments, _library, _native, errors
+from ._client import EXIT_TIMEOUT, BlockingClient, Client, Core, blocking, plain
+from ._consumer import GroupMetadata
+from ._driver import Call, log, run
+from ._native import RecordMetadata
+from ._types import Config, Data, Headers, Metric, Offsets, TokenProvider
+
+Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox
+_GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
+
+
+class _Options(_library.Sized):
+    _fields_ = [("on_delivery", c_void_p), ("user", c_void_p), ("delivery_queue_limit", c_size_t)]
+
+
+@dataclasses.dataclass
+class _Waiter:
+    """A record that waits for metadata or buffer space."""
+
+    record: Outgoing
+    deadline: float
+    transaction: int
+    accepted: asyncio.Future[None] | None = None
+
+
+class ProducerCore(Core):
+    kind = "producer"
+
+    def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
+        self.waiting: dict[str, collections.deque[_Waiter]] = {}  # the sends of tasks, in order for each topic
+        self._transaction = 0  # counts commits and aborts
+        self._in_transaction = False
+        self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
+        self._successors: dict[int, ProducerCore] = {}
+        super().__init__(config, token_provider, blocks)
+        self.mailbox = self.driver.mailbox
+        self.mailbox.attach(self.handle.address)
+        self._max_block = self.seconds_of("max.block.ms", 60)
+        self._at_worker_exit: Any = None
+        multiprocessing = sys.modules.get("multiprocessing.util")
+        if multiprocessing and multiprocessing.process.parent_process():  # its workers end without atexit
+            self._at_worker_exit = multiprocessing.Finalize(None, self.abandon, (EXIT_TIMEOUT, True), exitpriority=-1)
+
+    def options(self) -> tuple[object, ...]:
+        return (byref(_Options(on_delivery=_native.on_delivery, user=id(self.driver.mailbox))),)
+
+    def successor(self) -> "ProducerCore":
+        """Returns this process's replacement for an inherited producer."""
+        if "transactional.id" in self.config:
+            raise errors.IllegalStateError(
+                "cannot use a transactional producer in a forked child: create one with its own transactional.id there"
+            )
+        made = ProducerCore(self.config, self.token_provider, self.blocks)
+        first = self._successors.setdefault(_native.fork_count(), made)
+        if first is not made:  # another thread was faster
+            made.abandon()
+        return first
+
+    async def wait_and_send(self, record: Outgoing) -> None:
+        waiter = _Waiter(record, time.monotonic() + self._max_block + _GRACE, self._transaction)
+        if self.blocks:
+            return await self._admit(waiter)
+        if self.is_closing:
+            raise self.closed_error()
+        waiter.accepted = self.driver.attach().create_future()
+        if record[0] not in self.waiting:
+            self.waiting[record[0]] = collections.deque()
+            self.spawn(self._admit_all(record[0])).add_done_callback(lambda task: self._dismiss(task, record[0]))
+        self.waiting[record[0]].append(waiter)
+        await waiter.accepted
+
+    async def _admit_all(self, topic: str) -> None:
+        waiters = self.waiting[topic]
+        while waiters:
+            accepted = waiters[0].accepted
+            assert accepted
+            with contextlib.suppress(asyncio.InvalidStateError):  # the send was cancelled
+                try:
+                    await self._admit(waiters[0])
+                    accepted.set_result(None)
+                except Exception as error:
+                    accepted.set_exception(error)
+            waiters.popleft()
+        del self.waiting[topic]
+
+    def _dismiss(self, task: "asyncio.Task[None]", topic: str) -> None:
+        if task.cancelled() or task.exception():
+            for waiter in self.waiting.pop(topic):
+                assert waiter.accepted
+                waiter.accepted.cancel()
+
+    async def _admit(self, waiter: _Waiter) -> None:
+        while not (waiter.accepted and waiter.accepted.cancelled()):
+            driver = self.driver
+            driver.mailbox.dispatch(False)  # so that no callback runs between the check and the send
+            if waiter.transaction != self._transaction:
+                raise errors.TransactionAbortedError("the transaction ended while the record waited")
+            if _native.try_send(self.mailbox, *waiter.record):
+                return
+            if time.monotonic() >= waiter.deadline:
+                raise errors.KafkaTimeoutError(
+                    f"no metadata or buffer space for topic {waiter.record[0]!r} within max.block.ms"
+                )
+            writable = driver.start("klamm_producer_when_writable", self.handle)
+            await driver.until(writable.is_done, waiter.deadline - time.monotonic())
+            if writable.is_done():
+                await driver.result(writable)
+
+    async def _await_sends(self, timeout: float | None) -> float | None:
+        """Waits for the sends that other tasks have started. Returns what is left of the timeout."""
+        deadline = time.monotonic() + _arguments.seconds("timeout", timeout)
+        if self.waiting and not self.blocks:
+            sends = [waiter.accepted for waiters in self.waiting.values() for waiter in waiters if waiter.accepted]
+            await asyncio.wait(sends, timeout=timeout)
+        return None if timeout is None else max(deadline - time.monotonic(), 0)
+
+    async def send_and_wait(
+        self,
+        topic: str,
+        value: Data,
+        *,
+        key: Data = None,
+        headers: Headers = None,
+        partition: int | None = None,
+        timestamp: int | None = None,
+    ) -> RecordMetadata:
+        """Sends a record and returns where it was stored, or raises its error. Waits for linger.ms and the broker."""
+        driver = self.driver
+        results: list[RecordMetadata | errors.KafkaError] = []
+        is_waiting = True
+
+        def report(metadata: RecordMetadata, error: errors.KafkaError | None) -> None:
+            results.append(error or metadata)
+            if error and not is_waiting:
+                driver.reports.on_failed_records(1, error)
+            driver.wake()
+
+        try:
+            await self.wait_and_send((topic, value, key, headers, partition, timestamp, report))
+            while not results:
+                await driver.until(lambda: results, 0.1)
+                self.mailbox.dispatch(True)  # the wait does not, if a callback has called us
+        finally:
+            is_waiting = False
+        if isinstance(results[0], errors.KafkaError):
+            raise results[0]
+        return results[0]
+
+    async def poll(self, timeout: float = 0) -> None:
+        """Runs delivery callbacks and passes on log lines, for `timeout` seconds. Only an idle producer needs this."""
+        await self.driver.sleep(_arguments.seconds("timeout", timeout))
+
+    async def flush(self, timeout: float | None = None) -> None:
+        """Sends all queued records now, and waits for their results. After `timeout` seconds, they stay queued.
+
+        Raises the first error of the records that had no callback or future, and any exception of a callback.
+        """
+        driver = self.driver
+        left = await self._await_sends(timeout)
+        if left == 0 and self.waiting:
+            raise errors.KafkaTimeoutError("flush() timed out while records waited for metadata or buffer space")
+        await driver.result(driver.start("klamm_producer_flush_async", self.handle, _arguments.millis("timeout", left)))
+        driver.run_callbacks()
+        driver.reports.raise_failures()
+
+    async def finish(self, timeout: float | None) -> None:
+        driver = self.driver
+        left = await self._await_sends(timeout)
+        if self._in_transaction:
+            self._in_transaction = False
+            log.warning("closing the producer aborts its open transaction")
+        closed = driver.start("klamm_producer_close_async", self.handle, _arguments.millis("timeout", left))
+        await driver.until(closed.is_done, 3)
+        if not closed.is_done():
+            log.warning("the producer is closing, and still waits for the brokers to acknowledge its records")
+        await driver.result(closed)
+
+    def stop(self, handle: _library.Handle) -> None:
+        super().stop(handle)
+        if self._at_worker_exit:
+            self._at_worker_exit.cancel()
+
+    def metrics(self) -> list[Metric]:
+        """Returns a snapshot of the producer's metrics."""
+        return _library.metrics("klamm_producer_metrics", self.handle)
+
+    async def _transact(self, name: str, *arguments: object) -> None:
+        """An interrupted call continues in the background. Repeating it gets its result; other calls wait for it."""
+        driver, running = self.driver, self._running
+        if running:
+            await driver.until(running[1].is_done)
+        if not running or running[0] != name or arguments:
+            running = self._running = name, driver.start(f"klamm_producer_{name}_async", self.handle, *arguments)
+            await driver.until(running[1].is_done)
+        driver.run_callbacks()
+        self._running = None
+        await driver.result(running[1])
+
+    async def init_transactions(self) -> None:
+        """Fences earlier producers with this transactional.id, and aborts their open transaction. Call it once.
+
+        Each transaction call waits up to max.block.ms. Repeat it if it was interrupted or its error is `retriable`.
+        """
+        await self._transact("init_transactions")
+
+    def begin_transaction(self) -> None:
+        """Starts a transaction."""
+        _library.call("klamm_producer_begin_transaction", self.handle)
+        self._running, self._in_transaction = None, True
+
+    async def send_offsets_to_transaction(self, offsets: Offsets, group: GroupMetadata) -> None:
+        """Adds a group's offsets to the transaction, usually consumer.positions() and consumer.group_metadata()."""
+        checked = _library.partition_list(_arguments.offsets("offsets", offsets))
+        await self._transact(
+            "send_offsets_to_transaction", checked, _arguments.instance("group", group, GroupMetadata)._handle
+        )
+
+    async def commit_transaction(self) -> None:
+        """Flushes and commits. If the error is `abortable`, call abort_transaction()."""
+        await self._await_sends(None)
+        await self._end_transaction("commit_transaction")
+
+    async def abort_transaction(self) -> None:
+        """Aborts the transaction. Queued records fail with TransactionAbortedError."""
+        reports = self.driver.reports
+        await self._end_transaction("abort_transaction")
+        reports.failure, reports.failed = None, 0
+
+    async def _end_transaction(self, name: str) -> None:
+        self._transaction += self._in_transaction
+        self._in_transaction = False
+        await self._transact(name)
+
+    async def commit_or_abort(self, error: BaseException | None) -> None:
+        try:
+            if error is None:
+                return await self.commit_transaction()
+        except BaseException as failure:
+            if self._in_transaction or getattr(failure, "abortable", False):
+                await self.abort_transaction()
+            raise
+        if not (isinstance(error, errors.KafkaError) and error.fatal) and not self.is_closing:
+            await self.abort_transaction()
+
+    @contextlib.asynccontextmanager
+    async def transaction(self) -> AsyncIterator[None]:
+        """Begins a transaction, and commits it after the block. Aborts it on an exception, which it passes on."""
+        self.begin_transaction()
+        try:
+            yield
+        except BaseException as error:
+            await self.commit_or_abort(error)
+            raise
+        await self.commit_or_abort(None)
+
+
+class ProducerBase(Client[ProducerCore]):
+    _mailbox: _native.Mailbox
+
+    def _start(self, core: ProducerCore) -> None:
+        self._mailbox = core.mailbox
+        super()._start(core)
+
+    def _use(self) -> ProducerCore:
+        core = self._core
+        if core.is_inherited():
+            self._start(core.successor())
+        return self._core
+
+    begin_transaction = plain(ProducerCore.begin_transaction)
+    metrics = plain(ProducerCore.metrics)
+
+
+class Producer(_native.Sender, ProducerBase, BlockingClient[ProducerCore]):
+    """Sends records. It is thread-safe. In a forked child it reconnects, and leaves earlier records to the parent.
+
+    `config` has the keys of Java's producer. `token_provider` returns tokens for OAUTHBEARER, on a separate thread.
+    """
+
+    def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
+        self._start(ProducerCore(config, token_provider, blocks=True))
+
+    def _wait_and_send(self, *record: Any) -> None:
+        run(self._use().wait_and_send(record))
+
+    @contextlib.contextmanager
+    def transaction(self) -> Iterator[None]:
+        """Begins a transaction, and commits it after the block. Aborts it on an exception, which it passes on."""
+        self.begin_transaction()
+        try:
+            yield
+        except BaseException as error:
+            run(self._core.commit_or_abort(error))
+            raise
+        run(self._core.commit_or_abort(None))
+
+    def close(self, timeout: float | None = None) -> None:
+        """Flushes, aborts an open transaction and closes. Records that are left after `timeout` seconds fail."""
+        run(self._core.close(timeout))
+
+    send_and_wait = blocking(ProducerCore.send_and_wait)
+    poll = blocking(ProducerCore.poll)
+    flush = blocking(ProducerCore.flush)
+    init_transactions = blocking(ProducerCore.init_transactions)
+    send_offsets_to_transaction = blocking(ProducerCore.send_offsets_to_transaction)
+    commit_transaction = blocking(ProducerCore.commit_transaction)
+    abort_transaction = blocking(ProducerCore.abort_transaction)

@@ -1,0 +1,59 @@
+"""The values that the clients take and return."""
+import dataclasses
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple, TypeAlias
+
+from ._native import RecordMetadata
+from .errors import KafkaError
+
+
+class TopicPartition(NamedTuple):
+    """A partition of a topic. Calls also accept a plain tuple."""
+
+    topic: str
+    partition: int
+
+
+class OffsetAndMetadata(NamedTuple):
+    """The offset of the next record to read. Calls also accept a plain int."""
+
+    offset: int
+    metadata: str = ""
+    leader_epoch: int | None = None
+
+
+class OffsetAndTimestamp(NamedTuple):
+    """A record's offset, and its timestamp in milliseconds since the Unix epoch."""
+
+    offset: int
+    timestamp: int
+    leader_epoch: int | None = None
+
+
+class Metric(NamedTuple):
+    """A metric, named as in Java. Averages and maximums cover the client's lifetime, and start as NaN."""
+
+    group: str
+    name: str
+    tags: dict[str, str]
+    value: float
+
+
+@dataclasses.dataclass(frozen=True)
+class Token:
+    """A token for sasl.mechanism=OAUTHBEARER. `expires_at` is in seconds, like time.time()."""
+
+    value: str = dataclasses.field(repr=False)
+    expires_at: float
+    extensions: Mapping[str, str] = dataclasses.field(default_factory=dict)
+
+
+Config: TypeAlias = Mapping[str, Any]
+Data: TypeAlias = bytes | bytearray | memoryview | str | None
+Headers: TypeAlias = Mapping[str, Data] | Sequence[tuple[str, Data]] | None
+Partition: TypeAlias = tuple[str, int]
+Offsets: TypeAlias = Mapping[Any, int | OffsetAndMetadata]  # Mapping would reject subtypes of Partition as keys
+DeliveryCallback: TypeAlias = Callable[[RecordMetadata, KafkaError | None], object]
+CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], KafkaError | None], object]
+Listener: TypeAlias = Callable[[list[TopicPartition]], object]
+TokenProvider: TypeAlias = Callable[[], Token]

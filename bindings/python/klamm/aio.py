@@ -1,0 +1,140 @@
+"""The clients for asyncio. They run on the caller's loop, and have the methods of the blocking ones.
+
+A client may be created outside a loop. Use it only on the loop's thread.
+"""
+import asyncio
+from collections.abc import AsyncIterator, Callable
+from typing import Self
+
+from . import _arguments
+from ._client import AsyncClient, awaiting, plain
+from ._consumer import ConsumerBase, ConsumerCore
+from ._native import Record, RecordMetadata, try_send
+from ._producer import ProducerBase, ProducerCore
+from ._transform import TransformLoop
+from ._types import Config, Data, Headers, TokenProvider
+
+__all__ = ["Consumer", "Producer", "consume_transform_produce"]
+_SENDS_PER_TURN = 250  # a task that only sends must not starve the others
+
+
+class Producer(ProducerBase, AsyncClient[ProducerCore]):
+    """Sends records. Many tasks may share it; each topic's records keep the order in which their sends started."""
+
+    def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
+        self._start(ProducerCore(config, token_provider, blocks=False))
+        self._sends_left = _SENDS_PER_TURN
+
+    async def send(
+        self,
+        topic: str,
+        value: Data,
+        *,
+        key: Data = None,
+        headers: Headers = None,
+        partition: int | None = None,
+        timestamp: int | None = None,
+    ) -> asyncio.Future[RecordMetadata]:
+        """Waits up to max.block.ms for metadata and buffer space, queues the record, and returns its future.
+
+        Cancellation never withdraws a queued record. If one fails after its future was cancelled or discarded, that is
+        logged, and the next flush() or close() raises the error.
+        """
+        future: asyncio.Future[RecordMetadata] = asyncio.Future()
+        core = self._core
+        driver = core._driver
+        if driver is None or driver.loop is not future.get_loop():
+            core = self._use()
+            core.driver.attach()
+        try:
+            must_queue = core.waiting and _arguments.instance("topic", topic, str) in core.waiting
+            if must_queue or not try_send(core.mailbox, topic, value, key, headers, partition, timestamp, future):
+                await self._use().wait_and_send((topic, value, key, headers, partition, timestamp, future))
+            self._sends_left -= 1
+            if not self._sends_left:
+                self._sends_left = _SENDS_PER_TURN
+                await asyncio.sleep(0)
+        except asyncio.CancelledError:
+            future.cancel()
+            raise
+        return future
+
+    async def send_and_wait(
+        self,
+        topic: str,
+        value: Data,
+        *,
+        key: Data = None,
+        headers: Headers = None,
+        partition: int | None = None,
+        timestamp: int | None = None,
+    ) -> RecordMetadata:
+        """Sends a record and returns where it was stored, or raises its error."""
+        return await (await self.send(topic, value, key=key, headers=headers, partition=partition, timestamp=timestamp))
+
+    async def close(self, timeout: float | None = None) -> None:
+        """Flushes, aborts an open transaction and closes, even if it is cancelled. After `timeout`, records fail."""
+        await self._core.close(timeout)
+
+    flush = awaiting(ProducerCore.flush)
+    transaction = plain(ProducerCore.transaction)
+    init_transactions = awaiting(ProducerCore.init_transactions)
+    send_offsets_to_transaction = awaiting(ProducerCore.send_offsets_to_transaction)
+    commit_transaction = awaiting(ProducerCore.commit_transaction)
+    abort_transaction = awaiting(ProducerCore.abort_transaction)
+
+
+class Consumer(ConsumerBase, AsyncClient[ConsumerCore]):
+    """Reads records. One task at a time may poll or iterate, while others make other calls.
+
+    A cancelled poll takes no records. The records of a task that is cancelled while it handles them are returned again.
+    """
+
+    def __aiter__(self) -> AsyncIterator[Record]:
+        return self.records()
+
+    def records(self, timeout: float | None = None) -> AsyncIterator[Record]:
+        """Returns the records one by one, until none arrives for `timeout` seconds or the consumer is closed."""
+        self._core.check_usable()
+        return _Records(self, _arguments.seconds("timeout", timeout))
+
+    poll = awaiting(ConsumerCore.poll)
+    unsubscribe = awaiting(ConsumerCore.unsubscribe)
+    position = awaiting(ConsumerCore.position)
+    commit = awaiting(ConsumerCore.commit)
+    committed = awaiting(ConsumerCore.committed)
+    beginning_offsets = awaiting(ConsumerCore.beginning_offsets)
+    end_offsets = awaiting(ConsumerCore.end_offsets)
+    offsets_for_times = awaiting(ConsumerCore.offsets_for_times)
+    partitions_for = awaiting(ConsumerCore.partitions_for)
+    close = awaiting(ConsumerCore.close)
+
+
+class _Records:
+    def __init__(self, consumer: Consumer, timeout: float) -> None:
+        self._consumer, self._timeout = consumer, timeout
+        self._records = consumer._core.cursor.iterate(None)
+        self._is_filled = False
+
+    def __aiter__(self) -> Self:
+        self._is_filled = False  # the loop may belong to another task
+        return self
+
+    async def __anext__(self) -> Record:
+        record = next(self._records, None) if self._is_filled else None
+        if record is not None:
+            return record
+        self._is_filled = False
+        if not await self._consumer._core.refill(self._timeout):
+            raise StopAsyncIteration
+        self._is_filled = True
+        return next(self._records)
+
+
+async def consume_transform_produce(
+    consumer: Consumer, producer: Producer, transform: Callable[[Record], object], *, max_attempts: int = 10
+) -> None:
+    """Like klamm.consume_transform_produce(), but awaits `transform`, and runs until it is cancelled."""
+    _arguments.instance("consumer", consumer, Consumer)
+    _arguments.instance("producer", producer, Producer)
+    await TransformLoop(consumer._use(), producer._use(), transform, max_attempts).run()

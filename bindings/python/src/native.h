@@ -1,0 +1,62 @@
+/* klamm._native has the work that is done once per record, and the functions that the C library calls back. The
+ * package reaches the rest of the library through ctypes. _native.pyi documents what Python sees. */
+#ifndef KLAMM_PYTHON_NATIVE_H
+#define KLAMM_PYTHON_NATIVE_H
+
+#define PY_SSIZE_T_CLEAN
+#include <Python.h>
+#include <klamm.h>
+#include <stdbool.h>
+#include <structmember.h>
+
+#define METHOD(function) ((PyCFunction)(void (*)(void))(function))
+#define FINAL_TYPE (Py_TPFLAGS_DEFAULT | Py_TPFLAGS_IMMUTABLETYPE)
+#define INTERNAL_TYPE (FINAL_TYPE | Py_TPFLAGS_DISALLOW_INSTANTIATION)
+
+/* These add one file's types and functions to the module. They return false after setting an exception. */
+bool add_callbacks(PyObject* module);
+bool add_cursor(PyObject* module);
+bool add_mailbox(PyObject* module);
+bool add_record(PyObject* module);
+bool add_sender(PyObject* module);
+
+/* ---- module.c ---- */
+
+PyTypeObject* add_type(PyObject* module, PyType_Spec* spec);
+bool add_address(PyObject* module, const char* name, void* function);
+/* Frees an object of a type that the garbage collector does not track. */
+void free_object(void* object);
+/* Decodes UTF-8, and replaces invalid sequences. */
+PyObject* text_of(const char* text);
+/* Clears the current exception and returns it. */
+PyObject* take_exception(void);
+
+/* A copy of an error's fields. */
+typedef struct {
+  int32_t code;
+  bool retriable, abortable, fatal;
+  const char* message;
+} Failure;
+
+Failure failure_of(const klamm_error_t* error);
+/* Returns the arguments of errors._exception(). Runs no Python code, so Ctrl-C cannot interrupt it. */
+PyObject* failure_tuple(Failure failure);
+PyObject* exception_of(Failure failure);
+/* Raises the error, frees it and returns NULL. */
+PyObject* raise_error(klamm_error_t* error);
+
+/* ---- record.c ---- */
+
+PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic);
+
+/* ---- mailbox.c ---- */
+
+typedef struct Mailbox Mailbox;
+extern PyTypeObject* mailbox_type;
+
+/* Runs the waiting callbacks. Returns 1 if the caller may send, 0 if it must wait or has forked, and -1 on error. */
+int mailbox_prepare_send(Mailbox* mailbox);
+/* Sends a record, whose result goes to a callback, a future or nowhere (None). Returns the same as the above. */
+int mailbox_send(Mailbox* mailbox, klamm_producer_record_t* record, PyObject* topic, PyObject* receiver);
+
+#endif

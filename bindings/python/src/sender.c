@@ -1,0 +1,179 @@
+/* Converts the arguments of send(). */
+#include "native.h"
+
+enum { TOPIC, VALUE, KEY, HEADERS, PARTITION, TIMESTAMP, RECEIVER, ARGUMENTS };
+static const char* const names[ARGUMENTS] = {"topic",     "value",     "key",        "headers",
+                                             "partition", "timestamp", "on_delivery"};
+static PyObject* interned[ARGUMENTS];
+
+/* A record, and the temporary objects into which it points. */
+typedef struct {
+  klamm_producer_record_t record;
+  PyObject* temporaries; /* a list, or NULL */
+} Outgoing;
+
+static bool wrong_type(const char* name, const char* expected, PyObject* given) {
+  PyObject* type = PyType_GetName(Py_TYPE(given));
+  if (type != NULL) PyErr_Format(PyExc_TypeError, "%s must be %s, not %U", name, expected, type);
+  Py_XDECREF(type);
+  return false;
+}
+
+/* Takes over a new reference, which may be NULL. Returns a borrowed one. */
+static PyObject* keep(Outgoing* out, PyObject* object) {
+  if (object == NULL) return NULL;
+  if (out->temporaries == NULL) out->temporaries = PyList_New(0);
+  const bool ok = out->temporaries != NULL && PyList_Append(out->temporaries, object) == 0;
+  Py_DECREF(object);
+  return ok ? object : NULL;
+}
+
+static bool read_text(const char* name, PyObject* given, const char** text, size_t* size) {
+  if (!PyUnicode_CheckExact(given) && !PyUnicode_Check(given)) return wrong_type(name, "str", given);
+  return (*text = PyUnicode_AsUTF8AndSize(given, (Py_ssize_t*)size)) != NULL;
+}
+
+static bool read_bytes(Outgoing* out, const char* name, PyObject* given, const void** data, size_t* size) {
+  if (given == Py_None) return true;
+  if (!PyBytes_CheckExact(given)) {
+    if (PyUnicode_Check(given)) return (*data = PyUnicode_AsUTF8AndSize(given, (Py_ssize_t*)size)) != NULL;
+    /* Other buffers, such as NumPy's integers, would become bytes that nobody expects. */
+    if (!PyBytes_Check(given) && !PyByteArray_Check(given) && !PyMemoryView_Check(given))
+      return wrong_type(name, "bytes, str or None", given);
+    if ((given = keep(out, PyBytes_FromObject(given))) == NULL) return false;
+  }
+  *data = PyBytes_AsString(given);
+  *size = (size_t)Py_SIZE(given);
+  return true;
+}
+
+static bool read_number(const char* name, PyObject* given, long long largest, int32_t* is_set, int64_t* number) {
+  if (given == Py_None) return true;
+  if (PyBool_Check(given) || !PyIndex_Check(given)) return wrong_type(name, "int or None", given);
+  int overflow;
+  *is_set = 1;
+  *number = PyLong_AsLongLongAndOverflow(given, &overflow);
+  if (*number >= 0 && *number <= largest) return true;
+  if (!PyErr_Occurred()) PyErr_Format(PyExc_ValueError, "%s must be between 0 and %lld", name, largest);
+  return false;
+}
+
+/* Copies the pairs into tuples, which no other code can change. An iterator would be empty in a second attempt. */
+static bool read_headers(Outgoing* out, PyObject* given) {
+  if (given == Py_None) return true;
+  if (!PyList_Check(given) && !PyTuple_Check(given)) {
+    if (!PyDict_Check(given) && !PyObject_HasAttrString(given, "items"))
+      return wrong_type("headers", "a mapping or a list of pairs", given);
+    if ((given = keep(out, PyMapping_Items(given))) == NULL) return false;
+  }
+  PyObject* pairs = keep(out, PySequence_Tuple(given));
+  if (pairs == NULL) return false;
+  out->record.header_count = (size_t)PyTuple_Size(pairs);
+  klamm_header_t* header = PyMem_Calloc(out->record.header_count, sizeof *header);
+  if ((out->record.headers = header) == NULL) return PyErr_NoMemory() != NULL;
+  for (Py_ssize_t i = 0; i < PyTuple_Size(pairs); i++, header++) {
+    PyObject* pair = PyTuple_GetItem(pairs, i);
+    if (PyList_Check(pair) && (pair = keep(out, PyList_AsTuple(pair))) == NULL) return false;
+    if (!PyTuple_Check(pair) || PyTuple_Size(pair) != 2)
+      return wrong_type("each of headers", "a (name, value) pair", pair);
+    if (!read_text("a name in headers", PyTuple_GetItem(pair, 0), &header->key, &header->key_size) ||
+        !read_bytes(out, "a value in headers", PyTuple_GetItem(pair, 1), &header->value, &header->value_size))
+      return false;
+  }
+  return true;
+}
+
+static bool read_record(Outgoing* out, PyObject* const* given) {
+  klamm_producer_record_t* record = &out->record;
+  size_t size;
+  int64_t partition = 0;
+  if (!read_text("topic", given[TOPIC], &record->topic, &size)) return false;
+  if (strlen(record->topic) != size) return PyErr_Format(PyExc_ValueError, "topic must not contain NUL") != NULL;
+  if (!read_number("partition", given[PARTITION], INT32_MAX, &record->has_partition, &partition)) return false;
+  record->partition = (int32_t)partition;
+  return read_bytes(out, "value", given[VALUE], &record->value, &record->value_size) &&
+         read_bytes(out, "key", given[KEY], &record->key, &record->key_size) && read_headers(out, given[HEADERS]) &&
+         read_number("timestamp", given[TIMESTAMP], INT64_MAX, &record->has_timestamp, &record->timestamp);
+}
+
+/* Returns 1 if the record was accepted, 0 if it has to wait, and -1 on error. */
+static int send_through(PyObject* mailbox, PyObject* const* given) {
+  if (mailbox == NULL || Py_TYPE(mailbox) != mailbox_type) return 0;
+  Py_INCREF(mailbox); /* a callback may replace it */
+  Outgoing out = {.record.struct_size = sizeof out.record};
+  int result = read_record(&out, given) ? mailbox_prepare_send((Mailbox*)mailbox) : -1;
+  if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, given[TOPIC], given[RECEIVER]);
+  if (out.record.headers != NULL) PyMem_Free((void*)out.record.headers);
+  Py_XDECREF(out.temporaries);
+  Py_DECREF(mailbox);
+  return result;
+}
+
+static PyObject* try_send(PyObject* Py_UNUSED(module), PyObject* const* given, Py_ssize_t count) {
+  if (count != 1 + ARGUMENTS) return PyErr_Format(PyExc_TypeError, "try_send() takes %d arguments", 1 + ARGUMENTS);
+  const int result = send_through(given[0], given + 1);
+  return result < 0 ? NULL : PyBool_FromLong(result);
+}
+
+/* The base class of klamm.Producer. A send() in Python would cost half as much again. */
+typedef struct {
+  PyObject ob_base;
+  PyObject* mailbox;
+} Sender;
+
+static int index_of(PyObject* keyword) {
+  for (int i = 0; i < ARGUMENTS; i++) {
+    if (keyword == interned[i]) return i;
+  }
+  for (int i = 0; i < ARGUMENTS; i++) {
+    if (PyUnicode_CompareWithASCIIString(keyword, names[i]) == 0) return i;
+  }
+  return -1;
+}
+
+static PyObject* sender_send(Sender* self, PyObject* const* arguments, Py_ssize_t count, PyObject* keywords) {
+  PyObject* given[ARGUMENTS] = {NULL, NULL, Py_None, Py_None, Py_None, Py_None, Py_None};
+  if (count > KEY) return PyErr_Format(PyExc_TypeError, "send() takes only topic and value by position");
+  for (Py_ssize_t i = 0; i < count; i++) given[i] = arguments[i];
+  for (Py_ssize_t i = 0; keywords != NULL && i < Py_SIZE(keywords); i++) {
+    PyObject* keyword = PyTuple_GetItem(keywords, i);
+    const int index = index_of(keyword);
+    if (index < 0) return PyErr_Format(PyExc_TypeError, "send() got an unexpected keyword argument %R", keyword);
+    if (index < count) return PyErr_Format(PyExc_TypeError, "send() got multiple values for argument %R", keyword);
+    given[index] = arguments[count + i];
+  }
+  if (given[TOPIC] == NULL || given[VALUE] == NULL)
+    return PyErr_Format(PyExc_TypeError, "send() is missing the argument '%s'", names[given[TOPIC] != NULL]);
+  if (given[RECEIVER] != Py_None && !PyCallable_Check(given[RECEIVER]))
+    return wrong_type("on_delivery", "callable or None", given[RECEIVER]), NULL;
+  const int result = send_through(self->mailbox, given);
+  if (result != 0) return result < 0 ? NULL : Py_NewRef(Py_None);
+  return PyObject_CallMethod((PyObject*)self, "_wait_and_send", "OOOOOOO", given[TOPIC], given[VALUE], given[KEY],
+                             given[HEADERS], given[PARTITION], given[TIMESTAMP], given[RECEIVER]);
+}
+
+static void sender_free(Sender* self) {
+  PyTypeObject* type = Py_TYPE((PyObject*)self);
+  Py_XDECREF(self->mailbox);
+  ((freefunc)PyType_GetSlot(type, Py_tp_free))(self);
+  Py_DECREF((PyObject*)type);
+}
+
+bool add_sender(PyObject* module) {
+  static const char documentation[] =
+      "send($self, /, topic, value, *, key=None, headers=None, partition=None, timestamp=None, "
+      "on_delivery=None)\n--\n\n"
+      "Queues a record. Waits up to max.block.ms for metadata and buffer space.\n\n"
+      "A later send(), poll(), flush() or close() calls on_delivery(metadata, error). Without a callback, a failure\n"
+      "is logged, and the next flush() or close() raises it.";
+  static PyMethodDef methods[] = {{"send", METHOD(sender_send), METH_FASTCALL | METH_KEYWORDS, documentation}, {0}};
+  static PyMemberDef members[] = {{"_mailbox", T_OBJECT_EX, offsetof(Sender, mailbox), 0, NULL}, {0}};
+  static PyType_Slot slots[] = {{Py_tp_dealloc, sender_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
+  static PyType_Spec spec = {"klamm._native.Sender", sizeof(Sender), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE,
+                             slots};
+  static PyMethodDef functions[] = {{"try_send", METHOD(try_send), METH_FASTCALL, NULL}, {0}};
+  for (int i = 0; i < ARGUMENTS; i++) {
+    if ((interned[i] = PyUnicode_InternFromString(names[i])) == NULL) return false;
+  }
+  return add_type(module, &spec) != NULL && PyModule_AddFunctions(module, functions) == 0;
+}
