@@ -17,6 +17,7 @@ typedef struct {
   Cursor* cursor;
   PyObject* refill;
   PyObject* last; /* the record that it returned last, or NULL */
+  unsigned forks;
 } Iterator;
 
 static PyTypeObject* iterator_type;
@@ -88,6 +89,7 @@ static PyObject* cursor_iterate(Cursor* self, PyObject* refill) {
   if (iterator == NULL) return NULL;
   iterator->cursor = (Cursor*)Py_NewRef((PyObject*)self);
   iterator->refill = Py_NewRef(refill);
+  iterator->forks = forks;
   return (PyObject*)iterator;
 }
 
@@ -95,7 +97,7 @@ static PyObject* iterator_next(Iterator* self) {
   Cursor* cursor = self->cursor;
   Py_CLEAR(self->last);
   cursor->current = cursor->next;
-  while (cursor->is_interrupted || cursor->next >= PyList_Size(cursor->records)) {
+  while (cursor->is_interrupted || self->forks != forks || cursor->next >= PyList_Size(cursor->records)) {
     PyObject* result = self->refill != Py_None ? PyObject_CallNoArgs(self->refill) : NULL;
     const bool continues = result == Py_True;
     Py_XDECREF(result);

@@ -54,7 +54,7 @@ struct Mailbox {
 PyTypeObject* mailbox_type;
 static PyTypeObject* report_type;
 static PyObject* set_result;
-static unsigned forks;
+unsigned forks;
 
 static void count_fork(void) { forks++; }
 

@@ -7,6 +7,8 @@
 #include <Python.h>
 #include <klamm.h>
 #include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
 #include <structmember.h>
 
 #define METHOD(function) ((PyCFunction)(void (*)(void))(function))
@@ -53,6 +55,7 @@ PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic);
 
 typedef struct Mailbox Mailbox;
 extern PyTypeObject* mailbox_type;
+extern unsigned forks; /* one more in a child than in its parent */
 
 /* Runs the waiting callbacks. Returns 1 if the caller may send, 0 if it must wait or has forked, and -1 on error. */
 int mailbox_prepare_send(Mailbox* mailbox);
