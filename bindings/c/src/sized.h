@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstring>
+#include <new>
 
 #include "error.h"
 
@@ -86,7 +87,12 @@ template <class T, class HasNext, class Next>
   if (!isSize<T>(size)) return illegalArgument("struct_size of the first row does not match the struct");
   auto* at = reinterpret_cast<unsigned char*>(rows);
   std::size_t filled = 0;
-  for (; filled < capacity && hasNext(); ++filled, at += size) writeSized<T>(next(), at, size);
+  for (; filled < capacity && hasNext(); ++filled, at += size) {
+    if (size == sizeof(T)) [[likely]]
+      new (at) T(next());  // in place, because a copy would stall on the narrow stores
+    else
+      writeSized<T>(next(), at, size);
+  }
   *count = filled;
   return {};
 }

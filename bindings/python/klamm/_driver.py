@@ -10,6 +10,7 @@ import logging
 import math
 import os
 import select
+import threading
 import time
 from collections.abc import Callable, Coroutine
 from ctypes import c_int32, c_void_p
@@ -120,6 +121,7 @@ class Driver:
     def __init__(self, blocks: bool) -> None:
         self.blocks = blocks
         self.loop: asyncio.AbstractEventLoop | None = None
+        self.thread = 0  # that of the loop
         self.reports = Reports()
         self.mailbox = _native.Mailbox(self.reports, *self.reports.pipe.ends)
         self.queue = _library.create("queue", "klamm_queue_new")
@@ -185,7 +187,7 @@ class Driver:
             self.detach()
             loop.add_reader(self._results, self.collect)
             loop.add_reader(self._mail, self.mailbox.dispatch, False)
-            self.loop = loop
+        self.loop, self.thread = loop, threading.get_ident()
         return loop
 
     def detach(self) -> None:

@@ -4,6 +4,7 @@ A client may be created outside a loop. Use it only on the loop's thread.
 """
 import asyncio
 from collections.abc import AsyncIterator, Callable
+from threading import get_ident
 from typing import Self
 
 from . import _arguments
@@ -40,15 +41,16 @@ class Producer(ProducerBase, AsyncClient[ProducerCore]):
         Cancellation never withdraws a queued record. If one fails after its future was cancelled or discarded, that is
         logged, and the next flush() or close() raises the error.
         """
-        future: asyncio.Future[RecordMetadata] = asyncio.Future()
         core = self._core
         driver = core._driver
-        if driver is None or driver.loop is not future.get_loop():
-            core = self._use()
-            core.driver.attach()
+        loop = driver.loop if driver and driver.thread == get_ident() else None
+        if loop is None or not loop.is_running():  # get_running_loop() costs a system call in Python 3.11
+            loop = self._use().driver.attach()
+        future: asyncio.Future[RecordMetadata] = loop.create_future()
         try:
             must_queue = core.waiting and _arguments.instance("topic", topic, str) in core.waiting
             if must_queue or not try_send(core.mailbox, topic, value, key, headers, partition, timestamp, future):
+                future = asyncio.Future()  # a forked child has another loop
                 await self._use().wait_and_send((topic, value, key, headers, partition, timestamp, future))
             self._sends_left -= 1
             if not self._sends_left:

@@ -6,33 +6,35 @@
 #include "native.h"
 
 enum {
-  MAX_LINES = 1000,    /* an idle application must not collect lines without limit */
-  MAX_BACKLOG = 100000 /* other threads' sends wait if so many callbacks are due */
+  MAX_LINES = 1000,     /* an idle application must not collect lines without limit */
+  MAX_BACKLOG = 4 << 20 /* bytes; beyond this, other threads' sends wait for the callbacks */
 };
 
-/* klamm.RecordMetadata. A send creates it and the I/O thread fills it in, so no report can be lost for lack of memory.
- */
-typedef struct Report {
+/* klamm.RecordMetadata. */
+typedef struct {
   PyObject ob_base;
   PyObject* topic;
-  PyObject* receiver;
-  struct Report* next;
   long long offset, timestamp;
-  Failure failure;
   int partition;
-} Report;
+} Metadata;
 
-typedef struct Line {
-  struct Line* next;
-  int level;
-  char text[];
-} Line;
-
+/* A delivery report, or a log line if it has no receiver. */
 typedef struct {
-  Report *first, *last;
-  Line *first_line, *last_line;
-  Py_ssize_t reports, lines; /* `lines` includes those that were dropped */
-  Py_ssize_t failed;         /* records without a receiver */
+  PyObject* receiver;
+  int64_t offset, timestamp;
+  Failure failure;
+  int32_t number; /* the partition, or the log level */
+  uint32_t size;
+  char text[]; /* the topic, or the line */
+} Message;
+
+/* Messages are contiguous, because one core writes them and another reads them. A linked list costs 100 ns more each.
+ */
+typedef struct {
+  char* bytes;
+  size_t begin, end, capacity;
+  Py_ssize_t lines;
+  Py_ssize_t failed; /* records without a receiver */
   Failure first_failure;
 } Mail;
 
@@ -41,6 +43,7 @@ struct Mailbox {
   /* Guarded by the GIL. */
   PyObject* owner;
   klamm_producer_t* producer;
+  PyObject* topic; /* of the last report */
   Mail taken;
   unsigned long dispatcher; /* the thread that runs callbacks, or 0 */
   unsigned forks;
@@ -52,7 +55,7 @@ struct Mailbox {
 };
 
 PyTypeObject* mailbox_type;
-static PyTypeObject* report_type;
+static PyTypeObject* metadata_type;
 static PyObject* set_result;
 unsigned forks;
 
@@ -71,38 +74,45 @@ static Failure copy_failure(const klamm_error_t* error) {
   return failure;
 }
 
-static void on_delivery(const klamm_delivery_t* delivery, void* mailbox) {
-  Report* report = delivery->user;
-  if (report == NULL && delivery->error == NULL) return;
-  Mailbox* self = mailbox;
-  Mail* mail = &self->posted;
-  pthread_mutex_lock(&self->mutex);
-  if (report != NULL) {
-    report->offset = delivery->offset;
-    report->timestamp = delivery->timestamp;
-    report->partition = delivery->partition;
-    if (delivery->error != NULL) report->failure = copy_failure(delivery->error);
-    *(mail->first != NULL ? &mail->last->next : &mail->first) = report;
-    mail->last = report;
-    mail->reports++;
-  } else if (mail->failed++ == 0) {
-    mail->first_failure = copy_failure(delivery->error);
+/* Returns NULL if there is no memory. */
+static Message* post(Mail* mail, const Message* message, const char* text) {
+  const size_t length = strlen(text) + 1;
+  const size_t size = (sizeof *message + length + 7) / 8 * 8;
+  if (mail->end + size > mail->capacity) {
+    const size_t capacity = 2 * (mail->end + size);
+    char* bytes = realloc(mail->bytes, capacity);
+    if (bytes == NULL) return NULL;
+    mail->bytes = bytes;
+    mail->capacity = capacity;
   }
+  Message* posted = (Message*)(mail->bytes + mail->end);
+  __builtin_prefetch((char*)posted + 512, 1);
+  *posted = *message;
+  posted->size = (uint32_t)size;
+  memcpy(posted->text, text, length);
+  mail->end += size;
+  return posted;
+}
+
+static void on_delivery(const klamm_delivery_t* delivery, void* mailbox) {
+  if (delivery->user == NULL && delivery->error == NULL) return;
+  Mailbox* self = mailbox;
+  const Message report = {delivery->user, delivery->offset, delivery->timestamp, .number = delivery->partition};
+  pthread_mutex_lock(&self->mutex);
+  Message* posted = report.receiver != NULL ? post(&self->posted, &report, delivery->topic) : NULL;
+  if (posted != NULL && delivery->error != NULL) posted->failure = copy_failure(delivery->error);
+  if (posted == NULL && self->posted.failed++ == 0)
+    self->posted.first_failure =
+        delivery->error != NULL ? copy_failure(delivery->error) : (Failure){.code = KLAMM_OUT_OF_MEMORY};
   signal_and_unlock(self);
 }
 
 static void on_log(int32_t level, const char* text, void* mailbox) {
   Mailbox* self = mailbox;
   if (self->forks != forks) return;
-  Mail* mail = &self->posted;
   pthread_mutex_lock(&self->mutex);
-  Line* line = mail->lines++ < MAX_LINES ? calloc(1, sizeof *line + strlen(text) + 1) : NULL;
-  if (line != NULL) {
-    line->level = level;
-    strcpy(line->text, text);
-    *(mail->first_line != NULL ? &mail->last_line->next : &mail->first_line) = line;
-    mail->last_line = line;
-  }
+  if (++self->posted.lines == MAX_LINES) text = "dropping further log lines until the client is used again";
+  if (self->posted.lines <= MAX_LINES) post(&self->posted, &(Message){.number = level}, text);
   signal_and_unlock(self);
 }
 
@@ -113,13 +123,10 @@ static bool discard(PyObject* result) {
   return result != NULL;
 }
 
-static bool is_empty(const Mail* mail) { return mail->first == NULL && mail->lines == 0 && mail->failed == 0; }
-
-static bool resolve_future(Mailbox* self, Report* report, PyObject* error) {
-  PyObject* future = report->receiver;
+static bool resolve_future(Mailbox* self, PyObject* future, PyObject* metadata, PyObject* error) {
   const bool fails = error != Py_None;
   const bool is_set = discard(fails ? PyObject_CallMethod(future, "set_exception", "(O)", error)
-                                    : PyObject_CallMethodObjArgs(future, set_result, report, NULL));
+                                    : PyObject_CallMethodObjArgs(future, set_result, metadata, NULL));
   if (!is_set && !PyErr_ExceptionMatches(PyExc_Exception)) return false;
   if (!is_set) PyErr_Clear(); /* the future was cancelled, or its loop is closed */
   if (!fails || (is_set && Py_REFCNT(future) > 1)) return true;
@@ -128,36 +135,43 @@ static bool resolve_future(Mailbox* self, Report* report, PyObject* error) {
   return discard(PyObject_CallMethod(self->owner, "on_failed_records", "iO", 1, error));
 }
 
-static bool run_callback(Mailbox* self, Report* report, PyObject* error) {
-  if (discard(PyObject_CallFunctionObjArgs(report->receiver, report, error, NULL))) return true;
+static bool run_callback(Mailbox* self, PyObject* callback, PyObject* metadata, PyObject* error) {
+  if (discard(PyObject_CallFunctionObjArgs(callback, metadata, error, NULL))) return true;
   return discard(PyObject_CallMethod(self->owner, "on_callback_error", "NO", take_exception(), error));
 }
 
-static bool dispatch_report(Mailbox* self) {
-  Report* report = (Report*)Py_NewRef((PyObject*)self->taken.first);
-  PyObject* error = report->failure.code != KLAMM_OK ? exception_of(report->failure) : Py_NewRef(Py_None);
-  bool ok = error != NULL;
-  if (ok && self->taken.first == report) { /* a signal handler may have flushed meanwhile */
-    self->taken.first = report->next;
-    ok = (PyCallable_Check(report->receiver) ? run_callback : resolve_future)(self, report, error);
-    Py_CLEAR(report->receiver);
-    Py_DECREF((PyObject*)report);
+static PyObject* metadata_of(Mailbox* self, const Message* report) {
+  const char* last = self->topic != NULL ? PyUnicode_AsUTF8AndSize(self->topic, NULL) : NULL;
+  if (last == NULL || strcmp(last, report->text) != 0) {
+    Py_XDECREF(self->topic);
+    if ((self->topic = text_of(report->text)) == NULL) return NULL;
   }
-  Py_XDECREF(error);
-  Py_DECREF((PyObject*)report);
-  return ok;
+  Metadata* result = PyObject_New(Metadata, metadata_type);
+  if (result != NULL)
+    *result = (Metadata){result->ob_base, Py_NewRef(self->topic), report->offset, report->timestamp, report->number};
+  return (PyObject*)result;
 }
 
-static bool dispatch_line(Mailbox* self) {
-  Line* line = self->taken.first_line;
-  const int level = line != NULL ? line->level : KLAMM_LOG_WARN;
-  PyObject* text = line != NULL
-                       ? text_of(line->text)
-                       : PyUnicode_FromFormat("dropped %zd log lines while the client was idle", self->taken.lines);
-  self->taken.lines = line != NULL ? self->taken.lines - 1 : 0;
-  if (line != NULL) self->taken.first_line = line->next;
-  free(line);
-  return discard(PyObject_CallMethod(self->owner, "on_log", "iN", level, text));
+/* Removes the message before any Python code runs, because that code may dispatch too. */
+static bool dispatch_message(Mailbox* self) {
+  const Message* stored = (Message*)(self->taken.bytes + self->taken.begin);
+  const Message message = *stored;
+  PyObject* content = message.receiver != NULL ? metadata_of(self, stored) : text_of(stored->text);
+  if (content == NULL) return false;
+  self->taken.begin += message.size;
+  if (message.receiver == NULL)
+    return discard(PyObject_CallMethod(self->owner, "on_log", "iN", message.number, content));
+  PyObject* error = message.failure.code != KLAMM_OK ? exception_of(message.failure) : Py_NewRef(Py_None);
+  if (error == NULL && self->taken.failed++ == 0) /* after Ctrl-C, flush() reports it instead */
+    self->taken.first_failure = message.failure;
+  else if (message.failure.message != NULL)
+    free((char*)message.failure.message);
+  const bool ok = error != NULL && (PyCallable_Check(message.receiver) ? run_callback : resolve_future)(
+                                       self, message.receiver, content, error);
+  Py_XDECREF(error);
+  Py_DECREF(content);
+  Py_DECREF(message.receiver);
+  return ok;
 }
 
 /* Clears the count last, so that Ctrl-C can repeat a failure but never hide it. */
@@ -173,11 +187,8 @@ static bool dispatch_failures(Mailbox* self) {
 
 static bool dispatch_taken(Mailbox* self) {
   bool ok = true;
-  while (ok && !is_empty(&self->taken) && self->forks == forks) {
-    ok = self->taken.failed > 0  ? dispatch_failures(self)
-         : self->taken.lines > 0 ? dispatch_line(self)
-                                 : dispatch_report(self);
-  }
+  while (ok && (self->taken.begin < self->taken.end || self->taken.failed > 0) && self->forks == forks)
+    ok = self->taken.failed > 0 ? dispatch_failures(self) : dispatch_message(self);
   return ok;
 }
 
@@ -187,9 +198,11 @@ static bool dispatch(Mailbox* self) {
   bool ok = dispatch_taken(self); /* what an exception has left */
   if (ok && self->has_mail && self->forks == forks) {
     char byte;
+    Mail spare = {self->taken.bytes, .capacity = self->taken.capacity};
+    if (spare.capacity > MAX_BACKLOG) free(spare.bytes), spare = (Mail){0};
     pthread_mutex_lock(&self->mutex);
     self->taken = self->posted;
-    self->posted = (Mail){0};
+    self->posted = spare;
     self->has_mail = read(self->read_end, &byte, 1) != 1;
     pthread_mutex_unlock(&self->mutex);
     ok = dispatch_taken(self);
@@ -203,18 +216,14 @@ int mailbox_prepare_send(Mailbox* self) {
   if (!atomic_load_explicit(&self->has_mail, memory_order_relaxed)) return 1;
   if (self->dispatcher == 0) return dispatch(self) ? 1 : -1;
   pthread_mutex_lock(&self->mutex);
-  const bool has_room = self->posted.reports < MAX_BACKLOG;
+  const bool has_room = self->posted.end < MAX_BACKLOG;
   pthread_mutex_unlock(&self->mutex);
   return has_room || self->dispatcher == PyThread_get_thread_ident();
 }
 
-int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* topic, PyObject* receiver) {
+int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* receiver) {
   if (self->producer == NULL) return 0;
-  if (receiver != Py_None) {
-    Report* report = record->user = PyObject_New(Report, report_type);
-    if (report == NULL) return -1;
-    *report = (Report){report->ob_base, .topic = Py_NewRef(topic), .receiver = Py_NewRef(receiver)};
-  }
+  if (receiver != Py_None) record->user = Py_NewRef(receiver);
   klamm_error_t* error = NULL;
   const int32_t code = klamm_producer_try_send(self->producer, record, 1, NULL, &error);
   if (code == KLAMM_OK) return 1;
@@ -238,18 +247,15 @@ static PyObject* mailbox_new(PyTypeObject* type, PyObject* arguments, PyObject* 
   return (PyObject*)self;
 }
 
-static void free_lines(Line* line) {
-  for (Line* next; line != NULL; line = next) next = line->next, free(line);
-}
-
 /* A client dispatches all reports before it releases its mailbox. */
 static void mailbox_free(Mailbox* self) {
   if (self->forks == forks) {
-    free_lines(self->taken.first_line);
-    free_lines(self->posted.first_line);
+    free(self->taken.bytes);
+    free(self->posted.bytes);
     pthread_mutex_destroy(&self->mutex);
   }
   Py_DECREF(self->owner);
+  Py_XDECREF(self->topic);
   free_object(self);
 }
 
@@ -268,31 +274,29 @@ static PyObject* fork_count(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(arg
   return PyLong_FromUnsignedLong(forks);
 }
 
-static void report_free(Report* self) {
+static void metadata_free(Metadata* self) {
   Py_DECREF(self->topic);
-  Py_XDECREF(self->receiver);
-  free((char*)self->failure.message);
   free_object(self);
 }
 
-static PyObject* report_repr(Report* self) {
+static PyObject* metadata_repr(Metadata* self) {
   return PyUnicode_FromFormat("RecordMetadata(topic=%R, partition=%d, offset=%lld, timestamp=%lld)", self->topic,
                               self->partition, self->offset, self->timestamp);
 }
 
 bool add_mailbox(PyObject* module) {
   static PyMemberDef members[] = {
-      {"topic", T_OBJECT_EX, offsetof(Report, topic), READONLY, NULL},
-      {"partition", T_INT, offsetof(Report, partition), READONLY, "-1 if the record failed before it had one."},
-      {"offset", T_LONGLONG, offsetof(Report, offset), READONLY, "-1 with acks=0, or if it is unknown."},
-      {"timestamp", T_LONGLONG, offsetof(Report, timestamp), READONLY, "Milliseconds since the Unix epoch."},
+      {"topic", T_OBJECT_EX, offsetof(Metadata, topic), READONLY, NULL},
+      {"partition", T_INT, offsetof(Metadata, partition), READONLY, "-1 if the record failed before it had one."},
+      {"offset", T_LONGLONG, offsetof(Metadata, offset), READONLY, "-1 with acks=0, or if it is unknown."},
+      {"timestamp", T_LONGLONG, offsetof(Metadata, timestamp), READONLY, "Milliseconds since the Unix epoch."},
       {0}};
-  static PyType_Slot report_slots[] = {{Py_tp_doc, "Where a record was stored."},
-                                       {Py_tp_dealloc, report_free},
-                                       {Py_tp_repr, report_repr},
-                                       {Py_tp_members, members},
-                                       {0}};
-  static PyType_Spec report = {"klamm.RecordMetadata", sizeof(Report), 0, INTERNAL_TYPE, report_slots};
+  static PyType_Slot metadata_slots[] = {{Py_tp_doc, "Where a record was stored."},
+                                         {Py_tp_dealloc, metadata_free},
+                                         {Py_tp_repr, metadata_repr},
+                                         {Py_tp_members, members},
+                                         {0}};
+  static PyType_Spec metadata = {"klamm.RecordMetadata", sizeof(Metadata), 0, INTERNAL_TYPE, metadata_slots};
   static PyMethodDef methods[] = {
       {"dispatch", METHOD(mailbox_dispatch), METH_O, NULL}, {"attach", METHOD(mailbox_attach), METH_O, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {0}};
@@ -301,7 +305,7 @@ bool add_mailbox(PyObject* module) {
   /* Unlike os.register_at_fork(), this also sees servers that fork in C, such as uWSGI. */
   if (pthread_atfork(NULL, NULL, count_fork) != 0) return PyErr_NoMemory() != NULL;
   return (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
-         (report_type = add_type(module, &report)) != NULL && (mailbox_type = add_type(module, &mailbox)) != NULL &&
+         (metadata_type = add_type(module, &metadata)) != NULL && (mailbox_type = add_type(module, &mailbox)) != NULL &&
          PyModule_AddFunctions(module, functions) == 0 && add_address(module, "on_delivery", on_delivery) &&
          add_address(module, "on_log", on_log);
 }

@@ -3,11 +3,14 @@
 
 typedef struct {
   PyObject ob_base;
-  PyObject *topic, *key, *value;
-  PyObject* headers; /* NULL for none, the encoded bytes of header_count headers, or a tuple */
+  PyObject *topic, *value;
+  PyObject* headers; /* a tuple if Python has created the record, or else NULL */
   long long offset, timestamp;
-  int partition, leader_epoch, header_count;
+  int partition, leader_epoch;
+  int key_size; /* -1 for no key */
+  int header_count, headers_size;
   char is_log_append_time;
+  char bytes[]; /* the encoded headers and the key, which many applications never read */
 } Record;
 
 static PyTypeObject* record_type;
@@ -17,19 +20,22 @@ static PyObject* bytes_or_none(const void* data, size_t size) {
 }
 
 PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic) {
-  Record* self = PyObject_New(Record, record_type);
-  if (self == NULL) return NULL;
+  Record* self = PyObject_Malloc(sizeof *self + row->headers_size + row->key_size);
+  if (PyObject_Init((PyObject*)self, record_type) == NULL) return NULL;
   self->topic = Py_NewRef(topic);
-  self->key = bytes_or_none(row->key, row->key_size);
   self->value = bytes_or_none(row->value, row->value_size);
-  self->headers = row->header_count > 0 ? bytes_or_none(row->headers, row->headers_size) : NULL;
+  self->headers = NULL;
+  self->headers_size = (int)row->headers_size;
+  self->key_size = row->key != NULL ? (int)row->key_size : -1;
+  if (row->header_count > 0) memcpy(self->bytes, row->headers, row->headers_size);
+  if (row->key != NULL) memcpy(self->bytes + row->headers_size, row->key, row->key_size);
   self->offset = row->offset;
   self->timestamp = row->timestamp;
   self->partition = row->partition;
   self->leader_epoch = row->leader_epoch;
   self->header_count = (int)row->header_count;
   self->is_log_append_time = row->timestamp_type == KLAMM_LOG_APPEND_TIME;
-  if (self->key == NULL || self->value == NULL || (row->header_count > 0 && self->headers == NULL)) Py_CLEAR(self);
+  if (self->value == NULL) Py_CLEAR(self);
   return (PyObject*)self;
 }
 
@@ -54,17 +60,20 @@ static PyObject* record_new(PyTypeObject* Py_UNUSED(type), PyObject* arguments, 
 
 static void record_free(Record* self) {
   Py_DECREF(self->topic);
-  Py_XDECREF(self->key);
   Py_XDECREF(self->value);
   Py_XDECREF(self->headers);
   free_object(self);
 }
 
+static PyObject* record_key(Record* self, void* Py_UNUSED(closure)) {
+  return bytes_or_none(self->key_size >= 0 ? self->bytes + self->headers_size : NULL, (size_t)self->key_size);
+}
+
 static PyObject* record_headers(Record* self, void* Py_UNUSED(closure)) {
   if (self->header_count == 0) return self->headers != NULL ? PySequence_List(self->headers) : PyList_New(0);
   const klamm_consumer_record_t row = {.struct_size = sizeof row,
-                                       .headers = PyBytes_AsString(self->headers),
-                                       .headers_size = (size_t)PyBytes_Size(self->headers),
+                                       .headers = self->bytes,
+                                       .headers_size = (size_t)self->headers_size,
                                        .header_count = (size_t)self->header_count};
   klamm_header_t* headers = PyMem_New(klamm_header_t, row.header_count);
   if (headers == NULL) return PyErr_NoMemory();
@@ -85,13 +94,18 @@ static PyObject* record_epoch(Record* self, void* Py_UNUSED(closure)) {
 }
 
 static PyObject* record_reduce(Record* self, PyObject* Py_UNUSED(argument)) {
-  return Py_BuildValue("O(OiLOONLNi)", record_type, self->topic, self->partition, self->offset, self->key, self->value,
-                       record_headers(self, NULL), self->timestamp, record_epoch(self, NULL), self->is_log_append_time);
+  return Py_BuildValue("O(OiLNONLNi)", record_type, self->topic, self->partition, self->offset, record_key(self, NULL),
+                       self->value, record_headers(self, NULL), self->timestamp, record_epoch(self, NULL),
+                       self->is_log_append_time);
 }
 
 static PyObject* record_repr(Record* self) {
-  return PyUnicode_FromFormat("Record(topic=%R, partition=%d, offset=%lld, key=%.200R, value=%.200R)", self->topic,
-                              self->partition, self->offset, self->key, self->value);
+  PyObject* key = record_key(self, NULL);
+  if (key == NULL) return NULL;
+  PyObject* text = PyUnicode_FromFormat("Record(topic=%R, partition=%d, offset=%lld, key=%.200R, value=%.200R)",
+                                        self->topic, self->partition, self->offset, key, self->value);
+  Py_DECREF(key);
+  return text;
 }
 
 bool add_record(PyObject* module) {
@@ -99,13 +113,13 @@ bool add_record(PyObject* module) {
       {"topic", T_OBJECT_EX, offsetof(Record, topic), READONLY, NULL},
       {"partition", T_INT, offsetof(Record, partition), READONLY, NULL},
       {"offset", T_LONGLONG, offsetof(Record, offset), READONLY, NULL},
-      {"key", T_OBJECT_EX, offsetof(Record, key), READONLY, "bytes, or None for no key."},
       {"value", T_OBJECT_EX, offsetof(Record, value), READONLY, "bytes, or None for a tombstone."},
       {"timestamp", T_LONGLONG, offsetof(Record, timestamp), READONLY, "Milliseconds since the Unix epoch."},
       {"is_log_append_time", T_BOOL, offsetof(Record, is_log_append_time), READONLY,
        "Whether the broker set the timestamp."},
       {0}};
   static PyGetSetDef properties[] = {
+      {"key", (getter)record_key, NULL, "bytes, or None for no key.", NULL},
       {"headers", (getter)record_headers, NULL, "A new list of (str, bytes or None) pairs. Names may repeat.", NULL},
       {"leader_epoch", (getter)record_epoch, NULL, "None if it is unknown.", NULL},
       {0}};

@@ -102,7 +102,7 @@ static int send_through(PyObject* mailbox, PyObject* const* given) {
   Py_INCREF(mailbox); /* a callback may replace it */
   Outgoing out = {.record.struct_size = sizeof out.record};
   int result = read_record(&out, given) ? mailbox_prepare_send((Mailbox*)mailbox) : -1;
-  if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, given[TOPIC], given[RECEIVER]);
+  if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, given[RECEIVER]);
   if (out.record.headers != NULL) PyMem_Free((void*)out.record.headers);
   Py_XDECREF(out.temporaries);
   Py_DECREF(mailbox);
