@@ -67,7 +67,7 @@ class Core(abc.ABC):
         self._tasks: set[asyncio.Future[Any]] = set()
         self._driver: Driver | None = Driver(blocks)
         token_target: object = token_provider and (functools.partial(_provide_token, token_provider), [])
-        self._handle: Handle | None = Handle(self.kind, keep=(self._driver.mailbox, token_target))
+        self._handle: Handle | None = Handle(self.kind, keep=(self._driver, token_target))
         call(f"klamm_{self.kind}_new", self._native_config(token_target), *self.options(), self._handle.out)
         _open.add(self)
 
@@ -184,7 +184,7 @@ class Core(abc.ABC):
         self.stop(handle)
         driver.run_callbacks()
         self._driver = self._handle = None
-        driver.mailbox.attach(0)
+        driver.mailbox.detach()
         driver.collect()
         driver.detach()
         _open.discard(self)

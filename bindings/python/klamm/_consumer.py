@@ -209,6 +209,7 @@ class ConsumerCore(Core):
         for name, function in functions.items():
             _arguments.function(name, function, may_be_async=not self.blocks)
         names = _arguments.texts("topics", () if topics is None else topics)
+        expression = None if pattern is None else _arguments.text("pattern", pattern)
         if bool(len(names)) == (pattern is not None):
             raise ValueError("subscribe() needs either topics or a pattern")
         self.rewind()
@@ -216,7 +217,7 @@ class ConsumerCore(Core):
         if pattern is None:
             call("klamm_consumer_subscribe", self.handle, names, c_size_t(len(names)), callbacks)
         else:
-            call("klamm_consumer_subscribe_pattern", self.handle, _arguments.text("pattern", pattern), callbacks)
+            call("klamm_consumer_subscribe_pattern", self.handle, expression, callbacks)
         self._listeners.functions = functions
 
     async def unsubscribe(self) -> None:

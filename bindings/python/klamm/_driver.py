@@ -56,7 +56,6 @@ class Reports:
     """Receives what a mailbox dispatches, and remembers the failures that no callback or future has seen."""
 
     def __init__(self) -> None:
-        self.pipe = Pipe()  # lives as long as the mailbox
         self.failure: errors.KafkaError | None = None
         self.callback_error: Exception | None = None
         self.failed = 0
@@ -123,10 +122,11 @@ class Driver:
         self.loop: asyncio.AbstractEventLoop | None = None
         self.thread = 0  # that of the loop
         self.reports = Reports()
-        self.mailbox = _native.Mailbox(self.reports, *self.reports.pipe.ends)
+        self.pipe = Pipe()
+        self.mailbox = _native.Mailbox(self.reports, *self.pipe.ends)
         self.queue = _library.create("queue", "klamm_queue_new")
         self._results = _library.number(c_int32, "klamm_queue_ready_descriptor", self.queue)
-        self._mail = self.reports.pipe.ends[0]
+        self._mail = self.pipe.ends[0]
         self._calls: set[Call] = set()  # the library points to these, even if their callers were interrupted
         self._sleepers: dict[Callable[[], None], Condition] = {}
         self._spare_pipes: list[Pipe] = []

@@ -101,7 +101,9 @@ class RecordMetadata:
 class Mailbox:
     def __new__(cls, owner: Reports, read_end: int, write_end: int, /) -> Mailbox: ...
     def attach(self, producer: int, /) -> None:
-        """Sets the address of the producer that try_send() uses, or 0."""
+        """Sets the address of the producer that try_send() uses."""
+    def detach(self) -> None:
+        """Stops using the producer and the read end."""
     def dispatch(self, may_nest: bool, /) -> bool:
         """Passes on the log lines and reports. Returns False if another call is doing that."""
 

@@ -203,7 +203,7 @@ static bool dispatch(Mailbox* self) {
     pthread_mutex_lock(&self->mutex);
     self->taken = self->posted;
     self->posted = spare;
-    self->has_mail = read(self->read_end, &byte, 1) != 1;
+    self->has_mail = self->read_end >= 0 && read(self->read_end, &byte, 1) != 1;
     pthread_mutex_unlock(&self->mutex);
     ok = dispatch_taken(self);
   }
@@ -270,6 +270,12 @@ static PyObject* mailbox_attach(Mailbox* self, PyObject* address) {
   return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
 }
 
+static PyObject* mailbox_detach(Mailbox* self, PyObject* Py_UNUSED(argument)) {
+  self->producer = NULL;
+  self->read_end = -1;
+  return Py_NewRef(Py_None);
+}
+
 static PyObject* fork_count(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(argument)) {
   return PyLong_FromUnsignedLong(forks);
 }
@@ -297,8 +303,10 @@ bool add_mailbox(PyObject* module) {
                                          {Py_tp_members, members},
                                          {0}};
   static PyType_Spec metadata = {"klamm.RecordMetadata", sizeof(Metadata), 0, INTERNAL_TYPE, metadata_slots};
-  static PyMethodDef methods[] = {
-      {"dispatch", METHOD(mailbox_dispatch), METH_O, NULL}, {"attach", METHOD(mailbox_attach), METH_O, NULL}, {0}};
+  static PyMethodDef methods[] = {{"dispatch", METHOD(mailbox_dispatch), METH_O, NULL},
+                                  {"attach", METHOD(mailbox_attach), METH_O, NULL},
+                                  {"detach", METHOD(mailbox_detach), METH_NOARGS, NULL},
+                                  {0}};
   static PyType_Slot slots[] = {{Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {0}};
   static PyType_Spec mailbox = {"klamm._native.Mailbox", sizeof(Mailbox), 0, FINAL_TYPE, slots};
   static PyMethodDef functions[] = {{"fork_count", fork_count, METH_NOARGS, NULL}, {0}};
