@@ -12,13 +12,14 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from ctypes import byref, c_int32, c_int64, c_size_t
 from typing import Any
 
-from . import _arguments, _library, _native, errors
+from . import _arguments, _library, errors
 from ._arguments import millis, seconds
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Core, blocking, plain
 from ._driver import Call, run
 from ._library import Handle, Rows, call, partition_list
 from ._listeners import Listeners
 from ._native import Record
+from ._progress import Progress, Reader
 from ._types import (
     CommitCallback,
     Config,
@@ -44,11 +45,11 @@ class ConsumerCore(Core):
     kind = "consumer"
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
-        self.cursor = _native.Cursor()
+        self.progress = Progress()
+        self.cursor = self.progress.cursor
         self._listeners = Listeners(self)
         self._commits: list[tuple[Call, CommitCallback]] = []
         self._polling_thread: int | None = None
-        self._reader: asyncio.Task[Any] | None = None  # the task that has the records in progress
         self._membership = 0
         super().__init__(config, token_provider, blocks)
         self._ready = _library.number(c_int32, "klamm_consumer_ready_descriptor", self.handle)
@@ -67,41 +68,14 @@ class ConsumerCore(Core):
 
     def on_exception(self) -> None:
         if not self._is_polled_elsewhere():
-            self.cursor.next = self.cursor.current
-
-    def _check_reader(self, must_be_done: bool = False) -> None:
-        """Takes back the records in progress if they belong to another task, which will not finish them."""
-        task = self._reader
-        if task is None or self.blocks or task is asyncio.current_task(task.get_loop()):
-            return
-        has_failed = getattr(task, "_exception", None)  # exception() would stop asyncio from logging it
-        if task.cancelled() or task.cancelling() or has_failed or (must_be_done and not task.done()):
-            self.on_exception()
-
-    def become_reader(self) -> None:
-        self._check_reader()
-        self.cursor.current = self.cursor.next
-        self._reader = None if self.blocks else asyncio.current_task()
-
-    def _unread(self) -> dict[TopicPartition, OffsetAndMetadata]:
-        """Returns each partition's first offset that is polled but not yet returned."""
-        self._check_reader()
-        first = {(record.topic, record.partition): record for record in self.cursor.records[self.cursor.next :][::-1]}
-        return {TopicPartition(*key): OffsetAndMetadata(one.offset, "", one.leader_epoch) for key, one in first.items()}
-
-    def _forget(self, partitions: Collection[TopicPartition], unread_only: bool = False) -> None:
-        cursor, dropped = self.cursor, set(partitions)
-        returned, unread = cursor.records[cursor.current : cursor.next], cursor.records[cursor.next :]
-        for part in [unread] if unread_only else [returned, unread]:
-            part[:] = [one for one in part if (one.topic, one.partition) not in dropped]
-        cursor.records[:], cursor.current, cursor.next = returned + unread, 0, len(returned)
+            self.progress.put_back()
 
     def rewind(self, partitions: Collection[TopicPartition] | None = None) -> None:
         """Makes the library fetch the unread records again."""
-        offsets = {key: at for key, at in self._unread().items() if partitions is None or key in partitions}
+        offsets = {key: at for key, at in self.progress.unread().items() if partitions is None or key in partitions}
         if offsets:
             call("klamm_consumer_seek_all", self.handle, partition_list(offsets))
-            self._forget(offsets, unread_only=True)
+            self.progress.forget(offsets, unread_only=True)
 
     # ---- polling
 
@@ -132,14 +106,16 @@ class ConsumerCore(Core):
             rows, error = commit.outcome()
             callback(_library.offsets_in(rows), error)
 
-    async def fill(self, timeout: float) -> bool:
+    async def fill(self, timeout: float, reader: Reader = None) -> bool:
         """Finishes the records in progress, and waits for more. Returns whether the cursor has any."""
         handle = self.handle
         if self._polling_thread is not None or self._listeners.is_caller():
             raise errors.ConcurrentModificationError("the consumer is already being polled")
         try:
             self._polling_thread = threading.get_ident()
-            self.become_reader()
+            self.progress.on_poll(reader)
+            if self.cursor.next < len(self.cursor.records):
+                self.rewind(self.paused())  # an exception may have put back a record after pause()
             return await self._fill(handle, time.monotonic() + timeout)
         finally:
             self._polling_thread = None
@@ -168,25 +144,19 @@ class ConsumerCore(Core):
             else:
                 await driver.until(lambda: listeners.is_idle() or self.is_closing, left)
 
-    async def refill(self, timeout: float) -> bool:
+    async def refill(self, timeout: float, reader: Reader = None) -> bool:
         """Like fill(), but for an iterator, which ends when the consumer is closed."""
         try:
-            return await self.fill(timeout)
+            return await self.fill(timeout, reader)
         except errors.ClosedError:
             if not self.is_closing:  # a listener has used another client
                 raise
             return False
 
-    async def poll(self, timeout: float | None = None) -> list[Record]:
-        """Returns up to max.poll.records records, or an empty list after `timeout` seconds.
-
-        Also runs rebalances, listeners and the automatic commit, which covers the records of earlier calls.
-        """
-        cursor = self.cursor
-        if not await self.fill(seconds("timeout", timeout)):
+    async def poll(self, timeout: float, reader: Reader) -> list[Record]:
+        if not await self.fill(timeout, reader):
             return []
-        records = cursor.records[cursor.next :]
-        cursor.next = len(cursor.records)
+        records, self.cursor.next = self.progress.batch(), len(self.cursor.records)
         return records
 
     # ---- subscriptions
@@ -241,7 +211,7 @@ class ConsumerCore(Core):
         self.rewind()
         before = self.assignment()
         call(name, self.handle, *arguments)
-        self._forget(set(before).difference(kept))
+        self.progress.forget(set(before).difference(kept))
         self._listeners.functions = {}
         self._listeners.raise_exception()
 
@@ -277,7 +247,7 @@ class ConsumerCore(Core):
         """Sets the offset of a partition's next record."""
         offsets = {_arguments.partition("partition", partition): _arguments.offset("offset", offset)}
         call("klamm_consumer_seek_all", self.handle, partition_list(offsets))
-        self._forget(offsets)
+        self.progress.forget(offsets)
 
     def seek_to_beginning(self, partitions: Iterable[Partition] | None = None) -> None:
         """Seeks these partitions, or all assigned ones. The next poll() or position() looks up the offsets."""
@@ -290,11 +260,11 @@ class ConsumerCore(Core):
     def _reset(self, name: str, partitions: Iterable[Partition] | None) -> None:
         checked = self.assignment() if partitions is None else _arguments.partitions("partitions", partitions)
         call(name, self.handle, partition_list(checked))
-        self._forget(checked)
+        self.progress.forget(checked)
 
     def positions(self) -> dict[TopicPartition, OffsetAndMetadata]:
         """Returns the offsets that commit() would store: those after the records that were returned so far."""
-        return self._library_positions() | self._unread()
+        return self._library_positions() | self.progress.unread(to_commit=True)
 
     def _library_positions(self) -> dict[TopicPartition, OffsetAndMetadata]:
         return _library.offsets_in(_library.rows("klamm_consumer_positions", self.handle))
@@ -303,7 +273,7 @@ class ConsumerCore(Core):
         """Returns the offset of a partition's next record. Waits if it has to be looked up."""
         topic, index = checked = _arguments.partition("partition", partition)
         deadline = self._deadline(timeout)
-        while not (unread := self._unread().get(checked)):
+        while not (unread := self.progress.unread().get(checked)):
             try:
                 return _library.number(
                     c_int64, "klamm_consumer_position", self.handle, topic.encode(), index, c_int64(0)
@@ -318,7 +288,7 @@ class ConsumerCore(Core):
         """Returns the distance from a partition's position to its last known end, or None if either is unknown."""
         topic, index = checked = _arguments.partition("partition", partition)
         lag = _library.number(c_int64, "klamm_consumer_current_lag", self.handle, topic.encode(), index)
-        if lag >= 0 and (unread := self._unread().get(checked)):
+        if lag >= 0 and (unread := self.progress.unread().get(checked)):
             lag += self._library_positions().get(checked, unread).offset - unread.offset
         return lag if lag >= 0 else None
 
@@ -341,9 +311,8 @@ class ConsumerCore(Core):
     def _to_commit(self, offsets: Offsets | None) -> Handle | None:
         if offsets is not None:
             return partition_list(_arguments.offsets("offsets", offsets))
-        self._check_reader()
-        self.cursor.current = self.cursor.next
-        return partition_list(self.positions()) if self.cursor.next < len(self.cursor.records) else None
+        self.progress.finish()
+        return partition_list(self.positions()) if self.cursor.current < len(self.cursor.records) else None
 
     async def commit(self, offsets: Offsets | None = None, timeout: float | None = None) -> None:
         """Commits these offsets, or those after the records that were returned so far. Retries and waits."""
@@ -421,7 +390,7 @@ class ConsumerCore(Core):
         if not self.is_closed and not self.is_inherited() and self.handle:
             if self._listeners.is_caller():
                 raise errors.IllegalStateError("a listener cannot close its consumer; raise an exception instead")
-            self._check_reader(must_be_done=True)
+            self.progress.on_close()
             if sys.exception():
                 self.on_exception()
             self.is_closing = self.cursor.is_interrupted = True  # ends the iterators
@@ -523,7 +492,7 @@ class Consumer(ConsumerBase, BlockingClient[ConsumerCore]):
         cursor = self._core.cursor
         run(self._core.fill(seconds("timeout", timeout)))
         # Python raises KeyboardInterrupt only at calls and loops, so none comes between the assignment and the return.
-        records, cursor.next = cursor.records[cursor.next :], len(cursor.records)
+        records, cursor.next = self._core.progress.batch(), len(cursor.records)
         return records
 
     wakeup = plain(ConsumerCore.wakeup)

@@ -12,6 +12,7 @@ import os
 import select
 import threading
 import time
+import types
 from collections.abc import Callable, Coroutine
 from ctypes import c_int32, c_void_p
 from typing import Any, TypeAlias, TypeVar
@@ -69,10 +70,15 @@ class Reports:
         if not isinstance(error, errors.TransactionAbortedError) and self._may_log():
             log.error("a record was not delivered (%d since the last flush): %s", self.failed, error)
 
+    def check_callback_result(self, result: object) -> None:
+        if isinstance(result, types.CoroutineType):
+            result.close()
+            raise TypeError("on_delivery must be a plain function; klamm.aio has futures instead")
+
     def on_callback_error(self, raised: BaseException, error: errors.KafkaError | None) -> None:
+        if error:  # the callback may not have handled it
+            self.on_failed_records(1, error)
         if not isinstance(raised, Exception):
-            if error:  # the callback may not have started
-                self.on_failed_records(1, error)
             raise raised
         self.callback_error = self.callback_error or raised
         if self._may_log():
@@ -83,7 +89,7 @@ class Reports:
         self.failure, self.failed, self.callback_error = None, 0, None
         if failure:
             failure.add_note("1 record was not delivered" if failed == 1 else f"{failed} records were not delivered")
-            raise failure from raised
+            raise failure from (None if raised is failure else raised)
         if raised:
             raise raised
 

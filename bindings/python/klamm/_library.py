@@ -1,9 +1,8 @@
 """Calls the C library through ctypes, without the GIL. A plain int is passed as an int32_t; wrap all other numbers."""
 import ctypes
-import sys
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from ctypes import POINTER, byref, c_char_p, c_double, c_int32, c_int64, c_size_t, c_void_p
-from typing import Any, ClassVar, NoReturn, TypeAlias
+from typing import Any, ClassVar, TypeAlias
 
 from . import _native
 from ._types import Metric, OffsetAndMetadata, TopicPartition
@@ -52,25 +51,15 @@ class Handle:
     """
 
     def __init__(self, kind: str, address: int | None = None, keep: object = None) -> None:
-        self._as_parameter_ = c_void_p(address)
-        self._free, self._forks, self._keep = getattr(library, f"klamm_{kind}_free"), _native.fork_count(), keep
+        free = c_void_p.from_buffer_copy(getattr(library, f"klamm_{kind}_free"))
+        self._owner = _native.Owner(free.value or 0, keep)
+        self._as_parameter_ = c_void_p.from_address(self._owner.slot)
+        self._as_parameter_.value = address
         self.out = byref(self._as_parameter_)
 
     @property
     def address(self) -> int:
         return self._as_parameter_.value or 0
-
-    def __reduce__(self) -> NoReturn:
-        raise TypeError("cannot copy or pickle an object of the C library")
-
-    def __del__(
-        self,
-        fork_count: Callable[[], int] = _native.fork_count,  # the module's names may be gone at exit
-        is_finalizing: Callable[[], bool] = sys.is_finalizing,
-    ) -> None:
-        if getattr(self, "_forks", None) == fork_count() and not is_finalizing():
-            self._free(self._as_parameter_)
-            self._as_parameter_.value = None
 
 
 def call(name: str, *arguments: object) -> None:

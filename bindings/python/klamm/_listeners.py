@@ -6,7 +6,7 @@ from collections.abc import Callable
 from ctypes import c_void_p
 from typing import Any
 
-from . import _library, _native
+from . import _library, _native, errors
 from ._client import Core
 from ._types import Listener, TopicPartition
 
@@ -92,7 +92,9 @@ class Listeners:
         except Exception as error:
             self._raised.append(error)
 
-    def _on_finished(self, task: object) -> None:
+    def _on_finished(self, task: "asyncio.Task[None]") -> None:
+        if task.cancelled() and not self._core.is_closing:
+            self._raised.append(errors.IllegalStateError("a rebalance listener was cancelled"))
         self._due.popleft()  # frees the token, which lets the revocation continue
         self.task = None
         if self._core.is_closed:

@@ -26,6 +26,9 @@ def exception_at(address: int, /) -> KafkaError:
 def rows_at(address: int, /) -> list[_Row]:
     """Converts a klamm_partitions_t."""
 
+def watch_loop(iterator: Iterator[Record], marks: list[None], /) -> Iterator[Record]:
+    """Wraps a list's iterator. Adds an entry to `marks`, and removes it when the loop ends without an exception."""
+
 def fork_count() -> int:
     """Returns a number that is one higher in a forked child than in its parent."""
 
@@ -96,6 +99,14 @@ class RecordMetadata:
     @property
     def timestamp(self) -> int:
         """Milliseconds since the Unix epoch."""
+
+@final
+class Owner:
+    """When it is released, calls the C function at `free` with the pointer at `slot`, except after a fork or at exit."""
+
+    def __new__(cls, free: int, keep: object, /) -> Owner: ...
+    @property
+    def slot(self) -> int: ...
 
 @final
 class Mailbox:

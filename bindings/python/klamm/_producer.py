@@ -3,7 +3,9 @@ import asyncio
 import collections
 import contextlib
 import dataclasses
+import math
 import sys
+import threading
 import time
 from collections.abc import AsyncIterator, Iterator
 from ctypes import byref, c_size_t, c_void_p
@@ -50,7 +52,12 @@ class ProducerCore(Core):
         self._at_worker_exit: Any = None
         multiprocessing = sys.modules.get("multiprocessing.util")
         if multiprocessing and multiprocessing.process.parent_process():  # its workers end without atexit
-            self._at_worker_exit = multiprocessing.Finalize(None, self.abandon, (EXIT_TIMEOUT, True), exitpriority=-1)
+            self._at_worker_exit = multiprocessing.Finalize(None, self._on_worker_exit, exitpriority=-1)
+
+    def _on_worker_exit(self) -> None:
+        if any(not thread.daemon and thread is not threading.current_thread() for thread in threading.enumerate()):
+            getattr(threading, "_shutdown")()  # early Python versions wait for the threads only afterwards
+        self.abandon(at_exit=True)
 
     def options(self) -> tuple[object, ...]:
         return (byref(_Options(on_delivery=_native.on_delivery, user=id(self.driver.mailbox))),)
@@ -151,8 +158,11 @@ class ProducerCore(Core):
             while not results:
                 await driver.until(lambda: results, 0.1)
                 self.mailbox.dispatch(True)  # the wait does not, if a callback has called us
-        finally:
+        except BaseException:
             is_waiting = False
+            if results and isinstance(results[0], errors.KafkaError):
+                driver.reports.on_failed_records(1, results[0])
+            raise
         if isinstance(results[0], errors.KafkaError):
             raise results[0]
         return results[0]
@@ -195,17 +205,22 @@ class ProducerCore(Core):
         """Returns a snapshot of the producer's metrics."""
         return _library.metrics("klamm_producer_metrics", self.handle)
 
-    async def _transact(self, name: str, *arguments: object) -> None:
+    async def _transact(self, name: str, *arguments: object, timeout: float = math.inf) -> None:
         """An interrupted call continues in the background. Repeating it gets its result; other calls wait for it."""
         driver, running = self.driver, self._running
         if running:
-            await driver.until(running[1].is_done)
+            await self._await_call(*running, timeout)
         if not running or running[0] != name or arguments:
             running = self._running = name, driver.start(f"klamm_producer_{name}_async", self.handle, *arguments)
-            await driver.until(running[1].is_done)
+            await self._await_call(*running, timeout)
         driver.run_callbacks()
         self._running = None
         await driver.result(running[1])
+
+    async def _await_call(self, name: str, call: Call, timeout: float) -> None:
+        await self.driver.until(call.is_done, timeout)
+        if not call.is_done():
+            raise errors.KafkaTimeoutError(f"{name}() continues in the background")
 
     async def init_transactions(self) -> None:
         """Fences earlier producers with this transactional.id, and aborts their open transaction. Call it once.
@@ -233,25 +248,30 @@ class ProducerCore(Core):
 
     async def abort_transaction(self) -> None:
         """Aborts the transaction. Queued records fail with TransactionAbortedError."""
+        await self._abort(math.inf)
+
+    async def _abort(self, timeout: float) -> None:
         reports = self.driver.reports
-        await self._end_transaction("abort_transaction")
+        await self._end_transaction("abort_transaction", timeout)
         reports.failure, reports.failed = None, 0
 
-    async def _end_transaction(self, name: str) -> None:
+    async def _end_transaction(self, name: str, timeout: float = math.inf) -> None:
         self._transaction += self._in_transaction
         self._in_transaction = False
-        await self._transact(name)
+        await self._transact(name, timeout=timeout)
 
-    async def commit_or_abort(self, error: BaseException | None) -> None:
+    async def abort_after(self, error: BaseException) -> None:
+        """Aborts the open or failed transaction. A failure to do so must not hide Ctrl-C or a cancellation."""
+        if self.is_closing or self.is_inherited() or getattr(error, "fatal", False):
+            return
+        if not self._in_transaction and not getattr(error, "abortable", False):
+            return
+        if isinstance(error, Exception):
+            return await self.abort_transaction()
         try:
-            if error is None:
-                return await self.commit_transaction()
-        except BaseException as failure:
-            if self._in_transaction or getattr(failure, "abortable", False):
-                await self.abort_transaction()
-            raise
-        if not (isinstance(error, errors.KafkaError) and error.fatal) and not self.is_closing:
-            await self.abort_transaction()
+            await self._abort(EXIT_TIMEOUT)
+        except errors.KafkaError as failure:
+            log.warning("aborting the transaction: %s", failure)
 
     @contextlib.asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -259,10 +279,10 @@ class ProducerCore(Core):
         self.begin_transaction()
         try:
             yield
+            await self.commit_transaction()
         except BaseException as error:
-            await self.commit_or_abort(error)
+            await self.abort_after(error)
             raise
-        await self.commit_or_abort(None)
 
 
 class ProducerBase(Client[ProducerCore]):
@@ -300,10 +320,10 @@ class Producer(_native.Sender, ProducerBase, BlockingClient[ProducerCore]):
         self.begin_transaction()
         try:
             yield
+            self.commit_transaction()
         except BaseException as error:
-            run(self._core.commit_or_abort(error))
+            run(self._core.abort_after(error))
             raise
-        run(self._core.commit_or_abort(None))
 
     def close(self, timeout: float | None = None) -> None:
         """Flushes, aborts an open transaction and closes. Records that are left after `timeout` seconds fail."""

@@ -2,6 +2,7 @@
 import contextlib
 import inspect
 import itertools
+import math
 from collections.abc import Awaitable, Callable
 
 from . import _arguments, errors
@@ -40,29 +41,32 @@ class TransformLoop:
 
     async def _transact(self) -> None:
         consumer, producer = self._consumer, self._producer
-        is_open = is_committing = False
+        is_committing = False
         try:
-            records = await consumer.poll()
+            records = await consumer.poll(math.inf, None)
             read = {(record.topic, record.partition) for record in records}
             offsets = {partition: at for partition, at in consumer.positions().items() if partition in read}
             producer.begin_transaction()
-            is_open = True
             for record in records:
                 if inspect.isawaitable(result := self._transform(record)):
                     await result
+                elif inspect.isgenerator(result) or inspect.isasyncgen(result):
+                    raise TypeError("transform must send its output with the producer, not yield it")
             await self._repeat(lambda: producer.send_offsets_to_transaction(offsets, consumer.group_metadata()))
-            is_open, is_committing = False, True  # a commit that times out may still succeed, so it must not be aborted
+            is_committing = True  # a commit that times out may still succeed, so it must not be aborted
             await self._repeat(producer.commit_transaction)
-            consumer.become_reader()
+            consumer.progress.finish()
         except BaseException as error:
-            is_abortable = getattr(error, "abortable", False)
             consumer.on_exception()
+            is_abortable = getattr(error, "abortable", False)
             if is_committing and not is_abortable:  # the outcome is unknown, so only the group's offsets are right
                 await consumer.leave(error)
             elif not consumer.is_closing:
                 consumer.rewind()
-            if is_abortable or (is_open and not getattr(error, "fatal", False)):
+            if is_abortable:
                 await self._repeat(producer.abort_transaction)
+            else:
+                await producer.abort_after(error)
             raise
 
     async def _repeat(self, operation: Callable[[], Awaitable[None]]) -> None:

@@ -3,15 +3,16 @@
 A client may be created outside a loop. Use it only on the loop's thread.
 """
 import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Coroutine
 from threading import get_ident
-from typing import Self
+from typing import Any
 
 from . import _arguments
 from ._client import AsyncClient, awaiting, plain
 from ._consumer import ConsumerBase, ConsumerCore
 from ._native import Record, RecordMetadata, try_send
 from ._producer import ProducerBase, ProducerCore
+from ._progress import current_reader
 from ._transform import TransformLoop
 from ._types import Config, Data, Headers, TokenProvider
 
@@ -100,7 +101,12 @@ class Consumer(ConsumerBase, AsyncClient[ConsumerCore]):
         self._core.check_usable()
         return _Records(self, _arguments.seconds("timeout", timeout))
 
-    poll = awaiting(ConsumerCore.poll)
+    def poll(self, timeout: float | None = None) -> Coroutine[Any, Any, list[Record]]:
+        """Returns up to max.poll.records records, or an empty list after `timeout` seconds."""
+        # The records belong to the caller, although asyncio.wait_for() may run the coroutine on another task.
+        return self._poll(_arguments.seconds("timeout", timeout), current_reader())
+
+    _poll = awaiting(ConsumerCore.poll)
     unsubscribe = awaiting(ConsumerCore.unsubscribe)
     position = awaiting(ConsumerCore.position)
     commit = awaiting(ConsumerCore.commit)
@@ -115,19 +121,19 @@ class Consumer(ConsumerBase, AsyncClient[ConsumerCore]):
 class _Records:
     def __init__(self, consumer: Consumer, timeout: float) -> None:
         self._consumer, self._timeout = consumer, timeout
+        self._reader = current_reader()
         self._records = consumer._core.cursor.iterate(None)
         self._is_filled = False
 
-    def __aiter__(self) -> Self:
-        self._is_filled = False  # the loop may belong to another task
-        return self
+    def __aiter__(self) -> "_Records":
+        return _Records(self._consumer, self._timeout)  # each loop must release its own iterator
 
     async def __anext__(self) -> Record:
         record = next(self._records, None) if self._is_filled else None
         if record is not None:
             return record
         self._is_filled = False
-        if not await self._consumer._core.refill(self._timeout):
+        if not await self._consumer._core.refill(self._timeout, self._reader or current_reader()):
             raise StopAsyncIteration
         self._is_filled = True
         return next(self._records)

@@ -20,7 +20,19 @@ typedef struct {
   unsigned forks;
 } Iterator;
 
-static PyTypeObject* iterator_type;
+/* An iterator over the list that a poll has returned. `marks` has an entry for each loop that is running or has failed.
+ */
+typedef struct {
+  PyObject ob_base;
+  PyObject* iterator;
+  iternextfunc next;
+  PyObject* marks; /* NULL once the loop has finished */
+} Loop;
+
+static PyTypeObject *iterator_type, *loop_type;
+
+/* A `for` loop releases its iterator while the exception that ends it is still set. After `break`, none is. */
+static bool is_unwinding(void) { return PyErr_Occurred() && !PyErr_ExceptionMatches(PyExc_StopIteration); }
 
 static PyObject* cursor_new(PyTypeObject* type, PyObject* arguments, PyObject* keywords) {
   Cursor* self = (Cursor*)PyType_GenericNew(type, arguments, keywords);
@@ -95,27 +107,59 @@ static PyObject* cursor_iterate(Cursor* self, PyObject* refill) {
 
 static PyObject* iterator_next(Iterator* self) {
   Cursor* cursor = self->cursor;
+  bool is_first = self->last == NULL && self->refill != Py_None; /* `refill` also checks what an earlier loop left */
   Py_CLEAR(self->last);
   cursor->current = cursor->next;
-  while (cursor->is_interrupted || self->forks != forks || cursor->next >= PyList_Size(cursor->records)) {
+  while (is_first || cursor->is_interrupted || self->forks != forks || cursor->next >= PyList_Size(cursor->records)) {
     PyObject* result = self->refill != Py_None ? PyObject_CallNoArgs(self->refill) : NULL;
     const bool continues = result == Py_True;
     Py_XDECREF(result);
     if (!continues) return NULL;
+    is_first = false;
   }
   self->last = Py_XNewRef(PyList_GetItem(cursor->records, cursor->next++));
   return Py_XNewRef(self->last);
 }
 
-/* A `for` loop releases its iterator while the exception that ends it is still set. After `break`, none is. */
+/* Gives each loop its own iterator, because a variable may keep this one alive. */
+static PyObject* iterator_iterate(Iterator* self) { return cursor_iterate(self->cursor, self->refill); }
+
 static void iterator_free(Iterator* self) {
   Cursor* cursor = self->cursor;
-  if (PyErr_Occurred() && !PyErr_ExceptionMatches(PyExc_StopIteration) &&
-      cursor->current < PyList_Size(cursor->records) && PyList_GetItem(cursor->records, cursor->current) == self->last)
+  if (is_unwinding() && cursor->current < PyList_Size(cursor->records) &&
+      PyList_GetItem(cursor->records, cursor->current) == self->last)
     cursor->next = cursor->current;
   Py_XDECREF(self->last);
   Py_DECREF(self->refill);
   Py_DECREF((PyObject*)cursor);
+  free_object(self);
+}
+
+static PyObject* watch_loop(PyObject* Py_UNUSED(module), PyObject* arguments) {
+  PyObject *iterator, *marks;
+  if (!PyArg_ParseTuple(arguments, "O!O!", &PyListIter_Type, &iterator, &PyList_Type, &marks)) return NULL;
+  Loop* self = PyList_Append(marks, Py_None) == 0 ? PyObject_New(Loop, loop_type) : NULL;
+  if (self != NULL)
+    *self =
+        (Loop){self->ob_base, Py_NewRef(iterator), PyType_GetSlot(&PyListIter_Type, Py_tp_iternext), Py_NewRef(marks)};
+  return (PyObject*)self;
+}
+
+static void loop_end(Loop* self) {
+  if (self->marks != NULL && (!is_unwinding() || PyErr_ExceptionMatches(PyExc_GeneratorExit))) /* as from any() */
+    PyList_SetSlice(self->marks, 0, 1, NULL);
+  Py_CLEAR(self->marks);
+}
+
+static PyObject* loop_next(Loop* self) {
+  PyObject* record = self->next(self->iterator);
+  if (record == NULL) loop_end(self);
+  return record;
+}
+
+static void loop_free(Loop* self) {
+  loop_end(self);
+  Py_DECREF(self->iterator);
   free_object(self);
 }
 
@@ -131,7 +175,12 @@ bool add_cursor(PyObject* module) {
       {Py_tp_new, cursor_new}, {Py_tp_dealloc, cursor_free}, {Py_tp_members, members}, {Py_tp_methods, methods}, {0}};
   static PyType_Spec cursor = {"klamm._native.Cursor", sizeof(Cursor), 0, FINAL_TYPE, slots};
   static PyType_Slot iterator_slots[] = {
-      {Py_tp_dealloc, iterator_free}, {Py_tp_iter, PyObject_SelfIter}, {Py_tp_iternext, iterator_next}, {0}};
+      {Py_tp_dealloc, iterator_free}, {Py_tp_iter, iterator_iterate}, {Py_tp_iternext, iterator_next}, {0}};
   static PyType_Spec iterator = {"klamm._native._Iterator", sizeof(Iterator), 0, INTERNAL_TYPE, iterator_slots};
-  return add_type(module, &cursor) != NULL && (iterator_type = add_type(module, &iterator)) != NULL;
+  static PyType_Slot loop_slots[] = {
+      {Py_tp_dealloc, loop_free}, {Py_tp_iter, PyObject_SelfIter}, {Py_tp_iternext, loop_next}, {0}};
+  static PyType_Spec loop = {"klamm._native._Loop", sizeof(Loop), 0, INTERNAL_TYPE, loop_slots};
+  static PyMethodDef functions[] = {{"watch_loop", watch_loop, METH_VARARGS, NULL}, {0}};
+  return PyModule_AddFunctions(module, functions) == 0 && (loop_type = add_type(module, &loop)) != NULL &&
+         add_type(module, &cursor) != NULL && (iterator_type = add_type(module, &iterator)) != NULL;
 }

@@ -136,7 +136,10 @@ static bool resolve_future(Mailbox* self, PyObject* future, PyObject* metadata, 
 }
 
 static bool run_callback(Mailbox* self, PyObject* callback, PyObject* metadata, PyObject* error) {
-  if (discard(PyObject_CallFunctionObjArgs(callback, metadata, error, NULL))) return true;
+  PyObject* result = PyObject_CallFunctionObjArgs(callback, metadata, error, NULL);
+  if (result != NULL && result != Py_None)
+    result = PyObject_CallMethod(self->owner, "check_callback_result", "(N)", result);
+  if (discard(result)) return true;
   return discard(PyObject_CallMethod(self->owner, "on_callback_error", "NO", take_exception(), error));
 }
 

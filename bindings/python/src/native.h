@@ -19,6 +19,7 @@
 bool add_callbacks(PyObject* module);
 bool add_cursor(PyObject* module);
 bool add_mailbox(PyObject* module);
+bool add_owner(PyObject* module);
 bool add_record(PyObject* module);
 bool add_sender(PyObject* module);
 

@@ -1,0 +1,38 @@
+/* Frees an object of the C library. A __del__ method would swallow a KeyboardInterrupt that arrives while it runs. */
+#include "native.h"
+
+typedef struct {
+  PyObject ob_base;
+  void* object;
+  void** slot; /* the address of `object` */
+  void (*release)(void*);
+  PyObject* keep;
+  unsigned forks;
+} Owner;
+
+static PyObject* owner_new(PyTypeObject* type, PyObject* arguments, PyObject* Py_UNUSED(keywords)) {
+  unsigned long release;
+  PyObject* keep;
+  if (!PyArg_ParseTuple(arguments, "kO", &release, &keep)) return NULL;
+  Owner* self = PyObject_New(Owner, type);
+  if (self != NULL)
+    *self = (Owner){self->ob_base, NULL, &self->object, (void (*)(void*))release, Py_NewRef(keep), forks};
+  return (PyObject*)self;
+}
+
+static void owner_free(Owner* self) {
+  if (self->forks == forks && Py_IsInitialized()) {
+    PyThreadState* thread = PyEval_SaveThread(); /* a client waits for its token_provider */
+    self->release(self->object);
+    PyEval_RestoreThread(thread);
+    Py_DECREF(self->keep);
+  }
+  free_object(self);
+}
+
+bool add_owner(PyObject* module) {
+  static PyMemberDef members[] = {{"slot", T_ULONG, offsetof(Owner, slot), READONLY, NULL}, {0}};
+  static PyType_Slot slots[] = {{Py_tp_new, owner_new}, {Py_tp_dealloc, owner_free}, {Py_tp_members, members}, {0}};
+  static PyType_Spec spec = {"klamm._native.Owner", sizeof(Owner), 0, FINAL_TYPE, slots};
+  return add_type(module, &spec) != NULL;
+}
