@@ -93,6 +93,12 @@ typedef struct klamm_metrics klamm_metrics_t;
 typedef struct klamm_group_metadata klamm_group_metadata_t;
 typedef struct klamm_admin klamm_admin_t;
 typedef struct klamm_topics klamm_topics_t;
+typedef struct klamm_queue klamm_queue_t;
+
+/* Receives a call's result inside klamm_queue_run(). `error` is NULL on success. `offsets` is NULL except after a
+ * successful lookup. If the call returned KLAMM_OK, it has exactly one result, even if you close or free the client
+ * first. Otherwise it has none. The callback may call and free any client. */
+typedef void (*klamm_done_fn)(const klamm_partitions_t* offsets, const klamm_error_t* error, void* user);
 
 enum { KLAMM_DEFAULT_TIMEOUT = -1 };
 
@@ -510,87 +516,11 @@ KLAMM_API int32_t klamm_consumer_group_metadata(klamm_consumer_t* consumer, klam
                                                 klamm_error_t** error);
 KLAMM_API void klamm_group_metadata_free(klamm_group_metadata_t* group);
 
-/* ---- Admin ------------------------------------------------------------------------------------------------------- */
-
-/* A topic setting. This struct never grows, so it has no struct_size. */
-typedef struct klamm_property {
-  const char* name;
-  const char* value;
-} klamm_property_t;
-
-typedef struct klamm_new_topic {
-  size_t struct_size;
-  const char* name;
-  int32_t partitions;         /* 0: the broker's default */
-  int32_t replication_factor; /* 0: the broker's default */
-  const klamm_property_t* configs;
-  size_t config_count;
-} klamm_new_topic_t;
-
-typedef struct klamm_admin_options {
-  size_t struct_size;
-  int64_t timeout_ms;    /* 0: default.api.timeout.ms */
-  int32_t validate_only; /* create_topics, create_partitions: 1 validates without making changes */
-  int32_t list_internal; /* list_topics: 1 includes internal topics */
-} klamm_admin_options_t;
-
-/* The result of an admin call for one topic. */
-typedef struct klamm_topic {
-  size_t struct_size;
-  const char* name;
-  const char* topic_id;       /* in the format of Kafka's tools; "" if the call does not report it */
-  const klamm_error_t* error; /* NULL on success; do not free it */
-  int32_t error_code;
-  int32_t is_internal;
-  int32_t partition_count; /* -1 if the call does not report it */
-  int32_t reserved;
-} klamm_topic_t;
-
-typedef struct klamm_topic_partition_info {
-  size_t struct_size;
-  const int32_t* replicas; /* broker ids, preferred leader first */
-  size_t replica_count;
-  const int32_t* in_sync_replicas;
-  size_t in_sync_count;
-  int32_t partition;
-  int32_t leader; /* -1 if there is no leader */
-} klamm_topic_partition_info_t;
-
-/* Starts an admin client and its I/O thread; does not wait for a broker. */
-KLAMM_API int32_t klamm_admin_new(const klamm_config_t* config, klamm_admin_t** admin, klamm_error_t** error);
-KLAMM_API void klamm_admin_free(klamm_admin_t* admin);
-
-/* The admin calls below block until they complete. `options` may be NULL. Pass NULL for `topics` if you do not need
- * per-topic results. Otherwise *topics lists the results in request order. If a topic fails, the call returns the
- * first such error and still sets *topics. After any other error *topics is NULL, so it is always safe to free. */
-KLAMM_API int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t* new_topics, size_t count,
-                                            const klamm_admin_options_t* options, klamm_topics_t** topics,
-                                            klamm_error_t** error);
-KLAMM_API int32_t klamm_admin_delete_topics(klamm_admin_t* admin, const char* const* names, size_t count,
-                                            const klamm_admin_options_t* options, klamm_topics_t** topics,
-                                            klamm_error_t** error);
-/* Describes topics and their partitions; see klamm_topics_partition(). Never creates a topic. */
-KLAMM_API int32_t klamm_admin_describe_topics(klamm_admin_t* admin, const char* const* names, size_t count,
-                                              const klamm_admin_options_t* options, klamm_topics_t** topics,
-                                              klamm_error_t** error);
-KLAMM_API int32_t klamm_admin_list_topics(klamm_admin_t* admin, const klamm_admin_options_t* options,
-                                          klamm_topics_t** topics, klamm_error_t** error);
-/* Increases a topic's partition count to `total`. */
-KLAMM_API int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, int32_t total,
-                                                const klamm_admin_options_t* options, klamm_error_t** error);
-
-KLAMM_API size_t klamm_topics_count(const klamm_topics_t* topics);
-/* Returns the result at `index`, or NULL if out of range. */
-KLAMM_API const klamm_topic_t* klamm_topics_at(const klamm_topics_t* topics, size_t index);
-/* Returns one partition of a described topic. Returns NULL if out of range or if `topics` came from another call. */
-KLAMM_API const klamm_topic_partition_info_t* klamm_topics_partition(const klamm_topics_t* topics, size_t index,
-                                                                     size_t partition);
-KLAMM_API void klamm_topics_free(klamm_topics_t* topics);
-
 #ifdef __cplusplus
 }
 #endif
 
+#include "klamm_admin.h"
 #include "klamm_groups.h"
 #include "klamm_loop.h"
 

@@ -1,5 +1,4 @@
-/* The part of Klamm's C API for writing assignors and managing groups. klamm.h includes this file, and its rules apply.
- */
+/* The part of Klamm's C API for writing assignors. klamm.h includes this file, and its rules apply. */
 #ifndef KLAMM_GROUPS_H
 #define KLAMM_GROUPS_H
 
@@ -10,7 +9,6 @@ extern "C" {
 #endif
 
 typedef struct klamm_rebalance klamm_rebalance_t;
-typedef struct klamm_groups klamm_groups_t;
 
 /* ---- Assignors --------------------------------------------------------------------------------------------------- */
 
@@ -74,55 +72,6 @@ KLAMM_API const char* klamm_rebalance_rack(const klamm_rebalance_t* rebalance, i
 KLAMM_API int32_t klamm_rebalance_assign(klamm_rebalance_t* rebalance, size_t index,
                                          const klamm_partitions_t* partitions, const void* data, size_t size,
                                          klamm_error_t** error);
-
-/* ---- Admin ------------------------------------------------------------------------------------------------------- */
-
-/* The description of one group. If it has an error, the texts after `group_id` are empty. */
-typedef struct klamm_group {
-  size_t struct_size;
-  const char* group_id;
-  const char* type;           /* "Classic" or "Consumer" */
-  const char* state;          /* "Stable", "Empty", "PreparingRebalance", "Reconciling", ... */
-  const char* protocol;       /* "consumer", "connect", ...; "" for a group that only stores offsets */
-  const char* assignor;       /* for another protocol than "consumer": the name that its members have agreed on */
-  const klamm_error_t* error; /* NULL on success; do not free it */
-  size_t member_count;
-  int32_t error_code;
-  int32_t coordinator; /* a broker id, or -1 */
-} klamm_group_t;
-
-typedef struct klamm_group_member {
-  size_t struct_size;
-  const char* member_id;
-  const char* group_instance_id; /* NULL unless the member is static */
-  const char* client_id;
-  const char* host;
-  const klamm_partitions_t* assignment; /* empty unless the member is a consumer */
-} klamm_group_member_t;
-
-/* These describe consumer groups of both types, or classic groups of any protocol. They set *groups as the calls on
- * topics set *topics. A group that does not exist gives KLAMM_GROUP_ID_NOT_FOUND. */
-KLAMM_API int32_t klamm_admin_describe_consumer_groups(klamm_admin_t* admin, const char* const* names, size_t count,
-                                                       const klamm_admin_options_t* options, klamm_groups_t** groups,
-                                                       klamm_error_t** error);
-KLAMM_API int32_t klamm_admin_describe_classic_groups(klamm_admin_t* admin, const char* const* names, size_t count,
-                                                      const klamm_admin_options_t* options, klamm_groups_t** groups,
-                                                      klamm_error_t** error);
-/* Removes static members from a group, so that their partitions move without waiting for the session timeout. `count`
- * must be at least 1. `reason` is for the coordinator's log, and may be NULL. Returns the first member's error, such as
- * KLAMM_UNKNOWN_MEMBER_ID. If `codes` is not NULL, it receives each member's code, unless an argument was invalid. */
-KLAMM_API int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, const char* const* instance_ids,
-                                             size_t count, const char* reason, const klamm_admin_options_t* options,
-                                             int32_t* codes, klamm_error_t** error);
-/* Removes all current members from a group, static or not. A member that is still running joins again. */
-KLAMM_API int32_t klamm_admin_remove_all_members(klamm_admin_t* admin, const char* group, const char* reason,
-                                                 const klamm_admin_options_t* options, klamm_error_t** error);
-
-KLAMM_API size_t klamm_groups_count(const klamm_groups_t* groups);
-/* These return the group at `index` and one of its members, or NULL if out of range. */
-KLAMM_API const klamm_group_t* klamm_groups_at(const klamm_groups_t* groups, size_t index);
-KLAMM_API const klamm_group_member_t* klamm_groups_member(const klamm_groups_t* groups, size_t index, size_t member);
-KLAMM_API void klamm_groups_free(klamm_groups_t* groups);
 
 #ifdef __cplusplus
 }

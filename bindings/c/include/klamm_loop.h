@@ -16,15 +16,9 @@
 extern "C" {
 #endif
 
-typedef struct klamm_queue klamm_queue_t;
 typedef struct klamm_revocation klamm_revocation_t;
 
 /* ---- Results ----------------------------------------------------------------------------------------------------- */
-
-/* Receives a call's result inside klamm_queue_run(). `error` is NULL on success. `offsets` is NULL except after a
- * successful lookup. If the call returned KLAMM_OK, it has exactly one result, even if you close or free the client
- * first. Otherwise it has none. The callback may call and free any client. */
-typedef void (*klamm_done_fn)(const klamm_partitions_t* offsets, const klamm_error_t* error, void* user);
 
 /* Creates a queue, which carries results to your loop's thread. It is thread-safe, and can serve many clients. */
 KLAMM_API int32_t klamm_queue_new(klamm_queue_t** queue, klamm_error_t** error);

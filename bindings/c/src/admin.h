@@ -4,72 +4,153 @@
 #include <klamm.h>
 #include <klamm/detail/admin_backend.h>
 
+#include <atomic>
+#include <functional>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/process.h"
+#include "base/pending_calls.h"
 #include "error.h"
 #include "names.h"
+#include "queue.h"
+#include "sized.h"
 
 /// Implements klamm_admin_t. Threading: any thread.
 struct klamm_admin : klamm::c::Handle<klamm::c::Kind::Admin> {
-  klamm::HomeProcess home = {};
-  std::unique_ptr<klamm::detail::AdminBackend> backend = {};
-
-  /// Returns the backend. Throws in a forked child, which must not touch the parent's connections.
-  [[nodiscard]] klamm::detail::AdminBackend& use() const {
-    if (!home.isHere())
-      klamm::throwError(klamm::Error(klamm::ErrorCode::IllegalState,
-                                     "cannot use an admin client in a forked child: create a new one there")
-                            .asFatal());
-    return *backend;
-  }
+  std::unique_ptr<klamm::detail::PendingCalls> calls = std::make_unique<klamm::detail::PendingCalls>();
+  std::unique_ptr<klamm::detail::AdminBackend> backend = {};  // last, because its callbacks end the calls
 };
 
 namespace klamm::c {
 
-[[nodiscard]] Error optionsOf(const klamm_admin_options_t* given, AdminOptions& options);
+/// One admin call, blocking or not. Threading: the calling thread; the callback may run on any thread.
+class AdminCall {
+ public:
+  /// Throws if the options are invalid, or if the client is closed or belongs to the parent process.
+  AdminCall(klamm_admin& admin, const klamm_admin_options_t* given);
 
-/// Makes an asynchronous call and waits for its callback. The call's own timeout bounds the wait.
-template <class Answer, class Call>
-[[nodiscard]] Answer awaited(Call&& call) {
-  auto promise = std::make_shared<std::promise<Answer>>();
-  std::future<Answer> answer = promise->get_future();
-  call([promise](Answer outcome) { promise->set_value(std::move(outcome)); });
-  return answer.get();
-}
-
-/// Builds one row per name, in request order. Returns the first error.
-template <class T, class Rows, class Fill>
-[[nodiscard]] Error answer(const std::vector<std::string>& names, const detail::Outcomes<std::string, T>& outcomes,
-                           Rows** out, Fill&& fill) {
-  auto rows = std::make_unique<Rows>();
-  Error first;
-  for (const std::string& name : names) {
-    const auto found = outcomes.find(name);
-    if (found == outcomes.end()) continue;
-    if (found->second.error && !first) first = found->second.error;
-    auto& row = rows->add(name, found->second.error);
-    if (!found->second.error) fill(row, found->second.value);
+  /// Calls the backend's `method`. Then `finish(answer)` writes the outputs and returns the call's error. It runs in
+  /// this function or in klamm_queue_run(), so it must own what it captures.
+  template <class Answer, class Finish, class Method, class... Arguments>
+  [[nodiscard]] Error run(Finish finish, Method method, Arguments&&... arguments) {
+    const auto answer = std::make_shared<std::optional<Answer>>();
+    std::function<Error()> finishCall = [answer, finish = std::move(finish)]() -> Error {
+      if (!*answer) throw std::bad_alloc();  // the only reason for a backend to drop its callback
+      return finish(**answer);
+    };
+    (backend_.*method)(std::forward<Arguments>(arguments)..., options, [answer, state = state_](Answer arrived) {
+      *answer = std::move(arrived);
+      state->arrive();
+    });
+    return await(std::move(finishCall));
   }
-  if (out != nullptr) *out = rows.release();
-  return first;
+
+  /// Like run(), for a method with an outcome per key. Sets *out to one entry per key, and returns the first error.
+  /// `fill(entry, key, value)` completes the entries that have no error.
+  template <class Value, class Key, class List, class Fill, class... Call>
+  [[nodiscard]] Error runForEach(const std::vector<Key>& keys, List** out, Fill fill, Call&&... call) {
+    const auto finish = [keys, out, fill](const detail::Outcomes<Key, Value>& outcomes) {
+      auto list = std::make_unique<List>();
+      Error first;
+      for (const Key& key : keys) {
+        const auto& [error, value] = outcomes.at(key);
+        if (!first) first = error;
+        auto& entry = list->add(key, error);
+        if (!error) fill(entry, key, value);
+      }
+      if (out != nullptr) *out = list.release();
+      return first;
+    };
+    return run<detail::Outcomes<Key, Value>>(finish, std::forward<Call>(call)...);
+  }
+
+  /// Like run(), for a method with one outcome. On success, sets *out to a list that `fill(list, value)` has filled.
+  template <class Value, class List, class Fill, class... Call>
+  [[nodiscard]] Error runForOne(List** out, Fill fill, Call&&... call) {
+    if (out == nullptr) return illegalArgument("the output pointer is NULL");
+    const auto finish = [out, fill](const detail::Outcome<Value>& outcome) -> Error {
+      if (outcome.error) return outcome.error;
+      auto list = std::make_unique<List>();
+      fill(*list, outcome.value);
+      *out = list.release();
+      return {};
+    };
+    return run<detail::Outcome<Value>>(finish, std::forward<Call>(call)...);
+  }
+
+  AdminOptions options;
+
+ private:
+  /// Reports the end of a call once both the caller and the callback have arrived. A call that throws while it starts
+  /// therefore has no result.
+  struct State {
+    detail::PendingCalls::Ticket ticket;
+    std::optional<Reply> reply;
+    std::promise<void> ended;
+    std::atomic<int> missing = 2;
+    bool isStarted = false;
+
+    ~State();
+    void arrive() noexcept;
+  };
+
+  [[nodiscard]] Error await(std::function<Error()> finish);
+
+  detail::AdminBackend& backend_;
+  std::shared_ptr<State> state_ = std::make_shared<State>();
+};
+
+/// Runs `body(call)` as the body of a C function.
+template <class Body>
+[[nodiscard]] std::int32_t adminCall(klamm_admin_t* admin, const klamm_admin_options_t* options, klamm_error_t** error,
+                                     Body&& body) noexcept {
+  return guarded(admin, error, [&]() -> Error {
+    AdminCall call(*admin, options);
+    return body(call);
+  });
 }
 
-/// Converts the arguments and calls `ask(names, options)`.
-template <class Ask>
-[[nodiscard]] std::int32_t askAbout(klamm_admin_t* admin, const char* const* names, std::size_t count,
-                                    const klamm_admin_options_t* options, klamm_error_t** error, Ask&& ask) noexcept {
-  return guarded(admin, error, [&]() -> Error {
-    AdminOptions how;
-    std::vector<std::string> asked;
-    if (Error wrong = optionsOf(options, how)) return wrong;
-    if (Error wrong = namesOf(names, count, asked)) return wrong;
-    return ask(asked, how);
+/// Like the overload above, but clears the output first.
+template <class List, class Body>
+[[nodiscard]] std::int32_t adminCall(klamm_admin_t* admin, const klamm_admin_options_t* options, List** out,
+                                     klamm_error_t** error, Body&& body) noexcept {
+  if (out != nullptr) *out = nullptr;
+  return adminCall(admin, options, error, body);
+}
+
+/// Implements a C function that passes a list of names to `method`. See AdminCall::runForEach().
+template <class Value, class List, class Method, class Fill>
+[[nodiscard]] std::int32_t callWithNames(klamm_admin_t* admin, const char* const* given, std::size_t count,
+                                         const klamm_admin_options_t* options, List** out, klamm_error_t** error,
+                                         Method method, Fill fill) noexcept {
+  return adminCall(admin, options, out, error, [&](AdminCall& call) {
+    std::vector<std::string> names;
+    throwIfError(namesOf(given, count, names));
+    return call.runForEach<Value>(names, out, fill, method, names);
   });
+}
+
+/// The `fill` of a call that reports only errors.
+inline constexpr auto kNoValue = [](auto&, const auto&, const detail::Nothing&) {};
+
+/// Throws IllegalArgumentException unless `isValid`.
+inline void require(bool isValid, const char* problem) {
+  if (!isValid) throwError(illegalArgument(problem));
+}
+
+/// Copies the caller's array of size-prefixed structs. Throws if it is invalid.
+template <class T>
+[[nodiscard]] std::vector<T> structsIn(const T* given, std::size_t count) {
+  require(given != nullptr || count == 0, "an array or struct is NULL");
+  std::vector<T> structs(count);
+  for (std::size_t i = 0; i < count; ++i)
+    throwIfError(
+        readSized(reinterpret_cast<const unsigned char*>(given) + i * sizeOf(given), sizeOf(given), structs[i]));
+  return structs;
 }
 
 }  // namespace klamm::c

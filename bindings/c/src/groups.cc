@@ -39,18 +39,8 @@ struct GroupRow {
 
 }  // namespace klamm::c
 
-namespace {
-
 using c::GroupRow;
-
-[[nodiscard]] Error removalOptionsOf(const char* group, const char* reason, const klamm_admin_options_t* given,
-                                     AdminOptions& options) {
-  if (group == nullptr) return c::illegalArgument("the group is NULL");
-  if (reason != nullptr) options.reason = reason;
-  return c::optionsOf(given, options);
-}
-
-}  // namespace
+using detail::AdminBackend;
 
 /// Implements klamm_groups_t. Threading: one thread at a time.
 struct klamm_groups : c::Handle<c::Kind::Groups> {
@@ -67,62 +57,75 @@ struct klamm_groups : c::Handle<c::Kind::Groups> {
   }
 };
 
+int32_t klamm_admin_list_groups(klamm_admin_t* admin, const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                klamm_error_t** error) {
+  return c::adminCall(admin, options, groups, error, [&](c::AdminCall& call) {
+    const auto fill = [](klamm_groups& list, const auto& listings) {
+      for (const GroupListing& group : listings)
+        list.rows.emplace_back().describe(
+            {.groupId = group.groupId, .protocol = group.protocolType, .state = group.state}, group.type);
+    };
+    return call.runForOne<std::vector<GroupListing>>(groups, fill, &AdminBackend::listGroups);
+  });
+}
+
+int32_t klamm_admin_delete_consumer_groups(klamm_admin_t* admin, const char* const* names, size_t count,
+                                           const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                           klamm_error_t** error) {
+  return c::callWithNames<detail::Nothing>(admin, names, count, options, groups, error,
+                                           &AdminBackend::deleteConsumerGroups, c::kNoValue);
+}
+
 int32_t klamm_admin_describe_consumer_groups(klamm_admin_t* admin, const char* const* names, size_t count,
                                              const klamm_admin_options_t* options, klamm_groups_t** groups,
                                              klamm_error_t** error) {
-  if (groups != nullptr) *groups = nullptr;
-  return c::askAbout(admin, names, count, options, error, [&](const auto& ids, const AdminOptions& how) {
-    const auto found = c::awaited<detail::Outcomes<std::string, ConsumerGroupDescription>>(
-        [&](auto done) { admin->use().describeConsumerGroups(ids, how, std::move(done)); });
-    return c::answer(ids, found, groups, [](GroupRow& row, const ConsumerGroupDescription& group) {
-      row.describe({group.groupId, group.isSimpleConsumerGroup ? "" : "consumer", group.partitionAssignor, group.state,
-                    group.coordinator, group.members},
-                   group.type);
-    });
-  });
+  const auto fill = [](GroupRow& row, const auto&, const ConsumerGroupDescription& group) {
+    row.describe({group.groupId, group.isSimpleConsumerGroup ? "" : "consumer", group.partitionAssignor, group.state,
+                  group.coordinator, group.members},
+                 group.type);
+  };
+  return c::callWithNames<ConsumerGroupDescription>(admin, names, count, options, groups, error,
+                                                    &AdminBackend::describeConsumerGroups, fill);
 }
 
 int32_t klamm_admin_describe_classic_groups(klamm_admin_t* admin, const char* const* names, size_t count,
                                             const klamm_admin_options_t* options, klamm_groups_t** groups,
                                             klamm_error_t** error) {
-  if (groups != nullptr) *groups = nullptr;
-  return c::askAbout(admin, names, count, options, error, [&](const auto& ids, const AdminOptions& how) {
-    const auto found = c::awaited<detail::Outcomes<std::string, ClassicGroupDescription>>(
-        [&](auto done) { admin->use().describeClassicGroups(ids, how, std::move(done)); });
-    return c::answer(ids, found, groups,
-                     [](GroupRow& row, const ClassicGroupDescription& group) { row.describe(group, "Classic"); });
-  });
+  return c::callWithNames<ClassicGroupDescription>(
+      admin, names, count, options, groups, error, &AdminBackend::describeClassicGroups,
+      [](GroupRow& row, const auto&, const ClassicGroupDescription& group) { row.describe(group, "Classic"); });
 }
 
 int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, const char* const* instance_ids,
                                    size_t count, const char* reason, const klamm_admin_options_t* options,
                                    int32_t* codes, klamm_error_t** error) {
-  return c::guarded(admin, error, [&]() -> Error {
-    AdminOptions how;
+  return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
+    c::require(group != nullptr, "the group is NULL");
+    c::require(count != 0, "the list of members to remove is empty");
+    if (reason != nullptr) call.options.reason = reason;
     std::vector<std::string> ids;
-    if (Error wrong = removalOptionsOf(group, reason, options, how)) return wrong;
-    if (Error wrong = c::namesOf(instance_ids, count, ids)) return wrong;
-    if (ids.empty()) return c::illegalArgument("the list of members to remove is empty");
-    const auto removed = c::awaited<detail::Outcomes<std::string, detail::Nothing>>(
-        [&](auto done) { admin->use().removeMembersFromConsumerGroup(group, ids, how, std::move(done)); });
-    Error first;
-    for (std::size_t i = 0; i < count; ++i) {
-      const Error& outcome = removed.at(ids[i]).error;
-      if (codes != nullptr) codes[i] = static_cast<std::int32_t>(outcome.code());
-      if (!first) first = outcome;
-    }
-    return first;
+    throwIfError(c::namesOf(instance_ids, count, ids));
+    const auto finish = [ids, codes](const auto& removed) {
+      Error first;
+      for (std::size_t i = 0; i < ids.size(); ++i) {
+        const Error& outcome = removed.at(ids[i]).error;
+        if (codes != nullptr) codes[i] = static_cast<std::int32_t>(outcome.code());
+        if (!first) first = outcome;
+      }
+      return first;
+    };
+    return call.run<detail::Outcomes<std::string, detail::Nothing>>(
+        finish, &AdminBackend::removeMembersFromConsumerGroup, group, ids);
   });
 }
 
 int32_t klamm_admin_remove_all_members(klamm_admin_t* admin, const char* group, const char* reason,
                                        const klamm_admin_options_t* options, klamm_error_t** error) {
-  return c::guarded(admin, error, [&]() -> Error {
-    AdminOptions how;
-    if (Error wrong = removalOptionsOf(group, reason, options, how)) return wrong;
-    const auto removed = c::awaited<detail::Outcome<detail::Nothing>>(
-        [&](auto done) { admin->use().removeAllMembersFromConsumerGroup(group, how, std::move(done)); });
-    return removed.error;
+  return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
+    c::require(group != nullptr, "the group is NULL");
+    if (reason != nullptr) call.options.reason = reason;
+    return call.run<detail::Outcome<detail::Nothing>>([](const auto& removed) { return removed.error; },
+                                                      &AdminBackend::removeAllMembersFromConsumerGroup, group);
   });
 }
 

@@ -24,6 +24,7 @@ enum class Kind : std::uint32_t {
   Metrics,
   Queue,
   Revocation,
+  Results,
 };
 
 /// Threading: immutable.

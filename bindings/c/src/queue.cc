@@ -76,7 +76,11 @@ size_t klamm_queue_run(klamm_queue_t* queue) {
     shared->ready.readyAt(ReadySignal::kNever);
   }
   std::size_t count = 0;
-  for (auto at = results.begin(); at != results.end() && !shared->isFreed; ++at, ++count)
+  for (auto at = results.begin(); at != results.end() && !shared->isFreed; ++at, ++count) {
+    klamm_error_t* failure = nullptr;
+    if (at->finish && c::guarded(&failure, at->finish) != KLAMM_OK) at->error = failure;
     at->done(at->offsets.get(), at->error, at->user);
+    klamm_error_free(failure);
+  }
   return count;
 }

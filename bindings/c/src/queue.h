@@ -3,6 +3,7 @@
 
 #include <klamm.h>
 
+#include <functional>
 #include <list>
 #include <memory>
 
@@ -31,12 +32,16 @@ class Reply {
     (*this)(error);
   }
 
+  /// Makes klamm_queue_run() call `finish` just before the callback, which receives its error.
+  void finishWith(std::function<Error()> finish) const { result_->front().finish = std::move(finish); }
+
   struct Result {
     klamm_done_fn done = nullptr;
     void* user = nullptr;
     std::unique_ptr<klamm_partitions> offsets = {};
     klamm_error described = {};
     const klamm_error* error = nullptr;
+    std::function<Error()> finish = {};
   };
   struct Queue;
 

@@ -33,6 +33,9 @@ KLAMM_FIRST_LAST_FIELD(klamm_rebalance_listener_t, user);
 KLAMM_FIRST_LAST_FIELD(klamm_new_topic_t, config_count);
 KLAMM_FIRST_LAST_FIELD(klamm_admin_options_t, list_internal);
 KLAMM_FIRST_LAST_FIELD(klamm_assignor_t, reserved);
+KLAMM_FIRST_LAST_FIELD(klamm_config_change_t, reserved);
+KLAMM_FIRST_LAST_FIELD(klamm_config_resource_t, change_count);
+KLAMM_FIRST_LAST_FIELD(klamm_acl_t, permission_type);
 #undef KLAMM_FIRST_LAST_FIELD
 
 /// A struct_size above this limit is assumed to be uninitialized.

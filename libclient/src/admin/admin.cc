@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "admin/pending_calls.h"
+#include "base/pending_calls.h"
 #include "client/cause.h"
 
 namespace klamm {
