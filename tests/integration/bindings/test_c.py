@@ -18,6 +18,7 @@ class CTest(harness.SystemTest):
             line
             for line in done.stderr.splitlines()
             if not line.startswith((b"klamm: topic '", b"klamm: closing the consumer"))
+            and not line.endswith(b"(COORDINATOR_LOAD_IN_PROGRESS)")  # a new Kafka has no producer ids yet
         ]
         self.assertEqual(surprises, [])
 
