@@ -133,8 +133,11 @@ class ManagedClusters(harness.SystemTest):
             with self.subTest(name):
                 (idp.folder / name).write_text(re.sub(r"\{\{(\w+)}}", lambda match: values[match[1]], text))
                 address = at["IAM" if "-iam" in name else "MUTUAL" if "certificate" in name else "SASL"]
-                words = ["--bootstrap-server", address, "--command-config", name, "--create", "--topic", name[:-11]]
-                self.assertEqual(klamm("topics", *words, cwd=idp.folder, env=environment).stderr, b"")
+                self.log_in(address, idp.folder / name, environment)
+
+    def log_in(self, address, file, environment):
+        words = ["--bootstrap-server", address, "--command-config", file.name, "--create", "--topic", file.stem]
+        self.assertEqual(klamm("topics", *words, cwd=file.parent, env=environment).stderr, b"")
 
 
 if __name__ == "__main__":
