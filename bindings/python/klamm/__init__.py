@@ -6,6 +6,30 @@
 klamm.aio has the clients for asyncio, klamm.errors the exceptions, and klamm.testing a cluster for tests.
 """
 from . import aio, errors
+from ._admin import Admin
+from ._admin_types import (
+    AclBinding,
+    AclBindingFilter,
+    AclOperation,
+    AclPermissionType,
+    AlterConfigOp,
+    AlterConfigOpType,
+    ClusterDescription,
+    ConfigEntry,
+    ConfigResource,
+    ConfigResourceType,
+    ConfigSource,
+    GroupDescription,
+    GroupListing,
+    MemberDescription,
+    NewTopic,
+    Node,
+    OffsetSpec,
+    PatternType,
+    ResourceType,
+    TopicDescription,
+    TopicPartitionInfo,
+)
 from ._consumer import Consumer, GroupMetadata
 from ._native import Record, RecordMetadata
 from ._native import version as __version__
@@ -15,17 +39,39 @@ from ._types import Metric, OffsetAndMetadata, OffsetAndTimestamp, Token, TopicP
 from .errors import KafkaError
 
 __all__ = [
+    "AclBinding",
+    "AclBindingFilter",
+    "AclOperation",
+    "AclPermissionType",
+    "Admin",
+    "AlterConfigOp",
+    "AlterConfigOpType",
+    "ClusterDescription",
+    "ConfigEntry",
+    "ConfigResource",
+    "ConfigResourceType",
+    "ConfigSource",
     "Consumer",
+    "GroupDescription",
+    "GroupListing",
     "GroupMetadata",
     "KafkaError",
+    "MemberDescription",
     "Metric",
+    "NewTopic",
+    "Node",
     "OffsetAndMetadata",
     "OffsetAndTimestamp",
+    "OffsetSpec",
+    "PatternType",
     "Producer",
     "Record",
     "RecordMetadata",
+    "ResourceType",
     "Token",
+    "TopicDescription",
     "TopicPartition",
+    "TopicPartitionInfo",
     "__version__",
     "aio",
     "consume_transform_produce",

@@ -26,11 +26,11 @@ _open: set["Core"] = set()
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_open))  # I/O threads use the mailboxes even while Python shuts down
 
 
-def _setting(key: str, value: object) -> str:
+def setting(key: str, value: object) -> str:
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, (list, tuple)):
-        return ",".join(_setting(key, one) for one in value)
+        return ",".join(setting(key, one) for one in value)
     if isinstance(value, (str, os.PathLike)):
         return os.fsdecode(value)
     if isinstance(value, (int, float)):
@@ -60,7 +60,7 @@ class Core(abc.ABC):
     kind: ClassVar[str]  # as in klamm_KIND_new
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
-        self.config = {key: _setting(key, value) for key, value in _arguments.pairs("config", config)}
+        self.config = {key: setting(key, value) for key, value in _arguments.pairs("config", config)}
         self.token_provider = _arguments.function("token_provider", token_provider)
         self.is_closing = False
         self.blocks = blocks

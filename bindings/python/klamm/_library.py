@@ -24,7 +24,7 @@ class Property(ctypes.Structure):
     _fields_ = [("name", c_char_p), ("value", c_char_p)]
 
 
-class _Partition(Sized):
+class PartitionRow(Sized):
     _fields_ = [
         ("topic", c_char_p),
         *((name, c_int32) for name in ("partition", "has_leader_epoch", "leader_epoch", "reserved")),
@@ -105,7 +105,7 @@ def partition_list(
     """Makes a klamm_partitions_t of partitions, of their offsets, or of their timestamps (plain numbers)."""
     handle = Handle("partitions", get(c_void_p, "klamm_partitions_new"))
     for partition in entries:
-        row = _Partition(topic=partition.topic.encode(), partition=partition.partition, offset=-1)
+        row = PartitionRow(topic=partition.topic.encode(), partition=partition.partition, offset=-1)
         value = entries[partition] if isinstance(entries, Mapping) else 0
         if isinstance(value, OffsetAndMetadata):
             row.offset, row.metadata = value.offset, value.metadata.encode()

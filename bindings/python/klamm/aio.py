@@ -8,6 +8,7 @@ from threading import get_ident
 from typing import Any
 
 from . import _arguments
+from ._admin import AdminCore
 from ._client import AsyncClient, awaiting, plain
 from ._consumer import ConsumerBase, ConsumerCore
 from ._native import Record, RecordMetadata, try_send
@@ -16,8 +17,39 @@ from ._progress import current_reader
 from ._transform import TransformLoop
 from ._types import Config, Data, Headers, TokenProvider
 
-__all__ = ["Consumer", "Producer", "consume_transform_produce"]
+__all__ = ["Admin", "Consumer", "Producer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
+
+
+class Admin(AsyncClient[AdminCore]):
+    """Works like klamm.Admin. Many tasks may share it. A cancelled call may still take effect."""
+
+    def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
+        self._start(AdminCore(config, token_provider, blocks=False))
+
+    close = awaiting(AdminCore.close)
+    describe_cluster = awaiting(AdminCore.describe_cluster)
+    create_topics = awaiting(AdminCore.create_topics)
+    list_topics = awaiting(AdminCore.list_topics)
+    describe_topics = awaiting(AdminCore.describe_topics)
+    delete_topics = awaiting(AdminCore.delete_topics)
+    create_partitions = awaiting(AdminCore.create_partitions)
+    describe_configs = awaiting(AdminCore.describe_configs)
+    incremental_alter_configs = awaiting(AdminCore.incremental_alter_configs)
+    list_groups = awaiting(AdminCore.list_groups)
+    describe_consumer_groups = awaiting(AdminCore.describe_consumer_groups)
+    describe_classic_groups = awaiting(AdminCore.describe_classic_groups)
+    delete_consumer_groups = awaiting(AdminCore.delete_consumer_groups)
+    remove_members_from_consumer_group = awaiting(AdminCore.remove_members_from_consumer_group)
+    remove_all_members_from_consumer_group = awaiting(AdminCore.remove_all_members_from_consumer_group)
+    list_consumer_group_offsets = awaiting(AdminCore.list_consumer_group_offsets)
+    alter_consumer_group_offsets = awaiting(AdminCore.alter_consumer_group_offsets)
+    delete_consumer_group_offsets = awaiting(AdminCore.delete_consumer_group_offsets)
+    list_offsets = awaiting(AdminCore.list_offsets)
+    delete_records = awaiting(AdminCore.delete_records)
+    create_acls = awaiting(AdminCore.create_acls)
+    describe_acls = awaiting(AdminCore.describe_acls)
+    delete_acls = awaiting(AdminCore.delete_acls)
 
 
 class Producer(ProducerBase, AsyncClient[ProducerCore]):

@@ -1,4 +1,6 @@
 """The exceptions. An error that has no class here is a plain KafkaError, whose `name` identifies it."""
+from collections.abc import Mapping
+from typing import Any
 
 
 class KafkaError(Exception):
@@ -14,6 +16,10 @@ class KafkaError(Exception):
     """Whether the transaction must be aborted. The producer remains usable."""
     fatal: bool = False
     """Whether the client is no longer usable, and should be closed."""
+    results: Mapping[Any, Any] = {}
+    """For an admin call on several items: the result of each item that succeeded."""
+    errors: Mapping[Any, "KafkaError"] = {}
+    """For an admin call on several items: the error of each item that failed."""
     _other_names: tuple[str, ...] = ()
 
 

@@ -1,0 +1,239 @@
+"""The values that the admin client takes and returns."""
+import enum
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ._types import TopicPartition
+
+
+@dataclass(frozen=True)
+class NewTopic:
+    """A topic to create. None selects the broker's default."""
+
+    name: str
+    partitions: int | None = None
+    replication_factor: int | None = None
+    configs: Mapping[str, Any] | None = None
+
+
+@dataclass(frozen=True)
+class TopicPartitionInfo:
+    """The ids of a partition's brokers. The first replica is the preferred leader."""
+
+    partition: int
+    leader: int | None
+    replicas: tuple[int, ...]
+    isr: tuple[int, ...]
+
+
+@dataclass(frozen=True)
+class TopicDescription:
+    """A topic, and its partitions in order."""
+
+    name: str
+    topic_id: str
+    is_internal: bool
+    partitions: tuple[TopicPartitionInfo, ...]
+
+
+@dataclass(frozen=True)
+class Node:
+    """A broker."""
+
+    id: int
+    host: str
+    port: int
+    rack: str | None
+
+
+@dataclass(frozen=True)
+class ClusterDescription:
+    """`controller` is the id of a node that takes requests for the controller. It need not be the quorum's leader."""
+
+    cluster_id: str
+    controller: int | None
+    nodes: tuple[Node, ...]
+
+
+class ConfigResourceType(enum.Enum):
+    """The kinds of things that have settings."""
+
+    TOPIC = 2
+    BROKER = 4
+    BROKER_LOGGER = 8
+    CLIENT_METRICS = 16
+    GROUP = 32
+
+
+@dataclass(frozen=True)
+class ConfigResource:
+    """Something that has settings. A broker's name is its id in decimal, or "" for the cluster-wide defaults."""
+
+    type: ConfigResourceType
+    name: str
+
+    @staticmethod
+    def topic(name: str) -> "ConfigResource":
+        """Returns the resource for a topic."""
+        return ConfigResource(ConfigResourceType.TOPIC, name)
+
+
+class ConfigSource(enum.Enum):
+    """Where a setting's value comes from."""
+
+    UNKNOWN = 0
+    DYNAMIC_TOPIC_CONFIG = 1
+    DYNAMIC_BROKER_CONFIG = 2
+    DYNAMIC_DEFAULT_BROKER_CONFIG = 3
+    STATIC_BROKER_CONFIG = 4
+    DEFAULT_CONFIG = 5
+    DYNAMIC_BROKER_LOGGER_CONFIG = 6
+    DYNAMIC_CLIENT_METRICS_CONFIG = 7
+    DYNAMIC_GROUP_CONFIG = 8
+
+
+@dataclass(frozen=True)
+class ConfigEntry:
+    """One setting. Its value is None if it is unset or sensitive."""
+
+    name: str
+    value: str | None
+    source: ConfigSource
+    is_read_only: bool
+    is_sensitive: bool
+
+
+class AlterConfigOpType(enum.Enum):
+    """DELETE restores the default. APPEND and SUBTRACT change a list."""
+
+    SET = 0
+    DELETE = 1
+    APPEND = 2
+    SUBTRACT = 3
+
+
+@dataclass(frozen=True)
+class AlterConfigOp:
+    """A change to one setting. DELETE needs no value."""
+
+    name: str
+    value: Any = None
+    type: AlterConfigOpType = AlterConfigOpType.SET
+
+
+@dataclass(frozen=True)
+class GroupListing:
+    """A group. The type and state are Kafka's texts, because new brokers add to them."""
+
+    group_id: str
+    type: str  # "Classic", "Consumer", ...
+    state: str  # "Stable", "Empty", "PreparingRebalance", ...
+    protocol: str  # "consumer", "connect", ...; "" for a group that only stores offsets
+
+
+@dataclass(frozen=True)
+class MemberDescription:
+    """A member of a group. Only a static member has a `group_instance_id`."""
+
+    member_id: str
+    group_instance_id: str | None
+    client_id: str
+    host: str
+    assignment: tuple[TopicPartition, ...]
+
+
+@dataclass(frozen=True)
+class GroupDescription(GroupListing):
+    """A group and its members. `coordinator` is a broker id."""
+
+    assignor: str
+    coordinator: int
+    members: tuple[MemberDescription, ...]
+
+
+class OffsetSpec(enum.Enum):
+    """Selects the end of a partition, its start, or its record with the highest timestamp."""
+
+    LATEST = -1
+    EARLIEST = -2
+    MAX_TIMESTAMP = -3
+
+
+class ResourceType(enum.Enum):
+    """In the enums of ACLs, ANY is only for filters, and UNKNOWN stands for a value from a newer broker."""
+
+    UNKNOWN = 0
+    ANY = 1
+    TOPIC = 2
+    GROUP = 3
+    CLUSTER = 4
+    TRANSACTIONAL_ID = 5
+    DELEGATION_TOKEN = 6
+    USER = 7
+
+
+class PatternType(enum.Enum):
+    """MATCH is only for filters. It selects all patterns that apply to the resource with the filter's name."""
+
+    UNKNOWN = 0
+    ANY = 1
+    MATCH = 2
+    LITERAL = 3
+    PREFIXED = 4
+
+
+class AclOperation(enum.Enum):
+    """The operation that an ACL allows or denies."""
+
+    UNKNOWN = 0
+    ANY = 1
+    ALL = 2
+    READ = 3
+    WRITE = 4
+    CREATE = 5
+    DELETE = 6
+    ALTER = 7
+    DESCRIBE = 8
+    CLUSTER_ACTION = 9
+    DESCRIBE_CONFIGS = 10
+    ALTER_CONFIGS = 11
+    IDEMPOTENT_WRITE = 12
+    CREATE_TOKENS = 13
+    DESCRIBE_TOKENS = 14
+    TWO_PHASE_COMMIT = 15
+
+
+class AclPermissionType(enum.Enum):
+    """DENY takes precedence over ALLOW."""
+
+    UNKNOWN = 0
+    ANY = 1
+    DENY = 2
+    ALLOW = 3
+
+
+@dataclass(frozen=True)
+class AclBinding:
+    """One ACL. As a filter, it selects only itself."""
+
+    resource_type: ResourceType
+    resource_name: str  # "*" for all; the cluster's name is "kafka-cluster"
+    principal: str  # such as "User:alice", or "User:*" for everyone
+    operation: AclOperation
+    permission_type: AclPermissionType = AclPermissionType.ALLOW
+    pattern_type: PatternType = PatternType.LITERAL
+    host: str = "*"
+
+
+@dataclass(frozen=True)
+class AclBindingFilter:
+    """Selects ACLs. The defaults select all."""
+
+    resource_type: ResourceType = ResourceType.ANY
+    resource_name: str | None = None
+    principal: str | None = None
+    operation: AclOperation = AclOperation.ANY
+    permission_type: AclPermissionType = AclPermissionType.ANY
+    pattern_type: PatternType = PatternType.ANY
+    host: str | None = None
