@@ -1,7 +1,6 @@
+#pragma once
 /* klamm._native has the work that is done once per record, and the functions that the C library calls back. The
  * package reaches the rest of the library through ctypes. _native.pyi documents what Python sees. */
-#ifndef KLAMM_PYTHON_NATIVE_H
-#define KLAMM_PYTHON_NATIVE_H
 
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
@@ -62,5 +61,3 @@ extern unsigned forks; /* one more in a child than in its parent */
 int mailbox_prepare_send(Mailbox* mailbox);
 /* Sends a record, whose result goes to a callback, a future or nowhere (None). Returns the same as the above. */
 int mailbox_send(Mailbox* mailbox, klamm_producer_record_t* record, PyObject* receiver);
-
-#endif
