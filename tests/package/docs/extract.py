@@ -3,7 +3,7 @@
 
     extract.py OUT       OUT/NAME_N.cc for each whole program and test, OUT/NAME.cc with all fragments of a page,
                          OUT/NAME_N.c
-    extract.py --list    a line for each of them, "KIND NAME", and "page NAME PATH" for each page with blocks
+    extract.py --list    a line for each of them, "KIND NAME", and "page NAME PATH LANGUAGES..." for each page
 
 Compiler errors point to the line in the page. "localhost:9092" becomes the address of the test broker.
 """
@@ -70,7 +70,8 @@ def main():
         for kind, name, _ in sources():
             print(kind, name)
         for page in filter(pages.blocks_of, pages.pages()):
-            print("page", pages.name_of(page), page)
+            languages = {block.language for block in pages.blocks_of(page) if not block.excuse}
+            print("page", pages.name_of(page), page, *sorted(languages))
         return
     out = pathlib.Path(sys.argv[1])
     out.mkdir(parents=True, exist_ok=True)

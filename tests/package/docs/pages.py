@@ -4,7 +4,8 @@ A fence is ```LANGUAGE WORDS...:
 
     cpp               compiled and run: a whole program if it has main(), a GoogleTest file if it has TEST(), else the
                       body of a function that sees what fragment.h gives it
-    c, python         whole programs that use the C library
+    c                 a whole program that uses the C library
+    python            run with the built package: by pytest if it has a function named test_*, else as a script
     sh, console       run by bash; in console a command begins with "$ ", what follows is what it prints
     text              the previous block's output: "..." matches any text; on its own line, any number of lines
     properties NAME   written to the file NAME
@@ -45,6 +46,8 @@ class Block:
 
     @property
     def kind(self):
+        if self.language == "python" and re.search(r"^ *def test_", self.code, re.M):
+            return "pytest"
         if self.language != "cpp":
             return self.language
         return (

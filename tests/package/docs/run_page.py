@@ -15,6 +15,7 @@ import sys
 import tempfile
 import time
 
+from klammtest import peers
 from klammtest.broker import KlammBroker
 from klammtest.run import BIN, reserve_ports
 
@@ -102,7 +103,17 @@ class Page:
     run_test = run_c = run_program
 
     def run_python(self, block):
-        self.expect([sys.executable, "-c", self.here(block.code)], block.output)
+        self.expect([peers.pytest(), self.python_file(block)], block.output)
+
+    def run_pytest(self, block):
+        pytest = [peers.pytest(), "-m", "pytest", "-q", "-p", "klamm.pytest_plugin", "--strict-markers"]
+        self.expect([*pytest, self.python_file(block)], block.output)
+
+    def python_file(self, block):
+        """Writes the block to a file whose line numbers are those of the page."""
+        file = self.folder / f"block_{block.number}.py"
+        file.write_text("\n" * (block.line - 1) + self.here(block.code), encoding="utf-8")
+        return file
 
     def run_fragment(self, block):
         self.command(block, [self.programs / f"docs_{self.name}", str(block.number)])
@@ -141,6 +152,7 @@ class Page:
             os.environ,
             PATH=f"{BIN}:{os.environ['PATH']}",
             DOCS_SERVERS=f"localhost:{self.ports['9092']}",
+            PYTHONPATH=str(BIN.parent / "python"),
             HOME=str(self.folder),
         )
         return {"cwd": self.folder, "env": environment, "stdin": subprocess.DEVNULL}

@@ -24,6 +24,10 @@ class Parsing(unittest.TestCase):
             ["page.md:3", "program", "test", "fragment", ["consumer"]],
         )
 
+    def test_a_python_block_with_a_test_runs_under_pytest(self):
+        script, test = blocks("```python\nlatest_price()\n```\n```python\nimport a\ndef test_a(kafka): a.b()\n```\n")
+        self.assertEqual([script.kind, test.kind], ["python", "pytest"])
+
     def test_text_block_is_the_expected_output_of_the_previous_block(self):
         [block] = blocks("```sh\necho a\n```\nprints\n```text\na\n```\n")
         self.assertEqual(block.output, "a\n")
