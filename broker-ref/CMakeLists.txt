@@ -36,12 +36,12 @@ if(TARGET httplib::httplib AND httplib_type STREQUAL "INTERFACE_LIBRARY")  # hea
 endif()
 
 # The embeddable broker: everything but main().
-add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded.cc ${src}/faults_api.cc ${src}/async_log.cc)
+add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded.cc ${src}/faults_api.cc ${src}/test_kit.cc ${src}/async_log.cc)
 klamm_compile_settings(klamm_broker)
 klamm_precompile(klamm_broker)
 klamm_optimize_less(klamm_broker)
 target_include_directories(klamm_broker PUBLIC ${public})
-target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults)
+target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_producer klamm_consumer klamm_admin)
 klamm_public_target(klamm_embedded klamm::broker "${public};${PROJECT_SOURCE_DIR}/libclient/include" klamm_broker)
 
 add_executable(klamm-broker ${src}/main.cc)

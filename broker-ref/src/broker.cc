@@ -358,8 +358,6 @@ bool Broker::isPaused() {
   return isPaused_;
 }
 
-raft::Leadership Broker::leadership() const { return parts_->node ? parts_->node->leadership() : raft::Leadership(); }
-
 Status Broker::stop(bool handsOver) {
   if (parts_ && !parts_->node) abandon();  // bound, but never run
   if (!parts_) return {};

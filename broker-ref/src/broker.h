@@ -76,8 +76,6 @@ class Broker {
   [[nodiscard]] bool pause(Duration limit);
   void resume();
   [[nodiscard]] bool isPaused();
-  /// Returns the leader of the metadata quorum, as far as this node knows. Any thread.
-  [[nodiscard]] raft::Leadership leadership() const;
   /// Returns whether a failure has stopped the node; see BrokerOptions::failed. Any thread.
   [[nodiscard]] bool hasFailed() const noexcept { return failed_; }
 

@@ -230,6 +230,7 @@ config::BrokerConfig::Entries Embedded::State::settingsOf(const Node& node) cons
     entries = {{"listeners", fmt::format("{},CONTROLLER://localhost:{}", client, node.controllerPort)},
                {"controller.listener.names", "CONTROLLER"},
                {"log.dirs", node.directory},
+               {"default.replication.factor", nodes.size() == 2 ? "2" : "3"},
                {"node.id", std::to_string(node.id)}};
     if (nodes.size() == 2)  // the defaults are meant for three brokers
       entries.insert(entries.end(),
@@ -430,19 +431,9 @@ Error Embedded::execute(std::string_view commands, std::string& output) {
   return result ? Error() : result.error();
 }
 
-int Embedded::controller() const {
-  const MutexLock lock(state_->mutex);
-  // Use the highest epoch. Paused or isolated nodes may still report an older one.
-  raft::Leadership latest;
-  for (const State::Node& node : state_->nodes) {
-    if (!node.broker) continue;
-    const raft::Leadership known = node.broker->leadership();
-    if (known.epoch > latest.epoch || (known.epoch == latest.epoch && latest.leaderId < 0)) latest = known;
-  }
-  // A single node may have any node.id.
-  const auto index = static_cast<std::size_t>(state_->isCluster() ? latest.leaderId - 1 : 0);
-  const bool isThere = latest.leaderId > 0 && index < state_->nodes.size() && state_->nodes[index].isRunning();
-  return isThere ? latest.leaderId : 0;
+std::string Embedded::kitUser() const {
+  const auto& users = state_->options.users;
+  return users.empty() ? "" : users.contains("admin") ? "admin" : users.begin()->first;
 }
 
 }  // namespace klamm::broker

@@ -23,11 +23,19 @@ namespace {
   return peer(from) + " " + peer(to);
 }
 
+[[nodiscard]] std::string option(std::string_view name, std::string_view value) {
+  return value.empty() ? std::string() : fmt::format(" {}={}", name, word(value));
+}
+
+[[nodiscard]] std::string options(const ConnectionFilter& filter) {
+  return option("node", filter.node ? std::to_string(*filter.node) : "") + option("client", filter.clientId);
+}
+
 [[nodiscard]] std::string options(const RequestFilter& filter) {
-  std::string text = filter.count == kAllRequests ? "count=all" : fmt::format("count={}", filter.count);
-  if (filter.node) text += fmt::format(" node={}", *filter.node);
-  if (!filter.clientId.empty()) text += fmt::format(" client={}", word(filter.clientId));
-  return text;
+  return fmt::format("count={} skip={}", filter.count == kAllRequests ? "all" : std::to_string(filter.count),
+                     filter.skip) +
+         options(ConnectionFilter{filter.node, filter.clientId}) + option("topic", filter.topic) +
+         option("group", filter.group);
 }
 
 }  // namespace
@@ -56,6 +64,7 @@ void Faults::delayOneWay(int from, int to, Millis time) {
   runScenario(fmt::format("delay-one-way {} {}ms", link(from, to), time.count()));
 }
 void Faults::healLink(int node, int other) { runScenario("heal-link " + link(node, other)); }
+void Faults::dropConnections(const ConnectionFilter& filter) { runScenario("drop-connections" + options(filter)); }
 
 void Faults::slowDisk(int node, Millis time) { runScenario(fmt::format("slow-disk {} {}ms", node, time.count())); }
 void Faults::fillDisk(int node) { runScenario(fmt::format("fill-disk {}", node)); }
@@ -64,6 +73,12 @@ void Faults::healDisk(int node) { runScenario(fmt::format("heal-disk {}", node))
 
 int Faults::leader(std::string_view topic, int partition, Millis timeout) {
   return std::stoi(runScenario(fmt::format("leader {} {} timeout={}ms", word(topic), partition, timeout.count())));
+}
+int Faults::coordinator(std::string_view group, Millis timeout) {
+  return std::stoi(runScenario(fmt::format("coordinator {} timeout={}ms", word(group), timeout.count())));
+}
+int Faults::controller(Millis timeout) {
+  return std::stoi(runScenario(fmt::format("controller timeout={}ms", timeout.count())));
 }
 void Faults::moveLeader(std::string_view topic, int partition, int node, Millis timeout) {
   runScenario(fmt::format("move-leader {} {} {} timeout={}ms", word(topic), partition, node, timeout.count()));

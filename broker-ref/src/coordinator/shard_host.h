@@ -9,15 +9,13 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "coordinator/shard_of.h"
 #include "coordinator/shard_runtime.h"
 #include "image/cluster_image.h"
 #include "net/loop.h"
 #include "work/deferred.h"
 
 namespace klamm::broker::coordinator {
-
-/// Returns the partition that stores a group or a transactional id: Java's abs(key.hashCode()) % partitions.
-[[nodiscard]] std::int32_t shardOf(std::string_view key, std::int32_t partitions) noexcept;
 
 /// Threading: the loop.
 template <class Shard>

@@ -25,9 +25,7 @@ namespace {
 
 }  // namespace
 
-std::uint64_t clientHash(std::string_view clientId) {
-  return clientId.empty() ? 0 : std::hash<std::string_view>()(clientId) | 1U;
-}
+std::uint64_t nameHash(std::string_view name) { return name.empty() ? 0 : std::hash<std::string_view>()(name) | 1U; }
 
 Board::Board(const std::vector<std::int32_t>& nodeIds) {
   for (const std::int32_t id : nodeIds) ids.at(++nodes) = id;

@@ -23,7 +23,7 @@ inline constexpr std::size_t kSlots = 10;
 
 /// How often an operation stalled by a fault rechecks the board.
 inline constexpr Millis kPollInterval{2};
-/// The client id of the injector's own requests. No link or request fault applies to them.
+/// The client id of the injector and the test kit. No link or request fault applies to them.
 inline constexpr std::string_view kInjectorClientId = "klamm-fault-injector";
 
 /// One direction of a link.
@@ -47,27 +47,32 @@ struct DiskFault {
 };
 
 enum class Action : std::uint8_t { FailRequest, FailResponse, HoldRequest, HoldResponse };
-inline constexpr std::uint32_t kUnlimited = 0xFFFFFFFF;
+/// Exceeds every count, and leaves room to add the requests to skip.
+inline constexpr std::uint32_t kUnlimited = 0x80000000;
 
 /// A node reads `ticket`, then the other fields, and claims a request by compare-and-swap on `ticket`. The swap fails
 /// if another node got there first, or if the entry was reused in between.
 struct RequestFault {
   struct alignas(8) Ticket {
-    std::uint32_t serial;  ///< rises with each fault; 0 once the fault has ended
-    std::uint32_t remaining;
+    std::uint32_t serial;     ///< rises with each fault; 0 once the fault has ended
+    std::uint32_t remaining;  ///< requests are skipped while it exceeds `count`
   };
   std::atomic<Ticket> ticket = Ticket{0, 0};
   std::atomic<Action> action = {};
   std::atomic<protocol::ApiKey> api = {};
   std::atomic<ErrorCode> error = {};
   std::atomic<Slot> node = kAnySlot;
-  std::atomic<std::uint64_t> client = 0;  ///< clientHash()
+  std::atomic<std::uint64_t> client = 0;  ///< nameHash()
+  std::atomic<std::uint64_t> topic = 0;   ///< nameHash()
+  std::atomic<std::uint64_t> group = 0;   ///< nameHash()
+  std::atomic<std::uint32_t> count = 0;
   std::array<std::atomic<std::uint32_t>, kSlots> held = {};
 };
 static_assert(std::atomic<RequestFault::Ticket>::is_always_lock_free);
 
-/// Returns a hash that is 0 if and only if the id is empty.
-[[nodiscard]] std::uint64_t clientHash(std::string_view clientId);
+/// Returns 0 for an empty name, and an odd number for any other.
+[[nodiscard]] std::uint64_t nameHash(std::string_view name);
+inline constexpr std::uint64_t kEveryClient = 2;
 
 /// The injector writes the board and the nodes read it. It contains no pointers or locks, so processes can share it,
 /// and a node that is killed or paused blocks nobody. A fault is in effect as soon as it is stored.
@@ -85,6 +90,9 @@ struct Board {
   std::array<std::int32_t, kSlots> ids = {};
   std::array<std::array<LinkFault, kSlots>, kSlots> links = {};  ///< [from][to]
   std::array<DiskFault, kSlots> disks = {};
+  /// The client whose connections a node must close: its nameHash(), kEveryClient, or 0. The node takes the value when
+  /// the injector next connects, so that an idle node need not poll.
+  std::array<std::atomic<std::uint64_t>, kSlots> drops = {};
   std::array<RequestFault, 64> requests = {};
   std::atomic<bool> hasRequestFaults = false;
 };

@@ -12,6 +12,7 @@
 #include <span>
 #include <utility>
 
+#include "faults/subjects.h"
 #include "protocol/api_table.h"
 
 namespace klamm::broker::faults {
@@ -111,6 +112,8 @@ template <class Field, class Value>
   }
   if (kind == "TIME") return store(command.time, parseTime(word));
   if (kind == "TOPIC") return store(command.topic, parseName(word));
+  if (kind == "GROUP") return store(command.group, parseName(word));
+  if (kind == "SKIP") return store(command.skip, parseNumber(word));
   if (kind == "PARTITION") return store(command.partition, parseNumber(word));
   if (kind == "API") return store(command.api, parseApi(word));
   if (kind == "ERROR") return store(command.error, parseError(word));
@@ -141,6 +144,8 @@ template <class Field, class Value>
     if (equals == std::string_view::npos || option == syntax.end()) return misuse();
     const std::string_view kind = option->substr(prefix.size(), option->size() - prefix.size() - 1);
     KLAMM_TRY(parseValue(kind, words[at].substr(equals + 1), board, command));
+    if ((kind == "TOPIC" && !namesTopics(command.api)) || (kind == "GROUP" && !namesGroups(command.api)))
+      return expected(fmt::format("an API whose requests name a {}", words[at].substr(0, equals)), words[1]);
     syntax.erase(option);  // each option may appear once
   }
   return command;

@@ -24,7 +24,9 @@ struct Command {
   protocol::ApiKey api = {};
   ErrorCode error = ErrorCode::None;
   std::uint32_t count = 1;
+  std::uint32_t skip = 0;
   std::string clientId = {};
+  std::string group = {};
 };
 
 /// Parses commands for the cluster of `board`. Fails with InvalidConfig at the first invalid line.

@@ -139,6 +139,18 @@ Injector::Output Injector::healLink(const Command& command) {
   return {};
 }
 
+Injector::Output Injector::dropConnections(const Command& command) {
+  for (Slot slot = 1; slot <= board_.nodes; ++slot) {
+    if (command.node != kAnySlot && command.node != slot) continue;
+    const auto attempt = [&]() -> Output {
+      KLAMM_TRY(tryDropConnections(board_, nodes_, slot, command));
+      return {};
+    };
+    KLAMM_TRY(retry(command.time, attempt));
+  }
+  return {};
+}
+
 Injector::Output Injector::slowDisk(const Command& command) {
   board_.disks[command.node].delayMs = command.time.count();
   return {};
@@ -161,10 +173,17 @@ Injector::Output Injector::healDisk(const Command& command) {
 
 Injector::Output Injector::leader(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&]() -> Output {
-    KLAMM_TRY_ASSIGN(const std::int32_t id, findLeader(board_, nodes_, command, deadline));
-    return id;
-  });
+  return retry(command.time, [&] { return Output(findLeader(board_, nodes_, command, deadline)); });
+}
+
+Injector::Output Injector::coordinator(const Command& command) {
+  const TimePoint deadline = requestDeadline(command);
+  return retry(command.time, [&] { return Output(findCoordinator(board_, nodes_, command, deadline)); });
+}
+
+Injector::Output Injector::controller(const Command& command) {
+  const TimePoint deadline = requestDeadline(command);
+  return retry(command.time, [&] { return Output(findController(board_, nodes_, deadline)); });
 }
 
 Injector::Output Injector::moveLeader(const Command& command) {
@@ -198,8 +217,11 @@ Injector::Output Injector::addRequestFault(Action action, const Command& command
   fault->api = command.api;
   fault->error = command.error;
   fault->node = command.node;
-  fault->client = clientHash(command.clientId);
-  fault->ticket = RequestFault::Ticket{++lastSerial_, command.count};
+  fault->client = nameHash(command.clientId);
+  fault->topic = nameHash(command.topic);
+  fault->group = nameHash(command.group);
+  fault->count = command.count;
+  fault->ticket = RequestFault::Ticket{++lastSerial_, command.skip + command.count};
   board_.hasRequestFaults = true;
   return {};
 }

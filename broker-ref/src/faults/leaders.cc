@@ -9,10 +9,13 @@
 
 #include "client/socket_network_client.h"
 #include "config/node_config.h"
+#include "coordinator/shard_of.h"
 #include "protocol/03_metadata.h"
+#include "protocol/10_find_coordinator.h"
 #include "protocol/43_elect_leaders.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
+#include "protocol/55_describe_quorum.h"
 #include "server/listener_config.h"
 
 namespace klamm::broker::faults {
@@ -30,6 +33,9 @@ struct Peer {
 };
 
 [[nodiscard]] tl::unexpected<Error> notReady(const Command& command, std::string_view reason) {
+  if (!command.group.empty())
+    return fail(ErrorCode::CoordinatorNotAvailable,
+                fmt::format("the partition of {} for group {} {}", command.topic, command.group, reason));
   return fail(ErrorCode::LeaderNotAvailable,
               fmt::format("partition {}-{} {}", command.topic, command.partition, reason));
 }
@@ -74,9 +80,15 @@ template <class Request>
   protocol::MetadataRequest request{.allowAutoTopicCreation = false};
   request.topics.emplace().push_back({.name = command.topic});
   KLAMM_TRY_ASSIGN(const auto response, sendRequest(broker, request));
-  for (const auto& topic : response.topics)
+  for (const auto& topic : response.topics) {
+    const auto count = static_cast<std::int32_t>(topic.partitions.size());
+    const std::int32_t index =
+        command.group.empty() || count == 0 ? command.partition : coordinator::shardOf(command.group, count);
     for (const Partition& partition : topic.partitions)
-      if (partition.partitionIndex == command.partition) return partition;
+      if (partition.partitionIndex == index) return partition;
+  }
+  if (!command.group.empty())  // this request creates the topic
+    KLAMM_TRY(sendRequest(broker, protocol::FindCoordinatorRequest{.coordinatorKeys = {command.group}}));
   return notReady(command, "does not exist");
 }
 
@@ -125,6 +137,43 @@ Result<std::int32_t> findLeader(const Board& board, Nodes& nodes, const Command&
   if (newest->leaderId < 0 || (slot && nodes.state(*slot) == NodeState::Stopped))
     return notReady(command, "has no running leader");
   return newest->leaderId;
+}
+
+Result<std::int32_t> findCoordinator(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {
+  return findLeader(board, nodes, {.topic = "__consumer_offsets", .group = command.group}, deadline);
+}
+
+Result<std::int32_t> findController(const Board& board, Nodes& nodes, TimePoint deadline) {
+  const protocol::DescribeQuorumRequest request{
+      .topics = {{.topicName = "__cluster_metadata", .partitions = {{.partitionIndex = 0}}}}};
+  Result<std::int32_t> newest = fail(ErrorCode::LeaderNotAvailable, "no broker can reach an active controller");
+  std::int32_t epoch = -1;
+  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+    const auto broker = servingBroker(nodes, slot, deadline);
+    if (!broker) continue;
+    const auto response = sendRequest(*broker, request);
+    if (!response && !response.error().retriable()) return fail(response.error());
+    if (!response || response->topics.empty()) continue;
+    for (const auto& quorum : response->topics.front().partitions) {
+      if (quorum.errorCode != ErrorCode::None || quorum.leaderEpoch <= epoch) continue;
+      epoch = quorum.leaderEpoch;
+      newest = quorum.leaderId;
+    }
+  }
+  return newest;
+}
+
+Status tryDropConnections(Board& board, Nodes& nodes, Slot slot, const Command& command) {
+  const auto broker = servingBroker(nodes, slot, TimePoint::max());
+  if (!broker && command.node == kAnySlot) return {};
+  if (!broker) return fail(ErrorCode::IllegalState, fmt::format("node {} does not serve clients", board.ids[slot]));
+  std::uint64_t none = 0;
+  std::uint64_t client = command.clientId.empty() ? kEveryClient : nameHash(command.clientId);
+  if (board.drops[slot].compare_exchange_strong(none, client)) {
+    (void)sendRequest(*broker, protocol::MetadataRequest());
+    if (!board.drops[slot].compare_exchange_strong(client, 0)) return {};  // the node has taken the value
+  }
+  return fail(ErrorCode::NetworkException, fmt::format("node {} does not respond", board.ids[slot]));
 }
 
 Status tryMoveLeader(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {

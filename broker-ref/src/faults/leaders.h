@@ -1,5 +1,5 @@
 #pragma once
-// Finds and moves partition leaders through the Kafka protocol. Each function makes one attempt, and fails with a
+// Carries out the commands that use the Kafka protocol. Each function makes one attempt, and fails with a
 // retriable error if the caller should try again. Requests time out at `deadline`, but each gets at least 100 ms.
 
 #include "faults/command.h"
@@ -10,6 +10,16 @@ namespace klamm::broker::faults {
 /// Returns the id of the leader with the highest epoch that any broker knows, unless that node has stopped.
 [[nodiscard]] Result<std::int32_t> findLeader(const Board& board, Nodes& nodes, const Command& command,
                                               TimePoint deadline);
+
+/// Returns the leader of the partition that stores `command.group`, as findLeader() does.
+[[nodiscard]] Result<std::int32_t> findCoordinator(const Board& board, Nodes& nodes, const Command& command,
+                                                   TimePoint deadline);
+
+/// Returns the active controller with the highest epoch that any broker can reach.
+[[nodiscard]] Result<std::int32_t> findController(const Board& board, Nodes& nodes, TimePoint deadline);
+
+/// Makes a broker close the connections of `command.clientId`, or of all clients.
+[[nodiscard]] Status tryDropConnections(Board& board, Nodes& nodes, Slot slot, const Command& command);
 
 /// Takes the next step towards making `command.node` the leader. Succeeds once every serving broker names that leader,
 /// except for brokers with a cut link.

@@ -1,7 +1,8 @@
-// Cuts and delays links. The accepting side handles both directions, so this also works for clients. It identifies
-// the peer by the client id of the first request.
+// Cuts, delays and drops links. The accepting side handles both directions, so this also works for clients. It
+// identifies the peer by the client id of the first request.
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -47,11 +48,15 @@ class Lane {
   std::size_t bytes_ = 0;
 };
 
+class Link;
+/// The open links of a node whose peer is known. Threading: the loop.
+using Links = std::map<const Link*, std::weak_ptr<Link>>;
+
 /// Sits between a socket and its handler. The socket owns it until it closes. Threading: as net::Connection.
 class Link final : public net::Connection, public net::ConnectionHandler, public std::enable_shared_from_this<Link> {
  public:
-  Link(std::shared_ptr<net::Connection> socket, net::Loop& loop, Attachment node)
-      : socket_(std::move(socket)), loop_(loop), node_(node) {}
+  Link(std::shared_ptr<net::Connection> socket, net::Loop& loop, Attachment node, std::shared_ptr<Links> links)
+      : socket_(std::move(socket)), loop_(loop), node_(node), links_(std::move(links)) {}
 
   /// Returns the handler for the socket, or null if `accept` refuses the connection.
   [[nodiscard]] std::shared_ptr<net::ConnectionHandler> offerTo(const net::AcceptHandler& accept) {
@@ -71,6 +76,7 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   }
   void onClosed(net::Connection&, const Error& reason) override {
     ended_ = reason;
+    links_->erase(this);
     finishIfEnded();
   }
 
@@ -115,11 +121,23 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   void identifyPeer(const Buffer& frame) {
     const auto request = protocol::parseRequest(frame);
     const std::string clientId = request ? request->header.clientId.value_or("") : "";
-    if (clientId == kInjectorClientId) return;
+    if (clientId == kInjectorClientId) return dropLinksOf(node_.board->drops[node_.slot].exchange(0));
     const Slot peer = node_.board->senderOf(clientId);
+    client_ = nameHash(clientId);
+    isFromNode_ = peer != kClientSlot;
+    links_->emplace(this, weak_from_this());
     in_.obey(node_.board->links[peer][node_.slot]);
     const MutexLock lock(mutex_);
     out_.obey(node_.board->links[node_.slot][peer]);
+  }
+
+  void dropLinksOf(std::uint64_t client) {
+    if (client == 0) return;
+    for (const auto& entry : *links_) {
+      const std::shared_ptr<Link> link = entry.second.lock();
+      if (link && (client == kEveryClient ? !link->isFromNode_ : link->client_ == client))
+        link->close(Error(ErrorCode::NetworkException, "injected fault"));
+    }
   }
 
   void updateReading() {
@@ -161,12 +179,15 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   const std::shared_ptr<net::Connection> socket_;
   net::Loop& loop_;
   const Attachment node_;
+  const std::shared_ptr<Links> links_;
   std::shared_ptr<net::ConnectionHandler> handler_;
   Lane<Buffer> in_;
   mutable Mutex mutex_;
   Lane<Parts> out_ KLAMM_GUARDED_BY(mutex_);
   std::optional<Error> ended_;  ///< why the socket closed
   std::atomic<bool> isClosed_ = false;
+  std::uint64_t client_ = 0;  ///< nameHash()
+  bool isFromNode_ = false;
   bool knowsPeer_ = false;
   bool isPaused_ = false;
   bool isPolling_ = false;
@@ -186,13 +207,14 @@ class FaultyTransport final : public net::Transport {
                                                 net::AcceptHandler accept) override {
     if (!accept) return real_->listen(at, options, {});
     return real_->listen(at, options, [this, accept](const std::shared_ptr<net::Connection>& socket) {
-      return std::make_shared<Link>(socket, loop(), node_)->offerTo(accept);
+      return std::make_shared<Link>(socket, loop(), node_, links_)->offerTo(accept);
     });
   }
 
  private:
   std::unique_ptr<net::Transport> real_;
   Attachment node_;
+  std::shared_ptr<Links> links_ = std::make_shared<Links>();
 };
 
 }  // namespace

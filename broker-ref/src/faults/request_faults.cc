@@ -1,17 +1,20 @@
 // Fails and holds requests and responses.
 
+#include <algorithm>
 #include <functional>
 #include <list>
 #include <utility>
 
 #include "faults/decorators.h"
 #include "faults/error_response.h"
+#include "faults/subjects.h"
 #include "handlers/broker_context.h"
 #include "protocol/00_produce.h"
 #include "protocol/01_fetch.h"
 #include "protocol/03_metadata.h"
 #include "protocol/field_versions.h"
 #include "protocol/frame.h"
+#include "replica/fetch_service.h"
 #include "work/timer.h"
 
 namespace klamm::broker::faults {
@@ -58,10 +61,33 @@ void respond(const Dispatch& dispatch, const Result<Parts>& frame) {
   dispatch.target->sendFrame(*frame);
 }
 
-[[nodiscard]] bool isIncrementalFetch(const Dispatch& dispatch) {
-  if (dispatch.request.api != ApiKey::Fetch) return false;
+/// Returns the session of an incremental fetch, or nullopt for any other request.
+[[nodiscard]] std::optional<std::int32_t> continuedSession(const Dispatch& dispatch) {
+  if (dispatch.request.api != ApiKey::Fetch) return std::nullopt;
   const auto fetch = protocol::decode<protocol::FetchRequest>(dispatch.body, dispatch.request.apiVersion);
-  return fetch && fetch->sessionEpoch > 0;
+  return fetch && fetch->sessionEpoch > 0 ? std::optional(fetch->sessionId) : std::nullopt;
+}
+
+/// Returns whether a request concerns the topic and the group of a fault.
+[[nodiscard]] bool hasSubjectsOf(const RequestFault& fault, const Dispatch& dispatch) {
+  if (fault.topic == 0 && fault.group == 0) return true;
+  const protocol::MessageInfo* type = protocol::apiInfo(dispatch.request.api).request;
+  const std::shared_ptr<void> request(type->create(), type->destroy);
+  if (!protocol::decodeInto({request.get(), type}, dispatch.body, dispatch.request.apiVersion)) return false;
+  Subjects subjects = subjectsOf({request.get(), type});
+  if (const auto session = continuedSession(dispatch)) {
+    for (const SessionPartitionKey& key : dispatch.broker.fetches.sessions().keysOf(*session)) {
+      subjects.topics.push_back(key.topic);
+      subjects.topicIds.push_back(key.topicId);
+    }
+  }
+  for (const Uuid& id : subjects.topicIds)
+    if (const image::TopicImage* topic = dispatch.broker.image->topic(id)) subjects.topics.push_back(topic->name);
+  const auto contains = [](const std::vector<std::string>& names, std::uint64_t hash) {
+    return hash == 0 ||
+           std::any_of(names.begin(), names.end(), [hash](const auto& name) { return nameHash(name) == hash; });
+  };
+  return contains(subjects.topics, fault.topic) && contains(subjects.groups, fault.group);
 }
 
 /// Passes a handler's response to a callback on the loop instead of sending it. Threading: any thread.
@@ -103,10 +129,15 @@ class RequestFaults final : public server::RequestHook {
 
   bool intercept(const Dispatch& dispatch) override {
     if (!board_.hasRequestFaults || dispatch.request.clientId == kInjectorClientId) return false;
-    while (const std::optional<Match> match = oldestMatch(dispatch.request)) {
+    std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
+    while (const std::optional<Match> match = oldestMatch(dispatch, skipped)) {
+      if (match->skips()) {
+        if (claim(*match)) skipped = match->ticket.serial;
+        continue;
+      }
       // An incremental fetch omits unchanged partitions, so the error could not be reported for them. End the session,
       // which makes the client send a full fetch.
-      if (match->error != ErrorCode::None && !concernsWholeRequest(match->error) && isIncrementalFetch(dispatch)) {
+      if (match->error != ErrorCode::None && !concernsWholeRequest(match->error) && continuedSession(dispatch)) {
         respond(dispatch, errorFrame(dispatch, ErrorCode::FetchSessionIdNotFound));
         return true;
       }
@@ -126,6 +157,8 @@ class RequestFaults final : public server::RequestHook {
     RequestFault::Ticket ticket;
     Action action;
     ErrorCode error;
+    std::uint32_t count;
+    [[nodiscard]] bool skips() const { return ticket.remaining > count; }
     [[nodiscard]] bool isReleased() const { return fault->ticket.load().serial != ticket.serial; }
   };
   struct Held {
@@ -135,24 +168,26 @@ class RequestFaults final : public server::RequestHook {
 
   [[nodiscard]] bool selects(const RequestFault& fault, const server::RequestContext& request) const {
     if (fault.api != request.api || (fault.node != kAnySlot && fault.node != slot_)) return false;
-    if (fault.client != 0) return fault.client == clientHash(request.clientId);
+    if (fault.client != 0) return fault.client == nameHash(request.clientId);
     const bool isForControllers = (protocol::apiInfo(request.api).listeners & protocol::kBrokerListener) == 0;
     return isForControllers || board_.senderOf(request.clientId) == kClientSlot;
   }
 
-  [[nodiscard]] std::optional<Match> oldestMatch(const server::RequestContext& request) const {
+  [[nodiscard]] std::optional<Match> oldestMatch(const Dispatch& dispatch, std::uint32_t after) const {
     std::optional<Match> oldest;
     for (RequestFault& fault : board_.requests) {
       const RequestFault::Ticket ticket = fault.ticket;
-      if (ticket.remaining == 0 || !selects(fault, request)) continue;
-      if (!oldest || ticket.serial < oldest->ticket.serial) oldest = Match{&fault, ticket, fault.action, fault.error};
+      if (ticket.remaining == 0 || ticket.serial <= after || (oldest && oldest->ticket.serial < ticket.serial))
+        continue;
+      if (selects(fault, dispatch.request) && hasSubjectsOf(fault, dispatch))
+        oldest = Match{&fault, ticket, fault.action, fault.error, fault.count};
     }
     return oldest;
   }
 
   [[nodiscard]] static bool claim(Match match) {
     RequestFault::Ticket next = match.ticket;
-    if (next.remaining != kUnlimited) --next.remaining;
+    if (match.skips() || match.count != kUnlimited) --next.remaining;
     return match.fault->ticket.compare_exchange_strong(match.ticket, next);
   }
 

@@ -46,6 +46,7 @@ class FetchService {
 
   /// Calls `done` once, possibly before it returns.
   void fetch(FetchCall call, Done done);
+  [[nodiscard]] const FetchSessions& sessions() const noexcept { return sessions_; }
 
  private:
   struct Running;

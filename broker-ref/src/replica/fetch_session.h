@@ -150,6 +150,13 @@ class FetchSessions {
   /// Makes a partition active in all sessions.
   void wake(const Partition& replica);
 
+  /// Returns the partitions of a session, including the idle ones. An unknown session has none.
+  [[nodiscard]] std::vector<SessionPartitionKey> keysOf(std::int32_t id) const {
+    std::vector<SessionPartitionKey> keys;
+    if (const auto session = sessions_.find(id); session != sessions_.end())
+      for (const auto& entry : session->second->entries) keys.push_back(entry.first);
+    return keys;
+  }
   [[nodiscard]] std::size_t size() const noexcept { return sessions_.size(); }
   [[nodiscard]] std::size_t partitionCount() const noexcept;
 

@@ -51,10 +51,10 @@ class EmbeddedCluster : public testing::Test {
     return false;
   }
   /// Waits for a leader other than `before`. Returns 0 on timeout.
-  static int controllerAfter(const Embedded& cluster, int before) {
+  static int controllerAfter(Embedded& cluster, int before) {
     const auto until = std::chrono::steady_clock::now() + 20s;
     while (std::chrono::steady_clock::now() < until) {
-      if (const int now = cluster.controller(); now != 0 && now != before) return now;
+      if (const int now = cluster.controller(); now != before) return now;
       std::this_thread::sleep_for(5ms);
     }
     return 0;

@@ -9,6 +9,9 @@
 #include "fixture.h"
 #include "protocol/00_produce.h"
 #include "protocol/03_metadata.h"
+#include "protocol/10_find_coordinator.h"
+#include "protocol/12_heartbeat.h"
+#include "protocol/16_list_groups.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/19_create_topics.h"
 
@@ -228,6 +231,60 @@ TEST_P(EveryWay, SelectsNodesAndCountsRequestsAcrossTheCluster) {
   EXPECT_THROW(cluster().awaitHeld("ApiVersions", 1, 0ms), TimeoutException);
 }
 
+TEST_P(EveryWay, SelectsATopicOrGroupAndSkipsTheFirstMatches) {
+  start(1);
+  constexpr ErrorCode kError = ErrorCode::PolicyViolation;
+  create("t").get();
+  INJECT("fail-requests Produce POLICY_VIOLATION topic=other", failRequests("Produce", kError, {.topic = "other"}));
+  INJECT("fail-requests Produce POLICY_VIOLATION skip=1 topic=t",
+         failRequests("Produce", kError, {.skip = 1, .topic = "t"}));
+  EXPECT_EQ(produce(), 0);
+  EXPECT_THROW(produce(), PolicyViolationException);
+  EXPECT_EQ(produce(), 1);
+
+  INJECT("fail-requests Heartbeat POLICY_VIOLATION count=all skip=2 group=a",
+         failRequests("Heartbeat", kError, {.count = kAllRequests, .skip = 2, .group = "a"}));
+  cluster().failRequests("Heartbeat", kError, {.group = "a"});  // gets the first request that the older fault skips
+  std::string outcomes;
+  for (const char* group : {"b", "a", "a", "b", "a", "a", "b"})
+    outcomes += send(1, HeartbeatRequest{.groupId = group}).get().errorCode == kError ? 'x' : '-';
+  EXPECT_EQ(outcomes, "-x--xx-");
+}
+
+TEST_P(EveryWay, DropsTheSelectedConnections) {
+  start(2);
+  cluster().holdResponses("ApiVersions", {.count = 3});
+  cluster().holdResponses("ListGroups", {.clientId = "node-2"});
+  const auto selected = ping(1, "a"), otherClient = ping(1, "b"), otherNode = ping(2, "a");
+  const auto betweenNodes = send(1, ListGroupsRequest(), "node-2");
+  cluster().awaitHeld("ApiVersions", 3);
+  cluster().awaitHeld("ListGroups");
+  INJECT("drop-connections node=1 client=a", dropConnections({.node = 1, .clientId = "a"}));
+  EXPECT_TRUE(selected.isDisconnected());
+  EXPECT_TRUE(otherClient.isStalled() && otherNode.isStalled());
+  INJECT("drop-connections", dropConnections());
+  EXPECT_TRUE(otherClient.isDisconnected() && otherNode.isDisconnected());
+  EXPECT_TRUE(betweenNodes.isStalled());
+  EXPECT_FALSE(ping(1, "a").isDisconnected());
+  cluster().pause(2);
+  INJECT("drop-connections", dropConnections());
+  EXPECT_THROW(INJECT("drop-connections node=2", dropConnections({.node = 2})), IllegalStateException);
+}
+
+TEST_F(FaultTest, FindsCoordinatorsAndTheControllerAgainAfterAKill) {
+  startCluster(3);
+  for (const std::string group : {"a", "b", "c", "d"}) {
+    const int node = cluster().coordinator(group);
+    EXPECT_EQ(send(node, FindCoordinatorRequest{.coordinatorKeys = {group}}).get().coordinators.at(0).nodeId, node);
+  }
+  const int first = cluster().coordinator("a");
+  cluster().kill(first);
+  EXPECT_NE(cluster().coordinator("a"), first);
+  EXPECT_NE(cluster().controller(), first);
+  cluster().kill(cluster().controller());
+  EXPECT_THROW((void)cluster().controller(100ms), TimeoutException);
+}
+
 TEST_P(EveryWay, MovesALeaderToAnyInSyncReplica) {
   start(3);
   create("t", {1, 2, 3}).get();
@@ -307,7 +364,8 @@ TEST_F(FaultTest, AFetchErrorReachesAConsumerThatHasASession) {
   consumer.assign({{"t", 0}});
   ASSERT_FALSE(consumer.poll(30s).empty());
   ASSERT_TRUE(consumer.poll(50ms).empty());
-  cluster().failRequests("Fetch", ErrorCode::TopicAuthorizationFailed);
+  cluster().holdRequests("Fetch", {.count = kAllRequests, .topic = "other"});
+  cluster().failRequests("Fetch", ErrorCode::TopicAuthorizationFailed, {.skip = 2, .topic = "t"});
   EXPECT_THROW((void)consumer.poll(30s), TopicAuthorizationException);
 }
 

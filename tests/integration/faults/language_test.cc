@@ -4,7 +4,10 @@
 
 #include "faults/command.h"
 #include "faults/error_response.h"
+#include "faults/subjects.h"
 #include "protocol/00_produce.h"
+#include "protocol/10_find_coordinator.h"
+#include "protocol/33_alter_configs.h"
 #include "protocol/api_table.h"
 #include "support/fixtures/filled.h"
 #include "support/fixtures/random_message.h"
@@ -47,6 +50,9 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
       {"hold-requests Fetch count=1 count=2", "expected 'hold-requests"},
       {"hold-requests Fetch timeout=1s", "expected 'hold-requests"},
       {"hold-requests Fetch client=", "a name"},
+      {"hold-requests Fetch skip=-1", "an integer, 0 or more"},
+      {"hold-requests Fetch group=g", "an API whose requests name a group, got 'Fetch'"},
+      {"hold-requests JoinGroup topic=t", "an API whose requests name a topic"},
       {"await-held Fetch count=all", "an integer"},
       {readScenario("/dev/zero").value(), "1 MiB"}};
   for (const auto& [text, message] : cases) {
@@ -56,6 +62,34 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
   }
   EXPECT_FALSE(readScenario("/"));
   EXPECT_FALSE(readScenario("/no/such/file"));
+}
+
+TEST(Subjects, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
+  for (const protocol::ApiInfo& api : protocol::allApis()) {
+    if (api.name.ends_with("Configs") || api.name == "FindCoordinator") continue;  // see the next test
+    if (!namesTopics(api.key) && !namesGroups(api.key)) continue;
+    for (std::int16_t version = api.stableVersions.first; version <= api.stableVersions.last; ++version) {
+      SCOPED_TRACE(fmt::format("{} v{}", api.name, version));
+      protocol::test::AnyMessage request(*api.request);
+      hostile::Filled(version, *api.request).fill({request.get().object, api.request->ops});
+      const Subjects found = subjectsOf(std::as_const(request).get());
+      EXPECT_EQ(found.groups.size(), namesGroups(api.key) ? 1U : 0U);
+      EXPECT_LE(found.topics.size(), 1U);
+      EXPECT_TRUE(!namesTopics(api.key) || !found.topics.empty() || !found.topicIds.empty());
+    }
+  }
+}
+
+TEST(Subjects, DependOnTheTypeOfAKeyOrResource) {
+  using Find = protocol::FindCoordinatorRequest;
+  using testing::ElementsAre;
+  const auto of = [](const auto& request) { return subjectsOf(protocol::asMessage(request)); };
+  EXPECT_THAT(of(Find{.key = "old", .coordinatorKeys = {"new"}}).groups, ElementsAre("old", "new"));
+  EXPECT_THAT(of(Find{.key = "old", .keyType = 1, .coordinatorKeys = {"new"}}).groups, ElementsAre());
+  const Subjects configs =
+      of(protocol::AlterConfigsRequest{.resources = {{2, "t", {{"k", "v"}}}, {4, "1"}, {32, "g"}}});
+  EXPECT_THAT(configs.topics, ElementsAre("t"));
+  EXPECT_THAT(configs.groups, ElementsAre("g"));
 }
 
 /// Returns the error response to a request with one entry in every list, as a client would decode it.

@@ -13,13 +13,15 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace [[gnu::visibility("default")]] klamm {
 namespace broker {
 
 /// Options for Embedded::start(). All fields have defaults.
 struct EmbeddedOptions {
-  /// Number of nodes, 1 to 9. Each node is both a broker and a controller.
+  /// Number of nodes, 1 to 9. Each node is both a broker and a controller. Topics get up to three replicas by default.
   int brokers = 1;
   /// Kafka broker settings, such as {"num.partitions", "3"}. `listeners`, `log.dirs` and `node.id` are set for you.
   /// start() rejects a security setting that does not work yet, such as `principal.builder.class`. Other settings
@@ -46,6 +48,46 @@ struct EmbeddedOptions {
   bool tls = false;
 };
 
+/// The values of records. std::nullopt is a null value.
+using Values = std::vector<std::optional<std::string>>;
+/// The names and values of a record's headers.
+using StoredHeaders = std::vector<std::pair<std::string, std::optional<std::string>>>;
+
+/// A record that Embedded::records() has read. It owns its data.
+struct StoredRecord {
+  int partition = 0;
+  std::int64_t offset = 0;
+  std::int64_t timestamp = -1;  ///< milliseconds since 1970
+  std::optional<std::string> key = {};
+  std::optional<std::string> value = {};
+  StoredHeaders headers = {};
+};
+
+/// Options for Embedded::createTopic().
+struct TopicOptions {
+  int partitions = -1;                  ///< -1 uses `num.partitions`
+  std::int16_t replicationFactor = -1;  ///< -1 uses `default.replication.factor`
+  std::map<std::string, std::string> configs = {};
+  std::chrono::milliseconds timeout = Faults::kTimeout;
+};
+
+/// Options for Embedded::produce(). They apply to every record.
+struct ProduceOptions {
+  std::optional<std::string> key = {};
+  std::optional<int> partition = {};
+  StoredHeaders headers = {};
+  std::chrono::milliseconds timeout = Faults::kTimeout;
+};
+
+/// Options for Embedded::records() and Embedded::values().
+struct ReadOptions {
+  /// Waits until there are at least this many records.
+  std::size_t atLeast = 0;
+  /// Includes the records of open and aborted transactions.
+  bool uncommitted = false;
+  std::chrono::milliseconds timeout = Faults::kTimeout;
+};
+
 /// Runs brokers on background threads until they are stopped or destroyed.
 ///
 ///     auto cluster = klamm::broker::Embedded::start({.brokers = 3});
@@ -54,6 +96,10 @@ struct EmbeddedOptions {
 ///
 /// Nodes are numbered from 1. Faults lists the faults that you can inject. A process may run any number of clusters:
 /// they share no state and leave the signal handlers as they were.
+///
+/// createTopic(), produce(), records(), values() and awaitCommitted() use clients that bypass request faults and the
+/// faults of client links. They log in as "admin", or else as the first user. They throw TimeoutException if a wait
+/// expires.
 ///
 /// Threading: thread-safe. No call may be in progress when the object is moved or destroyed.
 class Embedded final : public Faults {
@@ -85,8 +131,19 @@ class Embedded final : public Faults {
   [[nodiscard]] std::string faultUrl() const;
   /// Returns false if any node was stopped or killed, or has shut down because its disk failed.
   [[nodiscard]] bool isRunning() const noexcept;
-  /// Returns the active controller according to the running nodes, or 0 if there is none.
-  [[nodiscard]] int controller() const;
+
+  /// Creates a topic and waits until its partitions have leaders. Throws TopicExistsException if it exists.
+  void createTopic(const std::string& topic, const TopicOptions& options = {}) const;
+  /// Sends one record for each value, and waits until all are stored.
+  void produce(const std::string& topic, const Values& values, const ProduceOptions& options = {}) const;
+  /// Returns all records of a topic, ordered by partition and offset. Waits until the topic exists and its open
+  /// transactions have ended, and leaves out aborted records.
+  [[nodiscard]] std::vector<StoredRecord> records(const std::string& topic, const ReadOptions& options = {}) const;
+  /// Returns the values of records().
+  [[nodiscard]] Values values(const std::string& topic, const ReadOptions& options = {}) const;
+  /// Waits until a group has committed `offset` or a later one for a partition. Returns the committed offset.
+  std::int64_t awaitCommitted(const std::string& group, const std::string& topic, int partition, std::int64_t offset,
+                              std::chrono::milliseconds timeout = kTimeout) const;
 
   /// Shuts all nodes down cleanly, which writes all acknowledged records to disk.
   void stop();
@@ -103,6 +160,7 @@ class Embedded final : public Faults {
   struct State;
   explicit Embedded(std::unique_ptr<State> state) noexcept;
   Error execute(std::string_view commands, std::string& output) override;
+  [[nodiscard]] std::string kitUser() const;
   std::unique_ptr<State> state_;
 };
 

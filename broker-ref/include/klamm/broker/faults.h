@@ -22,10 +22,24 @@ inline constexpr int kAllRequests = -1;
 struct RequestFilter {
   /// Number of requests, counted across the whole cluster.
   int count = 1;
+  /// Number of matching requests to let through first.
+  int skip = 0;
   /// Selects only the requests that this node receives.
   std::optional<int> node = {};
   /// Selects only the requests with this `client.id`, which must not contain spaces. Node 2 uses the id "node-2".
   /// If empty, requests between nodes are skipped, unless only controllers serve the API.
+  std::string clientId = {};
+  /// Selects only the requests for this topic. The fault applies to the whole request, including its other topics.
+  std::string topic = {};
+  /// Selects only the requests that name this group. Produce and Fetch requests name none.
+  std::string group = {};
+};
+
+/// Selects the connections that Faults::dropConnections() closes.
+struct ConnectionFilter {
+  /// Selects only the connections to this node, which must be serving clients.
+  std::optional<int> node = {};
+  /// Selects only the connections with this `client.id`. If empty, connections between nodes are skipped.
   std::string clientId = {};
 };
 
@@ -68,6 +82,9 @@ class Faults {
   void delayOneWay(int from, int to, std::chrono::milliseconds time);
   /// Ends the cuts and delays of one link, in both directions.
   void healLink(int node, int other);
+  /// Closes the connections on which clients have sent a request, except to paused nodes. Clients can reconnect at
+  /// once.
+  void dropConnections(const ConnectionFilter& filter = {});
 
   /// Makes every write and sync of a node take `time` longer.
   void slowDisk(int node, std::chrono::milliseconds time);
@@ -83,8 +100,12 @@ class Faults {
   /// Returns the leader of a partition, waiting until it has one that is running. With a zero timeout, makes a single
   /// attempt.
   [[nodiscard]] int leader(std::string_view topic, int partition, std::chrono::milliseconds timeout = kTimeout);
+  /// Returns the coordinator of a group, waiting until it has one that is running. The group need not exist.
+  [[nodiscard]] int coordinator(std::string_view group, std::chrono::milliseconds timeout = kTimeout);
+  /// Returns the active controller, waiting until there is one that responds.
+  [[nodiscard]] int controller(std::chrono::milliseconds timeout = kTimeout);
   /// Makes a replica the leader and the preferred leader of a partition, waiting until it is in sync. This call and
-  /// leader() connect to the first listener of each broker, with that broker's own credentials.
+  /// the three above connect to the first listener of each broker, with that broker's own credentials.
   void moveLeader(std::string_view topic, int partition, int node, std::chrono::milliseconds timeout = kTimeout);
 
   /// Responds to the next requests of an API with `error`, without applying them.

@@ -1,0 +1,100 @@
+#include "faults/subjects.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <type_traits>
+#include <utility>
+
+#include "image/cluster_image.h"
+
+namespace klamm::broker::faults {
+namespace {
+
+template <class T>
+[[nodiscard]] bool isAmong(T value, std::initializer_list<std::type_identity_t<T>> values) {
+  return std::find(values.begin(), values.end(), value) != values.end();
+}
+
+/// Recognises a topic or group by the name of its field and of the enclosing list.
+class SubjectReader final : public protocol::ConstVisitor {
+ public:
+  [[nodiscard]] Subjects read(protocol::ConstMessage request) {
+    request.info->ops->read(request.object, *this);
+    if (!isKeyAGroup_) found_.groups.clear();
+    return std::move(found_);
+  }
+
+ private:
+  using Field = protocol::Field;
+  using Resource = image::ConfigResourceType;
+
+  [[nodiscard]] bool isTopic(std::string_view field) const {
+    if (field == "resourceName") return resource_ == Resource::Topic;
+    return isAmong(field, {"", "name", "topic"}) &&
+           isAmong(list_, {"topics", "topicData", "topicNames", "topicPartitions", "v3AndBelowTopics"});
+  }
+  [[nodiscard]] bool isGroup(std::string_view field) const {
+    if (field == "resourceName") return resource_ == Resource::Group;
+    return isAmong(field.empty() ? list_ : field,
+                   {"groupId", "groupIds", "groups", "groupsNames", "key", "coordinatorKeys"});
+  }
+
+  void text(const Field& field, const std::string* value) override {
+    if (value == nullptr || value->empty()) return;
+    if (isTopic(field.name)) found_.topics.push_back(*value);
+    if (isGroup(field.name)) found_.groups.push_back(*value);
+  }
+  void uuid(const Field& field, const Uuid& value) override {
+    if (field.name == "topicId" && value != Uuid()) found_.topicIds.push_back(value);
+  }
+  void number(const Field& field, protocol::NumberKind, std::int64_t value) override {
+    if (field.name == "resourceType") resource_ = static_cast<Resource>(value);
+    if (field.name == "keyType") isKeyAGroup_ = value == 0;
+  }
+  void array(const Field& field, const protocol::ConstArray* list) override {
+    const std::string_view outer = std::exchange(list_, field.name);
+    for (std::size_t i = 0; list != nullptr && i < list->size; ++i)
+      list->element(static_cast<const std::byte*>(list->first) + i * list->stride, *this);
+    list_ = outer;
+  }
+  void structure(const Field&, const protocol::ConstStruct* value) override {
+    if (value != nullptr) value->ops->read(value->object, *this);
+  }
+  void float64(const Field&, double) override {}
+  void bytes(const Field&, const Buffer*) override {}
+  void records(const Field&, const Parts*) override {}
+
+  Subjects found_;
+  std::string_view list_;
+  Resource resource_ = Resource::Broker;
+  bool isKeyAGroup_ = true;
+};
+
+[[nodiscard]] bool namesTopicsAndGroups(protocol::ApiKey api) {
+  using enum protocol::ApiKey;
+  return isAmong(api, {OffsetCommit, OffsetFetch, OffsetDelete, TxnOffsetCommit, DescribeConfigs, AlterConfigs,
+                       IncrementalAlterConfigs});
+}
+
+}  // namespace
+
+Subjects subjectsOf(protocol::ConstMessage request) { return SubjectReader().read(request); }
+
+bool namesTopics(protocol::ApiKey api) {
+  using enum protocol::ApiKey;
+  return namesTopicsAndGroups(api) ||
+         isAmong(api,
+                 {Produce, Fetch, ListOffsets, Metadata, OffsetForLeaderEpoch, AddPartitionsToTxn, WriteTxnMarkers}) ||
+         isAmong(api, {CreateTopics, DeleteTopics, DeleteRecords, CreatePartitions, DescribeTopicPartitions,
+                       DescribeProducers, DescribeLogDirs, AlterReplicaLogDirs, ElectLeaders,
+                       AlterPartitionReassignments, ListPartitionReassignments, AlterPartition, AssignReplicasToDirs});
+}
+
+bool namesGroups(protocol::ApiKey api) {
+  using enum protocol::ApiKey;
+  return namesTopicsAndGroups(api) ||
+         isAmong(api, {FindCoordinator, JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat,
+                       AddOffsetsToTxn, DescribeGroups, ConsumerGroupDescribe, DeleteGroups});
+}
+
+}  // namespace klamm::broker::faults

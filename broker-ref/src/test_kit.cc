@@ -1,0 +1,141 @@
+// The methods of Embedded that use clients. Each call makes its own, so that it never starts from stale metadata.
+
+#include <fmt/format.h>
+#include <klamm/admin.h>
+#include <klamm/broker/embedded.h>
+#include <klamm/consumer.h>
+#include <klamm/producer.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "faults/board.h"
+
+namespace klamm::broker {
+namespace {
+
+using Reader = Consumer<std::string, std::string>;
+
+constexpr Millis kRetryInterval{10};
+
+/// The client settings and the deadline of one call.
+class KitCall {
+ public:
+  KitCall(Config config, Millis timeout)
+      : config_(std::move(config)), timeout_(std::clamp<Millis>(timeout, {}, std::chrono::hours(1))) {
+    config_.set("client.id", std::string(faults::kInjectorClientId));
+    config_.set("retry.backoff.ms", std::to_string(kRetryInterval.count()));
+    config_.set("socket.connection.setup.timeout.ms", "500");  // moves on from a paused node
+  }
+
+  [[nodiscard]] Config config() const { return config_; }
+  [[nodiscard]] Reader reader(bool uncommitted) const {
+    return Reader(config()
+                      .set("isolation.level", uncommitted ? "read_uncommitted" : "read_committed")
+                      .set("auto.offset.reset", "earliest")
+                      .set("allow.auto.create.topics", "false")
+                      .set("fetch.max.wait.ms", std::to_string(kRetryInterval.count())));
+  }
+  /// Returns the time limit for a request. It is never tiny, so that check() can report what the last response said.
+  [[nodiscard]] Millis left() const {
+    return std::max(std::chrono::ceil<Millis>(end_ - systemClock().now()), Millis(5000));
+  }
+  /// Throws TimeoutException after the deadline.
+  void check(std::string_view state) const {
+    if (systemClock().now() < end_) return;
+    throwError(Error(ErrorCode::RequestTimedOut, fmt::format("{} (waited {} ms)", state, timeout_.count())));
+  }
+  [[nodiscard]] Millis timeout() const { return timeout_; }
+
+  /// Returns the high watermarks of a topic, waiting until it exists.
+  [[nodiscard]] std::map<TopicPartition, std::int64_t> endOffsets(const std::string& topic) const {
+    for (Reader consumer = reader(true);; std::this_thread::sleep_for(kRetryInterval)) {
+      TopicPartitions partitions;
+      for (const PartitionInfo& info : consumer.partitionsFor(topic, left()))
+        partitions.push_back({topic, info.partition});
+      if (!partitions.empty()) return consumer.endOffsets(partitions, left());
+      check(fmt::format("topic {} does not exist", topic));
+    }
+  }
+
+ private:
+  Config config_;
+  Millis timeout_;
+  TimePoint end_ = systemClock().now() + timeout_;
+};
+
+[[nodiscard]] StoredRecord copyOf(const ConsumerRecord<std::string, std::string>& record) {
+  StoredRecord copy{record.partition, record.offset, record.timestamp, record.key, record.value};
+  for (const Header& header : record.headers)
+    copy.headers.emplace_back(header.key, header.value ? std::optional(asText(*header.value)) : std::nullopt);
+  return copy;
+}
+
+}  // namespace
+
+void Embedded::createTopic(const std::string& topic, const TopicOptions& options) const {
+  const KitCall call(clientConfig(kitUser()), options.timeout);
+  const NewTopic created{topic, options.partitions, options.replicationFactor, options.configs};
+  Admin(call.config()).createTopics({created}, {.timeout = call.timeout()}).all.get();
+  (void)call.endOffsets(topic);
+}
+
+void Embedded::produce(const std::string& topic, const Values& values, const ProduceOptions& options) const {
+  const KitCall call(clientConfig(kitUser()), options.timeout);
+  Config config = call.config().set("linger.ms", "0");
+  for (const char* key : {"max.block.ms", "request.timeout.ms", "delivery.timeout.ms"})
+    config.set(key, std::to_string(call.timeout().count()));
+  Producer<std::string, std::string> producer(config);
+  ProducerRecord<std::string, std::string> record{.topic = topic, .partition = options.partition, .key = options.key};
+  for (const auto& [name, value] : options.headers) record.headers.add(name, value);
+  std::vector<std::future<RecordMetadata>> results;
+  for (const auto& value : values) {
+    record.value = value;
+    results.push_back(producer.send(record));
+    if (results.back().wait_for(Millis(0)) != std::future_status::ready) continue;
+    (void)results.back().get();  // otherwise each record would wait for a missing topic
+    results.pop_back();
+  }
+  for (auto& result : results) (void)result.get();
+}
+
+std::vector<StoredRecord> Embedded::records(const std::string& topic, const ReadOptions& options) const {
+  const KitCall call(clientConfig(kitUser()), options.timeout);
+  auto ends = call.endOffsets(topic);
+  TopicPartitions partitions;
+  for (const auto& end : ends) partitions.push_back(end.first);
+  Reader consumer = call.reader(options.uncommitted);
+  consumer.assign(partitions);
+  std::vector<StoredRecord> found;
+  while (true) {
+    std::erase_if(ends, [&](const auto& end) { return consumer.position(end.first, call.left()) >= end.second; });
+    if (ends.empty() && found.size() >= options.atLeast) break;
+    call.check(ends.empty() ? fmt::format("topic {} has {} of {} records", topic, found.size(), options.atLeast)
+                            : fmt::format("cannot read topic {} to its end: a transaction may be open", topic));
+    for (const auto& record : consumer.poll(kRetryInterval)) found.push_back(copyOf(record));
+  }
+  std::stable_sort(found.begin(), found.end(), [](const auto& a, const auto& b) { return a.partition < b.partition; });
+  return found;
+}
+
+Values Embedded::values(const std::string& topic, const ReadOptions& options) const {
+  Values found;
+  for (StoredRecord& record : records(topic, options)) found.push_back(std::move(record.value));
+  return found;
+}
+
+std::int64_t Embedded::awaitCommitted(const std::string& group, const std::string& topic, int partition,
+                                      std::int64_t offset, Millis timeout) const {
+  const KitCall call(clientConfig(kitUser()), timeout);
+  for (Admin admin(call.config());; std::this_thread::sleep_for(kRetryInterval)) {
+    const OffsetMap offsets =
+        admin.listConsumerGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()}).values.at(group).get();
+    const auto found = offsets.find({topic, partition});
+    if (found != offsets.end() && found->second.offset >= offset) return found->second.offset;
+    call.check(fmt::format("group {} has committed {} for {}-{}, not {}", group,
+                           found == offsets.end() ? "nothing" : std::to_string(found->second.offset), topic, partition,
+                           offset));
+  }
+}
+
+}  // namespace klamm::broker
