@@ -52,6 +52,7 @@ struct Arguments {
   std::optional<std::uint16_t> port = {};
   std::string data = {};
   std::string clusterId = {};
+  std::string logPrefix = {};
   bool logRequests = false;
   std::size_t faultSlot = 0;
 };
@@ -89,8 +90,8 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
 }
 
 /// Returns a log that prefixes each line with the local time: "[2026-01-31 12:00:00.123] info text".
-[[nodiscard]] klamm::Log logTo(klamm::broker::AsyncLog& lines) {
-  return klamm::Log([&lines](klamm::LogLevel level, std::string_view line) {
+[[nodiscard]] klamm::Log logTo(klamm::broker::AsyncLog& lines, const std::string& prefix) {
+  return klamm::Log([&lines, prefix](klamm::LogLevel level, std::string_view line) {
     using enum klamm::LogLevel;
     const std::int64_t now = klamm::systemClock().wallMillis();
     const std::time_t seconds = now / 1000;
@@ -98,8 +99,8 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     (void)::localtime_r(&seconds, &local);
     const char* const name = level == Debug ? "debug" : level == Info ? "info" : level == Warn ? "warning" : "error";
     lines.write(level,
-                fmt::format("[{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}] {} {}", 1900 + local.tm_year, local.tm_mon + 1,
-                            local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec, now % 1000, name, line));
+                fmt::format("[{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}] {} {}{}", 1900 + local.tm_year, local.tm_mon + 1,
+                            local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec, now % 1000, name, prefix, line));
   });
 }
 
@@ -200,7 +201,7 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
 }
 
 [[nodiscard]] klamm::Status serve(const Arguments& arguments, klamm::broker::AsyncLog& lines) {
-  const klamm::Log log = logTo(lines);
+  const klamm::Log log = logTo(lines, arguments.logPrefix);
   KLAMM_TRY_ASSIGN(auto config, configOf(arguments, log));
   TemporaryDirectory temporary;
   // A cluster member cannot format a new directory without the cluster's id, so it uses Kafka's default directory.
@@ -267,6 +268,7 @@ int main(int argc, char** argv) {
                  "format empty data directories for this cluster; all its nodes need the same id");
   app.add_flag("--log-requests", arguments.logRequests, "log each request to stderr");
   app.add_option("--fault-slot", arguments.faultSlot)->group("");  // hidden: only klamm cluster start passes it
+  app.add_option("--log-prefix", arguments.logPrefix)->group("");  // likewise
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -26,6 +26,7 @@ constexpr Option kClusterOptions[] = {
 
 constexpr Verb kClusterVerbs[] = {
     {"start", "Start a cluster on this machine: see klamm cluster start --help.", ""},
+    {"run", "Run a command with its own cluster: see klamm cluster run --help.", ""},
     {"cluster-id", "Show the id of the cluster.", ""},
     {"list-endpoints", "Show where the brokers or controllers listen.", "include-fenced-brokers"},
     {"unregister", "Remove the registration of a broker that will not return.", "id"},
@@ -36,10 +37,10 @@ constexpr Verb kClusterVerbs[] = {
 constexpr Command kClusterCommand = {
     "cluster",
     "Starts a cluster, lists its nodes, and unregisters nodes.",
-    "start [-n N] [--data DIRECTORY] | (cluster-id | list-endpoints | unregister | unregister-controller | "
-    "api-versions) "
-    "--bootstrap-server HOST:PORT",
+    "start [-n N] [--data DIRECTORY] | run [-n N] -- COMMAND... | "
+    "(cluster-id | list-endpoints | unregister | unregister-controller | api-versions) --bootstrap-server HOST:PORT",
     "  klamm cluster start -n 3\n"
+    "  klamm cluster run -- go test ./...\n"
     "  klamm cluster cluster-id --bootstrap-server localhost:9092\n"
     "  klamm cluster list-endpoints --bootstrap-server localhost:9092 --include-fenced-brokers\n"
     "  klamm cluster unregister --bootstrap-server localhost:9092 --id 3\n",
@@ -92,9 +93,12 @@ const Command& clusterCommand() noexcept { return kClusterCommand; }
 int runCluster(const Call& call) {
   if (!call.words.empty() && call.words.front() == "start")
     return startCluster({call.words.begin() + 1, call.words.end()}, call.name);
+  if (!call.words.empty() && call.words.front() == "run")
+    return runWithCluster({call.words.begin() + 1, call.words.end()}, call.name);
   const auto arguments = readCall(kClusterCommand, call);
   if (!arguments) return 0;
   const std::string_view verb = verbOf(kClusterCommand, *arguments);
+  if (verb == "start" || verb == "run") throw UsageError(fmt::format("'{}' must come before the options", verb));
   const bool toControllers = arguments->has("bootstrap-controller");
   const auto id = arguments->int32("id");
   if (verb.starts_with("unregister") && !id) throw UsageError("argument --id/-i is required");

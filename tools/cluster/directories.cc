@@ -24,18 +24,35 @@
 namespace klamm::tools {
 namespace {
 
-int portForNode() {
+int portForNode(const Layout& layout) {
   const auto port = net::holdPortForChild();
   if (!port) throw ToolError("there is no free port: " + port.error().context());
-  return *port;
+  const bool isForClients = *port >= layout.firstPort && *port < layout.firstPort + layout.nodes;
+  return isForClients ? portForNode(layout) : *port;
+}
+
+/// With an advertised host, brokers get a listener of their own, because that host may be unreachable from here.
+std::string listenerLines(const Layout& layout, std::string_view protocol, int id, int controllerPort) {
+  const int port = layout.firstPort == 0 ? portForNode(layout) : layout.firstPort + id - 1;
+  if (layout.advertised.empty())
+    return fmt::format("listeners={}://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\n", protocol, port, controllerPort);
+  const bool isIpv6 = layout.advertised.find(':') != std::string::npos;
+  return fmt::format(
+      "listeners={0}://{1}:{2},BROKER://127.0.0.1:{3},CONTROLLER://127.0.0.1:{4}\n"
+      "advertised.listeners={0}://{5},BROKER://127.0.0.1:{3}\n"
+      "listener.security.protocol.map={0}:{0},BROKER:{0},CONTROLLER:{0}\ninter.broker.listener.name=BROKER\n",
+      protocol, isIpv6 ? "[::]" : "0.0.0.0", port, portForNode(layout), controllerPort,
+      net::Endpoint{layout.advertised, static_cast<std::uint16_t>(port)}.toString());
 }
 
 /// Reads a node's file, and rejects it if klamm-broker would.
-config::BrokerConfig readClusterFile(const std::string& file) {
-  const PropertyMap properties = readPropertiesFile(file);
+config::BrokerConfig readClusterFile(const ClusterNode& node) {
+  PropertyMap properties = readPropertiesFile(node.file);
+  for (const auto& [key, value] : node.overrides) properties[key] = value;
   std::vector<std::string> warnings;  // the node logs them
   auto checked = config::makeChecked(config::BrokerConfig::Entries(properties.begin(), properties.end()), warnings);
-  if (!checked) throw ToolError(file + ": " + checked.error().context());
+  if (!checked)
+    throw ToolError(node.file + (node.overrides.empty() ? ": " : " with --override: ") + checked.error().context());
   return *std::move(checked);
 }
 
@@ -60,8 +77,7 @@ bool isInUse(const std::filesystem::path& directory) {
 
 ToolError unformatted(const ClusterNode& node, const std::string& clusterId) {
   std::error_code ignored;
-  const auto named =
-      std::filesystem::weakly_canonical(config::metadataDirectoryOf(readClusterFile(node.file)), ignored);
+  const auto named = std::filesystem::weakly_canonical(config::metadataDirectoryOf(readClusterFile(node)), ignored);
   const auto used = node.data.empty() ? named : std::filesystem::weakly_canonical(node.data, ignored);
   return ToolError(fmt::format(
       "the directory of controller {} is not formatted, but those of other nodes are. If the cluster has never run, "
@@ -77,7 +93,7 @@ std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
   std::optional<std::string> id;
   const ClusterNode* empty = nullptr;
   for (const ClusterNode& node : nodes) {
-    const config::BrokerConfig settings = readClusterFile(node.file);
+    const config::BrokerConfig settings = readClusterFile(node);
     const auto home = homeOf(node, settings);
     if (home && isInUse(*home))
       throw ToolError(fmt::format("node {} is already running in {}: stop it first", node.id, home->string()));
@@ -113,7 +129,7 @@ std::string formatCluster(const std::vector<ClusterNode>& nodes) {
   std::vector<std::string> files;
   std::vector<std::string> voters;
   for (const ClusterNode& node : nodes) {
-    const config::BrokerConfig settings = readClusterFile(node.file);
+    const config::BrokerConfig settings = readClusterFile(node);
     const bool hasListener = !orThrow(config::controllerListenersOf(settings)).empty();
     if (!hasListener || !settings.list("controller.quorum.voters").empty()) continue;
     if (!config::namesDirectory(settings))
@@ -154,46 +170,57 @@ void writePrivateFile(const std::filesystem::path& path, std::string_view text) 
   if (descriptor < 0 || ::close(descriptor) != 0 || !isWritten) throw ToolError("cannot write " + path.string());
 }
 
-std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count, std::string_view listener,
-                                   std::string_view more) {
+std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const Layout& layout,
+                                   std::string_view protocol, std::string_view more) {
   std::vector<ClusterNode> nodes;
-  for (int id = 1; id <= count; ++id)
+  for (int id = 1; id <= layout.nodes; ++id)
     nodes.push_back({.id = id,
                      .file = (directory / fmt::format("node-{}.properties", id)).string(),
                      .data = (directory / fmt::format("node-{}", id)).string()});
   const auto exists = [](const ClusterNode& node) { return std::filesystem::exists(node.file); };
-  if (std::all_of(nodes.begin(), nodes.end(), exists)) return nodes;
+  if (std::all_of(nodes.begin(), nodes.end(), exists)) {
+    const net::Endpoint kept = advertisedAddress(nodes.front());
+    if ((layout.firstPort == 0 || layout.firstPort == kept.port) &&
+        (layout.advertised.empty() || layout.advertised == kept.host))
+      return nodes;
+    throw ToolError(fmt::format("{} holds a cluster at {}: omit --port and --advertise, or use another directory",
+                                directory.string(), kept.toString()));
+  }
   if (const auto missing = std::find_if_not(nodes.begin(), nodes.end(), exists);
       std::any_of(nodes.begin(), nodes.end(), exists))
     throw ToolError(missing->file + " is missing, but the directory contains a cluster");
-  std::vector<int> ports(static_cast<std::size_t>(2 * count));
-  std::ranges::generate(ports, portForNode);
-  std::string voters;
-  for (int i = 0; i < count; ++i)
-    voters += fmt::format("{}{}@127.0.0.1:{}", i == 0 ? "" : ",", i + 1, ports[static_cast<std::size_t>(2 * i)]);
-  for (int i = 0; i < count; ++i) {
+  std::vector<int> controllerPorts;
+  std::vector<std::string> voters;
+  for (const ClusterNode& node : nodes)
+    voters.push_back(fmt::format("{}@127.0.0.1:{}", node.id, controllerPorts.emplace_back(portForNode(layout))));
+  for (const ClusterNode& node : nodes) {
     std::string text = fmt::format(
         "process.roles=broker,controller\nnode.id={}\ncontroller.quorum.voters={}\n"
-        "listeners={}://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\ncontroller.listener.names=CONTROLLER\n"
-        "log.dirs={}\n",
-        i + 1, voters, listener, ports[static_cast<std::size_t>(2 * i + 1)], ports[static_cast<std::size_t>(2 * i)],
-        std::filesystem::absolute(directory / fmt::format("node-{}", i + 1)).string());
-    if (count < 3) {  // the defaults are meant for three brokers
+        "controller.listener.names=CONTROLLER\nlog.dirs={}\ndefault.replication.factor={}\n",
+        node.id, fmt::join(voters, ","), std::filesystem::absolute(node.data).string(), std::min(layout.nodes, 3));
+    if (layout.nodes < 3) {  // the defaults are meant for three brokers
       text += fmt::format(
           "offsets.topic.replication.factor={0}\ntransaction.state.log.replication.factor={0}\n"
           "transaction.state.log.min.isr={0}\n",
-          count);
+          layout.nodes);
     }
-    writePrivateFile(nodes[static_cast<std::size_t>(i)].file, text.append(more));
+    const int controllerPort = controllerPorts[static_cast<std::size_t>(node.id - 1)];
+    writePrivateFile(node.file, text.append(more) + listenerLines(layout, protocol, node.id, controllerPort));
   }
   return nodes;
+}
+
+net::Endpoint advertisedAddress(const ClusterNode& node) {
+  const config::Listener first = orThrow(config::brokerListenersOf(readClusterFile(node))).front();
+  const config::Address address = first.advertised.value_or(first.bound);
+  return {address.host, address.port};
 }
 
 std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files) {
   std::vector<ClusterNode> nodes;
   std::set<int> ids;
   for (const std::string& file : files) {
-    const config::BrokerConfig settings = readClusterFile(file);
+    const config::BrokerConfig settings = readClusterFile({.file = file});
     const int id = orThrow(config::nodeIdOf(settings));
     if (!ids.insert(id).second) throw ToolError(fmt::format("{}: another file has node.id {} too", file, id));
     nodes.push_back({.id = id, .file = file, .isBroker = config::isBroker(settings)});

@@ -22,12 +22,21 @@ class ClusterLock {
   int descriptor_;
 };
 
+/// The nodes of a new cluster and their addresses.
+struct Layout {
+  int nodes = 3;
+  int firstPort = 0;            ///< for clients; 0 picks free ports
+  std::string advertised = {};  ///< if set, the nodes accept clients on all interfaces and give them this host
+};
+
 /// Returns the number of nodes in the directory, or 0 if it has none yet.
 [[nodiscard]] int nodesIn(const std::filesystem::path& directory);
 /// Writes a file for each node. Reuses existing files, so that a restarted cluster keeps its addresses.
-/// `listener` is the name of the clients' listener, and `more` has further lines for each file.
-[[nodiscard]] std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, int count,
-                                                 std::string_view listener = "PLAINTEXT", std::string_view more = {});
+/// `protocol` is the security protocol of all listeners, and `more` has further lines for each file.
+[[nodiscard]] std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const Layout& layout,
+                                                 std::string_view protocol = "PLAINTEXT", std::string_view more = {});
+/// Returns the address that a file of makeFiles() gives to clients.
+[[nodiscard]] net::Endpoint advertisedAddress(const ClusterNode& node);
 /// Writes a file that only its owner may read, since it may hold secrets.
 void writePrivateFile(const std::filesystem::path& path, std::string_view text);
 [[nodiscard]] std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files);

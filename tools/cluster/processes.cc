@@ -86,7 +86,8 @@ struct Processes::Process {
     const std::size_t end = printed.find('\n');
     if (end == std::string::npos || !printed.starts_with(kReady)) return;
     address = printed.substr(kReady.size(), end - kReady.size());
-    print(fmt::format("ready {} node {} pid {}\n", address, node.id, pid));
+    const std::string line = fmt::format("ready {} node {} pid {}", address, node.id, pid);
+    node.isQuiet ? say(line) : print(line + "\n");
   }
 
   void signal(int number) const {
@@ -135,7 +136,7 @@ Processes::Processes(const std::vector<ClusterNode>& nodes, std::string clusterI
 }
 
 Processes::~Processes() {
-  for (Process& process : processes_) process.requestStop();
+  for (Process& process : processes_) process.node.isThrowaway ? process.signal(SIGKILL) : process.requestStop();
   const TimePoint deadline = signalDeadline();
   for (Process& process : processes_) process.awaitStop(deadline);
 }
@@ -156,6 +157,7 @@ Result<broker::config::BrokerConfig> Processes::settings(Slot node) {
   KLAMM_TRY_ASSIGN(const Properties properties, Properties::load(processes_[node - 1].node.file));
   broker::config::BrokerConfig::Entries entries;
   for (const Properties::Entry& entry : properties.entries()) entries.emplace_back(entry.key, entry.value);
+  for (const auto& entry : processes_[node - 1].node.overrides) entries.push_back(entry);
   return broker::config::BrokerConfig::make(entries);
 }
 
@@ -168,6 +170,8 @@ Status Processes::start(Slot node) {
   if (!std::filesystem::exists(program, error))
     return fail(ErrorCode::IoFailed, program + " was not found; install the Debian package klamm-broker");
   std::vector<std::string> words{program, process.node.file, "--cluster-id", clusterId_};
+  words.push_back(fmt::format("--log-prefix=(node {}) ", process.node.id));
+  for (const auto& [key, value] : process.node.overrides) words.push_back(fmt::format("--override={}={}", key, value));
   // The directory may have been copied or moved since the file was written.
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);
   if (board_ >= 0) words.push_back(fmt::format("--fault-slot={}", node));
@@ -224,12 +228,9 @@ std::size_t Processes::count(NodeState wanted) {
   return found;
 }
 
-std::string Processes::bootstrapServers() {
+pid_t Processes::pid(Slot node) {
   const MutexLock lock(mutex_);
-  std::string servers;
-  for (const Process& process : processes_)
-    if (process.node.isBroker) servers += (servers.empty() ? "" : ",") + process.address;
-  return servers;
+  return processes_[node - 1].pid;
 }
 
 }  // namespace klamm::tools

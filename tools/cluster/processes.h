@@ -17,6 +17,9 @@ struct ClusterNode {
   std::string file;
   std::string data = {};  ///< overrides the directory in `file` unless empty
   bool isBroker = true;
+  broker::config::BrokerConfig::Entries overrides = {};  ///< take precedence over `file`
+  bool isThrowaway = false;  ///< its data is deleted at the end, so it needs no clean shutdown
+  bool isQuiet = false;      ///< its "ready" line goes to stderr
 };
 
 /// Prints a line when a node becomes ready or exits on its own. The destructor stops all nodes.
@@ -42,7 +45,8 @@ class Processes final : public broker::faults::Nodes {
 
   /// Returns the number of nodes in a state.
   [[nodiscard]] std::size_t count(NodeState wanted);
-  [[nodiscard]] std::string bootstrapServers();
+  /// Returns the process id of a node, or 0 if it is not running.
+  [[nodiscard]] pid_t pid(Slot node);
 
  private:
   struct Process;

@@ -58,11 +58,11 @@ std::string propertiesText(const LocalSecurity::Settings& settings) {
 
 }  // namespace
 
-std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, int count,
+std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, const Layout& layout,
                                           const Arguments& arguments) {
   const LocalSecurity security = securityFrom(arguments);
   const std::vector<ClusterNode> nodes =
-      makeFiles(directory, count, security.protocol(), propertiesText(security.nodeSettings()));
+      makeFiles(directory, layout, security.protocol(), propertiesText(security.nodeSettings()));
   if (!security.certificate().empty()) writePrivateFile(directory / "certificate.pem", security.certificate());
   if (security.users().empty()) {
     writePrivateFile(directory / "client.properties", propertiesText(orThrow(security.clientSettings(""))));
@@ -83,7 +83,7 @@ std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory
   return nodes;
 }
 #else
-std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path&, int, const Arguments&) {
+std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path&, const Layout&, const Arguments&) {
   throw ToolError("a secured cluster needs a build of klamm that includes the broker");
 }
 #endif

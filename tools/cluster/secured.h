@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "cluster/processes.h"
+#include "cluster/directories.h"
 #include "common/arguments.h"
 
 namespace klamm::tools {
 
 [[nodiscard]] bool asksForSecurity(const Arguments& arguments);
 /// Writes the files of a new secured cluster and those of its clients, and formats the nodes with the users.
-[[nodiscard]] std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, int count,
+[[nodiscard]] std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, const Layout& layout,
                                                         const Arguments& arguments);
 /// Returns the properties files for the clients of the cluster in `directory`, sorted.
 [[nodiscard]] std::vector<std::string> clientFilesIn(const std::filesystem::path& directory);

@@ -5,11 +5,10 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
-#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -17,6 +16,7 @@
 #include "cluster/directories.h"
 #include "cluster/processes.h"
 #include "cluster/secured.h"
+#include "cluster/supervisor.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "faults/http.h"
@@ -27,15 +27,26 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kStartOptions[] = {
-    {"nodes", Takes::Value, "N", "Number of nodes, 1 to 9 (default 3). Each is both a broker and a controller.", 'n'},
+    {"nodes", Takes::Value, "N",
+     "Number of nodes, 1 to 9 (default 3). Each is both a broker and a controller. Topics get up to three replicas.",
+     'n'},
     {"data", Takes::Value, "DIRECTORY",
      "Keep the data here, in node-1, node-2, ... By default, data is deleted at exit."},
-    {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
+    {"port", Takes::Value, "PORT",
+     "Accept clients on this port and the following ones, one per node. By default, free ports."},
+    {"advertise", Takes::Value, "HOST", "Accept clients on all interfaces, and tell them to connect to this host."},
+    {"override", Takes::Value, "KEY=VALUE", "Change a broker setting on all nodes for this run. May be repeated."},
     {"user", Takes::Value, "NAME:PASSWORD", "Require a login with PLAIN or SCRAM, and add this user. May be repeated."},
     {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
     {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
     {"fault-port", Takes::Value, "PORT", "Accept fault commands over HTTP on this port of 127.0.0.1; 0 picks one."},
+    // "run" has only the options above.
+    {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
     {"scenario", Takes::Value, "FILE", "Run the fault commands in this file once the cluster is ready."},
+    {"json", Takes::Nothing, "", "Print one line of JSON when the cluster is ready. All other output goes to stderr."},
+    {"stop-on-eof", Takes::Nothing, "", "Stop when standard input closes, for example because the caller was killed."},
+    {"parent", Takes::Value, "PID",
+     "Stop when this process is no longer the parent, even if its children keep the input open."},
 };
 
 constexpr Command kStartCommand = {
@@ -44,93 +55,36 @@ constexpr Command kStartCommand = {
     "[-n N] [--data DIRECTORY] | --config a.properties b.properties c.properties",
     "  klamm cluster start -n 3                     three nodes, data deleted at exit\n"
     "  klamm cluster start -n 3 --data ./cluster    three nodes, data kept\n"
+    "  klamm cluster start --port 9092 --advertise kafka.test --override num.partitions=6\n"
     "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
     "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
+    "  klamm cluster start --json --stop-on-eof     for a test fixture\n"
     "  klamm cluster start --config 1.properties 2.properties 3.properties\n",
     kStartOptions,
     {},
     true};
 
+constexpr Command kRunCommand = {
+    "cluster run",
+    "Runs a command with its own cluster, and returns the command's exit code.\n"
+    "KLAMM_BOOTSTRAP and KAFKA_BOOTSTRAP_SERVERS hold the addresses, KLAMM_FAULTS the URL of\n"
+    "--fault-port, and KLAMM_CLUSTER_DIR the directory with the data and the clients' settings.",
+    "[-n N] [options] -- COMMAND [ARGUMENT...]",
+    "  klamm cluster run -- go test ./...\n"
+    "  klamm cluster run -n 1 --port 9092 -- npm test\n"
+    "  klamm cluster run --fault-port 0 -- sh -c 'curl -d \"kill 2\" $KLAMM_FAULTS && ./test'\n",
+    {std::begin(kStartOptions), std::ranges::find(kStartOptions, "config", &Option::name)},
+    {},
+    true};
+
 constexpr int kMaxNodes = 9;
-constexpr Millis kWatchInterval{100};
+constexpr int kMaxPort = 65535;
+/// These keys identify a node, so --override cannot give all nodes the same value.
+constexpr std::string_view kKeysOfOneNode[] = {
+    "node.id", "broker.id", "process.roles",   "listeners", "advertised.listeners",
+    "log.dir", "log.dirs",  "metadata.log.dir"};
 
 namespace faults = broker::faults;
-
-std::atomic<bool> stopRequested = false;
-void onSignal(int) { stopRequested = true; }
-
-/// Prints lines for scripts and, on a terminal, a command to try next.
-void printBootstrap(const std::string& servers, const std::vector<ClusterNode>& nodes) {
-  std::vector<std::string> files;
-  if (!nodes.front().data.empty()) files = clientFilesIn(std::filesystem::path(nodes.front().file).parent_path());
-  for (const std::string& file : files) print("client " + file + "\n");
-  print("bootstrap " + servers + "\n");
-  if (!isTerminal(1)) return;
-  print(fmt::format(
-      "\nIn another terminal:\n  klamm topics --bootstrap-server {}{} --create --topic orders --partitions 3\n"
-      "Ctrl-C stops the cluster.\n\n",
-      servers, files.empty() ? "" : " --command-config " + files.front()));
-}
-
-/// Returns true when all nodes are ready, and false if a node ends or a signal arrives first.
-bool startAll(Processes& processes, std::size_t count) {
-  for (faults::Slot slot = 1; slot <= count; ++slot) orThrow(processes.start(slot));
-  while (processes.count(faults::NodeState::Serving) < count) {
-    if (stopRequested || processes.count(faults::NodeState::Stopped) != 0) return false;
-    std::this_thread::sleep_for(faults::kPollInterval);
-  }
-  return true;
-}
-
-/// Runs until a signal arrives or the last node ends. Returns 1 if any node exited on its own.
-int runPlain(const std::vector<ClusterNode>& nodes) {
-  Processes processes(nodes, prepareDirectories(nodes), -1);
-  if (!startAll(processes, nodes.size())) return stopRequested ? 0 : 1;
-  printBootstrap(processes.bootstrapServers(), nodes);
-  std::size_t ended = 0;
-  while (!stopRequested && ended < nodes.size()) {
-    std::this_thread::sleep_for(kWatchInterval);
-    ended = processes.count(faults::NodeState::Stopped);
-  }
-  return ended == 0 ? 0 : 1;
-}
-
-#ifdef KLAMM_WITH_BROKER
-/// Runs until a signal arrives or the scenario fails. In this mode, a node that exits is not an error.
-int runWithFaults(const std::vector<ClusterNode>& nodes, const Arguments& arguments) {
-  const auto port = arguments.int32("fault-port");
-  if (port && (*port < 0 || *port > 65535)) throw UsageError("--fault-port must be 0 to 65535");
-  std::vector<std::int32_t> ids;
-  for (const ClusterNode& node : nodes) ids.push_back(node.id);
-  const faults::SharedBoard shared = orThrow(faults::makeSharedBoard(ids));
-  const auto file = arguments.text("scenario");
-  const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
-  if (file) orThrow(faults::parseScenario(scenario, *shared.board));
-
-  Processes processes(nodes, prepareDirectories(nodes), shared.descriptor);
-  if (!startAll(processes, nodes.size())) return stopRequested ? 0 : 1;
-  const std::string servers = processes.bootstrapServers();
-  faults::Injector injector(*shared.board, processes, stopRequested);
-  const auto endpoint =
-      port ? orThrow(faults::HttpEndpoint::open(injector, static_cast<std::uint16_t>(*port))) : nullptr;
-  if (endpoint) print("faults " + endpoint->url() + "\n");
-  printBootstrap(servers, nodes);
-  if (file) {
-    const auto output = injector.run(scenario);
-    if (output) print(*output + "scenario done\n");
-    if (!output && !stopRequested.exchange(true)) throw ToolError(output.error().context());
-  }
-  while (!stopRequested) {
-    std::this_thread::sleep_for(kWatchInterval);
-    (void)processes.count(faults::NodeState::Stopped);  // reports the nodes that have ended
-  }
-  return 0;
-}
-#else
-int runWithFaults(const std::vector<ClusterNode>&, const Arguments&) {
-  throw ToolError("faults need a build of klamm that includes the broker");
-}
-#endif
 
 /// The directory of a throwaway cluster.
 class TemporaryDirectory {
@@ -152,52 +106,208 @@ class TemporaryDirectory {
   std::string path_;
 };
 
-int run(const std::vector<ClusterNode>& nodes, const Arguments& arguments) {
-  struct sigaction action{};
-  action.sa_handler = onSignal;
-  ::sigaction(SIGINT, &action, nullptr);
-  ::sigaction(SIGTERM, &action, nullptr);
-  ::sigaction(SIGHUP, &action, nullptr);  // the terminal was closed
-  return arguments.has("fault-port") || arguments.has("scenario") ? runWithFaults(nodes, arguments) : runPlain(nodes);
+Layout layoutOf(const Arguments& arguments, int existingNodes) {
+  const Layout layout{arguments.int32("nodes").value_or(existingNodes != 0 ? existingNodes : Layout().nodes),
+                      arguments.int32("port").value_or(0), arguments.textOr("advertise", "")};
+  if (layout.nodes < 1 || layout.nodes > kMaxNodes) throw UsageError(fmt::format("--nodes must be 1 to {}", kMaxNodes));
+  if (const int last = kMaxPort + 1 - layout.nodes; layout.firstPort < 0 || layout.firstPort > last)
+    throw UsageError(fmt::format("--port must be 0 to {}", last));
+  if (!arguments.has("advertise")) return layout;
+  const std::string& host = layout.advertised;
+  const bool isWildcard = host.find_first_not_of("0.:") == std::string::npos;
+  if (isWildcard || std::ranges::count(host, ':') == 1 || host.find_first_of("/,[]\\ \t\r\n") != std::string::npos)
+    throw UsageError("--advertise must be a host name or an IP address that clients can reach, without a port");
+  if (arguments.has("tls") && !config::isLoopback(host))
+    throw UsageError("--tls makes a certificate for localhost, so --advertise cannot name another host");
+  return layout;
 }
 
-int runIn(const std::string& directory, int count, const Arguments& arguments) {
-  const bool isSecured = asksForSecurity(arguments);
-  return run(isSecured ? makeSecuredFiles(directory, count, arguments) : makeFiles(directory, count), arguments);
+config::BrokerConfig::Entries overridesOf(const Arguments& arguments) {
+  config::BrokerConfig::Entries entries;
+  for (const std::string& text : arguments.all("override")) {
+    const std::string key = text.substr(0, text.find('='));
+    if (key.empty() || key == text) throw UsageError("--override must be KEY=VALUE");
+    if (std::ranges::count(kKeysOfOneNode, key) != 0)
+      throw UsageError(fmt::format(
+          "--override cannot set {}, which each node has for itself: use --port, --advertise, --data or --config",
+          key));
+    entries.emplace_back(key, text.substr(key.size() + 1));
+  }
+  orThrow(config::BrokerConfig::make(entries));
+  return entries;
 }
+
+/// One call of "start", or of "run" if it has a command.
+class LocalCluster {
+ public:
+  LocalCluster(const Arguments& arguments, std::vector<std::string> command)
+      : arguments_(arguments), command_(std::move(command)) {}
+
+  /// Returns the exit code.
+  int run() {
+    const auto overrides = overridesOf(arguments_);
+    nodes_ = arguments_.has("config") ? readNodes() : makeNodes();
+    for (ClusterNode& node : nodes_) {
+      node.overrides = overrides;
+      node.isThrowaway = temporary_.has_value();
+      node.isQuiet = arguments_.has("json") || !command_.empty();
+    }
+    return arguments_.has("fault-port") || arguments_.has("scenario") ? runWithFaults() : runPlain();
+  }
+
+ private:
+  std::vector<ClusterNode> readNodes() const {
+    std::vector<std::string> files = arguments_.all("config");
+    files.insert(files.end(), arguments_.words().begin(), arguments_.words().end());
+    arguments_.rejectTogether(
+        "config", std::array<std::string_view, 7>{"nodes", "data", "port", "advertise", "user", "acls", "tls"});
+    return givenFiles(files);
+  }
+
+  std::vector<ClusterNode> makeNodes() {
+    if (!arguments_.words().empty()) throw UsageError("unknown argument: " + arguments_.words().front());
+    const auto data = arguments_.text("data");
+    if (data && data->find_first_of(",\\") != std::string::npos)
+      throw UsageError("--data: the path must not contain a comma or a backslash");
+    const int existing = data ? nodesIn(*data) : 0;
+    const Layout layout = layoutOf(arguments_, existing);
+    directory_ = data ? *data : temporary_.emplace().path();
+    std::filesystem::create_directories(directory_);
+    lock_.emplace(directory_);
+    if (existing != 0 && layout.nodes != existing)
+      throw ToolError(
+          fmt::format("{} holds a cluster of {} nodes: omit --nodes, or use another directory", directory_, existing));
+    if (!asksForSecurity(arguments_)) return makeFiles(directory_, layout);
+    if (existing != 0)
+      throw ToolError(directory_ +
+                      " holds a cluster, which keeps its users and settings: omit --user, --acls and --tls");
+    return makeSecuredFiles(directory_, layout, arguments_);
+  }
+
+  /// Returns true when all nodes are ready, and false if a node ends or a signal arrives first.
+  bool startAll(Processes& processes) {
+    for (faults::Slot slot = 1; slot <= nodes_.size(); ++slot) orThrow(processes.start(slot));
+    while (processes.count(faults::NodeState::Serving) < nodes_.size()) {
+      if (Supervisor::stopRequested || processes.count(faults::NodeState::Stopped) != 0) return false;
+      std::this_thread::sleep_for(faults::kPollInterval);
+    }
+    for (faults::Slot slot = 1; slot <= nodes_.size(); ++slot) {
+      const ClusterNode& node = nodes_[slot - 1];
+      json_["nodes"].push_back({{"id", node.id}, {"pid", processes.pid(slot)}});
+      auto address = processes.address(slot);
+      if (!address) continue;
+      if (const std::string host = directory_.empty() ? "" : advertisedAddress(node).host; !host.empty())
+        address->host = host;
+      json_["nodes"].back()["address"] = address->toString();
+      servers_ += (servers_.empty() ? "" : ",") + address->toString();
+    }
+    return true;
+  }
+
+  int codeOfUnfinishedStart() const { return Supervisor::stopRequested && command_.empty() ? 0 : 1; }
+
+  /// Prints lines for scripts and, on a terminal, a command to try next.
+  void announce(const std::string& faultUrl) {
+    const auto files = directory_.empty() ? std::vector<std::string>() : clientFilesIn(directory_);
+    if (arguments_.has("json")) {
+      json_["bootstrap"] = servers_;
+      if (!faultUrl.empty()) json_["faults"] = faultUrl;
+      if (!directory_.empty()) json_["directory"] = directory_;
+      if (!files.empty()) json_["clients"] = files;
+      return print(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+    }
+    if (!faultUrl.empty()) print("faults " + faultUrl + "\n");
+    for (const std::string& file : files) print("client " + file + "\n");
+    print("bootstrap " + servers_ + "\n");
+    if (!isTerminal(1)) return;
+    print(fmt::format(
+        "\nIn another terminal:\n  klamm topics --bootstrap-server {}{} --create --topic orders --partitions 3\n"
+        "Ctrl-C stops the cluster.\n\n",
+        servers_, files.empty() ? "" : " --command-config " + files.front()));
+  }
+
+  int runCommand(const std::string& faultUrl) const {
+    const int code = Supervisor::run(command_, {{"KLAMM_BOOTSTRAP", servers_},
+                                                {"KAFKA_BOOTSTRAP_SERVERS", servers_},
+                                                {"KLAMM_FAULTS", faultUrl},
+                                                {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory_).string()}});
+    Supervisor::stopRequested = true;  // cancels the fault commands that still wait
+    return code;
+  }
+
+  /// Runs until a stop is requested or the last node ends. Returns 1 if any node exited on its own.
+  int runPlain() {
+    Processes processes(nodes_, prepareDirectories(nodes_), -1);
+    if (!startAll(processes)) return codeOfUnfinishedStart();
+    if (!command_.empty()) return runCommand({});
+    announce({});
+    std::size_t ended = 0;
+    while (!Supervisor::stopRequested && ended < nodes_.size()) {
+      Supervisor::nap();
+      ended = processes.count(faults::NodeState::Stopped);
+    }
+    return ended == 0 ? 0 : 1;
+  }
+
+  /// Runs until a stop is requested or the scenario fails. In this mode, a node that exits is not an error.
+  int runWithFaults() {
+#ifdef KLAMM_WITH_BROKER
+    const auto port = arguments_.int32("fault-port");
+    if (port && (*port < 0 || *port > kMaxPort)) throw UsageError("--fault-port must be 0 to 65535");
+    std::vector<std::int32_t> ids;
+    for (const ClusterNode& node : nodes_) ids.push_back(node.id);
+    const faults::SharedBoard shared = orThrow(faults::makeSharedBoard(ids));
+    const auto file = arguments_.text("scenario");
+    const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
+    if (file) orThrow(faults::parseScenario(scenario, *shared.board));
+
+    Processes processes(nodes_, prepareDirectories(nodes_), shared.descriptor);
+    if (!startAll(processes)) return codeOfUnfinishedStart();
+    faults::Injector injector(*shared.board, processes, Supervisor::stopRequested);
+    const auto endpoint =
+        port ? orThrow(faults::HttpEndpoint::open(injector, static_cast<std::uint16_t>(*port))) : nullptr;
+    const std::string url = endpoint ? endpoint->url() : "";
+    if (!command_.empty()) return runCommand(url);
+    announce(url);
+    if (file) {
+      const auto output = injector.run(scenario);
+      if (output) arguments_.has("json") ? say(*output + "scenario done") : print(*output + "scenario done\n");
+      if (!output && !Supervisor::stopRequested.exchange(true)) throw ToolError(output.error().context());
+    }
+    while (!Supervisor::stopRequested) {
+      Supervisor::nap();
+      (void)processes.count(faults::NodeState::Stopped);  // reports the nodes that have ended
+    }
+    return 0;
+#else
+    throw ToolError("faults need a build of klamm that includes the broker");
+#endif
+  }
+
+  const Arguments& arguments_;
+  const std::vector<std::string> command_;
+  Supervisor supervisor_{arguments_.has("stop-on-eof"), arguments_.int32("parent")};
+  std::optional<TemporaryDirectory> temporary_;
+  std::optional<ClusterLock> lock_;
+  std::string directory_;  ///< empty with --config
+  std::vector<ClusterNode> nodes_;
+  std::string servers_;
+  nlohmann::json json_;
+};
 
 }  // namespace
 
-const Command& clusterStartCommand() noexcept { return kStartCommand; }
-
 int startCluster(const std::vector<std::string>& words, const std::string& calledAs) {
   const auto arguments = readCall(kStartCommand, {calledAs + " start", words});
+  return arguments ? LocalCluster(*arguments, {}).run() : 0;
+}
+
+int runWithCluster(const std::vector<std::string>& words, const std::string& calledAs) {
+  const auto dashes = std::ranges::find(words, "--");
+  const auto arguments = readCall(kRunCommand, {calledAs + " run", {words.begin(), dashes}});
   if (!arguments) return 0;
-  if (arguments->has("config")) {
-    std::vector<std::string> files = arguments->all("config");
-    files.insert(files.end(), arguments->words().begin(), arguments->words().end());
-    arguments->rejectTogether("config", std::array<std::string_view, 5>{"nodes", "data", "user", "acls", "tls"});
-    return run(givenFiles(files), *arguments);
-  }
-  if (!arguments->words().empty()) throw UsageError("unknown argument: " + arguments->words().front());
-  const auto requested = arguments->int32("nodes");
-  const int count = requested.value_or(3);
-  if (count < 1 || count > kMaxNodes) throw UsageError(fmt::format("--nodes must be 1 to {}", kMaxNodes));
-  if (const auto data = arguments->text("data")) {
-    if (data->find_first_of(",\\") != std::string::npos)
-      throw UsageError("--data: the path must not contain a comma or a backslash");
-    std::filesystem::create_directories(*data);
-    const ClusterLock lock(*data);
-    const int existing = nodesIn(*data);
-    if (existing != 0 && requested && *requested != existing)
-      throw ToolError(
-          fmt::format("{} holds a cluster of {} nodes: omit --nodes, or use another directory", *data, existing));
-    if (existing != 0 && asksForSecurity(*arguments))
-      throw ToolError(*data + " holds a cluster, which keeps its users and settings: omit --user, --acls and --tls");
-    return runIn(*data, existing != 0 ? existing : count, *arguments);
-  }
-  const TemporaryDirectory temporary;
-  return runIn(temporary.path(), count, *arguments);
+  if (words.end() - dashes < 2) throw UsageError("put the command after two dashes: " + calledAs + " run -- COMMAND");
+  return LocalCluster(*arguments, {dashes + 1, words.end()}).run();
 }
 
 }  // namespace klamm::tools

@@ -65,9 +65,6 @@ class ClusterTest : public testing::Test {
     thread_.join();
     if (embedded) embedded->kill();
     if (!tool_ || !tool_->isRunning()) return;
-    // Killing the nodes is faster than stopping them.
-    for (int node = 1; node <= static_cast<int>(ports_.size()); ++node)
-      RemoteFaults(tool_->printed("faults")).kill(node);
     EXPECT_EQ(tool_->stop(), 0);
   }
 

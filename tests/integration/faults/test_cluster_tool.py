@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
-"""Tests `klamm cluster start --scenario` and `--fault-port` as users of other languages would use them."""
+"""Tests `klamm cluster start` and `run` as users of other languages would use them."""
+import contextlib
 import http.client
+import json
 import os
 import pathlib
 import re
@@ -10,20 +12,22 @@ import subprocess
 import tempfile
 import unittest
 
+from klammtest.run import reserve_ports
+
 BIN = pathlib.Path(os.environ["KLAMM_BIN"])
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SYNTAX = re.findall(r'^KLAMM_COMMAND\(\w+, "(.*?)"', (ROOT / "broker-ref/src/faults/commands.def").read_text(), re.M)
 
 
 class ClusterTool(unittest.TestCase):
-    def start(self, *options, scenario=None, nodes=("-n", "1")):
+    def start(self, *options, scenario=None, nodes=("-n", "1"), verb="start"):
         if scenario is not None:
             file = self.enterContext(tempfile.NamedTemporaryFile("w"))
             print(scenario, file=file, flush=True)
             options += ("--scenario", file.name)
-        command = ["timeout", "--foreground", "-k", "10", "60", BIN / "klamm", "cluster", "start", *nodes, *options]
+        command = ["timeout", "--foreground", "-k", "10", "60", BIN / "klamm", "cluster", verb, *nodes, *options]
         self.tool = self.enterContext(
-            subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         )
         self.addCleanup(self.tool.terminate)
 
@@ -76,6 +80,64 @@ class ClusterTool(unittest.TestCase):
             self.tool.terminate()
             self.assertEqual(self.tool.wait(20), 0)
 
+    def test_json_is_the_only_output_and_closed_input_stops_the_cluster(self):
+        self.start("--json", "--stop-on-eof", "--fault-port", "0", scenario="controller\nsleep 600s")
+        ready = json.loads(self.tool.stdout.readline())
+        self.assertEqual([node["address"] for node in ready["nodes"]], [ready["bootstrap"]])
+        self.assertIn(ready["directory"], pathlib.Path(f"/proc/{ready['nodes'][0]['pid']}/cmdline").read_text())
+        print("input does not stop it", file=self.tool.stdin, flush=True)
+        self.port = int(ready["faults"].rsplit(":", 1)[1])
+        self.assertEqual(self.request("POST", "restart 1"), (200, ""))
+        self.assertEqual((self.tool.communicate()[0], self.tool.returncode), ("", 0))
+        self.assertFalse(os.path.exists(ready["directory"]))
+
+    def two_adjacent_ports(self):
+        for _ in range(100):
+            [first], second = reserve_ports(1), self.enterContext(socket.socket())
+            with contextlib.suppress(OSError):
+                second.bind(("127.0.0.1", first + 1))
+                second.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                return first
+        self.fail("there are no two adjacent free ports")
+
+    def test_run_passes_on_ports_host_and_settings_and_replicates_new_topics(self):
+        port, data = self.two_adjacent_ports(), self.enterContext(tempfile.TemporaryDirectory())
+        script = """echo $KAFKA_BOOTSTRAP_SERVERS; set -- --command-config $KLAMM_CLUSTER_DIR/client-a.properties
+            $0 console-producer "$@" --topic t
+            $0 console-consumer "$@" --topic t --partition 0 --offset 0 --max-messages 1
+            $0 topics "$@" --describe --topic t; $0 cluster list-endpoints "$@"; exit 7"""
+        options = (f"--data={data}", f"--port={port}", "--advertise=127.0.0.2")
+        more = ("--user=a:b", "--override=min.insync.replicas=2", "--", "sh", "-ec", script, BIN / "klamm")
+        self.start(*options, *more, nodes=("-n", "2"), verb="run")
+        output, errors = self.tool.communicate("tea\n")
+        self.assertEqual(self.tool.returncode, 7, errors)
+        self.assertRegex(output, f"^127.0.0.2:{port},127.0.0.2:{port + 1}\ntea\n")
+        self.assertRegex(output, "ReplicationFactor: 2.*min.insync.replicas=2")
+        self.assertRegex(output, f"2 +127.0.0.2 +{port + 1}")
+        self.assertIn(f"holds a cluster at 127.0.0.2:{port}", self.rejection(options[0], "--advertise=other"))
+        self.start(*options, "--", "true", nodes=(), verb="run")
+        self.assertEqual(self.tool.wait(), 0)
+
+    def test_run_forwards_a_signal_and_keeps_the_cluster_until_the_command_ends(self):
+        script = 'trap "echo got TERM; read _; exit 5" TERM; echo $KLAMM_FAULTS; while kill -0 $PPID; do sleep .1; done'
+        self.start("--fault-port=0", "--", "sh", "-c", script, verb="run")
+        self.port = int(self.printed("http").rsplit(":", 1)[1])
+        self.tool.terminate()
+        self.printed("got")
+        self.assertEqual(self.request("POST", "controller"), (200, "1\n"))
+        self.tool.communicate()
+        self.assertEqual(self.tool.returncode, 5)
+
+    def test_run_reports_failures_as_a_shell_does(self):
+        for words, code, message in (
+            (("--", "sh", "-c", "kill -PIPE $$"), 141, ""),
+            (("--", "/absent"), 127, "cannot run /absent"),
+            (("true",), 1, "after two dashes"),
+        ):
+            self.start(*words, verb="run")
+            self.assertIn(message, self.tool.communicate()[1])
+            self.assertEqual(self.tool.returncode, code)
+
     def test_a_failing_scenario_stops_the_cluster(self):
         self.start(scenario="heal\nawait-held Produce timeout=1ms")
         self.assertIn("line 2: 0 of 1 Produce requests are being held", self.tool.communicate()[1])
@@ -86,6 +148,12 @@ class ClusterTool(unittest.TestCase):
             ((), "heal\nkill 2", "line 2: expected a node (1)"),
             (("--scenario", "absent"), None, "cannot read absent"),
             (("--fault-port", "65536"), None, "0 to 65535"),
+            (("--port", "65536"), None, "0 to 65535"),
+            (("--override", "num.partitions"), None, "KEY=VALUE"),
+            (("--override", "num.partitions=0"), None, "num.partitions"),
+            (("--override", "log.dirs=here"), None, "cannot set log.dirs"),
+            (("--advertise", "host:9092"), None, "without a port"),
+            (("--advertise", "host", "--tls"), None, "certificate for localhost"),
         ):
             self.start(*options, scenario=scenario)
             output, errors = self.tool.communicate()
