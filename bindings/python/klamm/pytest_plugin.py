@@ -1,0 +1,79 @@
+"""The pytest fixture `kafka`, which gives each test its own klamm.testing.Cluster."""
+import contextlib
+import inspect
+from collections.abc import Generator, Iterator
+from typing import Any
+
+import pytest
+
+from . import Admin, errors
+from .testing import Cluster, Kit
+
+_CLUSTER = pytest.StashKey[Cluster]()
+
+
+class _Existing(Kit):
+    """The cluster of --kafka-bootstrap."""
+
+    def __init__(self, servers: str) -> None:
+        super().__init__({"bootstrap.servers": servers})
+        self.created: set[str] = set()
+
+    def create_topic(self, topic: str, *arguments: Any, **options: Any) -> None:
+        super().create_topic(topic, *arguments, **options)
+        self.created.add(topic)
+
+    def run_scenario(self, commands: str) -> str:
+        pytest.skip("fault commands do not work with --kafka-bootstrap")
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.getgroup("klamm").addoption(
+        "--kafka-bootstrap",
+        metavar="HOST:PORT,...",
+        help="use this cluster for the kafka fixture, and skip the tests that need faults or broker settings",
+    )
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line(
+        "markers", "kafka(nodes=1, config=None, users=None, acls=False, tls=False): options for the kafka fixture"
+    )
+
+
+@pytest.fixture
+def kafka(request: pytest.FixtureRequest) -> Iterator[Kit]:
+    """A new klamm.testing.Cluster. Pass its arguments with a marker: @pytest.mark.kafka(nodes=3)."""
+    options: dict[str, Any] = {}
+    for marker in request.node.iter_markers("kafka"):  # the closest comes first
+        options = inspect.signature(Cluster).bind(*marker.args, **marker.kwargs).arguments | options
+    if servers := request.config.getoption("kafka_bootstrap"):
+        yield from _use_existing(servers, **options)
+    else:
+        with Cluster(**options) as cluster:
+            request.node.stash[_CLUSTER] = cluster
+            yield cluster
+
+
+def _use_existing(servers: str, nodes: int = 1, **settings: object) -> Iterator[Kit]:
+    if any(settings.values()):
+        pytest.skip(f"cannot apply {', '.join(settings)} with --kafka-bootstrap")
+    kit = _Existing(servers)
+    with Admin(kit.client_config()) as admin:
+        if (count := len(admin.describe_cluster().nodes)) < nodes:
+            pytest.skip(f"the test needs {nodes} nodes, but {servers} has {count}")
+        yield kit
+        for topic in kit.created:
+            with contextlib.suppress(errors.UnknownTopicOrPartitionError):  # the test has deleted it
+                admin.delete_topics([topic])
+
+
+@pytest.hookimpl(hookwrapper=True)  # the old form also works with pytest 7
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    report = (yield).get_result()
+    if _CLUSTER not in item.stash:
+        return
+    if report.failed:
+        report.sections.append(("Captured Kafka log", item.stash[_CLUSTER].logs()))
+    if report.when == "teardown":
+        del item.stash[_CLUSTER]

@@ -1,0 +1,321 @@
+"""A real cluster for tests, with faults. The code under test can use any Kafka client.
+
+    with klamm.testing.Cluster(nodes=3) as kafka:
+        kafka.produce("orders", [b"tea"])
+        kafka.kill(kafka.leader("orders", 0))
+        assert kafka.values("orders") == [b"tea"]
+"""
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import selectors
+import shutil
+import subprocess
+import tempfile
+import time
+import weakref
+from collections.abc import Iterable, Mapping
+from typing import Any, Self
+
+from . import Admin, Consumer, NewTopic, Producer, Record, TopicPartition, _arguments, errors
+from ._client import _setting
+from ._faults import TIMEOUT, Faults, Peer, RequestFilter
+from ._types import Config, Data, Headers
+
+__all__ = ["Cluster", "Faults", "Kit", "Peer", "RequestFilter"]
+
+_RETRY_MS = 10
+_HOUR = 3600
+_START_AND_STOP_TIMEOUT = 60
+
+
+class _Call:
+    """The client settings and the deadline of one call. It makes new clients, so that their metadata is never stale."""
+
+    def __init__(self, config: Config, timeout: float) -> None:
+        self.timeout = min(_arguments.seconds("timeout", timeout, TIMEOUT), _HOUR)
+        self._end = time.monotonic() + self.timeout
+        self.config = {
+            **config,
+            "client.id": "klamm-fault-injector",  # the nodes apply no link or request fault to it
+            "retry.backoff.ms": _RETRY_MS,
+            "socket.connection.setup.timeout.ms": 500,  # moves on from a paused node
+        }
+
+    def reader(self, uncommitted: bool) -> Consumer:
+        return Consumer(
+            {
+                **self.config,
+                "isolation.level": "read_uncommitted" if uncommitted else "read_committed",
+                "auto.offset.reset": "earliest",
+                "allow.auto.create.topics": False,
+                "fetch.max.wait.ms": _RETRY_MS,
+            }
+        )
+
+    def left(self) -> float:
+        """Returns the time limit for a request. It is never tiny, so that check() can report the last response."""
+        return max(self._end - time.monotonic(), 5)
+
+    def check(self, state: str) -> None:
+        if time.monotonic() >= self._end:
+            raise errors.KafkaTimeoutError(f"{state} (waited {self.timeout:g} s)")
+
+    def end_offsets(self, topic: str) -> dict[TopicPartition, int]:
+        """Returns the high watermarks of a topic, waiting until it exists."""
+        with self.reader(uncommitted=True) as consumer:
+            while not (partitions := consumer.partitions_for(topic, timeout=self.left())):
+                self.check(f"topic {topic} does not exist")
+                time.sleep(_RETRY_MS / 1000)
+            return consumer.end_offsets(partitions, timeout=self.left())
+
+
+class Kit(Faults):
+    """Prepares and inspects a running cluster. Its requests bypass request faults and the faults of client links.
+
+    `config` has the settings that a client needs to connect. `fault_url` is the endpoint of `--fault-port`, which only
+    the methods of Faults need. A wait that expires raises KafkaTimeoutError. Any thread may call the methods.
+    """
+
+    def __init__(self, config: Config, fault_url: str | None = None) -> None:
+        self._config = dict(_arguments.pairs("config", config))
+        self.bootstrap_servers: str = _setting("bootstrap.servers", self._config.get("bootstrap.servers"))
+        self.fault_url = fault_url
+
+    def client_config(self) -> dict[str, Any]:
+        """Returns the settings that a client needs to connect, with Java's keys."""
+        return dict(self._config)
+
+    def create_topic(
+        self,
+        topic: str,
+        partitions: int | None = None,
+        *,
+        replication_factor: int | None = None,
+        configs: Config | None = None,
+        timeout: float = TIMEOUT,
+    ) -> None:
+        """Creates a topic and waits until its partitions have leaders. None uses the cluster's default."""
+        call = self._call(timeout)
+        new = NewTopic(topic, partitions=partitions, replication_factor=replication_factor, configs=configs)
+        with Admin(call.config) as admin:
+            admin.create_topics([new], timeout=call.timeout)
+        call.end_offsets(topic)
+
+    def produce(
+        self,
+        topic: str,
+        values: Iterable[Data],
+        *,
+        key: Data = None,
+        partition: int | None = None,
+        headers: Headers = None,
+        timeout: float = TIMEOUT,
+    ) -> None:
+        """Sends one record for each value, and waits until all are stored."""
+        call = self._call(timeout)
+        limits = dict.fromkeys(("max.block.ms", "request.timeout.ms", "delivery.timeout.ms"), int(call.timeout * 1000))
+        with Producer({**call.config, **limits, "linger.ms": 0}) as producer:
+            for index, value in enumerate(_arguments.items("values", values)):
+                producer.send(topic, value, key=key, partition=partition, headers=headers)
+                if index == 0:
+                    producer.flush()  # otherwise each record would wait for a missing topic
+
+    def records(
+        self, topic: str, *, at_least: int = 0, uncommitted: bool = False, timeout: float = TIMEOUT
+    ) -> list[Record]:
+        """Returns all records of a topic, ordered by partition and offset.
+
+        Waits until the topic exists, has `at_least` records, and its open transactions have ended. Leaves out aborted
+        records. With `uncommitted`, includes the records of open and aborted transactions instead.
+        """
+        _arguments.integer("at_least", at_least)
+        call = self._call(timeout)
+        ends = call.end_offsets(topic)
+        found: list[Record] = []
+        with call.reader(_arguments.instance("uncommitted", uncommitted, bool)) as consumer:
+            consumer.assign(list(ends))
+            while True:
+                ends = {part: end for part, end in ends.items() if consumer.position(part, timeout=call.left()) < end}
+                if ends:
+                    call.check(f"cannot read topic {topic} to its end: a transaction may be open")
+                elif len(found) < at_least:
+                    call.check(f"topic {topic} has {len(found)} of {at_least} records")
+                else:
+                    return sorted(found, key=lambda record: record.partition)
+                found += consumer.poll(_RETRY_MS / 1000)
+
+    def values(
+        self, topic: str, *, at_least: int = 0, uncommitted: bool = False, timeout: float = TIMEOUT
+    ) -> list[bytes | None]:
+        """Returns the values of records()."""
+        records = self.records(topic, at_least=at_least, uncommitted=uncommitted, timeout=timeout)
+        return [record.value for record in records]
+
+    def await_committed(self, group: str, topic: str, partition: int, offset: int, *, timeout: float = TIMEOUT) -> int:
+        """Waits until a group has committed `offset` or a later one for a partition. Returns the committed offset."""
+        part = TopicPartition(_arguments.instance("topic", topic, str), _arguments.integer("partition", partition))
+        _arguments.integer("offset", offset, 64)
+        call = self._call(timeout)
+        with Admin(call.config) as admin:
+            while True:
+                found = admin.list_consumer_group_offsets(group, timeout=call.left()).get(part)
+                if found and found.offset >= offset:
+                    return found.offset
+                committed = found.offset if found else "nothing"
+                call.check(f"group {group} has committed {committed} for {topic}-{partition}, not {offset}")
+                time.sleep(_RETRY_MS / 1000)
+
+    def run_scenario(self, commands: str) -> str:
+        if not self.fault_url:
+            raise errors.IllegalStateError(f"the cluster at {self.bootstrap_servers} has no fault endpoint")
+        address = self.fault_url.removeprefix("http://").rstrip("/")
+        try:  # urllib would use the proxy from the environment
+            with contextlib.closing(http.client.HTTPConnection(address, timeout=2 * _HOUR)) as connection:
+                connection.request("POST", "/", _arguments.text("commands", commands))
+                response = connection.getresponse()
+                output = response.read().decode(errors="replace")
+        except (OSError, http.client.HTTPException) as error:
+            raise errors.IllegalStateError(f"the fault endpoint {self.fault_url} is not responding") from error
+        if response.status == 200:
+            return output
+        kinds = {400: errors.IllegalArgumentError, 504: errors.KafkaTimeoutError}
+        raise kinds.get(response.status, errors.IllegalStateError)(output.strip())
+
+    def _call(self, timeout: float) -> _Call:
+        return _Call(self._config, timeout)
+
+
+class _Tool:
+    """A process of `klamm cluster start`. It removes the nodes and their directory when this process dies."""
+
+    def __init__(self, options: list[str]) -> None:
+        self._owner = os.getpid()
+        self._final_log = ""
+        self.description: dict[str, Any] = {}
+        self.log = tempfile.TemporaryFile("a+b", buffering=0)
+        program = pathlib.Path(__file__).parent / "bin" / "klamm"
+        self._process = subprocess.Popen(
+            [program, "cluster", "start", "--json", "--stop-on-eof", f"--parent={self._owner}", *options],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=self.log,
+            start_new_session=True,  # so that it survives a kill of our process group, and can clean up
+        )
+
+    def await_ready(self) -> None:
+        assert self._process.stdout
+        with selectors.DefaultSelector() as selector:
+            selector.register(self._process.stdout, selectors.EVENT_READ)
+            if not selector.select(_START_AND_STOP_TIMEOUT):
+                raise errors.KafkaTimeoutError(f"the cluster did not start in time:\n{self.read_log()}")
+        if not (line := self._process.stdout.readline()):
+            raise errors.KafkaError(f"cannot start the cluster: {self.read_log().strip()}")
+        self.description = json.loads(line)
+
+    def read_log(self) -> str:
+        if self.log.closed:
+            return self._final_log
+        return os.pread(self.log.fileno(), os.fstat(self.log.fileno()).st_size, 0).decode(errors="replace")
+
+    def stop(self) -> None:
+        if os.getpid() != self._owner:
+            return
+        with self.log, self._process as process:
+            process.terminate()
+            try:
+                process.communicate(timeout=_START_AND_STOP_TIMEOUT)
+            except subprocess.TimeoutExpired:
+                process.kill()
+            self._final_log = self.read_log()
+        if process.returncode < 0 and self.description:
+            shutil.rmtree(self.description["directory"], ignore_errors=True)
+
+
+class Cluster(Kit):
+    """Starts 1 to 9 nodes as processes, on free ports and in a temporary directory, and waits until they are ready.
+
+    `config` has broker settings. Topics get up to three replicas by default. With `users`, a mapping of names to
+    passwords, clients must log in with PLAIN or SCRAM. `acls` allows only what an ACL allows, except to the user
+    "admin". `tls` turns on TLS, with the certificate in `directory / "certificate.pem"`.
+
+    The nodes and their data are removed by close(), by the garbage collector, or when this process dies.
+    """
+
+    def __init__(
+        self,
+        nodes: int = 1,
+        *,
+        config: Config | None = None,
+        users: Mapping[str, str] | None = None,
+        acls: bool = False,
+        tls: bool = False,
+    ) -> None:
+        options = [f"--nodes={_arguments.integer('nodes', nodes)}", "--fault-port=0"]
+        options += [f"--override={key}={_setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
+        options += [f"--{name}" for name, on in (("acls", acls), ("tls", tls)) if _arguments.instance(name, on, bool)]
+        for user, password in _arguments.pairs("users", users or {}):
+            if ":" in _arguments.instance("a name in users", user, str):
+                raise ValueError("a name in users must not contain a colon")
+            options.append(f"--user={user}:{_arguments.instance('a password in users', password, str)}")
+        self._tool = _Tool(options)
+        self._finalizer = weakref.finalize(self, self._tool.stop)
+        self._finalizer.atexit = False  # clients flush at exit, and the tool stops by itself afterwards
+        try:
+            self._tool.await_ready()
+        except BaseException:
+            self.close()
+            raise
+        ready = self._tool.description
+        self.nodes: list[int] = [node["id"] for node in ready["nodes"]]
+        self.directory = pathlib.Path(ready["directory"])
+        super().__init__({"bootstrap.servers": ready["bootstrap"]}, ready["faults"])
+        if users:
+            self._config = self.client_config("admin" if "admin" in users else min(users))
+        elif tls:
+            self._config |= _read_properties(self.directory / "client.properties")
+
+    def client_config(self, user: str | None = None) -> dict[str, Any]:
+        """Returns the settings for a client, with Java's keys. The default user is "admin", or else the first."""
+        if user is None:
+            return super().client_config()
+        file = self.directory / f"client-{_arguments.instance('user', user, str)}.properties"
+        if not file.exists():
+            raise errors.IllegalArgumentError(f"the cluster has no user {user!r}")
+        return self._config | _read_properties(file)
+
+    def logs(self) -> str:
+        """Returns the log lines of all nodes, and the fault commands between them. Also works after close()."""
+        return self._tool.read_log()
+
+    def run_scenario(self, commands: str) -> str:
+        self._check_open()
+        self._tool.log.write(b"> " + _arguments.text("commands", commands) + b"\n")
+        return super().run_scenario(commands)
+
+    def close(self) -> None:
+        """Kills the nodes and deletes their data. In a forked child, it leaves them to the parent."""
+        self._finalizer()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def _check_open(self) -> None:
+        if not self._finalizer.alive:  # another cluster may have the ports by now
+            raise errors.ClosedError("the cluster is closed")
+
+    def _call(self, timeout: float) -> _Call:
+        self._check_open()
+        return super()._call(timeout)
+
+
+def _read_properties(file: pathlib.Path) -> dict[str, str]:
+    """Reads a file of `klamm cluster start`, which escapes only line breaks and backslashes."""
+    entries = re.findall(r"^(.*?)=(.*)", file.read_text(encoding="utf-8"), re.M)
+    return {key: re.sub(r"\\(.)", lambda match: match[1].replace("n", "\n"), value) for key, value in entries}

@@ -1,0 +1,185 @@
+"""Tests klamm.testing through the pytest fixture, with other clients as the application."""
+import asyncio
+import concurrent.futures
+import os
+import re
+import threading
+
+import aiokafka
+import confluent_kafka
+import klamm
+import pytest
+from kafka import KafkaProducer
+from klamm import errors, testing
+from klammtest.run import ROOT
+
+pytest_plugins = ["klamm.pytest_plugin"]
+
+
+class ConfluentShop:
+    def __init__(self, servers):
+        self.producer = confluent_kafka.Producer({"bootstrap.servers": servers, "enable.idempotence": True})
+        self.errors = []
+
+    def order(self, item):
+        self.producer.produce("orders", item, on_delivery=lambda error, _: self.errors.append(error))
+
+    def close(self):
+        self.producer.flush(60)
+        assert self.errors == [None]
+        del self.producer
+
+
+class KafkaPythonShop:
+    def __init__(self, servers):
+        self.producer = KafkaProducer(bootstrap_servers=servers, enable_idempotence=True)
+
+    def order(self, item):
+        self.sent = self.producer.send("orders", item.encode())
+
+    def close(self):
+        self.sent.get(60)
+        self.producer.close()
+
+
+class AiokafkaShop:
+    def __init__(self, servers):
+        self.servers, self.sent = servers, None
+
+    async def send(self, item):
+        async with aiokafka.AIOKafkaProducer(bootstrap_servers=self.servers, enable_idempotence=True) as producer:
+            self.sent = await producer.send_and_wait("orders", item.encode())
+
+    def order(self, item):
+        self.thread = threading.Thread(target=asyncio.run, args=[self.send(item)], daemon=True)
+        self.thread.start()
+
+    def close(self):
+        self.thread.join(60)
+        assert self.sent
+
+
+@pytest.mark.parametrize("Shop", [ConfluentShop, KafkaPythonShop, AiokafkaShop])
+@pytest.mark.kafka(nodes=3)
+def test_order_survives_failover(kafka, Shop):
+    kafka.create_topic("orders", replication_factor=3)
+    shop = Shop(kafka.bootstrap_servers)
+    kafka.hold_responses("Produce")
+    shop.order("tea")
+    kafka.kill(kafka.await_held("Produce"))
+    shop.close()
+    assert kafka.values("orders") == [b"tea"]
+
+
+def test_every_fault_command_has_a_method_with_all_its_arguments():
+    class Recorder(testing.Faults):
+        def run_scenario(self, commands):
+            self.line = commands
+            return "7\n"
+
+    samples = dict(NODE=2, FROM="clients", TO=3, PARTITION=4, N=5, SKIP=6, COUNT="all", TIME=0.25)
+    definitions = (ROOT / "broker-ref/src/faults/commands.def").read_text()
+    faults, methods = Recorder(), {name for name in vars(testing.Faults) if not name.startswith("_")}
+    for verb, syntax, summary in re.findall(r'^KLAMM_COMMAND\(\w+, "(?!sleep)([a-z-]+)(.*?)", (.*)', definitions, re.M):
+        arguments = [samples.get(kind, kind) for kind in re.findall(r" (\w+)", syntax)]
+        options = {name: samples.get(kind, kind) for name, kind in re.findall(r"(\w+)=(\w+)", syntax)}
+        methods.remove(name := verb.replace("-", "_"))
+        assert getattr(faults, name)(*arguments, **options) == (7 if "Prints" in summary else None)
+        words = [verb, *map(str, arguments), *(f"{name}={value}" for name, value in options.items())]
+        assert faults.line == " ".join(words).replace("0.25", "250ms")
+    assert methods == {"run_scenario"}
+
+
+@pytest.mark.kafka(users={"abe": "a", "admin": 'b\\n"'}, acls=True, tls=True)
+def test_the_kit_writes_and_reads_a_secured_cluster_without_touching_the_faults(kafka):
+    kafka.cut("clients", 1)
+    for api in ("CreateTopics", "Produce", "Fetch"):
+        kafka.fail_requests(api, "POLICY_VIOLATION")
+    kafka.create_topic("t", 3, configs={"max.message.bytes": 1000})
+    pytest.raises(errors.TopicExistsError, kafka.create_topic, "t")
+    assert kafka.values("t") == []
+    kafka.produce("t", [b"", None], key="k", partition=2, headers={"h": None})
+    kafka.produce("t", ["a"], partition=0)
+    pytest.raises(errors.RecordTooLargeError, kafka.produce, "t", ["b", "x" * 2000], partition=0)
+    assert kafka.values("t") == [b"a", b"b", b"", None]
+    last = kafka.records("t")[-1]
+    assert (last.partition, last.offset, last.key, last.headers) == (2, 1, b"k", [("h", None)])
+
+    kafka.heal_link("clients", 1)
+    with klamm.Admin(kafka.client_config("abe")) as admin:
+        names = [pytest.raises(klamm.KafkaError, admin.create_topics, [klamm.NewTopic(t)]).value.name for t in "uv"]
+    assert names == ["POLICY_VIOLATION", "TOPIC_AUTHORIZATION_FAILED"]
+
+
+@pytest.mark.kafka(tls=True, config={"transaction.state.log.num.partitions": 1})
+def test_reading_waits_for_the_topic_for_records_and_for_transactions(kafka):
+    pytest.raises(TimeoutError, kafka.values, "t", timeout=0.05).match("topic t does not exist")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        awaited = pool.submit(kafka.values, "t", at_least=1)
+        kafka.create_topic("t")
+        pytest.raises(TimeoutError, kafka.values, "t", at_least=1, timeout=0.05).match("has 0 of 1 records")
+        with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+            producer.init_transactions()
+            producer.begin_transaction()
+            producer.send("t", "aborted")
+            producer.flush()
+            pytest.raises(TimeoutError, kafka.values, "t", timeout=0.2).match("a transaction may be open")
+            assert kafka.values("t", uncommitted=True) == [b"aborted"]
+            producer.abort_transaction()
+        assert kafka.values("t") == []
+        kafka.produce("t", ["a"])
+        assert awaited.result() == [b"a"]
+
+
+@pytest.mark.kafka(nodes=3, config={"offsets.topic.num.partitions": 3})
+def test_a_commit_outlives_its_connection_and_its_coordinator(kafka):
+    kafka.produce("t", ["a", "b"])
+    consumer = confluent_kafka.Consumer(kafka.client_config() | {"group.id": "g"})
+    kafka.hold_requests("OffsetCommit", group="g", topic="t", skip=1)
+    consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 1)], asynchronous=False)
+    consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 2)])
+    assert kafka.await_held("OffsetCommit") == kafka.coordinator("g")
+    pytest.raises(TimeoutError, kafka.await_committed, "g", "t", 0, 2, timeout=0.05).match("committed 1 for t-0, not 2")
+    kafka.drop_connections()
+    assert kafka.await_committed("g", "t", 0, 2) == 2
+    consumer.close()
+    kafka.kill(kafka.coordinator("g"))
+    assert kafka.await_committed("g", "t", 0, 1) == 2
+
+
+@pytest.mark.kafka(nodes=3)
+def test_reading_works_while_nodes_are_paused(kafka):
+    kafka.produce("t", ["a"])
+    for node in set(kafka.nodes) - {kafka.leader("t")}:
+        kafka.pause(node)
+    assert kafka.values("t") == [b"a"]
+
+
+def test_mistakes_raise_errors_that_name_them(kafka):
+    pytest.raises(TypeError, kafka.kill, "1").match("node must be int")
+    pytest.raises(TypeError, kafka.produce, "t", "tea").match("values must be a list")
+    pytest.raises(TypeError, kafka.hold_requests, "Fetch", topics="t").match("'topics': use count, ")
+    pytest.raises(ValueError, kafka.release, "Fetch\nkill 1").match("api must be a single word")
+    pytest.raises(ValueError, kafka.kill, 2).match(r"expected a node \(1\)")
+    pytest.raises(ValueError, kafka.client_config, "bob").match("no user 'bob'")
+    pytest.raises(TimeoutError, kafka.await_held, "Fetch", timeout=0).match("0 of 1 Fetch")
+    pytest.raises(klamm.KafkaError, testing.Cluster, config={"num.partitions": 0}).match("num.partitions")
+    kafka.close()
+    assert not kafka.directory.exists()
+    pytest.raises(errors.ClosedError, kafka.heal)
+    pytest.raises(errors.ClosedError, kafka.values, "t")
+
+
+def test_a_cluster_outlives_its_thread_and_a_forked_child_but_not_its_object():
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        cluster = pool.submit(testing.Cluster).result()
+    if (child := os.fork()) == 0:
+        try:
+            cluster.close()
+        finally:
+            os._exit(0)
+    os.waitpid(child, 0)
+    cluster.produce("t", ["a"])
+    directory = cluster.directory
+    del cluster
+    assert not directory.exists()

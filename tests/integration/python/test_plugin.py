@@ -1,0 +1,121 @@
+"""Runs pytest with the plugin, as a user's CI would."""
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import textwrap
+import time
+
+import klamm.testing
+import pytest
+
+
+@pytest.fixture
+def start_pytest(tmp_path):
+    """Starts pytest in its own process group. Its clusters live in tmp_path."""
+    with contextlib.ExitStack() as stack:
+
+        def start(source, *options):
+            (tmp_path / "test_it.py").write_text("import ctypes, os, time, pytest\n" + textwrap.dedent(source))
+            command = [sys.executable, "-m", "pytest", "-q", "-p", "klamm.pytest_plugin", "--strict-markers", *options]
+            place = dict(cwd=tmp_path, env=os.environ | {"TMPDIR": str(tmp_path)}, start_new_session=True)
+            process = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, **place))
+            stack.enter_context(contextlib.suppress(ProcessLookupError))
+            stack.callback(os.killpg, process.pid, signal.SIGKILL)
+            return process
+
+        yield start
+
+
+def leftovers(folder):
+    """Returns the cluster directories in a folder, and the tools and nodes that run there."""
+    found = list(folder.glob("klamm-*"))
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if (process / "cwd").readlink() == folder and (process / "exe").readlink().name.startswith("klamm"):
+                found.append(process)
+    return found
+
+
+def test_under_xdist_each_test_has_its_own_cluster_and_each_failure_its_logs(start_pytest, tmp_path):
+    source = """
+        pytestmark = pytest.mark.kafka(2, config={"num.partitions": 2})
+
+        @pytest.mark.kafka(nodes=1)
+        @pytest.mark.parametrize("value", [b"a", b"b", b"c"])
+        def test_alone(kafka, value):
+            kafka.produce("t", [value], partition=1)
+            assert (kafka.nodes, kafka.values("t")) == ([1], [value])
+
+        def test_fails(kafka):
+            kafka.kill(2)
+            assert False
+
+        @pytest.fixture
+        def bad_end(kafka):
+            yield kafka.fill_disk(1)
+            assert False
+
+        def test_fails_in_teardown(bad_end):
+            pass
+        """
+    output = start_pytest(source, "-n", "2", "-rA", "-W", "error").communicate(timeout=120)[0]
+    assert "1 failed, 4 passed, 1 error" in output
+    assert output.count("Captured Kafka log") == 2
+    for line in ("(node 1) formatted", "(node 2) formatted", "> kill 2", "> fill-disk 1"):
+        assert line in output
+    assert leftovers(tmp_path) == []
+
+
+def test_an_existing_cluster_skips_what_it_cannot_do_and_keeps_its_own_topics(start_pytest):
+    source = """
+        def test_faults(kafka):
+            kafka.create_topic("new")
+            kafka.kill(1)
+
+        def test_plain(kafka):
+            kafka.create_topic("new")
+            pytest.raises(Exception, kafka.create_topic, "old")
+            kafka.produce("old", kafka.values("old"))
+
+        @pytest.mark.kafka(nodes=2)
+        def test_nodes(kafka): pass
+
+        @pytest.mark.kafka(tls=True)
+        def test_settings(kafka): pass
+        """
+    with klamm.testing.Cluster() as existing:
+        existing.produce("old", ["a"])
+        process = start_pytest(source, "-rs", f"--kafka-bootstrap={existing.bootstrap_servers}")
+        output = process.communicate(timeout=120)[0]
+        assert re.search(
+            "fault commands.*needs 2 nodes.*cannot apply tls.*1 passed, 3 skipped in", output, re.S
+        ), output
+        assert existing.values("old") == [b"a", b"a"]
+
+
+@pytest.mark.parametrize("kill", [os.kill, os.killpg])
+def test_a_killed_pytest_leaves_nothing_even_if_it_has_forked(start_pytest, tmp_path, kill):
+    source = """
+        @pytest.mark.kafka(nodes=3)
+        def test_hangs(kafka):
+            kafka.kill(1)
+            kafka.restart(1)
+            kafka.pause(2)
+            if ctypes.PyDLL(None).fork() == 0:  # runs none of Python's fork handlers
+                time.sleep(200)
+                os._exit(0)
+            print("hanging", flush=True)
+            kafka.await_held("Produce", timeout=200)
+        """
+    process = start_pytest(source, "-s")
+    assert process.stdout.readline() == "hanging\n"
+    assert len(leftovers(tmp_path)) == 5
+    kill(process.pid, signal.SIGKILL)
+    deadline = time.monotonic() + 60
+    while left := leftovers(tmp_path):
+        assert time.monotonic() < deadline, left
+        time.sleep(0.02)
