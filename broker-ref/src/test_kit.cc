@@ -25,7 +25,7 @@ class KitCall {
       : config_(std::move(config)), timeout_(std::clamp<Millis>(timeout, {}, std::chrono::hours(1))) {
     config_.set("client.id", std::string(faults::kInjectorClientId));
     config_.set("retry.backoff.ms", std::to_string(kRetryInterval.count()));
-    config_.set("socket.connection.setup.timeout.ms", "500");  // moves on from a paused node
+    config_.set("request.timeout.ms", "2000");  // moves on from a paused node
   }
 
   [[nodiscard]] Config config() const { return config_; }
@@ -45,7 +45,6 @@ class KitCall {
     if (systemClock().now() < end_) return;
     throwError(Error(ErrorCode::RequestTimedOut, fmt::format("{} (waited {} ms)", state, timeout_.count())));
   }
-  [[nodiscard]] Millis timeout() const { return timeout_; }
 
   /// Returns the high watermarks of a topic, waiting until it exists.
   [[nodiscard]] std::map<TopicPartition, std::int64_t> endOffsets(const std::string& topic) const {
@@ -76,15 +75,19 @@ class KitCall {
 void Embedded::createTopic(const std::string& topic, const TopicOptions& options) const {
   const KitCall call(clientConfig(kitUser()), options.timeout);
   const NewTopic created{topic, options.partitions, options.replicationFactor, options.configs};
-  Admin(call.config()).createTopics({created}, {.timeout = call.timeout()}).all.get();
+  Admin admin(call.config());
+  admin.createTopics({created}, {.timeout = call.left(), .validateOnly = true}).all.get();
+  try {
+    admin.createTopics({created}, {.timeout = call.left()}).all.get();
+  } catch (const TopicExistsException&) {  // a slow request was sent twice
+  }
   (void)call.endOffsets(topic);
 }
 
 void Embedded::produce(const std::string& topic, const Values& values, const ProduceOptions& options) const {
   const KitCall call(clientConfig(kitUser()), options.timeout);
   Config config = call.config().set("linger.ms", "0");
-  for (const char* key : {"max.block.ms", "request.timeout.ms", "delivery.timeout.ms"})
-    config.set(key, std::to_string(call.timeout().count()));
+  for (const char* key : {"max.block.ms", "delivery.timeout.ms"}) config.set(key, std::to_string(call.left().count()));
   Producer<std::string, std::string> producer(config);
   ProducerRecord<std::string, std::string> record{.topic = topic, .partition = options.partition, .key = options.key};
   for (const auto& [name, value] : options.headers) record.headers.add(name, value);

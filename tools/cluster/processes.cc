@@ -66,7 +66,8 @@ struct Processes::Process {
     if (isStopping) {
       wait({});
     } else if (pid != 0 && ::waitpid(pid, &status, WNOHANG) == pid) {
-      const std::string byHand = "klamm broker " + node.file + (node.data.empty() ? "" : " --data " + node.data);
+      const std::string byHand = "klamm broker " + node.file + (node.data.empty() ? "" : " --data " + node.data) +
+                                 (node.overrides.empty() ? "" : " --override ...");
       reportError(fmt::format("node {} has exited{}. To restart it: {}", node.id,
                               WIFSIGNALED(status) ? " on a signal" : "",
                               obeysFaults ? fmt::format("use the fault command 'restart {}'", node.id) : byHand));

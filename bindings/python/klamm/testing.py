@@ -16,12 +16,13 @@ import shutil
 import subprocess
 import tempfile
 import time
+import warnings
 import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 
 from . import Admin, Consumer, NewTopic, Producer, Record, TopicPartition, _arguments, errors
-from ._client import _setting
+from ._client import setting
 from ._faults import TIMEOUT, Faults, Peer, RequestFilter
 from ._types import Config, Data, Headers
 
@@ -42,7 +43,7 @@ class _Call:
             **config,
             "client.id": "klamm-fault-injector",  # the nodes apply no link or request fault to it
             "retry.backoff.ms": _RETRY_MS,
-            "socket.connection.setup.timeout.ms": 500,  # moves on from a paused node
+            "request.timeout.ms": 2000,  # moves on from a paused node
         }
 
     def reader(self, uncommitted: bool) -> Consumer:
@@ -82,7 +83,7 @@ class Kit(Faults):
 
     def __init__(self, config: Config, fault_url: str | None = None) -> None:
         self._config = dict(_arguments.pairs("config", config))
-        self.bootstrap_servers: str = _setting("bootstrap.servers", self._config.get("bootstrap.servers"))
+        self.bootstrap_servers: str = setting("bootstrap.servers", self._config.get("bootstrap.servers"))
         self.fault_url = fault_url
 
     def client_config(self) -> dict[str, Any]:
@@ -102,7 +103,9 @@ class Kit(Faults):
         call = self._call(timeout)
         new = NewTopic(topic, partitions=partitions, replication_factor=replication_factor, configs=configs)
         with Admin(call.config) as admin:
-            admin.create_topics([new], timeout=call.timeout)
+            admin.create_topics([new], validate_only=True, timeout=call.left())
+            with contextlib.suppress(errors.TopicExistsError):  # a slow request was sent twice
+                admin.create_topics([new], timeout=call.left())
         call.end_offsets(topic)
 
     def produce(
@@ -117,7 +120,7 @@ class Kit(Faults):
     ) -> None:
         """Sends one record for each value, and waits until all are stored."""
         call = self._call(timeout)
-        limits = dict.fromkeys(("max.block.ms", "request.timeout.ms", "delivery.timeout.ms"), int(call.timeout * 1000))
+        limits = dict.fromkeys(("max.block.ms", "delivery.timeout.ms"), int(call.left() * 1000))
         with Producer({**call.config, **limits, "linger.ms": 0}) as producer:
             for index, value in enumerate(_arguments.items("values", values)):
                 producer.send(topic, value, key=key, partition=partition, headers=headers)
@@ -255,7 +258,7 @@ class Cluster(Kit):
         tls: bool = False,
     ) -> None:
         options = [f"--nodes={_arguments.integer('nodes', nodes)}", "--fault-port=0"]
-        options += [f"--override={key}={_setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
+        options += [f"--override={key}={setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
         options += [f"--{name}" for name, on in (("acls", acls), ("tls", tls)) if _arguments.instance(name, on, bool)]
         for user, password in _arguments.pairs("users", users or {}):
             if ":" in _arguments.instance("a name in users", user, str):
@@ -269,6 +272,9 @@ class Cluster(Kit):
         except BaseException:
             self.close()
             raise
+        for warning in re.findall(r" warning \(node 1\) (.*)", self.logs()):
+            if any(key in warning for key in config or ()):  # such as a misspelt key
+                warnings.warn(warning, stacklevel=2)
         ready = self._tool.description
         self.nodes: list[int] = [node["id"] for node in ready["nodes"]]
         self.directory = pathlib.Path(ready["directory"])
