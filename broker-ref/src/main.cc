@@ -52,9 +52,10 @@ struct Arguments {
   std::optional<std::uint16_t> port = {};
   std::string data = {};
   std::string clusterId = {};
-  std::string logPrefix = {};
   bool logRequests = false;
   std::size_t faultSlot = 0;
+  std::string logPrefix = {};
+  bool isThrowaway = false;
 };
 
 /// A signal only wakes the main thread. Nothing else is safe in a signal handler.
@@ -226,7 +227,7 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
     stop.signal();
   };
   BrokerOptions options{.config = std::move(config), .log = log, .logRequests = arguments.logRequests};
-  options.durable = durable;
+  options.durable = durable && !arguments.isThrowaway;
   options.clusterId = arguments.clusterId;
   options.failed = onFailed;
   if (arguments.faultSlot != 0) {
@@ -267,8 +268,9 @@ int main(int argc, char** argv) {
   app.add_option("--cluster-id", arguments.clusterId,
                  "format empty data directories for this cluster; all its nodes need the same id");
   app.add_flag("--log-requests", arguments.logRequests, "log each request to stderr");
-  app.add_option("--fault-slot", arguments.faultSlot)->group("");  // hidden: only klamm cluster start passes it
-  app.add_option("--log-prefix", arguments.logPrefix)->group("");  // likewise
+  app.add_option("--fault-slot", arguments.faultSlot)->group("");  // hidden: only klamm cluster start passes these
+  app.add_option("--log-prefix", arguments.logPrefix)->group("");
+  app.add_flag("--throwaway", arguments.isThrowaway)->group("");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -18,8 +18,8 @@ struct ClusterNode {
   std::string data = {};  ///< overrides the directory in `file` unless empty
   bool isBroker = true;
   broker::config::BrokerConfig::Entries overrides = {};  ///< take precedence over `file`
-  bool isThrowaway = false;  ///< its data is deleted at the end, so it needs no clean shutdown
-  bool isQuiet = false;      ///< its "ready" line goes to stderr
+  bool isThrowaway = false;                              ///< its data is temporary: no fsync, no clean shutdown
+  bool isQuiet = false;                                  ///< its "ready" line goes to stderr
 };
 
 /// Prints a line when a node becomes ready or exits on its own. The destructor stops all nodes.
