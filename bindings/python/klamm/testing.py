@@ -257,7 +257,9 @@ class Cluster(Kit):
         acls: bool = False,
         tls: bool = False,
     ) -> None:
-        options = [f"--nodes={_arguments.integer('nodes', nodes)}", "--fault-port=0"]
+        options = [f"--nodes={_arguments.integer('nodes', nodes, least=1)}", "--fault-port=0"]
+        # Some disks take seconds to delete the default of 50 partitions.
+        options += [f"--override={t}.num.partitions={nodes}" for t in ("offsets.topic", "transaction.state.log")]
         options += [f"--override={key}={setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
         options += [f"--{name}" for name, on in (("acls", acls), ("tls", tls)) if _arguments.instance(name, on, bool)]
         for user, password in _arguments.pairs("users", users or {}):

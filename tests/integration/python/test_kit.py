@@ -111,7 +111,7 @@ def test_the_kit_writes_and_reads_a_secured_cluster_without_touching_the_faults(
     assert names == ["POLICY_VIOLATION", "TOPIC_AUTHORIZATION_FAILED"]
 
 
-@pytest.mark.kafka(tls=True, config={"transaction.state.log.num.partitions": 1})
+@pytest.mark.kafka(tls=True)
 def test_reading_waits_for_the_topic_for_records_and_for_transactions(kafka):
     pytest.raises(TimeoutError, kafka.values, "t", timeout=0.05).match("topic t does not exist")
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -131,7 +131,7 @@ def test_reading_waits_for_the_topic_for_records_and_for_transactions(kafka):
         assert awaited.result() == [b"a"]
 
 
-@pytest.mark.kafka(nodes=3, config={"offsets.topic.num.partitions": 3})
+@pytest.mark.kafka(nodes=3, config={"offsets.topic.num.partitions": 2})
 def test_a_commit_outlives_its_connection_and_its_coordinator(kafka):
     kafka.produce("t", ["a", "b"])
     consumer = confluent_kafka.Consumer(kafka.client_config() | {"group.id": "g"})
@@ -140,6 +140,7 @@ def test_a_commit_outlives_its_connection_and_its_coordinator(kafka):
     consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 2)])
     assert kafka.await_held("OffsetCommit") == kafka.coordinator("g")
     pytest.raises(TimeoutError, kafka.await_committed, "g", "t", 0, 2, timeout=0.05).match("committed 1 for t-0, not 2")
+    assert not list(kafka.directory.glob("*/__consumer_offsets-2")), "the marker overrides the kit's default"
     kafka.drop_connections()
     assert kafka.await_committed("g", "t", 0, 2) == 2
     consumer.close()
