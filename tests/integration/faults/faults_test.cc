@@ -275,7 +275,10 @@ TEST_F(FaultTest, FindsCoordinatorsAndTheControllerAgainAfterAKill) {
   startCluster(3);
   for (const std::string group : {"a", "b", "c", "d"}) {
     const int node = cluster().coordinator(group);
-    EXPECT_EQ(send(node, FindCoordinatorRequest{.coordinatorKeys = {group}}).get().coordinators.at(0).nodeId, node);
+    int named = -1;  // until the node knows the offsets topic; each request waits a second for that
+    for (int i = 0; i < 30 && named < 0; ++i)
+      named = send(node, FindCoordinatorRequest{.coordinatorKeys = {group}}).get().coordinators.at(0).nodeId;
+    EXPECT_EQ(named, node);
   }
   const int first = cluster().coordinator("a");
   cluster().kill(first);
