@@ -2,17 +2,17 @@
 
 #include <fmt/format.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
+#include <cstdlib>
 #include <cstring>
 
-#include "common/terminal.h"
-
-extern "C" char** environ;  // NOLINT(readability-redundant-declaration): only glibc declares it
+#include "common/tools.h"
 
 namespace klamm::tools {
 namespace {
@@ -40,30 +40,25 @@ void onClusterSignal(int number, siginfo_t* sender, void*) {
   return count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR);
 }
 
-[[nodiscard]] std::vector<char*> pointersTo(std::vector<std::string>& words) {
-  std::vector<char*> pointers;
-  for (std::string& word : words) pointers.push_back(word.data());
-  pointers.push_back(nullptr);
-  return pointers;
-}
-
-/// Returns 0 or an errno value.
-[[nodiscard]] int spawnCommand(pid_t& child, std::vector<std::string>& command, const PropertyMap& variables) {
-  std::vector<std::string> environment;
-  for (const auto& [name, value] : variables) environment.push_back(fmt::format("{}={}", name, value));
-  for (char** entry = environ; *entry != nullptr; ++entry)
-    if (!variables.contains(std::string_view(*entry, std::strcspn(*entry, "=")))) environment.emplace_back(*entry);
-  sigset_t ignoredHere;
-  sigemptyset(&ignoredHere);
-  for (const int number : {SIGPIPE, SIGXFSZ}) sigaddset(&ignoredHere, number);
-  posix_spawnattr_t options;
-  ::posix_spawnattr_init(&options);
-  ::posix_spawnattr_setsigdefault(&options, &ignoredHere);
-  ::posix_spawnattr_setflags(&options, POSIX_SPAWN_SETSIGDEF);
-  const int error = ::posix_spawnp(&child, command.front().c_str(), nullptr, &options, pointersTo(command).data(),
-                                   pointersTo(environment).data());
-  ::posix_spawnattr_destroy(&options);
-  return error;
+/// Throws ToolError if there is no new process. A command that cannot be executed exits with a shell's code.
+[[nodiscard]] pid_t spawnCommand(std::vector<std::string>& command) {
+  std::vector<char*> pointers(command.size() + 1);
+  std::ranges::transform(command, pointers.begin(), [](std::string& word) { return word.data(); });
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  ::pthread_sigmask(SIG_SETMASK, &all, &before);  // our handler must not take a signal that is meant for the command
+  const pid_t child = ::fork();
+  if (child == 0)
+    for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGPIPE, SIGXFSZ}) std::signal(number, SIG_DFL);
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (child < 0) throw ToolError(fmt::format("cannot start a process: {}", std::strerror(errno)));
+  if (child > 0) return child;
+  ::execvp(pointers.front(), pointers.data());
+  const int error = errno;
+  const std::string message = fmt::format("error: cannot run {}: {}\n", command.front(), std::strerror(error));
+  std::fputs(message.c_str(), stderr);
+  ::_exit(error == ENOENT ? 127 : 126);
 }
 
 }  // namespace
@@ -95,11 +90,8 @@ void Supervisor::nap() { (void)::poll(nullptr, 0, kNapMs); }
 int Supervisor::run(std::vector<std::string> command, const PropertyMap& variables) {
   hasCommand = true;
   if (stopRequested) return 1;
-  pid_t child = 0;
-  if (const int error = spawnCommand(child, command, variables); error != 0) {
-    reportError(fmt::format("cannot run {}: {}", command.front(), std::strerror(error)));
-    return error == ENOENT ? 127 : 126;
-  }
+  for (const auto& [name, value] : variables) ::setenv(name.c_str(), value.c_str(), 1);
+  const pid_t child = spawnCommand(command);
   int status = 0;
   for (; ::waitpid(child, &status, WNOHANG) == 0; nap())
     if (const int number = signalToForward.exchange(0); number != 0) ::kill(child, number);
