@@ -41,6 +41,8 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/groups.py --quick)
   klamm_test(bench.processing TIER bench TARGETS programs bench-klamm NEEDS kafka parallelconsumer TIMEOUT 600
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/processing.py --quick)
+  klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest TIMEOUT 300
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
   klamm_test(bench.security TIER bench TARGETS programs klamm-test-certificates TIMEOUT 120
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/security.py --rounds 2 --records 10000)
   klamm_test(bench.quotas TIER bench TARGETS programs TIMEOUT 120 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/quotas.py)

@@ -13,8 +13,6 @@ from kafka import KafkaProducer
 from klamm import errors, testing
 from klammtest.run import ROOT
 
-pytest_plugins = ["klamm.pytest_plugin"]
-
 
 class ConfluentShop:
     def __init__(self, servers):

@@ -4,6 +4,7 @@
   copier   Kafka's TransactionalMessageCopier with random aborts (50 runs with 1 kill each)
   streams  a Kafka Streams word count with exactly_once_v2 (1 run with 5 kills)
   loop     examples/exactly-once (1 run with 50 kills)
+  python   the same loop in Python, blocking and with asyncio in turn (1 run with 50 kills)
 
 Each run has a new cluster. Between kills of the application, it kills the transaction coordinator, the output topic's
 leader, the controller and the group coordinator. The application must commit again after each kill, and must not exit
@@ -216,7 +217,17 @@ class Loop(Application):
         return [line.upper() for line in lines]
 
 
-APPLICATIONS = {"copier": Copier, "streams": Streams, "loop": Loop}
+class PythonLoop(Loop):
+    starts = 0
+
+    def command(self):
+        self.starts += 1
+        python = ["env", f"PYTHONPATH={BIN.parent / 'python'}", sys.executable]
+        style = ["asyncio", "blocking"][self.starts % 2]
+        return [*python, peers.SOURCES / "transactions" / "upper_case.py", self.bootstrap, INPUT, OUTPUT, NAME, style]
+
+
+APPLICATIONS = {"copier": Copier, "streams": Streams, "loop": Loop, "python": PythonLoop}
 
 
 def node_with_role(cluster, role):
@@ -336,7 +347,7 @@ def main():
         "--node-kills", type=int, default=len(NODE_ROLES), help="kills of nodes in each run (%(default)s)"
     )
     options = parser.parse_args()
-    if options.application != "loop" or options.kafka:
+    if options.application not in ("loop", "python") or options.kafka:
         peers.java_peers()  # before several runs would fetch them at once
     cluster_kind = KafkaNodes if options.kafka else KlammCluster
     runs = [

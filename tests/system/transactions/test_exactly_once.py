@@ -18,6 +18,9 @@ class ExactlyOnceTest(harness.SystemTest):
     def test_our_example(self):
         self.assertTrue(run_seed("loop", seed=1, kills=4, node_kills=4))
 
+    def test_the_python_client(self):
+        self.assertTrue(run_seed("python", seed=1, kills=4, node_kills=4))
+
 
 if __name__ == "__main__":
     harness.main()

@@ -1,0 +1,163 @@
+"""Runs one case of python.py, and prints the CPU time of all threads in ns per record.
+
+usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT
+"""
+import asyncio
+import inspect
+import itertools
+import sys
+import time
+import uuid
+
+import confluent_kafka
+import confluent_kafka.aio
+
+import klamm
+import klamm.testing
+
+client, case, servers, topic = sys.argv[1:5]
+count = int(sys.argv[5])
+VALUE, WINDOW = b"x" * 100, 10_000
+KEYS = [b"key%d" % number for number in range(WINDOW)]
+WRITING = {"bootstrap.servers": servers, "enable.idempotence": True}
+READING = {"bootstrap.servers": servers, "group.id": str(uuid.uuid4()), "auto.offset.reset": "earliest"}
+delivered = 0
+
+
+def report(first, second):
+    global delivered
+    delivered += 1
+
+
+def windows():
+    return itertools.repeat(KEYS, count // WINDOW)
+
+
+class Klamm:
+    """A case returns the number of records, and includes creating and closing its client."""
+
+    def send(self):
+        with klamm.Producer(WRITING) as producer:
+            for keys in windows():
+                for key in keys:
+                    producer.send(topic, VALUE, key=key)
+        return count
+
+    def send_callback(self):
+        with klamm.Producer(WRITING) as producer:
+            for keys in windows():
+                for key in keys:
+                    producer.send(topic, VALUE, key=key, on_delivery=report)
+        return delivered
+
+    async def send_asyncio(self):
+        async with klamm.aio.Producer(WRITING) as producer:
+            for keys in windows():
+                for future in [await producer.send(topic, VALUE, key=key) for key in keys]:
+                    await future
+        return count
+
+    def read_batches(self, size=0):
+        with klamm.Consumer(READING, [topic]) as consumer:
+            while size < 100 * count:
+                for record in consumer.poll(1):
+                    size += len(record.value)
+        return size // 100
+
+    def read_singly(self, size=0, total=100 * count):
+        with klamm.Consumer(READING, [topic]) as consumer:
+            for record in consumer:
+                size += len(record.value)
+                if size >= total:
+                    return count
+
+    async def read_batches_asyncio(self, size=0):
+        async with klamm.aio.Consumer(READING, [topic]) as consumer:
+            while size < 100 * count:
+                for record in await consumer.poll(1):
+                    size += len(record.value)
+        return size // 100
+
+    async def read_singly_asyncio(self, size=0, total=100 * count):
+        async with klamm.aio.Consumer(READING, [topic]) as consumer:
+            async for record in consumer:
+                size += len(record.value)
+                if size >= total:
+                    return count
+
+
+class Confluent:
+    """Polls the producer once per window, which is cheaper than the usual poll(0) after each record."""
+
+    def send(self, callback=None):
+        producer = confluent_kafka.Producer(WRITING)
+        for keys in windows():
+            if callback:
+                for key in keys:
+                    producer.produce(topic, VALUE, key, on_delivery=callback)
+            else:
+                for key in keys:
+                    producer.produce(topic, VALUE, key)
+            producer.poll(0)
+            while len(producer) > 8 * WINDOW:
+                producer.poll(0.01)
+        return count - producer.flush()
+
+    def send_callback(self):
+        self.send(report)
+        return delivered
+
+    async def send_asyncio(self):
+        async with confluent_kafka.aio.AIOProducer(WRITING) as producer:
+            for keys in windows():
+                futures = [await producer.produce(topic, VALUE, key) for key in keys]
+                await producer.flush()  # nothing else resolves the last futures
+                for future in futures:
+                    await future
+        return count
+
+    def read_batches(self, size=0):
+        with confluent_kafka.Consumer(READING) as consumer:
+            consumer.subscribe([topic])
+            while size < 100 * count:
+                for record in consumer.consume(500, 1):
+                    size += len(record.value())
+        return size // 100
+
+    def read_singly(self, size=0, total=100 * count):
+        with confluent_kafka.Consumer(READING) as consumer:
+            consumer.subscribe([topic])
+            while size < total:
+                size += len(consumer.poll().value())
+        return count
+
+    async def read_batches_asyncio(self, size=0):
+        async with confluent_kafka.aio.AIOConsumer(READING) as consumer:
+            await consumer.subscribe([topic])
+            while size < 100 * count:
+                for record in await consumer.consume(500, 1):
+                    size += len(record.value())
+        return size // 100
+
+    async def read_singly_asyncio(self, size=0, total=100 * count):
+        async with confluent_kafka.aio.AIOConsumer(READING) as consumer:
+            await consumer.subscribe([topic])
+            while size < total // 10:  # all records would take minutes
+                size += len((await consumer.poll(60)).value())
+        return size // 100
+
+
+def measure():
+    if case == "cluster":  # in seconds of wall time
+        begin = time.monotonic()
+        with klamm.testing.Cluster(nodes=3) as cluster:
+            cluster.create_topic(topic)
+        return time.monotonic() - begin
+    begin = time.process_time_ns()
+    records = getattr({"klamm": Klamm, "confluent": Confluent}[client](), case)()
+    if inspect.iscoroutine(records):
+        records = asyncio.run(records)
+    return (time.process_time_ns() - begin) / records
+
+
+print(measure())

@@ -1,0 +1,185 @@
+"""klamm.aio: order, cancellation and coroutines as listeners."""
+import asyncio
+import contextlib
+import itertools
+import threading
+
+import pytest
+
+from klamm import aio, errors
+
+
+async def cancel(task):
+    task.cancel()
+    await asyncio.wait([task])
+
+
+@pytest.mark.kafka(config={"auto.create.topics.enable": False})
+async def test_waiting_sends_keep_their_order_and_hold_up_no_other_topic(kafka):
+    kafka.create_topic("t")
+    threads = threading.active_count()
+    async with aio.Producer(kafka.client_config() | {"buffer.memory": 40_000}) as producer:
+        stuck = asyncio.create_task(producer.send("missing", b""))
+        futures = await asyncio.gather(*(producer.send("t", b"x" * 100) for _ in range(3000)))
+        assert [(await future).offset for future in futures] == list(range(3000))
+        assert not stuck.done() and threading.active_count() == threads
+        await cancel(stuck)
+
+
+async def test_a_failure_that_nobody_awaits_reaches_flush(kafka):
+    async with aio.Producer(kafka.client_config()) as producer:
+        with pytest.raises(errors.RecordTooLargeError):
+            await producer.send_and_wait("t", b"x" * 2_000_000)
+        await producer.flush()
+        await producer.send("t", b"x" * 2_000_000)
+        (await producer.send("t", b"x" * 2_000_000)).cancel()
+        await producer.send("new", b"x" * 2_000_000)
+        with pytest.raises(errors.RecordTooLargeError, match="3 records"):
+            await producer.flush()
+
+
+async def test_a_cancelled_close_still_delivers(kafka):
+    producer = aio.Producer(kafka.client_config())
+    kafka.hold_requests("Produce")
+    future = await producer.send("t", b"tea")
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(producer.close(), 0.1)
+    kafka.release("Produce")
+    assert (await future).offset == 0
+    await producer.close()
+
+
+async def test_a_waiting_send_stays_in_its_transaction(kafka):
+    async with aio.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        await producer.init_transactions()
+        producer.begin_transaction()
+        late = asyncio.create_task(producer.send("t", b"aborted"))
+        await asyncio.sleep(0)
+        await producer.abort_transaction()
+        async with producer.transaction():
+            kept = asyncio.create_task(producer.send("t", b"kept"))
+            await asyncio.sleep(0)
+        assert isinstance(late.exception(), errors.TransactionAbortedError) and kept.done()
+    assert kafka.values("t") == [b"kept"]
+
+
+async def test_repeating_a_cancelled_commit_gets_its_result(kafka):
+    async with aio.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        await producer.init_transactions()
+        producer.begin_transaction()
+        await producer.send("t", b"tea")
+        kafka.hold_responses("EndTxn")
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(producer.commit_transaction(), 0.1)
+        kafka.release("EndTxn")
+        await producer.commit_transaction()
+    assert kafka.values("t") == [b"tea"]
+
+
+@pytest.mark.parametrize("style", ["poll", "iterate", "timeout"])
+async def test_cancellation_at_any_step_loses_no_record(kafka, member, style):
+    async def read():
+        while style == "poll":
+            records = await consumer.poll()
+            await asyncio.sleep(0)
+            seen.extend(record.offset for record in records)
+        async for record in consumer:
+            await asyncio.sleep(0)
+            seen.append(record.offset)
+
+    kafka.produce("t", [b""] * 490)
+    seen, steps = [], itertools.cycle(range(9))
+    async with aio.Consumer(member | {"max.poll.records": 3}, ["t"]) as consumer:
+        while 499 not in seen:
+            if style == "timeout":
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(next(steps) / 2000):
+                        await read()
+                continue
+            reader = asyncio.create_task(read())
+            for _ in range(next(steps)):
+                await asyncio.sleep(0)
+            await cancel(reader)
+    assert seen == list(range(500))
+
+
+async def test_a_task_that_survives_a_cancellation_keeps_its_records(member, committed):
+    async def read():
+        while True:
+            batches.put_nowait(await asyncio.wait_for(consumer.poll(), 60))
+            with contextlib.suppress(*survives):
+                await asyncio.sleep(60)
+            asyncio.current_task().uncancel()
+            survives.clear()
+
+    batches, survives = asyncio.Queue(), [asyncio.CancelledError]
+    async with aio.Consumer(member | {"max.poll.records": 1}, ["t"]) as consumer:
+        reader = asyncio.create_task(read())
+        await batches.get()
+        reader.cancel()
+        assert consumer.positions()["t", 0].offset == 0
+        assert (await batches.get())[0].offset == 1
+        await cancel(reader)
+    assert committed() == 1
+
+
+async def test_close_by_another_task_ends_the_loop_and_omits_its_record(member, committed):
+    async def read():
+        async for record in consumer:
+            if record.offset == 4:
+                await asyncio.create_task(consumer.close())
+        return record.offset
+
+    consumer = aio.Consumer(member, ["t"])
+    assert await read() == 4 == committed()
+
+
+@pytest.mark.parametrize("ending", ["close", "unsubscribe", "rebalance"])
+async def test_coroutines_as_listeners(kafka, member, committed, ending):
+    async def on_assigned(partitions):
+        await asyncio.sleep(0.2)
+        if ("t", 0) in partitions:
+            consumer.seek(("t", 0), 3)
+
+    async def on_revoked(partitions):
+        await asyncio.sleep(0.2)
+        await consumer.commit()
+
+    async with aio.Consumer(member | {"enable.auto.commit": False}) as consumer:
+        consumer.subscribe(["t"], on_assigned=on_assigned, on_revoked=on_revoked)
+        while not consumer.assignment():
+            with contextlib.suppress(TimeoutError):
+                assert not await asyncio.wait_for(consumer.poll(), 0.05)  # must not cancel the listener
+        assert (await anext(aiter(consumer))).offset == 3
+        if ending == "rebalance":
+            kafka.produce("other", [b""])
+            consumer.subscribe(["other"], on_revoked=on_revoked)
+            assert (await consumer.poll())[0].topic == "other"
+        else:
+            await getattr(consumer, ending)()
+    assert committed() == 4
+
+
+async def test_the_exactly_once_loop_survives_cancellation(kafka, member):
+    async def transform(record):
+        await producer.send("out", record.value)
+        if record.offset == 5 and not interrupted:
+            interrupted.append(asyncio.current_task().cancel())
+            await asyncio.sleep(0)
+
+    interrupted = []
+    member |= {"enable.auto.commit": False, "isolation.level": "read_committed", "max.poll.records": 4}
+    async with aio.Consumer(member, ["t"]) as consumer:
+        async with aio.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+            await producer.init_transactions()
+            await asyncio.wait([asyncio.create_task(aio.consume_transform_produce(consumer, producer, transform))])
+            again = asyncio.create_task(aio.consume_transform_produce(consumer, producer, transform))
+            await asyncio.to_thread(kafka.await_committed, "g", "t", 0, 10)
+            await cancel(again)
+    assert kafka.values("out") == kafka.values("t")
+
+
+def test_a_client_moves_to_the_next_loop(kafka):
+    producer = aio.Producer(kafka.client_config())
+    assert [asyncio.run(producer.send_and_wait("t", b"")).offset for _ in range(2)] == [0, 1]
+    asyncio.run(producer.close())

@@ -1,0 +1,153 @@
+"""The blocking consumer. No commit may cover a record that the application has not finished."""
+import contextlib
+import itertools
+import threading
+
+import pytest
+
+import klamm
+from klamm import errors
+
+T0 = klamm.TopicPartition("t", 0)
+
+
+def take(consumer, count):
+    return [record.offset for record in itertools.islice(consumer.records(30), count)]
+
+
+def test_break_commits_only_what_the_loop_has_seen(member, committed):
+    with klamm.Consumer(member, ["t"]) as consumer:
+        for record in consumer:
+            if record.offset == 1:
+                consumer.commit()
+                assert (committed(), consumer.position(T0), consumer.current_lag(T0)) == (2, 2, 8)
+            if record.offset == 2:
+                break
+    assert committed() == 3
+
+
+def test_an_exception_leaves_its_record_unfinished(member, committed):
+    with klamm.Consumer(member, ["t"]) as consumer:
+        records = consumer.records(30)
+        for pauses in (False, True):
+            with pytest.raises(ZeroDivisionError):
+                for record in records:
+                    if pauses:
+                        consumer.pause([T0])
+                    1 / (record.offset - 4)
+        assert list(consumer.records(0.1)) == []
+    assert committed() == 4
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_a_caught_ctrl_c_leaves_its_batch_unfinished(member, committed, is_interrupted):
+    with klamm.Consumer(member, ["t"]) as consumer, contextlib.suppress(KeyboardInterrupt):
+        records = consumer.poll()
+        assert any(record.value for record in records)
+        for _ in records:
+            if is_interrupted:
+                raise KeyboardInterrupt
+    assert committed() == (0 if is_interrupted else len(records))
+
+
+@pytest.mark.parametrize("manager", [lambda consumer: consumer, contextlib.closing])
+def test_an_exception_leaves_its_batch_unfinished(member, committed, manager):
+    with pytest.raises(KeyError), manager(klamm.Consumer(member | {"max.poll.records": 4})) as consumer:
+        consumer.subscribe(["t"], on_revoked=lambda _: consumer.commit())
+        finished = consumer.poll()
+        consumer.poll()
+        raise KeyError
+    assert committed() == len(finished)
+
+
+def test_calls_inside_a_loop_apply_to_the_next_record(member):
+    with klamm.Consumer(member) as consumer:
+        consumer.assign(consumer.partitions_for("t"))
+        assert take(consumer, 2) == [0, 1]
+        consumer.seek(T0, 5)
+        assert take(consumer, 1) == [5]
+        consumer.pause([T0])
+        assert (consumer.poll(0.1), consumer.paused()) == ([], [T0])
+        consumer.resume([T0])
+        assert take(consumer, 1) == [6]
+        consumer.assign([T0])
+        assert take(consumer, 1) == [7]
+        assert consumer.poll()[0].offset == 8
+        consumer.seek_to_beginning()
+        assert take(consumer, 1) == [0]
+        consumer.seek_to_end()
+        assert (consumer.position(T0), list(consumer.records(0.1))) == (10, [])
+
+
+def test_lookups_and_explicit_commits(member):
+    seen, offset = [], klamm.OffsetAndMetadata(7, "note", 0)
+    with klamm.Consumer(member) as consumer:
+        assert (consumer.beginning_offsets([T0]), consumer.end_offsets([T0])) == ({T0: 0}, {T0: 10})
+        assert consumer.offsets_for_times({T0: 0})[T0].offset == 0
+        assert consumer.offsets_for_times({T0: 2**60}) == {T0: None}
+        assert consumer.committed([T0]) == {}
+        consumer.commit({("t", 0): offset})
+        assert consumer.committed([T0]) == {T0: offset}
+        assert "records-consumed-total" in [metric.name for metric in consumer.metrics()]
+        consumer.commit_async({T0: 8}, lambda offsets, error: seen.append((offsets[T0].offset, error)))
+    assert seen == [(8, None)]
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_listeners_seek_commit_and_raise(member, committed, protocol):
+    def on_assigned(partitions):
+        for partition in partitions:
+            consumer.seek(partition, 3)
+            raise KeyError
+
+    with klamm.Consumer(member | {"group.protocol": protocol, "enable.auto.commit": False}) as consumer:
+        consumer.subscribe(pattern="t+", on_assigned=on_assigned, on_revoked=lambda _: consumer.commit())
+        with pytest.raises(KeyError):
+            consumer.poll(30)
+        assert take(consumer, 2) == [3, 4]
+        consumer.unsubscribe()
+        assert (committed(), consumer.assignment()) == (5, [])
+
+
+def test_another_thread_may_only_wake_it(member):
+    def intrude():
+        with contextlib.suppress(errors.ConcurrentModificationError):
+            consumer.close()
+        consumer.wakeup()
+
+    with klamm.Consumer(member) as consumer:
+        consumer.subscribe(
+            ["empty"], on_assigned=lambda partitions: partitions and threading.Thread(target=intrude).start()
+        )
+        with pytest.raises(errors.WakeupError):
+            consumer.poll(30)
+        consumer.subscribe(["t"])
+        assert take(consumer, 1) == [0]
+        consumer.wakeup()
+        with pytest.raises(errors.WakeupError):
+            take(consumer, 1)
+        assert take(consumer, 1) == [1]
+
+
+def test_the_exactly_once_loop_repeats_what_has_failed(kafka, member):
+    failures = [KeyError()]
+
+    def transform(record):
+        producer.send("out", record.value)
+        if record.offset == 9 and failures:
+            raise failures.pop()
+        if record.offset == 9:
+            consumer.wakeup()
+
+    kafka.fail_requests("TxnOffsetCommit", "ILLEGAL_GENERATION", count=1)
+    member |= {"enable.auto.commit": False, "isolation.level": "read_committed", "max.poll.records": 4}
+    with klamm.Consumer(member, ["t"]) as consumer:
+        with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+            producer.init_transactions()
+            with pytest.raises(TypeError, match="yield"):
+                klamm.consume_transform_produce(consumer, producer, lambda record: (yield record))
+            with pytest.raises(KeyError):
+                klamm.consume_transform_produce(consumer, producer, transform)
+            klamm.consume_transform_produce(consumer, producer, transform)
+    assert kafka.values("out") == kafka.values("t")
+    assert kafka.await_committed("g", "t", 0, 10) == 10

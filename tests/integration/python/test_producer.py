@@ -1,0 +1,125 @@
+"""The blocking producer."""
+import asyncio
+import concurrent.futures
+import os
+import pickle
+
+import pytest
+
+import klamm
+from klamm import errors
+
+TOO_LARGE = b"x" * 2_000_000
+
+
+@pytest.fixture
+def producer(kafka):
+    with klamm.Producer(kafka.client_config()) as producer:
+        yield producer
+
+
+def test_fields_arrive(kafka, producer):
+    kafka.create_topic("t", 2)
+    headers = [("a", b"1"), ["ü", None], ("a", "")]
+    sent = producer.send_and_wait("t", memoryview(b"t-e-a")[::2], key="ä", headers=headers, partition=1, timestamp=5)
+    assert (sent.topic, sent.partition, sent.offset, sent.timestamp) == ("t", 1, 0, 5)
+    record = pickle.loads(pickle.dumps(kafka.records("t")[0]))
+    assert (record.partition, record.key, record.value, record.timestamp) == (1, "ä".encode(), b"tea", 5)
+    assert record.headers == [("a", b"1"), ("ü", None), ("a", b"")]
+    assert next(metric.value for metric in producer.metrics() if metric.name == "record-send-total") >= 1
+
+
+def test_a_failure_without_a_callback_is_logged_and_raised_once(producer, caplog):
+    seen = []
+    producer.send("t", TOO_LARGE, on_delivery=lambda _, error: seen.append(error))
+    producer.flush()
+    assert isinstance(seen[0], errors.RecordTooLargeError)
+    for value in (TOO_LARGE, TOO_LARGE, b"fits"):
+        producer.send("t", value)
+    assert "not delivered" in caplog.text
+    with pytest.raises(errors.RecordTooLargeError, match="2 records were not delivered"):
+        producer.flush()
+    producer.flush()
+
+
+def test_a_callback_that_raises_stops_no_other(producer):
+    seen = []
+    producer.send("t", b"1", on_delivery=lambda *_: 1 / 0)
+    producer.send("t", b"2", on_delivery=lambda *_: seen.append(producer.send_and_wait("t", b"3").offset))
+    with pytest.raises(ZeroDivisionError):
+        producer.flush()
+    assert seen == [2]
+    producer.send("t", b"4", on_delivery=lambda *_: asyncio.sleep(0))
+    with pytest.raises(TypeError, match="on_delivery"):
+        producer.flush()
+
+
+def test_threads_share_a_small_buffer_without_polling(kafka):
+    def send_many(name):
+        offsets = []
+        for _ in range(3000):
+            producer.send("t", name * 100, on_delivery=lambda sent, _: offsets.append(sent.offset))
+        assert offsets, "send() must run the callbacks"
+        producer.flush()
+        assert len(offsets) == 3000 and offsets == sorted(offsets)
+        return offsets + [producer.send_and_wait("t", name).offset]
+
+    with klamm.Producer(kafka.client_config() | {"buffer.memory": 40_000}) as producer:
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            assert sorted(sum(pool.map(send_many, "abcd"), [])) == list(range(4 * 3001))
+
+
+def test_timeouts(kafka):
+    kafka.create_topic("t")
+    producer = klamm.Producer(kafka.client_config())
+    producer.send_and_wait("t", b"")
+    kafka.pause(1)
+    producer.send("t", b"late")
+    with pytest.raises(TimeoutError):
+        producer.flush(0.05)
+    with pytest.raises(errors.ClosedError, match="1 record was not delivered"):
+        producer.close(0.05)
+    with pytest.raises(errors.ClosedError):
+        producer.send("t", b"")
+    with klamm.Producer(kafka.client_config() | {"max.block.ms": 50}) as other, pytest.raises(
+        TimeoutError, match="'t'"
+    ):
+        other.send("t", b"")
+
+
+def test_transactions(kafka):
+    config = kafka.client_config() | {"transactional.id": "x"}
+    with klamm.Producer(config) as producer, klamm.Producer(config) as successor:
+        producer.init_transactions()
+        with pytest.raises(KeyError), producer.transaction():
+            producer.send_and_wait("t", b"aborted")
+            producer.send("t", b"dropped")
+            raise KeyError
+        with pytest.raises(errors.KafkaError) as failure, producer.transaction():
+            producer.send("t", TOO_LARGE)
+        assert failure.value.abortable
+        with producer.transaction():
+            producer.send("t", b"kept")
+        with pytest.raises(errors.KafkaError) as failure, producer.transaction():
+            producer.send_and_wait("t", b"fenced")
+            successor.init_transactions()
+        assert failure.value.fatal
+    assert kafka.values("t") == [b"kept"]
+
+
+def test_closing_frees_descriptors_without_the_garbage_collector(kafka):
+    def use():
+        with klamm.Producer(kafka.client_config()) as producer, klamm.Consumer(kafka.client_config()) as consumer:
+            producer.send_and_wait("t", b"")
+            consumer.partitions_for("t")
+        return producer, consumer
+
+    before = len(os.listdir("/dev/fd"))
+    kept = [use() for _ in range(5)]
+    assert len(os.listdir("/dev/fd")) <= before and kept
+
+
+def test_an_abandoned_producer_delivers(kafka):
+    with pytest.warns(ResourceWarning):
+        klamm.Producer(kafka.client_config() | {"linger.ms": 60_000}).send("t", b"tea")
+    assert kafka.values("t") == [b"tea"]
