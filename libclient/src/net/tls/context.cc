@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -37,6 +39,18 @@ int passwordCallback(char* buffer, int size, int, void* data) {
 [[nodiscard]] CertificateOwner nextCertificate(BIO* bio) {
   std::string none;
   return CertificateOwner(PEM_read_bio_X509(bio, nullptr, &passwordCallback, &none));
+}
+
+/// Trusts the system's certificates. A bundled OpenSSL knows only the paths of the distribution that built it.
+[[nodiscard]] bool trustSystem(SSL_CTX* context) {
+  const auto exists = [](const char* path) { return ::access(path, F_OK) == 0; };
+  const bool isChosen = std::getenv("SSL_CERT_FILE") != nullptr || std::getenv("SSL_CERT_DIR") != nullptr;
+  if (!isChosen && !exists(X509_get_default_cert_file()) && !exists(X509_get_default_cert_dir())) {
+    for (const char* file : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+                             "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"})
+      if (exists(file)) return SSL_CTX_load_verify_file(context, file) == 1;
+  }
+  return SSL_CTX_set_default_verify_paths(context) == 1;
 }
 
 /// Builds an SSL_CTX. Each error names the configuration key at fault.
@@ -112,8 +126,7 @@ class Builder {
 
   [[nodiscard]] Status setTrusted() {
     if (!settings_.trusted) {
-      if (SSL_CTX_set_default_verify_paths(context_) != 1)
-        return refuse("cannot read the system's trusted certificates: {}", opensslMessage());
+      if (!trustSystem(context_)) return refuse("cannot read the system's trusted certificates: {}", opensslMessage());
       return {};
     }
     X509_STORE* store = SSL_CTX_get_cert_store(context_);
