@@ -44,7 +44,7 @@ target_include_directories(klamm_broker PUBLIC ${public})
 target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_producer klamm_consumer klamm_admin)
 klamm_public_target(klamm_embedded klamm::broker "${public};${PROJECT_SOURCE_DIR}/libclient/include" klamm_broker)
 
-add_executable(klamm-broker ${src}/main.cc)
+add_executable(klamm-broker ${src}/main.cc ${src}/environment.cc)
 klamm_compile_settings(klamm-broker)
 klamm_optimize_less(klamm-broker)
 target_link_libraries(klamm-broker PRIVATE klamm_broker CLI11::CLI11)

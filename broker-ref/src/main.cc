@@ -29,6 +29,7 @@
 #include "broker.h"
 #include "config/file_check.h"
 #include "config/node_config.h"
+#include "environment.h"
 #include "log/disk.h"
 #include "net/wakeup.h"
 
@@ -56,6 +57,7 @@ struct Arguments {
   std::size_t faultSlot = 0;
   std::string logPrefix = {};
   bool isThrowaway = false;
+  const char* const* variables = nullptr;  ///< the environment, with --from-env
 };
 
 /// A signal only wakes the main thread. Nothing else is safe in a signal handler.
@@ -122,13 +124,15 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
   return {};
 }
 
-/// Merges the file, then --override, then --port and --data. Later entries win.
+/// Merges the file, then the variables, then --override, then --port and --data. Later entries win.
 [[nodiscard]] klamm::Result<BrokerConfig> configOf(const Arguments& arguments, const klamm::Log& log) {
   BrokerConfig::Entries entries;
   if (!arguments.properties.empty()) {
     KLAMM_TRY_ASSIGN(const auto properties, klamm::Properties::load(arguments.properties));
     for (const auto& entry : properties.entries()) entries.emplace_back(entry.key, entry.value);
   }
+  std::vector<std::string> warnings;
+  if (arguments.variables != nullptr) KLAMM_TRY(klamm::broker::addEnvironment(arguments.variables, entries, warnings));
   for (const std::string& text : arguments.overrides) {
     const std::size_t equals = text.find('=');
     if (equals == std::string::npos || equals == 0) {
@@ -136,7 +140,6 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     }
     entries.emplace_back(text.substr(0, equals), text.substr(equals + 1));
   }
-  std::vector<std::string> warnings;
   if (arguments.port) KLAMM_TRY(listenOn(*arguments.port, entries, warnings));
   if (!arguments.data.empty()) {
     entries.emplace_back("log.dirs", arguments.data);
@@ -252,7 +255,7 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv, char** variables) {
   secureDescriptors();
   Arguments arguments;
   CLI::App app("A Kafka-compatible broker in one process.", "klamm-broker");
@@ -267,6 +270,7 @@ int main(int argc, char** argv) {
   app.add_option("--data", arguments.data, "data directory, instead of log.dirs");
   app.add_option("--cluster-id", arguments.clusterId,
                  "format empty data directories for this cluster; all its nodes need the same id");
+  app.add_flag("--from-env", "read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does");
   app.add_flag("--log-requests", arguments.logRequests, "log each request to stderr");
   app.add_option("--fault-slot", arguments.faultSlot)->group("");  // hidden: only klamm cluster start passes these
   app.add_option("--log-prefix", arguments.logPrefix)->group("");
@@ -277,6 +281,10 @@ int main(int argc, char** argv) {
     if (error.get_exit_code() == 0) return app.exit(error);  // --help or --version
     std::cerr << "klamm-broker: " << error.what() << " (see --help)" << std::endl;
     return 1;
+  }
+  if (app.count("--from-env") != 0) {
+    arguments.variables = variables;
+    if (arguments.clusterId.empty()) arguments.clusterId = klamm::broker::clusterIdOfEnvironment();
   }
   allowDescriptors();
   klamm::broker::AsyncLog lines(writeToStderr, klamm::broker::AsyncLog::AtEnd::LeaveSink);

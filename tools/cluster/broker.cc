@@ -26,6 +26,7 @@ constexpr Option kBrokerOptions[] = {
     {"data", Takes::Value, "DIRECTORY", "Data directory, instead of log.dirs."},
     {"cluster-id", Takes::Value, "ID",
      "Format empty data directories for this cluster; all its nodes need the same id."},
+    {"from-env", Takes::Nothing, "", "Read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does."},
     {"log-requests", Takes::Nothing, "", "Log each request to standard error."},
 };
 
@@ -75,6 +76,7 @@ constexpr Command kServerStartCommand = {"server-start",
 /// Reads the node's settings. A missing file or an invalid value thus fails here, and not only in the broker's log.
 DaemonNode daemonNodeOf(const Arguments& arguments) {
   if (arguments.words().size() > 1) throw UsageError("Specify only one server.properties");
+  if (arguments.has("from-env")) throw UsageError("-daemon needs its settings in a file: remove --from-env");
   // The broker reads the file again. It would find a pipe empty, and run without any settings.
   for (const std::string& path : arguments.words())
     if (std::filesystem::is_other(path) || path == "/dev/stdin")

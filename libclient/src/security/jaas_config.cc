@@ -14,6 +14,8 @@ class JaasScanner {
  public:
   explicit JaasScanner(std::string_view text) : text_(text) {}
 
+  [[nodiscard]] std::size_t position() const noexcept { return at_; }
+
   [[nodiscard]] bool atEnd() {
     skipBlanks();
     return at_ == text_.size();
@@ -99,11 +101,8 @@ class JaasScanner {
   std::size_t at_ = 0;
 };
 
-}  // namespace
-
-Result<JaasConfig> JaasConfig::parse(std::string_view text) {
+Result<JaasConfig> readLoginModule(JaasScanner& scanner) {
   constexpr std::string_view kFlags[] = {"required", "requisite", "sufficient", "optional"};
-  JaasScanner scanner(text);
   JaasConfig config;
   KLAMM_TRY_ASSIGN(config.module, scanner.text("a login module"));
   KLAMM_TRY_ASSIGN(const std::string flag, scanner.text("the word required"));
@@ -114,6 +113,30 @@ Result<JaasConfig> JaasConfig::parse(std::string_view text) {
     if (!scanner.take('=')) return scanner.expected("an equals sign");
     KLAMM_TRY_ASSIGN(config.options[std::move(name)], scanner.text("a value in quotes"));
   }
+  return config;
+}
+
+}  // namespace
+
+Result<std::map<std::string, std::vector<std::string>>> parseJaasFile(std::string_view text) {
+  std::map<std::string, std::vector<std::string>> sections;
+  for (JaasScanner scanner(text); !scanner.atEnd();) {
+    KLAMM_TRY_ASSIGN(const std::string name, scanner.text("the name of a section"));
+    if (!scanner.take('{')) return scanner.expected("an opening brace");
+    std::vector<std::string>& modules = sections[name];
+    while (!scanner.take('}')) {
+      const std::size_t start = scanner.position();
+      KLAMM_TRY(readLoginModule(scanner));
+      modules.emplace_back(text.substr(start, scanner.position() - start));
+    }
+    if (!scanner.take(';')) return scanner.expected("a semicolon");
+  }
+  return sections;
+}
+
+Result<JaasConfig> JaasConfig::parse(std::string_view text) {
+  JaasScanner scanner(text);
+  KLAMM_TRY_ASSIGN(JaasConfig config, readLoginModule(scanner));
   if (!scanner.atEnd()) return scanner.expected("only one login module, but more follows");
   return config;
 }

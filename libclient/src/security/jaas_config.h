@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 
@@ -24,6 +25,10 @@ struct JaasConfig {
   [[nodiscard]] std::string_view moduleName() const noexcept;
   [[nodiscard]] std::optional<std::string> option(std::string_view name) const;
 };
+
+/// Parses a JAAS file: `SECTION { MODULE; ... }; ...`. Returns the modules of each section as texts that
+/// JaasConfig::parse() accepts.
+[[nodiscard]] Result<std::map<std::string, std::vector<std::string>>> parseJaasFile(std::string_view text);
 
 /// Returns `value` as a quoted JAAS string.
 [[nodiscard]] std::string jaasQuoted(std::string_view value);

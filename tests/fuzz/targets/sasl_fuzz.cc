@@ -10,6 +10,7 @@ namespace {
 
 void readJaas(std::string_view text) {
   if (const auto config = security::JaasConfig::parse(text); !config) demandTyped(config.error());
+  if (const auto sections = security::parseJaasFile(text); !sections) demandTyped(sections.error());
   const auto quoted = security::JaasConfig::parse("M required a=" + security::jaasQuoted(text) + ";");
   demand(quoted && quoted->option("a") == text, "a quoted value does not read back");
 }
