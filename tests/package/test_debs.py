@@ -125,8 +125,8 @@ def base_of(suite):
 
 
 @contextlib.contextmanager
-def machine(suite, debs):
-    """A copy of the minimal Debian, with the packages in /debs and this machine's mirror settings."""
+def machine(suite):
+    """A copy of the minimal Debian, with this machine's mirror settings."""
     base = base_of(suite)
     root = pathlib.Path(tempfile.mkdtemp(prefix="klamm-debian-"))
     mounts = []
@@ -148,10 +148,6 @@ def machine(suite, debs):
         ):
             prepare("mount", *(["-t", kind] if kind else ["--bind"]), source, root / target)
             mounts.append(root / target)
-        (root / "debs").mkdir()
-        for path in debs.glob("*.deb"):
-            shutil.copy(path, root / "debs")
-        shutil.copytree(ROOT / "tests" / "package" / "downstream", root / "debs" / "downstream")
         prepare("chroot", root, "apt-get", "-o", "APT::Update::Error-Mode=any", "update", "-qq", env=ENVIRONMENT)
         yield root
     finally:
@@ -183,7 +179,11 @@ def main():
         skip("a chroot needs root")
     if not shutil.which("debootstrap"):
         skip("debootstrap is not installed")
-    with machine(options.suite, options.debs) as root:
+    with machine(options.suite) as root:
+        (root / "debs").mkdir()
+        for path in options.debs.glob("*.deb"):
+            shutil.copy(path, root / "debs")
+        shutil.copytree(ROOT / "tests" / "package" / "downstream", root / "debs" / "downstream")
         inside(root, "apt-get install -y -qq --no-install-recommends /debs/*.deb >/dev/null && dpkg -l | grep klamm")
         inside(root, USE)
         inside(root, BUILD)

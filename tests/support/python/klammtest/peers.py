@@ -17,6 +17,7 @@ CONFLUENT = "confluent-kafka==2.16.1"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0"
+PACKERS = "scikit-build-core==1.2.1 wheel==0.48.0 patchelf==0.19.3.0 auditwheel==6.8.2 abi3audit==0.0.26"
 KAFKAJS = "kafkajs@2.2.4"
 PLATFORMATIC = "@platformatic/kafka@2.15.0"
 OIDC = "oauth2-mock-server@7.2.1"  # later versions need a newer Node.js than Debian 12 has
@@ -71,6 +72,11 @@ def kafka_python():
 def pytest():
     """Returns a Python that has pytest, the other Python clients and what else the Python package's tests use."""
     return install("pytest", f"{PYTEST} {CONFLUENT} {AIOKAFKA} {KAFKA_PYTHON}") / "python3"
+
+
+def packers():
+    """Returns a Python that can run packaging/dist/make_dist.py."""
+    return install("packers", PACKERS) / "python3"
 
 
 def npm_install(name, package):
@@ -273,6 +279,7 @@ FETCHERS = {
     "aiokafka": aiokafka,
     "kafkapython": kafka_python,
     "pytest": pytest,
+    "packers": packers,
     "franz": franz,
     "streams": java_peers,
     "spring": spring,

@@ -1,0 +1,9 @@
+# The native files that `pip install .` adds to the Python package. They use the system's shared libraries.
+if(NOT TARGET klamm-python)
+  message(FATAL_ERROR "Klamm cannot find Python's headers. On Debian, install them with:\n  sudo apt-get install python3-dev\n")
+endif()
+set_property(TARGET klamm-c PROPERTY VERSION)  # a wheel cannot hold links
+set_property(TARGET klamm-python PROPERTY INSTALL_RPATH $ORIGIN/lib)
+install(TARGETS klamm-python LIBRARY DESTINATION klamm)
+install(TARGETS klamm-c LIBRARY DESTINATION klamm/lib NAMELINK_SKIP)
+install(TARGETS klamm-cli klamm-broker RUNTIME DESTINATION klamm/bin)

@@ -1,0 +1,73 @@
+"""Uses the installed wheel. test_dist.py runs this with pytest, also on machines without the repository."""
+import base64
+import http.server
+import importlib.metadata
+import json
+import pathlib
+import ssl
+import subprocess
+import sys
+import threading
+import time
+
+import klamm
+import pytest
+
+SCRIPTS = pathlib.Path(sys.prefix) / "bin"
+
+
+class TokenHandler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        parts = [json.dumps(part).encode() for part in ({"alg": "none"}, {"sub": "alice", "exp": time.time() + 3600})]
+        token = "".join(base64.urlsafe_b64encode(part).decode().rstrip("=") + "." for part in parts)
+        body = json.dumps({"access_token": token}).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+def test_the_package_is_the_installed_one():
+    package = pathlib.Path(klamm.__file__).parent
+    assert package.is_relative_to(sys.prefix) and (package / "py.typed").exists()
+    assert klamm.__version__ == importlib.metadata.version("klamm")
+
+
+@pytest.mark.kafka(nodes=3)
+def test_a_record_arrives_with_each_codec(kafka):
+    config, codecs = {"bootstrap.servers": kafka.bootstrap_servers}, [b"gzip", b"snappy", b"lz4", b"zstd"]
+    kafka.create_topic("orders", replication_factor=3)
+    for codec in codecs:
+        with klamm.Producer({**config, "compression.type": codec.decode()}) as producer:
+            producer.send("orders", codec, key=b"k")
+    with klamm.Consumer({**config, "group.id": "shop", "auto.offset.reset": "earliest"}, topics=["orders"]) as consumer:
+        assert [record.value for _, record in zip(codecs, consumer)] == codecs == kafka.values("orders")
+
+
+def test_the_systems_libcurl_works_beside_the_bundled_openssl(request, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", "certificate.pem")
+    monkeypatch.setenv("no_proxy", "*")
+    server = http.server.HTTPServer(("127.0.0.1", 0), TokenHandler)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("certificate.pem", "key.pem")
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    login = ["--override=listeners=SASL_SSL://127.0.0.1:0", "--override=sasl.enabled.mechanisms=OAUTHBEARER"]
+    broker = subprocess.Popen([SCRIPTS / "klamm-broker", "tls.properties", *login], stdout=subprocess.PIPE, text=True)
+    request.addfinalizer(broker.kill)
+    address = broker.stdout.readline().split()[1]
+    config = {
+        "security.protocol": "SASL_SSL",
+        "sasl.mechanism": "OAUTHBEARER",
+        "sasl.oauthbearer.token.endpoint.url": f"https://127.0.0.1:{server.server_port}/",
+        "sasl.oauthbearer.client.credentials.client.id": "alice",
+        "sasl.oauthbearer.client.credentials.client.secret": "secret",
+    }
+    with klamm.Producer({"bootstrap.servers": address, **config}) as producer:
+        producer.send("orders", b"tea")
+    pathlib.Path("login.properties").write_text("".join(f"{key}={value}\n" for key, value in config.items()))
+    command = [SCRIPTS / "klamm", "get-offsets", "--bootstrap-server", address, "--command-config", "login.properties"]
+    assert subprocess.check_output(command) == b"orders:0:1\n"
+    broker.terminate()
+    assert broker.wait(60) == 0  # the console script has become the broker
