@@ -25,7 +25,10 @@ const Command& brokerApiVersionsCommand() noexcept { return kBrokerApiVersionsCo
 int runBrokerApiVersions(const Call& call) {
   const auto arguments = readCall(kBrokerApiVersionsCommand, call);
   if (!arguments) return 0;
-  Admin admin(adminConfig(*arguments, "klamm-broker-api-versions"));
+  PropertyMap properties = readProperties(*arguments, {"command-config", "", "", ""});
+  // Health checks run this inside a container, which may not reach the advertised port. Kafka reports that at once.
+  properties.try_emplace("retries", "2");
+  Admin admin(adminConfig(*arguments, properties, "klamm-broker-api-versions"));
   printApiVersions(admin);
   return 0;
 }

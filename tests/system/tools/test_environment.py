@@ -4,7 +4,7 @@ import os
 from klammtest import harness
 from klammtest.broker import KlammBroker, KlammCluster
 from klammtest.harness import SystemTest, consume_lines, produce_lines
-from klammtest.run import BIN, ROOT, klamm, run
+from klammtest.run import BIN, ROOT, klamm, reserve_ports, run
 
 STORES = ROOT / "tests" / "fuzz" / "corpus" / "java_store"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -67,6 +67,13 @@ class EnvironmentTest(SystemTest):
         cluster.start()
         brokers = klamm("broker-api-versions", "--bootstrap-server", f"127.0.0.2:{cluster.ports[1]}").stdout.decode()
         self.assertIn(f"{cluster.bootstrap} (id: 1", brokers)
+
+    def test_health_checks_pass_although_the_advertised_port_is_closed(self):
+        cluster = self.enterContext(ComposedCluster())
+        cluster.set(KAFKA_ADVERTISED_LISTENERS=f"PLAINTEXT://127.0.0.1:{reserve_ports(1)[0]}")
+        (cluster.home / "client").write_text("default.api.timeout.ms=3600000")
+        report = cluster.start().script("broker-api-versions", "--command-config", cluster.home / "client")
+        self.assertRegex(report, "id: 1 .* -> ERROR: .*refused")
 
     def test_stores_passwords_and_users_come_from_files(self):
         cluster = self.enterContext(ComposedCluster())
