@@ -4,6 +4,7 @@ import http.server
 import importlib.metadata
 import json
 import pathlib
+import re
 import ssl
 import subprocess
 import sys
@@ -68,6 +69,10 @@ def test_the_systems_libcurl_works_beside_the_bundled_openssl(request, monkeypat
         producer.send("orders", b"tea")
     pathlib.Path("login.properties").write_text("".join(f"{key}={value}\n" for key, value in config.items()))
     command = [SCRIPTS / "klamm", "get-offsets", "--bootstrap-server", address, "--command-config", "login.properties"]
-    assert subprocess.check_output(command) == b"orders:0:1\n"
+    monkeypatch.setenv("LD_DEBUG", "bindings")
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert done.stdout == "orders:0:1\n"
+    used_by_curl = set(re.findall(r"/libcurl\.\S+ \[0] to \S+/(\S*(?:ssl|crypto))\.so", done.stderr))
+    assert used_by_curl == {"libssl", "libcrypto"}
     broker.terminate()
     assert broker.wait(60) == 0  # the console script has become the broker
