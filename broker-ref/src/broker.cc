@@ -5,6 +5,7 @@
 
 #include <chrono>
 
+#include "base/platform/system.h"
 #include "base/process.h"
 #include "config/authorizer_config.h"
 #include "config/node_config.h"
@@ -74,12 +75,6 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
     endpoints.push_back(std::move(endpoint));
   }
   return endpoints;
-}
-
-/// Returns the id that Linux gives each boot, or an empty string if it is unavailable.
-[[nodiscard]] std::string bootId() {
-  auto text = log::systemDisk().readText("/proc/sys/kernel/random/boot_id");
-  return text ? *std::move(text) : std::string();
 }
 
 }  // namespace
@@ -266,7 +261,7 @@ Status Broker::run(const std::string& voters) {
                                             .endpoints = endpointsOf(parts.server.get(), false),
                                             .defaultHosts = std::move(hosts),
                                             .controllerEndpoints = endpointsOf(parts.controllerServer.get(), true),
-                                            .bootId = bootId(),
+                                            .bootId = platform::bootId(),
                                             .failed = [this](const Error& error) { fail(error); },
                                             .transport = parts.transport.get(),
                                             .tls = std::move(tls),

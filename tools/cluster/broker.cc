@@ -12,6 +12,7 @@
 #include <iterator>
 #include <stdexcept>
 
+#include "base/platform/system.h"
 #include "cluster/daemons.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -60,8 +61,7 @@ constexpr Command kServerStartCommand = {"server-start",
 
 /// Replaces this process with the broker, or throws.
 [[noreturn]] void executeBroker(const std::vector<std::string>& arguments) {
-  std::error_code error;
-  std::filesystem::path directory = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
+  std::filesystem::path directory = std::filesystem::path(platform::programPath()).parent_path();
   const std::string program = (directory / "klamm-broker").string();
   std::vector<char*> words{const_cast<char*>(program.c_str())};
   for (const std::string& word : arguments)

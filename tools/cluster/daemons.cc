@@ -12,6 +12,8 @@
 #include <stdexcept>
 #include <system_error>
 
+#include "base/platform/files.h"
+
 namespace klamm::tools {
 namespace {
 
@@ -76,7 +78,7 @@ pid_t startDaemon(const DaemonNode& node, const fs::path& log, const std::functi
   fs::create_directories(log.parent_path());
   findDaemons();                 // removes stale files
   std::array<int, 2> failure{};  // a successful exec closes this pipe
-  checkCall(::pipe2(failure.data(), O_CLOEXEC), "create a pipe for", "klamm-broker");
+  checkCall(platform::openPipe(failure.data()), "create a pipe for", "klamm-broker");
   const pid_t child = checkCall(::fork(), "start", "klamm-broker");
   if (child == 0) {
     try {

@@ -15,6 +15,7 @@
 #include <set>
 #include <utility>
 
+#include "base/platform/system.h"
 #include "base/random.h"
 #include "base/uuid.h"
 #include "config/file_check.h"
@@ -111,10 +112,11 @@ void runTool(std::vector<std::string> words) {
   std::vector<char*> pointers;
   for (std::string& word : words) pointers.push_back(word.data());
   pointers.push_back(nullptr);
+  const std::string program = platform::programPath();
   const pid_t process = ::fork();
   if (process == 0) {
     ::dup2(2, 1);
-    ::execv("/proc/self/exe", pointers.data());
+    ::execv(program.c_str(), pointers.data());
     ::_exit(127);
   }
   int status = 0;

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/platform/children.h"
 #include "base/properties.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
@@ -28,22 +28,18 @@ using broker::faults::kBoardDescriptor;
 [[nodiscard]] Result<pid_t> spawn(std::vector<std::string> words, int output, int board) {
   std::vector<char*> pointers(words.size() + 1);
   for (std::size_t i = 0; i < words.size(); ++i) pointers[i] = words[i].data();
-  const pid_t parent = ::getpid();
-  const pid_t child = ::fork();
+  const pid_t child = platform::forkTiedChild(SIGTERM);
   if (child < 0) return fail(ErrorCode::IoFailed, fmt::format("cannot start a process: {}", std::strerror(errno)));
   if (child > 0) return child;
   ::setpgid(0, 0);  // Ctrl-C goes to this tool, which then stops the nodes
-  std::signal(SIGTERM, SIG_DFL);
   sigset_t none;
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);  // the HTTP threads block all signals
-  ::prctl(PR_SET_PDEATHSIG, SIGTERM);
-  if (::getppid() != parent) ::_exit(1);
   ::dup2(output, STDOUT_FILENO);
   if (board >= 0) {
     ::dup2(board, kBoardDescriptor);
     ::fcntl(kBoardDescriptor, F_SETFD, 0);
-    ::closefrom(kBoardDescriptor + 1);  // HTTP connections are not close-on-exec
+    platform::closeFrom(kBoardDescriptor + 1);  // HTTP connections are not close-on-exec
   }
   ::execv(pointers.front(), pointers.data());
   ::_exit(127);
@@ -167,7 +163,7 @@ Status Processes::start(Slot node) {
   Process& process = processes_[node - 1];
   if (process.pid != 0) return {};
   std::error_code error;
-  const std::string program = std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "klamm-broker";
+  const std::string program = std::filesystem::path(platform::programPath()).parent_path() / "klamm-broker";
   if (!std::filesystem::exists(program, error))
     return fail(ErrorCode::IoFailed, program + " was not found; install the Debian package klamm-broker");
   std::vector<std::string> words{program, process.node.file, "--cluster-id", clusterId_};
@@ -178,7 +174,7 @@ Status Processes::start(Slot node) {
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);
   if (board_ >= 0) words.push_back(fmt::format("--fault-slot={}", node));
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
+  if (platform::openPipe(ends, O_NONBLOCK) != 0)
     return fail(ErrorCode::IoFailed, fmt::format("cannot create a pipe: {}", std::strerror(errno)));
   const Result<pid_t> child = spawn(std::move(words), ends[1], board_);
   ::close(ends[1]);

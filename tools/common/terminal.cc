@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -14,7 +13,6 @@
 #include <csignal>
 #include <ctime>
 #include <exception>
-#include <system_error>
 #include <thread>
 
 namespace klamm::tools {
@@ -22,7 +20,7 @@ namespace {
 
 std::atomic<int> stopSignal{0};
 std::atomic<std::int64_t> stoppedAt{0};
-std::atomic<int> stopDescriptor{-1};
+std::atomic<platform::Event*> stopEvent{nullptr};
 std::atomic<StopSignal::Wake> wakeFunction{nullptr};
 std::atomic<void*> wakeContext{nullptr};
 std::atomic<int> lostOutputError{0};
@@ -36,17 +34,6 @@ std::int64_t monotonicMillis() noexcept {
   return std::int64_t{now.tv_sec} * 1000 + now.tv_nsec / 1'000'000;
 }
 
-void raiseEvent(int descriptor) noexcept {
-  const std::uint64_t once = 1;
-  static_cast<void>(::write(descriptor, &once, sizeof once) < 0);
-}
-
-int newEvent() {
-  const int descriptor = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (descriptor < 0) throw std::system_error(errno, std::generic_category(), "cannot create an event descriptor");
-  return descriptor;
-}
-
 void onSignal(int number) {
   const int savedErrno = errno;
   if (stopSignal.load() != 0) {
@@ -57,7 +44,7 @@ void onSignal(int number) {
   } else {
     stoppedAt.store(monotonicMillis());
     stopSignal.store(number);
-    raiseEvent(stopDescriptor.load());
+    if (platform::Event* event = stopEvent.load()) event->signal();
     if (const auto wake = wakeFunction.load()) wake(wakeContext.load());
   }
   errno = savedErrno;
@@ -177,9 +164,9 @@ void Progress::show() {
                      bytes / 1e6 / seconds));
 }
 
-StopSignal::StopSignal(Wake wake, void* context) : descriptor_(newEvent()) {
+StopSignal::StopSignal(Wake wake, void* context) {
   stopSignal.store(0);
-  stopDescriptor.store(descriptor_);
+  stopEvent.store(&event_);
   wakeContext.store(context);
   wakeFunction.store(wake);
   handle(onSignal);
@@ -188,15 +175,14 @@ StopSignal::StopSignal(Wake wake, void* context) : descriptor_(newEvent()) {
 StopSignal::~StopSignal() {
   handle(SIG_DFL);
   wakeFunction.store(nullptr);
-  stopDescriptor.store(-1);
-  ::close(descriptor_);
+  stopEvent.store(nullptr);
 }
 
 int StopSignal::stopped() const noexcept { return stopSignal.load(); }
 
 void runUntilStopped(const StopSignal& stop, const std::function<void()>& work,
                      const std::function<void()>& interrupt) {
-  const int finished = newEvent();
+  platform::Event finished;
   std::exception_ptr failure;
   std::thread worker([&] {
     try {
@@ -204,9 +190,9 @@ void runUntilStopped(const StopSignal& stop, const std::function<void()>& work,
     } catch (...) {
       failure = std::current_exception();
     }
-    raiseEvent(finished);
+    finished.signal();
   });
-  pollfd events[] = {{finished, POLLIN, 0}, {stop.descriptor(), POLLIN, 0}};
+  pollfd events[] = {{finished.descriptor(), POLLIN, 0}, {stop.descriptor(), POLLIN, 0}};
   while (::poll(events, 2, -1) < 0 && errno == EINTR) {
   }
   try {
@@ -215,7 +201,6 @@ void runUntilStopped(const StopSignal& stop, const std::function<void()>& work,
     reportError(error.what());
   }
   worker.join();
-  ::close(finished);
   if (failure) std::rethrow_exception(failure);
 }
 

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/platform/event.h"
+
 namespace klamm::tools {
 
 /// Opens /dev/null for each closed descriptor from 0 to 2, so that no file or socket takes its place. Call it first. A
@@ -101,12 +103,12 @@ class StopSignal {
   /// Returns the signal received, or 0.
   [[nodiscard]] int stopped() const noexcept;
   /// Returns a descriptor for poll() that becomes readable at the first signal. Do not read it.
-  [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
+  [[nodiscard]] int descriptor() const noexcept { return event_.descriptor(); }
   /// Returns the conventional exit code after a signal: 128 plus its number.
   [[nodiscard]] int exitCode() const noexcept { return 128 + stopped(); }
 
  private:
-  int descriptor_;
+  platform::Event event_;
 };
 
 /// How long a tool waits for brokers after a signal. Records that they have not acknowledged by then are lost.

@@ -10,6 +10,8 @@
 #include <functional>
 #include <new>
 
+#include "base/platform/files.h"
+
 namespace klamm::broker::faults {
 namespace {
 
@@ -46,7 +48,7 @@ Slot Board::senderOf(std::string_view clientId) const {
 Result<SharedBoard> makeSharedBoard(const std::vector<std::int32_t>& nodeIds) {
   if (nodeIds.size() >= kSlots)
     return fail(ErrorCode::InvalidConfig, fmt::format("faults need a cluster of at most {} nodes", kSlots - 1));
-  const int descriptor = ::memfd_create("klamm-faults", MFD_CLOEXEC);
+  const int descriptor = platform::openAnonymousFile("klamm-faults");
   if (descriptor < 0 || ::ftruncate(descriptor, sizeof(Board)) != 0) return sharedMemoryError();
   KLAMM_TRY_ASSIGN(void* memory, map(descriptor));
   return SharedBoard{new (memory) Board(nodeIds), descriptor};

@@ -4,17 +4,16 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <filesystem>
 #include <set>
 #include <system_error>
 
 #include "base/mutex.h"
+#include "base/platform/files.h"
 
 namespace klamm::broker::log {
 
@@ -113,21 +112,21 @@ class SystemFile final : public File {
     return static_cast<std::uint64_t>(info.st_size);
   }
   Status sync() override {
-    if (syncs_ && ::fdatasync(descriptor()) != 0) return watch_->failed("cannot sync", path_, errno, false);
+    if (syncs_ && platform::syncData(descriptor()) != 0) return watch_->failed("cannot sync", path_, errno, false);
     return {};
   }
   void reserve(std::uint64_t size) override {
     struct statvfs space{};
     if (::fstatvfs(descriptor(), &space) != 0 || size > std::uint64_t{space.f_bavail} * space.f_frsize / 10) return;
     // A call that fails may have reserved a part of the space.
-    if (::fallocate(descriptor(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)) != 0) releaseReserved();
+    if (platform::reserveSpace(descriptor(), size) != 0) releaseReserved();
   }
   void releaseReserved() override {
     constexpr off_t kBlockBytes = 512;  // the unit of st_blocks
     struct stat info{};
     if (::fstat(descriptor(), &info) != 0 || info.st_blocks * kBlockBytes <= info.st_size + info.st_blksize) return;
     // Retention may depend on the modification time, so restore it.
-    const timespec times[] = {info.st_atim, info.st_mtim};
+    const timespec times[] = {{0, UTIME_OMIT}, platform::modifiedAt(info)};
     if (truncate(static_cast<std::uint64_t>(info.st_size))) (void)::futimens(descriptor(), times);
   }
   std::shared_ptr<const FileHandle> handle() const override { return handle_; }
@@ -186,7 +185,7 @@ class SystemDisk final : public Disk {
 
   Status sync(std::span<const std::string> paths) override {
     if (!syncs_) return {};
-    if (paths.size() >= kSyncAllThreshold && canSyncAll()) return syncAll(paths);
+    if (paths.size() >= kSyncAllThreshold && platform::canSyncFileSystem()) return syncAll(paths);
     for (const std::string& path : paths) {
       const int descriptor = ::open(path.empty() ? "." : path.c_str(), O_RDONLY | O_CLOEXEC);
       if (descriptor < 0 && errno == ENOENT) continue;
@@ -195,7 +194,7 @@ class SystemDisk final : public Disk {
       struct stat info{};
       // file timestamps need not be synced
       const bool isFile = ::fstat(descriptor, &info) == 0 && S_ISREG(info.st_mode);
-      if ((isFile ? ::fdatasync(descriptor) : ::fsync(descriptor)) == 0) continue;
+      if ((isFile ? platform::syncData(descriptor) : ::fsync(descriptor)) == 0) continue;
       // Some file systems, such as those that a VM shares with its host, cannot sync a directory.
       if (isFile || errno != EINVAL) return watch_->failed("cannot sync", path, errno, false);
     }
@@ -250,7 +249,8 @@ class SystemDisk final : public Disk {
   Result<std::int64_t> modificationTime(const std::string& path) override {
     struct stat info{};
     if (::stat(path.c_str(), &info) != 0) return watch_->failed("cannot stat", path, errno);
-    return std::int64_t{info.st_mtim.tv_sec} * 1000 + info.st_mtim.tv_nsec / 1'000'000;
+    const timespec time = platform::modifiedAt(info);
+    return std::int64_t{time.tv_sec} * 1000 + time.tv_nsec / 1'000'000;
   }
   Status setModificationTime(const std::string& path, std::int64_t millis) override {
     const timespec times[] = {{0, UTIME_OMIT}, {millis / 1000, millis % 1000 * 1'000'000}};
@@ -280,17 +280,6 @@ class SystemDisk final : public Disk {
   /// With this many files, syncing the whole file system is faster than syncing each one.
   static constexpr std::size_t kSyncAllThreshold = 64;
 
-  /// syncfs() reports failures only since Linux 5.8.
-  [[nodiscard]] static bool canSyncAll() noexcept {
-    static const bool can = [] {
-      utsname system{};
-      int major = 0;
-      int minor = 0;
-      if (::uname(&system) != 0 || std::sscanf(system.release, "%d.%d", &major, &minor) != 2) return false;
-      return major > 5 || (major == 5 && minor >= 8);
-    }();
-    return can;
-  }
   /// Syncs every file system that one of the paths is on.
   [[nodiscard]] Status syncAll(std::span<const std::string> paths) const {
     std::set<dev_t> synced;
@@ -302,7 +291,7 @@ class SystemDisk final : public Disk {
       if (descriptor < 0 && errno == ENOENT) continue;
       if (descriptor < 0) return watch_->failed("cannot open", path, errno);
       const FileHandle close(descriptor);
-      if (::syncfs(descriptor) != 0) return syncFailed(paths, info.st_dev, errno);
+      if (platform::syncFileSystem(descriptor) != 0) return syncFailed(paths, info.st_dev, errno);
       synced.insert(info.st_dev);
     }
     return {};

@@ -4,6 +4,7 @@
 #include <ctime>
 #include <new>
 
+#include "base/platform/system.h"
 #include "base/simulation.h"
 
 namespace klamm {
@@ -18,13 +19,16 @@ std::chrono::nanoseconds read(clockid_t clock) noexcept {
 class SystemClock final : public Clock {
  public:
   TimePoint now() const noexcept override { return std::chrono::steady_clock::now(); }
-  TimePoint coarseNow() const noexcept override { return TimePoint(read(CLOCK_MONOTONIC_COARSE)); }
+  TimePoint coarseNow() const noexcept override { return coarse_ ? TimePoint(read(coarse_->steady)) : now(); }
   std::int64_t wallMillis() const noexcept override {
     return std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count();
   }
   std::int64_t coarseWallMillis() const noexcept override {
-    return std::chrono::duration_cast<Millis>(read(CLOCK_REALTIME_COARSE)).count();
+    return coarse_ ? std::chrono::duration_cast<Millis>(read(coarse_->wall)).count() : wallMillis();
   }
+
+ private:
+  const std::optional<platform::CoarseClocks> coarse_ = platform::coarseClocks();
 };
 
 }  // namespace

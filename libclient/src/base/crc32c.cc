@@ -5,6 +5,7 @@
 #include <bit>
 
 #include "base/bytes.h"
+#include "base/platform/processor.h"
 
 #if defined(__x86_64__)
 #include <immintrin.h>
@@ -218,6 +219,29 @@ KLAMM_HALF_WIDE std::uint32_t byFoldingAndInstruction(BytesView bytes, std::uint
 
 #undef KLAMM_HALF_WIDE
 #undef KLAMM_WIDE
+
+#elif defined(__aarch64__)
+
+// Before Clang 16, <arm_acle.h> offers these instructions only if the whole program may use them.
+#if defined(__clang__)
+#define KLAMM_CRC_TARGET "crc"
+#define KLAMM_CRC_WORD __builtin_arm_crc32cd
+#define KLAMM_CRC_BYTE __builtin_arm_crc32cb
+#else
+#define KLAMM_CRC_TARGET "+crc"
+#define KLAMM_CRC_WORD __builtin_aarch64_crc32cx
+#define KLAMM_CRC_BYTE __builtin_aarch64_crc32cb
+#endif
+
+__attribute__((target(KLAMM_CRC_TARGET))) std::uint32_t byInstruction(BytesView bytes, std::uint32_t crc) noexcept {
+  const std::byte* at = bytes.data();
+  std::size_t left = bytes.size();
+  crc = ~crc;
+  for (; left >= 8; left -= 8, at += 8) crc = KLAMM_CRC_WORD(crc, loadLittleEndian(at));
+  for (; left > 0; --left, ++at) crc = KLAMM_CRC_BYTE(crc, static_cast<std::uint8_t>(*at));
+  return ~crc;
+}
+
 #endif
 
 /// Returns the implementations that this CPU supports, fastest first, and then null pointers. Does not allocate.
@@ -231,6 +255,8 @@ std::array<detail::Crc32cWay, 4> supportedWays() noexcept {
   if (instruction && __builtin_cpu_supports("avx2") && __builtin_cpu_supports("vpclmulqdq"))
     *next++ = byFoldingAndInstruction;
   if (instruction) *next++ = byInstruction;
+#elif defined(__aarch64__)
+  if (platform::hasCrcInstructions()) *next++ = byInstruction;
 #endif
   *next = detail::crc32cByTable;
   return ways;

@@ -6,10 +6,10 @@
 
 #include <atomic>
 #include <csignal>
-#include <ctime>
 #include <new>
 #include <utility>
 
+#include "base/platform/system.h"
 #include "base/thread.h"
 
 namespace klamm {
@@ -39,37 +39,43 @@ class HomeProcess {
 class WithoutSigpipe {
  public:
   WithoutSigpipe() noexcept {
-    sigemptyset(&pipe_);
-    sigaddset(&pipe_, SIGPIPE);
-    pthread_sigmask(SIG_BLOCK, &pipe_, &before_);
+    sigset_t pipe;
+    sigemptyset(&pipe);
+    sigaddset(&pipe, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &pipe, &before_);
   }
   ~WithoutSigpipe() {
-    constexpr timespec kNoWait = {};
-    while (sigtimedwait(&pipe_, nullptr, &kNoWait) == SIGPIPE) {
-    }
+    platform::discardSigpipe();
     pthread_sigmask(SIG_SETMASK, &before_, nullptr);
   }
   WithoutSigpipe(const WithoutSigpipe&) = delete;
   WithoutSigpipe& operator=(const WithoutSigpipe&) = delete;
 
  private:
-  sigset_t pipe_;
   sigset_t before_;
+};
+
+/// Blocks all signals in this thread until it is destroyed. Threading: create and destroy it on the same thread.
+class WithoutSignals {
+ public:
+  WithoutSignals() noexcept {
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before_);
+  }
+  ~WithoutSignals() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+  WithoutSignals(const WithoutSignals&) = delete;
+  WithoutSignals& operator=(const WithoutSignals&) = delete;
+
+ private:
+  sigset_t before_ = {};
 };
 
 /// Starts a thread with all signals blocked, so that they go to the application's threads. Throws std::system_error
 /// like std::thread.
 template <class Run>
 [[nodiscard]] Thread startThread(Run&& run) {
-  struct Mask {
-    sigset_t before = {};
-    Mask() noexcept {
-      sigset_t all;
-      sigfillset(&all);
-      pthread_sigmask(SIG_SETMASK, &all, &before);
-    }
-    ~Mask() { pthread_sigmask(SIG_SETMASK, &before, nullptr); }
-  } const mask;
+  const WithoutSignals blocked;
   return Thread(std::forward<Run>(run));
 }
 

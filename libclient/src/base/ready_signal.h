@@ -1,12 +1,14 @@
 #pragma once
-// The descriptor that an application's event loop watches.
+// The descriptor that an application's event loop watches. The platform layer implements it.
+
+#include <memory>
 
 #include "base/clock.h"
 
 namespace klamm {
 
-/// A descriptor that is readable from a given time on. It is a timerfd, so no thread has to signal a deadline. Each
-/// call replaces the previous time and causes a new edge, which edge-triggered loops need.
+/// A descriptor that is readable from a given time on. On Linux it is a timerfd, so no thread has to signal a
+/// deadline. Each call replaces the previous time and causes a new edge, which edge-triggered loops need.
 ///
 /// Threading: any thread, or a signal handler.
 class ReadySignal {
@@ -24,7 +26,10 @@ class ReadySignal {
   void readyAt(TimePoint when) noexcept;
 
  private:
-  const int descriptor_;
+  class Timer;
+
+  int descriptor_ = -1;
+  std::unique_ptr<Timer> timer_;  ///< null with a timerfd
 };
 
 }  // namespace klamm

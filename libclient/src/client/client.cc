@@ -1,7 +1,5 @@
 #include "client/client.h"
 
-#include <pthread.h>
-
 #include <exception>
 #include <functional>
 #include <memory>
@@ -10,6 +8,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "base/platform/system.h"
 #include "base/process.h"
 #include "base/random.h"
 #include "base/thread.h"
@@ -32,7 +31,7 @@ class IoClient final : public Client {
   Status start() {
     try {
       thread_ = startThread([this] {
-        ::pthread_setname_np(::pthread_self(), settings_.threadName.substr(0, 15).c_str());
+        platform::nameThread(settings_.threadName);
         if (const Error error = attempt([this] { loop_->run(); })) failWith(error);
       });
     } catch (const std::system_error& error) {

@@ -10,6 +10,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/platform/sockets.h"
+
 namespace klamm::net {
 namespace {
 
@@ -42,7 +44,7 @@ Result<int> openSocket(const SocketAddress& address, std::optional<int> backlog)
     return fail(ErrorCode::IoFailed,
                 fmt::format("cannot {} {}: {}", what, address.toEndpoint().toString(), std::strerror(errno)));
   };
-  const int socket = ::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const int socket = platform::openSocket(address.family());
   if (socket < 0) return why("create a socket for");
   const int on = 1;
   if (address.family() == AF_INET6) (void)::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
@@ -119,7 +121,7 @@ void SocketListener::onReadable() {
 
 /// Returns false if no connection is pending or no descriptor is available.
 bool SocketListener::acceptOne() {
-  const int socket = ::accept4(socket_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  const int socket = platform::acceptSocket(socket_);
   if (socket < 0) {
     const int error = errno;
     if (isShortage(error)) rest(error);

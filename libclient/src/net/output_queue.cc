@@ -1,6 +1,5 @@
 #include "net/output_queue.h"
 
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -9,6 +8,8 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+
+#include "base/platform/sockets.h"
 
 namespace klamm::net {
 namespace {
@@ -60,14 +61,13 @@ std::int64_t OutputQueue::writeSlices(int socket) const {
   msghdr message = {};
   message.msg_iov = slices.data();
   message.msg_iovlen = count;
-  return ::sendmsg(socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0));
+  return platform::sendSlices(socket, message, more);
 }
 
 std::int64_t OutputQueue::writeFile(int socket, std::uint64_t budget) const {
   const auto& range = std::get<FileRange>(parts_.front());
-  auto offset = static_cast<off_t>(range.offset + frontBytesSent_);
   const std::uint64_t count = std::min(range.length - frontBytesSent_, budget);
-  return ::sendfile(socket, range.file->descriptor(), &offset, count);
+  return platform::sendFile(socket, range.file->descriptor(), range.offset + frontBytesSent_, count);
 }
 
 Result<std::size_t> OutputQueue::copyTo(std::span<std::byte> room, bool files) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -12,6 +11,8 @@
 #include <cstring>
 #include <new>
 #include <utility>
+
+#include "base/platform/sockets.h"
 
 namespace klamm::net {
 namespace {
@@ -37,10 +38,7 @@ void applyOptions(int socket, const SocketOptions& options, const SocketAddress&
   if (options.sendBuffer >= 0) set(SOL_SOCKET, SO_SNDBUF, options.sendBuffer);
   if (options.receiveBuffer >= 0) set(SOL_SOCKET, SO_RCVBUF, options.receiveBuffer);
   const std::string& congestion = options.loopbackCongestion;
-  if (!congestion.empty() && peer.isLoopback()) {
-    (void)::setsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, congestion.data(),
-                       static_cast<socklen_t>(congestion.size()));
-  }
+  if (!congestion.empty() && peer.isLoopback()) platform::setCongestionControl(socket, congestion);
 }
 
 SocketConnection::SocketConnection(AsioLoop& loop, ConnectionOptions options,
@@ -71,7 +69,7 @@ void SocketConnection::tryNextAddress() {
   while (nextAddress_ < addresses_.size()) {
     const std::size_t left = addresses_.size() - nextAddress_;
     const SocketAddress& address = addresses_[nextAddress_++];
-    const int socket = ::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int socket = platform::openSocket(address.family());
     if (socket < 0) {
       attemptFailed(systemMessage(errno));
       continue;
@@ -257,8 +255,7 @@ void SocketConnection::waitForMore() {
   if (wanted != lowWater_) {
     lowWater_ = wanted;
     MutexLock lock(mutex_);
-    (void)::setsockopt(socket_, SOL_SOCKET, SO_RCVLOWAT, &wanted,
-                       sizeof(wanted));  // if this fails, we just wake more often
+    platform::setWakeThreshold(socket_, wanted);
   }
   watcher_->wantRead();
 }
@@ -518,28 +515,16 @@ bool SocketConnection::isClosed() const {
 
 TimePoint SocketConnection::lastActive() const {
   const TimePoint seen(lastActive_.load(std::memory_order_relaxed));
-#ifdef __linux__
-  // Bytes below the wakeup threshold also count as activity. The kernel knows when they arrived.
-  tcp_info info = {};
-  socklen_t size = sizeof(info);
   const MutexLock lock(mutex_);
-  if (socket_ >= 0 && phase_ == Phase::Open && ::getsockopt(socket_, IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
-    return std::max(seen, loop_.now() - std::chrono::milliseconds(info.tcpi_last_data_recv));
-  }
-#endif
-  return seen;
+  if (socket_ < 0 || phase_ != Phase::Open) return seen;
+  // Bytes below the wakeup threshold also count as activity. The kernel knows when they arrived.
+  const auto silence = platform::sinceLastReceived(socket_);
+  return silence ? std::max(seen, loop_.now() - *silence) : seen;
 }
 
 bool SocketConnection::hasPeerEnded() const {
-#ifdef POLLRDHUP
-  constexpr short kEnded = POLLRDHUP;
-#else
-  constexpr short kEnded = 0;  // detects only resets
-#endif
   const MutexLock lock(mutex_);
-  if (socket_ < 0) return true;
-  pollfd socket{socket_, kEnded, 0};
-  return ::poll(&socket, 1, 0) > 0 && (socket.revents & (kEnded | POLLHUP | POLLERR)) != 0;
+  return socket_ < 0 || platform::hasPeerEnded(socket_);
 }
 
 }  // namespace klamm::net

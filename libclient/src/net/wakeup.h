@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/clock.h"
+#include "base/platform/event.h"
 
 namespace klamm::net {
 
@@ -14,7 +15,6 @@ class Wakeup {
  public:
   /// Throws KafkaException when the process has no descriptor left.
   explicit Wakeup(const Clock& clock = systemClock());
-  ~Wakeup();
   Wakeup(const Wakeup&) = delete;
   Wakeup& operator=(const Wakeup&) = delete;
 
@@ -27,8 +27,8 @@ class Wakeup {
 
  private:
   const Clock& clock_;
-  int descriptor_;
-  bool isSignalled_ = false;  ///< replaces the descriptor in a simulation, whose threads run one at a time
+  platform::Event event_;
+  bool isSignalled_ = false;  ///< replaces the event in a simulation, whose threads run one at a time
 };
 
 }  // namespace klamm::net

@@ -1,5 +1,7 @@
 #include "security/curl.h"
 
+#include "base/platform/system.h"
+
 #if __has_include(<curl/curl.h>)
 
 #include <curl/curl.h>
@@ -121,8 +123,8 @@ class Transfer {
       set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
       setBlob(CURLOPT_CAINFO_BLOB, *tls.trusted);
     } else {  // OpenSSL honours these for connections to brokers, but libcurl does not
-      if (const char* file = ::secure_getenv("SSL_CERT_FILE")) set(CURLOPT_CAINFO, file);
-      if (const char* folder = ::secure_getenv("SSL_CERT_DIR")) set(CURLOPT_CAPATH, folder);
+      if (const char* file = platform::trustedVariable("SSL_CERT_FILE")) set(CURLOPT_CAINFO, file);
+      if (const char* folder = platform::trustedVariable("SSL_CERT_DIR")) set(CURLOPT_CAPATH, folder);
     }
     if (tls.privateKey && tls.certificateChain) {
       setBlob(CURLOPT_SSLCERT_BLOB, *tls.certificateChain);

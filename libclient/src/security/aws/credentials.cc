@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/platform/system.h"
 #include "base/text.h"
 #include "security/oauth/jwt.h"
 
@@ -287,7 +288,7 @@ class Finder {
 
 AwsValues awsEnvironment() {
   AwsValues values;
-  for (char** entry = ::environ; entry != nullptr && *entry != nullptr; ++entry) {
+  for (char** entry = platform::environment(); entry != nullptr && *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     const std::size_t equals = text.find('=');
     if (equals != std::string_view::npos && (text.starts_with("AWS_") || text.starts_with("HOME=")))
