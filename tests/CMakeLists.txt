@@ -96,6 +96,12 @@ if(KLAMM_BUILD_BROKER)
   target_link_libraries(unit_node PRIVATE klamm_faulty_disk)
 endif()
 
+if(CMAKE_CROSSCOMPILING_EMULATOR MATCHES qemu-aarch64)
+  klamm_test(unit.crc_instructions TIER quick TARGETS unit_base
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/support/dev/check_crc_instructions.py
+                     ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:unit_base>)
+endif()
+
 klamm_test(codegen TIER quick SINGLE_THREADED COMMAND ${python} ${PROJECT_SOURCE_DIR}/libclient/codegen/test_codegen.py)
 # Compares the protocol schemas with the definitions in Kafka's jars.
 klamm_test(schema.against_kafka TIER full NEEDS kafka
@@ -104,3 +110,22 @@ klamm_test(schema.against_kafka TIER full NEEDS kafka
 foreach(directory integration conformance sim system fuzz package lint bench)
   add_subdirectory(${directory})
 endforeach()
+
+# klamm_portable(NAME PROGRAM FILTER options...): the suite portable.NAME, which runs these cases with the platform layer's portable forms.
+function(klamm_portable name program filter)
+  if(TARGET ${program})
+    klamm_test(portable.${name} SANITIZED TIMEOUT 300 TARGETS ${program} ENVIRONMENT KLAMM_PORTABLE=1 ${ARGN}
+               COMMAND ${program} --gtest_filter=${filter} PROPERTIES FAIL_REGULAR_EXPRESSION "Running 0 tests")
+  endif()
+endfunction()
+klamm_portable(base unit_base Platform.* TIER quick)  # the full tier does not build the unit tests
+# POSIX cannot see a close that follows unread data.
+klamm_portable(net unit_net -Connection.DetectsPeerCloseWhileReadingIsPaused TIER quick)
+klamm_portable(event_loops asio_tests * TIER full)
+if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
+  foreach(script integration/faults/test_cluster_tool system/tools/test_server_scripts system/tools/test_tools)
+    string(REGEX REPLACE ".*/test_" "" name ${script})
+    klamm_test(portable.${name} TIER full TARGETS programs TIMEOUT 600 ENVIRONMENT KLAMM_PORTABLE=1
+               COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py)
+  endforeach()
+endif()

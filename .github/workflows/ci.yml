@@ -13,6 +13,22 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  cross:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [arm64, macos]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      options: --init
+    steps:
+      - name: Install Git
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+      - uses: actions/checkout@v4
+      - run: ./dev cross ${{ matrix.target }}
+
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 90

@@ -3,6 +3,7 @@
 - Includes are complete and point only to lower layers (layering.txt).
 - Files and functions stay short, and every header has an include guard.
 - Only drivers use clocks, randomness and sockets.
+- Only the platform layer uses what Linux has and macOS lacks.
 - Unit tests are named after their sources, and other tests include nothing from tests/unit.
 
 usage: check_structure.py [SOURCE_ROOT]
@@ -20,6 +21,18 @@ MAX_FILE, MAX_FUNCTION = 600, 60
 # The only public header that includes another library. Only the optional <klamm/asio.h> includes it.
 ASIO_ADAPTER = "libclient/include/klamm/detail/asio_operations.h"
 
+PLATFORM = "libclient/src/base/platform/"
+# `./dev cross macos` finds the names that this list lacks.
+LINUX_ONLY = re.compile(
+    r"\b(eventfd|timerfd_\w+|signalfd|epoll_\w+|inotify_\w+|pidfd_\w+|memfd_create|sendfile|copy_file_range|ppoll|"
+    r"(posix_)?fallocate|posix_fadvise|fdatasync|syncfs|sync_file_range|renameat2|pipe2|accept4|dup3|closefrom|"
+    r"close_range|prctl|syscall|gettid|getauxval|getrandom|secure_getenv|execvpe|sigtimedwait|sigwaitinfo|mremap|"
+    r"sched_[gs]etaffinity|pthread_\w+_np)\(|"
+    r"\b(SOCK_(CLOEXEC|NONBLOCK)|MSG_MORE|POLLRDHUP|TCP_(INFO|CONGESTION|CORK|QUICKACK)|O_(DIRECT|PATH|TMPFILE)|"
+    r"CLOCK_(\w+_COARSE|BOOTTIME)|st_[amc]tim|environ|__linux__|__APPLE__)\b|"
+    r'"/(proc|sys|dev/shm)\b|<linux/|<sys/(\w+fd|epoll|inotify|sendfile|prctl|auxv|syscall)\.h>'
+)
+
 # Seams: only these files may make these calls. All other code receives time, randomness and the disk as arguments.
 SEAMS = [
     (
@@ -27,7 +40,8 @@ SEAMS = [
         ["libclient/src/base/clock.cc", "tools/", "examples/", "libclient/src/net/"],
     ),
     (r"\brandom_device\b|\bmt19937|\brand\(\)", ["libclient/src/base/random.cc", "examples/"]),
-    (r"(?<!\w)::(socket|connect|sendmsg|recvmsg|accept4?|epoll_\w+)\(", ["libclient/src/net/"]),
+    (r"(?<!\w)::(socket|connect|sendmsg|recvmsg|accept4?|epoll_\w+)\(", ["libclient/src/net/", PLATFORM]),
+    (r"\bplatform::(openSocket|acceptSocket|sendSlices|sendFile)\(", ["libclient/src/net/"]),
     (
         r"\bstd::(abort|exit|terminate)\(|\bassert\(",
         ["tools/", "examples/", "broker-ref/src/main.cc", "libclient/src/base/check.cc"],
@@ -111,6 +125,14 @@ def check_seams(path, text):
             code = line.split("//")[0]
             if re.search(pattern, code):
                 yield f"{path}:{number}: bypasses a seam (time, randomness, sockets, process): {code.strip()}"
+
+
+def check_platform(path, text):
+    if path.startswith(PLATFORM):
+        return
+    for number, line in enumerate(text.splitlines(), 1):
+        if match := LINUX_ONLY.search(line.split("//")[0]):
+            yield f"{path}:{number}: {match[0].rstrip('(')} is not portable; use or extend {PLATFORM}"
 
 
 FUNCTION = re.compile(
@@ -203,6 +225,7 @@ def main():
         files += 1
         problems += check_includes(path, text, layers, only)
         problems += check_seams(path, text)
+        problems += check_platform(path, text)
         problems += check_lengths(path, text, allowed)
         problems += [f"{path}: uses {use} without <{header}>" for header, use in standard_headers.missing(ROOT / path)]
         guard = (
