@@ -10,7 +10,6 @@ import shlex
 import shutil
 import subprocess
 import sys
-from pathlib import Path
 
 from klammtest.peers import fetch_once, install, run
 from klammtest.run import ROOT
