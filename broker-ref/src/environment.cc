@@ -142,7 +142,8 @@ void deriveListeners(Variables& variables) {
 
 }  // namespace
 
-Status addEnvironment(const char* const* variables, Entries& entries, std::vector<std::string>& warnings) {
+Status addEnvironment(const char* const* variables, const Entries& overrides, Entries& entries,
+                      std::vector<std::string>& warnings) {
   Variables left;
   for (; *variables != nullptr; ++variables) {
     const std::string_view text = *variables;
@@ -160,12 +161,14 @@ Status addEnvironment(const char* const* variables, Entries& entries, std::vecto
     }
     // The image writes the values into a properties file, so escapes and continued lines count.
     KLAMM_TRY_ASSIGN(const Properties parsed, Properties::parse(keyOf(name) + "=" + value, name));
-    for (const auto& entry : parsed.entries()) entries.emplace_back(entry.key, entry.value);
+    // Further lines belong to the value. As unknown keys, the lines of a private key would be logged.
+    entries.emplace_back(keyOf(name), parsed.entries().size() == 1 ? parsed.entries().front().value : value);
   }
   if (!ignored.empty())
     warnings.push_back(
         fmt::format("the JVM and Log4j options in these variables have no effect: {}", fmt::join(ignored, ", ")));
   entries.insert(entries.end(), secrets.begin(), secrets.end());
+  entries.insert(entries.end(), overrides.begin(), overrides.end());
   const Entries defaults = defaultsFor(entries);
   entries.insert(entries.begin(), defaults.begin(), defaults.end());
   return jaasPath.empty() ? Status() : addJaasFile(jaasPath, entries);

@@ -10,10 +10,11 @@
 
 namespace klamm::broker {
 
-/// Appends the variables' settings to `entries`, and puts the image's defaults before them. `variables` has the form of
-/// `environ`. Names the variables without effect in `warnings`. Fails if a file that a variable names cannot be read.
-[[nodiscard]] Status addEnvironment(const char* const* variables, config::BrokerConfig::Entries& entries,
-                                    std::vector<std::string>& warnings);
+/// Appends the variables' settings and `overrides` to `entries`, and puts the image's defaults before them. `variables`
+/// has the form of `environ`. Names the variables without effect in `warnings`. Fails if a file that a variable names
+/// cannot be read.
+[[nodiscard]] Status addEnvironment(const char* const* variables, const config::BrokerConfig::Entries& overrides,
+                                    config::BrokerConfig::Entries& entries, std::vector<std::string>& warnings);
 
 /// Returns CLUSTER_ID, or else the image's default.
 [[nodiscard]] std::string clusterIdOfEnvironment();

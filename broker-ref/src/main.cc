@@ -132,13 +132,18 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     for (const auto& entry : properties.entries()) entries.emplace_back(entry.key, entry.value);
   }
   std::vector<std::string> warnings;
-  if (arguments.variables != nullptr) KLAMM_TRY(klamm::broker::addEnvironment(arguments.variables, entries, warnings));
+  BrokerConfig::Entries overrides;
   for (const std::string& text : arguments.overrides) {
     const std::size_t equals = text.find('=');
     if (equals == std::string::npos || equals == 0) {
       return klamm::fail(klamm::ErrorCode::InvalidConfig, fmt::format("--override {}: expected key=value", text));
     }
-    entries.emplace_back(text.substr(0, equals), text.substr(equals + 1));
+    overrides.emplace_back(text.substr(0, equals), text.substr(equals + 1));
+  }
+  if (arguments.variables != nullptr) {
+    KLAMM_TRY(klamm::broker::addEnvironment(arguments.variables, overrides, entries, warnings));
+  } else {
+    entries.insert(entries.end(), overrides.begin(), overrides.end());
   }
   if (arguments.port) KLAMM_TRY(listenOn(*arguments.port, entries, warnings));
   if (!arguments.data.empty()) {

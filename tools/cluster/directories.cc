@@ -32,6 +32,16 @@ int portForNode(const Layout& layout) {
   return isForClients ? portForNode(layout) : *port;
 }
 
+/// Throws if a requested port is in use. Once it is in the nodes' files, it cannot be changed.
+void checkPortsAreFree(const Layout& layout) {
+  if (layout.firstPort == 0) return;
+  const auto loop = net::makeLoop();
+  const auto transport = net::makeTransport(*loop);
+  const auto refuse = [](const auto&) { return std::shared_ptr<net::ConnectionHandler>(); };
+  for (int port = layout.firstPort; port < layout.firstPort + layout.nodes; ++port)
+    orThrow(transport->listen({"127.0.0.1", static_cast<std::uint16_t>(port)}, {}, refuse));
+}
+
 /// With an advertised host, brokers get a listener of their own, because that host may be unreachable from here.
 std::string listenerLines(const Layout& layout, std::string_view protocol, int id, int controllerPort) {
   const int port = layout.firstPort == 0 ? portForNode(layout) : layout.firstPort + id - 1;
@@ -191,6 +201,7 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const
   if (const auto missing = std::find_if_not(nodes.begin(), nodes.end(), exists);
       std::any_of(nodes.begin(), nodes.end(), exists))
     throw ToolError(missing->file + " is missing, but the directory contains a cluster");
+  checkPortsAreFree(layout);
   std::vector<int> controllerPorts;
   std::vector<std::string> voters;
   for (const ClusterNode& node : nodes)

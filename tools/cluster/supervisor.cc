@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/platform/children.h"
 #include "common/tools.h"
 
 namespace klamm::tools {
@@ -27,8 +28,13 @@ void onClusterSignal(int number, siginfo_t* sender, void*) {
   if (number == SIGCHLD) return;  // it only ends a nap
   if (!hasCommand)
     Supervisor::stopRequested = true;
-  else if (number != SIGINT || sender->si_code == SI_USER)  // the terminal sends Ctrl-C to the command too
-    signalToForward = number;
+  else if ((number != SIGINT && number != SIGQUIT) || sender->si_code == SI_USER)
+    signalToForward = number;  // the terminal sends those two to the command itself
+}
+
+[[nodiscard]] bool isUnderNohup() noexcept {
+  struct sigaction current{};
+  return ::sigaction(SIGHUP, nullptr, &current) == 0 && current.sa_handler == SIG_IGN;
 }
 
 /// Waits briefly for input, and discards it. A negative descriptor never ends.
@@ -48,9 +54,11 @@ void onClusterSignal(int number, siginfo_t* sender, void*) {
   sigset_t before;
   sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);  // our handler must not take a signal that is meant for the command
-  const pid_t child = ::fork();
-  if (child == 0)
-    for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGPIPE, SIGXFSZ}) std::signal(number, SIG_DFL);
+  const pid_t child = platform::forkTiedChild(SIGTERM);
+  if (child == 0) {
+    for (const int number : {SIGINT, SIGQUIT, SIGPIPE, SIGXFSZ}) std::signal(number, SIG_DFL);
+    if (!isUnderNohup()) std::signal(SIGHUP, SIG_DFL);
+  }
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (child < 0) throw ToolError(fmt::format("cannot start a process: {}", std::strerror(errno)));
   if (child > 0) return child;
@@ -67,7 +75,8 @@ Supervisor::Supervisor(bool stopsOnEof, std::optional<int> parent) {
   struct sigaction action{};
   action.sa_sigaction = onClusterSignal;
   action.sa_flags = SA_SIGINFO;
-  for (const int number : {SIGINT, SIGTERM, SIGHUP}) ::sigaction(number, &action, nullptr);
+  for (const int number : {SIGINT, SIGTERM, SIGQUIT}) ::sigaction(number, &action, nullptr);
+  if (!isUnderNohup()) ::sigaction(SIGHUP, &action, nullptr);
   action.sa_flags |= SA_RESTART;
   ::sigaction(SIGCHLD, &action, nullptr);
   if (!stopsOnEof && !parent) return;

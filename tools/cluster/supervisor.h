@@ -11,7 +11,7 @@
 
 namespace klamm::tools {
 
-/// Handles SIGINT, SIGTERM and SIGHUP. A process has at most one. Threading: the main thread.
+/// Handles SIGINT, SIGTERM, SIGQUIT and SIGHUP. A process has at most one. Threading: the main thread.
 class Supervisor {
  public:
   /// With `stopsOnEof`, the end of standard input requests a stop. So does a parent process other than `parent`.

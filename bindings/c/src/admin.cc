@@ -94,6 +94,7 @@ int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t*
                                   const klamm_admin_options_t* options, klamm_topics_t** topics,
                                   klamm_error_t** error) {
   return c::adminCall(admin, options, topics, error, [&](c::AdminCall& call) {
+    call.canValidate = true;
     std::vector<NewTopic> request;
     std::vector<std::string> names;
     for (const auto& given : c::structsIn(new_topics, count))
@@ -133,6 +134,7 @@ int32_t klamm_admin_list_topics(klamm_admin_t* admin, const klamm_admin_options_
 int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, int32_t total,
                                       const klamm_admin_options_t* options, klamm_error_t** error) {
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
+    call.canValidate = true;
     c::require(topic != nullptr, "the topic is NULL");
     const std::map<std::string, NewPartitions> request = {{topic, {.totalCount = total}}};
     const auto finish = [name = std::string(topic)](const auto& outcomes) { return outcomes.at(name).error; };

@@ -37,6 +37,7 @@ class AdminCall {
   /// this function or in klamm_queue_run(), so it must own what it captures.
   template <class Answer, class Finish, class Method, class... Arguments>
   [[nodiscard]] Error run(Finish finish, Method method, Arguments&&... arguments) {
+    if (options.validateOnly && !canValidate) return illegalArgument("this call does not support validate_only");
     const auto answer = std::make_shared<std::optional<Answer>>();
     std::function<Error()> finishCall = [answer, finish = std::move(finish)]() -> Error {
       if (!*answer) throw std::bad_alloc();  // the only reason for a backend to drop its callback
@@ -83,6 +84,7 @@ class AdminCall {
   }
 
   AdminOptions options;
+  bool canValidate = false;  ///< other calls refuse validate_only, so that a dry run deletes nothing
 
  private:
   /// Reports the end of a call once both the caller and the callback have arrived. A call that throws while it starts

@@ -102,6 +102,8 @@ class ClusterTool(unittest.TestCase):
 
     def test_run_passes_on_ports_host_and_settings_and_replicates_new_topics(self):
         port, data = self.two_adjacent_ports(), self.enterContext(tempfile.TemporaryDirectory())
+        busy = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        self.assertIn("in use", self.rejection(f"--data={data}", f"--port={busy}", "-n", "1"))
         script = """echo $KAFKA_BOOTSTRAP_SERVERS; set -- --command-config $KLAMM_CLUSTER_DIR/client-a.properties
             $0 console-producer "$@" --topic t
             $0 console-consumer "$@" --topic t --partition 0 --offset 0 --max-messages 1
@@ -127,6 +129,12 @@ class ClusterTool(unittest.TestCase):
         self.assertEqual(self.request("POST", "controller"), (200, "1\n"))
         self.tool.communicate()
         self.assertEqual(self.tool.returncode, 5)
+
+    def test_run_ignores_a_hangup_under_nohup_and_takes_the_command_along_when_killed(self):
+        data = self.enterContext(tempfile.TemporaryDirectory())
+        script = "kill -HUP $PPID $$; echo alive; kill -KILL $PPID; exec sleep 100"
+        command = ["nohup", BIN / "klamm", "cluster", "run", "-n", "1", "--data", data, "--", "sh", "-c", script]
+        self.assertEqual(subprocess.run(command, capture_output=True, timeout=60).stdout, b"alive\n")
 
     def test_run_reports_failures_as_a_shell_does(self):
         for words, code, message in (

@@ -50,12 +50,14 @@ class EnvironmentTest(SystemTest):
         cluster.words = [cluster.config_file(), "--override", "log.roll.hours=4"]
         cluster.variables[1] = {"KAFKA_LOG_RETENTION_HOURS": "3\\\n  3", "KAFKA_LOG_ROLL_HOURS": 3}
         cluster.set(KAFKA_A_B__C___D____E=1, KAFKA_HEAP_OPTS="-Xmx1g", KAFKA_JMX_PORT=9101)
+        cluster.set(KAFKA_SSL_KEYSTORE_KEY="-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----\n")
         settings = cluster.start().script("configs", "--describe", "--all", "--broker", 1)
         for expected in ("num.partitions=2", "log.retention.hours=33", "log.roll.hours=4"):
             self.assertIn(f" {expected} ", settings)
         self.assertIn("5L6g3nShT-eMCtK--X86sw", cluster.script("cluster", "cluster-id"))
         cluster.stop()
         self.assertIn("unknown configuration key a.b_c-d-.e ", cluster.log_text())
+        self.assertNotIn("c2VjcmV0", cluster.log_text())
         self.assertIn("no effect: KAFKA_HEAP_OPTS, KAFKA_JMX_PORT\n", cluster.log_text())
 
     def test_a_broker_listens_on_its_advertised_port_on_all_interfaces(self):
