@@ -275,7 +275,7 @@ int main(int argc, char** argv, char** variables) {
   app.add_option("--data", arguments.data, "data directory, instead of log.dirs");
   app.add_option("--cluster-id", arguments.clusterId,
                  "format empty data directories for this cluster; all its nodes need the same id");
-  app.add_flag("--from-env", "read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does");
+  app.add_flag("--from-env")->description("read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does");
   app.add_flag("--log-requests", arguments.logRequests, "log each request to stderr");
   app.add_option("--fault-slot", arguments.faultSlot)->group("");  // hidden: only klamm cluster start passes these
   app.add_option("--log-prefix", arguments.logPrefix)->group("");
