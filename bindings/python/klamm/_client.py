@@ -35,6 +35,8 @@ def setting(key: str, value: object) -> str:
         return os.fsdecode(value)
     if isinstance(value, (int, float)):
         return str(value)
+    if callable(value):
+        raise TypeError(f"config[{key!r}] cannot be a function: use exceptions, logging, metrics() or token_provider")
     raise _arguments.wrong_type(f"config[{key!r}]", "str, a number, bool, a path or a list", value)
 
 

@@ -5,6 +5,7 @@ therefore correct the positions, and calls that could commit by themselves first
 """
 import asyncio
 import contextlib
+import math
 import sys
 import threading
 import time
@@ -51,6 +52,7 @@ class ConsumerCore(Core):
         self._commits: list[tuple[Call, CommitCallback]] = []
         self._polling_thread: int | None = None
         self._membership = 0
+        self._close_deadline = math.inf  # also bounds the requests of listeners
         super().__init__(config, token_provider, blocks)
         self._ready = _library.number(c_int32, "klamm_consumer_ready_descriptor", self.handle)
 
@@ -295,7 +297,8 @@ class ConsumerCore(Core):
     # ---- requests. Their timeouts are in seconds, and default to default.api.timeout.ms.
 
     def _deadline(self, timeout: float | None) -> float:
-        return time.monotonic() + seconds("timeout", timeout, self.seconds_of("default.api.timeout.ms", 60))
+        limit = seconds("timeout", timeout, self.seconds_of("default.api.timeout.ms", 60))
+        return min(time.monotonic() + limit, self._close_deadline)
 
     async def pause_for(self, duration: float) -> None:
         await self.driver.until(self._is_woken, duration)
@@ -303,6 +306,8 @@ class ConsumerCore(Core):
 
     async def _request(self, name: str, argument: object, timeout: float | None) -> Rows:
         driver = self.driver
+        if self.is_closing:
+            timeout = max(self._deadline(timeout) - time.monotonic(), 0)
         request = driver.start(name, self.handle, argument, millis("timeout", timeout))
         await driver.until(lambda: request.is_done() or self._is_woken())
         self._raise_wakeup()
@@ -310,7 +315,9 @@ class ConsumerCore(Core):
 
     def _to_commit(self, offsets: Offsets | None) -> Handle | None:
         if offsets is not None:
-            return partition_list(_arguments.offsets("offsets", offsets))
+            checked = _arguments.offsets("offsets", offsets)
+            self.progress.finish_before(checked)
+            return partition_list(checked)
         self.progress.finish()
         return partition_list(self.positions()) if self.cursor.current < len(self.cursor.records) else None
 
@@ -411,7 +418,7 @@ class ConsumerCore(Core):
 
     async def finish(self, timeout: float | None) -> None:
         driver, handle, listeners = self.driver, self.handle, self._listeners
-        deadline = time.monotonic() + seconds("timeout", timeout, 30)
+        deadline = self._close_deadline = time.monotonic() + seconds("timeout", timeout, 30)
         self._drop_records()
         closed = driver.start("klamm_consumer_close_async", handle, millis("timeout", timeout), self._membership)
         while not closed.is_done() and time.monotonic() < deadline:

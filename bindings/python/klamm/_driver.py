@@ -61,9 +61,16 @@ class Reports:
         self.callback_error: Exception | None = None
         self.failed = 0
         self._quiet_until = 0.0
+        self._recent: dict[str, float] = {}
 
     def on_log(self, level: int, line: str) -> None:
-        log.log(LEVELS[level], "%s", line)
+        if line.startswith("cannot reach"):  # each attempt to reconnect has one
+            now = time.monotonic()
+            self._recent = {text: at for text, at in self._recent.items() if now < at + 30}
+            if line in self._recent:
+                return
+            self._recent[line] = now
+        log.log(LEVELS[level], "%s", errors._with_python_names(line))
 
     def on_failed_records(self, count: int, error: errors.KafkaError) -> None:
         self.failure, self.failed = self.failure or error, self.failed + count

@@ -44,6 +44,14 @@ class Progress:
         if not self._is_reader_failing():
             self.cursor.current, self._marks = self.cursor.next, []
 
+    def finish_before(self, offsets: dict[TopicPartition, OffsetAndMetadata]) -> None:
+        """Marks the records that an explicit commit covers, so that no later commit goes back to them."""
+        cursor = self.cursor
+        ends = {tuple(partition): at.offset for partition, at in offsets.items()}
+        returned = cursor.records[cursor.current : cursor.next]
+        left = [one for one in returned if one.offset >= ends.get((one.topic, one.partition), 0)]
+        cursor.records[: cursor.next], cursor.current, cursor.next = left, 0, len(left)
+
     def put_back(self) -> None:
         """Makes the records in progress unread."""
         self.cursor.next = self.cursor.current

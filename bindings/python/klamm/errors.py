@@ -1,4 +1,5 @@
 """The exceptions. An error that has no class here is a plain KafkaError, whose `name` identifies it."""
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -161,8 +162,14 @@ _CLASSES = {
 }
 
 
+def _with_python_names(message: str) -> str:
+    """Turns the library's "beginTransaction()" into "begin_transaction()"."""
+    message = message.replace("flushAsync()", "flush()").replace("whenWritable()", "send()")
+    return re.sub(r"\b[a-z]\w*\(\)", lambda call: re.sub("(?=[A-Z])", "_", call[0]).lower(), message)
+
+
 def _exception(message: str, code: int, name: str, retriable: int, abortable: int, fatal: int) -> KafkaError:
-    error = _CLASSES.get(name, KafkaError)(message)
+    error = _CLASSES.get(name, KafkaError)(_with_python_names(message))
     error.code, error.name = code, name
     error.retriable, error.abortable, error.fatal = bool(retriable), bool(abortable), bool(fatal)
     return error

@@ -60,6 +60,22 @@ def test_an_exception_leaves_its_batch_unfinished(member, committed, manager):
     assert committed() == len(finished)
 
 
+def test_an_exception_does_not_undo_an_explicit_commit(member, committed):
+    with pytest.raises(KeyError), klamm.Consumer(member, ["t"]) as consumer:
+        consumer.commit({T0: consumer.poll()[0].offset + 1})
+        raise KeyError
+    assert committed() == 1
+
+
+def test_the_timeout_of_close_bounds_a_listeners_commit(kafka, member):
+    consumer = klamm.Consumer(member | {"enable.auto.commit": False})
+    consumer.subscribe(["t"], on_revoked=lambda _: consumer.commit(timeout=3600))
+    consumer.poll()
+    kafka.pause(1)
+    with pytest.raises(TimeoutError):
+        consumer.close(0.1)
+
+
 def test_calls_inside_a_loop_apply_to_the_next_record(member):
     with klamm.Consumer(member) as consumer:
         consumer.assign(consumer.partitions_for("t"))
