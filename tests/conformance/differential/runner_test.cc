@@ -33,7 +33,7 @@ class RunnerTest : public ::testing::Test {
 
 TEST_F(RunnerTest, FindsNoDifferenceBetweenEqualBrokers) {
   for (const Suite& suite : {groupsSuite(), sessionsSuite(), timesSuite()}) {
-    for (std::uint64_t seed = 1; seed <= 20 / kSlowdown; ++seed) {
+    for (std::uint64_t seed = 1; seed <= static_cast<std::uint64_t>(20 / kSlowdown); ++seed) {
       const auto random = seededRandom(seed);
       Runner runner(ours_, theirs_, suite.name + std::to_string(seed));
       const Outcome outcome = runner.run(suite, suite.makeSteps(*random));
