@@ -1,4 +1,4 @@
-"""Tracks which of the polled records the application has finished. When in doubt, a record is read again."""
+"""Tracks which of the polled records the application has finished. Unfinished records are read again."""
 import asyncio
 from collections.abc import Collection, Iterator
 from typing import Any, TypeAlias
