@@ -103,6 +103,15 @@ void mergeBrokerList(PropertyMap& properties, const Arguments& arguments) {
   mergeBootstrap(properties, arguments);
 }
 
+PropertyMap quickProperties(const Arguments& arguments, std::string_view clientId) {
+  PropertyMap properties = readProperties(arguments, {"command-config", "", "command-property", ""});
+  const char* const variable = std::getenv("KLAMM_BOOTSTRAP");
+  mergeOption(properties, arguments, "bootstrap-server", "bootstrap.servers",
+              variable != nullptr && *variable != 0 ? variable : "localhost:9092");
+  properties.try_emplace("client.id", clientId);
+  return properties;
+}
+
 Config adminConfig(const Arguments& arguments, std::string_view clientId) {
   return adminConfig(arguments, readProperties(arguments, {"command-config", "", "", ""}), clientId);
 }

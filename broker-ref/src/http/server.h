@@ -1,0 +1,56 @@
+#pragma once
+// The HTTP server of the fault endpoint, the metrics and the web console.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+
+namespace klamm::broker::http {
+
+using Fields = std::map<std::string, std::string, std::less<>>;
+
+struct Request {
+  std::string method = {};  ///< "GET" (also for HEAD) or "POST"
+  std::string path = {};
+  Fields query = {};    ///< decoded
+  Fields headers = {};  ///< with names in lower case
+  std::string body = {};
+};
+
+struct Response {
+  int status = 200;
+  std::string body = {};
+  std::string contentType = "text/plain; charset=utf-8";
+  Fields headers = {};
+};
+
+struct ServerOptions {
+  std::string purpose = {};  ///< completes "cannot listen for ..."
+  std::string host = "127.0.0.1";
+  std::uint16_t port = 0;  ///< 0 picks a free port
+  /// Names that the Host header may have, besides localhost and IP addresses. Others get 403, because a web site can
+  /// point its own name at this machine.
+  std::vector<std::string> allowedHosts = {};
+  std::size_t threads = 8;
+  std::size_t maxBodyBytes = 0;
+  Fields headers = {};  ///< added to every response, also to errors
+};
+
+/// Serves on background threads. The destructor waits for running handlers.
+class Server {
+ public:
+  /// Runs on any of the server's threads. An exception gives status 500.
+  using Handler = std::function<Response(const Request&)>;
+
+  [[nodiscard]] static Result<std::unique_ptr<Server>> open(ServerOptions options, Handler handler);
+  virtual ~Server() = default;
+  /// Returns "http://HOST:PORT".
+  [[nodiscard]] virtual std::string url() const = 0;
+};
+
+}  // namespace klamm::broker::http

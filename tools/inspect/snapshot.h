@@ -1,0 +1,112 @@
+#pragma once
+// The state of a cluster at one moment, as plain data. A value that could not be read is absent, never 0.
+
+#include <klamm/admin_types.h>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace klamm::tools::inspect {
+
+using MaybeOffset = std::optional<std::int64_t>;
+
+struct NodeStatus {
+  enum class State {
+    Up,
+    Unreachable,  ///< the cluster lists it, but it did not respond
+    Down,         ///< fenced, or missing from the cluster's list
+    Unknown,      ///< a controller without the broker role, which clients cannot ask
+  };
+  std::int32_t id = -1;
+  std::string address = {};  ///< "HOST:PORT"; empty if unknown
+  std::optional<std::string> rack = {};
+  State state = State::Unknown;
+  std::string error = {};  ///< why it is unreachable
+  bool isBroker = true;
+  bool isVoter = false;
+  std::int32_t leaders = 0;  ///< partitions that it leads
+  std::int32_t replicas = 0;
+};
+/// Returns "up", "unreachable", "down" or "unknown".
+[[nodiscard]] std::string_view toString(NodeStatus::State state) noexcept;
+
+struct ReplicaStatus {
+  std::int32_t node = -1;
+  bool isInSync = false;
+  MaybeOffset logEndOffset = {};  ///< only for the topics in Scope::replicasOf
+};
+
+enum class Health { Healthy, UnderReplicated, UnderMinIsr, Offline };
+/// Returns "healthy", "under-replicated", "under-min-isr" or "offline".
+[[nodiscard]] std::string_view toString(Health health) noexcept;
+
+struct PartitionStatus {
+  std::int32_t partition = 0;
+  std::optional<std::int32_t> leader = {};
+  std::optional<std::int32_t> leaderEpoch = {};
+  std::vector<ReplicaStatus> replicas = {};  ///< the preferred leader first
+  Health health = Health::Healthy;
+  MaybeOffset logStartOffset = {};
+  MaybeOffset highWatermark = {};
+  MaybeOffset lastStableOffset = {};  ///< only for the topics in Scope::replicasOf, and where a group lags
+};
+
+struct TopicStatus {
+  std::string name = {};
+  std::string id = {};
+  bool isInternal = false;
+  std::vector<PartitionStatus> partitions = {};  ///< ordered by number
+  Health health = Health::Healthy;               ///< of the worst partition
+  MaybeOffset records = {};                      ///< the sum of high watermark minus log start offset
+  std::optional<double> rate = {};               ///< records per second since the previous snapshot
+  std::vector<ConfigEntry> configs = {};         ///< only for the topics in Scope::replicasOf
+};
+
+/// A partition that a group has committed or is assigned.
+struct GroupPartition {
+  TopicPartition partition = {};
+  MaybeOffset committed = {};
+  MaybeOffset highWatermark = {};
+  MaybeOffset lag = {};
+  std::optional<std::size_t> member = {};  ///< index into GroupStatus::members
+};
+
+/// One reason why a group makes no progress.
+struct Finding {
+  std::string kind = {};  ///< for programs: "no-members", "rebalancing", "no-leader", "open-transaction", ...
+  std::string text = {};  ///< a sentence for people
+};
+
+struct GroupStatus {
+  std::string id = {};
+  std::string type = {};   ///< "Classic" or "Consumer"
+  std::string state = {};  ///< "Stable", "Empty", ...; empty if unknown
+  std::string error = {};  ///< why it could not be described
+  std::optional<std::int32_t> coordinator = {};
+  std::vector<MemberDescription> members = {};
+  std::vector<GroupPartition> partitions = {};  ///< ordered
+  MaybeOffset lag = {};                         ///< the sum; absent if a committed partition's end is unknown
+  std::optional<double> rate = {};              ///< records committed per second since the previous snapshot
+  std::vector<Finding> findings = {};
+};
+
+struct Snapshot {
+  std::chrono::system_clock::time_point takenAt = {};
+  std::string error = {};                  ///< why no node responded; the other fields are then empty
+  std::vector<std::string> warnings = {};  ///< what is missing, and why
+  std::string clusterId = {};
+  std::optional<std::int32_t> controller = {};  ///< the leader of the metadata quorum
+  std::vector<NodeStatus> nodes = {};           ///< ordered by id
+  std::vector<TopicStatus> topics = {};         ///< ordered by name, with the internal ones
+  std::vector<GroupStatus> groups = {};         ///< ordered by id
+
+  /// Return nullptr if there is none.
+  [[nodiscard]] const TopicStatus* topic(std::string_view name) const noexcept;
+  [[nodiscard]] const GroupStatus* group(std::string_view id) const noexcept;
+};
+
+}  // namespace klamm::tools::inspect
