@@ -15,6 +15,8 @@
 #include <exception>
 #include <thread>
 
+#include "common/styled_text.h"
+
 namespace klamm::tools {
 namespace {
 
@@ -98,6 +100,9 @@ std::size_t writeOutput(int descriptor, std::string_view text) noexcept {
 
 void sayRaw(std::string_view text) noexcept { static_cast<void>(writeAll(2, text)); }
 
+/// Messages quote names and errors that come from the cluster.
+std::string safeLine(std::string_view line) { return (isTerminal(2) ? printableLines(line) : std::string(line)) + "\n"; }
+
 }  // namespace
 
 void secureDescriptors() noexcept {
@@ -133,14 +138,10 @@ std::size_t terminalWidth() noexcept {
   return 100;
 }
 
-void say(std::string_view line) noexcept {
-  std::string text(line);
-  sayRaw(text.append("\n"));
-}
+void say(std::string_view line) noexcept { sayRaw(safeLine(line)); }
 
 void reportError(std::string_view line) noexcept {
-  std::string text = isTerminal(2) ? "\033[31merror:\033[0m " : "error: ";
-  sayRaw(text.append(line).append("\n"));
+  sayRaw(styled("error:", usesColor(2) ? Style::Red : Style::Plain) + " " + safeLine(line));
 }
 
 Progress::Progress(std::string_view verb, bool usesOutput)

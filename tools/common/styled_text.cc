@@ -1,0 +1,63 @@
+#include "common/styled_text.h"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <cstdlib>
+
+#include "base/utf8.h"
+#include "common/terminal.h"
+
+namespace klamm::tools {
+namespace {
+
+/// Decodes one valid character of two or more bytes.
+std::uint32_t codePointOf(std::string_view character) {
+  std::uint32_t code = static_cast<unsigned char>(character[0]) & (0x7FU >> character.size());
+  for (const char byte : character.substr(1)) code = code << 6 | (static_cast<unsigned char>(byte) & 0x3FU);
+  return code;
+}
+
+bool isWideControl(std::uint32_t code) {
+  return code <= 0x9F || code == 0x61C || code == 0x200E || code == 0x200F || (code >= 0x2028 && code <= 0x202E) ||
+         (code >= 0x2066 && code <= 0x2069);
+}
+
+std::string escapeControls(std::string_view text, bool keepsLines) {
+  std::string result;
+  result.reserve(text.size());
+  while (!text.empty()) {
+    const auto byte = static_cast<unsigned char>(text[0]);
+    std::string_view character = text.substr(0, byte < 0xC0 ? 1 : byte < 0xE0 ? 2 : byte < 0xF0 ? 3 : 4);
+    if (byte >= 0x80 && !isUtf8(character)) character = text.substr(0, 1);
+    text.remove_prefix(character.size());
+    if (character.size() > 1 && isWideControl(codePointOf(character)))
+      result += fmt::format("\\u{:04x}", codePointOf(character));
+    else if (character.size() > 1 || (byte >= 0x20 && byte < 0x7F) || (keepsLines && (byte == '\n' || byte == '\t')))
+      result += character;
+    else
+      result += byte == '\n' ? "\\n" : byte == '\t' ? "\\t" : byte == '\r' ? "\\r" : fmt::format("\\x{:02x}", byte);
+  }
+  return result;
+}
+
+}  // namespace
+
+std::string printable(std::string_view text) { return escapeControls(text, false); }
+
+std::string printableLines(std::string_view text) { return escapeControls(text, true); }
+
+bool usesColor(int descriptor) noexcept {
+  const char* const noColor = std::getenv("NO_COLOR");
+  const char* const terminal = std::getenv("TERM");
+  return isTerminal(descriptor) && (noColor == nullptr || *noColor == 0) &&
+         (terminal == nullptr || std::string_view(terminal) != "dumb");
+}
+
+std::string styled(std::string_view text, Style style) {
+  constexpr int kCodes[] = {0, 1, 2, 31, 33, 32, 36};
+  if (style == Style::Plain || text.empty()) return std::string(text);
+  return fmt::format("\033[{}m{}\033[0m", kCodes[static_cast<int>(style)], text);
+}
+
+}  // namespace klamm::tools
