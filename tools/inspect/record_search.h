@@ -45,6 +45,7 @@ struct Search {
   Millis timeout{2000};
 };
 
+/// The cursors omit a partition that could not be read, unless the search had a cursor for it.
 struct Page {
   std::vector<StoredRecord> records = {};  ///< in the search's direction: by offset in a partition, by time across them
   Cursor first = {};                       ///< where the search began
