@@ -13,6 +13,10 @@ endif()
 # Tests that run complete brokers inside the test process.
 klamm_test_program(embedded_tests embedded klamm_test_certificates klamm_broker klamm::klamm klamm_net)
 klamm_cases(embedded PROGRAM embedded_tests TIER quick)
+if(KLAMM_BUILD_TOOLS)
+  klamm_test_program(record_search_tests record_search klamm_tools klamm_broker klamm::klamm)
+  klamm_cases(record_search PROGRAM record_search_tests TIER quick)
+endif()
 
 # Producer, consumer and admin tests for every kind of cluster (tests/support/fixtures/test_cluster.h). clients/ runs on all kinds,
 # and cluster/ where nodes can be killed. On Klamm, each case is a separate CTest entry with its own broker.
