@@ -22,18 +22,9 @@ klamm_optimize_less(klamm_handlers ${src}/handlers/00_produce.cc ${src}/handlers
 klamm_optimize_less(klamm_replication ${src}/replication/replica_fetcher.cc)
 klamm_optimize_less(klamm_node)
 
-if(TARGET httplib::httplib)
-  set(httplib httplib::httplib)
-else()
-  set_source_files_properties(${src}/faults/http.cc PROPERTIES COMPILE_OPTIONS "${KLAMM_HTTPLIB_CFLAGS_OTHER}" SKIP_PRECOMPILE_HEADERS ON)
-  set(httplib PkgConfig::KLAMM_HTTPLIB)
-endif()
-klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_client PRIVATE ${httplib})
+include(web_layers.cmake)
+klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_client klamm_http)
 klamm_optimize_less(klamm_faults)
-get_target_property(httplib_type ${httplib} TYPE)
-if(TARGET httplib::httplib AND httplib_type STREQUAL "INTERFACE_LIBRARY")  # header-only
-  klamm_rename(klamm_faults httplib)
-endif()
 
 # The embeddable broker: everything but main().
 add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded.cc ${src}/faults_api.cc ${src}/test_kit.cc ${src}/async_log.cc)

@@ -17,8 +17,9 @@ if(KLAMM_BUILD_BROKER)
   target_compile_definitions(klamm_tools PRIVATE KLAMM_WITH_BROKER)
   target_link_libraries(klamm_tools PRIVATE klamm_config klamm_raft klamm_faults)
 else()
-  target_include_directories(klamm_tools PRIVATE ${PROJECT_SOURCE_DIR}/broker-ref/src)  # for config/ and the interface in faults/nodes.h
+  include(${PROJECT_SOURCE_DIR}/broker-ref/web_layers.cmake)
 endif()
+target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their include path also has config/ and faults/nodes.h
 
 add_executable(klamm-cli main.cc)
 klamm_compile_settings(klamm-cli)

@@ -64,8 +64,8 @@ class KlammConan(ConanFile):
         if self.options.with_broker or self.options.with_tools:
             self.requires("cli11/2.3.2", visible=False)
             self.requires("xxhash/0.8.2", visible=False)
-        if self.options.with_broker:
             self.requires("cpp-httplib/0.14.1", visible=False)
+            self.requires("prometheus-cpp/1.1.0", visible=False, options={"with_pull": False, "with_push": False})
 
     def validate(self):
         check_min_cppstd(self, 20)
@@ -118,11 +118,11 @@ class KlammConan(ConanFile):
         ]
         inside = ["asio::asio", "nlohmann_json::nlohmann_json", "tl-expected::tl-expected"]
         if self.options.with_broker or self.options.with_tools:
-            inside += ["cli11::cli11", "xxhash::xxhash"]
+            inside += ["cli11::cli11", "xxhash::xxhash", "cpp-httplib::cpp-httplib", "prometheus-cpp::prometheus-cpp"]
         client.requires = needed + inside
         if self.options.with_broker:
             broker = self.cpp_info.components["broker"]
             broker.set_property("cmake_target_name", "klamm::broker")
             broker.set_property("pkg_config_name", "klamm_broker")
             broker.libs = ["klamm_broker"]
-            broker.requires = ["client", "cpp-httplib::cpp-httplib"]
+            broker.requires = ["client"]

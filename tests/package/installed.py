@@ -301,9 +301,9 @@ LOUD = re.compile(
 )
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
-# httplib.h includes <iostream>, and the fault endpoint restores the SIGPIPE handler that httplib replaces.
+# httplib.h includes <iostream>, and the HTTP server restores the SIGPIPE handler that httplib replaces.
 # A failed check is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
-ALLOWED = {"http.cc.o": ("std::ios_base::Init::Init()", "sigaction"), "check.cc.o": ("abort", "stderr")}
+ALLOWED = {"server.cc.o": ("std::ios_base::Init::Init()", "sigaction"), "check.cc.o": ("abort", "stderr")}
 
 
 def check_quiet(installed, work):

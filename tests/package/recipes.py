@@ -34,6 +34,8 @@ LIBRARIES = {
     "XXHASH": ("xxhash", "xxhash"),
     "httplib": ("cpp-httplib", "cpp-httplib"),
     "KLAMM_HTTPLIB": ("cpp-httplib", "cpp-httplib"),
+    "prometheus-cpp": ("prometheus-cpp", "prometheus-cpp"),
+    "KLAMM_PROMETHEUS": ("prometheus-cpp", "prometheus-cpp"),
     "asio": ("asio", "asio"),
 }
 OF_THE_SYSTEM = {"Threads", "PkgConfig", "Python3"}

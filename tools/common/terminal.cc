@@ -101,7 +101,9 @@ std::size_t writeOutput(int descriptor, std::string_view text) noexcept {
 void sayRaw(std::string_view text) noexcept { static_cast<void>(writeAll(2, text)); }
 
 /// Messages quote names and errors that come from the cluster.
-std::string safeLine(std::string_view line) { return (isTerminal(2) ? printableLines(line) : std::string(line)) + "\n"; }
+std::string safeLine(std::string_view line) {
+  return (isTerminal(2) ? printableLines(line) : std::string(line)) + "\n";
+}
 
 }  // namespace
 

@@ -119,8 +119,9 @@ struct LeaderLookups {
       const std::int64_t watermark = highWatermark.offsetOr(i, 0);
       const std::int64_t end = std::max(first, lastStable.offsetOr(i, watermark));
       const auto cursor = search.from.find(partition);
-      const std::int64_t start = std::clamp(
-          cursor != search.from.end() ? cursor->second : since.offsetOr(i, search.isBackward ? end : first), first, end);
+      const std::int64_t start =
+          std::clamp(cursor != search.from.end() ? cursor->second : since.offsetOr(i, search.isBackward ? end : first),
+                     first, end);
       plan.ranges[partition] = search.isBackward ? OffsetRange{first, start} : OffsetRange{start, end};
       if (end < watermark) plan.unstable[partition] = {end, watermark};
     }
@@ -306,7 +307,8 @@ ReadPlan TopicReader::plan(const Search& search, const ReadTimeouts& timeouts) {
   }
   for (const auto& [leader, lookups] : open) {
     for (const TopicPartition& one : lookups.partitions)
-      result.failures[one.partition] = leader < 0 ? "there is no leader" : fmt::format("node {} does not respond", leader);
+      result.failures[one.partition] =
+          leader < 0 ? "there is no leader" : fmt::format("node {} does not respond", leader);
   }
   return result;
 }

@@ -1,10 +1,12 @@
 #pragma once
 // The HTTP server of the fault endpoint, the metrics and the web console.
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,15 +35,20 @@ struct ServerOptions {
   std::string purpose = {};  ///< completes "cannot listen for ..."
   std::string host = "127.0.0.1";
   std::uint16_t port = 0;  ///< 0 picks a free port
-  /// Names that the Host header may have, besides localhost and IP addresses. Others get 403, because a web site can
-  /// point its own name at this machine.
+  /// Names that the Host header may have, besides `host`, localhost and loopback addresses. Others get 403, because a
+  /// web site can point its own name at this machine. If `host` is not a loopback address, any IP address is allowed.
   std::vector<std::string> allowedHosts = {};
-  std::size_t threads = 8;
+  std::size_t threads = 8;  ///< handlers that may run at once
   std::size_t maxBodyBytes = 0;
   Fields headers = {};  ///< added to every response, also to errors
+  /// Maximum time for each of these: to receive a request, to wait for a free thread, and to send the response.
+  std::chrono::milliseconds timeout = std::chrono::seconds(30);
 };
 
 /// Serves on background threads. The destructor waits for running handlers.
+///
+/// Headers may have 32 KiB, and 8 KiB per line. Range, Accept-Encoding and Cookie are ignored, and compressed bodies
+/// are refused. With 64 connections open, a new one replaces the one that has waited longest for its client.
 class Server {
  public:
   /// Runs on any of the server's threads. An exception gives status 500.
@@ -52,5 +59,9 @@ class Server {
   /// Returns "http://HOST:PORT".
   [[nodiscard]] virtual std::string url() const = 0;
 };
+
+/// Posts plain text to the path "/". Returns nothing if the server does not respond.
+[[nodiscard]] std::optional<Response> post(const std::string& host, int port, const std::string& body,
+                                           std::chrono::seconds timeout);
 
 }  // namespace klamm::broker::http

@@ -201,12 +201,14 @@ class ClusterTool(unittest.TestCase):
         self.start("--fault-port", "0")
         self.port = int(self.printed("faults").rsplit(":", 1)[1])
         self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.2", self.port))
-        for garbage in (b"\xff\x00" * 100, b"POST / HTTP/1.1\r\nContent-Length: 7\r\n\r\nkill 1"):
+        for garbage in (b"\xff\x00" * 100, b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 7\r\n\r\nkill 1"):
             with socket.create_connection(("127.0.0.1", self.port)) as connection:
                 connection.sendall(garbage)
         self.assertEqual(self.request("POST", "kill 9"), (400, "expected a node (1), got '9'\n"))
         self.assertEqual(self.request("POST", "")[0], 400)
-        self.assertEqual(self.request("POST", "kill 1" + " " * 2**20)[0], 400)
+        self.assertEqual(self.request("POST", "kill 1" + " " * 2**20)[0], 413)
+        self.assertEqual(self.request("GET", Host="example.com")[0], 403)
+        self.assertEqual(self.request("POST", "kill 1", Host="example.com")[0], 403)
         self.assertEqual(self.request("POST", "kill 1", Origin="http://example.com")[0], 403)
         self.assertEqual(self.request("POST", "kill 1", path="/other")[0], 404)
         self.assertEqual(self.request("POST", "move-leader t 0 1 timeout=0s")[0], 504)

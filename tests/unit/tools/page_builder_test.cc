@@ -70,7 +70,8 @@ TEST(PageBuilder, PagesHaveNoGapsOrDuplicatesWhateverTheLimits) {
 TEST(PageBuilder, ReadsLittleOfEachOfManyPartitions) {
   std::vector<RecordView> log;
   OffsetRanges ranges;
-  for (int n = 0; n < 30'000; ++n) log.push_back({.partition = n % 3000, .offset = ranges[n % 3000].end++, .timestamp = n});
+  for (int n = 0; n < 30'000; ++n)
+    log.push_back({.partition = n % 3000, .offset = ranges[n % 3000].end++, .timestamp = n});
   const Page page = pageOf(log, {}, ranges);
   ASSERT_EQ(page.records.size(), 50U);
   EXPECT_EQ(page.records.back().timestamp, 29'950);
