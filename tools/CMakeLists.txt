@@ -11,7 +11,7 @@ klamm_compile_settings(klamm_tools)
 klamm_precompile(klamm_tools)
 target_include_directories(klamm_tools PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(klamm_tools PUBLIC KLAMM_VERSION="${PROJECT_VERSION}")
-target_link_libraries(klamm_tools PUBLIC klamm klamm_base PRIVATE klamm_record klamm_protocol klamm_net klamm_client klamm_processing CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::RE2)
+target_link_libraries(klamm_tools PUBLIC klamm klamm_base PRIVATE klamm_record klamm_protocol klamm_net klamm_client klamm_security klamm_processing CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::RE2)
 
 if(KLAMM_BUILD_BROKER)
   target_compile_definitions(klamm_tools PRIVATE KLAMM_WITH_BROKER)

@@ -2,7 +2,7 @@
 """Measures Klamm and its peers in one run, and writes the page, plots and figures in docs/bench.
 
 With CASE or --client, measures only those cells and keeps the others. Other commands: pairs, replication, transactions,
-cleaner, quorum, quotas, security and micro; each has its own --help.
+cleaner, console, quorum, quotas, security and micro; each has its own --help.
 """
 import argparse
 import collections

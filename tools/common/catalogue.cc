@@ -6,6 +6,8 @@ namespace klamm::tools {
 namespace {
 
 constexpr Tool kTools[] = {
+    {"tail", "print the last records of a topic, and follow it", tailCommand, runTail},
+    {"send", "send records with keys and headers, or from JSON", sendCommand, runSend},
     {"topics", "create, list, describe, alter and delete topics", topicsCommand, runTopics, "TopicCommand"},
     {"configs", "show and change settings, quotas and SCRAM users", configsCommand, runConfigs, "ConfigCommand"},
     {"acls", "list, add and remove ACLs", aclsCommand, runAcls, "AclCommand"},

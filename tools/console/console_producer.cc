@@ -2,13 +2,9 @@
 
 #include <fmt/format.h>
 #include <klamm/producer.h>
-#include <poll.h>
-#include <unistd.h>
 
 #include <atomic>
-#include <cerrno>
 #include <mutex>
-#include <system_error>
 #include <thread>
 
 #include "common/client_config.h"
@@ -125,22 +121,6 @@ class Outcome {
   int shown_ = 0;
   std::string lastMessage_;
 };
-
-/// Reads standard input until a signal interrupts it. The prompt is only for interactive use.
-LineReader::Source standardInput(const StopSignal& stop, bool prompt) {
-  return [&stop, prompt](char* to, std::size_t size) -> std::optional<std::size_t> {
-    if (prompt) print(">");
-    for (;;) {
-      pollfd events[] = {{0, POLLIN, 0}, {stop.descriptor(), POLLIN, 0}};
-      const int ready = ::poll(events, 2, -1);
-      if (stop.stopped() != 0) return std::nullopt;
-      const ssize_t got = ready < 0 ? -1 : ::read(0, to, size);
-      if (got >= 0) return static_cast<std::size_t>(got);
-      if (errno != EINTR && errno != EAGAIN)
-        throw std::system_error(errno, std::generic_category(), "cannot read standard input");
-    }
-  };
-}
 
 using LineProducer = Producer<std::string_view, std::string_view>;
 

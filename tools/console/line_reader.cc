@@ -1,8 +1,12 @@
 #include "console/line_reader.h"
 
 #include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <cstring>
+#include <system_error>
 
 #include "console/properties.h"
 
@@ -10,8 +14,9 @@ namespace klamm::tools {
 namespace {
 
 /// Returns the first \n or \r, or null.
-const char* findLineEnd(const char* at, std::size_t size) {
+const char* findLineEnd(const char* at, std::size_t size, bool onlyLineFeed) {
   const auto* feed = static_cast<const char*>(std::memchr(at, '\n', size));
+  if (onlyLineFeed) return feed;
   const std::size_t before = feed != nullptr ? static_cast<std::size_t>(feed - at) : size;
   const auto* carriage = static_cast<const char*>(std::memchr(at, '\r', before));
   return carriage != nullptr ? carriage : feed;
@@ -19,12 +24,28 @@ const char* findLineEnd(const char* at, std::size_t size) {
 
 }  // namespace
 
+LineReader::Source standardInput(const StopSignal& stop, bool prompt) {
+  return [&stop, prompt](char* to, std::size_t size) -> std::optional<std::size_t> {
+    if (prompt) print(">");
+    for (;;) {
+      pollfd events[] = {{0, POLLIN, 0}, {stop.descriptor(), POLLIN, 0}};
+      const int ready = ::poll(events, 2, -1);
+      if (stop.stopped() != 0) return std::nullopt;
+      const ssize_t got = ready < 0 ? -1 : ::read(0, to, size);
+      if (got >= 0) return static_cast<std::size_t>(got);
+      if (errno != EINTR && errno != EAGAIN)
+        throw std::system_error(errno, std::generic_category(), "cannot read standard input");
+    }
+  };
+}
+
 bool LineReader::fill() {
   if (begin_ > 0) {
     std::memmove(block_.data(), block_.data() + begin_, end_ - begin_);
     end_ -= begin_;
     begin_ = 0;
   }
+  if (end_ >= rules_.maxLength) throw LineError(fmt::format("a line must be shorter than {} bytes", rules_.maxLength));
   if (end_ == block_.size()) block_.resize(block_.size() * 2);  // a very long line
   const std::optional<std::size_t> got = source_(block_.data() + end_, block_.size() - end_);
   interrupted_ = !got;
@@ -42,7 +63,7 @@ std::optional<std::string_view> LineReader::next() {
   for (;;) {
     const char* first = block_.data() + begin_;
     const std::size_t size = end_ - begin_;
-    if (const char* end = findLineEnd(first + searched, size - searched)) {
+    if (const char* end = findLineEnd(first + searched, size - searched, rules_.onlyLineFeed)) {
       const std::string_view line(first, static_cast<std::size_t>(end - first));
       begin_ += line.size() + 1;
       if (*end == '\r') {

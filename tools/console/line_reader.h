@@ -14,8 +14,14 @@
 
 #include "common/client_config.h"
 #include "common/name_pattern.h"
+#include "common/terminal.h"
 
 namespace klamm::tools {
+
+struct LineRules {
+  bool onlyLineFeed = false;  ///< \r is data, as it is for kcat
+  std::size_t maxLength = SIZE_MAX;  ///< LineReader throws LineError instead of buffering more
+};
 
 /// Splits a source into lines. As in Java's BufferedReader, a line ends with \n, \r, \r\n or the end of the input.
 /// Drops an unfinished line if the source is interrupted or throws. Lines are views into the read buffer. Threading:
@@ -25,7 +31,7 @@ class LineReader {
   /// Fills `to` with at most `size` bytes and returns how many: 0 at the end of the input, nullopt when it was
   /// interrupted. Throws when the input cannot be read.
   using Source = std::function<std::optional<std::size_t>(char* to, std::size_t size)>;
-  explicit LineReader(Source source) : source_(std::move(source)), block_(kBlockSize) {}
+  explicit LineReader(Source source, LineRules rules = {}) : source_(std::move(source)), rules_(rules), block_(kBlockSize) {}
 
   /// Returns the next line, which is valid until the next call. Returns nullopt at the end and after an interruption.
   [[nodiscard]] std::optional<std::string_view> next();
@@ -37,12 +43,16 @@ class LineReader {
   [[nodiscard]] bool fill();
 
   Source source_;
+  LineRules rules_;
   std::vector<char> block_;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
   bool interrupted_ = false;
   bool skipLineFeed_ = false;  ///< the previous read ended in \r
 };
+
+/// Reads standard input until a signal interrupts it. The prompt is only for interactive use.
+[[nodiscard]] LineReader::Source standardInput(const StopSignal& stop, bool prompt);
 
 /// A line that is not a valid record. Threading: value type.
 class LineError : public std::runtime_error {

@@ -239,7 +239,7 @@ class RangeReader {
 }  // namespace
 
 Config readerConfig(const Config& config, bool isReadCommitted) {
-  // The setup timeout doubles with each attempt: a silent node is skipped soon, and a slow one is still reached.
+  // The setup timeout doubles with each attempt: an unreachable host is skipped soon, and a slow one is still reached.
   Config result{{"socket.connection.setup.timeout.ms", 1000}, {"max.poll.records", 2000}};
   for (const auto& [key, value] : config.properties())
     if (!key.starts_with("group.")) result.set(key, value);

@@ -1,0 +1,124 @@
+#include "quick/record_json.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+#include <limits>
+#include <nlohmann/json.hpp>
+#include <stdexcept>
+
+#include "base/utf8.h"
+#include "security/crypto.h"
+
+namespace klamm::tools {
+namespace {
+
+char* putText(std::string_view text, char* to) { return std::copy(text.begin(), text.end(), to); }
+
+/// Unlike toBase64(), allocates nothing.
+char* putBase64(std::string_view bytes, char* to) {
+  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  const auto byteAt = [bytes](std::size_t i) { return i < bytes.size() ? static_cast<unsigned char>(bytes[i]) : 0U; };
+  for (std::size_t i = 0; i < bytes.size(); i += 3) {
+    const unsigned bits = byteAt(i) << 16 | byteAt(i + 1) << 8 | byteAt(i + 2);
+    *to++ = kDigits[bits >> 18];
+    *to++ = kDigits[bits >> 12 & 63];
+    *to++ = i + 1 < bytes.size() ? kDigits[bits >> 6 & 63] : '=';
+    *to++ = i + 2 < bytes.size() ? kDigits[bits & 63] : '=';
+  }
+  return to;
+}
+
+/// Counts how many of the next eight bytes come before the first control character, quote or backslash.
+std::size_t unescapedPrefix(const char* at) {
+  if constexpr (std::endian::native != std::endian::little) return 0;
+  constexpr std::uint64_t kOnes = 0x0101010101010101;
+  std::uint64_t word = 0;
+  std::memcpy(&word, at, sizeof word);
+  // A subtraction sets the high bit of a byte that is too small. Its borrow can only disturb later bytes.
+  const auto equalTo = [word](std::uint64_t byte) { return (word ^ kOnes * byte) - kOnes; };
+  const std::uint64_t found = (word - kOnes * 0x20) | equalTo('"') | equalTo('\\') | equalTo(0x7F);
+  return static_cast<std::size_t>(std::countr_zero(found & ~word & kOnes * 0x80)) / 8;
+}
+
+char* putEscaped(char byte, char* to) {
+  const auto code = static_cast<unsigned char>(byte);
+  if (byte == '"' || byte == '\\') *to++ = '\\';
+  if (code >= 0x20 && code != 0x7F) {
+    *to = byte;
+    return to + 1;
+  }
+  if (byte == '\n' || byte == '\t') return putText(byte == '\n' ? "\\n" : "\\t", to);
+  constexpr std::string_view kHex = "0123456789abcdef";
+  const char escape[] = {'\\', 'u', '0', '0', kHex[code >> 4U], kHex[code & 15U]};
+  return putText({escape, sizeof escape}, to);
+}
+
+inspect::StoredRecord::Field jsonField(const nlohmann::json& json, std::string_view name) {
+  if (json.is_null()) return std::nullopt;
+  if (json.is_string()) return json.get<std::string>();
+  if (json.size() != 1 || !json.contains("base64") || !json.front().is_string())
+    throw std::invalid_argument(fmt::format(R"(the {} must be a string, null or {{"base64":"..."}})", name));
+  auto bytes = security::fromBase64(json.front().get_ref<const std::string&>());
+  if (!bytes) throw std::invalid_argument(fmt::format("the {} is not valid base64", name));
+  return bytes;
+}
+
+template <class Number>
+Number jsonNumber(const nlohmann::json& json, std::string_view name) {
+  constexpr auto kMax = static_cast<std::uint64_t>(std::numeric_limits<Number>::max());
+  if (json.is_number_unsigned() && json.get<std::uint64_t>() <= kMax) return json.get<Number>();
+  if (json.is_null() || (!json.is_number_unsigned() && json == -1)) return -1;
+  throw std::invalid_argument(fmt::format("the {} must be an integer from 0 to {}", name, kMax));
+}
+
+void readJsonHeaders(const nlohmann::json& json, inspect::StoredRecord& record) {
+  const auto isPair = [](const auto& one) { return one.is_array() && one.size() == 2 && !one.front().is_null(); };
+  if (json.is_object() || !std::all_of(json.begin(), json.end(), isPair))
+    throw std::invalid_argument(R"(the headers must be a list of pairs, such as [["trace","7"]])");
+  for (const auto& pair : json)
+    record.headers.emplace_back(*jsonField(pair.front(), "header's name"), jsonField(pair.back(), "header's value"));
+}
+
+}  // namespace
+
+char* writeJsonField(std::string_view bytes, char* to) noexcept {
+  if (!isUtf8(bytes)) return putText("\"}", putBase64(bytes, putText(R"({"base64":")", to)));
+  *to++ = '"';
+  for (const char *at = bytes.data(), *end = at + bytes.size(); at != end;) {
+    if (end - at >= 8) {
+      const std::size_t plain = unescapedPrefix(at);
+      std::memcpy(to, at, 8);
+      at += plain;
+      to += plain;
+      if (plain == 8) continue;
+    }
+    to = putEscaped(*at++, to);
+  }
+  return putText("\"", to);
+}
+
+inspect::StoredRecord parseRecordJson(std::string_view line) {
+  const auto json = nlohmann::json::parse(line, nullptr, false);
+  if (json.is_discarded()) throw std::invalid_argument("invalid JSON; write each record on one line, as jq -c does");
+  if (!json.contains("value"))
+    throw std::invalid_argument(R"(a record needs a "value"; to send the text itself, leave out --json)");
+  inspect::StoredRecord record{.partition = -1};
+  for (const auto& [name, member] : json.items()) {
+    if (name == "key" || name == "value")
+      (name == "key" ? record.key : record.value) = jsonField(member, name);
+    else if (name == "partition")
+      record.partition = jsonNumber<std::int32_t>(member, name);
+    else if (name == "timestamp")
+      record.timestamp = jsonNumber<std::int64_t>(member, name);
+    else if (name == "headers")
+      readJsonHeaders(member, record);
+    else if (name != "topic" && name != "offset")
+      throw std::invalid_argument("unknown field \"" + name + "\"; use key, value, headers, partition or timestamp");
+  }
+  return record;
+}
+
+}  // namespace klamm::tools

@@ -1,0 +1,22 @@
+#pragma once
+// The JSON that `klamm tail` writes and `klamm send` reads, one record per line:
+//
+//     {"topic":"t","partition":0,"offset":7,"timestamp":1700000000000,"key":F,"value":F,"headers":[[F,F],...]}
+//
+// A field F is null, a string if its bytes are UTF-8, and otherwise {"base64":"..."}.
+
+#include <string_view>
+
+#include "inspect/record_search.h"
+
+namespace klamm::tools {
+
+[[nodiscard]] constexpr std::size_t maxJsonFieldSize(std::size_t bytes) noexcept { return 6 * bytes + 20; }
+/// Writes a field to a buffer of maxJsonFieldSize() bytes, and returns the end of its text.
+[[nodiscard]] char* writeJsonField(std::string_view bytes, char* to) noexcept;
+
+/// Parses a line, in which only "value" is required. A missing partition or timestamp becomes -1. Ignores the topic and
+/// the offset. Throws std::invalid_argument.
+[[nodiscard]] inspect::StoredRecord parseRecordJson(std::string_view line);
+
+}  // namespace klamm::tools

@@ -1,0 +1,202 @@
+#include "quick/record_printer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
+#include <ctime>
+
+#include "common/arguments.h"
+#include "common/styled_text.h"
+#include "quick/record_json.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr std::size_t kMaxKeyWidth = 36;  // a UUID
+
+std::optional<std::string_view> headerText(const std::optional<std::string>& value) { return value; }
+std::optional<std::string_view> headerText(const std::optional<BytesView>& value) {
+  return value ? std::optional(asText(*value)) : std::nullopt;
+}
+
+/// Reads what follows a backslash. As in kcat, a number takes all of its digits, and a leading 0 makes it octal.
+char takeEscape(const char*& at) {
+  const char letter = *at++;
+  if (letter != 'x' && (letter < '0' || letter > '9'))
+    return letter == 'n' ? '\n' : letter == 't' ? '\t' : letter == 'r' ? '\r' : letter;
+  const char* const digits = letter == 'x' ? at : at - 1;
+  char* end = nullptr;
+  const auto code = std::strtoul(digits, &end, letter == 'x' ? 16 : 0);
+  if (end == digits) throw UsageError("--format: \\x must be followed by hexadecimal digits");
+  at = end;
+  return static_cast<char>(code);
+}
+
+std::string utcTimeOf(std::int64_t millis) {
+  const auto seconds = static_cast<std::time_t>(millis / 1000);
+  std::tm time = {};
+  char text[20];
+  if (millis < 0 || ::gmtime_r(&seconds, &time) == nullptr || std::strftime(text, sizeof text, "%FT%T", &time) == 0)
+    return fmt::format("{:<24}", millis);
+  return fmt::format("{}.{:03}Z", text, millis % 1000);
+}
+
+}  // namespace
+
+RecordPrinter::RecordPrinter(std::string topic, RecordLayout layout)
+    : topic_(std::move(topic)), layout_(std::move(layout)), pieces_(1) {
+  for (const char* at = layout_.format.c_str(); *at != 0;) {
+    const char next = *at++;
+    if (next != '%') {
+      pieces_.back().text += next == '\\' && *at != 0 && *at != '%' ? takeEscape(at) : next;
+    } else if (*at == '%') {
+      pieces_.back().text += *at++;
+    } else if (*at != 0 && std::strchr("sSRkKThtpo", *at) != nullptr) {
+      pieces_.back().letter = *at++;
+      pieces_.emplace_back();
+    } else {
+      throw UsageError(fmt::format("--format: '%{:.1}' is not one of %s %S %R %k %K %T %h %t %p %o %%", at));
+    }
+  }
+  appendJson(topic_);
+  jsonPrefix_ = fmt::format(R"({{"topic":{},"partition":)", take());
+}
+
+inline char* RecordPrinter::reserve(std::size_t bytes) {
+  if (size_ + bytes > buffer_.size()) [[unlikely]]
+    buffer_.resize(2 * size_ + bytes);
+  return buffer_.data() + size_;
+}
+
+inline void RecordPrinter::append(std::string_view text) {
+  if (text.size() == 1)
+    *reserve(1) = text[0];
+  else if (!text.empty())
+    std::memcpy(reserve(text.size()), text.data(), text.size());
+  size_ += text.size();
+}
+
+void RecordPrinter::appendNumber(std::int64_t number) {
+  constexpr std::size_t kMaxLength = 20;
+  char* const to = reserve(kMaxLength);
+  size_ += static_cast<std::size_t>(std::to_chars(to, to + kMaxLength, number).ptr - to);
+}
+
+void RecordPrinter::appendData(std::string_view data) { layout_.isTerminal ? append(printable(data)) : append(data); }
+
+void RecordPrinter::appendJson(Field field) {
+  if (!field) return append("null");
+  char* const to = reserve(maxJsonFieldSize(field->size()));
+  const auto length = static_cast<std::size_t>(writeJsonField(*field, to) - to);
+  if (layout_.isTerminal)
+    append(printable({to, length}));  // adds only \uXXXX here, so the JSON means the same
+  else
+    size_ += length;
+}
+
+template <class Record>
+void RecordPrinter::addLetter(char letter, const Record& record) {
+  const auto lengthOf = [](const auto& field) { return field ? static_cast<std::int64_t>(field->size()) : -1; };
+  switch (letter) {
+    case 's':
+      return appendData(Field(record.value).value_or(""));
+    case 'k':
+      return appendData(Field(record.key).value_or(""));
+    case 'S':
+      return appendNumber(lengthOf(record.value));
+    case 'K':
+      return appendNumber(lengthOf(record.key));
+    case 'T':
+      return appendNumber(record.timestamp);
+    case 't':
+      return appendData(topic_);
+    case 'p':
+      return appendNumber(record.partition);
+    case 'o':
+      return appendNumber(record.offset);
+    case 'R':
+      for (const int shift : {24, 16, 8, 0}) {
+        const auto byte = static_cast<char>(lengthOf(record.value) >> shift);
+        appendData({&byte, 1});
+      }
+      return;
+    case 'h':
+      for (std::string_view separator; const auto& [key, value] : record.headers) {
+        append(std::exchange(separator, ","));
+        appendData(key);
+        append("=");
+        appendData(headerText(value).value_or("NULL"));
+      }
+      return;
+    default:
+      return;
+  }
+}
+
+template <class Record>
+void RecordPrinter::addJson(const Record& record) {
+  append(jsonPrefix_);
+  appendNumber(record.partition);
+  append(R"(,"offset":)");
+  appendNumber(record.offset);
+  append(R"(,"timestamp":)");
+  appendNumber(record.timestamp);
+  append(R"(,"key":)");
+  appendJson(record.key);
+  append(R"(,"value":)");
+  appendJson(record.value);
+  append(R"(,"headers":[)");
+  for (std::string_view opening = "["; const auto& [key, value] : record.headers) {
+    append(std::exchange(opening, ",["));
+    appendJson(key);
+    append(",");
+    appendJson(headerText(value));
+    append("]");
+  }
+  append("]}\n");
+}
+
+void RecordPrinter::widenColumns(std::int32_t partition, std::int64_t offset, Field key) {
+  partitionWidth_ = std::max(partitionWidth_, fmt::formatted_size("{}", partition));
+  offsetWidth_ = std::max(offsetWidth_, fmt::formatted_size("{}", offset));
+  keyWidth_ = std::clamp(printable(key.value_or("").substr(0, kMaxKeyWidth)).size(), keyWidth_, kMaxKeyWidth);
+}
+
+template <class Record>
+void RecordPrinter::addColumns(const Record& record) {
+  const auto cell = [this](const std::string& text, Style style) {
+    append(styled(text, layout_.hasColor ? style : Style::Plain));
+  };
+  widenColumns(record.partition, record.offset, record.key);
+  cell(utcTimeOf(record.timestamp), Style::Dim);
+  cell(fmt::format("  {:>{}}:{:<{}}  ", record.partition, partitionWidth_, record.offset, offsetWidth_), Style::Green);
+  cell(fmt::format("{:<{}}  ", printable(Field(record.key).value_or("-")), keyWidth_),
+       record.key ? Style::Cyan : Style::Dim);
+  cell(printable(Field(record.value).value_or("(null)")), record.value ? Style::Plain : Style::Dim);
+  for (const auto& [key, value] : record.headers)
+    cell(printable(fmt::format("  [{}={}]", key, headerText(value).value_or("(null)"))), Style::Yellow);
+  append("\n");
+}
+
+template <class Record>
+void RecordPrinter::addRecord(const Record& record) {
+  if (layout_.kind == RecordLayout::Kind::Json) return addJson(record);
+  if (layout_.kind == RecordLayout::Kind::Columns) return addColumns(record);
+  for (const Piece& piece : pieces_) {
+    append(piece.text);
+    if (piece.letter != 0) addLetter(piece.letter, record);
+  }
+}
+
+void RecordPrinter::makeRoomFor(const inspect::StoredRecord& record) {
+  if (layout_.kind == RecordLayout::Kind::Columns) widenColumns(record.partition, record.offset, record.key);
+}
+
+void RecordPrinter::add(const inspect::RecordView& record) { addRecord(record); }
+
+void RecordPrinter::add(const inspect::StoredRecord& record) { addRecord(record); }
+
+}  // namespace klamm::tools

@@ -1,0 +1,68 @@
+#pragma once
+// Prints records for `klamm tail`.
+
+#include <vector>
+
+#include "inspect/record_filter.h"
+
+namespace klamm::tools {
+
+struct RecordLayout {
+  enum class Kind { Format, Json, Columns };
+  Kind kind = Kind::Format;
+  std::string format = "%s\n";  ///< with kcat's letters and escapes
+  bool isTerminal = false;      ///< escapes the control characters in records
+  bool hasColor = false;
+};
+
+/// Collects the text of records. Allocates nothing per record, except for a terminal. record_json.h describes the JSON.
+/// Threading: one thread.
+class RecordPrinter {
+ public:
+  /// Throws UsageError for a bad format.
+  RecordPrinter(std::string topic, RecordLayout layout);
+
+  /// Widens the columns for a record that will be added later.
+  void makeRoomFor(const inspect::StoredRecord& record);
+  void add(const inspect::RecordView& record);
+  void add(const inspect::StoredRecord& record);
+  [[nodiscard]] std::size_t size() const noexcept { return size_; }
+  /// Returns the text since the last call. It is valid until the next add().
+  [[nodiscard]] std::string_view take() noexcept { return {buffer_.data(), std::exchange(size_, 0)}; }
+
+ private:
+  using Field = std::optional<std::string_view>;
+  /// Literal text, followed by a field unless `letter` is 0.
+  struct Piece {
+    std::string text;
+    char letter = 0;
+  };
+
+  template <class Record>
+  void addRecord(const Record& record);
+  template <class Record>
+  void addLetter(char letter, const Record& record);
+  template <class Record>
+  void addJson(const Record& record);
+  template <class Record>
+  void addColumns(const Record& record);
+  void widenColumns(std::int32_t partition, std::int64_t offset, Field key);
+
+  [[nodiscard]] char* reserve(std::size_t bytes);
+  void append(std::string_view text);
+  void appendNumber(std::int64_t number);
+  void appendData(std::string_view data);
+  void appendJson(Field field);
+
+  std::string topic_;
+  RecordLayout layout_;
+  std::vector<Piece> pieces_;
+  std::string jsonPrefix_;
+  std::vector<char> buffer_ = std::vector<char>(4096);
+  std::size_t size_ = 0;
+  std::size_t partitionWidth_ = 1;
+  std::size_t offsetWidth_ = 1;
+  std::size_t keyWidth_ = 1;
+};
+
+}  // namespace klamm::tools

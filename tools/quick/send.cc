@@ -1,0 +1,257 @@
+// klamm send: sends its arguments or the lines of standard input to a topic.
+
+#include <fmt/format.h>
+#include <klamm/producer.h>
+
+#include <atomic>
+#include <mutex>
+
+#include "common/lists.h"
+#include "common/terminal.h"
+#include "common/tools.h"
+#include "console/line_reader.h"
+#include "quick/record_json.h"
+#include "quick/topic_check.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr Option kSendOptions[] = {
+    kQuickBootstrap,
+    kQuickConfig,
+    kQuickProperty,
+    {"key", Takes::Value, "KEY", "The key of every record.", 'k'},
+    {"key-separator", Takes::Value, "TEXT", "Split each input into a key and a value where this text first occurs.", 'K'},
+    {"header", Takes::Value, "NAME=VALUE", "Add a header to every record; NAME alone has a null value. May be repeated.",
+     'H'},
+    {"partition", Takes::Value, "NUMBER", "Send every record to this partition.", 'p'},
+    {"null", Takes::Nothing, "", "Send empty values as null, which deletes a key in a compacted topic.", 'Z'},
+    {"json", Takes::Nothing, "", "Read records as klamm tail --json prints them, and print the report as JSON."},
+    {"repartition", Takes::Nothing, "", "With --json, choose partitions by key instead of keeping them."},
+    {"timeout", Takes::Value, "DURATION", "Give up on a record that is not acknowledged in this time (default 30s)."},
+};
+
+constexpr Command kSendCommand = {
+    .name = "send",
+    .summary = "Sends each VALUE, or else each line of standard input, to a topic. Stops at the first failure.",
+    .usage = "TOPIC [VALUE...] [options]",
+    .examples =
+        "  klamm send orders --key k1 --header trace=7 tea\n"
+        "  klamm send orders --key-separator : < orders.txt\n"
+        "  klamm send orders --key k1 --null ''\n"
+        "  klamm tail orders --from-beginning --json | klamm send copy --json\n",
+    .options = kSendOptions,
+    .takesWords = true};
+
+using SendProducer = Producer<std::string_view, std::string_view>;
+constexpr std::size_t kMaxSendBytes = 64 << 20;
+
+/// Turns inputs into records, as the options say. Threading: one thread.
+class SendParser {
+ public:
+  /// `arguments` must outlive the parser. Throws UsageError.
+  explicit SendParser(const Arguments& arguments)
+      : key_(arguments.text("key")),
+        separator_(arguments.text("key-separator")),
+        partition_(arguments.int32("partition")),
+        isJson_(arguments.has("json")),
+        sendsNull_(arguments.has("null")),
+        repartitions_(arguments.has("repartition")) {
+    if (separator_ && (key_ || isJson_)) throw UsageError("--key-separator cannot be used with --key or --json");
+    if (separator_ == "") throw UsageError("--key-separator must not be empty");
+    if (separator_ == "\\t") separator_ = "\t";
+    if (partition_.value_or(0) < 0) throw UsageError("--partition must be 0 or more");
+    if (repartitions_ && (!isJson_ || partition_)) throw UsageError("--repartition needs --json, and no --partition");
+    for (const std::string_view header : arguments.all("header")) {
+      const std::size_t equals = header.find('=');
+      addedHeaders_.push_back({header.substr(0, equals)});
+      if (equals != std::string_view::npos) addedHeaders_.back().value = asBytes(header.substr(equals + 1));
+    }
+  }
+
+  [[nodiscard]] bool skips(std::string_view input) const { return isJson_ && trimmed(input).empty(); }
+  [[nodiscard]] bool keepsPartitions() const { return isJson_ && !partition_ && !repartitions_; }
+
+  /// The record is valid until the next call. Throws std::invalid_argument.
+  [[nodiscard]] SendProducer::Record parse(const std::string& topic, std::string_view input) {
+    std::optional<std::string_view> key = key_;
+    std::optional<std::string_view> value = input;
+    headers_.clear();
+    if (isJson_) {
+      json_ = parseRecordJson(input);
+      if (!key) key = json_.key;
+      value = json_.value;
+      for (const auto& [name, bytes] : json_.headers)
+        headers_.push_back({name, bytes ? std::optional(asBytes(*bytes)) : std::nullopt});
+    } else if (separator_) {
+      const std::size_t at = input.find(*separator_);
+      if (at == std::string_view::npos) throw std::invalid_argument("the key separator '" + *separator_ + "' is missing");
+      key = input.substr(0, at);
+      value = input.substr(at + separator_->size());
+    }
+    headers_.insert(headers_.end(), addedHeaders_.begin(), addedHeaders_.end());
+    return {.topic = topic,
+            .partition = keepsPartitions() && json_.partition >= 0 ? json_.partition : partition_,
+            .timestamp = json_.timestamp >= 0 ? std::optional(json_.timestamp) : std::nullopt,
+            .key = key,
+            .value = sendsNull_ && value == "" ? std::nullopt : value,
+            .headers = headers_};
+  }
+
+ private:
+  std::optional<std::string> key_;
+  std::optional<std::string> separator_;
+  std::optional<std::int32_t> partition_;
+  bool isJson_;
+  bool sendsNull_;
+  bool repartitions_;
+  std::vector<Header> addedHeaders_;
+  std::vector<Header> headers_;
+  inspect::StoredRecord json_;
+};
+
+/// Counts acknowledgements, and reports failures as they happen. Threading: any thread.
+class SendReport {
+ public:
+  /// `inputName` is "line" or "value".
+  explicit SendReport(std::string_view inputName) : inputName_(inputName) {}
+
+  void add(const RecordMetadata& record) {
+    const std::lock_guard lock(mutex_);
+    ++sent_;
+    Written& written = partitions_[record.partition];
+    if (written.records++ == 0) written.firstOffset = record.offset;
+    written.lastOffset = record.offset;
+  }
+  void addFailure(std::uint64_t input, std::string_view reason) {
+    if (++failed_ <= kMaxShown) reportError(fmt::format("{} {}: {}", inputName_, input, reason));
+  }
+  [[nodiscard]] bool hasFailed() const { return failed_ > 0; }
+
+  [[nodiscard]] std::string text(const std::string& topic) {
+    const std::lock_guard lock(mutex_);
+    std::string line = fmt::format("Sent {} record{} to {}", sent_, sent_ == 1 ? "" : "s", topic);
+    if (partitions_.size() == 1 && partitions_.begin()->second.firstOffset >= 0) {
+      const auto& [partition, written] = *partitions_.begin();
+      line += fmt::format(", partition {}, offset{} {}", partition, sent_ == 1 ? "" : "s", written.firstOffset);
+      if (sent_ > 1) line += fmt::format(" to {}", written.lastOffset);
+    }
+    return line + (hasFailed() ? fmt::format("; stopped after {} failed.\n", failed_.load()) : ".\n");
+  }
+
+  /// The name of a topic that exists needs no escaping.
+  [[nodiscard]] std::string json(const std::string& topic) {
+    const std::lock_guard lock(mutex_);
+    const auto offsetText = [](std::int64_t offset) { return offset < 0 ? "null" : std::to_string(offset); };
+    std::vector<std::string> rows;
+    for (const auto& [partition, written] : partitions_)
+      rows.push_back(fmt::format(R"({{"partition":{},"records":{},"firstOffset":{},"lastOffset":{}}})", partition,
+                                 written.records, offsetText(written.firstOffset), offsetText(written.lastOffset)));
+    return fmt::format(R"({{"topic":"{}","sent":{},"failed":{},"partitions":[{}]}}{})", topic, sent_, failed_.load(),
+                       joinList(rows), '\n');
+  }
+
+ private:
+  static constexpr std::uint64_t kMaxShown = 10;
+  struct Written {
+    std::uint64_t records = 0;
+    std::int64_t firstOffset = -1;
+    std::int64_t lastOffset = -1;
+  };
+
+  const std::string_view inputName_;
+  std::atomic<std::uint64_t> failed_{0};
+  std::mutex mutex_;
+  std::uint64_t sent_ = 0;
+  std::map<std::int32_t, Written> partitions_;
+};
+
+Config sendConfig(const Arguments& arguments, const PropertyMap& properties, Millis timeout) {
+  const Config given = configWithTimeout(properties, ClientKind::Producer, timeout);
+  if (given.has("transactional.id")) throw UsageError("klamm send uses no transactions: remove transactional.id");
+  // The topic's own limit decides how large a record may be.
+  Config result{{"max.request.size", kMaxSendBytes},
+                {"buffer.memory", kMaxSendBytes}};
+  result.merge(given);
+  const Millis oneAttempt =
+      result.get(config::lingerMs, ClientKind::Producer) + result.get(config::requestTimeoutMs, ClientKind::Producer);
+  for (const char* key : {"delivery.timeout.ms", "max.block.ms"})
+    if (arguments.has("timeout") || !result.has(key)) result.set(key, std::max(timeout, oneAttempt));
+  return result;
+}
+
+/// Lets the broker create a missing topic, as it would for any producer. A broker that creates no topics gives the same
+/// response as one that is still at work, so only a timeout tells them apart.
+void requireTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {
+  const auto started = std::chrono::steady_clock::now();
+  const TopicCheck check = checkTopic(properties, topic, timeout);
+  if (check.partitions > 0) return;
+  const auto wait = std::min(timeout, Millis(5000) + 4 * std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - started));
+  SendProducer creator(
+      configWithTimeout(properties, ClientKind::Producer, wait).set("max.block.ms", wait).setLogger(nullptr));
+  try {
+    const auto partitions = creator.partitionsFor(topic);
+    say(fmt::format("The broker created topic '{}' with {} partition{}{}", topic, partitions.size(),
+                    pluralSuffix(partitions), check.suggestion.empty() ? "." : check.suggestion));
+  } catch (const TimeoutException&) {
+    throw std::runtime_error(
+        fmt::format("topic '{}' does not exist, and the broker has not created it{}", topic, check.suggestion));
+  }
+}
+
+/// `words` are the topic and the values.
+void sendInputs(SendProducer& producer, const std::vector<std::string>& words, SendParser& parser, SendReport& report,
+                const StopSignal& stop) {
+  const std::string& topic = words.front();
+  if (words.size() == 1 && isTerminal(0)) say("Type one record per line, and end with Ctrl-D.");
+  LineReader lines(standardInput(stop, false), {.onlyLineFeed = true, .maxLength = 4 * kMaxSendBytes});
+  std::int32_t partitions = 0;
+  for (std::uint64_t number = 1;; ++number) {
+    try {
+      if (report.hasFailed() || (words.size() > 1 && number == words.size())) return;
+      const auto input = words.size() > 1 ? std::optional<std::string_view>(words[number]) : lines.next();
+      if (!input || report.hasFailed() || stop.stopped() != 0) return;
+      if (parser.skips(*input)) continue;
+      const SendProducer::Record record = parser.parse(topic, *input);
+      if (record.partition >= partitions) partitions = static_cast<std::int32_t>(producer.partitionsFor(topic).size());
+      if (record.partition >= partitions)
+        throw std::invalid_argument(fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
+                                                parser.keepsPartitions() ? "; add partitions, or use --repartition" : ""));
+      producer.send(record, [&report, number](const RecordMetadata& sent, const Error& error) {
+        error ? report.addFailure(number, "not acknowledged: " + error.message()) : report.add(sent);
+      });
+    } catch (const std::exception& error) {
+      report.addFailure(number, error.what());
+    }
+  }
+}
+
+}  // namespace
+
+const Command& sendCommand() noexcept { return kSendCommand; }
+
+int runSend(const Call& call) {
+  const auto arguments = readCall(kSendCommand, call);
+  if (!arguments) return 0;
+  std::vector<std::string> words = arguments->words();
+  if (const auto dashes = std::find(words.begin(), words.end(), "--"); dashes != words.end()) words.erase(dashes);
+  if (words.empty()) throw UsageError("Name a topic, as in: klamm send orders tea");
+  SendParser parser(*arguments);
+  const PropertyMap properties = quickProperties(*arguments, "klamm-send");
+  const Millis timeout = timeoutOption(*arguments, std::chrono::seconds(30));
+  const Config config = sendConfig(*arguments, properties, timeout);
+  requireTopic(properties, words.front(), timeout);
+
+  SendReport report(words.size() > 1 ? "value" : "line");
+  SendProducer producer(config);
+  const StopSignal stop;
+  const auto sendAll = [&] {
+    sendInputs(producer, words, parser, report, stop);
+    producer.close();
+  };
+  runUntilStopped(stop, sendAll, [&] { producer.close(kTimeoutAfterSignal); });
+  print(arguments->has("json") ? report.json(words.front()) : report.text(words.front()));
+  return stop.stopped() != 0 ? stop.exitCode() : report.hasFailed() ? 1 : 0;
+}
+
+}  // namespace klamm::tools

@@ -1,0 +1,264 @@
+// klamm tail: prints the last records of a topic, and follows it.
+
+#include <fmt/format.h>
+#include <poll.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "common/styled_text.h"
+#include "common/terminal.h"
+#include "common/tools.h"
+#include "groups/reset.h"
+#include "inspect/topic_reader.h"
+#include "quick/record_printer.h"
+#include "quick/topic_check.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr std::chrono::seconds kTailTimeout{20};
+
+constexpr Option kTailOptions[] = {
+    kQuickBootstrap,
+    kQuickConfig,
+    kQuickProperty,
+    {"records", Takes::Value, "N",
+     "Print the last N records of the whole topic (default 10). With --from-beginning, --since or --offset, stop after "
+     "N records.",
+     'n'},
+    {"follow", Takes::Nothing, "", "Keep printing new records until Ctrl-C.", 'f'},
+    {"from-beginning", Takes::Nothing, "", "Start at the first record."},
+    {"since", Takes::Value, "TIME",
+     "Start this long ago (30s, 10m, 2h, 7d), at a date or time (2026-03-01, 2026-03-01T12:00:00+01:00; UTC by "
+     "default), or at milliseconds since 1970."},
+    {"offset", Takes::Value, "OFFSET", "Start at this offset of each partition.", 'o'},
+    {"partition", Takes::Value, "NUMBER", "Read only this partition.", 'p'},
+    {"key", Takes::Value, "KEY", "Print only records with exactly this key.", 'k'},
+    {"grep", Takes::Value, "PATTERN", "Print only records whose key, value or headers contain this RE2 pattern."},
+    {"json", Takes::Nothing, "", "Print one JSON object per record, which klamm send --json can read."},
+    {"format", Takes::Value, "FORMAT",
+     "Print records as kcat -f does: %s value, %S its length, %R that length in 4 bytes, %k key, %K its length, %T "
+     "timestamp, %h headers, %t topic, %p partition, %o offset, %%, \\n, \\r, \\t and \\xNN."},
+    {"isolation-level", Takes::Value, "LEVEL",
+     "read_committed (the default), or read_uncommitted to include open and aborted transactions."},
+    {"timeout", Takes::Value, "DURATION", "Give up on a node that is silent for this long (default 20s)."},
+};
+
+constexpr Command kTailCommand = {
+    .name = "tail",
+    .summary = "Prints the last records of a topic. Joins no group and creates no topic.",
+    .usage = "TOPIC [-n N] [-f] [options]",
+    .examples =
+        "  klamm tail orders -n 20 -f\n"
+        "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
+        "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
+        "  klamm tail orders --from-beginning --json | klamm send copy --json\n",
+    .options = kTailOptions,
+    .takesWords = true};
+
+std::int64_t parseSince(const std::string& text) {
+  using std::chrono::system_clock;
+  if (const auto age = parseShortDuration(text))
+    return (std::chrono::duration_cast<Millis>(system_clock::now().time_since_epoch()) - *age).count();
+  if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) return *millis;
+  std::string time = text.size() == 10 ? text + "T00:00:00" : text;
+  if (const std::size_t point = time.find('.'); point != std::string::npos) {  // parseDateTime() reads ".5" as 5 ms
+    const std::size_t digits = std::min(time.find_first_not_of("0123456789", point + 1), time.size()) - point - 1;
+    time.replace(point + 1, digits, (time.substr(point + 1, digits) + "000").substr(0, 3));
+  }
+  try {
+    return parseDateTime(time);
+  } catch (const UsageError&) {
+    throw UsageError("--since: '" + text + "' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z");
+  }
+}
+
+inspect::Search tailSearch(const Arguments& arguments, const Config& config) {
+  if (arguments.words().size() != 1) throw UsageError("Name one topic, as in: klamm tail orders");
+  const int starts = arguments.has("from-beginning") + arguments.has("since") + arguments.has("offset");
+  if (starts > 1) throw UsageError("Use only one of --from-beginning, --since and --offset");
+  for (const char* option : {"records", "offset"})
+    if (arguments.int64(option).value_or(0) < 0) throw UsageError(fmt::format("--{} must be 0 or more", option));
+  return {.topic = arguments.words().front(),
+          .partition = arguments.int32("partition"),
+          .isBackward = starts == 0,
+          .since = arguments.has("since") ? std::optional(parseSince(arguments.required("since"))) : std::nullopt,
+          .isReadCommitted = config.get(config::isolationLevel, ClientKind::Consumer) == "read_committed",
+          .key = arguments.text("key"),
+          .text = arguments.textOr("grep", ""),
+          .isPattern = true,
+          .maxRecords = static_cast<std::size_t>(arguments.int64("records").value_or(starts == 0 ? 10 : INT64_MAX)),
+          .maxResultBytes = 64 << 20,
+          .maxScannedBytes = SIZE_MAX,
+          .timeout = timeoutOption(arguments, kTailTimeout)};
+}
+
+RecordLayout tailLayout(const Arguments& arguments) {
+  if (arguments.has("json") && arguments.has("format")) throw UsageError("Use only one of --json and --format");
+  RecordLayout layout{.isTerminal = isTerminal(1), .hasColor = usesColor()};
+  if (arguments.has("format"))
+    layout.format = arguments.required("format");
+  else if (arguments.has("json"))
+    layout.kind = RecordLayout::Kind::Json;
+  else if (layout.isTerminal)
+    layout.kind = RecordLayout::Kind::Columns;
+  return layout;
+}
+
+/// Returns true if standard output is a pipe whose reader has exited.
+bool isOutputClosed() {
+  pollfd output{1, POLLOUT, 0};
+  return ::poll(&output, 1, 0) > 0 && (output.revents & (POLLERR | POLLHUP)) != 0;
+}
+
+/// Threading: one thread.
+class TopicTail {
+ public:
+  TopicTail(const Arguments& arguments, const Config& config)
+      : search_(tailSearch(arguments, config)),
+        filter_(search_),
+        printer_(search_.topic, tailLayout(arguments)),
+        streams_(Config{{"metadata.max.age.ms", 2000}, {"fetch.max.bytes", 4 << 20}}.merge(config)),
+        pages_(inspect::pagingConfig(config)),
+        remaining_(search_.isBackward ? SIZE_MAX : search_.maxRecords) {}
+
+  int run(const Arguments& arguments, const PropertyMap& properties) {
+    const TopicCheck topic = checkTopic(properties, search_.topic, search_.timeout);
+    if (topic.partitions == 0)
+      throw std::runtime_error(fmt::format("topic '{}' does not exist{}", search_.topic, topic.suggestion));
+    if (const auto offset = arguments.int64("offset"))
+      for (std::int32_t partition = 0; partition < topic.partitions; ++partition) search_.from[partition] = *offset;
+    inspect::ReadPlan plan = (search_.isBackward ? pages_ : streams_).plan(search_, {search_.timeout});
+    inspect::Cursor start;
+    for (const auto& [partition, range] : plan.ranges) start[partition] = search_.isBackward ? range.end : range.begin;
+    if (search_.isBackward)
+      printLast(plan, start);
+    else if (!arguments.has("follow"))
+      stream(plan);
+    flush();
+    if (output_.failed()) return 0;
+    for (const std::string& note : plan.failureNotes()) reportError(note);
+    for (const std::string& note : plan.transactionNotes()) say(note);
+    if (!plan.unstable.empty()) say("To read past it, add --isolation-level read_uncommitted.");
+    if (arguments.has("follow"))
+      follow(start, topic.partitions);
+    else if (!hasPrinted_ && plan.failures.empty() && isTerminal(1))
+      say("No records found.");
+    return plan.failures.empty() ? 0 : 1;
+  }
+
+  void flush() {
+    hasPrinted_ = hasPrinted_ || printer_.size() > 0;
+    output_.write(printer_.take());
+    output_.flush();
+  }
+
+ private:
+  static constexpr std::size_t kMaxSorted = 100'000;
+  static constexpr std::size_t kFlushBytes = 64 << 10;
+  static constexpr std::size_t kFlushRecords = 4096;  ///< so that a rare match does not wait for the end of the topic
+
+  [[nodiscard]] bool wantsMore() const { return remaining_ > 0 && !output_.failed(); }
+
+  bool take(const inspect::RecordView& record) {
+    if (filter_.matches(record)) {
+      printer_.add(record);
+      --remaining_;
+    }
+    if (printer_.size() >= kFlushBytes || ++scanned_ % kFlushRecords == 0) flush();
+    return wantsMore();
+  }
+
+  void stream(inspect::ReadPlan& plan) {
+    if (wantsMore()) streams_.readAll(search_, plan, {search_.timeout}, [this](const auto& one) { return take(one); });
+  }
+
+  /// If the records do not fit on one page, the pages only find where they begin.
+  void printLast(inspect::ReadPlan& plan, const inspect::Cursor& ends) {
+    inspect::Search search = search_;
+    inspect::Page page;
+    std::size_t found = 0;
+    while (found < search_.maxRecords && !std::all_of(plan.ranges.begin(), plan.ranges.end(), [](const auto& one) {
+             return one.second.begin == one.second.end;
+           })) {
+      search.maxRecords = std::min(search_.maxRecords - found, kMaxSorted);
+      page = pages_.readPage(search, filter_, plan, {search_.timeout});
+      found += page.records.size();
+    }
+    if (found > page.records.size()) {
+      for (auto& [partition, range] : plan.ranges) range = {range.end, ends.at(partition)};
+      return stream(plan);
+    }
+    for (const auto& record : page.records) printer_.makeRoomFor(record);
+    for (; !page.records.empty(); page.records.pop_back()) {
+      printer_.add(page.records.back());
+      if (printer_.size() >= kFlushBytes) flush();
+    }
+  }
+
+  [[nodiscard]] TopicPartitions selection(std::int32_t count) const {
+    if (search_.partition) return {{search_.topic, *search_.partition}};
+    TopicPartitions partitions;
+    for (std::int32_t partition = 0; partition < count; ++partition) partitions.push_back({search_.topic, partition});
+    return partitions;
+  }
+
+  /// New partitions and a recreated topic start at their beginning.
+  void follow(inspect::Cursor start, std::int32_t count) {
+    inspect::ViewConsumer& consumer = streams_.consumer(search_.isReadCommitted);
+    start.insert(search_.from.begin(), search_.from.end());
+    if (!start.empty()) count = std::max(count, start.rbegin()->first + 1);
+    consumer.assign(selection(count));
+    for (const TopicPartition& one : consumer.assignment()) {
+      if (const auto offset = start.find(one.partition); offset != start.end())
+        consumer.seek(one, offset->second);
+      else if (search_.isBackward || search_.since)
+        consumer.seekToEnd({one});
+    }
+    constexpr std::chrono::seconds kInterval{1};
+    for (auto checkAt = std::chrono::steady_clock::now() + kInterval; wantsMore() && !isOutputClosed();) {
+      for (const auto& record : consumer.poll(Millis(250)))
+        if (!take(record)) break;
+      flush();
+      if (std::chrono::steady_clock::now() < checkAt) continue;
+      try {
+        const auto current = static_cast<std::int32_t>(consumer.partitionsFor(search_.topic, kInterval).size());
+        // A broker with old metadata may report fewer. Dropping a partition for a while would repeat its records.
+        if (current > count) consumer.assign(selection(count = current));
+      } catch (const RetriableException&) {  // the consumer logs the cause and keeps trying
+      }
+      checkAt = std::chrono::steady_clock::now() + kInterval;
+    }
+  }
+
+  inspect::Search search_;
+  const inspect::RecordFilter filter_;
+  RecordPrinter printer_;
+  inspect::TopicReader streams_;
+  inspect::TopicReader pages_;
+  Output output_;
+  std::size_t remaining_;
+  std::size_t scanned_ = 0;
+  bool hasPrinted_ = false;
+};
+
+}  // namespace
+
+const Command& tailCommand() noexcept { return kTailCommand; }
+
+int runTail(const Call& call) {
+  const auto arguments = readCall(kTailCommand, call);
+  if (!arguments) return 0;
+  PropertyMap properties = quickProperties(*arguments, "klamm-tail");
+  mergeOption(properties, *arguments, "isolation-level", "isolation.level", "read_committed");
+  TopicTail tail(*arguments, configWithTimeout(properties, ClientKind::Consumer, timeoutOption(*arguments, kTailTimeout)));
+  try {
+    return tail.run(*arguments, properties);
+  } catch (const KafkaException&) {
+    tail.flush();  // the records before a corrupt batch
+    throw;
+  }
+}
+
+}  // namespace klamm::tools

@@ -1,0 +1,96 @@
+#include "quick/topic_check.h"
+
+#include <fmt/format.h>
+
+#include <mutex>
+#include <set>
+
+#include "client/stderr_log.h"
+#include "common/lists.h"
+#include "common/terminal.h"
+#include "inspect/topic_reader.h"
+
+namespace klamm::tools {
+namespace {
+
+void sayWarning(LogLevel, std::string_view line) {
+  static std::mutex mutex;
+  static client::RepeatFilter filter;
+  const std::lock_guard lock(mutex);
+  if (const std::string text = filter.pass(line, systemClock().now()); !text.empty()) say("warning: " + text);
+}
+
+/// A consumer that wakes up when all of its addresses have refused a connection. A client retries until its timeout,
+/// and only its log tells a refusal from a slow cluster. Threading: one thread.
+class RefusalProbe {
+ public:
+  explicit RefusalProbe(const Config& config)
+      : addresses_(splitDistinct(config.find("bootstrap.servers").value_or("")).size()),
+        consumer(Config(config).setLogger([this](LogLevel level, auto line) { log(level, line); }, LogLevel::Warn)) {}
+  ~RefusalProbe() {
+    const std::lock_guard lock(mutex_);
+    isClosing_ = true;
+  }
+
+ private:
+  void log(LogLevel level, std::string_view line) {
+    if (lowerCase(line).find("connection refused") == std::string::npos) return sayWarning(level, line);
+    const std::lock_guard lock(mutex_);
+    refusals_.emplace(line);
+    if (refusals_.size() == addresses_ && !isClosing_) consumer.wakeup();
+  }
+
+  const std::size_t addresses_;
+  std::mutex mutex_;
+  std::set<std::string> refusals_;
+  bool isClosing_ = false;
+
+ public:
+  inspect::ViewConsumer consumer;  ///< last, because its thread uses the other members
+};
+
+}  // namespace
+
+TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {
+  const Config config = configWithTimeout(properties, ClientKind::Consumer, timeout);
+  RefusalProbe probe(inspect::readerConfig(config, false));
+  try {
+    if (const std::size_t count = probe.consumer.partitionsFor(topic, timeout).size(); count > 0)
+      return {static_cast<std::int32_t>(count)};
+    const std::vector<std::string> topics = keyList(probe.consumer.listTopics(timeout));
+    const std::string_view guess = nearest(topic, std::vector<std::string_view>(topics.begin(), topics.end()));
+    return {0, guess.empty() ? "" : fmt::format(". Did you mean {}?", guess)};
+  } catch (const WakeupException&) {
+    throw std::runtime_error(fmt::format("cannot reach {}: connection refused. Start a broker there, or name one with -b",
+                                         properties.at("bootstrap.servers")));
+  } catch (const TimeoutException&) {  // the warnings have given the cause
+    throw std::runtime_error(fmt::format("no response from {} within {:g} s", properties.at("bootstrap.servers"),
+                                         std::chrono::duration<double>(timeout).count()));
+  }
+}
+
+Config configWithTimeout(const PropertyMap& properties, ClientKind kind, Millis timeout) {
+  return Config{{"request.timeout.ms", timeout / 4}, {"socket.connection.setup.timeout.ms", 1000}}.merge(clientConfig(properties, kind)).setLogger(sayWarning, LogLevel::Warn);
+}
+
+std::optional<Millis> parseShortDuration(std::string_view text) {
+  constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
+      {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
+  for (const auto& [unit, millis] : kUnits) {
+    if (!text.ends_with(unit)) continue;
+    if (const auto count = parseDecimal<std::uint32_t>(text.substr(0, text.size() - unit.size())))
+      return Millis(*count * millis);
+  }
+  return std::nullopt;
+}
+
+Millis timeoutOption(const Arguments& arguments, Millis fallback) {
+  const auto text = arguments.text("timeout");
+  if (!text) return fallback;
+  const auto timeout = parseShortDuration(parseDecimal<std::uint32_t>(*text) ? *text + "s" : *text);
+  if (!timeout || *timeout < Millis(100) || *timeout > std::chrono::hours(24))
+    throw UsageError("--timeout must be a duration from 100ms to 1d, such as 30s");
+  return *timeout;
+}
+
+}  // namespace klamm::tools

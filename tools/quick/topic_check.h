@@ -1,0 +1,26 @@
+#pragma once
+// The first step of `klamm tail` and `klamm send`: reaching the cluster and finding the topic.
+
+#include "common/client_config.h"
+
+namespace klamm::tools {
+
+struct TopicCheck {
+  std::int32_t partitions = 0;  ///< 0 if the topic does not exist
+  std::string suggestion = {};  ///< ". Did you mean orders?", or empty
+};
+
+/// Never creates the topic. Throws at once if every bootstrap address refuses connections, and otherwise waits for up
+/// to `timeout`.
+[[nodiscard]] TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout);
+
+/// Like clientConfig(), but a request to a silent node fails early enough to try others within `timeout`. The client's
+/// warnings are safe for a terminal.
+[[nodiscard]] Config configWithTimeout(const PropertyMap& properties, ClientKind kind, Millis timeout);
+
+/// Parses a number with one of the units ms, s, m, h and d.
+[[nodiscard]] std::optional<Millis> parseShortDuration(std::string_view text);
+/// Returns --timeout, which is in seconds unless it has a unit. Throws UsageError.
+[[nodiscard]] Millis timeoutOption(const Arguments& arguments, Millis fallback);
+
+}  // namespace klamm::tools
