@@ -57,6 +57,21 @@ constexpr Command kTailCommand = {
     .options = kTailOptions,
     .takesWords = true};
 
+/// Accepts -n20, as tail(1) does.
+Call withAttachedCount(Call call) {
+  for (auto word = call.words.begin(); word != call.words.end(); ++word) {
+    const auto takesValue = [&](const Option& option) {
+      return option.takes == Takes::Value &&
+             (*word == fmt::format("--{}", option.name) || *word == fmt::format("-{}", option.letter));
+    };
+    if (word->starts_with("-n") && parseDecimal<std::uint64_t>(word->substr(2)))
+      *word = "--records=" + word->substr(2);
+    else if (word + 1 != call.words.end() && std::any_of(std::begin(kTailOptions), std::end(kTailOptions), takesValue))
+      ++word;
+  }
+  return call;
+}
+
 std::int64_t parseSince(const std::string& text) {
   using std::chrono::system_clock;
   if (const auto age = parseShortDuration(text))
@@ -248,7 +263,7 @@ class TopicTail {
 const Command& tailCommand() noexcept { return kTailCommand; }
 
 int runTail(const Call& call) {
-  const auto arguments = readCall(kTailCommand, call);
+  const auto arguments = readCall(kTailCommand, withAttachedCount(call));
   if (!arguments) return 0;
   PropertyMap properties = quickProperties(*arguments, "klamm-tail");
   mergeOption(properties, *arguments, "isolation-level", "isolation.level", "read_committed");

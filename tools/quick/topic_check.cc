@@ -34,7 +34,7 @@ class RefusalProbe {
 
  private:
   void log(LogLevel level, std::string_view line) {
-    if (lowerCase(line).find("connection refused") == std::string::npos) return sayWarning(level, line);
+    if (!line.starts_with("cannot reach") || lowerCase(line).find("connection refused") == std::string::npos) return sayWarning(level, line);
     const std::lock_guard lock(mutex_);
     refusals_.emplace(line);
     if (refusals_.size() == addresses_ && !isClosing_) consumer.wakeup();

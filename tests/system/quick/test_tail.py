@@ -97,7 +97,7 @@ class TailTest(RecordCommandTest):
             (["--since", "1h"], ["-o", "beginning"]),
             (["--since", "0s"], ["-o", "end"]),
             ([], ["-o", -10]),
-            (["--offset", 17, "-n", 3], ["-o", 17, "-c", 3]),
+            (["--offset", 17, "-n3"], ["-o", 17, "-c", 3]),
             (["--since", since], ["-o", f"s@{since}"]),
             (["--since", in_berlin], ["-o", f"s@{since}"]),
         ]:
