@@ -19,7 +19,7 @@
 namespace klamm::tools {
 
 struct LineRules {
-  bool onlyLineFeed = false;  ///< \r is data, as it is for kcat
+  bool onlyLineFeed = false;         ///< \r is data, as it is for kcat
   std::size_t maxLength = SIZE_MAX;  ///< LineReader throws LineError instead of buffering more
 };
 
@@ -31,7 +31,8 @@ class LineReader {
   /// Fills `to` with at most `size` bytes and returns how many: 0 at the end of the input, nullopt when it was
   /// interrupted. Throws when the input cannot be read.
   using Source = std::function<std::optional<std::size_t>(char* to, std::size_t size)>;
-  explicit LineReader(Source source, LineRules rules = {}) : source_(std::move(source)), rules_(rules), block_(kBlockSize) {}
+  explicit LineReader(Source source, LineRules rules = {})
+      : source_(std::move(source)), rules_(rules), block_(kBlockSize) {}
 
   /// Returns the next line, which is valid until the next call. Returns nullopt at the end and after an interruption.
   [[nodiscard]] std::optional<std::string_view> next();

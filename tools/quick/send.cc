@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <klamm/producer.h>
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 
@@ -21,9 +22,10 @@ constexpr Option kSendOptions[] = {
     kQuickConfig,
     kQuickProperty,
     {"key", Takes::Value, "KEY", "The key of every record.", 'k'},
-    {"key-separator", Takes::Value, "TEXT", "Split each input into a key and a value where this text first occurs.", 'K'},
-    {"header", Takes::Value, "NAME=VALUE", "Add a header to every record; NAME alone has a null value. May be repeated.",
-     'H'},
+    {"key-separator", Takes::Value, "TEXT", "Split each input into a key and a value where this text first occurs.",
+     'K'},
+    {"header", Takes::Value, "NAME=VALUE",
+     "Add a header to every record; NAME alone has a null value. May be repeated.", 'H'},
     {"partition", Takes::Value, "NUMBER", "Send every record to this partition.", 'p'},
     {"null", Takes::Nothing, "", "Send empty values as null, which deletes a key in a compacted topic.", 'Z'},
     {"json", Takes::Nothing, "", "Read records as klamm tail --json prints them, and print the report as JSON."},
@@ -85,7 +87,8 @@ class SendParser {
         headers_.push_back({name, bytes ? std::optional(asBytes(*bytes)) : std::nullopt});
     } else if (separator_) {
       const std::size_t at = input.find(*separator_);
-      if (at == std::string_view::npos) throw std::invalid_argument("the key separator '" + *separator_ + "' is missing");
+      if (at == std::string_view::npos)
+        throw std::invalid_argument("the key separator '" + *separator_ + "' is missing");
       key = input.substr(0, at);
       value = input.substr(at + separator_->size());
     }
@@ -170,8 +173,7 @@ Config sendConfig(const Arguments& arguments, const PropertyMap& properties, Mil
   const Config given = configWithTimeout(properties, ClientKind::Producer, timeout);
   if (given.has("transactional.id")) throw UsageError("klamm send uses no transactions: remove transactional.id");
   // The topic's own limit decides how large a record may be.
-  Config result{{"max.request.size", kMaxSendBytes},
-                {"buffer.memory", kMaxSendBytes}};
+  Config result{{"max.request.size", kMaxSendBytes}, {"buffer.memory", kMaxSendBytes}};
   result.merge(given);
   const Millis oneAttempt =
       result.get(config::lingerMs, ClientKind::Producer) + result.get(config::requestTimeoutMs, ClientKind::Producer);
@@ -186,7 +188,8 @@ void requireTopic(const PropertyMap& properties, const std::string& topic, Milli
   const auto started = std::chrono::steady_clock::now();
   const TopicCheck check = checkTopic(properties, topic, timeout);
   if (check.partitions > 0) return;
-  const auto wait = std::min(timeout, Millis(5000) + 4 * std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - started));
+  const auto wait =
+      std::min(timeout, Millis(5000) + 4 * std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - started));
   SendProducer creator(
       configWithTimeout(properties, ClientKind::Producer, wait).set("max.block.ms", wait).setLogger(nullptr));
   try {
@@ -215,8 +218,9 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
       const SendProducer::Record record = parser.parse(topic, *input);
       if (record.partition >= partitions) partitions = static_cast<std::int32_t>(producer.partitionsFor(topic).size());
       if (record.partition >= partitions)
-        throw std::invalid_argument(fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
-                                                parser.keepsPartitions() ? "; add partitions, or use --repartition" : ""));
+        throw std::invalid_argument(
+            fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
+                        parser.keepsPartitions() ? "; add partitions, or use --repartition" : ""));
       producer.send(record, [&report, number](const RecordMetadata& sent, const Error& error) {
         error ? report.addFailure(number, "not acknowledged: " + error.message()) : report.add(sent);
       });

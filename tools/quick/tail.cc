@@ -45,17 +45,16 @@ constexpr Option kTailOptions[] = {
     {"timeout", Takes::Value, "DURATION", "Give up on a node that is silent for this long (default 20s)."},
 };
 
-constexpr Command kTailCommand = {
-    .name = "tail",
-    .summary = "Prints the last records of a topic. Joins no group and creates no topic.",
-    .usage = "TOPIC [-n N] [-f] [options]",
-    .examples =
-        "  klamm tail orders -n 20 -f\n"
-        "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
-        "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
-        "  klamm tail orders --from-beginning --json | klamm send copy --json\n",
-    .options = kTailOptions,
-    .takesWords = true};
+constexpr Command kTailCommand = {.name = "tail",
+                                  .summary = "Prints the last records of a topic. Joins no group and creates no topic.",
+                                  .usage = "TOPIC [-n N] [-f] [options]",
+                                  .examples =
+                                      "  klamm tail orders -n 20 -f\n"
+                                      "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
+                                      "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
+                                      "  klamm tail orders --from-beginning --json | klamm send copy --json\n",
+                                  .options = kTailOptions,
+                                  .takesWords = true};
 
 /// Accepts -n20, as tail(1) does.
 Call withAttachedCount(Call call) {
@@ -194,9 +193,9 @@ class TopicTail {
     inspect::Search search = search_;
     inspect::Page page;
     std::size_t found = 0;
-    while (found < search_.maxRecords && !std::all_of(plan.ranges.begin(), plan.ranges.end(), [](const auto& one) {
-             return one.second.begin == one.second.end;
-           })) {
+    while (found < search_.maxRecords && !std::all_of(
+                                             plan.ranges.begin(), plan.ranges.end(),
+                                             [](const auto& one) { return one.second.begin == one.second.end; })) {
       search.maxRecords = std::min(search_.maxRecords - found, kMaxSorted);
       page = pages_.readPage(search, filter_, plan, {search_.timeout});
       found += page.records.size();
@@ -267,7 +266,8 @@ int runTail(const Call& call) {
   if (!arguments) return 0;
   PropertyMap properties = quickProperties(*arguments, "klamm-tail");
   mergeOption(properties, *arguments, "isolation-level", "isolation.level", "read_committed");
-  TopicTail tail(*arguments, configWithTimeout(properties, ClientKind::Consumer, timeoutOption(*arguments, kTailTimeout)));
+  TopicTail tail(*arguments,
+                 configWithTimeout(properties, ClientKind::Consumer, timeoutOption(*arguments, kTailTimeout)));
   try {
     return tail.run(*arguments, properties);
   } catch (const KafkaException&) {

@@ -34,7 +34,8 @@ class RefusalProbe {
 
  private:
   void log(LogLevel level, std::string_view line) {
-    if (!line.starts_with("cannot reach") || lowerCase(line).find("connection refused") == std::string::npos) return sayWarning(level, line);
+    if (!line.starts_with("cannot reach") || lowerCase(line).find("connection refused") == std::string::npos)
+      return sayWarning(level, line);
     const std::lock_guard lock(mutex_);
     refusals_.emplace(line);
     if (refusals_.size() == addresses_ && !isClosing_) consumer.wakeup();
@@ -61,8 +62,9 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
     const std::string_view guess = nearest(topic, std::vector<std::string_view>(topics.begin(), topics.end()));
     return {0, guess.empty() ? "" : fmt::format(". Did you mean {}?", guess)};
   } catch (const WakeupException&) {
-    throw std::runtime_error(fmt::format("cannot reach {}: connection refused. Start a broker there, or name one with -b",
-                                         properties.at("bootstrap.servers")));
+    throw std::runtime_error(
+        fmt::format("cannot reach {}: connection refused. Start a broker there, or name one with -b",
+                    properties.at("bootstrap.servers")));
   } catch (const TimeoutException&) {  // the warnings have given the cause
     throw std::runtime_error(fmt::format("no response from {} within {:g} s", properties.at("bootstrap.servers"),
                                          std::chrono::duration<double>(timeout).count()));
@@ -70,7 +72,9 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
 }
 
 Config configWithTimeout(const PropertyMap& properties, ClientKind kind, Millis timeout) {
-  return Config{{"request.timeout.ms", timeout / 4}, {"socket.connection.setup.timeout.ms", 1000}}.merge(clientConfig(properties, kind)).setLogger(sayWarning, LogLevel::Warn);
+  return Config{{"request.timeout.ms", timeout / 4}, {"socket.connection.setup.timeout.ms", 1000}}
+      .merge(clientConfig(properties, kind))
+      .setLogger(sayWarning, LogLevel::Warn);
 }
 
 std::optional<Millis> parseShortDuration(std::string_view text) {
