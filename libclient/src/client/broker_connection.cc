@@ -54,7 +54,11 @@ BrokerConnection::BrokerConnection(ConnectionOwner& owner, NodeId node, Channel 
 
 std::string BrokerConnection::address() const {
   const auto endpoint = owner_.endpointOf(node_);
-  return endpoint ? endpoint->toString() : "unknown address";
+  if (endpoint) return endpoint->toString();
+  // The owner has forgotten the node. Bootstrap addresses have the ids -1, -2, ...
+  const auto& bootstrap = owner_.settings().bootstrap;
+  const auto index = static_cast<std::size_t>(-1 - node_);
+  return index < bootstrap.size() ? bootstrap[index].toString() : fmt::format("node {}", node_);
 }
 
 std::string BrokerConnection::name() const {
