@@ -45,6 +45,15 @@ struct AdminResult {
 /// cause. A timeout affects no other call. All results of one call become ready together. A name that is given twice
 /// counts once.
 ///
+/// With AdminOptions::address, a call contacts only the broker at that address, even if it is fenced. The call looks
+/// nothing up and is not retried, so no other broker can delay it. These calls support the option:
+/// - describeCluster, describeFeatures, describeMetadataQuorum, describeConfigs, listTopics, describeTopics and
+///   describeTopicsById return that broker's view, which may be stale.
+/// - listGroups, listConsumerGroups and listTransactions list only what it coordinates.
+/// - describeConsumerGroups, describeClassicGroups, listConsumerGroupOffsets and describeTransactions fail with
+///   NotCoordinatorException on the wrong broker. They leave the coordinator in their results unset.
+/// - listOffsets and describeProducers fail with NotLeaderOrFollowerException on the wrong broker.
+///
 /// Behaves like org.apache.kafka.clients.admin.KafkaAdminClient in Kafka 4.4.
 ///
 /// Threading: thread-safe. Do not destroy or move the client while another thread uses it. In a forked child, every
@@ -102,6 +111,8 @@ class Admin {
 
   /// Looks up the offset that each OffsetSpec selects. A topic that does not exist fails at once with
   /// UnknownTopicOrPartitionException. A partition that is missing or has no leader is retried until the timeout.
+  /// With AdminOptions::nodeId, asks that replica, which may be a follower, and "latest" means its log end offset. Set
+  /// AdminOptions::address as well to reach a fenced replica.
   [[nodiscard]] AdminResult<TopicPartition, ListedOffset> listOffsets(std::map<TopicPartition, OffsetSpec> partitions,
                                                                       AdminOptions options = {});
 

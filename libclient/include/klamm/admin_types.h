@@ -30,12 +30,13 @@ struct AdminOptions {
   std::vector<std::string> groupTypes = {};   ///< listGroups: "Classic", "Consumer", "Share", ...; empty: all
   bool requireStable = false;                 ///< listConsumerGroupOffsets: wait for open transactions
   bool readCommitted = false;                 ///< listOffsets: "latest" means the last stable offset
-  std::optional<std::int32_t> nodeId = {};    ///< describeFeatures, describeProducers: ask this node
+  std::optional<std::int32_t> nodeId = {};    ///< describeFeatures, describeProducers, listOffsets: ask this node
   bool includeFencedBrokers = false;          ///< describeCluster: include fenced brokers
   std::optional<std::string> clusterId = {};  ///< addRaftVoter, removeRaftVoter: fail if the cluster id differs
   bool allowReplicationFactorChange = true;   ///< alterPartitionReassignments; false needs Kafka 4.1
   bool retryOnQuotaViolation = true;          ///< createTopics, createPartitions, deleteTopics: retry if throttled
   std::string reason = {};                    ///< removing members from a group: for the coordinator's log
+  std::string address = {};                   ///< "HOST:PORT": ask only this broker, once; Admin lists the calls
 };
 
 /// A topic to create. -1 selects the broker's default. Threading: value type.

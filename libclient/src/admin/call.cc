@@ -1,5 +1,6 @@
 #include "admin/call.h"
 
+#include "client/direct_node.h"
 #include "protocol/03_metadata.h"
 
 namespace klamm::admin {
@@ -11,6 +12,17 @@ NodeId controllerIn(const client::ClusterSnapshot& snapshot) {
 }
 
 }  // namespace
+
+Result<NodeId> Router::nodeAt(const std::string& address) {
+  const MutexLock lock(mutex_);
+  if (const auto known = directNodes_.find(address); known != directNodes_.end()) return known->second;
+  const auto endpoints = client::parseBootstrap(address);
+  if (!endpoints || endpoints->size() != 1)
+    return fail(ErrorCode::IllegalArgument, "the address '" + address + "' is not HOST:PORT");
+  const NodeId node = client::kFirstDirectNode - static_cast<NodeId>(directNodes_.size());
+  client_.network().learn({{.id = node, .host = endpoints->front().host, .port = endpoints->front().port}});
+  return directNodes_[address] = node;
+}
 
 void Router::resolve(const Route& route, TimePoint deadline, std::function<void(Result<NodeId>)> found) {
   const bool toControllers = client_.settings().toControllers;
@@ -30,6 +42,8 @@ void Router::resolve(const Route& route, TimePoint deadline, std::function<void(
                                       });
     case Route::Kind::Coordinator:
       return client_.coordinators().find(route.coordinatorType, route.key, deadline, std::move(found));
+    case Route::Kind::Address:
+      return found(nodeAt(route.key));
     case Route::Kind::Controller:
       break;
   }
@@ -71,6 +85,8 @@ void Router::invalidate(const Route& route, NodeId node, const Error& error) {
     case Route::Kind::Coordinator:
       if (client::reactionTo(protocol::ApiKey::DescribeGroups, error.code()) == client::Reaction::Retry) return;
       return client_.coordinators().markUnknown(route.coordinatorType, route.key, node);
+    case Route::Kind::Address:
+      return;
   }
 }
 
@@ -80,10 +96,10 @@ Millis Router::brokerTimeout(TimePoint deadline) const {
   return std::max(timeout, Millis(1));
 }
 
-void fetchBrokers(Router& router, std::string name, TimePoint deadline,
+void fetchBrokers(Router& router, std::string name, Route route, TimePoint deadline,
                   std::function<void(Result<std::vector<Node>>)> done) {
   using protocol::MetadataRequest;
-  CallSpec<MetadataRequest> spec{.name = std::move(name), .deadline = deadline};
+  CallSpec<MetadataRequest> spec{.name = std::move(name), .route = std::move(route), .deadline = deadline};
   spec.build = [](std::int16_t) -> Result<MetadataRequest> {
     MetadataRequest request;
     request.topics.emplace();
@@ -101,6 +117,17 @@ void fetchBrokers(Router& router, std::string name, TimePoint deadline,
     done(std::move(nodes));
   };
   RoutedCall<MetadataRequest>::start(router, std::move(spec));
+}
+
+void routeToAll(Router& router, std::string name, const std::string& address, TimePoint deadline,
+                std::function<void(Result<std::map<NodeId, Route>>)> done) {
+  if (!address.empty()) return done(std::map<NodeId, Route>{{-1, Route().orAddress(address)}});
+  fetchBrokers(router, std::move(name), Route::anyNode(), deadline, [done = std::move(done)](const auto& brokers) {
+    if (!brokers) return done(fail(brokers.error()));
+    std::map<NodeId, Route> routes;
+    for (const Node& broker : *brokers) routes[broker.id] = Route::to(broker.id);
+    done(std::move(routes));
+  });
 }
 
 }  // namespace klamm::admin

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -15,6 +16,7 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/mutex.h"
 #include "base/random.h"
 #include "base/result.h"
 #include "client/cause.h"
@@ -27,9 +29,9 @@ using client::NodeId;
 
 /// Which broker a call goes to. Threading: value type.
 struct Route {
-  enum class Kind { AnyNode, Controller, Coordinator, Node };
+  enum class Kind { AnyNode, Controller, Coordinator, Node, Address };
   Kind kind = Kind::AnyNode;
-  std::string key = {};  ///< for Coordinator: the group or transactional id
+  std::string key = {};  ///< for Coordinator: the group or transactional id; for Address: "HOST:PORT"
   NodeId node = -1;      ///< for Node
   /// True if the call is allowed with bootstrap.controllers, where AnyNode means the active controller.
   bool isServedByControllers = false;
@@ -42,6 +44,10 @@ struct Route {
     return {.kind = Kind::Coordinator, .key = std::move(id), .coordinatorType = client::CoordinatorType::Transaction};
   }
   [[nodiscard]] static Route to(NodeId node) { return {Kind::Node, {}, node}; }
+  /// Replaces the route with AdminOptions::address, if that is set.
+  [[nodiscard]] Route orAddress(const std::string& address) && {
+    return address.empty() ? std::move(*this) : Route{Kind::Address, address, -1, isServedByControllers};
+  }
   /// Marks the call as one that controllers also serve.
   [[nodiscard]] Route orActiveController() && {
     isServedByControllers = true;
@@ -115,7 +121,11 @@ class Router {
   [[nodiscard]] client::Client& client() noexcept { return client_; }
 
  private:
+  Result<NodeId> nodeAt(const std::string& address);
+
   client::Client& client_;
+  Mutex mutex_;
+  std::map<std::string, NodeId> directNodes_ KLAMM_GUARDED_BY(mutex_);
   /// The metadata version that named a wrong controller. The next call waits for a newer version.
   std::atomic<std::uint64_t> staleVersion_ = 0;
   std::set<std::shared_ptr<PendingRetry>> pendingRetries_;
@@ -154,6 +164,7 @@ struct CallSpec {
   std::function<void(Result<Response>)> done = {};
   std::int16_t minVersion = 0;
   std::int16_t maxVersion = std::numeric_limits<std::int16_t>::max();
+  client::Channel channel = client::Channel::General;
 };
 
 /// Attempts a call until it succeeds, fails permanently, or runs out of time. Keeps itself alive until it is done.
@@ -192,8 +203,8 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
     brokerTimeout_ = router_.brokerTimeout(spec_.deadline);
     sentAt_ = router_.client().loop().now();
     router_.client().network().template sendBuilt<Request>(
-        node, client::Channel::General,
-        [self = this->shared_from_this()](std::int16_t version) { return self->build(version); }, options,
+        node, spec_.channel, [self = this->shared_from_this()](std::int16_t version) { return self->build(version); },
+        options,
         [self = this->shared_from_this(), node](Result<Response> response) {
           self->onResponse(node, std::move(response));
         });
@@ -215,6 +226,7 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
     spec_.done(std::move(response));
   }
   void failed(NodeId node, const Error& error) {
+    if (spec_.route.kind == Route::Kind::Address) return giveUp(error);
     client::Client& client = router_.client();
     const auto next = policy_.nextAttempt(error, client.loop().now(), systemRandom());
     router_.invalidate(spec_.route, node, error);
@@ -229,8 +241,12 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
   Millis brokerTimeout_ = {};
 };
 
-/// Asks any broker for the current brokers, as one step of the call `name`. The shared metadata may be minutes old.
-void fetchBrokers(Router& router, std::string name, TimePoint deadline,
+/// Asks a broker for the current brokers, as one step of the call `name`. The shared metadata may be minutes old.
+void fetchBrokers(Router& router, std::string name, Route route, TimePoint deadline,
                   std::function<void(Result<std::vector<Node>>)> done);
+
+/// Finds a route to each broker, by id. With an `address`, the only route leads there, under the id -1.
+void routeToAll(Router& router, std::string name, const std::string& address, TimePoint deadline,
+                std::function<void(Result<std::map<NodeId, Route>>)> done);
 
 }  // namespace klamm::admin

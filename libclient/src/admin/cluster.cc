@@ -170,16 +170,18 @@ void NetworkAdmin::describeCluster(const AdminOptions& options, OutcomeCallback<
   const bool toControllers = client_->settings().toControllers;
   if (toControllers && options.includeFencedBrokers)
     return done({Error(ErrorCode::IllegalArgument, "controllers do not list fenced brokers"), {}});
-  auto spec = specOf<DescribeClusterRequest>("describeCluster", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<DescribeClusterRequest>("describeCluster",
+                                             Route::anyNode().orAddress(options.address).orActiveController(), options);
   DescribeClusterRequest request;
   if (toControllers) request.endpointType = client::kControllerEndpoints;
   request.includeFencedBrokers = options.includeFencedBrokers;
   spec.build = [request](std::int16_t) -> Result<DescribeClusterRequest> { return request; };
   const bool hasFallback = !toControllers && !options.includeFencedBrokers;
-  spec.done = [this, hasFallback, deadline = spec.deadline,
+  spec.done = [this, hasFallback, route = spec.route, deadline = spec.deadline,
                done = std::move(done)](Result<DescribeClusterResponse> response) {
     if (!response && response.error().code() == ErrorCode::UnsupportedVersion && hasFallback)
-      return describeClusterByMetadata(router_, {.name = "describeCluster", .deadline = deadline}, done);
+      return describeClusterByMetadata(router_, {.name = "describeCluster", .route = route, .deadline = deadline},
+                                       done);
     if (!response) return done({response.error(), {}});
     if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
     done({Error(), clusterOf(*response, response->clusterId, [](const auto& broker) { return broker.brokerId; })});
@@ -223,7 +225,7 @@ void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const 
       gather->fail(resource, badBrokerId(resource));
   }
   for (auto& [node, requested] : byNode) {
-    auto spec = specOf<DescribeConfigsRequest>("describeConfigs", routeTo(node), options);
+    auto spec = specOf<DescribeConfigsRequest>("describeConfigs", routeTo(node).orAddress(options.address), options);
     spec.build = [requested = requested, options](std::int16_t version) -> Result<DescribeConfigsRequest> {
       return describeConfigsRequest(requested, options, version);
     };

@@ -107,11 +107,12 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
 
   /// Lists the brokers first, because the pages contain only broker ids, not addresses.
   void start() {
-    fetchBrokers(router_, spec_.name, spec_.deadline, [self = shared_from_this()](Result<std::vector<Node>> brokers) {
-      if (!brokers) return self->gather_->failRest(brokers.error());
-      for (const Node& broker : *brokers) self->nodes_[broker.id] = broker;
-      self->page(std::nullopt);
-    });
+    fetchBrokers(router_, spec_.name, spec_.route, spec_.deadline,
+                 [self = shared_from_this()](Result<std::vector<Node>> brokers) {
+                   if (!brokers) return self->gather_->failRest(brokers.error());
+                   for (const Node& broker : *brokers) self->nodes_[broker.id] = broker;
+                   self->page(std::nullopt);
+                 });
   }
 
  private:
@@ -171,7 +172,8 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
     for (const std::string& name : names_) topics.emplace_back().name = name;
     // Older versions might create the topic.
     const std::int16_t minVersion = protocol::versions::metadata_request::kAllowAutoTopicCreation.first;
-    describeByMetadata(router_, {.name = spec_.name, .deadline = spec_.deadline, .minVersion = minVersion},
+    describeByMetadata(router_,
+                       {.name = spec_.name, .route = spec_.route, .deadline = spec_.deadline, .minVersion = minVersion},
                        std::move(request), gather_, [](const auto& topic) { return topic.name.value_or(""); });
   }
 
@@ -191,7 +193,8 @@ void NetworkAdmin::describeTopics(std::vector<std::string> names, const AdminOpt
   refuseEmptyNames(names, std::identity(), *gather);
   gather->expectDistinct(names);
   if (names.empty()) return;
-  auto spec = specOf<DescribeTopicPartitionsRequest>("describeTopics", Route::anyNode(), options);
+  auto spec =
+      specOf<DescribeTopicPartitionsRequest>("describeTopics", Route::anyNode().orAddress(options.address), options);
   std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(gather))->start();
 }
 
@@ -206,7 +209,7 @@ void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const AdminO
     topic.name.reset();
   }
   if (topics.empty()) return;
-  auto spec = specOf<MetadataRequest>("describeTopics", Route::anyNode(), options);
+  auto spec = specOf<MetadataRequest>("describeTopics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = kMetadataById;
   describeByMetadata(router_, std::move(spec), std::move(request), std::move(gather),
                      [](const auto& topic) { return topic.topicId.toString(); });

@@ -40,7 +40,8 @@ Error errorIn(const std::string& feature, const FeatureUpdate& update) {
 
 void NetworkAdmin::describeFeatures(const AdminOptions& options, OutcomeCallback<FeatureMetadata> done) {
   Route route = options.nodeId ? Route::to(*options.nodeId) : Route::anyNode();
-  auto spec = specOf<ApiVersionsRequest>("describeFeatures", std::move(route).orActiveController(), options);
+  auto spec = specOf<ApiVersionsRequest>("describeFeatures",
+                                         std::move(route).orAddress(options.address).orActiveController(), options);
   spec.build = [](std::int16_t) -> Result<ApiVersionsRequest> { return client::apiVersionsRequest(); };
   spec.done = [done = std::move(done)](Result<ApiVersionsResponse> response) {
     if (!response) return done({response.error(), {}});

@@ -93,7 +93,8 @@ void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<
   auto gather = std::make_shared<Gather<std::string, OffsetMap>>(std::move(done));
   for (const auto& [group, partitions] : groups) gather->expect(group);
   for (const auto& [group, partitions] : groups) {
-    auto spec = specOf<OffsetFetchRequest>("listConsumerGroupOffsets", Route::coordinatorOf(group), options);
+    auto spec = specOf<OffsetFetchRequest>("listConsumerGroupOffsets",
+                                           Route::coordinatorOf(group).orAddress(options.address), options);
     if (!partitions) spec.minVersion = protocol::versions::offset_fetch_request::kTopicsNullable.first;
     spec.maxVersion = protocol::versions::offset_fetch_request::groups::topics::kName.last;
     spec.build = [group = group, partitions = partitions,

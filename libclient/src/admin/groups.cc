@@ -117,10 +117,11 @@ struct GroupCall {
   std::string name = {};
   std::string group = {};
   TimePoint deadline = {};
+  std::string address = {};
 
   template <class Request>
   [[nodiscard]] CallSpec<Request> step(Request request) const {
-    CallSpec<Request> spec{.name = name, .route = Route::coordinatorOf(group), .deadline = deadline};
+    CallSpec<Request> spec{.name = name, .route = Route::coordinatorOf(group).orAddress(address), .deadline = deadline};
     spec.build = [request = std::move(request)](std::int16_t) -> Result<Request> { return request; };
     return spec;
   }
@@ -133,15 +134,16 @@ void describeWith(Router& router, const GroupCall& call, Request request, Done<D
   spec.retriableError = [](const auto& response) {
     return response.groups.empty() ? Error() : errorIfRetriable(Request::kApiKey, response.groups.front().errorCode);
   };
-  spec.done = [&router, id = call.group, done = std::move(done)](Result<typename Request::Response> response) {
+  spec.done = [&router, call, done = std::move(done)](Result<typename Request::Response> response) {
     if (!response) return done(fail(response.error()));
     if (response->groups.empty())
       return done(fail(ErrorCode::UnknownServerError, "missing from the broker's response"));
     const auto& from = response->groups.front();
     if (Error error = errorOf(from.errorCode, from.errorMessage)) return done(fail(std::move(error)));
     Description group = descriptionOf(from);
-    const auto node = router.client().coordinators().known(client::CoordinatorType::Group, id);
-    if (node) group.coordinator = router.client().network().node(*node).value_or(Node{.id = *node});
+    const auto node = router.client().coordinators().known(client::CoordinatorType::Group, call.group);
+    if (node && call.address.empty())
+      group.coordinator = router.client().network().node(*node).value_or(Node{.id = *node});
     done(std::move(group));
   };
   RoutedCall<Request>::start(router, std::move(spec));
@@ -268,10 +270,10 @@ class GroupList {
 void NetworkAdmin::listGroups(const AdminOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
   auto list = std::make_shared<GroupList>(std::move(done));
   const TimePoint deadline = deadlineOf(options);
-  fetchBrokers(router_, "listGroups", deadline, [this, options, deadline, list](Result<std::vector<Node>> brokers) {
+  routeToAll(router_, "listGroups", options.address, deadline, [this, options, deadline, list](const auto& brokers) {
     if (!brokers) return list->fail(brokers.error());
-    for (const Node& broker : *brokers) {
-      CallSpec<ListGroupsRequest> spec{.name = "listGroups", .route = Route::to(broker.id), .deadline = deadline};
+    for (const auto& [id, route] : *brokers) {
+      CallSpec<ListGroupsRequest> spec{.name = "listGroups", .route = route, .deadline = deadline};
       spec.build = [options](std::int16_t version) -> Result<ListGroupsRequest> {
         ListGroupsRequest request;
         if (protocol::versions::list_groups_request::kStatesFilter.contains(version))
@@ -303,7 +305,7 @@ void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const
   auto gather = std::make_shared<Gather<std::string, ConsumerGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
   for (const std::string& id : groups)
-    describeEitherType(router_, {"describeConsumerGroups", id, deadlineOf(options)}, into(gather, id));
+    describeEitherType(router_, {"describeConsumerGroups", id, deadlineOf(options), options.address}, into(gather, id));
 }
 
 void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const AdminOptions& options,
@@ -311,7 +313,7 @@ void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const 
   auto gather = std::make_shared<Gather<std::string, ClassicGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
   for (const std::string& id : groups)
-    describeClassic(router_, {"describeClassicGroups", id, deadlineOf(options)}, into(gather, id));
+    describeClassic(router_, {"describeClassicGroups", id, deadlineOf(options), options.address}, into(gather, id));
 }
 
 void NetworkAdmin::removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,

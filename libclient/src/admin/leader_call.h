@@ -23,6 +23,7 @@ struct LeaderCallSpec {
   TimePoint deadline = {};
   std::set<TopicPartition> partitions = {};
   std::optional<NodeId> replica = {};  ///< ask this broker instead of the leaders
+  std::string address = {};            ///< if set, there is one round, to this address
   bool waitsForTopics = true;          ///< if false, a topic that does not exist fails at once
   /// Receives the partitions, grouped by topic. May narrow the versions in the options.
   std::function<Request(const TopicPartitions&, client::CallOptions&)> build = {};
@@ -58,7 +59,16 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   }
 
  private:
+  void sendToAddress() {
+    router_.resolve(Route().orAddress(spec_.address), spec_.deadline,
+                    [self = this->shared_from_this()](Result<NodeId> node) {
+                      if (!node) return self->giveUp(node.error());
+                      self->running_ = 1;
+                      self->send(*node, TopicPartitions(self->pending_.begin(), self->pending_.end()));
+                    });
+  }
   void findLeaders() {
+    if (!spec_.address.empty()) return sendToAddress();
     protocol::MetadataRequest request;
     request.allowAutoTopicCreation = false;
     auto& topics = request.topics.emplace();
@@ -134,7 +144,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   void settle(const TopicPartition& partition, Outcome<T> outcome) {
     if (!pending_.contains(partition)) return;
     const bool isWrongReplica = spec_.replica && outcome.error.code() == ErrorCode::NotLeaderOrFollower;
-    if (outcome.error.retriable() && !isWrongReplica)
+    if (outcome.error.retriable() && !isWrongReplica && spec_.address.empty())
       lastErrors_[partition] = std::move(outcome.error);
     else
       finish(partition, std::move(outcome));
@@ -147,7 +157,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     pending_.erase(pending_.find(partition));
   }
   void endRound() {
-    if (pending_.empty()) return gather_.reset();
+    if (pending_.empty() || !spec_.address.empty()) return gather_.reset();
     // A partition that is missing from the responses may not be fully created yet.
     for (const TopicPartition& partition : pending_)
       if (Error& error = lastErrors_[partition]; !error)

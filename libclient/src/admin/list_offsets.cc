@@ -14,6 +14,10 @@ namespace {
 using protocol::ListOffsetsRequest;
 using protocol::ListOffsetsResponse;
 
+// Values of the request's replica id.
+constexpr NodeId kLeaderOnly = -1;
+constexpr NodeId kAnyReplica = -2;
+
 // OffsetSpec is public, so it repeats the values of these internal constants.
 static_assert(OffsetSpec::latest().timestamp == protocol::kLatestTimestamp);
 static_assert(OffsetSpec::earliest().timestamp == protocol::kEarliestTimestamp);
@@ -39,12 +43,17 @@ Outcomes<TopicPartition, ListedOffset> offsetsIn(const ListOffsetsResponse& resp
 void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions& options,
                                OutcomesCallback<TopicPartition, ListedOffset> done) {
   using Call = LeaderCall<ListOffsetsRequest, ListedOffset>;
-  Call::Spec spec{.name = "listOffsets", .deadline = deadlineOf(options), .waitsForTopics = false};
+  Call::Spec spec{.name = "listOffsets",
+                  .deadline = deadlineOf(options),
+                  .replica = options.nodeId,
+                  .address = options.address,
+                  .waitsForTopics = false};
   for (const auto& entry : partitions) spec.partitions.insert(entry.first);
-  spec.build = [wanted = std::move(partitions), readCommitted = options.readCommitted](const TopicPartitions& hosted,
-                                                                                       client::CallOptions& call) {
+  const NodeId replicaId = options.nodeId ? kAnyReplica : kLeaderOnly;
+  spec.build = [wanted = std::move(partitions), readCommitted = options.readCommitted, replicaId](
+                   const TopicPartitions& hosted, client::CallOptions& call) {
     ListOffsetsRequest request;
-    request.replicaId = -1;
+    request.replicaId = replicaId;
     request.isolationLevel = readCommitted ? 1 : 0;
     if (readCommitted) call.minVersion = protocol::versions::list_offsets_request::kIsolationLevel.first;
     for (const TopicPartition& partition : hosted) {

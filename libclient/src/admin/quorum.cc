@@ -90,7 +90,10 @@ void NetworkAdmin::unregisterController(std::int32_t controllerId, const AdminOp
 }
 
 void NetworkAdmin::describeMetadataQuorum(const AdminOptions& options, OutcomeCallback<QuorumInfo> done) {
-  auto spec = specOf<DescribeQuorumRequest>("describeMetadataQuorum", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<DescribeQuorumRequest>("describeMetadataQuorum",
+                                            Route::anyNode().orAddress(options.address).orActiveController(), options);
+  // A broker holds this request while it has no controller, which must not delay the other calls to it.
+  if (!options.address.empty()) spec.channel = client::Channel::Coordinator;
   spec.build = [](std::int16_t) -> Result<DescribeQuorumRequest> {
     DescribeQuorumRequest request;
     auto& topic = request.topics.emplace_back();

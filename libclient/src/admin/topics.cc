@@ -172,7 +172,7 @@ void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const AdminOpt
 }
 
 void NetworkAdmin::listTopics(const AdminOptions& options, OutcomeCallback<std::map<std::string, TopicListing>> done) {
-  auto spec = specOf<protocol::MetadataRequest>("listTopics", Route::anyNode(), options);
+  auto spec = specOf<protocol::MetadataRequest>("listTopics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = protocol::versions::metadata_request::kTopicsNullable.first;  // null asks for all topics
   spec.build = [](std::int16_t version) -> Result<protocol::MetadataRequest> {
     protocol::MetadataRequest request;

@@ -38,9 +38,9 @@ Outcome<Listings> merge(const Outcomes<NodeId, Listings>& byBroker) {
   return merged;
 }
 
-void listOnBroker(Router& router, NodeId broker, TimePoint deadline, const TransactionFilter& filter,
-                  const std::shared_ptr<Gather<NodeId, Listings>>& gather) {
-  CallSpec<ListTransactionsRequest> spec{.name = "listTransactions", .route = Route::to(broker), .deadline = deadline};
+void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint deadline,
+                  const TransactionFilter& filter, const std::shared_ptr<Gather<NodeId, Listings>>& gather) {
+  CallSpec<ListTransactionsRequest> spec{.name = "listTransactions", .route = route, .deadline = deadline};
   // Encoding fails with UnsupportedVersion if the broker is too old for a filter.
   spec.build = [filter](std::int16_t) -> Result<ListTransactionsRequest> {
     ListTransactionsRequest request;
@@ -112,12 +112,12 @@ void NetworkAdmin::listTransactions(TransactionFilter filter, const AdminOptions
     done(byBroker.empty() ? Outcome<Listings>{Error(ErrorCode::BrokerNotAvailable)} : merge(byBroker));
   });
   const TimePoint deadline = deadlineOf(options);
-  fetchBrokers(router_, "listTransactions", deadline,
-               [this, deadline, filter, gather](Result<std::vector<Node>> brokers) {
-                 if (!brokers) return gather->fail(client::kAnyNode, brokers.error());
-                 for (const Node& broker : *brokers) gather->expect(broker.id);
-                 for (const Node& broker : *brokers) listOnBroker(router_, broker.id, deadline, filter, gather);
-               });
+  routeToAll(router_, "listTransactions", options.address, deadline,
+             [this, deadline, filter, gather](Result<std::map<NodeId, Route>> brokers) {
+               if (!brokers) return gather->fail(client::kAnyNode, brokers.error());
+               for (const auto& [id, route] : *brokers) gather->expect(id);
+               for (const auto& [id, route] : *brokers) listOnBroker(router_, id, route, deadline, filter, gather);
+             });
 }
 
 void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const AdminOptions& options,
@@ -125,8 +125,8 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Admi
   auto gather = std::make_shared<Gather<std::string, TransactionDescription>>(std::move(done));
   gather->expectDistinct(ids);
   for (const std::string& id : ids) {
-    auto spec =
-        specOf<DescribeTransactionsRequest>("describeTransactions", Route::transactionCoordinatorOf(id), options);
+    auto spec = specOf<DescribeTransactionsRequest>(
+        "describeTransactions", Route::transactionCoordinatorOf(id).orAddress(options.address), options);
     spec.build = [id](std::int16_t) -> Result<DescribeTransactionsRequest> {
       DescribeTransactionsRequest request;
       request.transactionalIds = {id};
@@ -136,13 +136,14 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Admi
       const auto& states = response.transactionStates;
       return states.empty() ? Error() : errorIfRetriable(ApiKey::DescribeTransactions, states.front().errorCode);
     };
-    spec.done = [this, id, gather](Result<protocol::DescribeTransactionsResponse> response) {
+    spec.done = [this, id, gather,
+                 isRouted = options.address.empty()](Result<protocol::DescribeTransactionsResponse> response) {
       if (!response) return gather->fail(id, response.error());
       if (response->transactionStates.empty()) return;
       const auto& state = response->transactionStates.front();
       if (state.errorCode != ErrorCode::None) return gather->fail(id, errorForId(state.errorCode, id));
       const auto coordinator = client_->coordinators().known(client::CoordinatorType::Transaction, id);
-      gather->set(id, transactionOf(state, coordinator.value_or(-1)));
+      gather->set(id, transactionOf(state, isRouted ? coordinator.value_or(-1) : -1));
     };
     RoutedCall<DescribeTransactionsRequest>::start(router_, std::move(spec));
   }
@@ -151,7 +152,10 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Admi
 void NetworkAdmin::describeProducers(TopicPartitions partitions, const AdminOptions& options,
                                      OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) {
   using Call = LeaderCall<DescribeProducersRequest, std::vector<ProducerState>>;
-  Call::Spec spec{.name = "describeProducers", .deadline = deadlineOf(options), .replica = options.nodeId};
+  Call::Spec spec{.name = "describeProducers",
+                  .deadline = deadlineOf(options),
+                  .replica = options.nodeId,
+                  .address = options.address};
   spec.partitions.insert(partitions.begin(), partitions.end());
   spec.build = [](const TopicPartitions& hosted, client::CallOptions&) {
     DescribeProducersRequest request;

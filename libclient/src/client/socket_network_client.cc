@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "client/direct_node.h"
 #include "security/login_manager.h"
 
 namespace klamm::client {
@@ -46,7 +47,7 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
   MutexLock lock(mutex_);
   for (const Node& node : nodes) {
     // An invalid address must not replace a working one.
-    if (canBeBroker(node)) brokers_[node.id].address = node;
+    if (canBeBroker(node) || isDirect(node.id)) brokers_[node.id].address = node;
   }
 }
 
@@ -57,8 +58,8 @@ void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
   {
     MutexLock lock(mutex_);
     for (auto at = brokers_.begin(); at != brokers_.end();) {
-      const bool stays =
-          std::any_of(nodes.begin(), nodes.end(), [&](const Node& node) { return node.id == at->first; });
+      const bool stays = isDirect(at->first) || std::any_of(nodes.begin(), nodes.end(),
+                                                            [&](const Node& node) { return node.id == at->first; });
       at->second.isAddressSuspect = false;
       if (!stays) {
         for (auto& connection : at->second.connections) {
@@ -119,6 +120,7 @@ std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id) const {
 }
 
 void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
+  if (isDirect(node)) return;
   if (node >= 0) {
     if (onLost_ && reason.code() != ErrorCode::Cancelled) onLost_(node);
     return;
@@ -233,7 +235,7 @@ SocketNetworkClient::Candidates SocketNetworkClient::candidates() const {
   Candidates found;
   MutexLock lock(mutex_);
   for (const auto& [id, broker] : brokers_) {
-    if (!broker.isAddressSuspect)
+    if (!broker.isAddressSuspect && !isDirect(id))
       found.emplace_back(id, broker.connections[static_cast<std::size_t>(Channel::General)]);
   }
   return found;
