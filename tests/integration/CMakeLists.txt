@@ -16,6 +16,8 @@ klamm_cases(embedded PROGRAM embedded_tests TIER quick)
 if(KLAMM_BUILD_TOOLS)
   klamm_test_program(record_search_tests record_search klamm_tools klamm_broker klamm::klamm)
   klamm_cases(record_search PROGRAM record_search_tests TIER quick)
+  klamm_test_program(inspector_tests inspector klamm_tools klamm_broker klamm::klamm)
+  klamm_cases(inspector PROGRAM inspector_tests TIER quick)
 endif()
 
 # Producer, consumer and admin tests for every kind of cluster (tests/support/fixtures/test_cluster.h). clients/ runs on all kinds,

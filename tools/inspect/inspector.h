@@ -25,7 +25,8 @@ struct Scope {
 /// Threading: one thread, except for close().
 class Inspector {
  public:
-  /// `config` is for an admin client. `timeout` limits each request to a node.
+  /// `config` is for an admin client. `timeout` limits each request to a node. Large requests and new connections
+  /// get more time. Throws ConfigException.
   Inspector(const Config& config, Millis timeout);
   ~Inspector();
 

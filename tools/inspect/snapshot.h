@@ -44,6 +44,13 @@ enum class Health { Healthy, UnderReplicated, UnderMinIsr, Offline };
 /// Returns "healthy", "under-replicated", "under-min-isr" or "offline".
 [[nodiscard]] std::string_view toString(Health health) noexcept;
 
+/// The oldest open transaction of a partition.
+struct OpenTransaction {
+  std::int64_t producerId = -1;
+  std::string transactionalId = {};  ///< empty if unknown
+  std::optional<Millis> age = {};
+};
+
 struct PartitionStatus {
   std::int32_t partition = 0;
   std::optional<std::int32_t> leader = {};
@@ -53,6 +60,7 @@ struct PartitionStatus {
   MaybeOffset logStartOffset = {};
   MaybeOffset highWatermark = {};
   MaybeOffset lastStableOffset = {};  ///< only for the topics in Scope::replicasOf, and where a group lags
+  std::optional<OpenTransaction> transaction = {};  ///< only with lastStableOffset, and if the user may see it
 };
 
 struct TopicStatus {
@@ -64,6 +72,7 @@ struct TopicStatus {
   MaybeOffset records = {};                      ///< the sum of high watermark minus log start offset
   std::optional<double> rate = {};               ///< records per second since the previous snapshot
   std::vector<ConfigEntry> configs = {};         ///< only for the topics in Scope::replicasOf
+  std::optional<std::int32_t> minIsr = {};       ///< only for those, and where a replica is out of sync
 };
 
 /// A partition that a group has committed or is assigned.
@@ -92,6 +101,8 @@ struct GroupStatus {
   MaybeOffset lag = {};                         ///< the sum; absent if a committed partition's end is unknown
   std::optional<double> rate = {};              ///< records committed per second since the previous snapshot
   std::vector<Finding> findings = {};
+
+  [[nodiscard]] bool isRebalancing() const noexcept;
 };
 
 struct Snapshot {
@@ -107,6 +118,8 @@ struct Snapshot {
   /// Return nullptr if there is none.
   [[nodiscard]] const TopicStatus* topic(std::string_view name) const noexcept;
   [[nodiscard]] const GroupStatus* group(std::string_view id) const noexcept;
+  [[nodiscard]] const PartitionStatus* partition(const TopicPartition& name) const noexcept;
+  [[nodiscard]] PartitionStatus* partition(const TopicPartition& name) noexcept;
 };
 
 }  // namespace klamm::tools::inspect

@@ -1,0 +1,193 @@
+#include "inspect/analysis.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/lists.h"
+
+namespace klamm::tools::inspect {
+namespace {
+
+/// Twice the default of auto.commit.interval.ms.
+constexpr Millis kStalledAfter{10'000};
+/// Two rebalances that were seen further apart than this count as different ones.
+constexpr Millis kLongestGap{10'000};
+
+std::string spanText(Duration span) {
+  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(span).count();
+  if (seconds < 1) return "less than 1 s";
+  return seconds < 120 ? fmt::format("{} s", seconds) : fmt::format("{} min", seconds / 60);
+}
+
+std::string firstFew(TopicPartitions partitions) {
+  const std::size_t all = partitions.size();
+  partitions.resize(std::min<std::size_t>(all, 3));
+  return joinList(partitions, ", ") + (all > 3 ? fmt::format(" and {} more", all - 3) : "");
+}
+
+/// Returns how far `to` is past `from`. Offsets go back after a truncation or a reset, which counts as 0.
+MaybeOffset advance(MaybeOffset from, MaybeOffset to) {
+  return from && to ? MaybeOffset(std::max<std::int64_t>(*to - *from, 0)) : std::nullopt;
+}
+
+void addOffsets(MaybeOffset& sum, MaybeOffset part) {
+  if (!sum || !part || __builtin_add_overflow(*sum, *part, &*sum)) sum.reset();
+}
+
+void addRate(std::optional<double>& rate, MaybeOffset records, Duration elapsed) {
+  if (records && elapsed > Duration())
+    rate = rate.value_or(0) + static_cast<double>(*records) / std::chrono::duration<double>(elapsed).count();
+}
+
+Health healthOf(const PartitionStatus& partition, std::optional<std::int32_t> minIsr) {
+  const auto& replicas = partition.replicas;
+  const auto inSync = std::count_if(replicas.begin(), replicas.end(), [](const auto& one) { return one.isInSync; });
+  if (!partition.leader) return Health::Offline;
+  if (inSync == std::ssize(replicas)) return Health::Healthy;
+  return inSync < minIsr.value_or(0) ? Health::UnderMinIsr : Health::UnderReplicated;
+}
+
+bool isSameTopic(const TopicStatus* a, const TopicStatus* b) { return a != nullptr && b != nullptr && a->id == b->id; }
+
+void completeTopic(TopicStatus& topic, const TopicStatus* before, Duration elapsed) {
+  const std::size_t comparable = isSameTopic(&topic, before) ? before->partitions.size() : 0;
+  topic.records = 0;
+  for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+    PartitionStatus& partition = topic.partitions[i];
+    partition.health = healthOf(partition, topic.minIsr);
+    topic.health = std::max(topic.health, partition.health);
+    addOffsets(topic.records, advance(partition.logStartOffset, partition.highWatermark));
+    if (i < comparable)
+      addRate(topic.rate, advance(before->partitions[i].highWatermark, partition.highWatermark), elapsed);
+  }
+}
+
+void completeLag(GroupStatus& group, const Snapshot& snapshot) {
+  bool hasCommits = false;
+  group.lag = 0;
+  for (GroupPartition& one : group.partitions) {
+    if (const PartitionStatus* partition = snapshot.partition(one.partition))
+      one.highWatermark = partition->highWatermark;
+    one.lag = advance(one.committed, one.highWatermark);
+    if (one.committed) addOffsets(group.lag, one.lag);
+    hasCommits |= one.committed.has_value();
+  }
+  if (!hasCommits) group.lag.reset();
+}
+
+MaybeOffset committedIn(const GroupStatus& group, const TopicPartition& partition) {
+  const auto at = std::partition_point(group.partitions.begin(), group.partitions.end(),
+                                       [&](const GroupPartition& one) { return one.partition < partition; });
+  return at != group.partitions.end() && at->partition == partition ? at->committed : std::nullopt;
+}
+
+/// A group that is past the last stable offset does not use read_committed. If that offset moves, transactions end.
+bool isHeldBack(const GroupPartition& read, const PartitionStatus& partition, const PartitionStatus* before) {
+  const MaybeOffset stable = partition.lastStableOffset;
+  if (!stable || stable >= partition.highWatermark || read.committed > stable) return false;
+  return before == nullptr || !before->lastStableOffset || before->lastStableOffset == stable;
+}
+
+std::string transactionText(const std::optional<OpenTransaction>& open) {
+  if (!open) return "An open transaction";
+  if (open->transactionalId.empty()) return fmt::format("An open transaction of producer {}", open->producerId);
+  return fmt::format("The transaction of '{}', {},", open->transactionalId,
+                     open->age ? "open for " + spanText(*open->age) : "still open");
+}
+
+/// Returns the most specific reason why a group does not read a partition. The text lacks the partition's name.
+std::optional<Finding> obstacleOf(const GroupStatus& group, const GroupPartition& read,
+                                  const PartitionStatus& partition, const PartitionStatus* before) {
+  if (!partition.leader) return Finding{"no-leader", "There is no leader for"};
+  if (!partition.highWatermark)
+    return Finding{"leader-unavailable", fmt::format("The leader, node {}, reports no offsets for", *partition.leader)};
+  if (read.committed > partition.highWatermark)
+    return Finding{"out-of-range", "The committed offset is past the end of"};
+  if (read.committed && read.committed < partition.logStartOffset)
+    return Finding{"out-of-range", "Records were deleted before the group read them from"};
+  if (isHeldBack(read, partition, before))
+    return Finding{"open-transaction", transactionText(partition.transaction) + " blocks read_committed consumers of"};
+  if (group.members.empty() || group.isRebalancing()) return std::nullopt;
+  if (!read.member && read.lag > 0) return Finding{"unassigned", "No member is assigned"};
+  if (!read.committed && advance(partition.logStartOffset, partition.highWatermark) > 0)
+    return Finding{"no-commit", "The group has not committed an offset yet for"};
+  return std::nullopt;
+}
+
+void explainMembership(GroupStatus& group, Duration rebalancingFor) {
+  if (group.isRebalancing()) {
+    std::string text = rebalancingFor < Millis(1000)
+                           ? "The group is rebalancing."
+                           : fmt::format("The group has been rebalancing for at least {}.", spanText(rebalancingFor));
+    if (group.state == "PreparingRebalance") text += " It waits for all members to join.";
+    if (group.state == "CompletingRebalance") text += " It waits for the assignment from the group's leader.";
+    if (group.state == "Reconciling") text += " It waits for members to release or accept partitions.";
+    group.findings.push_back({"rebalancing", std::move(text)});
+  } else if (group.error.empty() && group.members.empty() && !(group.rate > 0)) {
+    group.findings.push_back(
+        {"no-members", "The group has no members. Its consumers have stopped, or they assign partitions themselves."});
+  }
+}
+
+void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snapshot& previous,
+                       const std::map<TopicPartition, TimePoint>& stalledSince, TimePoint now) {
+  std::map<std::pair<std::string, std::string>, TopicPartitions> byObstacle;
+  TopicPartitions stalled;
+  Duration stalledFor = Duration::max();
+  for (const GroupPartition& one : group.partitions) {
+    const PartitionStatus* partition = snapshot.partition(one.partition);
+    if (partition == nullptr) continue;
+    if (const auto obstacle = obstacleOf(group, one, *partition, previous.partition(one.partition))) {
+      byObstacle[{obstacle->kind, obstacle->text}].push_back(one.partition);
+    } else if (const auto at = stalledSince.find(one.partition);
+               at != stalledSince.end() && now - at->second >= kStalledAfter) {
+      stalled.push_back(one.partition);
+      stalledFor = std::min(stalledFor, now - at->second);
+    }
+  }
+  for (const auto& [obstacle, partitions] : byObstacle)
+    group.findings.push_back({obstacle.first, fmt::format("{} {}.", obstacle.second, firstFew(partitions))});
+  if (!stalled.empty())
+    group.findings.push_back(
+        {"no-progress", fmt::format("The group lags on {}, and its offsets there have not moved for at least {}.",
+                                    firstFew(stalled), spanText(stalledFor))});
+}
+
+}  // namespace
+
+/// Sets a group's rate, and returns since when its conditions have held.
+Analysis::Since Analysis::follow(GroupStatus& group, const Snapshot& snapshot, TimePoint now) {
+  Since& known = since_[group.id];
+  Since since;
+  if (group.isRebalancing())
+    since.rebalancing = now - previousAt_ > kLongestGap ? now : known.rebalancing.value_or(now);
+  const GroupStatus* before = previous_.group(group.id);
+  for (const GroupPartition& one : group.partitions) {
+    MaybeOffset committed;
+    if (before != nullptr && isSameTopic(snapshot.topic(one.partition.topic), previous_.topic(one.partition.topic)))
+      committed = committedIn(*before, one.partition);
+    addRate(group.rate, advance(committed, one.committed), now - previousAt_);
+    if (one.member && one.lag > 0 && !since.rebalancing)
+      since.stalled[one.partition] =
+          committed == one.committed ? known.stalled.try_emplace(one.partition, now).first->second : now;
+  }
+  return since;
+}
+
+void Analysis::complete(Snapshot& snapshot, TimePoint now) {
+  for (TopicStatus& topic : snapshot.topics) completeTopic(topic, previous_.topic(topic.name), now - previousAt_);
+  std::map<std::string, Since> conditions;
+  for (GroupStatus& group : snapshot.groups) {
+    completeLag(group, snapshot);
+    const Since& since = conditions[group.id] = follow(group, snapshot, now);
+    explainMembership(group, now - since.rebalancing.value_or(now));
+    explainPartitions(group, snapshot, previous_, since.stalled, now);
+  }
+  since_ = std::move(conditions);
+  previous_ = snapshot;
+  previousAt_ = now;
+}
+
+}  // namespace klamm::tools::inspect

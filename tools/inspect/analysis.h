@@ -1,0 +1,33 @@
+#pragma once
+// Derives health, lag, rates and findings from what the brokers report.
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/clock.h"
+#include "inspect/snapshot.h"
+
+namespace klamm::tools::inspect {
+
+/// Compares each snapshot with the previous one. Threading: one thread.
+class Analysis {
+ public:
+  /// Fills in the derived fields of a snapshot whose offsets were read at `now`.
+  void complete(Snapshot& snapshot, TimePoint now);
+
+ private:
+  /// Since when every snapshot has shown a group in some condition.
+  struct Since {
+    std::optional<TimePoint> rebalancing = {};
+    std::map<TopicPartition, TimePoint> stalled = {};
+  };
+
+  Since follow(GroupStatus& group, const Snapshot& snapshot, TimePoint now);
+
+  Snapshot previous_;
+  TimePoint previousAt_ = {};
+  std::map<std::string, Since> since_;
+};
+
+}  // namespace klamm::tools::inspect

@@ -1,0 +1,453 @@
+#include "inspect/inspector.h"
+
+#include <fmt/format.h>
+#include <klamm/admin.h>
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "common/lists.h"
+#include "common/terminal.h"
+#include "inspect/analysis.h"
+#include "inspect/node_monitor.h"
+
+namespace klamm::tools::inspect {
+namespace {
+
+/// A call gets one more timeout for this many partitions, topics or groups.
+constexpr std::size_t kPartitionsPerTimeout = 1000;
+constexpr std::size_t kNamesPerTimeout = 50;
+/// Settings are large, so they are read in batches, and min.insync.replicas is cached.
+constexpr std::size_t kConfigsPerCall = 250;
+constexpr Millis kMinIsrLifetime{10'000};
+
+template <class Item>
+using ByNode = std::map<std::int32_t, std::vector<Item>>;
+
+/// The client may warn about its settings. Later failures appear in the snapshots instead of the log.
+Admin quietAdmin(const Config& given, Millis timeout) {
+  Config config = given;
+  if (!config.has("request.timeout.ms")) config.set("request.timeout.ms", longTimeout(timeout));
+  if (!config.has("reconnect.backoff.max.ms")) config.set("reconnect.backoff.max.ms", 100);
+  const auto isStarting = std::make_shared<std::atomic<bool>>(true);
+  const auto log = [isStarting](LogLevel, std::string_view line) {
+    if (*isStarting) say(fmt::format("warning: {}", line));
+  };
+  if (!config.hasLogger()) config.setLogger(log, LogLevel::Warn);
+  Admin admin(config);
+  *isStarting = false;
+  return admin;
+}
+
+TopicStatus topicStatusOf(const TopicDescription& from) {
+  TopicStatus topic{.name = from.name, .id = from.topicId, .isInternal = from.isInternal};
+  topic.partitions.reserve(from.partitions.size());
+  for (const TopicPartitionInfo& info : from.partitions) {
+    PartitionStatus& partition = topic.partitions.emplace_back();
+    partition.partition = info.partition;
+    if (info.leader) partition.leader = info.leader->id;
+    partition.replicas.reserve(info.replicas.size());
+    for (const Node& node : info.replicas)
+      partition.replicas.push_back({node.id, std::find(info.isr.begin(), info.isr.end(), node) != info.isr.end()});
+  }
+  return topic;
+}
+
+bool hasReplicaOutOfSync(const TopicStatus& topic) {
+  for (const PartitionStatus& partition : topic.partitions)
+    for (const ReplicaStatus& replica : partition.replicas)
+      if (!replica.isInSync) return true;
+  return false;
+}
+
+void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, const OffsetMap& offsets) {
+  group.type = description.type;
+  group.state = description.state;
+  group.members = description.members;
+  std::map<TopicPartition, GroupPartition> partitions;
+  for (const auto& [name, committed] : offsets) partitions[name].committed = committed.offset;
+  for (std::size_t i = 0; i < group.members.size(); ++i)
+    for (const TopicPartition& name : group.members[i].assignment) partitions[name].member = i;
+  for (auto& [name, partition] : partitions) {
+    partition.partition = name;
+    group.partitions.push_back(std::move(partition));
+  }
+}
+
+void failGroup(GroupStatus& group, const Error& error) {
+  group.error = causeText(error);
+  if (error.retriable())
+    group.findings.push_back(
+        {"no-coordinator", fmt::format("The group's coordinator is not available: {}.", group.error)});
+}
+
+}  // namespace
+
+class Inspector::State {
+ public:
+  State(const Config& config, Millis timeout)
+      : admin_(quietAdmin(config, timeout)),
+        timeout_(timeout),
+        nodes_(admin_, splitDistinct(config.find("bootstrap.servers").value_or("")), timeout) {}
+
+  Snapshot take(const Scope& scope) {
+    std::string error = isClosed_ ? "" : read(scope);
+    if (isClosed_) error = "the inspector is closed";
+    if (!error.empty()) snapshot_ = {.error = std::move(error)};
+    snapshot_.takenAt = std::chrono::system_clock::now();
+    analysis_.complete(snapshot_, offsetsReadAt_);
+    return std::exchange(snapshot_, {});
+  }
+  void close() {
+    isClosed_ = true;
+    admin_.close(Millis(0));
+  }
+
+ private:
+  std::string read(const Scope& scope);
+  Error readTopics();
+  void readConfigs(const Scope& scope);
+  Error listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups);
+  void describeGroups(std::map<std::string, GroupStatus>& groups);
+  void readGroups(const Scope& scope);
+  void readOffsets(const Scope& scope);
+  void readReplicas(const Scope& scope);
+  void readStableOffsets(const Scope& scope);
+  void readTransactions(const ByNode<TopicPartition>& blocked);
+  void nameTransactions(std::map<std::int64_t, OpenTransaction>& byProducer);
+
+  [[nodiscard]] AdminOptions optionsFor(const std::string& address, std::size_t extraTimeouts) const {
+    return {.timeout = std::min(timeout_ * static_cast<int>(1 + extraTimeouts), longTimeout(timeout_)),
+            .address = address};
+  }
+  /// Keeps only the first warning about each subject.
+  void warn(std::string_view subject, const Error& error) {
+    const std::string start = fmt::format("cannot read {}: ", subject);
+    auto& all = snapshot_.warnings;
+    if (error && std::none_of(all.begin(), all.end(), [&](const std::string& one) { return one.starts_with(start); }))
+      all.push_back(start + causeText(error));
+  }
+  /// Runs start(node, items, options) for each node that responds, and then finish(node, call), which returns an error.
+  template <class Item, class Start, class Finish>
+  void askEach(std::string_view subject, const ByNode<Item>& work, Start start, Finish finish) {
+    constexpr std::size_t kPerTimeout = std::is_same_v<Item, TopicPartition> ? kPartitionsPerTimeout : kNamesPerTimeout;
+    std::map<std::int32_t, std::pair<std::string, decltype(start(0, std::vector<Item>(), AdminOptions()))>> calls;
+    for (const auto& [node, items] : work)
+      if (const std::string address = nodes_.addressOf(node); !address.empty())
+        calls.try_emplace(node, address, start(node, items, optionsFor(address, items.size() / kPerTimeout)));
+    for (auto& [node, call] : calls) {
+      const Error error = finish(node, call.second);
+      nodes_.report(call.first, error);
+      warn(subject, error);
+    }
+  }
+  /// Passes each key and value of a result to `use`. Returns the last error.
+  template <class Key, class T, class Use>
+  static Error forValues(const AdminResult<Key, T>& result, Use use) {
+    Error last;
+    result.all.wait();
+    for (const auto& entry : result.values)
+      if (Error error = whenDone(entry.second, [&](const T& value) { use(entry.first, value); }))
+        last = std::move(error);
+    return last;
+  }
+  enum class Position { LogStart, HighWatermark, LastStable, LogEnd };
+  /// Calls use(node, partition, offset) for each partition that a node reports.
+  template <class Use>
+  void listOffsets(const ByNode<TopicPartition>& work, Position position, Use use) {
+    const auto start = [&](std::int32_t node, const TopicPartitions& partitions, AdminOptions options) {
+      std::map<TopicPartition, OffsetSpec> specs;
+      for (const TopicPartition& name : partitions)
+        specs.emplace_hint(specs.end(), name,
+                           position == Position::LogStart ? OffsetSpec::earliest() : OffsetSpec::latest());
+      options.readCommitted = position == Position::LastStable;
+      if (position == Position::LogEnd) options.nodeId = node;
+      return admin_.listOffsets(std::move(specs), std::move(options));
+    };
+    askEach("some offsets", work, start, [&](std::int32_t node, const auto& result) {
+      return forValues(result, [&](const TopicPartition& name, const ListedOffset& listed) {
+        if (PartitionStatus* partition = snapshot_.partition(name); partition != nullptr && listed.offset >= 0)
+          use(node, *partition, listed);
+      });
+    });
+  }
+  /// Groups the partitions for which isWanted(name, partition) holds by their leaders.
+  template <class Predicate>
+  [[nodiscard]] ByNode<TopicPartition> byLeader(Predicate isWanted) const {
+    ByNode<TopicPartition> work;
+    for (const TopicStatus& topic : snapshot_.topics)
+      for (const PartitionStatus& partition : topic.partitions)
+        if (TopicPartition name{topic.name, partition.partition}; partition.leader && isWanted(name, partition))
+          work[*partition.leader].push_back(std::move(name));
+    return work;
+  }
+
+  Admin admin_;
+  const Millis timeout_;
+  std::atomic<bool> isClosed_ = false;
+  NodeMonitor nodes_;
+  Analysis analysis_;
+  Snapshot snapshot_;  ///< the one being taken
+  TimePoint offsetsReadAt_ = {};
+  std::size_t metadataTimeouts_ = 2;  ///< extra timeouts for reading all topics; generous until their size is known
+  Scope::Names knownGroups_;
+  std::map<std::string, std::int32_t> minIsr_;  ///< by topic id and name
+  TimePoint minIsrExpiry_ = {};
+};
+
+std::string Inspector::State::read(const Scope& scope) {
+  for (int attempt = 1;; ++attempt) {  // the source may fail after its probe
+    snapshot_ = {};
+    if (std::string error = nodes_.refresh(); !error.empty()) return error;
+    if (std::string warning = nodes_.refreshQuorum(); !warning.empty())
+      snapshot_.warnings.push_back(std::move(warning));
+    const Error error = readTopics();
+    if (!error) break;
+    nodes_.report(nodes_.source(), error);
+    metadataTimeouts_ = 2;
+    if (attempt == 2) return fmt::format("cannot read the topics from {}: {}", nodes_.source(), causeText(error));
+  }
+  readConfigs(scope);
+  readGroups(scope);  // before the end offsets, or a group could appear to be past them
+  readOffsets(scope);
+  readReplicas(scope);  // after the high watermarks, or an in-sync replica could appear to be below them
+  readStableOffsets(scope);
+  nodes_.describe(snapshot_);
+  return {};
+}
+
+Error Inspector::State::readTopics() {
+  AdminOptions options = optionsFor(nodes_.source(), metadataTimeouts_);
+  options.listInternal = true;
+  std::map<std::string, TopicListing> listed;
+  if (Error error = whenDone(admin_.listTopics(options), [&](auto found) { listed = std::move(found); })) return error;
+  std::vector<std::string> ids;
+  for (const auto& [name, topic] : listed)
+    if (!topic.topicId.empty()) ids.push_back(topic.topicId);
+  std::size_t partitions = 0;
+  const auto add = [&](const std::string&, const TopicDescription& topic) {
+    snapshot_.topics.push_back(topicStatusOf(topic));
+    partitions += topic.partitions.size();
+  };
+  // Describing by id takes one request instead of pages, but needs Kafka 3.1.
+  Error error = ErrorCode::UnsupportedVersion;
+  if (ids.size() == listed.size()) error = forValues(admin_.describeTopicsById(std::move(ids), options), add);
+  if (error.code() == ErrorCode::UnsupportedVersion)
+    error = forValues(admin_.describeTopics(keyList(listed), options), add);
+  std::sort(snapshot_.topics.begin(), snapshot_.topics.end(), [](auto& a, auto& b) { return a.name < b.name; });
+  metadataTimeouts_ = partitions / kPartitionsPerTimeout;
+  if (error.code() == ErrorCode::RequestTimedOut || error.code() == ErrorCode::NetworkException) return error;
+  const bool wasDeleted =
+      error.code() == ErrorCode::UnknownTopicId || error.code() == ErrorCode::UnknownTopicOrPartition;
+  if (!wasDeleted) warn("some topics", error);
+  return {};
+}
+
+void Inspector::State::readConfigs(const Scope& scope) {
+  if (const TimePoint now = systemClock().now(); now >= minIsrExpiry_) {
+    minIsr_.clear();
+    minIsrExpiry_ = now + kMinIsrLifetime;
+  }
+  std::vector<std::map<ConfigResource, TopicStatus*>> batches;
+  for (TopicStatus& topic : snapshot_.topics) {
+    if (const auto at = minIsr_.find(topic.id + topic.name); at != minIsr_.end()) topic.minIsr = at->second;
+    if (!scope.replicasOf.contains(topic.name) && (topic.minIsr || !hasReplicaOutOfSync(topic))) continue;
+    if (batches.empty() || batches.back().size() == kConfigsPerCall) batches.emplace_back();
+    batches.back()[{ConfigResource::Type::Topic, topic.name}] = &topic;
+  }
+  for (const auto& batch : batches) {
+    const auto result =
+        admin_.describeConfigs(keyList(batch), optionsFor(nodes_.source(), batch.size() / kNamesPerTimeout));
+    const Error error = forValues(result, [&](const ConfigResource& resource, const std::vector<ConfigEntry>& entries) {
+      TopicStatus& topic = *batch.at(resource);
+      if (scope.replicasOf.contains(topic.name)) topic.configs = entries;
+      for (const ConfigEntry& entry : entries)
+        if (entry.name == "min.insync.replicas") topic.minIsr = parseDecimal<std::int32_t>(entry.value.value_or(""));
+      if (topic.minIsr) minIsr_[topic.id + topic.name] = *topic.minIsr;
+    });
+    nodes_.report(nodes_.source(), error);
+    warn("the settings of some topics", error);
+    if (error.code() == ErrorCode::RequestTimedOut) return;
+  }
+}
+
+/// Finds the groups with their coordinators. Returns why some may be missing.
+Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups) {
+  Error gap;
+  const auto missing = [&](std::string why) { gap = Error(ErrorCode::CoordinatorNotAvailable, std::move(why)); };
+  if (const TopicStatus* offsets = snapshot_.topic("__consumer_offsets"))
+    for (const PartitionStatus& partition : offsets->partitions)
+      if (!partition.leader) missing("a partition of __consumer_offsets has no leader");
+  struct Listing {
+    std::int32_t node;
+    std::string address;
+    std::future<std::vector<GroupListing>> groups;
+  };
+  std::vector<Listing> listings;
+  for (const std::int32_t node : nodes_.activeBrokers()) {  // if two claim a group, the newer metadata wins
+    if (const std::string address = nodes_.addressOf(node); !address.empty())
+      listings.push_back({node, address, admin_.listConsumerGroups(optionsFor(address, 0))});
+    else
+      missing(fmt::format("node {} does not respond", node));
+  }
+  for (Listing& listing : listings) {
+    const Error error = whenDone(listing.groups, [&](const std::vector<GroupListing>& listed) {
+      for (const GroupListing& one : listed)
+        if (!scope.groups || scope.groups->contains(one.groupId))
+          groups.try_emplace(one.groupId, GroupStatus{.id = one.groupId, .coordinator = listing.node});
+    });
+    nodes_.report(listing.address, error);
+    if (error) missing(fmt::format("node {}: {}", listing.node, causeText(error)));
+  }
+  return gap;
+}
+
+void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups) {
+  ByNode<std::string> work;
+  for (const auto& [id, group] : groups) work[*group.coordinator].push_back(id);
+  const auto start = [&](std::int32_t, const std::vector<std::string>& ids, const AdminOptions& options) {
+    std::map<std::string, std::optional<TopicPartitions>> all;
+    for (const std::string& id : ids) all.try_emplace(id);
+    return std::pair{admin_.describeConsumerGroups(ids, options),
+                     admin_.listConsumerGroupOffsets(std::move(all), options)};
+  };
+  askEach("some groups", work, start, [&](std::int32_t node, const auto& results) {
+    Error last;
+    for (const std::string& id : work.at(node)) {
+      const Error error = whenDone(results.first.values.at(id), [&](const ConsumerGroupDescription& description) {
+        fillGroup(groups.at(id), description, results.second.values.at(id).get());
+      });
+      if (error.code() == ErrorCode::GroupIdNotFound)
+        groups.erase(id);
+      else if (error)
+        failGroup(groups.at(id), last = error);
+    }
+    return last;
+  });
+}
+
+void Inspector::State::readGroups(const Scope& scope) {
+  if (scope.groups && scope.groups->empty()) return;
+  std::map<std::string, GroupStatus> groups;
+  const Error gap = listGroups(scope, groups);
+  describeGroups(groups);
+  std::vector<std::string> unlisted;
+  for (const std::string& id : scope.groups ? *scope.groups : knownGroups_)
+    if (!groups.contains(id)) unlisted.push_back(id);
+  if (gap) {
+    for (const std::string& id : unlisted) failGroup(groups[id] = {.id = id}, gap);
+  } else if (scope.groups) {  // brokers do not list a group that the user may not see
+    const auto described = admin_.describeConsumerGroups(unlisted, optionsFor(nodes_.source(), 0));
+    for (const auto& [id, result] : described.values)
+      if (const Error error = whenDone(result, [](const auto&) {}); error.code() == ErrorCode::GroupAuthorizationFailed)
+        failGroup(groups[id] = {.id = id}, error);
+  }
+  if (!scope.groups) {
+    warn("some groups", gap);
+    knownGroups_.clear();
+    for (const auto& [id, group] : groups) knownGroups_.insert(id);
+  }
+  for (auto& [id, group] : groups) snapshot_.groups.push_back(std::move(group));
+}
+
+void Inspector::State::readOffsets(const Scope& scope) {
+  Scope::Names added = scope.replicasOf;
+  for (const GroupStatus& group : snapshot_.groups)
+    for (const GroupPartition& one : group.partitions) added.insert(one.partition.topic);
+  const auto work = byLeader([&](const TopicPartition& name, const PartitionStatus&) {
+    return !scope.offsetsOf || scope.offsetsOf->contains(name.topic) || added.contains(name.topic);
+  });
+  listOffsets(work, Position::LogStart, [](std::int32_t, PartitionStatus& partition, const ListedOffset& listed) {
+    partition.logStartOffset = listed.offset;
+  });
+  offsetsReadAt_ = systemClock().now();
+  listOffsets(work, Position::HighWatermark, [](std::int32_t, PartitionStatus& partition, const ListedOffset& listed) {
+    partition.highWatermark = listed.offset;
+    partition.leaderEpoch = listed.leaderEpoch;
+  });
+}
+
+void Inspector::State::readReplicas(const Scope& scope) {
+  ByNode<TopicPartition> work;
+  for (const std::string& name : scope.replicasOf) {
+    const TopicStatus* topic = snapshot_.topic(name);
+    if (topic == nullptr) continue;
+    for (const PartitionStatus& partition : topic->partitions)
+      for (const ReplicaStatus& replica : partition.replicas) work[replica.node].push_back({name, partition.partition});
+  }
+  listOffsets(work, Position::LogEnd, [](std::int32_t node, PartitionStatus& partition, const ListedOffset& listed) {
+    for (ReplicaStatus& replica : partition.replicas)
+      if (replica.node == node) replica.logEndOffset = listed.offset;
+  });
+}
+
+void Inspector::State::readStableOffsets(const Scope& scope) {
+  std::set<const PartitionStatus*> lagging;
+  for (const GroupStatus& group : snapshot_.groups)
+    for (const GroupPartition& one : group.partitions)
+      if (const auto* partition = snapshot_.partition(one.partition);
+          partition && one.committed < partition->highWatermark)
+        lagging.insert(partition);
+  const auto work = byLeader([&](const TopicPartition& name, const PartitionStatus& partition) {
+    return partition.highWatermark && (lagging.contains(&partition) || scope.replicasOf.contains(name.topic));
+  });
+  listOffsets(work, Position::LastStable, [](std::int32_t, PartitionStatus& partition, const ListedOffset& listed) {
+    partition.lastStableOffset = std::min(MaybeOffset(listed.offset), partition.highWatermark);  // it was read later
+  });
+  readTransactions(byLeader([](const TopicPartition&, const PartitionStatus& partition) {
+    return partition.lastStableOffset && partition.lastStableOffset < partition.highWatermark;
+  }));
+}
+
+void Inspector::State::readTransactions(const ByNode<TopicPartition>& blocked) {
+  std::map<std::int64_t, OpenTransaction> byProducer;
+  std::map<PartitionStatus*, std::int64_t> blockers;
+  const auto start = [&](std::int32_t, const TopicPartitions& partitions, const AdminOptions& options) {
+    return admin_.describeProducers(partitions, options);
+  };
+  askEach("open transactions", blocked, start, [&](std::int32_t, const auto& result) {
+    return forValues(result, [&](const TopicPartition& name, const std::vector<ProducerState>& producers) {
+      PartitionStatus* partition = snapshot_.partition(name);
+      for (const ProducerState& producer : producers) {
+        if (partition == nullptr || producer.currentTransactionStartOffset != partition->lastStableOffset) continue;
+        byProducer[producer.producerId].producerId = producer.producerId;
+        blockers[partition] = producer.producerId;
+      }
+    });
+  });
+  if (!byProducer.empty()) nameTransactions(byProducer);
+  for (const auto& [partition, producer] : blockers) partition->transaction = byProducer.at(producer);
+}
+
+void Inspector::State::nameTransactions(std::map<std::int64_t, OpenTransaction>& byProducer) {
+  ByNode<std::int64_t> producers;
+  for (const std::int32_t node : nodes_.activeBrokers()) producers[node] = keyList(byProducer);
+  ByNode<std::string> names;
+  const auto list = [&](std::int32_t, const std::vector<std::int64_t>& ids, const AdminOptions& options) {
+    return admin_.listTransactions({.producerIds = ids}, options);
+  };
+  askEach("open transactions", producers, list, [&](std::int32_t node, auto& result) {
+    return whenDone(result, [&](const std::vector<TransactionListing>& listed) {
+      for (const TransactionListing& one : listed) names[node].push_back(one.transactionalId);
+    });
+  });
+  const auto describe = [&](std::int32_t, const std::vector<std::string>& ids, const AdminOptions& options) {
+    return admin_.describeTransactions(ids, options);
+  };
+  askEach("open transactions", names, describe, [&](std::int32_t, const auto& result) {
+    return forValues(result, [&](const std::string& id, const TransactionDescription& description) {
+      OpenTransaction& open = byProducer[description.producerId];
+      open.transactionalId = id;
+      if (description.startTimestamp)
+        open.age = std::max(Millis(systemClock().wallMillis() - *description.startTimestamp), Millis(0));
+    });
+  });
+}
+
+Inspector::Inspector(const Config& config, Millis timeout) : state_(std::make_unique<State>(config, timeout)) {}
+Inspector::~Inspector() { close(); }  // or the client would wait for the probes of silent nodes
+Snapshot Inspector::take(const Scope& scope) { return state_->take(scope); }
+void Inspector::close() { state_->close(); }
+
+}  // namespace klamm::tools::inspect

@@ -1,0 +1,268 @@
+#include "inspect/node_monitor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "common/lists.h"
+
+namespace klamm::tools::inspect {
+namespace {
+
+/// How long to wait for a node whose previous probe failed.
+constexpr Millis kSecondChance{30};
+/// After this long without use, a connection may have to be set up again.
+constexpr Millis kIdleConnection{60'000};
+/// More than one broker is asked for the quorum, because any of them may be cut off.
+constexpr std::size_t kQuorumProbes = 3;
+
+Error silence() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
+
+template <class T>
+bool hasResult(const std::future<T>& future) {
+  return future.valid() && future.wait_for(Millis(0)) == std::future_status::ready;
+}
+
+/// Futures offer no way to wait for the first of several.
+template <class Condition>
+void pollUntil(TimePoint deadline, Condition isDone) {
+  while (!isDone() && systemClock().now() < deadline) std::this_thread::sleep_for(Millis(1));
+}
+
+std::string joinAddress(const std::string& host, std::int32_t port) {
+  return fmt::format("{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", port);
+}
+
+std::string causeAt(const std::string& address, const Error& error) {
+  const std::string cause = causeText(error);
+  const std::size_t at = cause.find(address + ": ");
+  return at == std::string::npos || error.fatal() ? cause : cause.substr(at + address.size() + 2);
+}
+
+}  // namespace
+
+std::string causeText(const Error& error) {
+  return error.context().empty() ? std::string(errorSentence(error.code())) : error.context();
+}
+
+Millis longTimeout(Millis timeout) noexcept { return std::max(3 * timeout, Millis(5000)); }
+
+NodeMonitor::NodeMonitor(Admin& admin, std::vector<std::string> bootstrap, Millis timeout)
+    : admin_(admin), bootstrap_(std::move(bootstrap)), timeout_(timeout) {}
+
+bool NodeMonitor::Link::collect() {
+  if (!clusterProbe.valid()) return true;
+  if (!hasResult(clusterProbe) || !hasResult(featuresProbe)) return false;
+  error = whenDone(std::exchange(clusterProbe, {}), [&](ClusterDescription found) { cluster = std::move(found); });
+  if (error) return true;
+  // On KRaft, the features' epoch is the broker's position in the metadata log.
+  error =
+      whenDone(featuresProbe, [&](const auto& found) { metadataOffset = found.finalizedFeaturesEpoch.value_or(-1); });
+  heardAt = probedAt;
+  return true;
+}
+
+void NodeMonitor::probe(const std::string& address) {
+  Link& link = links_[address];
+  if (!link.collect()) return;
+  const AdminOptions options{.timeout = longTimeout(timeout_), .address = address};
+  link.probedAt = systemClock().now();
+  link.clusterProbe = admin_.describeCluster(options);
+  link.featuresProbe = admin_.describeFeatures(options);
+}
+
+Duration NodeMonitor::allowance(std::optional<TimePoint> heardAt) const {
+  return timeout_ + (heardAt && systemClock().now() - *heardAt < kIdleConnection ? Duration() : 2 * setupTime_);
+}
+
+void NodeMonitor::awaitBrokers() {
+  for (const auto& [id, broker] : brokers_) {
+    Link& link = links_.at(broker.address);
+    pollUntil(link.probedAt + (link.error ? kSecondChance : allowance(link.heardAt)), [&] { return link.collect(); });
+    if (!link.collect() && !link.error) link.error = silence();
+    if (link.responds() && link.cluster.clusterId != clusterId_)
+      link.error = Error(ErrorCode::InconsistentClusterId, "the address now belongs to another cluster");
+  }
+}
+
+/// Makes the first bootstrap address that responds the source.
+bool NodeMonitor::bootstrap() {
+  const TimePoint start = systemClock().now();
+  for (const std::string& address : bootstrap_) {
+    Link& link = links_[address];
+    if (link.error.code() == ErrorCode::InconsistentClusterId) link.error = {};
+    probe(address);
+  }
+  source_.clear();
+  pollUntil(start + longTimeout(timeout_), [&] {
+    bool isWaiting = false;
+    for (const std::string& address : bootstrap_) {
+      Link& link = links_.at(address);
+      if (!link.collect())
+        isWaiting |= !link.error || systemClock().now() < start + kSecondChance;
+      else if (link.responds())
+        source_ = address;
+    }
+    return !source_.empty() || !isWaiting;
+  });
+  if (source_.empty()) {
+    for (const std::string& address : bootstrap_)
+      if (Error& error = links_.at(address).error; !error) error = silence();
+    return false;
+  }
+  setupTime_ = std::max(setupTime_, systemClock().now() - start);
+  if (const std::string& id = links_.at(source_).cluster.clusterId; id != clusterId_) {
+    clusterId_ = id;
+    brokers_.clear();
+    quorum_ = {};
+    quorumError_ = {};
+  }
+  return true;
+}
+
+/// Changes the source only for newer metadata, so the view never goes back while the source responds.
+bool NodeMonitor::chooseSource() {
+  const auto rank = [&](const std::string& at) { return std::pair(links_.at(at).metadataOffset, at == source_); };
+  std::string best;
+  for (const auto& [id, broker] : brokers_)
+    if (links_.at(broker.address).responds() && (best.empty() || rank(broker.address) > rank(best)))
+      best = broker.address;
+  if (!best.empty()) source_ = best;
+  return !best.empty();
+}
+
+/// Reads the source's list of brokers. Returns true if it has new addresses, and probes those.
+bool NodeMonitor::learnBrokers() {
+  std::vector<Node> nodes = links_.at(source_).cluster.nodes;  // before Kafka 4.0, there is no list of fenced brokers
+  report(source_,
+         whenDone(admin_.describeCluster({.timeout = timeout_, .includeFencedBrokers = true, .address = source_}),
+                  [&](ClusterDescription cluster) { nodes = std::move(cluster.nodes); }));
+  for (auto& [id, broker] : brokers_) broker.isActive = broker.isListed = false;
+  bool hasNews = false;
+  for (const Node& node : nodes) {
+    const Broker broker{joinAddress(node.host, node.port), node.rack, !node.isFenced, true};
+    if (std::exchange(brokers_[node.id], broker).address == broker.address) continue;
+    probe(broker.address);
+    hasNews = true;
+  }
+  return hasNews;
+}
+
+std::string NodeMonitor::failure() const {
+  std::vector<std::string> causes;
+  for (const std::string& address : bootstrap_) {
+    const Error& error = links_.at(address).error;
+    if (error.fatal()) return causeText(error);  // a failed login matters more than a node that is down
+    causes.push_back(address + ": " + causeAt(address, error));
+  }
+  return "cannot reach " + joinList(causes, "; ");
+}
+
+std::string NodeMonitor::refresh() {
+  for (const auto& [id, broker] : brokers_) probe(broker.address);
+  awaitBrokers();
+  if (!chooseSource() && !bootstrap()) return failure();
+  // A new broker may have newer metadata, which may list further brokers.
+  for (int round = 0; round < 3 && learnBrokers(); ++round) {
+    awaitBrokers();
+    const std::string previous = source_;
+    if (!chooseSource() || source_ == previous) break;
+  }
+  return {};
+}
+
+/// Takes the results of the quorum probes. Returns true if one names a current leader.
+bool NodeMonitor::collectQuorum() {
+  bool isFound = false;
+  for (auto& [address, link] : links_) {
+    if (!hasResult(link.quorumProbe)) continue;
+    const Error error = whenDone(std::exchange(link.quorumProbe, {}), [&](QuorumInfo quorum) {
+      if (quorum.leaderId < 0 || quorum.leaderEpoch < quorum_.leaderEpoch) return;
+      quorum_ = std::move(quorum);
+      isFound = true;
+    });
+    if (error && !error.retriable()) quorumError_ = error;
+  }
+  if (isFound) quorumError_ = {};
+  return isFound;
+}
+
+std::string NodeMonitor::refreshQuorum() {
+  collectQuorum();
+  std::set<Link*> asked{&links_.at(source_)};
+  for (const std::int32_t id : activeBrokers())
+    if (asked.size() < kQuorumProbes && !addressOf(id).empty()) asked.insert(&links_.at(addressOf(id)));
+  for (auto& [address, link] : links_)
+    if (asked.contains(&link) && !link.quorumProbe.valid())
+      link.quorumProbe = admin_.describeMetadataQuorum({.timeout = longTimeout(timeout_), .address = address});
+  bool isFound = false;
+  pollUntil(systemClock().now() + (quorumError_ ? kSecondChance : allowance(quorumHeardAt_)), [&] {
+    isFound = collectQuorum();
+    return isFound || std::none_of(asked.begin(), asked.end(), [](Link* link) { return link->quorumProbe.valid(); });
+  });
+  if (isFound) {
+    quorumHeardAt_ = systemClock().now();
+    return {};
+  }
+  if (!quorumError_) {
+    quorumError_ = silence();
+    quorum_.leaderEpoch = -1;  // a cluster that is formatted again restarts its epochs
+  }
+  return quorumError_.retriable() ? "no controller responds, so leaders and in-sync replicas may be out of date"
+                                  : "cannot identify the controller: " + causeText(quorumError_);
+}
+
+std::string NodeMonitor::addressOf(std::int32_t node) const {
+  const auto at = brokers_.find(node);
+  return at != brokers_.end() && links_.at(at->second.address).responds() ? at->second.address : "";
+}
+
+std::vector<std::int32_t> NodeMonitor::activeBrokers() const {
+  std::vector<std::int32_t> ids;
+  for (const auto& [id, broker] : brokers_)
+    if (broker.isActive) ids.push_back(id);
+  const auto rank = [&](std::int32_t id) { return std::pair(links_.at(brokers_.at(id).address).metadataOffset, id); };
+  std::sort(ids.begin(), ids.end(), [&](std::int32_t a, std::int32_t b) { return rank(a) > rank(b); });
+  return ids;
+}
+
+void NodeMonitor::report(const std::string& address, const Error& error) {
+  if (error.code() == ErrorCode::RequestTimedOut || error.code() == ErrorCode::NetworkException)
+    links_.at(address).error = error;
+}
+
+void NodeMonitor::describe(Snapshot& snapshot) {
+  using State = NodeStatus::State;
+  std::map<std::int32_t, NodeStatus> nodes;
+  for (const TopicStatus& topic : snapshot.topics) {
+    for (const PartitionStatus& partition : topic.partitions) {
+      if (partition.leader) ++nodes[*partition.leader].leaders;
+      for (const ReplicaStatus& replica : partition.replicas) ++nodes[replica.node].replicas;
+    }
+  }
+  for (const auto& voter : quorum_.voters) nodes[voter.replicaId].isVoter = true;
+  std::erase_if(brokers_, [&](const auto& one) { return !one.second.isListed && !nodes.contains(one.first); });
+  for (const auto& [id, broker] : brokers_) {
+    NodeStatus& node = nodes[id];
+    const Link& link = links_.at(broker.address);
+    node.address = broker.address;
+    node.rack = broker.rack;
+    node.state = !broker.isActive ? State::Down : link.responds() ? State::Up : State::Unreachable;
+    if (link.error) node.error = causeAt(broker.address, link.error);
+  }
+  for (auto& [id, node] : nodes) {
+    node.id = id;
+    node.isBroker = brokers_.contains(id) || node.replicas > 0;
+    if (node.isBroker && node.state == State::Unknown) node.state = State::Down;
+    if (const auto at = quorum_.nodes.find(id); !node.isBroker && at != quorum_.nodes.end() && !at->second.empty())
+      node.address = joinAddress(at->second.front().host, at->second.front().port);
+    snapshot.nodes.push_back(std::move(node));
+  }
+  snapshot.clusterId = clusterId_;
+  if (!quorumError_) snapshot.controller = quorum_.leaderId;
+}
+
+}  // namespace klamm::tools::inspect

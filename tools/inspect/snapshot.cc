@@ -1,0 +1,48 @@
+#include "inspect/snapshot.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace klamm::tools::inspect {
+namespace {
+
+template <class Item, class Field, class Key>
+const Item* findSorted(const std::vector<Item>& items, Field Item::* field, const Key& key) {
+  const auto at = std::partition_point(items.begin(), items.end(), [&](const Item& one) { return one.*field < key; });
+  return at != items.end() && (*at).*field == key ? &*at : nullptr;
+}
+
+}  // namespace
+
+std::string_view toString(NodeStatus::State state) noexcept {
+  constexpr std::string_view kNames[] = {"up", "unreachable", "down", "unknown"};
+  return kNames[static_cast<std::size_t>(state)];
+}
+
+std::string_view toString(Health health) noexcept {
+  constexpr std::string_view kNames[] = {"healthy", "under-replicated", "under-min-isr", "offline"};
+  return kNames[static_cast<std::size_t>(health)];
+}
+
+bool GroupStatus::isRebalancing() const noexcept {
+  return state.ends_with("Rebalance") || state == "Assigning" || state == "Reconciling";
+}
+
+const TopicStatus* Snapshot::topic(std::string_view name) const noexcept {
+  return findSorted(topics, &TopicStatus::name, name);
+}
+
+const GroupStatus* Snapshot::group(std::string_view id) const noexcept {
+  return findSorted(groups, &GroupStatus::id, id);
+}
+
+const PartitionStatus* Snapshot::partition(const TopicPartition& name) const noexcept {
+  const TopicStatus* found = topic(name.topic);
+  return found == nullptr ? nullptr : findSorted(found->partitions, &PartitionStatus::partition, name.partition);
+}
+
+PartitionStatus* Snapshot::partition(const TopicPartition& name) noexcept {
+  return const_cast<PartitionStatus*>(std::as_const(*this).partition(name));
+}
+
+}  // namespace klamm::tools::inspect
