@@ -34,7 +34,12 @@ if(KLAMM_BUILD_BROKER)
   list(APPEND tools storage)
 endif()
 set(KLAMM_TOOL_NAMES ${tools} PARENT_SCOPE)
-set(links COMMAND ${CMAKE_COMMAND} -E create_symlink klamm klamm-redrive)  # Kafka has no such script
+set(own_tools status top tail send lag ui redrive)  # Kafka has no such scripts
+set(KLAMM_OWN_TOOL_NAMES ${own_tools} PARENT_SCOPE)
+set(links "")
+foreach(tool ${own_tools})
+  list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink klamm klamm-${tool})
+endforeach()
 foreach(tool ${tools})
   list(APPEND links COMMAND ${CMAKE_COMMAND} -E create_symlink klamm klamm-${tool})
   foreach(ending "" .sh)

@@ -5,6 +5,7 @@
 namespace klamm::tools {
 namespace {
 
+// A command that Kafka lacks also needs its name in own_tools in tools/CMakeLists.txt.
 constexpr Tool kTools[] = {
     {"tail", "print the last records of a topic, and follow it", tailCommand, runTail},
     {"send", "send records with keys and headers, or from JSON", sendCommand, runSend},
@@ -77,16 +78,20 @@ std::string programOf(const Tool& tool) { return tool.run == runCompletion ? "" 
 
 std::string overviewText() {
   std::string text =
-      "klamm: native versions of Apache Kafka's console tools\n\n"
-      "Usage: klamm COMMAND [options]      klamm COMMAND --help\n\n";
-  for (const Tool& tool : kTools) text += fmt::format("  {:<21}{}\n", tool.name, tool.summary);
+      "klamm: quick commands, and native versions of Apache Kafka's console tools\n\n"
+      "Usage: klamm COMMAND [options]      klamm COMMAND --help\n";
+  for (const bool isQuick : {true, false}) {
+    text += isQuick ? "\nQuick commands:\n" : "\nTools:\n";
+    for (const Tool& tool : kTools)
+      if (tool.isQuick == isQuick) text += fmt::format("  {:<21}{}\n", tool.name, tool.summary);
+  }
   text += "\nExamples:\n";
   for (std::string_view left = kFirstSteps; !left.empty(); left.remove_prefix(left.find('\n') + 1))
     text += fmt::format("  {}\n", left.substr(0, left.find('\n')));
   return text +
          "  eval \"$(klamm completion bash)\"\n\n"
-         "Options, output and exit codes match Kafka 4.4. The program can also be run as klamm-topics, kafka-topics,\n"
-         "kafka-topics.sh and so on.\n";
+         "The tools' options, output and exit codes match Kafka 4.4. The program can also be run as klamm-topics,\n"
+         "kafka-topics, kafka-topics.sh and so on.\n";
 }
 
 }  // namespace klamm::tools

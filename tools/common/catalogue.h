@@ -16,6 +16,7 @@ struct Tool {
   const Command& (*command)() noexcept;
   int (*run)(const Call& call);
   std::string_view mainClass = {};  ///< the Java class that it replaces, without the package
+  bool isQuick = false;             ///< a quick command, which mirrors no tool of Kafka
 };
 
 [[nodiscard]] std::span<const Tool> allTools() noexcept;

@@ -53,11 +53,15 @@ std::string overviewPage() {
                      ".B klamm\n"
                      ".I COMMAND\n"
                      "[options]\n" +
-                     ".br\n.B klamm\n.I COMMAND\n.B \\-\\-help\n.SH COMMANDS\n";
-  for (const Tool& tool : allTools()) page += fmt::format(".TP\n.B {}\n{}\n", plain(tool.name), plain(tool.summary));
+                     ".br\n.B klamm\n.I COMMAND\n.B \\-\\-help\n";
+  for (const bool isQuick : {true, false}) {
+    page += isQuick ? ".SH QUICK COMMANDS\n" : ".SH TOOLS\n";
+    for (const Tool& tool : allTools())
+      if (tool.isQuick == isQuick) page += fmt::format(".TP\n.B {}\n{}\n", plain(tool.name), plain(tool.summary));
+  }
   page += ".SH DESCRIPTION\n" +
           plain(
-              "Options, output and exit codes match the tools of Apache Kafka 4.4. The program can also be run as "
+              "The tools' options, output and exit codes match Apache Kafka 4.4. The program can also be run as "
               "klamm-topics and so on; Kafka's\n"
               "own names, kafka-topics.sh and so on, are links in a directory that you can put first in your PATH.\n") +
           ".SH EXAMPLES\n" + verbatim(kFirstSteps) + ".SH SEE ALSO\n";
