@@ -35,11 +35,18 @@ target_include_directories(klamm_broker PUBLIC ${public})
 target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_producer klamm_consumer klamm_admin)
 klamm_public_target(klamm_embedded klamm::broker "${public};${PROJECT_SOURCE_DIR}/libclient/include" klamm_broker)
 
+# Only the program serves metrics, so that the library needs no prometheus-cpp.
+add_library(klamm_broker_metrics STATIC ${src}/metrics_endpoint.cc)
+klamm_compile_settings(klamm_broker_metrics)
+klamm_precompile(klamm_broker_metrics)
+klamm_optimize_less(klamm_broker_metrics)
+target_link_libraries(klamm_broker_metrics PUBLIC klamm_broker PRIVATE klamm_exposition)
+
 add_executable(klamm-broker ${src}/main.cc ${src}/environment.cc)
 klamm_compile_settings(klamm-broker)
 klamm_optimize_less(klamm-broker)
-target_link_libraries(klamm-broker PRIVATE klamm_broker CLI11::CLI11)
-target_link_options(klamm-broker PRIVATE -Wl,--as-needed)  # it serves no HTTP, so it must not load that library
+target_link_libraries(klamm-broker PRIVATE klamm_broker_metrics CLI11::CLI11)
+target_link_options(klamm-broker PRIVATE -Wl,--as-needed)  # each library adds to the start time
 target_compile_definitions(klamm-broker PRIVATE KLAMM_VERSION="${PROJECT_VERSION}")
 if(TARGET programs)
   add_dependencies(programs klamm-broker)

@@ -13,6 +13,7 @@
 #include "handlers/handler.h"
 #include "net/address.h"
 #include "node/node.h"
+#include "node/node_metrics.h"
 #include "server/certificate_reloader.h"
 #include "server/line_limiter.h"
 #include "server/server.h"
@@ -155,6 +156,7 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
   how.listeners = std::move(listeners);
   if (options.logRequests) how.requests = options.log;
   how.hook = hook.get();
+  how.metrics = options.metrics;
   auto made = std::make_unique<server::Server>(*transport, table, broker, std::move(how), log);
   KLAMM_TRY(made->bind());
   return made;
@@ -351,6 +353,17 @@ void Broker::resume() {
 bool Broker::isPaused() {
   const MutexLock lock(mutex_);
   return isPaused_;
+}
+
+void Broker::readMetrics(std::function<void(NodeMetrics)> done) {
+  (void)parts_->loop->post([parts = parts_.get(), done = std::move(done)] {
+    if (parts->stopping) return;
+    readNodeMetrics(*parts->controllerContext, [parts, done](NodeMetrics state) {
+      for (const auto* server : {parts->server.get(), parts->controllerServer.get()})
+        if (server != nullptr) state.connections += server->connectionCount();
+      done(std::move(state));
+    });
+  });
 }
 
 Status Broker::stop(bool handsOver) {

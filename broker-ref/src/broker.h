@@ -21,8 +21,10 @@
 namespace klamm::broker {
 
 namespace server {
+class RequestMetrics;
 class Server;
-}
+}  // namespace server
+struct NodeMetrics;
 
 struct BrokerOptions {
   config::BrokerConfig config = {};
@@ -37,6 +39,8 @@ struct BrokerOptions {
   std::function<void(Error)> failed = {};
   /// The faults to inject into this node; none by default. The board must outlive the broker.
   faults::Attachment faults = {};
+  /// Counts the requests, if set. It must outlive the broker.
+  server::RequestMetrics* metrics = nullptr;
 };
 
 /// Runs one node, standalone or in a cluster, on its own thread.
@@ -78,6 +82,8 @@ class Broker {
   [[nodiscard]] bool isPaused();
   /// Returns whether a failure has stopped the node; see BrokerOptions::failed. Any thread.
   [[nodiscard]] bool hasFailed() const noexcept { return failed_; }
+  /// Calls `done` on the broker's thread, once that runs. A stopping node never calls it. Any thread, before stop().
+  void readMetrics(std::function<void(NodeMetrics)> done);
 
  private:
   struct Parts;

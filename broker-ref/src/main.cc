@@ -31,6 +31,7 @@
 #include "config/node_config.h"
 #include "environment.h"
 #include "log/disk.h"
+#include "metrics_endpoint.h"
 #include "net/wakeup.h"
 
 namespace {
@@ -44,8 +45,10 @@ constexpr const char* kExample = R"(Examples:
   klamm-broker                                      data in a temporary directory, removed at exit
   klamm-broker --port 9092 --data ./data            127.0.0.1 and ::1, data kept in ./data
   klamm-broker server.properties --override num.partitions=3
+  klamm-broker --metrics-port 9404                  serves http://127.0.0.1:9404/metrics
 
-Once it is ready for clients, the broker prints exactly one line to stdout: ready HOST:PORT)";
+Once it is ready for clients, the broker prints exactly one line to stdout: ready HOST:PORT
+With --metrics-port, a second line follows: metrics URL)";
 
 struct Arguments {
   std::string properties = {};
@@ -54,6 +57,8 @@ struct Arguments {
   std::string data = {};
   std::string clusterId = {};
   bool logRequests = false;
+  bool servesMetrics = false;
+  klamm::broker::http::ServerOptions metrics = {};
   std::size_t faultSlot = 0;
   std::string logPrefix = {};
   bool isThrowaway = false;
@@ -241,18 +246,26 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   if (arguments.faultSlot != 0) {
     KLAMM_TRY_ASSIGN(options.faults, klamm::broker::faults::attachToInheritedBoard(arguments.faultSlot));
   }
+  klamm::broker::server::RequestMetrics requests;
+  if (arguments.servesMetrics) options.metrics = &requests;
   KLAMM_TRY_ASSIGN(const auto broker, bindBroker(std::move(options), arguments));
+  std::unique_ptr<klamm::broker::http::Server> metrics;
+  if (arguments.servesMetrics) {
+    KLAMM_TRY_ASSIGN(metrics, serveMetrics(arguments.metrics, *broker, requests));
+    log.info("serving metrics at {}/metrics", metrics->url());
+  }
   KLAMM_TRY(broker->run());
   bool isStopping = false;
   while (!isStopping && !broker->waitUntilLive(std::chrono::milliseconds(100))) isStopping = stop.consume();
   if (!isStopping) {
     const std::string address =
         (broker->address().port != 0 ? broker->address() : broker->controllerAddress()).toString();
-    std::cout << "ready " << address << std::endl;
+    std::cout << "ready " << address << (metrics ? "\nmetrics " + metrics->url() + "/metrics" : "") << std::endl;
     showNextSteps(address, lines);
     stop.waitUntil(klamm::TimePoint::max());
   }
   log.info("stopping");
+  metrics.reset();
   KLAMM_TRY(broker->stop());
   if (failed) return klamm::fail(*failed);
   return {};
@@ -277,6 +290,15 @@ int main(int argc, char** argv, char** variables) {
                  "format empty data directories for this cluster; all its nodes need the same id");
   app.add_flag("--from-env")->description("read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does");
   app.add_flag("--log-requests", arguments.logRequests, "log each request to stderr");
+  auto* metrics =
+      app.add_option("--metrics-port", arguments.metrics.port, "serve /metrics for Prometheus; 0 picks a free port")
+          ->check(CLI::Range(0, 65535));
+  app.add_option("--metrics-listen", arguments.metrics.host, "address for --metrics-port, instead of 127.0.0.1")
+      ->needs(metrics);
+  app.add_option("--metrics-allow-host", arguments.metrics.allowedHosts,
+                 "a host name that scrapes may use; may be repeated")
+      ->allow_extra_args(false)
+      ->needs(metrics);
   app.add_option("--fault-slot", arguments.faultSlot)->group("");  // hidden: only klamm cluster start passes these
   app.add_option("--log-prefix", arguments.logPrefix)->group("");
   app.add_flag("--throwaway", arguments.isThrowaway)->group("");
@@ -291,6 +313,7 @@ int main(int argc, char** argv, char** variables) {
     arguments.variables = variables;
     if (arguments.clusterId.empty()) arguments.clusterId = klamm::broker::clusterIdOfEnvironment();
   }
+  arguments.servesMetrics = metrics->count() != 0;
   allowDescriptors();
   klamm::broker::AsyncLog lines(writeToStderr, klamm::broker::AsyncLog::AtEnd::LeaveSink);
   if (const klamm::Status served = serve(arguments, lines); !served) {

@@ -197,7 +197,7 @@ class Rounds:
                     self.attempt(f"{case.name}: stopping the broker", lambda: self.runner.recover(case))
 
 
-def measure(cells, found, results, options):
+def measure(cells, found, results, options, make_runner=Runner):
     """Adds the samples to `results`, and returns the errors."""
     results.begin(
         {
@@ -208,7 +208,7 @@ def measure(cells, found, results, options):
             "versions": {client.name: client.version() for client in found},
         }
     )
-    rounds = Rounds(Runner(options.bin, found, options.seconds), results, options)
+    rounds = Rounds(make_runner(options.bin, found, options.seconds), results, options)
     try:
         rounds.run(cells)
     finally:

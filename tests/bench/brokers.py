@@ -1,8 +1,10 @@
 """The brokers under test. Each is one node with a temporary data directory."""
+import concurrent.futures
 import contextlib
 import pathlib
 import shutil
 import tempfile
+import threading
 import time
 import urllib.request
 
@@ -15,6 +17,7 @@ from klammtest.wire import ProtocolError, Wire, check
 import cases
 import machine
 
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 QUICK_DELETION = "log.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100"
 
 
@@ -51,13 +54,38 @@ class DelayingBroker(KlammBroker):
         self.url = line.split()[1].decode()
 
     def inject(self, command):
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url, command.encode(), 30).close()
+        DIRECT.open(self.url, command.encode(), 30).close()
 
     @contextlib.contextmanager
     def round_trip(self, millis):
         self.inject(f"delay clients 1 {millis // 2}ms")
         yield
         self.inject("heal")
+
+
+class ScrapedBroker(KlammBroker):
+    """Serves metrics, and is scraped every second. A failed scrape fails close()."""
+
+    def __init__(self, **options):
+        super().__init__("--metrics-port", "0", **options)
+        self.ending, self.scrapes = threading.Event(), None
+
+    def await_ready(self, node):
+        super().await_ready(node)
+        url = self.processes[node].stdout.readline().split()[1].decode()
+        self.scrapes = concurrent.futures.ThreadPoolExecutor(1).submit(self.scrape, url)
+
+    def scrape(self, url):
+        while not self.ending.wait(1):
+            DIRECT.open(url, timeout=30).read()
+
+    def close(self):
+        self.ending.set()
+        try:
+            if self.scrapes:
+                self.scrapes.result()
+        finally:
+            super().close()
 
 
 def create_broker(name, bin_folder, home):

@@ -46,6 +46,7 @@ klamm_system_test(consumer_protocol TIER full TARGETS programs NEEDS kafka confl
 klamm_system_test(clients TIER full TARGETS programs klamm-peer NEEDS kcat confluent franz)
 klamm_system_test(transaction_clients TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams kcat confluent aiokafka kafkajs)
 klamm_system_test(exactly_once TIER full TARGETS programs exactly-once klamm-python NEEDS kafka streams kcat pytest)
+klamm_system_test(metrics TIER full TARGETS programs klamm-python NEEDS prometheus pytest)
 klamm_system_test(processing TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
 klamm_system_test(processing_kafka STARTS_KAFKA TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
 klamm_system_test(spring TIER full TARGETS programs klamm-peer klamm-processing-peer NEEDS kafka spring kcat)

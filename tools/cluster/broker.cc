@@ -29,6 +29,9 @@ constexpr Option kBrokerOptions[] = {
      "Format empty data directories for this cluster; all its nodes need the same id."},
     {"from-env", Takes::Nothing, "", "Read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does."},
     {"log-requests", Takes::Nothing, "", "Log each request to standard error."},
+    {"metrics-port", Takes::Value, "N", "Serve /metrics for Prometheus; 0 picks a free port."},
+    {"metrics-listen", Takes::Value, "HOST", "Address for --metrics-port, instead of 127.0.0.1."},
+    {"metrics-allow-host", Takes::Value, "NAME", "A host name that scrapes may use. May be repeated."},
 };
 
 constexpr Command kBrokerCommand = {
@@ -37,7 +40,8 @@ constexpr Command kBrokerCommand = {
     "[server.properties] [options]",
     "  klamm-broker                                      data in a temporary directory, removed at exit\n"
     "  klamm-broker --port 9092 --data ./data            127.0.0.1 and ::1, data kept in ./data\n"
-    "  klamm-broker server.properties --override num.partitions=3\n",
+    "  klamm-broker server.properties --override num.partitions=3\n"
+    "  klamm-broker --metrics-port 9404                  serves http://127.0.0.1:9404/metrics\n",
     kBrokerOptions,
     {},
     true};

@@ -481,6 +481,10 @@ KLAMM_API size_t klamm_metrics_count(const klamm_metrics_t* metrics);
 /* Returns the metric at `index`, or NULL if out of range. */
 KLAMM_API const klamm_metric_t* klamm_metrics_at(const klamm_metrics_t* metrics, size_t index);
 KLAMM_API void klamm_metrics_free(klamm_metrics_t* metrics);
+/* Writes metrics of one or more clients in Prometheus's text format. Like snprintf(), it writes at most `capacity`
+ * bytes, including a final NUL. `length` gets the length of the whole text. */
+KLAMM_API int32_t klamm_metrics_to_prometheus(const klamm_metric_t* const* rows, size_t count, char* text,
+                                              size_t capacity, size_t* length, klamm_error_t** error);
 
 /* ---- Transactions ------------------------------------------------------------------------------------------------ */
 

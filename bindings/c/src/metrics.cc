@@ -1,8 +1,13 @@
+#include <klamm/prometheus.h>
+
 #include <memory>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "consumer.h"
 #include "producer.h"
+#include "sized.h"
 
 using namespace klamm;
 
@@ -29,6 +34,19 @@ namespace {
   return {};
 }
 
+[[nodiscard]] Error readMetric(const klamm_metric_t* given, Metric& metric) {
+  klamm_metric_t row = {};
+  if (Error wrong = c::readSized(given, row)) return wrong;
+  if (row.group == nullptr || row.name == nullptr || (row.tags == nullptr && row.tag_count > 0))
+    return c::illegalArgument("a metric's group, name or tags is NULL");
+  metric = {row.group, row.name, {}, row.value};
+  for (const klamm_property_t& tag : std::span(row.tags, row.tag_count)) {
+    if (tag.name == nullptr || tag.value == nullptr) return c::illegalArgument("a tag's name or value is NULL");
+    metric.tags.emplace_back(tag.name, tag.value);
+  }
+  return {};
+}
+
 }  // namespace
 
 int32_t klamm_producer_metrics(klamm_producer_t* producer, klamm_metrics_t** metrics, klamm_error_t** error) {
@@ -51,4 +69,20 @@ const klamm_metric_t* klamm_metrics_at(const klamm_metrics_t* metrics, size_t in
 
 void klamm_metrics_free(klamm_metrics_t* metrics) {
   if (c::isA(metrics)) delete metrics;
+}
+
+int32_t klamm_metrics_to_prometheus(const klamm_metric_t* const* rows, size_t count, char* text, size_t capacity,
+                                    size_t* length, klamm_error_t** error) {
+  return c::guarded(error, [&]() -> Error {
+    if ((rows == nullptr && count > 0) || (text == nullptr && capacity > 0) || length == nullptr)
+      return c::illegalArgument("rows, text or length is NULL");
+    Metrics metrics(count);
+    for (size_t i = 0; i < count; ++i) {
+      if (Error wrong = readMetric(rows[i], metrics[i])) return wrong;
+    }
+    const std::string page = toPrometheus(metrics);
+    *length = page.size();
+    if (capacity > 0) text[page.copy(text, capacity - 1)] = '\0';
+    return {};
+  });
 }

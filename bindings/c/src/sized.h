@@ -36,6 +36,7 @@ KLAMM_FIRST_LAST_FIELD(klamm_assignor_t, reserved);
 KLAMM_FIRST_LAST_FIELD(klamm_config_change_t, reserved);
 KLAMM_FIRST_LAST_FIELD(klamm_config_resource_t, change_count);
 KLAMM_FIRST_LAST_FIELD(klamm_acl_t, permission_type);
+KLAMM_FIRST_LAST_FIELD(klamm_metric_t, value);
 #undef KLAMM_FIRST_LAST_FIELD
 
 /// A struct_size above this limit is assumed to be uninitialized.

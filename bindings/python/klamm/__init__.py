@@ -31,6 +31,7 @@ from ._admin_types import (
     TopicPartitionInfo,
 )
 from ._consumer import Consumer, GroupMetadata
+from ._library import to_prometheus
 from ._native import Record, RecordMetadata
 from ._native import version as __version__
 from ._producer import Producer
@@ -76,4 +77,5 @@ __all__ = [
     "aio",
     "consume_transform_produce",
     "errors",
+    "to_prometheus",
 ]

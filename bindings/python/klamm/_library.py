@@ -132,3 +132,17 @@ def metrics(name: str, client: Handle) -> list[Metric]:
         tags = {tag.name.decode(): tag.value.decode(errors="replace") for tag in row.tags[: row.tag_count]}
         result.append(Metric(row.group.decode(), row.name.decode(), tags, row.value))
     return result
+
+
+def to_prometheus(metrics: Iterable[Metric]) -> str:
+    """Returns Prometheus's text format. For several clients, pass producer.metrics() + consumer.metrics()."""
+    pointers = []
+    for group, name, tags, value in metrics:
+        pairs = (Property * len(tags))(*(Property(key.encode(), tag.encode()) for key, tag in tags.items()))
+        row = _Metric(group=group.encode(), name=name.encode(), tags=pairs, tag_count=len(tags), value=value)
+        pointers.append(ctypes.pointer(row))
+    given, length = ((POINTER(_Metric) * len(pointers))(*pointers), c_size_t(len(pointers))), c_size_t()
+    call("klamm_metrics_to_prometheus", *given, None, c_size_t(0), byref(length))
+    text = ctypes.create_string_buffer(length.value + 1)
+    call("klamm_metrics_to_prometheus", *given, text, c_size_t(len(text)), byref(length))
+    return text.value.decode()

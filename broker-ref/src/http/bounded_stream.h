@@ -30,7 +30,7 @@ class BoundedStream final : public httplib::Stream {
   }
 
   /// Sets the total time for the reads and writes that follow.
-  void allow(Millis time) { deadline_ = std::chrono::steady_clock::now() + time; }
+  void allow(Millis time) { deadline_ = systemClock().now() + time; }
 
   /// Buffers the request line and the headers. If they are too large, substitutes a request that httplib can respond
   /// to.
@@ -97,7 +97,7 @@ class BoundedStream final : public httplib::Stream {
   }
 
   [[nodiscard]] bool await(short event) const {
-    const auto left = std::chrono::ceil<Millis>(deadline_ - std::chrono::steady_clock::now()).count();
+    const auto left = std::chrono::ceil<Millis>(deadline_ - systemClock().now()).count();
     pollfd watched[] = {{socket_, event, 0}, {stop_.descriptor(), POLLIN, 0}};
     return left > 0 && ::poll(watched, 2, static_cast<int>(left)) != 0 && watched[1].revents == 0;
   }

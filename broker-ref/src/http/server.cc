@@ -94,7 +94,7 @@ struct Connection {
       : socket(descriptor), stream(descriptor, stop, options) {}
   void enter(Stage next, std::size_t bytes = 0) {
     stage = next;
-    since = std::chrono::steady_clock::now();
+    since = systemClock().now();
     unsentBytes = bytes;
   }
   void evict() {
@@ -110,7 +110,7 @@ struct Connection {
   std::optional<Response> refusal;
   // The server's mutex guards these.
   Stage stage = Stage::Reading;
-  TimePoint since = std::chrono::steady_clock::now();
+  TimePoint since = systemClock().now();
   std::size_t unsentBytes = 0;
 };
 using Stage = Connection::Stage;
@@ -205,7 +205,7 @@ class BoundedServer final : public Server {
     Connection& oldest = *std::min_element(connections_.begin(), connections_.end(), [](auto& left, auto& right) {
       return std::pair(left.stage, left.since) < std::pair(right.stage, right.since);
     });
-    if (oldest.stage > Stage::Writing || std::chrono::steady_clock::now() < oldest.since + kGrace) return false;
+    if (oldest.stage > Stage::Writing || systemClock().now() < oldest.since + kGrace) return false;
     oldest.evict();
     changed_.wait(mutex_, [&oldest] { return oldest.stage == Stage::Ended; });
     return true;
@@ -314,6 +314,8 @@ class BoundedServer final : public Server {
 }  // namespace
 
 Result<std::unique_ptr<Server>> Server::open(ServerOptions options, Handler handler) {
+  if (options.host.empty())
+    return fail(ErrorCode::InvalidConfig, fmt::format("cannot listen for {}: the host is empty", options.purpose));
   auto server = std::make_unique<BoundedServer>(std::move(options), std::move(handler));
   KLAMM_TRY(server->listen());
   return std::unique_ptr<Server>(std::move(server));

@@ -115,6 +115,12 @@ bool InSyncReplicas::hasFetchedAfter(TimePoint time) const noexcept {
                      [time](const Follower& one) { return one.state == State::InSync && one.last.time > time; });
 }
 
+std::int64_t InSyncReplicas::fetchOffsetOf(std::int32_t broker) const noexcept {
+  for (const Follower& follower : followers_)
+    if (follower.last.broker == broker) return follower.last.offset;
+  return -1;
+}
+
 std::int64_t InSyncReplicas::lowWatermark(std::int64_t leaderStart) const noexcept {
   std::int64_t start = leaderStart;
   for (const Follower& follower : followers_)

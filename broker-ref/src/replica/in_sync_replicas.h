@@ -79,6 +79,8 @@ class InSyncReplicas {
   [[nodiscard]] bool isInSyncAt(std::int32_t broker, std::int64_t offset) const noexcept;
   /// Returns true if an in-sync follower has fetched after `time`.
   [[nodiscard]] bool hasFetchedAfter(TimePoint time) const noexcept;
+  /// Returns the offset of a follower's last fetch, or -1 if it has not fetched from this leader.
+  [[nodiscard]] std::int64_t fetchOffsetOf(std::int32_t broker) const noexcept;
   /// Returns the lowest log start offset in the ISR.
   [[nodiscard]] std::int64_t lowWatermark(std::int64_t leaderStart) const noexcept;
   /// Returns the in-sync follower among `brokers` that has `offset` and is furthest ahead, or -1.

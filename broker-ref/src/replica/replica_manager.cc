@@ -158,7 +158,10 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   partition.log().setConfig(config);  // the controller has chosen this ISR with this min.insync.replicas
   if (replication_ != nullptr) replication_->onChanging(partition);
   markChanged(partition);  // also if apply() fails
+  const std::size_t inSync = partition.assignment().isr.size();
   KLAMM_TRY(partition.apply(assignment, loop_.now()));
+  if (led && partition.isLeader() && partition.assignment().isr.size() != inSync)
+    ++(partition.assignment().isr.size() < inSync ? isrShrinks_ : isrExpands_);
   if (replication_ != nullptr && replicas.size() > 1 && (partition.leaderEpoch() != epoch || partition.isLeader()))
     replication_->onLeaderChanged(partition);
   // Completing a reassignment bumps the leader epoch without changing the leader. The new epoch fences waiting fetches,

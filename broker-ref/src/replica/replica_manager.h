@@ -202,6 +202,9 @@ class ReplicaManager {
   }
   /// Requests the replica's removal from the ISR if its disk caused the write failure.
   void onWriteFailed(const Partition& partition, const Error& error);
+  /// Return how often an ISR has shrunk or grown while this broker led its partition.
+  [[nodiscard]] std::uint64_t isrShrinks() const noexcept { return isrShrinks_; }
+  [[nodiscard]] std::uint64_t isrExpands() const noexcept { return isrExpands_; }
   [[nodiscard]] ReplicationThrottle& leaderThrottle() noexcept { return leaderThrottle_; }
   [[nodiscard]] ReplicationThrottle& followerThrottle() noexcept { return followerThrottle_; }
 
@@ -305,6 +308,8 @@ class ReplicaManager {
   ReplicationListener* replication_ = nullptr;
   std::function<void(const Partition&)> onChange_;
   std::uint64_t changes_ = 0;
+  std::uint64_t isrShrinks_ = 0;
+  std::uint64_t isrExpands_ = 0;
   std::vector<TopicPartition> wokenByFollowers_;
   std::vector<TopicPartition> startMoved_;  ///< partitions whose low watermark a follower has raised
   ReplicationThrottle leaderThrottle_{"leader"};

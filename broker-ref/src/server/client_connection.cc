@@ -7,6 +7,7 @@
 #include "protocol/field_versions.h"
 #include "server/api_versions.h"
 #include "server/request_hook.h"
+#include "server/request_metrics.h"
 #include "server/server.h"
 #include "work/shortened.h"
 
@@ -26,9 +27,8 @@ constexpr auto kTimeToIdentify = std::chrono::seconds(2);
 /// Time for a client to read why its login failed.
 constexpr auto kTimeToRefuse = std::chrono::seconds(1);
 
-[[nodiscard]] bool isProduce(const Buffer& frame) {
-  return frame.size() >= 2 &&
-         loadBigEndian<std::int16_t>(frame.data()) == static_cast<std::int16_t>(protocol::ApiKey::Produce);
+[[nodiscard]] bool isRequest(const Buffer& frame, protocol::ApiKey api) {
+  return frame.size() >= 2 && loadBigEndian<std::int16_t>(frame.data()) == static_cast<std::int16_t>(api);
 }
 
 }  // namespace
@@ -42,7 +42,9 @@ class ClientConnection::Target final : public FrameTarget {
         loop_(loop),
         requests_(std::move(requests)),
         context_(std::move(context)),
-        requestThrottle_(owner->requestThrottle(context_)) {
+        requestThrottle_(owner->requestThrottle(context_)),
+        metrics_(owner->server_->options_.metrics),
+        requestBytes_(owner->receivedBytes_) {
     if (!owner->queued_.empty()) place_ = &owner->queued_.emplace_back();
   }
 
@@ -51,20 +53,25 @@ class ClientConnection::Target final : public FrameTarget {
   void respond(protocol::ConstMessage body, std::int16_t version) override {
     auto frame = protocol::encodeResponseFrame(context_.api, body, version, context_.correlationId);
     if (!frame) return close(frame.error());
-    sendFrame(*std::move(frame));
+    if (metrics_ != nullptr) count(frame->size(), errorsIn(body, version));
+    logRequest("");
+    finish(*std::move(frame));
   }
 
   void sendFrame(Parts frame) override {
+    if (metrics_ != nullptr) count(frame.size(), {});
     logRequest("");
     finish(std::move(frame));
   }
 
   void skipResponse() override {
+    if (metrics_ != nullptr) count(0, {});
     logRequest(" no response");
     finish({});
   }
 
   void close(Error reason) override {
+    if (metrics_ != nullptr) count(0, {{reason.code(), 1}});
     logRequest(" closed");
     if (const auto connection = connection_.lock()) connection->close(std::move(reason));
   }
@@ -107,6 +114,11 @@ class ClientConnection::Target final : public FrameTarget {
     (void)loop_.post(std::move(finished));
   }
 
+  void count(std::uint64_t responseBytes, ErrorCounts errors) const {
+    const Duration time = systemClock().now() - context_.received;  // a request may end while its loop is destroyed
+    metrics_->add(context_.listener, context_.api, {time, requestBytes_, responseBytes, std::move(errors)});
+  }
+
   void logRequest(const char* how) const {
     if (!requests_.enabled(LogLevel::Info)) return;
     const double took = std::chrono::duration<double, std::milli>(loop_.now() - context_.received).count();
@@ -125,6 +137,8 @@ class ClientConnection::Target final : public FrameTarget {
   Log requests_;  // disabled unless --log-requests
   RequestContext context_;
   Millis requestThrottle_;
+  RequestMetrics* metrics_;
+  std::size_t requestBytes_;
   std::optional<Parts>* place_ = nullptr;  // slot in the owner's queue, or null to send the response directly
   bool hasAdmitted_ = false;
 };
@@ -147,9 +161,10 @@ void ClientConnection::onFrame(net::Connection& connection, Buffer frame) {
   const ServedClient served(ip_);
   const net::Loop& loop = server_->transport_.loop();
   received_ = loop.now();
+  receivedBytes_ = sizeof(std::int32_t) + frame.size();
   busy_ = true;
   serving_ = true;
-  if (queued_.empty() || (isProduce(frame) && !(sasl_ && sasl_->hasExpired(received_))))
+  if (queued_.empty() || (isRequest(frame, protocol::ApiKey::Produce) && !(sasl_ && sasl_->hasExpired(received_))))
     serveFrame(connection, frame);
   else
     deferred_ = std::move(frame);
@@ -227,6 +242,9 @@ void ClientConnection::enter(net::Connection& connection, Stage stage) {
 bool ClientConnection::authenticate(net::Connection& connection, const Buffer& frame) {
   auto verdict = sasl_->onFrame(frame, received_, server_->transport_.loop().clock());
   if (!verdict.isHandled) return false;
+  for (const auto api : {protocol::ApiKey::SaslHandshake, protocol::ApiKey::SaslAuthenticate}) {
+    if (isRequest(frame, api)) countUnhandled(api, verdict.failure.code(), verdict.response.size());
+  }
   if (verdict.failure) {
     refuseLater(std::move(verdict.response), std::move(verdict.failure));
     return true;
@@ -257,6 +275,7 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
   }
   if (!request.api->stableVersions.contains(request.version())) {
     if (request.api->key == protocol::ApiKey::ApiVersions) return rejectApiVersions(connection, request);
+    countUnhandled(request.api->key, ErrorCode::UnsupportedVersion, 0);
     return connection.close(Error(ErrorCode::UnsupportedVersion, fmt::format("{} request with unsupported version {}",
                                                                              request.api->name, request.version())));
   }
@@ -275,8 +294,16 @@ void ClientConnection::rejectApiVersions(net::Connection& connection, const prot
   const auto frame =
       protocol::encodeResponse(unsupportedApiVersions(server_->handlers_), 0, request.header.correlationId);
   if (!frame) return connection.close(frame.error());
+  countUnhandled(request.api->key, ErrorCode::UnsupportedVersion, frame->size());
   (void)connection.send(*frame);
   requestDone();
+}
+
+void ClientConnection::countUnhandled(protocol::ApiKey api, ErrorCode error, std::uint64_t responseBytes) const {
+  if (server_->options_.metrics == nullptr) return;
+  RequestMetrics::Sample sample{server_->transport_.loop().now() - received_, receivedBytes_, responseBytes};
+  if (error != ErrorCode::None) sample.errors[error] = 1;
+  server_->options_.metrics->add(listener_, api, sample);
 }
 
 void ClientConnection::noteSoftware(const protocol::RequestFrame& request) {

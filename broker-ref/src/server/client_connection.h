@@ -67,6 +67,8 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   void enter(net::Connection& connection, Stage stage);
   void serveRequest(net::Connection& connection, protocol::RequestFrame request);
   void rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request);
+  /// Counts a request that no handler sees.
+  void countUnhandled(protocol::ApiKey api, ErrorCode error, std::uint64_t responseBytes) const;
   void noteSoftware(const protocol::RequestFrame& request);
   [[nodiscard]] RequestContext contextOf(const net::Connection& connection,
                                          const protocol::RequestFrame& request) const;
@@ -110,6 +112,7 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   int servedInTurn_ = 0;
   Duration spentInTurn_ = {};
   TimePoint received_ = {};                 ///< when the current request arrived
+  std::size_t receivedBytes_ = 0;           ///< its size, with the length prefix
   InlineFunction<void(), 64> clientEnded_;  ///< the current request's whenClientEnds() callback
   bool serving_ = false;                    ///< inside a handler's call
   std::list<std::optional<Parts>> queued_;  ///< responses to overlapping requests; nullopt until each is ready

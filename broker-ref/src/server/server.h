@@ -23,6 +23,7 @@ namespace klamm::broker::server {
 class ClientConnection;
 class ClientQuotaManager;
 class RequestHook;
+class RequestMetrics;
 
 /// Counts connections and enforces their limits. Uses no sockets. Threading: one thread.
 class ConnectionCounts {
@@ -63,8 +64,9 @@ class Server {
     std::string peerListener = {};  ///< the listener that other brokers connect to, if any
     net::SocketOptions socket = {};
     int backlog = 50;
-    Log requests = {};            ///< one line per request
-    RequestHook* hook = nullptr;  ///< sees each request before its handler
+    Log requests = {};                  ///< one line per request
+    RequestHook* hook = nullptr;        ///< sees each request before its handler
+    RequestMetrics* metrics = nullptr;  ///< null: nothing is counted
   };
   /// Set `broker` before start(). Clients can trigger lines in `log`; see limitLines().
   Server(net::Transport& transport, const HandlerTable& handlers, BrokerContext*& broker, Options options, Log log);

@@ -39,6 +39,10 @@ static double take_metric(klamm_metrics_t* metrics, const char* name) {
   const klamm_metric_t* at = NULL;
   for (size_t i = 0; at == NULL || strcmp(at->name, name) != 0; i++) CHECK((at = klamm_metrics_at(metrics, i)) != NULL);
   CHECK(at->tag_count > 0 && strcmp(at->tags[0].name, "client-id") == 0);
+  char start[13];
+  size_t length = 0;
+  CHECK(klamm_metrics_to_prometheus(&at, 1, start, sizeof start, &length, NULL) == KLAMM_OK);
+  CHECK(strcmp(start, "# HELP kafka") == 0 && length > sizeof start);
   const double value = at->value;
   klamm_metrics_free(metrics);
   return value;

@@ -221,9 +221,6 @@ class ClusterTool(unittest.TestCase):
         for syntax in SYNTAX:
             self.assertIn("`" + syntax.split(" [")[0], guide)
 
-    def test_the_broker_does_not_load_the_http_library(self):
-        self.assertNotIn("httplib", subprocess.check_output(["ldd", BIN / "klamm-broker"], text=True))
-
 
 if __name__ == "__main__":
     unittest.main()

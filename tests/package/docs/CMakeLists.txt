@@ -9,6 +9,7 @@ string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
 set(options_guide_tls NEEDS openssl)
+set(options_guide_metrics NEEDS prometheus)
 set(options_guide_c klamm-c)
 set(options_guide_examples example_programs NEEDS sqlite)
 set(options_guide_transactions exactly-once)

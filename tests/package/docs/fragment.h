@@ -6,6 +6,7 @@
 #include <klamm/consumer.h>
 #include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
+#include <klamm/prometheus.h>
 #include <klamm/transform.h>
 
 #include <atomic>

@@ -22,7 +22,7 @@ from klammtest.run import BIN, reserve_ports
 import pages
 
 SECONDS = 60
-PORTS = ("9092", "19443", "19093", "29092", "29093", "39092", "39093")
+PORTS = ("9092", "19443", "19093", "29092", "29093", "39092", "39093", "9404", "9308")
 
 
 class Failure(Exception):

@@ -1,0 +1,67 @@
+#include <fmt/format.h>
+#include <klamm/prometheus.h>
+
+#include <cmath>
+#include <map>
+#include <string_view>
+
+#include "base/text.h"
+#include "base/utf8.h"
+
+namespace klamm {
+namespace {
+
+[[nodiscard]] std::string prometheusName(std::string_view text) {
+  std::string name = lowerCase(text);
+  for (char& each : name) {
+    if ((each < 'a' || each > 'z') && (each < '0' || each > '9')) each = '_';
+  }
+  return name.empty() || name.front() < 'a' ? "tag_" + name : name;
+}
+
+/// Returns the tags as name="value", with a comma after each.
+[[nodiscard]] std::string prometheusLabels(const Metric& metric) {
+  std::map<std::string, std::string> tags;
+  for (const auto& [name, value] : metric.tags) tags.emplace(prometheusName(name), readUtf8(value));
+  std::string text;
+  for (const auto& [name, value] : tags) {
+    text.append(name).append("=\"");
+    for (const char each : value) {
+      if (each == '"' || each == '\\' || each == '\n') text += '\\';
+      text += each == '\n' ? 'n' : each;
+    }
+    text += "\",";
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string toPrometheus(const Metrics& metrics) {
+  constexpr std::string_view kGroupSuffix = "-metrics";
+  std::map<std::string, std::string> samples;  // those of one name must be adjacent
+  std::map<std::pair<std::string, std::string>, int> seen;
+  for (const Metric& metric : metrics) {
+    std::string_view group = metric.group;
+    if (group.ends_with(kGroupSuffix)) group.remove_suffix(kGroupSuffix.size());
+    const std::string name = prometheusName(fmt::format("kafka_{}_{}", group, metric.name));
+    std::string labels = prometheusLabels(metric);
+    if (const int earlier = seen[{name, labels}]++; earlier > 0) labels += fmt::format("duplicate=\"{}\",", earlier);
+    if (!labels.empty()) labels.pop_back();
+    if (!std::isnan(metric.value)) samples[name] += fmt::format("{}{{{}}} {}\n", name, labels, metric.value);
+  }
+  std::string page;
+  for (const auto& [name, lines] : samples) {
+    page += fmt::format("# HELP {0} A metric of a Kafka client.\n# TYPE {0} {1}\n{2}", name,
+                        name.ends_with("_total") ? "counter" : "gauge", lines);
+  }
+  return page;
+}
+
+std::string toPrometheus(std::initializer_list<Metrics> clients) {
+  Metrics all;
+  for (const Metrics& client : clients) all.insert(all.end(), client.begin(), client.end());
+  return toPrometheus(all);
+}
+
+}  // namespace klamm

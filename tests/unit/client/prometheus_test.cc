@@ -1,0 +1,26 @@
+#include <gtest/gtest.h>
+#include <klamm/prometheus.h>
+
+#include <cmath>
+
+namespace klamm {
+namespace {
+
+TEST(ToPrometheus, MergesClientsAndKeepsTheirSeriesApart) {
+  const auto client = [](double sent, double average) {
+    return Metrics{{"producer-metrics", "record-send-total", {{"client-id", "a\"\\\n\xff"}}, sent},
+                   {"producer-metrics", "batch-size-avg", {}, average}};
+  };
+  EXPECT_EQ(toPrometheus({client(0, std::nan("")), client(123456789012, 1.5)}),
+            R"(# HELP kafka_producer_batch_size_avg A metric of a Kafka client.
+# TYPE kafka_producer_batch_size_avg gauge
+kafka_producer_batch_size_avg{duplicate="1"} 1.5
+# HELP kafka_producer_record_send_total A metric of a Kafka client.
+# TYPE kafka_producer_record_send_total counter
+kafka_producer_record_send_total{client_id="a\"\\\n�"} 0
+kafka_producer_record_send_total{client_id="a\"\\\n�",duplicate="1"} 123456789012
+)");
+}
+
+}  // namespace
+}  // namespace klamm
