@@ -7,8 +7,11 @@ namespace {
 
 // A command that Kafka lacks also needs its name in own_tools in tools/CMakeLists.txt.
 constexpr Tool kTools[] = {
-    {"tail", "print the last records of a topic, and follow it", tailCommand, runTail},
-    {"send", "send records with keys and headers, or from JSON", sendCommand, runSend},
+    {"status", "show nodes, topics, unhealthy partitions and lag", statusCommand, runStatus, "", true},
+    {"top", "refresh the status every second, with rates", topCommand, runTop, "", true},
+    {"tail", "print the last records of a topic, and follow it", tailCommand, runTail, "", true},
+    {"send", "send records with keys and headers, or from JSON", sendCommand, runSend, "", true},
+    {"lag", "show a group's lag, and why it is stuck", lagCommand, runLag, "", true},
     {"topics", "create, list, describe, alter and delete topics", topicsCommand, runTopics, "TopicCommand"},
     {"configs", "show and change settings, quotas and SCRAM users", configsCommand, runConfigs, "ConfigCommand"},
     {"acls", "list, add and remove ACLs", aclsCommand, runAcls, "AclCommand"},

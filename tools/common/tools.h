@@ -25,6 +25,9 @@ class ToolError : public std::runtime_error {
 [[nodiscard]] std::optional<Arguments> readCall(const Command& command, const Call& call);
 
 // Each returns the exit code, or throws UsageError for a bad command line and KafkaException for a failure.
+int runStatus(const Call& call);
+int runTop(const Call& call);
+int runLag(const Call& call);
 int runTopics(const Call& call);
 int runConsoleProducer(const Call& call);
 int runConsoleConsumer(const Call& call);
@@ -59,6 +62,9 @@ int runRunClass(const Call& call);
 int runCompletion(const Call& call);
 
 // The options of each tool. klamm-broker parses its own arguments; a test checks them against its table here.
+[[nodiscard]] const Command& statusCommand() noexcept;
+[[nodiscard]] const Command& topCommand() noexcept;
+[[nodiscard]] const Command& lagCommand() noexcept;
 [[nodiscard]] const Command& topicsCommand() noexcept;
 [[nodiscard]] const Command& consoleProducerCommand() noexcept;
 [[nodiscard]] const Command& consoleConsumerCommand() noexcept;

@@ -242,7 +242,7 @@ int runSend(const Call& call) {
   if (words.empty()) throw UsageError("Name a topic, as in: klamm send orders tea");
   SendParser parser(*arguments);
   const PropertyMap properties = quickProperties(*arguments, "klamm-send");
-  const Millis timeout = timeoutOption(*arguments, std::chrono::seconds(30));
+  const Millis timeout = durationOption(*arguments, "timeout", std::chrono::seconds(30));
   const Config config = sendConfig(*arguments, properties, timeout);
   requireTopic(properties, words.front(), timeout);
 

@@ -105,7 +105,7 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config) {
           .maxRecords = static_cast<std::size_t>(arguments.int64("records").value_or(starts == 0 ? 10 : INT64_MAX)),
           .maxResultBytes = 64 << 20,
           .maxScannedBytes = SIZE_MAX,
-          .timeout = timeoutOption(arguments, kTailTimeout)};
+          .timeout = durationOption(arguments, "timeout", kTailTimeout)};
 }
 
 RecordLayout tailLayout(const Arguments& arguments) {
@@ -266,8 +266,8 @@ int runTail(const Call& call) {
   if (!arguments) return 0;
   PropertyMap properties = quickProperties(*arguments, "klamm-tail");
   mergeOption(properties, *arguments, "isolation-level", "isolation.level", "read_committed");
-  TopicTail tail(*arguments,
-                 configWithTimeout(properties, ClientKind::Consumer, timeoutOption(*arguments, kTailTimeout)));
+  TopicTail tail(*arguments, configWithTimeout(properties, ClientKind::Consumer,
+                                               durationOption(*arguments, "timeout", kTailTimeout)));
   try {
     return tail.run(*arguments, properties);
   } catch (const KafkaException&) {

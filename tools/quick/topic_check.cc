@@ -88,12 +88,12 @@ std::optional<Millis> parseShortDuration(std::string_view text) {
   return std::nullopt;
 }
 
-Millis timeoutOption(const Arguments& arguments, Millis fallback) {
-  const auto text = arguments.text("timeout");
+Millis durationOption(const Arguments& arguments, const std::string& option, Millis fallback) {
+  const auto text = arguments.text(option);
   if (!text) return fallback;
   const auto timeout = parseShortDuration(parseDecimal<std::uint32_t>(*text) ? *text + "s" : *text);
   if (!timeout || *timeout < Millis(100) || *timeout > std::chrono::hours(24))
-    throw UsageError("--timeout must be a duration from 100ms to 1d, such as 30s");
+    throw UsageError("--" + option + " must be a duration from 100ms to 1d, such as 30s");
   return *timeout;
 }
 

@@ -20,7 +20,7 @@ struct TopicCheck {
 
 /// Parses a number with one of the units ms, s, m, h and d.
 [[nodiscard]] std::optional<Millis> parseShortDuration(std::string_view text);
-/// Returns --timeout, which is in seconds unless it has a unit. Throws UsageError.
-[[nodiscard]] Millis timeoutOption(const Arguments& arguments, Millis fallback);
+/// Returns an option such as --timeout, which is in seconds unless it has a unit. Throws UsageError.
+[[nodiscard]] Millis durationOption(const Arguments& arguments, const std::string& option, Millis fallback);
 
 }  // namespace klamm::tools

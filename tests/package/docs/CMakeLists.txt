@@ -11,6 +11,7 @@ string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 set(options_guide_tls NEEDS openssl)
 set(options_guide_metrics NEEDS prometheus)
 set(options_guide_c klamm-c)
+set(options_guide_quick NEEDS jq)
 set(options_guide_examples example_programs NEEDS sqlite)
 set(options_guide_transactions exactly-once)
 

@@ -1,0 +1,94 @@
+#include "inspect/analysis.h"
+
+#include <gmock/gmock.h>
+
+namespace klamm::tools::inspect {
+namespace {
+
+using testing::HasSubstr;
+using testing::StartsWith;
+
+class SnapshotAnalysis : public testing::Test {
+ protected:
+  /// Analyzes the members below, and returns the findings.
+  std::string after(int seconds) {
+    result = {.topics = {{.name = "t", .id = topicId, .partitions = {partition}, .minIsr = 2}}, .groups = {group}};
+    result.groups[0].partitions = {read};
+    analysis.complete(result, now += std::chrono::seconds(seconds));
+    std::string text;
+    for (const Finding& finding : result.groups[0].findings) text += finding.kind + ": " + finding.text;
+    return text;
+  }
+
+  std::string topicId = "first";
+  PartitionStatus partition{
+      .leader = 1, .replicas = {{1, true}, {2, true}, {3, true}}, .logStartOffset = 10, .highWatermark = 100};
+  GroupStatus group{.id = "g", .state = "Stable", .members = {MemberDescription()}};
+  GroupPartition read{.partition = {"t", 0}, .committed = 40, .member = 0};
+  Snapshot result;
+  Analysis analysis;
+  TimePoint now;
+};
+
+TEST_F(SnapshotAnalysis, Trap6RatesBelongToATopicId) {
+  after(0);
+  partition.highWatermark = 120;
+  read.committed = 50;
+  after(2);
+  EXPECT_EQ(result.topics[0].rate, 10.0);
+  EXPECT_EQ(result.groups[0].rate, 5.0);
+  read.committed = 20;
+  after(1);
+  EXPECT_EQ(result.groups[0].rate, 0.0);
+  topicId = "second";
+  after(1);
+  EXPECT_EQ(result.topics[0].rate, std::nullopt);
+  EXPECT_EQ(result.groups[0].rate, std::nullopt);
+}
+
+TEST_F(SnapshotAnalysis, FollowsAPartitionAsItLosesReplicas) {
+  for (const auto& [replica, health] : {std::pair(2U, Health::UnderReplicated), {1U, Health::UnderMinIsr}}) {
+    partition.replicas[replica].isInSync = false;
+    after(1);
+    EXPECT_EQ(result.topics[0].health, health);
+  }
+  partition.highWatermark.reset();
+  EXPECT_THAT(after(1), StartsWith("leader-unavailable"));
+  partition.leader.reset();
+  EXPECT_EQ(after(1), "no-leader: There is no leader for t-0.");
+  EXPECT_EQ(result.topics[0].health, Health::Offline);
+  EXPECT_EQ(result.groups[0].lag, std::nullopt);
+}
+
+TEST_F(SnapshotAnalysis, CountsOnlyTheTimeThatItObserved) {
+  EXPECT_EQ(after(100), "");
+  EXPECT_EQ(after(9), "");
+  EXPECT_THAT(after(3), HasSubstr("not moved for at least 12 s"));
+  read.committed = 41;
+  EXPECT_EQ(after(1), "");
+  group.state = "Reconciling";
+  EXPECT_THAT(after(5), HasSubstr("is rebalancing."));
+  EXPECT_THAT(after(4), HasSubstr("rebalancing for at least 4 s"));
+  EXPECT_THAT(after(60), HasSubstr("is rebalancing."));
+}
+
+TEST_F(SnapshotAnalysis, BlamesATransactionOnlyIfItCanHoldTheGroupBack) {
+  partition.lastStableOffset = 30;
+  EXPECT_EQ(after(1), "");
+  partition.lastStableOffset = 40;
+  EXPECT_EQ(after(1), "");
+  EXPECT_THAT(after(1), StartsWith("open-transaction"));
+}
+
+TEST_F(SnapshotAnalysis, NoticesOffsetsOutOfRangeAndUnassignedPartitions) {
+  read.member.reset();
+  EXPECT_THAT(after(1), StartsWith("unassigned"));
+  read.committed = 9;
+  EXPECT_THAT(after(1), StartsWith("out-of-range: Records were deleted"));
+  read.committed = 101;
+  EXPECT_THAT(after(1), HasSubstr("past the end"));
+  EXPECT_EQ(result.groups[0].lag, 0);
+}
+
+}  // namespace
+}  // namespace klamm::tools::inspect

@@ -1,0 +1,222 @@
+// klamm status, top and lag: print snapshots of a cluster, once or repeatedly.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ctime>
+#include <future>
+#include <thread>
+
+#include "base/clock.h"
+#include "common/client_config.h"
+#include "common/terminal.h"
+#include "common/tools.h"
+#include "inspect/inspector.h"
+#include "quick/full_screen.h"
+#include "quick/reports.h"
+#include "quick/topic_check.h"
+
+namespace klamm::tools {
+namespace quick {
+namespace {
+
+constexpr Option kNodeTimeout = {"timeout", Takes::Value, "DURATION",
+                                 "How long a node may take to respond, such as 500ms (default 2s). The first "
+                                 "connection gets three times as long, and at least 5s."};
+constexpr Option kSnapshotJson = {"json", Takes::Nothing, "", "Print everything as JSON, one line for each snapshot."};
+constexpr Option kInterval = {"interval", Takes::Value, "DURATION", "The time between snapshots (default 1s).", 'i'};
+constexpr Option kSnapshotCount = {"count", Takes::Value, "N",
+                                   "Print this many snapshots one after another, then exit.", 'n'};
+
+constexpr Option kStatusOptions[] = {
+    kQuickBootstrap,
+    kQuickConfig,
+    kQuickProperty,
+    kNodeTimeout,
+    kSnapshotJson,
+    {"all", Takes::Nothing, "", "Include internal topics, and do not cut the output to one screen.", 'a'},
+};
+constexpr Command kStatus = {"status",
+                             "Shows a cluster's nodes, controller, topics, unhealthy partitions and lag.",
+                             "[-b HOST:PORT] [--all] [--json]",
+                             "  klamm status\n"
+                             "  klamm status -b kafka.test:9093 -F login.properties\n"
+                             "  klamm status --json | jq '.topics[] | select(.health != \"healthy\") | .name'\n",
+                             kStatusOptions,
+                             {},
+                             true};
+
+constexpr Option kTopOptions[] = {
+    kQuickBootstrap, kQuickConfig, kQuickProperty, kNodeTimeout,
+    kSnapshotJson,   kInterval,    kSnapshotCount, {"all", Takes::Nothing, "", "Include internal topics.", 'a'},
+};
+constexpr Command kTop = {"top",
+                          "Refreshes a cluster's status, with records per second, until you press q.",
+                          "[-b HOST:PORT] [--interval DURATION] [--json]",
+                          "  klamm top\n"
+                          "  klamm top --interval 5s\n"
+                          "  klamm top --json -n 10 | jq -c '.topics[] | [.name, .rate]'\n",
+                          kTopOptions,
+                          {},
+                          true};
+
+constexpr Option kLagOptions[] = {
+    kQuickBootstrap,
+    kQuickConfig,
+    kQuickProperty,
+    kNodeTimeout,
+    kSnapshotJson,
+    kInterval,
+    kSnapshotCount,
+    {"watch", Takes::Nothing, "", "Refresh until you press q. --interval and --count imply this.", 'w'},
+};
+constexpr Command kLag = {"lag",
+                          "Shows how far consumer groups are behind, and why they are stuck.",
+                          "[GROUP] [-b HOST:PORT] [--watch] [--json]",
+                          "  klamm lag                    one row for each group\n"
+                          "  klamm lag billing            one row for each partition\n"
+                          "  klamm lag billing --watch\n"
+                          "  klamm lag billing --json | jq '.groups[0].lag'\n",
+                          kLagOptions,
+                          {},
+                          true};
+
+/// How soon a refreshing view notices a key, a signal or a new size.
+constexpr Millis kReactionTime{40};
+/// Brokers do not say when a rebalance began, so a single `lag GROUP` watches one for this long.
+constexpr Millis kRebalanceWatch{2000};
+
+std::string clockText(std::chrono::system_clock::time_point time) {
+  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
+  std::tm local = {};
+  ::localtime_r(&seconds, &local);
+  return fmt::format("{:02}:{:02}:{:02}", local.tm_hour, local.tm_min, local.tm_sec);
+}
+
+/// Returns false if the output is closed.
+bool printBlocks(Blocks blocks, const Canvas& canvas) {
+  Output out;
+  for (const std::string& line : layOut(std::move(blocks), canvas)) out.write(line + "\n");
+  out.flush();
+  return !out.failed();
+}
+
+/// Runs one of the three commands. Threading: one thread.
+class Viewer {
+ public:
+  Viewer(const Command& command, const Arguments& arguments)
+      : arguments_(arguments),
+        isLag_(&command == &kLag),
+        inspector_(clientConfig(quickProperties(arguments, fmt::format("klamm-{}", command.name)), ClientKind::Admin),
+                   durationOption(arguments, "timeout", Millis(2000))) {
+    if (isLag_) scope_.offsetsOf.emplace();
+    if (!arguments.words().empty()) scope_.groups = inspect::Scope::Names{arguments.words().front()};
+  }
+
+  int showOnce() {
+    inspect::Snapshot snapshot = inspector_.take(scope_);
+    for (int n = 0; n < 4 && scope_.groups && !snapshot.groups.empty() && snapshot.groups[0].isRebalancing(); ++n) {
+      std::this_thread::sleep_for(kRebalanceWatch / 4);
+      snapshot = inspector_.take(scope_);
+    }
+    if (const std::string problem = problemOf(snapshot); !problem.empty()) throw std::runtime_error(problem);
+    Canvas canvas = outputCanvas();
+    canvas.height =
+        isLag_ ? Canvas::kUnlimited : std::max<std::size_t>(canvas.height, 24) - 1;  // a line for the prompt
+    if (arguments_.has("all")) canvas = {.hasColor = canvas.hasColor};
+    arguments_.has("json") ? printJson(snapshot, isLag_) : printBlocks(report(snapshot, false), canvas);
+    return 0;
+  }
+
+  int watch() {
+    const Millis interval = durationOption(arguments_, "interval", Millis(1000));
+    const auto count = arguments_.int64("count");
+    if (count && *count < 1) throw UsageError("--count must be 1 or more");
+    const StopSignal stop;
+    std::optional<FullScreen> screen;
+    const auto goesOn = [&] { return stop.stopped() == 0 && (!screen || screen->handleEvents()); };
+    TimePoint due = systemClock().now();
+    for (std::int64_t n = 0; n != count; ++n) {
+      const auto snapshot = takeAt(due, goesOn);
+      if (!snapshot) break;
+      if (n == 0 && !snapshot->error.empty()) throw std::runtime_error(snapshot->error);
+      // The first snapshot includes connecting, and a rate over a very short time would be noise.
+      due = std::max(due + interval, systemClock().now() + interval / 2);
+      if (arguments_.has("json")) {
+        if (!printJson(*snapshot, isLag_)) break;
+        continue;
+      }
+      if (n == 0 && !count && FullScreen::isAvailable()) screen.emplace();
+      Blocks blocks = report(*snapshot, true);
+      if (screen) {
+        screen->show(std::move(blocks), fmt::format("Updated at {}. Press q to quit.", clockText(snapshot->takenAt)));
+        continue;
+      }
+      if (n > 0) print("\n");
+      blocks.insert(blocks.begin(), {.rows = {Row{Cell{"--- " + clockText(snapshot->takenAt), Style::Dim}}}});
+      if (!printBlocks(std::move(blocks), {.width = outputCanvas().width, .hasColor = usesColor()})) break;
+    }
+    return stop.stopped() == 0 ? 0 : stop.exitCode();
+  }
+
+ private:
+  /// Returns nullopt as soon as goesOn() is false, even while a node is silent.
+  std::optional<inspect::Snapshot> takeAt(TimePoint due, const std::function<bool()>& goesOn) {
+    do {
+      std::this_thread::sleep_until(std::min(due, systemClock().now() + kReactionTime));
+      if (!goesOn()) return std::nullopt;
+    } while (systemClock().now() < due);
+    auto taken = std::async(std::launch::async, [this] { return inspector_.take(scope_); });
+    while (taken.wait_for(kReactionTime) != std::future_status::ready) {
+      if (goesOn()) continue;
+      inspector_.close();
+      return std::nullopt;
+    }
+    return taken.get();
+  }
+
+  /// Returns why there is nothing to show, or an empty string.
+  [[nodiscard]] std::string problemOf(const inspect::Snapshot& snapshot) const {
+    if (!snapshot.error.empty() || !scope_.groups) return snapshot.error;
+    if (snapshot.groups.empty())
+      return fmt::format("consumer group '{}' does not exist; klamm lag lists the groups", *scope_.groups->begin());
+    const inspect::GroupStatus& group = snapshot.groups.front();
+    return group.error.empty() || !group.findings.empty() ? "" : fmt::format("group '{}': {}", group.id, group.error);
+  }
+
+  [[nodiscard]] Blocks report(const inspect::Snapshot& snapshot, bool hasRates) const {
+    if (const std::string problem = problemOf(snapshot); !problem.empty())
+      return {{.rows = {Row{{"error:", Style::Red}, {problem}}, Row{Cell{"Still trying.", Style::Dim}}}}};
+    const ReportOptions options{hasRates, arguments_.has("all"), isTerminal(1)};
+    if (!isLag_) return clusterReport(snapshot, options);
+    return scope_.groups ? lagReport(snapshot, options) : groupsReport(snapshot, options);
+  }
+
+  const Arguments& arguments_;
+  const bool isLag_;
+  inspect::Inspector inspector_;
+  inspect::Scope scope_;
+};
+
+int runViewer(const Command& command, const Call& call) {
+  const auto arguments = readCall(command, call);
+  if (!arguments) return 0;
+  if (arguments->words().size() > (&command == &kLag ? 1U : 0U))
+    throw UsageError("unexpected argument " + arguments->quoted(arguments->words().back()));
+  Viewer viewer(command, *arguments);
+  const bool refreshes =
+      &command == &kTop || arguments->has("watch") || arguments->has("interval") || arguments->has("count");
+  return refreshes ? viewer.watch() : viewer.showOnce();
+}
+
+}  // namespace
+}  // namespace quick
+
+const Command& statusCommand() noexcept { return quick::kStatus; }
+const Command& topCommand() noexcept { return quick::kTop; }
+const Command& lagCommand() noexcept { return quick::kLag; }
+int runStatus(const Call& call) { return quick::runViewer(quick::kStatus, call); }
+int runTop(const Call& call) { return quick::runViewer(quick::kTop, call); }
+int runLag(const Call& call) { return quick::runViewer(quick::kLag, call); }
+
+}  // namespace klamm::tools
