@@ -7,9 +7,10 @@ namespace {
 
 constexpr std::size_t kMaxWindows = 1000;
 constexpr std::size_t kBytesPerRound = 16 << 20;
-constexpr std::size_t kMaxFirstWidth = 1000;
+constexpr std::size_t kManyPartitions = 100;
 constexpr std::int64_t kMaxWidth = std::int64_t{1} << 56;
-constexpr std::size_t kMaxGrowth = 8;
+constexpr std::size_t kMaxGrowth = 64;
+constexpr std::size_t kGrowthWithoutRecords = 4;
 
 /// Includes an overhead, so that byte limits also bound records and headers that are empty.
 template <class Record>
@@ -57,9 +58,9 @@ OffsetRanges PageBuilder::nextWindows() {
   std::sort(open.begin(), open.end());
   open.resize(std::min(open.size(), kMaxWindows));
   bytesPerWindow_ = std::min(kBytesPerRound, search_.maxScannedBytes / 4) / open.size();
-  // A few more than a fair share, because records are spread unevenly and the last offset may be a marker.
-  const std::size_t wanted = std::min(search_.maxRecords, kMaxFirstWidth);
-  const auto firstWidth = static_cast<std::int64_t>(std::min(wanted, wanted * kMaxGrowth / open.size() + 1) + 1);
+  // Records may be huge, so the first window only measures them. With many partitions a round is expensive, and a
+  // second offset saves one if the last is a marker.
+  const std::int64_t firstWidth = scans_.size() > kManyPartitions ? 2 : 1;
   OffsetRanges ranges;
   for (const auto& [rank, partition] : open) {
     Scan& scan = scans_.at(partition);
@@ -110,7 +111,7 @@ void PageBuilder::finishWindow(std::int32_t partition) {
   }
   if (!scan.isCutOff) scan.next = search_.isBackward ? window.range.begin : window.range.end;
   if (window.farTimestamp) scan.time = std::max(scan.time, directed(*window.farTimestamp));
-  const std::size_t growth = window.bytes == 0 ? kMaxGrowth : bytesPerWindow_ / window.bytes;
+  const std::size_t growth = window.bytes == 0 ? kGrowthWithoutRecords : bytesPerWindow_ / window.bytes;
   scan.width = std::min(window.range.end - window.range.begin, kMaxWidth) *
                static_cast<std::int64_t>(std::clamp<std::size_t>(growth, 1, kMaxGrowth));
   hasAdvanced_ = true;

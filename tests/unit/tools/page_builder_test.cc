@@ -78,6 +78,18 @@ TEST(PageBuilder, ReadsLittleOfEachOfManyPartitions) {
   EXPECT_LE(page.scannedRecords, 6000);
 }
 
+TEST(PageBuilder, FindsTheNewestOfHugeRecordsWithinItsScanLimit) {
+  const std::string huge(1'000'000, 'x');
+  std::vector<RecordView> log;
+  OffsetRanges ranges;
+  for (int n = 0; n < 400; ++n)
+    log.push_back({.partition = n % 40, .offset = ranges[n % 40].end++, .timestamp = n, .value = huge});
+  const Page page = pageOf(log, {}, ranges);
+  ASSERT_EQ(page.records.size(), 4U);
+  EXPECT_EQ(page.records.back().timestamp, 396);
+  EXPECT_LE(page.scannedBytes, 64 << 20);
+}
+
 TEST(RecordFilter, MatchesCharactersInTextAndBytesInBinaryData) {
   const auto matches = [](const std::string& pattern, std::string_view value) {
     return RecordFilter({.text = pattern, .isPattern = true}).matches({.value = value});
