@@ -1,9 +1,9 @@
 # Each example is one program that uses only the public headers. The tests of docs/guide/examples.md and
 # transactions.md run them, and examples.demo runs the demo.
 if(KLAMM_BUILD_BROKER)
-  add_executable(klamm-demo demo/demo.cc)
+  add_executable(klamm-demo demo/demo.cc demo/shop.cc)
   klamm_compile_settings(klamm-demo)
-  target_link_libraries(klamm-demo PRIVATE klamm_broker klamm_producer klamm_consumer)  # ./dev demo need not build the admin client
+  target_link_libraries(klamm-demo PRIVATE klamm_broker klamm_producer klamm_consumer klamm_admin)
 endif()
 
 set(examples asio-server simple-producer simple-consumer commit-patterns graceful-shutdown worker-pool order-service exactly-once)

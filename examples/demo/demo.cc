@@ -1,5 +1,5 @@
 // Sends a text through three replicated nodes, kills the leader halfway, and checks that every record arrived once and
-// in order. Run it with `./dev demo [FILE]`.
+// in order. Run it with `./dev demo [--ui] [FILE]`.
 
 #include <klamm/broker/embedded.h>
 #include <klamm/consumer.h>
@@ -22,17 +22,21 @@
 #include <string>
 #include <string_view>
 
+#include "shop.h"
+
 namespace {
 
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 using klamm::broker::Embedded;
+using klamm::broker::Faults;
 
-constexpr const char* kUsage = R"(usage: klamm-demo [FILE]
+constexpr const char* kUsage = R"(usage: klamm-demo [--ui] [FILE]
 
 Sends each line of FILE as a record through three replicated nodes, kills the
 leader halfway, and checks that every record arrived once and in order.
 Without FILE, sends Debian's package database, repeated to 100 MB.
+With --ui, the cluster then keeps running under a light load, with a web console.
 
 example: ./dev demo /etc/services
 )";
@@ -130,8 +134,8 @@ void requireDiskSpace(const std::string& directory, const Input& input) {
 
 // The demo.
 
-klamm::Config clientConfig(const Embedded& cluster, klamm::Config config) {
-  config.set("bootstrap.servers", cluster.bootstrapServers());
+klamm::Config clientConfig(const std::string& servers, klamm::Config config) {
+  config.set("bootstrap.servers", servers);
   config.setLogger([](klamm::LogLevel, std::string_view) {});  // the clients would warn about the dead node
   return config;
 }
@@ -139,10 +143,10 @@ klamm::Config clientConfig(const Embedded& cluster, klamm::Config config) {
 /// Sends the records in order, each with its number as the key.
 class Sender {
  public:
-  Sender(const Embedded& cluster, const Input& input)
+  Sender(const std::string& servers, const Input& input)
       : rest_(input.text),
         total_(input.records),
-        producer_(clientConfig(cluster, {{"acks", "all"}, {"batch.size", "262144"}})) {}
+        producer_(clientConfig(servers, {{"acks", "all"}, {"batch.size", "262144"}})) {}
 
   /// Sends the records before number `end` and waits for their acknowledgements. Returns the longest gap between two
   /// acknowledgements, starting with the last one of the previous call.
@@ -179,16 +183,18 @@ class Sender {
   klamm::Producer<std::int64_t, std::string_view> producer_;  // last, because its callbacks use the other members
 };
 
-/// Waits until the leader has replicated a write, and kills it before it can respond.
-void killLeader(Embedded& cluster) {
+/// Waits until the leader has replicated a write, and kills it before it can respond. Returns its id.
+int killLeader(Faults& cluster) {
   const int leader = cluster.awaitHeld("Produce");
   cluster.kill(leader);
   report(Red, "Killed", "node " + number(leader) + ", the leader, between a write and its acknowledgement");
-  report(Red, "", "(a simulated crash: its threads stop without a flush or a handover)");
+  report(Red, "", dynamic_cast<Embedded*>(&cluster) != nullptr ? "(a simulated crash: its threads stop without a flush or a handover)" : "(with kill -9)");
+  return leader;
 }
 
-void produce(Embedded& cluster, const Input& input) {
-  Sender sender(cluster, input);
+/// Returns the node that was killed.
+int produce(Faults& cluster, const std::string& servers, const Input& input) {
+  Sender sender(servers, input);
   const auto start = Clock::now();
   const std::int64_t half = input.records / 2;
   sender.sendUpTo(half);
@@ -197,17 +203,18 @@ void produce(Embedded& cluster, const Input& input) {
   report(Green, "Sent", "the first half with acks=all in " + milliseconds(time) + rate);
 
   cluster.holdResponses("Produce");
-  auto killed = std::async(std::launch::async, [&cluster] { killLeader(cluster); });
+  auto killed = std::async(std::launch::async, [&cluster] { return killLeader(cluster); });
   const Clock::duration pause = sender.sendUpTo(input.records);
-  killed.get();
+  const int oldLeader = killed.get();
   const int leader = cluster.leader(kTopic, 0);
   report(Green, "Resumed",
          "on node " + number(leader) + " after a pause of " + milliseconds(pause) + ", and sent the rest");
+  return oldLeader;
 }
 
 /// Reads the whole partition and compares each record with the one that was sent.
-void verify(const Embedded& cluster, const Input& input) {
-  klamm::Consumer<std::int64_t, std::string_view> consumer(clientConfig(cluster, {}));
+void verify(const std::string& servers, const Input& input) {
+  klamm::Consumer<std::int64_t, std::string_view> consumer(clientConfig(servers, {}));
   const klamm::TopicPartition partition{kTopic, 0};
   consumer.assign({partition});
   consumer.seek(partition, 0);
@@ -237,16 +244,44 @@ void demo(const Input& input) {
   report(Green, "Started", "3 nodes inside this process in " + milliseconds(Clock::now() - start));
   report(Green, "", "(one partition, 3 replicas, min.insync.replicas=2)");
   requireDiskSpace(cluster.dataDirectory(), input);
-  produce(cluster, input);
-  verify(cluster, input);
-  std::printf("\nNext, start a broker on localhost:9092 for any Kafka client, or run the tests:\n\n");
+  produce(cluster, cluster.bootstrapServers(), input);
+  verify(cluster.bootstrapServers(), input);
+  std::printf("\nNext, watch a failover in your browser, start a broker on localhost:9092, or run the tests:\n\n");
+  report(Cyan, "Console", "./dev demo --ui");
   report(Cyan, "Broker", "./dev build klamm-broker && build/release/bin/klamm-broker");
   report(Cyan, "Tests", "./dev test");
+}
+
+std::string clusterVariable(const char* name) {
+  const char* const value = std::getenv(name);
+  if (value != nullptr && *value != 0) return value;
+  throw std::runtime_error("--ui must run under 'klamm cluster run --ui-port 0 --fault-port 0': use ./dev demo --ui");
+}
+
+/// Runs on the nodes of `klamm cluster run`, which also serves the console.
+void demoWithConsole(const Input& input) {
+  const std::string link = clusterVariable("KLAMM_UI");
+  const std::string servers = clusterVariable("KLAMM_BOOTSTRAP");
+  klamm::broker::RemoteFaults cluster(clusterVariable("KLAMM_FAULTS"));
+  requireDiskSpace(clusterVariable("KLAMM_CLUSTER_DIR"), input);
+  const int killed = produce(cluster, servers, input);
+  verify(servers, input);
+  if (!cluster.restart(killed)) throw std::runtime_error("node " + number(killed) + " did not restart in time");
+  report(Green, "Restarted", "node " + number(killed));
+  const auto announce = [&] {
+    std::printf("\nA small shop is now using the cluster. Open the topic 'orders' and kill its leader. Ctrl-C stops.\n\n");
+    report(Cyan, "Console", link);
+    report(Cyan, "Terminal", "build/release/bin/klamm top -b " + servers);
+  };
+  runShop(clientConfig(servers, {{"request.timeout.ms", "3000"}}), announce, [] { return caughtSignal != 0; });
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  char** const end = std::remove(argv + 1, argv + argc, std::string_view("--ui"));
+  const bool hasConsole = end != argv + argc;
+  argc = static_cast<int>(end - argv);
   const std::string_view argument = argc > 1 ? argv[1] : "";
   if (argc > 2 || argument.starts_with('-')) {
     const bool isHelp = argument == "--help" || argument == "-h";
@@ -257,7 +292,7 @@ int main(int argc, char** argv) {
     const Input input = argc > 1 ? load(argv[1], 0) : load("/var/lib/dpkg/status", kDefaultBytes);
     for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, [](int caught) { caughtSignal = caught; });
     std::signal(SIGPIPE, SIG_IGN);  // a closed pipe must not skip the cleanup either
-    demo(input);
+    hasConsole ? demoWithConsole(input) : demo(input);
   } catch (const std::exception& failure) {
     std::fputs(clearLine, stdout);
     std::fflush(stdout);

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "cluster/directories.h"
+#include "cluster/own_console.h"
 #include "cluster/processes.h"
 #include "cluster/secured.h"
 #include "cluster/supervisor.h"
@@ -40,6 +41,8 @@ constexpr Option kStartOptions[] = {
     {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
     {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
     {"fault-port", Takes::Value, "PORT", "Accept fault commands over HTTP on this port of 127.0.0.1; 0 picks one."},
+    {"ui-port", Takes::Value, "PORT", "Serve the web console, with fault buttons, on this port of 127.0.0.1; 0 picks one."},
+    {"ui-config", Takes::Value, "FILE", "Client settings for the console. By default, it logs in as admin or as the first user."},
     // "run" has only the options above.
     {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
     {"scenario", Takes::Value, "FILE", "Run the fault commands in this file once the cluster is ready."},
@@ -58,6 +61,7 @@ constexpr Command kStartCommand = {
     "  klamm cluster start --port 9092 --advertise kafka.test --override num.partitions=6\n"
     "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
     "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
+    "  klamm cluster start --ui-port 8080           watch and break it in a browser\n"
     "  klamm cluster start --json --stop-on-eof     for a test fixture\n"
     "  klamm cluster start --config 1.properties 2.properties 3.properties\n",
     kStartOptions,
@@ -68,7 +72,8 @@ constexpr Command kRunCommand = {
     "cluster run",
     "Runs a command with its own cluster, and returns the command's exit code.\n"
     "KLAMM_BOOTSTRAP and KAFKA_BOOTSTRAP_SERVERS hold the addresses, KLAMM_FAULTS the URL of\n"
-    "--fault-port, and KLAMM_CLUSTER_DIR the directory with the data and the clients' settings.",
+    "--fault-port, KLAMM_UI the link of --ui-port, and KLAMM_CLUSTER_DIR the directory with\n"
+    "the data and the clients' settings.",
     "[-n N] [options] -- COMMAND [ARGUMENT...]",
     "  klamm cluster run -- go test ./...\n"
     "  klamm cluster run -n 1 --port 9092 -- npm test\n"
@@ -146,13 +151,14 @@ class LocalCluster {
   /// Returns the exit code.
   int run() {
     const auto overrides = overridesOf(arguments_);
+    if (arguments_.has("ui-config") && !uiPort_) throw UsageError("--ui-config needs --ui-port");
     nodes_ = arguments_.has("config") ? readNodes() : makeNodes();
     for (ClusterNode& node : nodes_) {
       node.overrides = overrides;
       node.isThrowaway = temporary_.has_value();
       node.isQuiet = arguments_.has("json") || !command_.empty();
     }
-    return arguments_.has("fault-port") || arguments_.has("scenario") ? runWithFaults() : runPlain();
+    return faultPort_ || uiPort_ || arguments_.has("scenario") ? runWithFaults() : runPlain();
   }
 
  private:
@@ -206,17 +212,23 @@ class LocalCluster {
 
   int codeOfUnfinishedStart() const { return Supervisor::stopRequested && command_.empty() ? 0 : 1; }
 
+  std::vector<std::string> clientFiles() const {
+    return directory_.empty() ? std::vector<std::string>() : clientFilesIn(directory_);
+  }
+
   /// Prints lines for scripts and, on a terminal, a command to try next.
   void announce(const std::string& faultUrl) {
-    const auto files = directory_.empty() ? std::vector<std::string>() : clientFilesIn(directory_);
+    const auto files = clientFiles();
     if (arguments_.has("json")) {
       json_["bootstrap"] = servers_;
       if (!faultUrl.empty()) json_["faults"] = faultUrl;
+      if (!uiLink_.empty()) json_["ui"] = uiLink_;
       if (!directory_.empty()) json_["directory"] = directory_;
       if (!files.empty()) json_["clients"] = files;
       return print(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
     }
     if (!faultUrl.empty()) print("faults " + faultUrl + "\n");
+    if (!uiLink_.empty()) print("ui " + uiLink_ + "\n");
     for (const std::string& file : files) print("client " + file + "\n");
     print("bootstrap " + servers_ + "\n");
     if (!isTerminal(1)) return;
@@ -227,9 +239,10 @@ class LocalCluster {
   }
 
   int runCommand(const std::string& faultUrl) const {
+    if (!uiLink_.empty()) say("ui " + uiLink_);
     const int code = Supervisor::run(command_, {{"KLAMM_BOOTSTRAP", servers_},
                                                 {"KAFKA_BOOTSTRAP_SERVERS", servers_},
-                                                {"KLAMM_FAULTS", faultUrl},
+                                                {"KLAMM_FAULTS", faultUrl}, {"KLAMM_UI", uiLink_},
                                                 {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory_).string()}});
     Supervisor::stopRequested = true;  // cancels the fault commands that still wait
     return code;
@@ -252,8 +265,6 @@ class LocalCluster {
   /// Runs until a stop is requested or the scenario fails. In this mode, a node that exits is not an error.
   int runWithFaults() {
 #ifdef KLAMM_WITH_BROKER
-    const auto port = arguments_.int32("fault-port");
-    if (port && (*port < 0 || *port > kMaxPort)) throw UsageError("--fault-port must be 0 to 65535");
     std::vector<std::int32_t> ids;
     for (const ClusterNode& node : nodes_) ids.push_back(node.id);
     const faults::SharedBoard shared = orThrow(faults::makeSharedBoard(ids));
@@ -263,9 +274,17 @@ class LocalCluster {
 
     Processes processes(nodes_, prepareDirectories(nodes_), shared.descriptor);
     if (!startAll(processes)) return codeOfUnfinishedStart();
-    faults::Injector injector(*shared.board, processes, Supervisor::stopRequested);
-    const auto endpoint =
-        port ? orThrow(faults::HttpEndpoint::open(injector, static_cast<std::uint16_t>(*port))) : nullptr;
+    ui::Timeline timeline;
+    faults::Injector injector(*shared.board, processes, Supervisor::stopRequested, faultRecorder(timeline));
+    std::optional<ui::Console> console;
+    if (uiPort_) {
+      const ui::OwnCluster own{[&] { return ownNodes(*shared.board, processes); },
+                               [&](std::string_view commands) { return injector.run(commands); }};
+      const ui::ConsoleOptions options{
+          .client = consoleClient(arguments_, servers_, clientFiles()), .port = *uiPort_, .allowsWrites = true, .own = own};
+      uiLink_ = console.emplace(options, timeline).link();
+    }
+    const auto endpoint = faultPort_ ? orThrow(faults::HttpEndpoint::open(injector, *faultPort_)) : nullptr;
     const std::string url = endpoint ? endpoint->url() : "";
     if (!command_.empty()) return runCommand(url);
     announce(url);
@@ -286,12 +305,15 @@ class LocalCluster {
 
   const Arguments& arguments_;
   const std::vector<std::string> command_;
+  const std::optional<std::uint16_t> faultPort_ = arguments_.port("fault-port");
+  const std::optional<std::uint16_t> uiPort_ = arguments_.port("ui-port");
   Supervisor supervisor_{arguments_.has("stop-on-eof"), arguments_.int32("parent")};
   std::optional<TemporaryDirectory> temporary_;
   std::optional<ClusterLock> lock_;
   std::string directory_;  ///< empty with --config
   std::vector<ClusterNode> nodes_;
   std::string servers_;
+  std::string uiLink_;
   nlohmann::json json_;
 };
 
@@ -304,9 +326,11 @@ int startCluster(const std::vector<std::string>& words, const std::string& calle
 
 int runWithCluster(const std::vector<std::string>& words, const std::string& calledAs) {
   const auto dashes = std::ranges::find(words, "--");
+  const UsageError noCommand("put the command after two dashes: " + calledAs + " run -- COMMAND");
+  if (dashes == words.end() && !words.empty() && !words.front().starts_with('-')) throw noCommand;
   const auto arguments = readCall(kRunCommand, {calledAs + " run", {words.begin(), dashes}});
   if (!arguments) return 0;
-  if (words.end() - dashes < 2) throw UsageError("put the command after two dashes: " + calledAs + " run -- COMMAND");
+  if (words.end() - dashes < 2) throw noCommand;
   return LocalCluster(*arguments, {dashes + 1, words.end()}).run();
 }
 

@@ -146,6 +146,12 @@ std::optional<std::int32_t> Arguments::int32(std::string_view option) const {
 std::optional<std::int64_t> Arguments::int64(std::string_view option) const {
   return numberOf<std::int64_t>(*this, option);
 }
+std::optional<std::uint16_t> Arguments::port(std::string_view option) const {
+  const auto number = int32(option);
+  if (!number) return std::nullopt;
+  if (!std::in_range<std::uint16_t>(*number)) throw UsageError(fmt::format("--{} must be 0 to 65535", option));
+  return static_cast<std::uint16_t>(*number);
+}
 
 std::string Arguments::required(std::string_view option) const {
   auto value = text(option);

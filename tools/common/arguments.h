@@ -76,6 +76,8 @@ class Arguments {
   /// Return a 32-bit or 64-bit integer. Throw UsageError for any other value.
   [[nodiscard]] std::optional<std::int32_t> int32(std::string_view option) const;
   [[nodiscard]] std::optional<std::int64_t> int64(std::string_view option) const;
+  /// Returns a TCP port, or 0. Throws UsageError for any other value.
+  [[nodiscard]] std::optional<std::uint16_t> port(std::string_view option) const;
   /// Throws UsageError if the option is missing.
   [[nodiscard]] std::string required(std::string_view option) const;
   /// Throws UsageError if `option` was given together with any of `others`.

@@ -166,6 +166,7 @@ Result<std::vector<Command>> parseScenario(std::string_view text, const Board& b
     auto command = parseCommand(words, board);
     if (!command) return fail(command.error().code(), place + command.error().context());
     command->place = place;
+    command->text = fmt::to_string(fmt::join(words, " "));
     commands.push_back(*std::move(command));
   }
   if (commands.empty()) return fail(ErrorCode::InvalidConfig, "the scenario contains no command");

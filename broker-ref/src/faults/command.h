@@ -15,6 +15,7 @@ inline constexpr std::size_t kMaxScenarioBytes = std::size_t{1} << 20;
 struct Command {
   std::size_t row = 0;     ///< index of the command in commands.def
   std::string place = {};  ///< prefix for error messages, such as "line 3: "
+  std::string text = {};   ///< without comments
   Slot node = kAnySlot;
   Slot from = kClientSlot;
   Slot to = kClientSlot;

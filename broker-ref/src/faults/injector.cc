@@ -45,9 +45,11 @@ Result<std::string> Injector::run(std::string_view scenario) {
   std::string printed;
   for (const Command& command : commands) {
     if (isCancelled_) return cancelled();
+    const std::int64_t time = systemClock().wallMillis();
     const Output output = (this->*kMethods[command.row])(command);
     if (!output) return fail(output.error().code(), command.place + output.error().context());
     if (*output) printed += fmt::format("{}\n", **output);
+    if (listener_ && !*output && kMethods[command.row] != &Injector::sleep) listener_(command.text, time);
   }
   return printed;
 }

@@ -16,9 +16,12 @@ namespace klamm::broker::faults {
 /// Threading: any thread. A command that waits does not block other callers.
 class Injector {
  public:
+  /// Receives each command that has changed the cluster, and when it began, in milliseconds since 1970.
+  using Listener = std::function<void(std::string_view command, std::int64_t time)>;
+
   /// Setting `isCancelled` ends all waits and fails the remaining commands.
-  Injector(Board& board, Nodes& nodes, const std::atomic<bool>& isCancelled)
-      : board_(board), nodes_(nodes), isCancelled_(isCancelled) {}
+  Injector(Board& board, Nodes& nodes, const std::atomic<bool>& isCancelled, Listener listener = {})
+      : board_(board), nodes_(nodes), isCancelled_(isCancelled), listener_(std::move(listener)) {}
 
   /// Parses the whole scenario, runs it up to the first failure, and returns its output.
   [[nodiscard]] Result<std::string> run(std::string_view scenario);
@@ -40,6 +43,7 @@ class Injector {
   Board& board_;
   Nodes& nodes_;
   const std::atomic<bool>& isCancelled_;
+  const Listener listener_;
   Mutex mutex_;  ///< held while request faults are added or ended
   std::uint32_t lastSerial_ KLAMM_GUARDED_BY(mutex_) = 0;
 };

@@ -18,6 +18,7 @@ AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0"
 PACKERS = "scikit-build-core==1.2.1 wheel==0.48.0 patchelf==0.19.3.0 auditwheel==6.8.2 abi3audit==0.0.26"
+PLAYWRIGHT = "playwright==1.66.1"
 KAFKAJS = "kafkajs@2.2.4"
 PLATFORMATIC = "@platformatic/kafka@2.15.0"
 OIDC = "oauth2-mock-server@7.2.1"  # later versions need a newer Node.js than Debian 12 has
@@ -77,6 +78,11 @@ def pytest():
 def packers():
     """Returns a Python that can run packaging/dist/make_dist.py."""
     return install("packers", PACKERS) / "python3"
+
+
+def playwright():
+    """Returns the folder from which to import Playwright. It drives the system's Chromium."""
+    return next(install("playwright", PLAYWRIGHT).parent.glob("lib/python*/site-packages"))
 
 
 def npm_install(name, package):
@@ -287,6 +293,7 @@ FETCHERS = {
     "kafkajs": kafkajs,
     "platformatic": platformatic,
     "oidc": oidc,
+    "chromium": playwright,
     "boost": boost,
     "linters": formatters,
 }

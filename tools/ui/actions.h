@@ -1,0 +1,35 @@
+#pragma once
+// The console's requests that wait for the cluster: searches, writes and faults.
+
+#include <atomic>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "inspect/record_search.h"
+#include "ui/console.h"
+
+namespace klamm::tools::ui {
+
+/// Like clientConfig(), but the client logs nothing, because the pages show what fails.
+[[nodiscard]] Config quietConfig(PropertyMap properties, ClientKind kind);
+
+/// Threading: any thread.
+class Actions {
+ public:
+  explicit Actions(const ConsoleOptions& options) : options_(options) {}
+
+  /// Takes and returns JSON. Returns nullopt for an unknown name. Throws std::invalid_argument for a bad request, and
+  /// std::runtime_error if the cluster fails.
+  [[nodiscard]] std::optional<std::string> run(std::string_view name, const std::string& body);
+
+ private:
+  [[nodiscard]] inspect::Page search(const inspect::Search& search);
+
+  const ConsoleOptions& options_;
+  std::atomic<int> searches_ = 0;
+  Mutex mutex_;  ///< one search at a time bounds the memory
+  std::optional<inspect::RecordSearcher> searcher_ KLAMM_GUARDED_BY(mutex_);
+};
+
+}  // namespace klamm::tools::ui

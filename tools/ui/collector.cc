@@ -1,0 +1,109 @@
+#include "ui/collector.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/process.h"
+
+namespace klamm::tools::ui {
+namespace {
+
+constexpr Millis kRefreshInterval{1000};
+/// Gives a cluster some rest even if reading it takes the whole interval.
+constexpr Millis kShortestRest{250};
+constexpr Millis kScrapeTimeout{9000};
+
+inspect::Snapshot takeOrFail(inspect::Inspector& inspector, const inspect::Scope& scope) {
+  try {
+    return inspector.take(scope);
+  } catch (const std::exception& error) {
+    return {.takenAt = std::chrono::system_clock::now(), .error = error.what()};
+  }
+}
+
+}  // namespace
+
+Collector::Collector(const Config& config, Millis timeout, Timeline& timeline, bool alwaysRuns)
+    : inspector_(config, timeout), timeline_(timeline), alwaysRuns_(alwaysRuns), thread_(startThread([this] { run(); })) {}
+
+Collector::~Collector() {
+  stop();
+  thread_.join();
+}
+
+void Collector::stop() {
+  inspector_.close();
+  const MutexLock lock(mutex_);
+  isStopped_ = true;
+  changed_.notifyAll();
+}
+
+View Collector::view(const Needs& needs) {
+  const MutexLock lock(mutex_);
+  demand_.note(needs, systemClock().now());
+  if (!covers(startedScope_, needs)) isUrgent_ = true;
+  changed_.notifyAll();
+  View view = view_;
+  view.isPending = wasIdle_ || (view.error.empty() && !covers(view.scope, needs));
+  return view;
+}
+
+View Collector::scrape() {
+  const MutexLock lock(mutex_);
+  isScraped_ = true;
+  changed_.notifyAll();
+  const std::uint64_t next = started_ + 1;
+  changed_.waitUntil(mutex_, systemClock().now() + kScrapeTimeout,
+                     [&]() KLAMM_REQUIRES(mutex_) { return isStopped_ || finished_ >= next; });
+  if (finished_ >= next && (!view_.error.empty() || covers(view_.scope, {.offsets = true, .groups = true}))) return view_;
+  return {.error = "the cluster did not respond in time"};
+}
+
+void Collector::refresh() {
+  const MutexLock lock(mutex_);
+  isUrgent_ = true;
+  changed_.notifyAll();
+}
+
+std::optional<inspect::Scope> Collector::awaitTurn() {
+  const MutexLock lock(mutex_);
+  changed_.waitUntil(mutex_, std::max(startedAt_ + kRefreshInterval, systemClock().now() + kShortestRest),
+                     [this]() KLAMM_REQUIRES(mutex_) { return isStopped_ || isUrgent_; });
+  while (!isStopped_ && !alwaysRuns_ && !isScraped_ && !demand_.scope(systemClock().now())) {
+    wasIdle_ = true;
+    changed_.wait(mutex_);
+  }
+  if (isStopped_) return std::nullopt;
+  startedAt_ = systemClock().now();
+  startedScope_ = demand_.scope(startedAt_).value_or(inspect::Scope());
+  if (alwaysRuns_ || isScraped_) startedScope_.offsetsOf = startedScope_.groups = std::nullopt;
+  isUrgent_ = isScraped_ = false;
+  ++started_;
+  return startedScope_;
+}
+
+void Collector::run() {
+  std::shared_ptr<const inspect::Snapshot> last;
+  while (const auto scope = awaitTurn()) {
+    const auto snapshot = std::make_shared<const inspect::Snapshot>(takeOrFail(inspector_, *scope));
+    record(last.get(), *snapshot);
+    const MutexLock lock(mutex_);
+    if (snapshot->error.empty()) view_ = {last = snapshot, *scope};
+    view_.error = snapshot->error;
+    finished_ = started_;
+    wasIdle_ = false;
+    changed_.notifyAll();
+  }
+}
+
+void Collector::record(const inspect::Snapshot* before, const inspect::Snapshot& now) {
+  history_.add(millisOf(now.takenAt), measure(now));
+  if (before == nullptr || !now.error.empty()) return;
+  const std::int64_t time = systemClock().wallMillis();  // the cause may be a fault during the snapshot
+  for (Event& event : changesBetween(*before, now)) {
+    event.time = time;
+    timeline_.add(std::move(event));
+  }
+}
+
+}  // namespace klamm::tools::ui

@@ -1,0 +1,148 @@
+#include "ui/console.h"
+
+#include <klamm/exceptions.h>
+
+#include <stdexcept>
+
+#include "http/server.h"
+#include "inspect/exporter.h"
+#include "security/crypto.h"
+#include "ui/actions.h"
+#include "ui/assets.h"
+#include "ui/collector.h"
+#include "ui/pages.h"
+
+namespace klamm::tools::ui {
+namespace {
+
+namespace http = broker::http;
+
+constexpr int kOk = 200;
+constexpr int kBadRequest = 400;
+constexpr int kUnauthorized = 401;
+constexpr int kForbidden = 403;
+constexpr int kNotFound = 404;
+constexpr int kBadGateway = 502;
+constexpr int kUnavailable = 503;
+constexpr std::size_t kTokenBytes = 24;
+constexpr std::string_view kApi = "/api/";
+
+http::ServerOptions serverOptions(const ConsoleOptions& options) {
+  return {.purpose = options.isMetricsOnly ? "scrapes" : "the web console",
+          .host = options.host,
+          .port = options.port,
+          .allowedHosts = options.allowedHosts,
+          .maxBodyBytes = options.isMetricsOnly ? 0 : std::size_t{2} << 20,
+          .headers = {{"Content-Security-Policy",
+                       "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; "
+                       "object-src 'none'; require-trusted-types-for 'script'"},
+                      {"X-Content-Type-Options", "nosniff"},
+                      {"Cross-Origin-Resource-Policy", "same-origin"},
+                      {"Cross-Origin-Opener-Policy", "same-origin"},
+                      {"Referrer-Policy", "same-origin"},
+                      {"Cache-Control", "no-store"}}};
+}
+
+std::string headerOf(const http::Request& request, std::string_view name) {
+  const auto found = request.headers.find(name);
+  return found == request.headers.end() ? "" : found->second;
+}
+
+/// The server has checked Host. A proxy may have added TLS.
+bool isFromOtherOrigin(const http::Request& request) {
+  const std::string origin = headerOf(request, "origin");
+  const std::string host = headerOf(request, "host");
+  return !origin.empty() && origin != "http://" + host && origin != "https://" + host;
+}
+
+http::Response notFound() { return {kNotFound, "there is no such page\n"}; }
+
+http::Response asset(std::string_view path) {
+  constexpr std::pair<std::string_view, std::string_view> kTypes[] = {
+      {".html", "text/html"}, {".js", "text/javascript"}, {".css", "text/css"}, {".svg", "image/svg+xml"}};
+  if (path == "/") path = "/index.html";
+  http::Response response{kOk, std::string(findAsset(path))};
+  for (const auto& [ending, type] : kTypes)
+    if (path.ends_with(ending)) response.contentType = std::string(type) + "; charset=utf-8";
+  return response.body.empty() ? notFound() : response;
+}
+
+http::Response jsonResponse(std::optional<std::string> json) {
+  return json ? http::Response{kOk, *std::move(json), "application/json"} : notFound();
+}
+
+}  // namespace
+
+class Console::Routes {
+ public:
+  Routes(ConsoleOptions given, Timeline& timeline)
+      : options(std::move(given)),
+        timeline_(timeline),
+        collector_(quietConfig(options.client, ClientKind::Admin), options.timeout, timeline, options.own.has_value()),
+        actions_(options) {
+    auto opened = http::Server::open(serverOptions(options), [this](const auto& request) { return respond(request); });
+    if (!opened) throw std::runtime_error(opened.error().context());
+    server = *std::move(opened);
+  }
+  ~Routes() {
+    collector_.stop();
+    server.reset();
+  }
+
+  const ConsoleOptions options;
+  std::unique_ptr<http::Server> server;
+
+ private:
+  http::Response respond(const http::Request& request) {
+    const bool isGet = request.method == "GET";
+    const bool isScrape = isGet && request.path == "/metrics";
+    if (isFromOtherOrigin(request)) return {kForbidden, "requests from other web sites are not allowed\n"};
+    if (!isScrape && options.isMetricsOnly) return {kNotFound, "this server has only /metrics\n"};
+    if (!isScrape && !request.path.starts_with(kApi)) return isGet ? asset(request.path) : notFound();
+    if (!options.token.empty() && !security::secretsEqual(headerOf(request, "authorization"), "Bearer " + options.token))
+      return {.status = kUnauthorized,
+              .body = "send the console's token in the header 'Authorization: Bearer TOKEN'\n",
+              .headers = {{"WWW-Authenticate", "Bearer"}}};
+    if (isScrape) return scrape();
+    const std::string name = request.path.substr(kApi.size());
+    return isGet ? jsonResponse(pageJson(name, request.query, {options, collector_, timeline_})) : act(name, request.body);
+  }
+
+  http::Response scrape() {
+    const View view = collector_.scrape();
+    if (!view.error.empty()) return {kUnavailable, view.error + "\n"};
+    return {kOk, inspect::metricsOf(*view.snapshot), "text/plain; version=0.0.4; charset=utf-8"};
+  }
+
+  http::Response act(const std::string& name, const std::string& body) {
+    const bool writes = name != "search";
+    if (writes && !options.allowsWrites) return {kForbidden, "this console is read-only: start it with --allow-writes\n"};
+    try {
+      http::Response response = jsonResponse(actions_.run(name, body));
+      if (writes) collector_.refresh();
+      return response;
+    } catch (const std::invalid_argument& error) {
+      return {kBadRequest, std::string(error.what()) + "\n"};
+    } catch (const std::runtime_error& error) {
+      return {kBadGateway, std::string(error.what()) + "\n"};
+    }
+  }
+
+  const Timeline& timeline_;
+  Collector collector_;
+  Actions actions_;
+};
+
+Console::Console(ConsoleOptions options, Timeline& timeline) {
+  if (options.token.empty() && !options.isMetricsOnly)
+    options.token = security::toBase64Url(security::randomBytes(kTokenBytes));
+  routes_ = std::make_unique<Routes>(std::move(options), timeline);
+}
+
+Console::~Console() = default;
+
+std::string Console::url() const { return routes_->server->url(); }
+const std::string& Console::token() const noexcept { return routes_->options.token; }
+std::string Console::link() const { return url() + (routes_->options.isMetricsOnly ? "/metrics" : "/#token=" + token()); }
+
+}  // namespace klamm::tools::ui

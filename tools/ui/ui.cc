@@ -1,0 +1,103 @@
+// klamm ui: serves the web console for any cluster.
+
+#include <fmt/format.h>
+#include <poll.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+
+#include "base/text.h"
+#include "common/terminal.h"
+#include "common/tools.h"
+#include "config/node_config.h"
+#include "ui/console.h"
+#include "ui/json.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr Option kUiOptions[] = {
+    kQuickBootstrap,
+    kQuickConfig,
+    kQuickProperty,
+    {"port", Takes::Value, "PORT", "The port to listen on. By default, a free one, or 9308 with --metrics-only.", 'p'},
+    {"listen", Takes::Value, "ADDRESS", "The address to listen on (default 127.0.0.1). The console has no TLS."},
+    {"allow-host", Takes::Value, "NAME", "Also accept requests for this host name. May be repeated."},
+    {"allow-writes", Takes::Nothing, "", "Allow sending records, and changing topics and groups."},
+    {"metrics-only", Takes::Nothing, "", "Serve only /metrics. It needs no token unless --token-file is given."},
+    {"token-file", Takes::Value, "FILE", "Use the token in this file instead of a random one."},
+    {"timeout", Takes::Value, "MS", "How long a node may take to respond (default 1000)."},
+    {"json", Takes::Nothing, "", "Print the address and the token as one line of JSON."},
+};
+
+constexpr Command kUiCommand = {
+    "ui",
+    "Serves a web console and Prometheus metrics for a cluster; Ctrl-C stops it.",
+    "[-b HOST:PORT] [options]",
+    "  klamm ui                                 read-only, for localhost:9092\n"
+    "  klamm ui -b kafka.test:9093 --command-config tls.properties --port 8080 --allow-writes\n"
+    "  klamm ui --metrics-only                  then: curl 127.0.0.1:9308/metrics\n"
+    "  klamm cluster start --ui-port 8080       a local cluster, with buttons for faults\n",
+    kUiOptions,
+    {},
+    true};
+
+constexpr std::uint16_t kExporterPort = 9308;
+
+std::string readToken(const std::string& path) {
+  constexpr std::size_t kShortest = 16;
+  constexpr std::size_t kLongest = 256;
+  std::ifstream file(path);
+  if (!file) throw ToolError(fmt::format("cannot read {}: {}", path, std::strerror(errno)));
+  std::string text(2 * kLongest, ' ');
+  file.read(text.data(), std::ssize(text));
+  const std::string token(trimmed(text));
+  const bool isPlain = lowerCase(token).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-._~+/=") == token.npos;
+  if (token.size() < kShortest || token.size() > kLongest || !isPlain)
+    throw ToolError(fmt::format("the token in {} must have {} to {} letters, digits or characters from -._~+/=", path,
+                                kShortest, kLongest));
+  return token;
+}
+
+ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
+  if (!arguments.words().empty())
+    throw UsageError(fmt::format("unexpected argument {}: pass an address with -b", arguments.quoted(arguments.words()[0])));
+  arguments.rejectTogether("metrics-only", std::array<std::string_view, 1>{"allow-writes"});
+  ui::ConsoleOptions options{.client = quickProperties(arguments, "klamm-ui"),
+                             .allowedHosts = arguments.all("allow-host"),
+                             .allowsWrites = arguments.has("allow-writes"),
+                             .isMetricsOnly = arguments.has("metrics-only")};
+  options.host = arguments.textOr("listen", options.host);
+  if (options.host.empty()) throw UsageError("--listen must not be empty");
+  options.port = arguments.port("port").value_or(options.isMetricsOnly ? kExporterPort : 0);
+  if (const auto file = arguments.text("token-file")) options.token = readToken(*file);
+  return options;
+}
+
+}  // namespace
+
+const Command& uiCommand() noexcept { return kUiCommand; }
+
+int runUi(const Call& call) {
+  const auto arguments = readCall(kUiCommand, call);
+  if (!arguments) return 0;
+  const ui::ConsoleOptions options = consoleOptions(*arguments);
+  const StopSignal stop;
+  ui::Timeline timeline;
+  const ui::Console console(options, timeline);
+  if (!options.isMetricsOnly && !broker::config::isLoopback(options.host))
+    say("Warning: the console has no TLS, so its token and your records cross the network in plain text.");
+  if (arguments->has("json"))
+    print(ui::textOf({{"url", console.url()}, {"token", console.token()}, {"link", console.link()}}) + "\n");
+  else if (isTerminal(1))
+    print(fmt::format("The {} for {}:\n\n  {}\n\nCtrl-C stops it.\n",
+                      options.isMetricsOnly ? "metrics page" : options.allowsWrites ? "console" : "read-only console",
+                      options.client.at("bootstrap.servers"), console.link()));
+  else
+    print(console.link() + "\n");
+  for (pollfd signal{stop.descriptor(), POLLIN, 0}; stop.stopped() == 0;) (void)::poll(&signal, 1, -1);
+  return 0;
+}
+
+}  // namespace klamm::tools

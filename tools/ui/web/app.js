@@ -1,0 +1,127 @@
+// The frame around the pages: navigation, keys, themes, and the states in which there is no page to show.
+import { render } from "./vendor/preact.js";
+import { html, link, readRoute, useEffect, useListener, usePolling, usePreference, useState } from "./core.js";
+import { ClusterPage } from "./cluster.js";
+import { clock, duration, sentence, visible } from "./format.js";
+import { GroupsPage } from "./groups.js";
+import { Nodes } from "./nodes.js";
+import { Badge, Banner, closeDialog, Dialog, Empty, Icon, IconButton, Loading } from "./parts.js";
+import { RecordsPage } from "./records.js";
+import { TopicPage } from "./topic.js";
+
+const PAGES = [
+  { name: "cluster", title: "Cluster", view: ClusterPage },
+  { name: "topic", title: "Topics", view: TopicPage },
+  { name: "records", title: "Records", view: RecordsPage },
+  { name: "groups", title: "Groups", view: GroupsPage },
+];
+const KEYS = [
+  ["1 2 3 4", "Go to a page"],
+  ["/", "Search"],
+  ["j k", "Go to the next or previous row"],
+  ["Enter", "Open the row"],
+  ["f", "Follow new records"],
+  ["r", "Reload the records"],
+  ["t", "Switch the theme"],
+  ["Esc", "Close, or leave a field"],
+];
+const STALE_MS = 5000;
+
+/** An element with a data-key attribute responds to that key. */
+function onKey(event) {
+  if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
+  if (event.target.matches("input, select, textarea")) {
+    if (event.key !== "Escape") return;
+    event.target.blur();
+  } else if (event.key === "j" || event.key === "k") {
+    const rows = [...document.querySelectorAll(".open")];
+    rows[rows.indexOf(document.activeElement) + (event.key === "j" ? 1 : -1)]?.focus();
+  } else {
+    const target = [...document.querySelectorAll("[data-key]")].find((element) => element.dataset.key === event.key);
+    if (!target) return;
+    target.matches("input") ? target.focus() : target.click();
+  }
+  event.preventDefault();
+}
+
+function Shortcuts() {
+  const [isOpen, setOpen] = useState(false);
+  const row = ([keys, text]) => html`<dt>${keys.split(" ").map((key) => html`<kbd>${key}</kbd>`)}</dt><dd>${text}</dd>`;
+  return html`
+    <${IconButton} name="keys" label="Keyboard shortcuts" data-key="?" onClick=${() => setOpen(true)} />
+    ${isOpen && html`
+      <${Dialog} title="Keyboard shortcuts" onClose=${() => setOpen(false)}>
+        <dl>${KEYS.map(row)}</dl>
+        <div class="tools"><button onClick=${closeDialog}>Close</button></div>
+      <//>`}`;
+}
+
+function ThemeButton() {
+  const [theme, setTheme] = usePreference("theme", "");
+  document.documentElement.style.colorScheme = theme;
+  const isDark = () => (theme ? theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches);
+  return html`<${IconButton} name="theme" label="Switch the theme" data-key="t" onClick=${() => setTheme(isDark() ? "light" : "dark")} />`;
+}
+
+function Notice() {
+  const [notice, setNotice] = useState(null);
+  useListener("notice", (event) => setNotice(event.detail));
+  useEffect(() => {
+    const timer = setTimeout(() => setNotice(null), 5000);
+    return () => clearTimeout(timer);
+  }, [notice]);
+  return html`<div class="notice" role="status">${notice?.text}</div>`;
+}
+
+function Freshness({ data, failure }) {
+  if (failure) return html`<${Badge} tone="bad">${failure.status === 401 ? "Locked" : "Disconnected"}<//>`;
+  if (data?.error) return html`<${Badge} tone="bad">Unreachable<//>`;
+  if (!data?.takenAt) return html`<${Badge}>Connecting<//>`;
+  const age = Math.max(1000, data.now - data.takenAt);
+  return html`<${Badge} tone=${age > STALE_MS ? "warn" : "good"}>Updated ${duration(age)} ago<//>`;
+}
+
+function Content({ page, query, data, failure }) {
+  if (failure?.status === 401)
+    return html`<${Empty} icon="lock" title="This console needs its token">
+      Open the whole link that <code>klamm</code> printed when it started. The link ends with <code>#token=…</code><//>`;
+  const [title, reason] = failure
+    ? ["Cannot reach the console", failure.status ? failure.message : "Check that klamm is still running."]
+    : ["Cannot read the cluster", data?.error];
+  if (!data?.content && !reason) return html`<${Loading}>${data ? `Connecting to ${data.bootstrap}…` : "Loading…"}<//>`;
+  if (!data?.content)
+    return html`<${Empty} icon="warning" title=${title}>${sentence(reason)} This page keeps trying.<//>
+                ${data?.ownNodes && html`<${Nodes} data=${data} />`}`;
+  return html`
+    ${reason && html`<${Banner} tone="bad" title="${title}.">${sentence(reason)} This page shows the state at ${clock(data.takenAt)}.<//>`}
+    <div class="stack ${reason ? "stale" : ""}"><${page.view} data=${data} query=${query} /></div>
+    ${!reason && data.warnings.length > 0 && html`
+      <aside class="warnings"><${Banner} title="Some data is missing.">${data.warnings.map(sentence).join(" ")}<//></aside>`}`;
+}
+
+function App() {
+  const [{ page: name, query }, setRoute] = useState(readRoute);
+  useListener("hashchange", () => setRoute(readRoute()));
+  useListener("keydown", onKey);
+  const page = PAGES.find((one) => one.name === name) ?? PAGES[0];
+  const subject = JSON.stringify([page.name, query.topic, query.group]);
+  const state = usePolling(`${page.name}?${new URLSearchParams(query)}`, subject);
+  document.title = visible([query.topic ?? query.group, page.title, "Klamm"].filter(Boolean).join(" · "));
+  const tab = (one, i) => html`
+    <a href=${link(one.name)} data-key=${i + 1} aria-current=${one === page ? "page" : null}><${Icon} name=${one.name} />${one.title}</a>`;
+  return html`
+    <header class="top">
+      <span class="brand"><img src="logo.svg" alt="" />Klamm</span>
+      <nav>${PAGES.map(tab)}</nav>
+      <div class="tools">
+        ${state.data?.allowsWrites === false && html`<span class="tag" title="To write, start the console with --allow-writes">Read-only</span>`}
+        <${Freshness} ...${state} /><${Shortcuts} /><${ThemeButton} />
+      </div>
+    </header>
+    <main class="stack">
+      <${Content} key=${subject} page=${page} query=${query} data=${state.subject === subject ? state.data : null} failure=${state.failure} />
+    </main>
+    <${Notice} />`;
+}
+
+render(html`<${App} />`, document.getElementById("app"));

@@ -1,0 +1,99 @@
+// The groups page: who reads, how far behind they are, and why.
+import { html, link, notify, request } from "./core.js";
+import { RateAndLag, Trend } from "./charts.js";
+import { count, integer, sentence, UNKNOWN, visible } from "./format.js";
+import { Action, Badge, Banner, Card, Empty, Heading, List, Loading, Search } from "./parts.js";
+
+const State = ({ of }) => html`<${Badge} tone=${of === "Stable" ? "good" : of === "Empty" ? "" : "warn"}>${visible(of) || "Unknown"}<//>`;
+const nameOf = (group) => visible(group.id) || '""';
+
+export function GroupList({ data, list, hasTrends, children }) {
+  if (!data.hasGroups) return data.error ? html`<${Empty} icon="warning" title="The groups are unknown" />` : html`<${Loading}>Reading the groups…<//>`;
+  const name = (group) => html`
+    <a class="open" href=${link("groups", { group: group.id })}>${nameOf(group)}</a>
+    ${group.findings.slice(0, 2).map((text) => html`<small class="warn">${sentence(text)}</small>`)}`;
+  const lag = (group) => html`${hasTrends && html`<${Trend} points=${group.trend} color=${1} />`}<span class="figure">${integer(group.lag)}</span>`;
+  const columns = [
+    ["Name", name, "wide"],
+    ["State", (group) => html`<${State} of=${group.state} />`],
+    ["Protocol", (group) => visible(group.type) || UNKNOWN],
+    ["Members", (group) => integer(group.memberCount), "number"],
+    ["Lag", lag, "number"],
+  ];
+  return html`<${List} list=${list} columns=${columns} keyOf=${(group) => group.id}>${children}<//>`;
+}
+
+function GroupActions({ group }) {
+  const reset = ({ to }) => request("reset-group", { group: group.id, to }).then(() => notify("The offsets were reset"));
+  const remove = () => request("delete-group", { group: group.id }).then(() => location.assign(link("groups")));
+  return html`
+    <${Action} label="Reset offsets" verb="Reset" isDangerous run=${reset}>
+      <p>This moves every committed offset of <b>${nameOf(group)}</b>. The group must have no members.</p>
+      <label>Move to<select name="to">
+        <option value="earliest">The oldest record: read everything again</option>
+        <option value="latest">The end: skip all unread records</option>
+      </select></label>
+    <//>
+    <${Action} label="Delete group" verb="Delete" isDangerous run=${remove}>
+      <p>This deletes <b>${nameOf(group)}</b> and its committed offsets. The group must have no members.</p>
+    <//>`;
+}
+
+const unread = ({ topic, partition, committed: offset }) =>
+  offset == null ? UNKNOWN : html`<a class="open" title="Show the records from here" href=${link("records", { topic, partition, offset, start: "offset" })}>${integer(offset)}</a>`;
+
+const PARTITION_COLUMNS = [
+  ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}>${visible(topic)}</a>`],
+  ["Partition", (row) => row.partition, "number"],
+  ["Client", (row) => (row.clientId == null ? html`<em>unassigned</em>` : visible(row.clientId)), "wide"],
+  ["Committed", unread, "number"],
+  ["High watermark", (row) => integer(row.highWatermark), "number"],
+  ["Lag", (row) => integer(row.lag), "number"],
+];
+const MEMBER_COLUMNS = [
+  ["Client", (member) => visible(member.clientId)],
+  ["Member id", (member) => html`<code>${visible(member.id)}</code>`, "wide"],
+  ["Instance id", (member) => visible(member.instanceId ?? UNKNOWN)],
+  ["Host", (member) => visible(member.host.replace(/^\//, ""))],
+  ["Partitions", (member) => integer(member.partitionCount), "number"],
+];
+
+function Group({ data }) {
+  const { group, partitions, members } = data.content;
+  const facts = [
+    group.memberCount != null && count(group.memberCount, "member"),
+    group.lag && `${count(group.lag, "record")} behind`,
+    group.type && `${visible(group.type).toLowerCase()} protocol`,
+    group.coordinator != null && `coordinated by node ${group.coordinator}`,
+  ];
+  const blank = (icon, title) => html`<${Empty} icon=${icon} title=${group.state ? title : "Unknown"} />`;
+  return html`
+    <${Heading} parent=${["Groups", link("groups")]} title=${nameOf(group)} badge=${html`<${State} of=${group.state} />`} facts=${facts}>
+      ${data.allowsWrites && html`<${GroupActions} group=${group} />`}
+    <//>
+    ${group.findings.map((text) => html`<${Banner}>${sentence(text)}<//>`)}
+    <div class="charts"><${RateAndLag} data=${data} rate="Committed" /></div>
+    <${Card} title="Partitions">
+      <${List} list=${partitions} columns=${PARTITION_COLUMNS} keyOf=${(row) => `${row.topic}/${row.partition}`}>
+        ${blank("topic", "No commits or assignments")}
+      <//>
+    <//>
+    <${Card} title="Members">
+      <${List} list=${members} columns=${MEMBER_COLUMNS} keyOf=${(member) => member.id}>${blank("groups", "No members")}<//>
+    <//>`;
+}
+
+export function GroupsPage({ data, query }) {
+  if (data.content.group) return html`<${Group} data=${data} />`;
+  const { groups } = data.content;
+  return html`
+    <${Heading} title="Groups" facts=${["Lag is the distance from a group's committed offsets to the high watermarks."]} />
+    ${query.group != null && data.hasGroups && html`<${Banner}>The group ${visible(query.group)} was not found.<//>`}
+    <${Card} title=${data.hasGroups ? count(groups.total, "group") : "Groups"} tools=${html`<${Search} query=${query} label="Filter groups" />`}>
+      <${GroupList} data=${data} list=${groups} hasTrends>
+        ${query.filter
+          ? html`<${Empty} icon="search" title="No group matches">Change the filter to see more.<//>`
+          : html`<${Empty} icon="groups" title="No groups yet">A group appears when a consumer subscribes or commits.<//>`}
+      <//>
+    <//>`;
+}

@@ -1,0 +1,148 @@
+// The records page: browse, search and follow a topic.
+import { html, link, notify, request, setQuery, useEffect, useMemo, usePreference, useState } from "./core.js";
+import { TopicChooser } from "./cluster.js";
+import { count, integer, sentence, timestamp, visible } from "./format.js";
+import { Action, Banner, Choice, Empty, Heading, Icon, Input, Loading, Search, Table, Toggle } from "./parts.js";
+import { Reader } from "./reader.js";
+import { FORMATS, Inline, RecordPanel } from "./record.js";
+
+const MODES = { "": "Contains", pattern: "Pattern (RE2)", key: "Key equals" };
+const STARTS = { "": "Newest first", oldest: "Oldest first", time: "From a time", offset: "From an offset" };
+const keyOf = (record) => `${record.partition}:${record.offset}`;
+
+function searchOf(query, topic) {
+  const { text, mode, partition, start, offset, time } = query;
+  const partitions = partition ? [partition] : [...Array(topic.partitionCount).keys()];
+  return {
+    topic: topic.name,
+    partition,
+    [mode === "key" ? "key" : "text"]: text,
+    isPattern: mode === "pattern",
+    isBackward: !start,
+    isReadCommitted: !query.uncommitted,
+    from: start === "offset" && offset ? partitions.map((one) => `${one}:${offset.replaceAll(",", "")}`).join(",") : "",
+    since: start === "time" && time ? String(Math.max(0, new Date(time))) : null,
+  };
+}
+
+const Select = ({ label, options, value = "", onValue }) => html`
+  <select aria-label=${label} value=${value} onChange=${(event) => onValue(event.target.value)}>
+    ${Object.entries(options).map(([key, text]) => html`<option value=${key}>${text}</option>`)}
+  </select>`;
+
+function Filters({ query }) {
+  const bind = (name) => ({ value: query[name], onValue: (value) => setQuery({ [name]: value }) });
+  return html`
+    <div class="tools filters">
+      <${Search} query=${query} name="text" label=${query.mode === "key" ? "Search for a key" : "Search keys, values and headers"} />
+      <${Select} label="Kind of search" options=${MODES} ...${bind("mode")} />
+      <${Input} class="short" aria-label="Partition" placeholder="All partitions" inputmode="numeric" ...${bind("partition")} />
+      <${Select} label="Start" options=${STARTS} value=${query.start} onValue=${(start) => setQuery({ start, follow: "" })} />
+      ${query.start === "time" && html`<${Input} aria-label="Time" type="datetime-local" step="1" ...${bind("time")} />`}
+      ${query.start === "offset" && html`<${Input} class="short" aria-label="Offset" placeholder="Offset" ...${bind("offset")} />`}
+      <${Toggle} query=${query} name="uncommitted">Include uncommitted<//>
+    </div>`;
+}
+
+function SendRecord({ topic, onSent }) {
+  const run = async ({ key, value, isNull, headers, partition }) => {
+    const pairs = headers.split("\n").filter(Boolean).map((line) => line.match(/^([^=]*)=(.*)$/s)?.slice(1));
+    if (pairs.includes(undefined)) throw new Error("Write each header as name=value.");
+    if (isNull && value) throw new Error("A tombstone cannot have a value.");
+    const sent = await request("send", { topic, partition, key: key || null, value: isNull ? null : value, headers: pairs });
+    notify(`Stored in partition ${sent.partition} at offset ${sent.offset}`);
+    onSent();
+  };
+  return html`
+    <${Action} label="Send a record" verb="Send" icon="plus" run=${run}>
+      <label>Key<input name="key" placeholder="null" /></label>
+      <label>Value<textarea name="value" rows="5" /></label>
+      <label class="check"><input name="isNull" type="checkbox" />Send a tombstone (null)</label>
+      <label>Headers<textarea name="headers" rows="2" placeholder="name=value, one per line" /></label>
+      <label>Partition<input name="partition" type="number" min="0" placeholder="Chosen by the key" /></label>
+    <//>`;
+}
+
+function NoRecords({ reader, query }) {
+  if (reader.isLoading) return html`<${Loading}>Reading…<//>`;
+  if (reader.error) return html`<${Empty} icon="warning" title="The records could not be read" />`;
+  if (!reader.isComplete) return html`<${Empty} icon="search" title="Nothing found so far">Some records have not been read yet.<//>`;
+  if (reader.isFollowing) return html`<${Loading}>Waiting for new records…<//>`;
+  if (query.text) return html`<${Empty} icon="search" title="No record matches">Searches are case-sensitive.<//>`;
+  return html`<${Empty} icon="records" title="No records here">Press Follow to see them as they arrive.<//>`;
+}
+
+function Progress({ reader, query }) {
+  const facts = [
+    count(reader.records.length, "record"),
+    query.text && `${integer(reader.scanned)} searched`,
+    reader.isComplete && `reached the ${query.start ? "end" : "start"} of the log`,
+    reader.isFollowing && reader.hasSkipped && "too many to follow, so some are skipped",
+  ];
+  return html`<span class="progress">${facts.filter(Boolean).join(" · ")}</span>`;
+}
+
+function Rows({ records, format, selected, onSelect }) {
+  const columns = [
+    ["Time", (record) => html`<button class="open" onClick=${() => onSelect(record)}>${timestamp(record.timestamp)}</button>`],
+    ["Partition", (record) => record.partition, "number"],
+    ["Offset", (record) => integer(record.offset), "number"],
+    ["Key", (record) => html`<${Inline} field=${record.key} format=${format} />`, "narrow"],
+    ["Value", (record) => html`<${Inline} field=${record.value} format=${format} />`, "wide"],
+  ];
+  return useMemo(
+    () => html`<${Table} columns=${columns} rows=${records} keyOf=${keyOf} selected=${selected && keyOf(selected)} />`,
+    [records, format, selected],
+  );
+}
+
+function Results({ reader, query }) {
+  const [format, setFormat] = usePreference("format", FORMATS[0]);
+  const [selected, select] = useState(null);
+  const more = () => (reader.isLoading ? reader.stopLoading() : (setQuery({ follow: "" }), reader.loadMore()));
+  return html`
+    ${reader.error && html`<${Banner} tone="bad">${sentence(reader.error)}<//>`}
+    ${reader.notes.map((note) => html`<${Banner}>${sentence(note)}<//>`)}
+    <div class=${selected ? "columns detail" : ""}>
+      <section class="card records" aria-label="Records" aria-busy=${reader.isLoading}>
+        <header>
+          <${Progress} reader=${reader} query=${query} />
+          <${Choice} label="Format" options=${FORMATS} value=${format} onChange=${setFormat} />
+        </header>
+        ${reader.records.length === 0
+          ? html`<${NoRecords} reader=${reader} query=${query} />`
+          : html`<${Rows} records=${reader.records} format=${format} selected=${selected} onSelect=${select} />`}
+        ${!reader.isComplete && html`<footer><button onClick=${more}>${reader.isLoading ? "Stop" : reader.error ? "Try again" : "Load more"}</button></footer>`}
+      </section>
+      ${selected && html`<${RecordPanel} key=${keyOf(selected)} topic=${query.topic} record=${selected} format=${format} onClose=${() => select(null)} />`}
+    </div>`;
+}
+
+function Browser({ data, query, topic }) {
+  const [, redraw] = useState();
+  const [round, setRound] = useState(0);
+  const reload = () => setRound((old) => old + 1);
+  const search = searchOf(query, topic);
+  const reader = useMemo(() => new Reader(search, () => redraw({})), [JSON.stringify(search), round]);
+  useEffect(() => (reader.run(), () => reader.close()), [reader]);
+  reader.isFollowing = !!query.follow && !query.start;
+  const follow = () => setQuery({ follow: reader.isFollowing ? "" : "1", start: "" });
+  return html`
+    <${Heading} parent=${["Records", link("records")]} title=${visible(topic.name)}
+      facts=${[count(topic.partitionCount, "partition"), `times in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`]}>
+      <a class="button" href=${link("topic", { topic: topic.name })}><${Icon} name="topic" />View replicas</a>
+      ${data.allowsWrites && !topic.isInternal && html`<${SendRecord} topic=${topic.name} onSent=${reload} />`}
+      <button data-key="r" onClick=${reload}>Reload</button>
+      <button class="primary" data-key="f" onClick=${follow}>
+        <${Icon} name=${reader.isFollowing ? "pause" : "play"} />${reader.isFollowing ? "Stop following" : "Follow"}
+      </button>
+    <//>
+    <${Filters} query=${query} />
+    <${Results} reader=${reader} query=${query} />`;
+}
+
+export function RecordsPage({ data, query }) {
+  const { topic } = data.content;
+  if (topic) return html`<${Browser} key=${topic.id} data=${data} query=${query} topic=${topic} />`;
+  return html`<${TopicChooser} data=${data} query=${query} target="records" title="Records" hint="Choose a topic to read or search." />`;
+}
