@@ -79,3 +79,7 @@ set(tools COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_tools.py TARG
 klamm_test(system.tools.klamm_tls ${tools} klamm-test-certificates TIER full TIMEOUT 600 ENVIRONMENT KLAMM_TEST_CLUSTER=klamm_tls)
 klamm_on_kafka(system.tools kafka ${tools})
 klamm_on_kafka(system.tools kafka3 ${tools})
+
+klamm_system_test(ui TIER quick TARGETS programs)
+klamm_on_kafka(system.ui kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/ui/test_ui.py AnyCluster TARGETS programs)
+klamm_system_test(browser TIER full TARGETS programs NEEDS chromium)

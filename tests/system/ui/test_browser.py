@@ -1,0 +1,238 @@
+#!/usr/bin/env python3
+"""Drives every page of the web console in headless Chromium, and attacks it from a second origin."""
+import contextlib
+import http.server
+import pathlib
+import re
+import threading
+import unittest
+import urllib.parse
+
+from hostile_cluster import hostile_cluster, html, watched_tab
+from klammtest import harness
+from klammtest.run import reserve_ports, wait_until
+from klammtest.ui import Console, chromium, playwright
+
+ABOVE_DOUBLE = 2**53 + 1
+
+
+def setUpModule():
+    global browser, expect
+    harness.need("chromium")
+    browser = unittest.case.enterModuleContext(chromium())
+    expect = playwright().expect
+    expect.set_options(timeout=60_000)
+
+
+class BrowserTest(unittest.TestCase):
+    def open(self, console, **options):
+        self.console, self.page = console, self.enterContext(watched_tab(browser, **options))
+        self.page.goto(console.link)
+
+    def go(self, page, **query):
+        self.page.goto(f"{self.console.url}/#/{page}?{urllib.parse.urlencode(query)}")
+
+    def part(self, label):
+        return self.page.get_by_label(label, exact=True)
+
+    def press(self, name):
+        self.page.get_by_role("button", name=name, exact=True).click()
+
+    def see(self, *texts, within=None):
+        for text in texts:
+            expect(self.part(within) if within else self.page.locator("body")).to_contain_text(text)
+        self.assertEqual(self.page.locator("#planted").count(), 0)
+
+    def see_values(self, values):
+        expect(self.page.locator(".records td:last-child")).to_have_text([str(value) for value in values])
+
+
+class Pages(BrowserTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.console = cls.enterClassContext(hostile_cluster(1))
+
+    def test_html_stays_text_on_every_page_even_without_the_policy(self):
+        self.open(self.console, bypass_csp=True)
+        self.see(html("rack"), "1 of 1")
+        self.page.get_by_role("link", name="html").click()
+        self.page.get_by_role("link", name=html("group")).click()
+        self.see(html("client"), within="Members")
+        self.see(html("client"), within="Partitions")
+        self.go("records", topic="html", text="<img")
+        self.see(html("key"), html("value") + r"\u001b[2J\u202e")
+        self.page.locator(".records tbody tr").first.click()
+        self.see(html("header"), html("text"), within="Headers")
+        self.see(html("name"), html("string"), within="Value")
+        self.go("records", topic="html", mode="pattern", text="(" + html("pattern"))
+        self.see(html("pattern"))
+        for page, parameter in (("topic", "topic"), ("records", "topic"), ("groups", "group")):
+            self.go(page, **{parameter: html(page)})
+            self.see(html(page))
+
+    def test_paging_searching_and_following_miss_no_record(self):
+        def send(start, end):
+            self.console.send("numbers", "".join(f"{n}\n" for n in range(start, end)).encode())
+
+        self.console.create_topic("numbers")
+        self.open(self.console)
+        self.go("records", topic="numbers")
+        self.see("No records here")
+        self.press("Follow")
+        send(0, 300)
+        self.see_values(range(299, -1, -1))
+        send(300, 570)
+        self.see_values(range(569, 69, -1))
+        self.press("Load more")
+        self.see_values(range(569, 19, -1))
+        self.page.get_by_role("searchbox").fill("^.55$")
+        self.see("No record matches")
+        self.part("Kind of search").select_option("pattern")
+        self.see_values([555, 455, 355, 255, 155])
+        self.part("Start").select_option("offset")
+        self.part("Offset").fill("355")
+        self.see_values([355, 455, 555])
+
+    def test_a_large_binary_value_appears_as_hex_and_downloads_whole(self):
+        value = b"\x00\xff<b>" * 20_000
+        self.console.create_topic("binary")
+        self.console.send("binary", value)
+        self.open(self.console)
+        self.go("records", topic="binary")
+        self.page.get_by_text("00 ff 3c 62 3e").click()
+        with self.page.expect_download() as download:
+            self.press("Download the value")
+        self.assertEqual(download.value.path().read_bytes(), value)
+        self.press("Text")
+        self.see("\\u0000\ufffd<b>", within="Value")
+
+    def test_the_keyboard_reaches_a_record_and_the_theme_is_kept(self):
+        self.open(self.console)
+        self.see("Brokers up")
+        for keys, text in (
+            ("3", "Choose a topic to read"),
+            ("/ h t m Escape", "1 topic"),
+            ("j Enter", "2 records"),
+            ("j j Enter", "Partition 0, offset 0"),
+            ("Escape t ?", "Switch the theme"),
+        ):
+            for key in keys.split():
+                self.page.keyboard.press(key)
+            self.see(text)
+            if keys.startswith("/"):
+                expect(self.page).to_have_url(re.compile("filter=htm"))
+        self.page.reload()
+        self.see("2 records")
+        expect(self.page.locator("html")).to_have_css("color-scheme", "dark")
+
+    def test_forms_write_and_show_the_brokers_errors(self):
+        self.open(self.console)
+        self.press("Create topic")
+        for name, result in (("html", "already exists"), ("new", "Created new")):
+            self.part("Name").fill(name)
+            self.press("Create")
+            self.see(result)
+        self.go("records", topic="new")
+        self.press("Send a record")
+        self.part("Value").fill("tea")
+        self.press("Send")
+        self.see_values(["tea"])
+        self.go("topic", topic="new")
+        self.press("Delete topic")
+        for name, result in (("old", "does not match"), ("new", "Deleted new")):
+            self.part("Type the name to confirm").fill(name)
+            self.press("Delete")
+            self.see(result)
+
+    def test_another_origin_gains_nothing_even_with_the_token(self):
+        site = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), http.server.BaseHTTPRequestHandler))
+        threading.Thread(target=site.serve_forever, daemon=True).start()
+        self.addCleanup(site.shutdown)
+        console, faults = self.console, self.console.ready["faults"]
+        page = self.enterContext(contextlib.closing(browser.new_page()))
+        page.goto(console.link)
+        expect(page.locator("body")).to_contain_text("Brokers up")
+        self.assertNotIn(console.token, page.url)
+        self.assertEqual(page.context.cookies(), [])
+        fetch = "([url, options]) => fetch(url, options).then((response) => response.status, () => 'blocked')"
+        token = {"headers": {"Authorization": f"Bearer {console.token}"}}
+        kill = {"method": "POST", "body": '{"commands": "kill 1"}'}
+        self.assertEqual(page.evaluate(fetch, ["/api/cluster", token]), 200)
+
+        for host in ("evil.test", "127.0.0.1"):
+            page.goto(f"http://{host}:{site.server_port}/")
+            self.assertEqual(page.evaluate("localStorage.length"), 0)
+            self.assertEqual(page.evaluate(fetch, [f"{console.url}/api/cluster", token]), "blocked")
+            self.assertEqual(page.evaluate(fetch, [f"{console.url}/api/fault", token | kill]), "blocked")
+            page.evaluate(fetch, [faults, {"method": "POST", "body": "kill 1", "mode": "no-cors"}])
+            form = f'<form method=post enctype=text/plain action="{console.url}/api/fault">'
+            form += """<button name='{"commands": "kill 1", "x": "' value='"}'>Win</button></form>"""
+            page.set_content(f'{form}<iframe src="{console.link}"></iframe>')
+            self.assertEqual(page.frames[1].locator("#app").count(), 0)
+            with page.expect_navigation() as posted:
+                page.get_by_text("Win").click()
+            self.assertEqual(posted.value.status, 403)
+
+        for url, path in ((console.url, "/api/cluster"), (faults, "/")):  # DNS rebinding
+            self.assertEqual(page.goto(url.replace("127.0.0.1", "evil.test")).status, 403)
+            self.assertEqual(page.evaluate(fetch, [path, token]), 403)
+        self.assertEqual(console.call("cluster")["ownNodes"][0]["state"], "running")
+
+
+class Failures(BrowserTest):
+    def test_buttons_show_a_replica_falling_behind_and_a_failover(self):
+        self.open(self.enterContext(Console.with_cluster(3, "--override", "replica.lag.time.max.ms=3000")))
+        self.console.create_topic("t")
+        self.go("topic", topic="t")
+        state = self.console.await_page("topic", topic="t")
+        leader = state["content"]["partitions"]["rows"][0]["leader"]
+        follower = min({1, 2, 3} - {leader, state["controller"]})
+        replica = f"Replica on node {follower}"
+        self.press(f"Cut node {follower}")
+        self.see("Cut off", f"kafka.cut({follower}, {leader})", within="Nodes")
+        self.console.send("t", b"x\n" * 40)
+        self.see("Out of sync", "40 behind", within=replica)
+        expect(self.part(replica).locator(".bar")).to_have_css("width", "0px")
+        self.press(f"Heal node {follower}")
+        self.see(f"Node {follower} left the ISR", f"Node {follower} joined the ISR", within="Timeline")
+        expect(self.part(replica).locator(".bar")).to_have_attribute("style", "width: 100%;")
+
+        self.press(f"Pause node {leader}")
+        self.see("last seen", within=f"Replica on node {leader}")
+        self.press(f"Kill node {leader}")
+        self.press("C++")
+        self.see(f"cluster.kill({leader});", within="Nodes")
+        self.see(f"kill {leader}", re.compile(r"(as|became) leader"), within="Timeline")
+        self.press(f"Start node {leader}")
+        self.see(f"Node {leader} joined the ISR", within="Timeline")
+
+    def test_trap3_numbers_keep_all_64_bits(self):
+        self.open(self.enterContext(Console.with_cluster(1)))
+        self.see("No topics yet")
+        self.console.create_topic("t")
+        self.console.post("fault", commands="stop 1")
+        self.see("Cannot read the cluster", "This page shows the state at")
+        for file in pathlib.Path(self.console.ready["directory"]).glob("node-1/t-0/0000*"):
+            file.rename(file.with_stem(f"{ABOVE_DOUBLE:020}"))
+        self.press("Start node 1")
+        wait_until(lambda: self.console.call("cluster")["ownNodes"][0]["state"] == "running", "the restart")
+        self.console.send("t", b'{"id":%d,"price":1.10,"x":[1E400,{}]}\nnext\n' % ABOVE_DOUBLE)
+        self.go("topic", topic="t")
+        self.see(f"high watermark {ABOVE_DOUBLE + 2:,}")
+        self.go("records", topic="t", start="offset", offset=ABOVE_DOUBLE)
+        self.page.get_by_text(f"{ABOVE_DOUBLE:,}").click()
+        indented = '{\n  "id": %d,\n  "price": 1.10,\n  "x": [\n    1E400,\n    {}\n  ]\n}' % ABOVE_DOUBLE
+        self.assertEqual(self.part("Value").locator("pre").text_content(), indented)
+
+    def test_it_says_why_there_is_nothing_to_show(self):
+        with Console("ui", "-b", f"127.0.0.1:{reserve_ports(1)[0]}") as console:
+            self.page = self.enterContext(watched_tab(browser))
+            self.page.goto(console.url)
+            self.see("This console needs its token")
+            self.page.goto(console.link)
+            self.see("Cannot read the cluster", "connection refused", "Read-only")
+        self.see("Cannot reach the console")
+
+
+if __name__ == "__main__":
+    harness.main()

@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""Tests the web console's API without a browser, on the kind of cluster in KLAMM_TEST_CLUSTER."""
+import base64
+import json
+import os
+import tempfile
+import unittest
+
+from klammtest import harness
+from klammtest.run import BIN, run
+from klammtest.ui import Console
+
+PAGES = ("cluster", "topic", "records", "groups")
+WRITES = ("send", "create-topic", "delete-topic", "reset-group", "delete-group", "fault")
+
+
+class AnyCluster(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cluster = harness.cluster()
+        cls.addClassCleanup(cluster.close)
+        cls.bootstrap = cluster.bootstrap
+        cls.console = cls.enterClassContext(Console("ui", "-b", cls.bootstrap, "--allow-writes"))
+
+    def test_a_topic_and_a_group_from_creation_to_deletion(self):
+        console, name = self.console, f"ui-{os.getpid()}"
+        console.create_topic(name, 2)
+        for value in ("a", None, ""):
+            console.post("send", topic=name, partition="1", value=value, headers=[["h", "1"], ["h", "2"]])
+        records = console.post("search", topic=name)["records"]
+        self.assertEqual([one["value"] and base64.b64decode(one["value"]["base64"]) for one in records], [b"", None, b"a"])
+
+        def ends(content):
+            return [{replica["logEndOffset"] for replica in row["replicas"]} for row in content["partitions"]["rows"]]
+
+        topic = console.await_page("topic", lambda content: ends(content) == [{"0"}, {"3"}], topic=name)["content"]["topic"]
+        harness.consume_lines(self.bootstrap, name, 1, "--group", name)
+        console.await_page("groups", lambda content: content["group"]["lag"] == "2", group=name)
+        console.post("reset-group", group=name, to="earliest")
+        console.await_page("topic", lambda content: [row["lag"] for row in content["groups"]["rows"]] == ["3"], topic=name)
+        console.post("delete-group", group=name)
+        console.post("delete-topic", topic=name, id=topic["id"])
+        console.await_page("topic", lambda content: "topic" not in content, topic=name)
+        console.await_page("groups", lambda content: "group" not in content, group=name)
+
+    def test_every_call_needs_the_token_the_host_and_the_origin(self):
+        calls = [(f"/api/{page}", None) for page in PAGES] + [(f"/api/{name}", "{}") for name in ("search", *WRITES)]
+        for path, body in [*calls, ("/metrics", None)]:
+            for status, headers in (
+                (401, {"Authorization": None, "Cookie": f"token={self.console.token}"}),
+                (401, {"Authorization": f"Bearer {self.console.token[:-1]}"}),
+                (403, {"Host": f"evil.test:{self.console.port}"}),
+                (403, {"Origin": "http://127.0.0.1:1"}),
+                (403, {"Origin": "null"}),
+            ):
+                self.assertEqual(self.console.request(path, body, **headers)[0], status, (path, headers))
+        self.assertEqual({self.console.request(f"/api/{name}?topic=t")[0] for name in WRITES}, {404})
+
+    def test_writes_need_the_option(self):
+        with tempfile.NamedTemporaryFile("w") as file:
+            print("0123456789abcdef+/=", file=file, flush=True)
+            with Console("ui", "-b", self.bootstrap, "--token-file", file.name, "--allow-host", "box.test") as console:
+                self.assertEqual(console.token, "0123456789abcdef+/=")
+                self.assertEqual({console.request(f"/api/{name}", '{"topic":"t"}')[0] for name in WRITES}, {403})
+                self.assertEqual(console.request("/api/cluster", Host="box.test:80")[0], 200)
+        self.assertEqual(run(BIN / "klamm", "ui", "--token-file", os.devnull, check=False).returncode, 1)
+
+    def test_bad_requests_get_a_reason(self):
+        for action, body, reason in (
+            ("search", "[" * 1_000_000, "too many values"),
+            ("search", '{"topic":7}', "malformed"),
+            ("search", '{"topic":"t","from":"0:9223372036854775808"}', "offset must be an integer"),
+            ("search", '{"topic":"t","text":"(","isPattern":true}', "missing )"),
+            ("fault", '{"commands":"kill 1"}', "klamm cluster start"),
+        ):
+            status, text = self.console.request(f"/api/{action}", body)
+            self.assertEqual(status, 400, text)
+            self.assertIn(reason, text)
+
+
+class OwnCluster(unittest.TestCase):
+    def test_it_logs_in_keeps_the_password_and_leaves_faults_to_the_application(self):
+        with Console.with_cluster(1, "--user", "abe:hunter2", "--user", "admin:hunter2", "--acls", "--tls") as console:
+            console.post("fault", commands="fail-requests CreateTopics POLICY_VIOLATION  # once\nsleep 1ms\ncontroller")
+            console.create_topic("t")
+            pages = [console.await_page(page, topic="t") for page in PAGES]
+            self.assertNotIn("hunter2", json.dumps(pages) + console.request("/metrics")[1])
+            faults = [event["text"] for event in pages[0]["events"] if event["kind"] == "fault"]
+            self.assertEqual(faults, ["fail-requests CreateTopics POLICY_VIOLATION"])
+
+
+if __name__ == "__main__":
+    harness.main()
