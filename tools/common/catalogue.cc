@@ -56,6 +56,7 @@ constexpr Tool kTools[] = {
     {"server-start", "start klamm-broker, with -daemon in the background", serverStartCommand, runServerStart, "Kafka"},
     {"server-stop", "stop the brokers that run in the background", serverStopCommand, runServerStop},
     {"run-class", "run a command by the name of its Java class", runClassCommand, runRunClass},
+    {"ui", "serve a web console and Prometheus metrics", uiCommand, runUi, "", true},
     {"completion", "print a shell completion script", completionCommand, runCompletion},
 };
 

@@ -21,6 +21,13 @@ constexpr std::size_t kMaxHeaders = 1000;
 constexpr std::size_t kMaxPageRecords = 500;
 constexpr const char* kWriteTimeoutMs = "5000";
 
+/// The client logs nothing, because the page shows what fails.
+Config quietConfig(PropertyMap properties, ClientKind kind) {
+  Config config = clientConfig(std::move(properties), kind);
+  config.setLogger([](LogLevel, std::string_view) {});
+  return config;
+}
+
 std::optional<std::string> maybeText(const Json& request, const char* name) {
   const auto found = request.find(name);
   return found == request.end() || found->is_null() ? std::nullopt : std::optional(found->get<std::string>());
@@ -198,12 +205,6 @@ Json parseRequest(const std::string& body) {
 }
 
 }  // namespace
-
-Config quietConfig(PropertyMap properties, ClientKind kind) {
-  Config config = clientConfig(std::move(properties), kind);
-  config.setLogger([](LogLevel, std::string_view) {});
-  return config;
-}
 
 std::optional<std::string> Actions::run(std::string_view name, const std::string& body) {
   try {

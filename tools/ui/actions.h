@@ -11,9 +11,6 @@
 
 namespace klamm::tools::ui {
 
-/// Like clientConfig(), but the client logs nothing, because the pages show what fails.
-[[nodiscard]] Config quietConfig(PropertyMap properties, ClientKind kind);
-
 /// Threading: any thread.
 class Actions {
  public:

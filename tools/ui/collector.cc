@@ -99,11 +99,7 @@ void Collector::run() {
 void Collector::record(const inspect::Snapshot* before, const inspect::Snapshot& now) {
   history_.add(millisOf(now.takenAt), measure(now));
   if (before == nullptr || !now.error.empty()) return;
-  const std::int64_t time = systemClock().wallMillis();  // the cause may be a fault during the snapshot
-  for (Event& event : changesBetween(*before, now)) {
-    event.time = time;
-    timeline_.add(std::move(event));
-  }
+  for (Event& event : changesBetween(*before, now)) timeline_.add(std::move(event));
 }
 
 }  // namespace klamm::tools::ui

@@ -78,7 +78,7 @@ class Console::Routes {
   Routes(ConsoleOptions given, Timeline& timeline)
       : options(std::move(given)),
         timeline_(timeline),
-        collector_(quietConfig(options.client, ClientKind::Admin), options.timeout, timeline, options.own.has_value()),
+        collector_(clientConfig(options.client, ClientKind::Admin), options.timeout, timeline, options.own.has_value()),
         actions_(options) {
     auto opened = http::Server::open(serverOptions(options), [this](const auto& request) { return respond(request); });
     if (!opened) throw std::runtime_error(opened.error().context());
