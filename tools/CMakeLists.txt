@@ -25,7 +25,7 @@ target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their 
 file(GLOB_RECURSE web CONFIGURE_DEPENDS ui/web/*)
 add_custom_command(OUTPUT assets.cc DEPENDS ${web} ui/embed.cmake VERBATIM
                    COMMAND ${CMAKE_COMMAND} -DWEB=${CMAKE_CURRENT_SOURCE_DIR}/ui/web -DOUTPUT=assets.cc -P ${CMAKE_CURRENT_SOURCE_DIR}/ui/embed.cmake)
-add_library(klamm_ui_assets STATIC assets.cc)
+add_library(klamm_ui_assets STATIC ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
 klamm_compile_settings(klamm_ui_assets)
 target_include_directories(klamm_ui_assets PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(klamm_tools PRIVATE klamm_ui_assets)
