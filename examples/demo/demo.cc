@@ -188,7 +188,10 @@ int killLeader(Faults& cluster) {
   const int leader = cluster.awaitHeld("Produce");
   cluster.kill(leader);
   report(Red, "Killed", "node " + number(leader) + ", the leader, between a write and its acknowledgement");
-  report(Red, "", dynamic_cast<Embedded*>(&cluster) != nullptr ? "(a simulated crash: its threads stop without a flush or a handover)" : "(with kill -9)");
+  report(Red, "",
+         dynamic_cast<Embedded*>(&cluster) != nullptr
+             ? "(a simulated crash: its threads stop without a flush or a handover)"
+             : "(with kill -9)");
   return leader;
 }
 
@@ -269,7 +272,8 @@ void demoWithConsole(const Input& input) {
   if (!cluster.restart(killed)) throw std::runtime_error("node " + number(killed) + " did not restart in time");
   report(Green, "Restarted", "node " + number(killed));
   const auto announce = [&] {
-    std::printf("\nA small shop is now using the cluster. Open the topic 'orders' and kill its leader. Ctrl-C stops.\n\n");
+    std::printf(
+        "\nA small shop is now using the cluster. Open the topic 'orders' and kill its leader. Ctrl-C stops.\n\n");
     report(Cyan, "Console", link);
     report(Cyan, "Terminal", "build/release/bin/klamm top -b " + servers);
   };

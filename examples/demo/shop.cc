@@ -25,6 +25,8 @@ Consumer join(klamm::Config config, const std::string& group, const std::string&
   config.set("client.id", group + "-1");
   config.set("auto.offset.reset", "earliest");
   config.set("auto.commit.interval.ms", "200");
+  config.set("session.timeout.ms", "6000");
+  config.set("heartbeat.interval.ms", "1000");
   config.set("max.poll.records", std::to_string(recordsPerTick));
   Consumer consumer(config);
   consumer.subscribe({topic});
@@ -34,7 +36,9 @@ Consumer join(klamm::Config config, const std::string& group, const std::string&
 class Shop {
  public:
   explicit Shop(const klamm::Config& config)
-      : producer_(config), billing_(join(config, "billing", "orders", 50)), shipping_(join(config, "shipping", "orders", 4)) {}
+      : producer_(config),
+        billing_(join(config, "billing", "orders", 50)),
+        shipping_(join(config, "shipping", "orders", 4)) {}
 
   /// Orders come in waves. The group "shipping" falls behind in each one, and then catches up.
   void tick(std::int64_t number) {
@@ -65,8 +69,9 @@ class Shop {
 
   /// Drops the record instead of waiting, because the user may have killed every node.
   void send(const char* topic, const std::string& key, const std::string& value) {
-    (void)producer_.trySend({.topic = topic, .key = key, .value = value, .headers = {{"source", klamm::asBytes("shop")}}},
-                            [](const klamm::RecordMetadata&, const klamm::Error&) {});
+    (void)producer_.trySend(
+        {.topic = topic, .key = key, .value = value, .headers = {{"source", klamm::asBytes("shop")}}},
+        [](const klamm::RecordMetadata&, const klamm::Error&) {});
   }
 
   std::mt19937 random_;
@@ -78,9 +83,12 @@ class Shop {
 
 }  // namespace
 
-void runShop(const klamm::Config& config, const std::function<void()>& onStarted, const std::function<bool()>& isStopped) {
+void runShop(const klamm::Config& config, const std::function<void()>& onStarted,
+             const std::function<bool()>& isStopped) {
   const std::map<std::string, std::string> small{{"retention.bytes", "20000000"}, {"segment.bytes", "5000000"}};
-  klamm::Admin(config).createTopics({{"orders", 3, 3, small}, {"payments", 3, 3, small}, {"page-views", 6, 3, small}}).all.get();
+  klamm::Admin(config)
+      .createTopics({{"orders", 3, 3, small}, {"payments", 3, 3, small}, {"page-views", 6, 3, small}})
+      .all.get();
   Shop shop(config);
   onStarted();
   for (std::int64_t tick = 0; !isStopped(); ++tick) {

@@ -6,4 +6,5 @@
 #include <functional>
 
 /// Runs until `isStopped` returns true. Calls `onStarted` once the topics exist. Survives the loss of any nodes.
-void runShop(const klamm::Config& config, const std::function<void()>& onStarted, const std::function<bool()>& isStopped);
+void runShop(const klamm::Config& config, const std::function<void()>& onStarted,
+             const std::function<bool()>& isStopped);

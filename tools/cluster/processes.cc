@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstring>
 #include <filesystem>
+#include <future>
 #include <thread>
 #include <utility>
 
@@ -34,7 +35,7 @@ using broker::faults::kBoardDescriptor;
   ::setpgid(0, 0);  // Ctrl-C goes to this tool, which then stops the nodes
   sigset_t none;
   sigemptyset(&none);
-  ::sigprocmask(SIG_SETMASK, &none, nullptr);  // the HTTP threads block all signals
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);  // the forking thread blocks all signals
   ::dup2(output, STDOUT_FILENO);
   if (board >= 0) {
     ::dup2(board, kBoardDescriptor);
@@ -43,6 +44,18 @@ using broker::faults::kBoardDescriptor;
   }
   ::execv(pointers.front(), pointers.data());
   ::_exit(127);
+}
+
+/// A tied child ends with the thread that forked it, and the caller's thread may serve only one HTTP request.
+[[nodiscard]] Result<pid_t> spawnFromOwnThread(std::vector<std::string> words, int output, int board) {
+  std::packaged_task<Result<pid_t>()> task([&] { return spawn(std::move(words), output, board); });
+  const auto child = task.get_future().share();
+  startThread([child, task = std::move(task)]() mutable {
+    task();
+    siginfo_t ended;
+    if (child.get()) ::waitid(P_PID, static_cast<id_t>(*child.get()), &ended, WEXITED | WNOWAIT);
+  }).detach();
+  return child.get();
 }
 
 }  // namespace
@@ -169,6 +182,7 @@ Status Processes::start(Slot node) {
   std::vector<std::string> words{program, process.node.file, "--cluster-id", clusterId_};
   words.push_back(fmt::format("--log-prefix=(node {}) ", process.node.id));
   for (const auto& [key, value] : process.node.overrides) words.push_back(fmt::format("--override={}={}", key, value));
+  if (!process.node.logLevel.empty()) words.push_back("--log-level=" + process.node.logLevel);
   if (process.node.isThrowaway) words.emplace_back("--throwaway");
   // The directory may have been copied or moved since the file was written.
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);
@@ -176,7 +190,7 @@ Status Processes::start(Slot node) {
   int ends[2];
   if (platform::openPipe(ends, O_NONBLOCK) != 0)
     return fail(ErrorCode::IoFailed, fmt::format("cannot create a pipe: {}", std::strerror(errno)));
-  const Result<pid_t> child = spawn(std::move(words), ends[1], board_);
+  const Result<pid_t> child = spawnFromOwnThread(std::move(words), ends[1], board_);
   ::close(ends[1]);
   process.output = ends[0];
   process.obeysFaults = board_ >= 0;

@@ -40,9 +40,12 @@ constexpr Option kStartOptions[] = {
     {"user", Takes::Value, "NAME:PASSWORD", "Require a login with PLAIN or SCRAM, and add this user. May be repeated."},
     {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
     {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
+    {"log-level", Takes::Value, "LEVEL", "How much the nodes log, as for klamm-broker (default info)."},
     {"fault-port", Takes::Value, "PORT", "Accept fault commands over HTTP on this port of 127.0.0.1; 0 picks one."},
-    {"ui-port", Takes::Value, "PORT", "Serve the web console, with fault buttons, on this port of 127.0.0.1; 0 picks one."},
-    {"ui-config", Takes::Value, "FILE", "Client settings for the console. By default, it logs in as admin or as the first user."},
+    {"ui-port", Takes::Value, "PORT",
+     "Serve the web console, with fault buttons, on this port of 127.0.0.1; 0 picks one."},
+    {"ui-config", Takes::Value, "FILE",
+     "Client settings for the console. By default, it logs in as admin or as the first user."},
     // "run" has only the options above.
     {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
     {"scenario", Takes::Value, "FILE", "Run the fault commands in this file once the cluster is ready."},
@@ -155,6 +158,7 @@ class LocalCluster {
     nodes_ = arguments_.has("config") ? readNodes() : makeNodes();
     for (ClusterNode& node : nodes_) {
       node.overrides = overrides;
+      node.logLevel = arguments_.textOr("log-level", "");
       node.isThrowaway = temporary_.has_value();
       node.isQuiet = arguments_.has("json") || !command_.empty();
     }
@@ -242,7 +246,8 @@ class LocalCluster {
     if (!uiLink_.empty()) say("ui " + uiLink_);
     const int code = Supervisor::run(command_, {{"KLAMM_BOOTSTRAP", servers_},
                                                 {"KAFKA_BOOTSTRAP_SERVERS", servers_},
-                                                {"KLAMM_FAULTS", faultUrl}, {"KLAMM_UI", uiLink_},
+                                                {"KLAMM_FAULTS", faultUrl},
+                                                {"KLAMM_UI", uiLink_},
                                                 {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory_).string()}});
     Supervisor::stopRequested = true;  // cancels the fault commands that still wait
     return code;
@@ -280,8 +285,10 @@ class LocalCluster {
     if (uiPort_) {
       const ui::OwnCluster own{[&] { return ownNodes(*shared.board, processes); },
                                [&](std::string_view commands) { return injector.run(commands); }};
-      const ui::ConsoleOptions options{
-          .client = consoleClient(arguments_, servers_, clientFiles()), .port = *uiPort_, .allowsWrites = true, .own = own};
+      const ui::ConsoleOptions options{.client = consoleClient(arguments_, servers_, clientFiles()),
+                                       .port = *uiPort_,
+                                       .allowsWrites = true,
+                                       .own = own};
       uiLink_ = console.emplace(options, timeline).link();
     }
     const auto endpoint = faultPort_ ? orThrow(faults::HttpEndpoint::open(injector, *faultPort_)) : nullptr;

@@ -95,8 +95,10 @@ Json recordJson(const inspect::StoredRecord& record, bool isWhole) {
     isCut |= shown.size() < bytes->size();
     return {{"size", bytes->size()}, {"base64", security::toBase64(shown)}};
   };
-  Json json = {{"partition", record.partition},        {"offset", exact(record.offset)},
-               {"timestamp", exact(record.timestamp)}, {"headerCount", record.headers.size()},
+  Json json = {{"partition", record.partition},
+               {"offset", exact(record.offset)},
+               {"timestamp", exact(record.timestamp)},
+               {"headerCount", record.headers.size()},
                {"headers", Json::array()}};
   json["key"] = field(record.key);
   json["value"] = field(record.value);
@@ -130,7 +132,8 @@ Json sendRecord(const ConsoleOptions& options, const Json& request) {
   if (partition >= partitions) throw std::invalid_argument(fmt::format("partition must be 0 to {}", partitions - 1));
   std::vector<Header> headers;
   for (const Json& header : request.at("headers"))
-    headers.push_back({header.at(0).get_ref<const std::string&>(), asBytes(header.at(1).get_ref<const std::string&>())});
+    headers.push_back(
+        {header.at(0).get_ref<const std::string&>(), asBytes(header.at(1).get_ref<const std::string&>())});
   PropertyMap properties = options.client;
   properties.erase("transactional.id");
   properties["acks"] = "all";
@@ -169,7 +172,8 @@ Json resetGroup(const ConsoleOptions& options, const Json& request) {
   OffsetMap offsets = admin.listConsumerGroupOffsets({{group, std::nullopt}}).values.at(group).get();
   if (offsets.empty()) throw std::invalid_argument("the group has no committed offsets");
   std::map<TopicPartition, OffsetSpec> wanted;
-  for (const auto& entry : offsets) wanted[entry.first] = to == "latest" ? OffsetSpec::latest() : OffsetSpec::earliest();
+  for (const auto& entry : offsets)
+    wanted[entry.first] = to == "latest" ? OffsetSpec::latest() : OffsetSpec::earliest();
   const auto listed = admin.listOffsets(std::move(wanted));
   for (auto& [partition, offset] : offsets) offset = {listed.values.at(partition).get().offset};
   try {

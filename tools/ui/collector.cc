@@ -24,7 +24,10 @@ inspect::Snapshot takeOrFail(inspect::Inspector& inspector, const inspect::Scope
 }  // namespace
 
 Collector::Collector(const Config& config, Millis timeout, Timeline& timeline, bool alwaysRuns)
-    : inspector_(config, timeout), timeline_(timeline), alwaysRuns_(alwaysRuns), thread_(startThread([this] { run(); })) {}
+    : inspector_(config, timeout),
+      timeline_(timeline),
+      alwaysRuns_(alwaysRuns),
+      thread_(startThread([this] { run(); })) {}
 
 Collector::~Collector() {
   stop();
@@ -55,7 +58,8 @@ View Collector::scrape() {
   const std::uint64_t next = started_ + 1;
   changed_.waitUntil(mutex_, systemClock().now() + kScrapeTimeout,
                      [&]() KLAMM_REQUIRES(mutex_) { return isStopped_ || finished_ >= next; });
-  if (finished_ >= next && (!view_.error.empty() || covers(view_.scope, {.offsets = true, .groups = true}))) return view_;
+  if (finished_ >= next && (!view_.error.empty() || covers(view_.scope, {.offsets = true, .groups = true})))
+    return view_;
   return {.error = "the cluster did not respond in time"};
 }
 

@@ -99,13 +99,15 @@ class Console::Routes {
     if (isFromOtherOrigin(request)) return {kForbidden, "requests from other web sites are not allowed\n"};
     if (!isScrape && options.isMetricsOnly) return {kNotFound, "this server has only /metrics\n"};
     if (!isScrape && !request.path.starts_with(kApi)) return isGet ? asset(request.path) : notFound();
-    if (!options.token.empty() && !security::secretsEqual(headerOf(request, "authorization"), "Bearer " + options.token))
+    if (!options.token.empty() &&
+        !security::secretsEqual(headerOf(request, "authorization"), "Bearer " + options.token))
       return {.status = kUnauthorized,
               .body = "send the console's token in the header 'Authorization: Bearer TOKEN'\n",
               .headers = {{"WWW-Authenticate", "Bearer"}}};
     if (isScrape) return scrape();
     const std::string name = request.path.substr(kApi.size());
-    return isGet ? jsonResponse(pageJson(name, request.query, {options, collector_, timeline_})) : act(name, request.body);
+    return isGet ? jsonResponse(pageJson(name, request.query, {options, collector_, timeline_}))
+                 : act(name, request.body);
   }
 
   http::Response scrape() {
@@ -116,7 +118,8 @@ class Console::Routes {
 
   http::Response act(const std::string& name, const std::string& body) {
     const bool writes = name != "search";
-    if (writes && !options.allowsWrites) return {kForbidden, "this console is read-only: start it with --allow-writes\n"};
+    if (writes && !options.allowsWrites)
+      return {kForbidden, "this console is read-only: start it with --allow-writes\n"};
     try {
       http::Response response = jsonResponse(actions_.run(name, body));
       if (writes) collector_.refresh();
@@ -143,6 +146,8 @@ Console::~Console() = default;
 
 std::string Console::url() const { return routes_->server->url(); }
 const std::string& Console::token() const noexcept { return routes_->options.token; }
-std::string Console::link() const { return url() + (routes_->options.isMetricsOnly ? "/metrics" : "/#token=" + token()); }
+std::string Console::link() const {
+  return url() + (routes_->options.isMetricsOnly ? "/metrics" : "/#token=" + token());
+}
 
 }  // namespace klamm::tools::ui

@@ -56,7 +56,8 @@ Json eventsJson(const Timeline& timeline, const std::string& topic) {
     std::vector<std::string> names;
     std::size_t count = 0;
     for (const TopicPartition& partition : event->partitions)
-      if ((topic.empty() || partition.topic == topic) && count++ < kNamesPerEvent) names.push_back(partition.toString());
+      if ((topic.empty() || partition.topic == topic) && count++ < kNamesPerEvent)
+        names.push_back(partition.toString());
     if (count == 0 && !event->partitions.empty()) continue;
     events.push_back({{"time", event->time},
                       {"after", event->after},
@@ -248,7 +249,8 @@ class PageWriter {
     const std::size_t pages = std::max<std::size_t>(1, (shown.size() + size - 1) / size);
     const auto page = std::clamp<std::size_t>(parseDecimal<std::size_t>(parameter(pageKey)).value_or(1), 1, pages);
     Json rows = Json::array();
-    for (std::size_t i = (page - 1) * size; i < std::min(page * size, shown.size()); ++i) rows.push_back(row(*shown[i]));
+    for (std::size_t i = (page - 1) * size; i < std::min(page * size, shown.size()); ++i)
+      rows.push_back(row(*shown[i]));
     return {{"rows", std::move(rows)}, {"total", shown.size()}, {"page", page}, {"pages", pages}, {"key", pageKey}};
   }
 

@@ -62,7 +62,8 @@ std::string readToken(const std::string& path) {
 
 ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
   if (!arguments.words().empty())
-    throw UsageError(fmt::format("unexpected argument {}: pass an address with -b", arguments.quoted(arguments.words()[0])));
+    throw UsageError(
+        fmt::format("unexpected argument {}: pass an address with -b", arguments.quoted(arguments.words()[0])));
   arguments.rejectTogether("metrics-only", std::array<std::string_view, 1>{"allow-writes"});
   ui::ConsoleOptions options{.client = quickProperties(arguments, "klamm-ui"),
                              .allowedHosts = arguments.all("allow-host"),
@@ -92,7 +93,9 @@ int runUi(const Call& call) {
     print(ui::textOf({{"url", console.url()}, {"token", console.token()}, {"link", console.link()}}) + "\n");
   else if (isTerminal(1))
     print(fmt::format("The {} for {}:\n\n  {}\n\nCtrl-C stops it.\n",
-                      options.isMetricsOnly ? "metrics page" : options.allowsWrites ? "console" : "read-only console",
+                      options.isMetricsOnly  ? "metrics page"
+                      : options.allowsWrites ? "console"
+                                             : "read-only console",
                       options.client.at("bootstrap.servers"), console.link()));
   else
     print(console.link() + "\n");

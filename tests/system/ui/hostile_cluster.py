@@ -39,7 +39,9 @@ def watched_tab(browser, **options):
         page.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
         page.on("pageerror", lambda error: problems.append(error.stack))
         page.on("request", lambda request: "//127.0.0.1:" in request.url or problems.append(request.url))
-        page.on("console", lambda line: line.type != "error" or "Failed to load" in line.text or problems.append(line.text))
+        page.on(
+            "console", lambda line: line.type != "error" or "Failed to load" in line.text or problems.append(line.text)
+        )
         try:
             yield page
         finally:

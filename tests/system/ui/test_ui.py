@@ -28,16 +28,22 @@ class AnyCluster(unittest.TestCase):
         for value in ("a", None, ""):
             console.post("send", topic=name, partition="1", value=value, headers=[["h", "1"], ["h", "2"]])
         records = console.post("search", topic=name)["records"]
-        self.assertEqual([one["value"] and base64.b64decode(one["value"]["base64"]) for one in records], [b"", None, b"a"])
+        self.assertEqual(
+            [one["value"] and base64.b64decode(one["value"]["base64"]) for one in records], [b"", None, b"a"]
+        )
 
         def ends(content):
             return [{replica["logEndOffset"] for replica in row["replicas"]} for row in content["partitions"]["rows"]]
 
-        topic = console.await_page("topic", lambda content: ends(content) == [{"0"}, {"3"}], topic=name)["content"]["topic"]
+        topic = console.await_page("topic", lambda content: ends(content) == [{"0"}, {"3"}], topic=name)["content"][
+            "topic"
+        ]
         harness.consume_lines(self.bootstrap, name, 1, "--group", name)
         console.await_page("groups", lambda content: content["group"]["lag"] == "2", group=name)
         console.post("reset-group", group=name, to="earliest")
-        console.await_page("topic", lambda content: [row["lag"] for row in content["groups"]["rows"]] == ["3"], topic=name)
+        console.await_page(
+            "topic", lambda content: [row["lag"] for row in content["groups"]["rows"]] == ["3"], topic=name
+        )
         console.post("delete-group", group=name)
         console.post("delete-topic", topic=name, id=topic["id"])
         console.await_page("topic", lambda content: "topic" not in content, topic=name)

@@ -49,11 +49,14 @@ function Shortcuts() {
   const row = ([keys, text]) => html`<dt>${keys.split(" ").map((key) => html`<kbd>${key}</kbd>`)}</dt><dd>${text}</dd>`;
   return html`
     <${IconButton} name="keys" label="Keyboard shortcuts" data-key="?" onClick=${() => setOpen(true)} />
-    ${isOpen && html`
+    ${
+      isOpen &&
+      html`
       <${Dialog} title="Keyboard shortcuts" onClose=${() => setOpen(false)}>
         <dl>${KEYS.map(row)}</dl>
         <div class="tools"><button onClick=${closeDialog}>Close</button></div>
-      <//>`}`;
+      <//>`
+    }`;
 }
 
 function ThemeButton() {
@@ -95,8 +98,12 @@ function Content({ page, query, data, failure }) {
   return html`
     ${reason && html`<${Banner} tone="bad" title="${title}.">${sentence(reason)} This page shows the state at ${clock(data.takenAt)}.<//>`}
     <div class="stack ${reason ? "stale" : ""}"><${page.view} data=${data} query=${query} /></div>
-    ${!reason && data.warnings.length > 0 && html`
-      <aside class="warnings"><${Banner} title="Some data is missing.">${data.warnings.map(sentence).join(" ")}<//></aside>`}`;
+    ${
+      !reason &&
+      data.warnings.length > 0 &&
+      html`
+      <aside class="warnings"><${Banner} title="Some data is missing.">${data.warnings.map(sentence).join(" ")}<//></aside>`
+    }`;
 }
 
 function App() {

@@ -3,7 +3,7 @@ import { html, useState } from "./core.js";
 import { clock, compact, duration } from "./format.js";
 import { Card } from "./parts.js";
 
-const SPANS = [60000, 120000, 300000];
+const SHORTEST_SPAN = 30000;
 const LONGEST_STEP = 8000;
 
 /** Rounds up to 1, 2, 4 or 6 times a power of ten. */
@@ -31,7 +31,8 @@ function Line({ points, from, to, top, color = 0, isFilled }) {
 const highest = (points) => points.reduce((top, [, value]) => Math.max(top, value), 2);
 
 export const Trend = ({ points, color }) =>
-  points.length > 1 && html`
+  points.length > 1 &&
+  html`
     <svg class="trend" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
       <${Line} points=${points} from=${points[0][0]} to=${points.at(-1)[0]} top=${highest(points)} color=${color} isFilled />
     </svg>`;
@@ -41,7 +42,7 @@ export function Chart({ title, unit, lines, data, blank = "No measurements yet" 
   const [pointer, setPointer] = useState(null);
   const all = lines.flatMap((line) => line.points);
   const to = all.at(-1)?.[0] ?? data.now;
-  const span = SPANS.find((ms) => ms >= to - (all[0]?.[0] ?? to)) ?? SPANS.at(-1);
+  const span = Math.max(SHORTEST_SPAN, to - (all[0]?.[0] ?? to));
   const from = to - span;
   const top = roundUp(highest(all));
   const time = from + (pointer ?? 1) * span;
@@ -56,7 +57,10 @@ export function Chart({ title, unit, lines, data, blank = "No measurements yet" 
   return html`
     <${Card} title=${title} kind="chart" tools=${html`<small>${pointer == null ? unit : clock(time)}</small>`}>
       <div class="figures">${lines.map(figure)}</div>
-      ${all.length === 0 ? html`<p class="blank">${blank}</p>` : html`
+      ${
+        all.length === 0
+          ? html`<p class="blank">${blank}</p>`
+          : html`
         <div class="plot">
           <div class="y"><span>${compact(top)}</span><span>${compact(top / 2)}</span><span>0</span></div>
           <svg viewBox="0 0 100 100" preserveAspectRatio="none" role="img" aria-label="${title} over ${duration(span)}"
@@ -67,7 +71,8 @@ export function Chart({ title, unit, lines, data, blank = "No measurements yet" 
             ${pointer != null && mark(time, "pointer")}
           </svg>
           <div class="x"><span>${clock(from)}</span><span>${clock(to)}</span></div>
-        </div>`}
+        </div>`
+      }
     <//>`;
 }
 

@@ -15,12 +15,20 @@ const CreateTopic = () => html`
 
 function Topics({ data, query, target, title }) {
   const columns = [
-    ["Name", (topic) => html`<a class="open" href=${link(target, { topic: topic.name })}>${visible(topic.name)}</a>`, "wide"],
+    [
+      "Name",
+      (topic) => html`<a class="open" href=${link(target, { topic: topic.name })}>${visible(topic.name)}</a>`,
+      "wide",
+    ],
     ["Health", (topic) => html`<${Health} of=${topic.health} />`],
     ["Partitions", (topic) => integer(topic.partitionCount), "number"],
     ["Replicas", (topic) => topic.replicaCount, "number"],
     ["Records", (topic) => integer(topic.records), "number"],
-    ["Records/s", (topic) => html`<${Trend} points=${topic.trend} /><span class="figure">${compact(topic.rate)}</span>`, "number"],
+    [
+      "Records/s",
+      (topic) => html`<${Trend} points=${topic.trend} /><span class="figure">${compact(topic.rate)}</span>`,
+      "number",
+    ],
   ];
   const tools = html`
     <${Search} query=${query} label="Filter topics" />
@@ -29,9 +37,11 @@ function Topics({ data, query, target, title }) {
   return html`
     <${Card} title=${title} tools=${tools}>
       <${List} list=${data.content.topics} columns=${columns} keyOf=${(topic) => topic.name}>
-        ${query.filter || query.unhealthy
-          ? html`<${Empty} icon="search" title="No topic matches">Change the filters to see more.<//>`
-          : html`<${Empty} icon="topic" title="No topics yet">Topics that this login may describe appear here.<//>`}
+        ${
+          query.filter || query.unhealthy
+            ? html`<${Empty} icon="search" title="No topic matches">Change the filters to see more.<//>`
+            : html`<${Empty} icon="topic" title="No topics yet">Topics that this login may describe appear here.<//>`
+        }
       <//>
     <//>`;
 }
@@ -54,11 +64,12 @@ function Stats({ data }) {
   const up = brokers.filter((node) => node.state === "up").length;
   const partitions = Object.values(health).reduce((sum, part) => sum + part, 0);
   const unhealthy = partitions - (health.healthy ?? 0);
-  const [worst, tone, words] = [
-    [health.offline, "bad", "without a leader"],
-    [health["under-min-isr"], "bad", "below min. ISR"],
-    [unhealthy, "warn", "under-replicated"],
-  ].find(([number]) => number) ?? [];
+  const [worst, tone, words] =
+    [
+      [health.offline, "bad", "without a leader"],
+      [health["under-min-isr"], "bad", "below min. ISR"],
+      [unhealthy, "warn", "under-replicated"],
+    ].find(([number]) => number) ?? [];
   return html`
     <div class="stats">
       <${Stat} label="Brokers up" value="${up} of ${brokers.length}"

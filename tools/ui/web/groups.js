@@ -4,15 +4,20 @@ import { RateAndLag, Trend } from "./charts.js";
 import { count, integer, sentence, UNKNOWN, visible } from "./format.js";
 import { Action, Badge, Banner, Card, Empty, Heading, List, Loading, Search } from "./parts.js";
 
-const State = ({ of }) => html`<${Badge} tone=${of === "Stable" ? "good" : of === "Empty" ? "" : "warn"}>${visible(of) || "Unknown"}<//>`;
+const State = ({ of }) =>
+  html`<${Badge} tone=${of === "Stable" ? "good" : of === "Empty" ? "" : "warn"}>${visible(of) || "Unknown"}<//>`;
 const nameOf = (group) => visible(group.id) || '""';
 
 export function GroupList({ data, list, hasTrends, children }) {
-  if (!data.hasGroups) return data.error ? html`<${Empty} icon="warning" title="The groups are unknown" />` : html`<${Loading}>Reading the groups…<//>`;
+  if (!data.hasGroups)
+    return data.error
+      ? html`<${Empty} icon="warning" title="The groups are unknown" />`
+      : html`<${Loading}>Reading the groups…<//>`;
   const name = (group) => html`
     <a class="open" href=${link("groups", { group: group.id })}>${nameOf(group)}</a>
     ${group.findings.slice(0, 2).map((text) => html`<small class="warn">${sentence(text)}</small>`)}`;
-  const lag = (group) => html`${hasTrends && html`<${Trend} points=${group.trend} color=${1} />`}<span class="figure">${integer(group.lag)}</span>`;
+  const lag = (group) =>
+    html`${hasTrends && html`<${Trend} points=${group.trend} color=${1} />`}<span class="figure">${integer(group.lag)}</span>`;
   const columns = [
     ["Name", name, "wide"],
     ["State", (group) => html`<${State} of=${group.state} />`],
@@ -24,7 +29,8 @@ export function GroupList({ data, list, hasTrends, children }) {
 }
 
 function GroupActions({ group }) {
-  const reset = ({ to }) => request("reset-group", { group: group.id, to }).then(() => notify("The offsets were reset"));
+  const reset = ({ to }) =>
+    request("reset-group", { group: group.id, to }).then(() => notify("The offsets were reset"));
   const remove = () => request("delete-group", { group: group.id }).then(() => location.assign(link("groups")));
   return html`
     <${Action} label="Reset offsets" verb="Reset" isDangerous run=${reset}>
@@ -40,7 +46,9 @@ function GroupActions({ group }) {
 }
 
 const unread = ({ topic, partition, committed: offset }) =>
-  offset == null ? UNKNOWN : html`<a class="open" title="Show the records from here" href=${link("records", { topic, partition, offset, start: "offset" })}>${integer(offset)}</a>`;
+  offset == null
+    ? UNKNOWN
+    : html`<a class="open" title="Show the records from here" href=${link("records", { topic, partition, offset, start: "offset" })}>${integer(offset)}</a>`;
 
 const PARTITION_COLUMNS = [
   ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}>${visible(topic)}</a>`],
@@ -91,9 +99,11 @@ export function GroupsPage({ data, query }) {
     ${query.group != null && data.hasGroups && html`<${Banner}>The group ${visible(query.group)} was not found.<//>`}
     <${Card} title=${data.hasGroups ? count(groups.total, "group") : "Groups"} tools=${html`<${Search} query=${query} label="Filter groups" />`}>
       <${GroupList} data=${data} list=${groups} hasTrends>
-        ${query.filter
-          ? html`<${Empty} icon="search" title="No group matches">Change the filter to see more.<//>`
-          : html`<${Empty} icon="groups" title="No groups yet">A group appears when a consumer subscribes or commits.<//>`}
+        ${
+          query.filter
+            ? html`<${Empty} icon="search" title="No group matches">Change the filter to see more.<//>`
+            : html`<${Empty} icon="groups" title="No groups yet">A group appears when a consumer subscribes or commits.<//>`
+        }
       <//>
     <//>`;
 }

@@ -6,9 +6,12 @@ import { Badge, Card, Choice, Empty, Icon, IconButton } from "./parts.js";
 const camelCase = (verb) => verb.replace(/-(.)/g, (_, letter) => letter.toUpperCase());
 /** Each spells a list of commands such as ["cut", 1, 2]. */
 const LANGUAGES = {
-  Python: (commands) => commands.map(([verb, ...ids]) => `kafka.${verb.replace("-", "_")}(${ids.join(", ")})`).join("; "),
+  Python: (commands) =>
+    commands.map(([verb, ...ids]) => `kafka.${verb.replace("-", "_")}(${ids.join(", ")})`).join("; "),
   "C++": (commands) =>
-    commands.map(([verb, ...ids]) => `cluster.${verb === "start" ? "restart" : camelCase(verb)}(${ids.join(", ")});`).join(" "),
+    commands
+      .map(([verb, ...ids]) => `cluster.${verb === "start" ? "restart" : camelCase(verb)}(${ids.join(", ")});`)
+      .join(" "),
   Scenario: (commands) => commands.map((words) => words.join(" ")).join("\n"),
 };
 
@@ -21,7 +24,9 @@ function faultsOf(own, all) {
   const links = (verb) => all.filter((other) => other !== own).map((other) => [verb, id, other.id]);
   return [
     state === "stopped" ? ["Start", "play", [["start", id]], true] : ["Kill", "power", [["kill", id]], true],
-    state === "paused" ? ["Resume", "play", [["resume", id]], true] : ["Pause", "pause", [["pause", id]], state !== "stopped"],
+    state === "paused"
+      ? ["Resume", "play", [["resume", id]], true]
+      : ["Pause", "pause", [["pause", id]], state !== "stopped"],
     isIsolated(own, all) ? ["Heal", "check", links("heal-link"), true] : ["Cut", "cut", links("cut"), all.length > 1],
   ];
 }
@@ -39,7 +44,9 @@ function FaultButton({ fault: [label, icon, commands, isEnabled], id, spell, onS
   const show = () => onShow(commands);
   const run = () => {
     show();
-    request("fault", { commands: LANGUAGES.Scenario(commands) }).then(refresh, (error) => notify(sentence(error.message)));
+    request("fault", { commands: LANGUAGES.Scenario(commands) }).then(refresh, (error) =>
+      notify(sentence(error.message)),
+    );
   };
   return html`
     <button aria-label="${label} node ${id}" title=${spell(commands)} disabled=${!isEnabled} onClick=${run} onFocus=${show}>
@@ -51,17 +58,22 @@ function Node({ id, data, ...rest }) {
   const node = data.nodes.find((one) => one.id === id) ?? {};
   const own = data.ownNodes?.find((one) => one.id === id);
   const [tone, state] = stateOf(node, own, data);
-  const role = node.isBroker ? `leads ${integer(node.leaders)} of ${count(node.replicas, "partition")}` : node.isVoter && "controller only";
+  const role = node.isBroker
+    ? `leads ${integer(node.leaders)} of ${count(node.replicas, "partition")}`
+    : node.isVoter && "controller only";
   const facts = [node.address, node.rack && `rack ${node.rack}`, role].filter(Boolean);
   return html`
     <div class="node" role="group" aria-label="Node ${id}">
       <h3>Node ${id}${data.controller === id && !data.error && html`<span class="tag">Controller</span>`}<${Badge} tone=${tone}>${state}<//></h3>
       <p>${visible(facts.join(" · "))}</p>
       ${node.error && !own && html`<p>${sentence(node.error)}</p>`}
-      ${own && html`
+      ${
+        own &&
+        html`
         <div class="tools">
           ${faultsOf(own, data.ownNodes).map((fault) => html`<${FaultButton} fault=${fault} id=${id} ...${rest} />`)}
-        </div>`}
+        </div>`
+      }
     </div>`;
 }
 
@@ -75,14 +87,19 @@ export function Nodes({ data }) {
       <div class="cells">
         ${ids.map((id) => html`<${Node} key=${id} id=${id} data=${data} spell=${spell} onShow=${setCommands} />`)}
       </div>
-      ${data.ownNodes && html`
+      ${
+        data.ownNodes &&
+        html`
         <footer class="snippet">
-          ${commands
-            ? html`<span>In a test</span><code>${spell(commands)}</code>
+          ${
+            commands
+              ? html`<span>In a test</span><code>${spell(commands)}</code>
                    <${IconButton} name="copy" label="Copy the line" onClick=${() => copy(spell(commands))} />`
-            : html`<span>Press a button to break a node. The line for your test appears here.</span>`}
+              : html`<span>Press a button to break a node. The line for your test appears here.</span>`
+          }
           <${Choice} label="Language" options=${Object.keys(LANGUAGES)} value=${language} onChange=${setLanguage} />
-        </footer>`}
+        </footer>`
+      }
     </section>`;
 }
 
@@ -112,7 +129,9 @@ const Entry = ({ kind, text, time, after, partitions, more }) => html`
 
 export const Timeline = ({ events }) => html`
   <${Card} title="Timeline" kind="timeline">
-    ${events.length === 0
-      ? html`<${Empty} icon="fault" title="No changes seen yet">Elections, ISR changes and faults appear here.<//>`
-      : html`<ol tabindex="0">${events.map((event) => html`<${Entry} ...${event} />`)}</ol>`}
+    ${
+      events.length === 0
+        ? html`<${Empty} icon="fault" title="No changes seen yet">Elections, ISR changes and faults appear here.<//>`
+        : html`<ol tabindex="0">${events.map((event) => html`<${Entry} ...${event} />`)}</ol>`
+    }
   <//>`;

@@ -6,7 +6,8 @@ const ICONS = {
   cluster: "M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.01M5 11.25h.01",
   topic: "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3",
   records: "M6 4h8M6 8h8M6 12h8M2.5 4h.5M2.5 8h.5M2.5 12h.5",
-  groups: "M6 7.5a2.5 2.5 0 100-5 2.5 2.5 0 000 5zM1.5 13.5c.5-4.5 8.5-4.5 9 0M11 3c2 .7 2 3.3 0 4M12.5 10c1.2.7 1.8 2 2 3.5",
+  groups:
+    "M6 7.5a2.5 2.5 0 100-5 2.5 2.5 0 000 5zM1.5 13.5c.5-4.5 8.5-4.5 9 0M11 3c2 .7 2 3.3 0 4M12.5 10c1.2.7 1.8 2 2 3.5",
   search: "M7 12A5 5 0 107 2a5 5 0 000 10zM11 11l3 3",
   theme: "M13.5 9.5A5.8 5.8 0 016.5 2.5a5.8 5.8 0 107 7z",
   keys: "M1.5 4h13v8h-13zM4 6.5h.01M6.7 6.5h.01M9.3 6.5h.01M12 6.5h.01M5 9.5h6",
@@ -32,7 +33,8 @@ const HEALTH = {
   offline: ["bad", "No leader"],
 };
 
-export const Icon = ({ name }) => html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d=${ICONS[name]} /></svg>`;
+export const Icon = ({ name }) =>
+  html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d=${ICONS[name]} /></svg>`;
 
 export const IconButton = ({ name, label, ...rest }) =>
   html`<button type="button" class="quiet" title=${label} aria-label=${label} ...${rest}><${Icon} name=${name} /></button>`;
@@ -63,12 +65,14 @@ export const Banner = ({ tone = "warn", title, children }) => html`
 export const Empty = ({ icon, title, children }) =>
   html`<div class="empty"><${Icon} name=${icon} /><h3>${title}</h3><p>${children}</p></div>`;
 
-export const Loading = ({ children }) => html`<div class="empty" role="status"><i class="spinner" /><p>${children}</p></div>`;
+export const Loading = ({ children }) =>
+  html`<div class="empty" role="status"><i class="spinner" /><p>${children}</p></div>`;
 
 /** A column is [title, cell, class]. A click anywhere in a row follows its element of class "open". */
 export function Table({ columns, rows, keyOf, selected }) {
   const open = (event) => {
-    if (!event.target.closest("a, button") && !String(getSelection())) event.currentTarget.querySelector(".open")?.click();
+    if (!event.target.closest("a, button") && !String(getSelection()))
+      event.currentTarget.querySelector(".open")?.click();
   };
   const row = (item) => html`
     <tr key=${keyOf(item)} class=${keyOf(item) === selected ? "selected" : ""} onClick=${open}>
@@ -153,7 +157,9 @@ export function Action({ label, verb, icon, isDangerous, run, children }) {
   };
   return html`
     <button onClick=${() => setState({})}>${icon && html`<${Icon} name=${icon} />`}${label}</button>
-    ${state && html`
+    ${
+      state &&
+      html`
       <${Dialog} title=${label} onClose=${() => setState(null)}>
         <form onSubmit=${submit} autocomplete="off" spellcheck=${false}>
           ${children}
@@ -163,5 +169,6 @@ export function Action({ label, verb, icon, isDangerous, run, children }) {
             <button class=${isDangerous ? "danger" : "primary"} disabled=${state.isBusy}>${verb}</button>
           </div>
         </form>
-      <//>`}`;
+      <//>`
+    }`;
 }

@@ -7,9 +7,16 @@ const MAX_REQUESTS = 20; // for one press of "Load more"
 
 /** Moves a backward cursor, "PARTITION:OFFSET,...", so that it returns these records again. */
 function before(cursor, records) {
-  const offsets = Object.fromEntries(cursor.split(",").filter(Boolean).map((entry) => entry.split(":")));
+  const offsets = Object.fromEntries(
+    cursor
+      .split(",")
+      .filter(Boolean)
+      .map((entry) => entry.split(":")),
+  );
   for (const record of records.toReversed()) offsets[record.partition] = BigInt(record.offset) + 1n;
-  return Object.entries(offsets).map((entry) => entry.join(":")).join(",");
+  return Object.entries(offsets)
+    .map((entry) => entry.join(":"))
+    .join(",");
 }
 
 export class Reader {

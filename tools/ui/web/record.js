@@ -86,7 +86,10 @@ export function RecordPanel({ topic, record, format, onClose }) {
   const [error, setError] = useState(null);
   useEffect(() => void (whole || fetchWhole(topic, record).then(setWhole, setError)), []);
   const file = whole && `${topic}-${record.partition}-${record.offset}`;
-  const fields = useMemo(() => html`<${Fields} record=${whole ?? record} format=${format} file=${file} />`, [whole, format]);
+  const fields = useMemo(
+    () => html`<${Fields} record=${whole ?? record} format=${format} file=${file} />`,
+    [whole, format],
+  );
   return html`
     <${Card} kind="panel" title="Partition ${record.partition}, offset ${record.offset}"
       tools=${html`<${IconButton} name="close" label="Close the record" data-key="Escape" onClick=${onClose} />`}>

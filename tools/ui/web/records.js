@@ -46,10 +46,19 @@ function Filters({ query }) {
 
 function SendRecord({ topic, onSent }) {
   const run = async ({ key, value, isNull, headers, partition }) => {
-    const pairs = headers.split("\n").filter(Boolean).map((line) => line.match(/^([^=]*)=(.*)$/s)?.slice(1));
+    const pairs = headers
+      .split("\n")
+      .filter(Boolean)
+      .map((line) => line.match(/^([^=]*)=(.*)$/s)?.slice(1));
     if (pairs.includes(undefined)) throw new Error("Write each header as name=value.");
     if (isNull && value) throw new Error("A tombstone cannot have a value.");
-    const sent = await request("send", { topic, partition, key: key || null, value: isNull ? null : value, headers: pairs });
+    const sent = await request("send", {
+      topic,
+      partition,
+      key: key || null,
+      value: isNull ? null : value,
+      headers: pairs,
+    });
     notify(`Stored in partition ${sent.partition} at offset ${sent.offset}`);
     onSent();
   };
@@ -66,7 +75,8 @@ function SendRecord({ topic, onSent }) {
 function NoRecords({ reader, query }) {
   if (reader.isLoading) return html`<${Loading}>Reading…<//>`;
   if (reader.error) return html`<${Empty} icon="warning" title="The records could not be read" />`;
-  if (!reader.isComplete) return html`<${Empty} icon="search" title="Nothing found so far">Some records have not been read yet.<//>`;
+  if (!reader.isComplete)
+    return html`<${Empty} icon="search" title="Nothing found so far">Some records have not been read yet.<//>`;
   if (reader.isFollowing) return html`<${Loading}>Waiting for new records…<//>`;
   if (query.text) return html`<${Empty} icon="search" title="No record matches">Searches are case-sensitive.<//>`;
   return html`<${Empty} icon="records" title="No records here">Press Follow to see them as they arrive.<//>`;
@@ -84,7 +94,10 @@ function Progress({ reader, query }) {
 
 function Rows({ records, format, selected, onSelect }) {
   const columns = [
-    ["Time", (record) => html`<button class="open" onClick=${() => onSelect(record)}>${timestamp(record.timestamp)}</button>`],
+    [
+      "Time",
+      (record) => html`<button class="open" onClick=${() => onSelect(record)}>${timestamp(record.timestamp)}</button>`,
+    ],
     ["Partition", (record) => record.partition, "number"],
     ["Offset", (record) => integer(record.offset), "number"],
     ["Key", (record) => html`<${Inline} field=${record.key} format=${format} />`, "narrow"],
@@ -109,9 +122,11 @@ function Results({ reader, query }) {
           <${Progress} reader=${reader} query=${query} />
           <${Choice} label="Format" options=${FORMATS} value=${format} onChange=${setFormat} />
         </header>
-        ${reader.records.length === 0
-          ? html`<${NoRecords} reader=${reader} query=${query} />`
-          : html`<${Rows} records=${reader.records} format=${format} selected=${selected} onSelect=${select} />`}
+        ${
+          reader.records.length === 0
+            ? html`<${NoRecords} reader=${reader} query=${query} />`
+            : html`<${Rows} records=${reader.records} format=${format} selected=${selected} onSelect=${select} />`
+        }
         ${!reader.isComplete && html`<footer><button onClick=${more}>${reader.isLoading ? "Stop" : reader.error ? "Try again" : "Load more"}</button></footer>`}
       </section>
       ${selected && html`<${RecordPanel} key=${keyOf(selected)} topic=${query.topic} record=${selected} format=${format} onClose=${() => select(null)} />`}

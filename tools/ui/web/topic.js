@@ -16,12 +16,19 @@ function axisOf(start, offsets) {
   const end = offsets.reduce(most, 0n);
   const widestGap = offsets.map((offset) => end - offset).reduce(most, 0n);
   const from = most(start ?? 0n, end - BigInt(roundUp(Math.max(SHORTEST_AXIS, 1.2 * Number(widestGap)))));
-  return { from, percent: (offset) => `${end > from ? Math.max(0, (100 * Number(offset - from)) / Number(end - from)) : 0}%` };
+  return {
+    from,
+    percent: (offset) => `${end > from ? Math.max(0, (100 * Number(offset - from)) / Number(end - from)) : 0}%`,
+  };
 }
 
 function Replica({ replica, end, isLeader, watermark, axis, isPending }) {
   const isSilent = replica.logEndOffset == null;
-  const [kind, role] = isLeader ? ["leader", "Leader"] : replica.isInSync ? ["synced", "In sync"] : ["lagging", "Out of sync"];
+  const [kind, role] = isLeader
+    ? ["leader", "Leader"]
+    : replica.isInSync
+      ? ["synced", "In sync"]
+      : ["lagging", "Out of sync"];
   const gap = isSilent || watermark == null ? 0n : end - watermark;
   const distance = gap < 0n ? `${integer(-gap)} behind` : gap > 0n ? `${integer(gap)} ahead` : "";
   const silence = isPending ? "loading…" : end == null ? "no response" : "last seen";
@@ -40,10 +47,15 @@ function Replica({ replica, end, isLeader, watermark, axis, isPending }) {
 
 function Partition({ partition, isPending }) {
   const lastSeen = useRef({}).current;
-  const ends = partition.replicas.map(({ node, logEndOffset }) => (lastSeen[node] = big(logEndOffset) ?? lastSeen[node]));
+  const ends = partition.replicas.map(
+    ({ node, logEndOffset }) => (lastSeen[node] = big(logEndOffset) ?? lastSeen[node]),
+  );
   const watermark = big(partition.highWatermark);
   const stable = big(partition.lastStableOffset);
-  const axis = axisOf(big(partition.logStartOffset), [watermark, ...ends].filter((offset) => offset != null));
+  const axis = axisOf(
+    big(partition.logStartOffset),
+    [watermark, ...ends].filter((offset) => offset != null),
+  );
   return html`
     <div class="partition" role="group" aria-label="Partition ${partition.partition}">
       <div>
@@ -52,9 +64,11 @@ function Partition({ partition, isPending }) {
         <small>Epoch ${partition.leaderEpoch ?? UNKNOWN} · starts at ${integer(partition.logStartOffset)}</small>
       </div>
       <div class="replicas">
-        ${partition.replicas.map((replica, i) => html`
+        ${partition.replicas.map(
+          (replica, i) => html`
           <${Replica} key=${replica.node} replica=${replica} end=${ends[i]} isLeader=${replica.node === partition.leader}
-            watermark=${watermark} axis=${axis} isPending=${isPending} />`)}
+            watermark=${watermark} axis=${axis} isPending=${isPending} />`,
+        )}
         <small class="axis">
           <span>${integer(axis.from)}</span>
           ${stable != null && stable < watermark && html`<span class="warn">open transaction at ${integer(stable)}</span>`}

@@ -89,5 +89,7 @@ def chromium():
     """Yields a headless browser in which evil.test is this machine, and no other name resolves."""
     flags = ["--host-resolver-rules=MAP evil.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server"]
     with playwright().sync_playwright() as driver:
-        with contextlib.closing(driver.chromium.launch(executable_path=shutil.which("chromium"), args=flags)) as browser:
+        with contextlib.closing(
+            driver.chromium.launch(executable_path=shutil.which("chromium"), args=flags)
+        ) as browser:
             yield browser
