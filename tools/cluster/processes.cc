@@ -182,7 +182,6 @@ Status Processes::start(Slot node) {
   std::vector<std::string> words{program, process.node.file, "--cluster-id", clusterId_};
   words.push_back(fmt::format("--log-prefix=(node {}) ", process.node.id));
   for (const auto& [key, value] : process.node.overrides) words.push_back(fmt::format("--override={}={}", key, value));
-  if (!process.node.logLevel.empty()) words.push_back("--log-level=" + process.node.logLevel);
   if (process.node.isThrowaway) words.emplace_back("--throwaway");
   // The directory may have been copied or moved since the file was written.
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);

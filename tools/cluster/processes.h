@@ -20,7 +20,6 @@ struct ClusterNode {
   broker::config::BrokerConfig::Entries overrides = {};  ///< take precedence over `file`
   bool isThrowaway = false;                              ///< its data is temporary: no fsync, no clean shutdown
   bool isQuiet = false;                                  ///< its "ready" line goes to stderr
-  std::string logLevel = {};
 };
 
 /// Prints a line when a node becomes ready or exits on its own. The destructor stops all nodes.

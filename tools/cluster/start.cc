@@ -40,7 +40,6 @@ constexpr Option kStartOptions[] = {
     {"user", Takes::Value, "NAME:PASSWORD", "Require a login with PLAIN or SCRAM, and add this user. May be repeated."},
     {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
     {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
-    {"log-level", Takes::Value, "LEVEL", "How much the nodes log, as for klamm-broker (default info)."},
     {"fault-port", Takes::Value, "PORT", "Accept fault commands over HTTP on this port of 127.0.0.1; 0 picks one."},
     {"ui-port", Takes::Value, "PORT",
      "Serve the web console, with fault buttons, on this port of 127.0.0.1; 0 picks one."},
@@ -158,7 +157,6 @@ class LocalCluster {
     nodes_ = arguments_.has("config") ? readNodes() : makeNodes();
     for (ClusterNode& node : nodes_) {
       node.overrides = overrides;
-      node.logLevel = arguments_.textOr("log-level", "");
       node.isThrowaway = temporary_.has_value();
       node.isQuiet = arguments_.has("json") || !command_.empty();
     }

@@ -11,6 +11,7 @@
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "config/node_config.h"
+#include "quick/topic_check.h"
 #include "ui/console.h"
 #include "ui/json.h"
 
@@ -27,7 +28,7 @@ constexpr Option kUiOptions[] = {
     {"allow-writes", Takes::Nothing, "", "Allow sending records, and changing topics and groups."},
     {"metrics-only", Takes::Nothing, "", "Serve only /metrics. It needs no token unless --token-file is given."},
     {"token-file", Takes::Value, "FILE", "Use the token in this file instead of a random one."},
-    {"timeout", Takes::Value, "MS", "How long a node may take to respond (default 1000)."},
+    {"timeout", Takes::Value, "DURATION", "How long a node may take to respond, such as 500ms (default 2s)."},
     {"json", Takes::Nothing, "", "Print the address and the token as one line of JSON."},
 };
 
@@ -71,6 +72,7 @@ ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
                              .isMetricsOnly = arguments.has("metrics-only")};
   options.host = arguments.textOr("listen", options.host);
   if (options.host.empty()) throw UsageError("--listen must not be empty");
+  options.timeout = durationOption(arguments, "timeout", std::chrono::seconds(2));
   options.port = arguments.port("port").value_or(options.isMetricsOnly ? kExporterPort : 0);
   if (const auto file = arguments.text("token-file")) options.token = readToken(*file);
   return options;
