@@ -48,10 +48,11 @@ using broker::faults::kBoardDescriptor;
 
 /// A tied child ends with the thread that forked it, and the caller's thread may serve only one HTTP request.
 [[nodiscard]] Result<pid_t> spawnFromOwnThread(std::vector<std::string> words, int output, int board) {
-  std::packaged_task<Result<pid_t>()> task([&] { return spawn(std::move(words), output, board); });
-  const auto child = task.get_future().share();
-  startThread([child, task = std::move(task)]() mutable {
-    task();
+  using Task = std::packaged_task<Result<pid_t>()>;
+  const auto task = std::make_shared<Task>([&] { return spawn(std::move(words), output, board); });
+  const auto child = task->get_future().share();
+  startThread([child, task] {
+    (*task)();
     siginfo_t ended;
     if (child.get()) ::waitid(P_PID, static_cast<id_t>(*child.get()), &ended, WEXITED | WNOWAIT);
   }).detach();

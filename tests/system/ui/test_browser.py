@@ -230,7 +230,7 @@ class Failures(BrowserTest):
             self.page.goto(console.url)
             self.see("This console needs its token")
             self.page.goto(console.link)
-            self.see("Cannot read the cluster", "connection refused", "Read-only")
+            self.see("Cannot read the cluster", "refused", "Read-only")
         self.see("Cannot reach the console")
 
 

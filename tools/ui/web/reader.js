@@ -30,6 +30,7 @@ export class Reader {
   hasSkipped = false;
   #isClosed = false;
   #wantsMore = true;
+  #openedAt = String(Date.now()); // where following starts in a partition that could not be read at first
   #newest;
   #next;
 
@@ -94,7 +95,7 @@ export class Reader {
 
   async #follow() {
     if (document.hidden) return;
-    const page = await this.#request({ from: this.#newest, isBackward: false, limit: String(MAX_RECORDS) });
+    const page = await this.#request({ from: this.#newest, since: this.#openedAt, isBackward: false, limit: String(MAX_RECORDS) });
     this.hasSkipped = !page.isComplete && page.records.length === MAX_RECORDS;
     if (this.hasSkipped) return this.#jumpToEnd();
     this.#newest = page.next;
