@@ -48,7 +48,7 @@ def with_unit(results, case, subject, field, unit=None):
     if figure is None:
         return ""
     if field != "rate":
-        return f"{number(figure)} {unit or UNITS[field.rsplit('_', 1)[1]]}"
+        return f"{number(figure)} {unit or UNITS[field.removesuffix('_per_mb').rsplit('_', 1)[1]]}"
     return f"{number(figure * case.size / 1e6)} MB/s" if case.size >= 1000 else f"{number(figure / 1e6)} million/s"
 
 
