@@ -51,7 +51,7 @@ struct ServerOptions {
 /// are refused. With 64 connections open, a new one replaces the one that has waited longest for its client.
 class Server {
  public:
-  /// Runs on any of the server's threads. An exception gives status 500.
+  /// Runs on a thread that ends with the request. An exception gives status 500.
   using Handler = std::function<Response(const Request&)>;
 
   [[nodiscard]] static Result<std::unique_ptr<Server>> open(ServerOptions options, Handler handler);

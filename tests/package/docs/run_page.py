@@ -6,6 +6,7 @@ folder of their own. In commands, the runner replaces 9092 with the broker's por
 and /tmp/ and build/release/bin with this run's folders.
 """
 import argparse
+import contextlib
 import os
 import pathlib
 import re
@@ -79,11 +80,12 @@ class Page:
         try:
             return sum(self.one(block) for block in self.blocks)
         finally:
-            for background in reversed(self.started):
-                background.stop()
-            if broker:
-                broker.close()
-            shutil.rmtree(self.folder)
+            with contextlib.ExitStack() as stack:  # a program that has failed must not leave the others running
+                stack.callback(shutil.rmtree, self.folder)
+                if broker:
+                    stack.callback(broker.close)
+                for background in self.started:
+                    stack.callback(background.stop)
 
     def one(self, block):
         if block.excuse:
