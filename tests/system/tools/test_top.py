@@ -85,7 +85,7 @@ class ConnectionTest(harness.SystemTest):
     def assert_fails(self, message, *command):
         done = klamm(*command, "--timeout", "1h", check=False)
         self.assertEqual((done.returncode, done.stdout), (1, b""))
-        self.assertRegex(done.stderr.decode(), f"^error: .*{message}.*\n$")
+        self.assertRegex(done.stderr.decode(), f"^(warning: the SASL settings.*\n)?error: .*{message}.*\n$")
 
     def test_a_refused_address_fails_without_waiting_for_the_timeout(self):
         address = f"127.0.0.1:{reserve_ports(1)[0]}"
