@@ -138,7 +138,8 @@ TEST(InspectorFaults, DoesNotWaitForANodeThatHasAlreadyFailed) {
 }
 
 TEST(InspectorFaults, IgnoresTheMetadataOfACutOffNodeButShowsItsReplica) {
-  Embedded cluster = Embedded::start({.brokers = 3});
+  Embedded cluster = Embedded::start(
+      {.brokers = 3, .config = {{"broker.heartbeat.interval.ms", "200"}, {"broker.session.timeout.ms", "4000"}}});
   cluster.createTopic("t", {.configs = {{"min.insync.replicas", "2"}}});
   cluster.moveLeader("t", 0, 2);
   cluster.produce("t", {"a"});
@@ -151,6 +152,7 @@ TEST(InspectorFaults, IgnoresTheMetadataOfACutOffNodeButShowsItsReplica) {
   awaitSnapshot(running, [&](const Snapshot& one) { return replicaOn1(one).logEndOffset == 1; });
   cluster.cut(1, 2);
   cluster.cut(1, 3);
+  awaitSnapshot(running, [](const Snapshot& one) { return stateOf(one, 1) == NodeState::Down; });
   cluster.produce("t", {"b", "c"});
   awaitSnapshot(running,
                 [](const Snapshot& one) { return stateOf(one, 1) == NodeState::Down && one.topic("t")->records == 3; });
