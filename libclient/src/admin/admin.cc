@@ -29,7 +29,8 @@ Error publicError(Error error) {
 template <class T>
 class Promise {
  public:
-  Promise() = default;
+  /// Creating an exception is slow, so the promises of one call share `lost`.
+  explicit Promise(std::exception_ptr lost) : lost_(std::move(lost)) {}
   Promise(const Promise&) = delete;
   Promise& operator=(const Promise&) = delete;
   ~Promise() {
@@ -48,7 +49,7 @@ class Promise {
 
  private:
   std::promise<T> promise_;
-  std::exception_ptr lost_ = exceptionOf(client::outOfMemory());
+  std::exception_ptr lost_;
   bool isSet_ = false;
 };
 
@@ -65,7 +66,8 @@ AdminResult<Key, T> keyed(const PendingCallsPtr& calls, const Keys& keys, Start 
   struct State {
     detail::PendingCalls::Ticket ticket;  // first, so that the futures are ready when it ends
     std::map<Key, Promise<T>> values;
-    Promise<void> all;
+    std::exception_ptr lost = exceptionOf(client::outOfMemory());
+    Promise<void> all{lost};
   };
   AdminResult<Key, T> result;
   auto ticket = calls->begin();
@@ -77,7 +79,7 @@ AdminResult<Key, T> keyed(const PendingCallsPtr& calls, const Keys& keys, Start 
   auto state = std::make_shared<State>();
   state->ticket = std::move(*ticket);
   for (const Key& key : keys) {
-    if (const auto [at, added] = state->values.try_emplace(key); added)
+    if (const auto [at, added] = state->values.try_emplace(key, state->lost); added)
       result.values.emplace(key, at->second.future().share());
   }
   result.all = state->all.future().share();
@@ -99,7 +101,7 @@ template <class T, class Start>
 std::future<T> single(const PendingCallsPtr& calls, Start start) {
   struct State {
     detail::PendingCalls::Ticket ticket;
-    Promise<T> promise;
+    Promise<T> promise{exceptionOf(client::outOfMemory())};
   };
   auto ticket = calls->begin();
   if (!ticket) return failedFuture<T>(ticket.error());
