@@ -206,8 +206,10 @@ Block lagTable(const GroupStatus& group, const ReportOptions& options) {
 }  // namespace
 
 Blocks clusterReport(const Snapshot& snapshot, const ReportOptions& options) {
-  return {clusterSummary(snapshot, options), warningLines(snapshot),        nodeTable(snapshot, options),
-          topicTable(snapshot, options),     groupTable(snapshot, options), unhealthyTable(snapshot)};
+  Blocks blocks{clusterSummary(snapshot, options), warningLines(snapshot), nodeTable(snapshot, options),
+                topicTable(snapshot, options), groupTable(snapshot, options)};
+  blocks.push_back(unhealthyTable(snapshot));  // the list above would copy it
+  return blocks;
 }
 
 Blocks groupsReport(const Snapshot& snapshot, const ReportOptions& options) {
