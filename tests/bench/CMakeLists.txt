@@ -37,7 +37,7 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   klamm_test(bench.cleaner TIER bench TARGETS programs NEEDS kafka kcat TIMEOUT 600 PROPERTIES RESOURCE_LOCK private_kafka
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/cleaner.py --megabytes 10 --keys 5000 --quiet-seconds 0.2 --busy-ok)
-  klamm_test(bench.console TIER bench TARGETS programs NEEDS kcat TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/console.py --quick)
+  klamm_test(bench.console TIER bench TARGETS programs NEEDS kcat chromium TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/console.py --quick)
   klamm_test(bench.groups TIER bench TARGETS programs bench-klamm NEEDS kafka TIMEOUT 600 PROPERTIES RESOURCE_LOCK private_kafka
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/groups.py --quick)
   klamm_test(bench.processing TIER bench TARGETS programs bench-klamm NEEDS kafka parallelconsumer TIMEOUT 600

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
-"""Measures the quick commands against kcat. A full run writes the table of docs/bench/console.md."""
+"""Measures the quick commands against kcat, and the web console. A full run writes docs/bench/console.md."""
 import argparse
 import contextlib
+import json
+import pathlib
+import re
 import statistics
 import subprocess
 import sys
@@ -10,6 +13,7 @@ import time
 
 from klammtest.broker import KlammBroker
 from klammtest.run import BIN, run
+from klammtest.ui import Console, chromium
 
 import bench
 import machine
@@ -20,6 +24,13 @@ TOPIC, PARTITIONS = "orders", 6
 LINE = b'c%d\t{"id":%d,"item":"green tea","quantity":2,"price":"4.50","note":"leave it at the front door"}\n'
 FORMAT = r"%p:%o %T %k %s\n"
 OUTPUTS = {"values": ([], []), "`--format`": (["--format", FORMAT], ["-f", FORMAT]), "`--json`": (["--json"], ["-J"])}
+# Each page of the web console, and the element that it fills last.
+PAGES = {
+    "cluster": "td:nth-child(5)",
+    "topic?topic=t0": ".replica .number",
+    "records?topic=t0": ".records td",
+    "groups?group=g": "td:last-child",
+}
 # By default, kcat waits 500 ms at the end, and pauses for up to a second whenever 100,000 records are queued.
 KCAT_SETTINGS = ["fetch.wait.max.ms=1", "queued.min.messages=10000000", "queued.max.messages.kbytes=2097151"]
 
@@ -68,7 +79,60 @@ def tail_rows(quick):
             yield [f"streaming, {name} (million records/s)", spread(ours), spread(theirs), goal]
 
 
-CASES = {"tail": tail_rows}  # each starts its own cluster, and yields rows of the table
+@contextlib.contextmanager
+def three_nodes():
+    """Yields the addresses of a cluster whose topics get three replicas."""
+    command = [BIN / "klamm", "cluster", "start", "--json", "--stop-on-eof"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as tool:
+        yield json.loads(tool.stdout.readline())["bootstrap"]
+
+
+def fill_wide(bootstrap, topics, partitions):
+    """Gives every partition five records and a committed offset."""
+    for topic in (f"t{number}" for number in range(topics)):
+        run(BIN / "klamm", "topics", "-b", bootstrap, "--create", "--topic", topic, "--partitions", partitions)
+        lines = (b'{"partition":%d,"value":"order %d"}\n' % (n % partitions, n) for n in range(5 * partitions))
+        run(BIN / "klamm", "send", topic, "-b", bootstrap, "--json", data=b"".join(lines))
+    read = [BIN / "klamm", "console-consumer", "-b", bootstrap, "--include", "t.*", "--from-beginning"]
+    run(*read, "--group", "g", "--max-messages", 4 * topics * partitions)
+
+
+def open_page(tab, console, route):
+    """Returns the milliseconds from an empty tab until the page shows its offsets or records."""
+    tab.goto(f"{console.url}/logo.svg")
+    tab.evaluate("(token) => localStorage.setItem('token', token)", console.token)
+    tab.goto(f"{console.url}/#/{route}", wait_until="commit")
+    is_shown = "(selector) => /\\d/.test(document.querySelector(selector)?.textContent) && performance.now()"
+    return tab.wait_for_function(is_shown, arg=PAGES[route]).json_value()
+
+
+def peak_megabytes(tab, console, rounds):
+    for route in rounds * list(PAGES):
+        open_page(tab, console, route)
+        assert console.request("/metrics")[0] == 200
+    status = pathlib.Path(f"/proc/{console.process.pid}/status").read_text()
+    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024 / 1e6
+
+
+def ui_rows(quick):
+    for topics, partitions in [(2, 3)] if quick else [(1000, 10), (1, 10_000)]:
+        shape = f"{topics:,} × {partitions:,} partitions"
+        with three_nodes() as bootstrap, chromium() as browser:
+            fill_wide(bootstrap, topics, partitions)
+            tab = browser.new_page()
+            for route in PAGES:
+                samples = []
+                for _ in range(1 if quick else 5):
+                    with Console("ui", "-b", bootstrap) as console:
+                        samples.append(open_page(tab, console, route))
+                goal = f"at most 1 s: {verdict(statistics.median(samples) <= 1000)}"
+                yield [f"{shape}: the {route.split('?')[0]} page (ms)", spread(samples), "", goal]
+            with Console("ui", "-b", bootstrap) as console:
+                peak = peak_megabytes(tab, console, 1 if quick else 10)
+            yield [f"{shape}: peak memory (MB)", f"{peak:.0f}", "", f"at most 100 MB: {verdict(peak <= 100)}"]
+
+
+CASES = {"tail": tail_rows, "ui": ui_rows}  # each starts its own cluster, and yields rows of the table
 
 
 def main():
