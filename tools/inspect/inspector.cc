@@ -25,12 +25,12 @@ constexpr Millis kMinIsrLifetime{10'000};
 template <class Item>
 using ByNode = std::map<std::int32_t, std::vector<Item>>;
 
-/// The client may warn about its settings. Later failures appear in the snapshots instead of the log.
-Admin quietAdmin(const Config& given, Millis timeout) {
+/// With `warns`, the client may warn about its settings. Later failures appear in the snapshots instead of the log.
+Admin quietAdmin(const Config& given, Millis timeout, bool warns) {
   Config config = given;
   if (!config.has("request.timeout.ms")) config.set("request.timeout.ms", longTimeout(timeout));
   if (!config.has("reconnect.backoff.max.ms")) config.set("reconnect.backoff.max.ms", 100);
-  const auto isStarting = std::make_shared<std::atomic<bool>>(true);
+  const auto isStarting = std::make_shared<std::atomic<bool>>(warns);
   const auto log = [isStarting](LogLevel, std::string_view line) {
     if (*isStarting) say(fmt::format("warning: {}", line));
   };
@@ -87,7 +87,8 @@ void failGroup(GroupStatus& group, const Error& error) {
 class Inspector::State {
  public:
   State(const Config& config, Millis timeout)
-      : admin_(quietAdmin(config, timeout)),
+      : admin_(quietAdmin(config, timeout, true)),
+        coordinatorAdmin_(quietAdmin(config, timeout, false)),
         timeout_(timeout),
         nodes_(admin_, splitDistinct(config.find("bootstrap.servers").value_or("")), timeout) {}
 
@@ -102,6 +103,7 @@ class Inspector::State {
   void close() {
     isClosed_ = true;
     admin_.close(Millis(0));
+    coordinatorAdmin_.close(Millis(0));
   }
 
  private:
@@ -131,14 +133,16 @@ class Inspector::State {
   /// Runs start(node, items, options) for each node that responds, and then finish(node, call), which returns an error.
   template <class Item, class Start, class Finish>
   void askEach(std::string_view subject, const ByNode<Item>& work, Start start, Finish finish) {
-    constexpr std::size_t kPerTimeout = std::is_same_v<Item, TopicPartition> ? kPartitionsPerTimeout : kNamesPerTimeout;
+    constexpr bool kIsForCoordinators = !std::is_same_v<Item, TopicPartition>;
+    constexpr std::size_t kPerTimeout = kIsForCoordinators ? kNamesPerTimeout : kPartitionsPerTimeout;
     std::map<std::int32_t, std::pair<std::string, decltype(start(0, std::vector<Item>(), AdminOptions()))>> calls;
     for (const auto& [node, items] : work)
       if (const std::string address = nodes_.addressOf(node); !address.empty())
         calls.try_emplace(node, address, start(node, items, optionsFor(address, items.size() / kPerTimeout)));
     for (auto& [node, call] : calls) {
       const Error error = finish(node, call.second);
-      nodes_.report(call.first, error);
+      if (!kIsForCoordinators) nodes_.report(call.first, error);
+      if (kIsForCoordinators && error.code() == ErrorCode::RequestTimedOut) coordinators_[node].isStalled = true;
       warn(subject, error);
     }
   }
@@ -183,7 +187,16 @@ class Inspector::State {
     return work;
   }
 
+  struct Coordinator {
+    std::future<std::vector<GroupListing>> listing = {};  ///< may outlast a snapshot
+    std::optional<TimePoint> heardAt = {};
+    bool isStalled = false;
+  };
+
   Admin admin_;
+  /// A coordinator may hold a response until its log is replicated, and with it all others on that connection.
+  Admin coordinatorAdmin_;
+  std::map<std::int32_t, Coordinator> coordinators_;
   const Millis timeout_;
   std::atomic<bool> isClosed_ = false;
   NodeMonitor nodes_;
@@ -279,26 +292,38 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
   if (const TopicStatus* offsets = snapshot_.topic("__consumer_offsets"))
     for (const PartitionStatus& partition : offsets->partitions)
       if (!partition.leader) missing("a partition of __consumer_offsets has no leader");
-  struct Listing {
-    std::int32_t node;
-    std::string address;
-    std::future<std::vector<GroupListing>> groups;
-  };
-  std::vector<Listing> listings;
+  std::vector<std::int32_t> asked;
   for (const std::int32_t node : nodes_.activeBrokers()) {  // if two claim a group, the newer metadata wins
-    if (const std::string address = nodes_.addressOf(node); !address.empty())
-      listings.push_back({node, address, admin_.listConsumerGroups(optionsFor(address, 0))});
-    else
+    const std::string address = nodes_.addressOf(node);
+    if (address.empty()) {
       missing(fmt::format("node {} does not respond", node));
+      continue;
+    }
+    Coordinator& coordinator = coordinators_[node];
+    if (hasResult(coordinator.listing))  // it is old, but shows whether the coordinator is back
+      coordinator.isStalled = whenDone(std::exchange(coordinator.listing, {}), [](const auto&) {}).retriable();
+    if (!coordinator.listing.valid())
+      coordinator.listing =
+          coordinatorAdmin_.listConsumerGroups({.timeout = longTimeout(timeout_), .address = address});
+    asked.push_back(node);
   }
-  for (Listing& listing : listings) {
-    const Error error = whenDone(listing.groups, [&](const std::vector<GroupListing>& listed) {
+  const TimePoint start = systemClock().now();
+  for (const std::int32_t node : asked) {
+    Coordinator& coordinator = coordinators_[node];
+    coordinator.listing.wait_until(start +
+                                   (coordinator.isStalled ? kSecondChance : nodes_.allowance(coordinator.heardAt)));
+    coordinator.isStalled = !hasResult(coordinator.listing);
+    if (coordinator.isStalled) {
+      missing(fmt::format("node {} does not list its groups", node));
+      continue;
+    }
+    const Error error = whenDone(std::exchange(coordinator.listing, {}), [&](const std::vector<GroupListing>& listed) {
+      coordinator.heardAt = start;
       for (const GroupListing& one : listed)
         if (!scope.groups || scope.groups->contains(one.groupId))
-          groups.try_emplace(one.groupId, GroupStatus{.id = one.groupId, .coordinator = listing.node});
+          groups.try_emplace(one.groupId, GroupStatus{.id = one.groupId, .coordinator = node});
     });
-    nodes_.report(listing.address, error);
-    if (error) missing(fmt::format("node {}: {}", listing.node, causeText(error)));
+    if (error) missing(fmt::format("node {}: {}", node, causeText(error)));
   }
   return gap;
 }
@@ -309,8 +334,8 @@ void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups
   const auto start = [&](std::int32_t, const std::vector<std::string>& ids, const AdminOptions& options) {
     std::map<std::string, std::optional<TopicPartitions>> all;
     for (const std::string& id : ids) all.try_emplace(id);
-    return std::pair{admin_.describeConsumerGroups(ids, options),
-                     admin_.listConsumerGroupOffsets(std::move(all), options)};
+    return std::pair{coordinatorAdmin_.describeConsumerGroups(ids, options),
+                     coordinatorAdmin_.listConsumerGroupOffsets(std::move(all), options)};
   };
   askEach("some groups", work, start, [&](std::int32_t node, const auto& results) {
     Error last;
@@ -338,7 +363,7 @@ void Inspector::State::readGroups(const Scope& scope) {
   if (gap) {
     for (const std::string& id : unlisted) failGroup(groups[id] = {.id = id}, gap);
   } else if (scope.groups) {  // brokers do not list a group that the user may not see
-    const auto described = admin_.describeConsumerGroups(unlisted, optionsFor(nodes_.source(), 0));
+    const auto described = coordinatorAdmin_.describeConsumerGroups(unlisted, optionsFor(nodes_.source(), 0));
     for (const auto& [id, result] : described.values)
       if (const Error error = whenDone(result, [](const auto&) {}); error.code() == ErrorCode::GroupAuthorizationFailed)
         failGroup(groups[id] = {.id = id}, error);
@@ -425,7 +450,7 @@ void Inspector::State::nameTransactions(std::map<std::int64_t, OpenTransaction>&
   for (const std::int32_t node : nodes_.activeBrokers()) producers[node] = keyList(byProducer);
   ByNode<std::string> names;
   const auto list = [&](std::int32_t, const std::vector<std::int64_t>& ids, const AdminOptions& options) {
-    return admin_.listTransactions({.producerIds = ids}, options);
+    return coordinatorAdmin_.listTransactions({.producerIds = ids}, options);
   };
   askEach("open transactions", producers, list, [&](std::int32_t node, auto& result) {
     return whenDone(result, [&](const std::vector<TransactionListing>& listed) {
@@ -433,7 +458,7 @@ void Inspector::State::nameTransactions(std::map<std::int64_t, OpenTransaction>&
     });
   });
   const auto describe = [&](std::int32_t, const std::vector<std::string>& ids, const AdminOptions& options) {
-    return admin_.describeTransactions(ids, options);
+    return coordinatorAdmin_.describeTransactions(ids, options);
   };
   askEach("open transactions", names, describe, [&](std::int32_t, const auto& result) {
     return forValues(result, [&](const std::string& id, const TransactionDescription& description) {

@@ -12,17 +12,10 @@
 namespace klamm::tools::inspect {
 namespace {
 
-/// How long to wait for a node whose previous probe failed.
-constexpr Millis kSecondChance{30};
 /// After this long without use, a connection may have to be set up again.
 constexpr Millis kIdleConnection{60'000};
 
 Error silence() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
-
-template <class T>
-bool hasResult(const std::future<T>& future) {
-  return future.valid() && future.wait_for(Millis(0)) == std::future_status::ready;
-}
 
 /// Futures offer no way to wait for the first of several.
 template <class Condition>

@@ -14,6 +14,14 @@
 
 namespace klamm::tools::inspect {
 
+/// How long to wait for a node whose previous probe failed.
+inline constexpr Millis kSecondChance{30};
+
+template <class T>
+bool hasResult(const std::future<T>& future) {
+  return future.valid() && future.wait_for(Millis(0)) == std::future_status::ready;
+}
+
 /// Waits for a future and passes its value to `use`. Returns the error instead of throwing it.
 template <class Future, class Use>
 Error whenDone(Future&& future, Use use) {
@@ -52,6 +60,8 @@ class NodeMonitor {
   [[nodiscard]] std::vector<std::int32_t> activeBrokers() const;
   /// Avoids an address until its next successful probe, if the error means that it did not respond.
   void report(const std::string& address, const Error& error);
+  /// Returns how long to wait for a response on a connection, which may have to be set up first.
+  [[nodiscard]] Duration allowance(std::optional<TimePoint> heardAt) const;
 
  private:
   struct Link {
@@ -83,7 +93,6 @@ class NodeMonitor {
   bool collectQuorum();
   [[nodiscard]] std::size_t quorumProbes() const;
   [[nodiscard]] bool isControllerSilent() const;
-  [[nodiscard]] Duration allowance(std::optional<TimePoint> heardAt) const;
   [[nodiscard]] std::string failure() const;
 
   Admin& admin_;

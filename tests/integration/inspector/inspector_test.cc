@@ -85,6 +85,19 @@ TEST_F(InspectorOneNode, CloseEndsARunningSnapshot) {
   EXPECT_THAT(inspector.take({}).error, HasSubstr("closed"));
 }
 
+// A coordinator that is cut off holds reads until its last write is replicated.
+TEST_F(InspectorOneNode, AStalledCoordinatorHidesOnlyItsGroups) {
+  commit(cluster, 1);
+  Inspector impatient(cluster.clientConfig(), 500ms);
+  for (const char* api : {"OffsetFetch", "ListGroups"}) {
+    awaitSnapshot(impatient, [](const Snapshot& one) { return one.group("g") && one.group("g")->lag == 1; });
+    cluster.holdRequests(api, {.count = broker::kAllRequests});
+    const Snapshot stalled = awaitSnapshot(impatient, [](const Snapshot& one) { return one.topic("t")->records == 2; });
+    EXPECT_EQ(stalled.groups.at(0).findings.at(0).kind, "no-coordinator");
+    cluster.release(api);
+  }
+}
+
 TEST_F(InspectorOneNode, FollowsANewClusterAtTheSameAddress) {
   EXPECT_EQ(inspector.take({.offsetsOf = Scope::Names()}).topics.at(0).records, std::nullopt);
   cluster.kill();
