@@ -27,6 +27,7 @@ Consumer join(klamm::Config config, const std::string& group, const std::string&
   config.set("auto.commit.interval.ms", "200");
   config.set("session.timeout.ms", "6000");
   config.set("heartbeat.interval.ms", "1000");
+  config.set("metadata.max.age.ms", "2000");  // a leader that is cut off never says that it was replaced
   config.set("max.poll.records", std::to_string(recordsPerTick));
   Consumer consumer(config);
   consumer.subscribe({topic});

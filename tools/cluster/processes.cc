@@ -40,7 +40,7 @@ using broker::faults::kBoardDescriptor;
   if (board >= 0) {
     ::dup2(board, kBoardDescriptor);
     ::fcntl(kBoardDescriptor, F_SETFD, 0);
-    platform::closeFrom(kBoardDescriptor + 1);  // HTTP connections are not close-on-exec
+    platform::closeFrom(kBoardDescriptor + 1);  // another thread may not have set close-on-exec yet
   }
   ::execv(pointers.front(), pointers.data());
   ::_exit(127);

@@ -149,7 +149,7 @@ std::optional<std::int64_t> Arguments::int64(std::string_view option) const {
 std::optional<std::uint16_t> Arguments::port(std::string_view option) const {
   const auto number = int32(option);
   if (!number) return std::nullopt;
-  if (!std::in_range<std::uint16_t>(*number)) throw UsageError(fmt::format("--{} must be 0 to 65535", option));
+  if (!std::in_range<std::uint16_t>(*number)) throw UsageError("--" + std::string(option) + " must be 0 to 65535");
   return static_cast<std::uint16_t>(*number);
 }
 

@@ -4,6 +4,8 @@
 #include <klamm/admin.h>
 #include <klamm/producer.h>
 
+#include <algorithm>
+#include <limits>
 #include <stdexcept>
 
 #include "base/text.h"

@@ -101,7 +101,9 @@ void Collector::run() {
 }
 
 void Collector::record(const inspect::Snapshot* before, const inspect::Snapshot& now) {
-  history_.add(millisOf(now.takenAt), measure(now));
+  // A rate over a few milliseconds would be a spike or zero.
+  const bool isEarly = before != nullptr && std::chrono::abs(now.takenAt - before->takenAt) < kRefreshInterval / 2;
+  if (!isEarly) history_.add(millisOf(now.takenAt), measure(now));
   if (before == nullptr || !now.error.empty()) return;
   for (Event& event : changesBetween(*before, now)) timeline_.add(std::move(event));
 }

@@ -41,13 +41,15 @@ Measurements measure(const inspect::Snapshot& snapshot) {
     if (!topic.isInternal) sums[{Kind::ClusterRate}] += addend(topic.rate);
     measureReplicas(topic, sums);
   }
+  // A group without a coordinator has an error and a finding. One that the user may not see has only an error.
+  const bool lacksGroups = std::ranges::any_of(
+      snapshot.groups, [](const auto& group) { return !group.error.empty() && !group.findings.empty(); });
   for (const auto& group : snapshot.groups) {
     sums[{Kind::GroupRate, group.id}] = addend(group.rate);
     sums[{Kind::GroupLag, group.id}] = addend(group.lag);
-    if (!group.error.empty()) sums[{Kind::ClusterLag}] = kSpoilsSum;
     for (const auto& partition : group.partitions) {
       const inspect::TopicStatus* topic = snapshot.topic(partition.partition.topic);
-      if (topic == nullptr || !partition.committed) continue;
+      if (topic == nullptr || !partition.committed || lacksGroups) continue;
       sums[{Kind::TopicLag, subjectOf(*topic)}] += addend(partition.lag);
       sums[{Kind::ClusterLag}] += addend(partition.lag);
     }

@@ -70,4 +70,5 @@ if(KLAMM_BUILD_EXAMPLES)
   klamm_test(examples.demo TIER full TARGETS klamm-demo
              COMMAND sh -c [["$0" "$1" && echo "exit code 0"]] $<TARGET_FILE:klamm-demo> ${PROJECT_SOURCE_DIR}/LICENSE
              PROPERTIES PASS_REGULAR_EXPRESSION "Killed  node [1-3].* pause of [0-9,]+ ms.* all [0-9]+ records arrived once and in order.*exit code 0")
+  klamm_test(examples.demo_ui TIER full TARGETS klamm-demo programs COMMAND ${python} ${pages}/test_demo_ui.py)
 endif()

@@ -42,7 +42,7 @@ if __name__ == "__main__":
     with subprocess.Popen(sys.argv[2:], stdout=subprocess.PIPE, text=True) as demo, chromium() as browser:
         try:
             link = next(line.split()[-1] for line in demo.stdout if "#token=" in line)
-            page = browser.new_page(viewport={"width": 1440, "height": 960}, device_scale_factor=1.5)
+            page = browser.new_page(viewport={"width": 1440, "height": 910}, device_scale_factor=1.5)
             tour(page, link, pathlib.Path(sys.argv[1]))
         finally:
             demo.terminate()
