@@ -14,6 +14,8 @@ namespace {
 
 /// After this long without use, a connection may have to be set up again.
 constexpr Millis kIdleConnection{60'000};
+/// More than one broker is asked for the quorum, because any of them may be cut off.
+constexpr std::size_t kQuorumProbes = 3;
 
 Error silence() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
 
@@ -181,29 +183,18 @@ bool NodeMonitor::collectQuorum() {
   return isFound;
 }
 
-/// Returns how many brokers to ask for the quorum. One is not enough, because it may be cut off. But a Kafka broker
-/// that forwards a request to a frozen controller forwards nothing else until that request times out. So some brokers
-/// are spared until new metadata shows that there is a controller again.
-std::size_t NodeMonitor::quorumProbes() const {
-  if (quorumError_.retriable() && links_.at(source_).metadataOffset > quorumLostAt_) return 4;
-  return isControllerSilent() ? 1 : 2;
-}
-
-bool NodeMonitor::isControllerSilent() const {
-  return brokers_.contains(quorum_.leaderId) && addressOf(quorum_.leaderId).empty();
-}
-
 std::string NodeMonitor::refreshQuorum() {
   collectQuorum();
   std::set<Link*> asked{&links_.at(source_)};
   for (const std::int32_t id : activeBrokers())
-    if (asked.size() < quorumProbes() && !addressOf(id).empty()) asked.insert(&links_.at(addressOf(id)));
+    if (asked.size() < kQuorumProbes && !addressOf(id).empty()) asked.insert(&links_.at(addressOf(id)));
   for (auto& [address, link] : links_)
     if (asked.contains(&link) && !link.quorumProbe.valid())
       link.quorumProbe = admin_.describeMetadataQuorum({.timeout = longTimeout(timeout_), .address = address});
   bool isFound = false;
   // A silent controller has already cost one timeout, but the brokers may still reach it.
-  const Duration wait = isControllerSilent() ? timeout_ / 4 + setupTime_ : allowance(quorumHeardAt_);
+  const bool isSilent = brokers_.contains(quorum_.leaderId) && addressOf(quorum_.leaderId).empty();
+  const Duration wait = isSilent ? timeout_ / 4 + setupTime_ : allowance(quorumHeardAt_);
   pollUntil(systemClock().now() + (quorumError_ ? kSecondChance : wait), [&] {
     isFound = collectQuorum();
     return isFound || std::none_of(asked.begin(), asked.end(), [](Link* link) { return link->quorumProbe.valid(); });
@@ -214,7 +205,6 @@ std::string NodeMonitor::refreshQuorum() {
   }
   if (!quorumError_) {
     quorumError_ = silence();
-    quorumLostAt_ = links_.at(source_).metadataOffset;
     quorum_.leaderEpoch = -1;  // a cluster that is formatted again restarts its epochs
   }
   return quorumError_.retriable() ? "no controller responds, so leaders and in-sync replicas may be out of date"

@@ -91,8 +91,6 @@ class NodeMonitor {
   bool chooseSource();
   bool learnBrokers();
   bool collectQuorum();
-  [[nodiscard]] std::size_t quorumProbes() const;
-  [[nodiscard]] bool isControllerSilent() const;
   [[nodiscard]] std::string failure() const;
 
   Admin& admin_;
@@ -105,7 +103,6 @@ class NodeMonitor {
   std::string clusterId_;
   QuorumInfo quorum_;  ///< the newest that any node has reported
   Error quorumError_;
-  std::int64_t quorumLostAt_ = -1;  ///< a metadata offset
   std::optional<TimePoint> quorumHeardAt_;
 };
 
