@@ -117,7 +117,7 @@ def check_completion(installed, work):
     share = installed.prefix / "share"
     script = share / "bash-completion" / "completions" / "klamm"
     for line, offered in (
-        ("klamm top", ["topics"]),
+        ("klamm top", ["top", "topics"]),
         ("klamm topics --cre", ["--create"]),
         ("klamm-topics --cre", ["--create"]),
         ("klamm help con", None),

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <klamm/admin.h>
 #include <klamm/broker/embedded.h>
+#include <klamm/producer.h>
 
 #include <thread>
 
@@ -155,7 +156,9 @@ TEST(InspectorFaults, IgnoresTheMetadataOfACutOffNodeButShowsItsReplica) {
       {.brokers = 3, .config = {{"broker.heartbeat.interval.ms", "200"}, {"broker.session.timeout.ms", "4000"}}});
   cluster.createTopic("t", {.configs = {{"min.insync.replicas", "2"}}});
   cluster.moveLeader("t", 0, 2);
-  cluster.produce("t", {"a"});
+  // Starts before the cut, because node 1 cannot hand out a producer id afterwards.
+  Producer<std::string, std::string> producer(cluster.clientConfig());
+  producer.send({.topic = "t", .value = "a"}).get();
   const Config viaNode1{{"bootstrap.servers", "127.0.0.1:" + std::to_string(cluster.port())}};
   const auto replicaOn1 = [](const Snapshot& one) {
     const auto& replicas = one.topics.at(0).partitions.at(0).replicas;
@@ -166,7 +169,7 @@ TEST(InspectorFaults, IgnoresTheMetadataOfACutOffNodeButShowsItsReplica) {
   cluster.cut(1, 2);
   cluster.cut(1, 3);
   awaitSnapshot(running, [](const Snapshot& one) { return stateOf(one, 1) == NodeState::Down; });
-  cluster.produce("t", {"b", "c"});
+  for (const char* value : {"b", "c"}) producer.send({.topic = "t", .value = value}).get();
   awaitSnapshot(running,
                 [](const Snapshot& one) { return stateOf(one, 1) == NodeState::Down && one.topic("t")->records == 3; });
   Inspector fresh(viaNode1, 10s);
