@@ -63,7 +63,7 @@ constexpr Command kStartCommand = {
     "  klamm cluster start --port 9092 --advertise kafka.test --override num.partitions=6\n"
     "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
     "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
-    "  klamm cluster start --ui-port 8080           watch and break it in a browser\n"
+    "  klamm cluster start --ui-port 0              watch and break it in a browser\n"
     "  klamm cluster start --json --stop-on-eof     for a test fixture\n"
     "  klamm cluster start --config 1.properties 2.properties 3.properties\n",
     kStartOptions,

@@ -21,6 +21,7 @@ constexpr std::size_t kNamesPerTimeout = 50;
 /// Settings are large, so they are read in batches, and min.insync.replicas is cached.
 constexpr std::size_t kConfigsPerCall = 250;
 constexpr Millis kMinIsrLifetime{10'000};
+constexpr std::size_t kMaxUnknownPartitions = 1000;
 
 template <class Item>
 using ByNode = std::map<std::int32_t, std::vector<Item>>;
@@ -61,10 +62,17 @@ bool hasReplicaOutOfSync(const TopicStatus& topic) {
   return false;
 }
 
-void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, const OffsetMap& offsets) {
+void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, const OffsetMap& offsets, const Snapshot& snapshot) {
   group.type = description.type;
   group.state = description.state;
   group.members = description.members;
+  std::size_t unknown = 0;
+  for (MemberDescription& member : group.members) {  // the leader of a classic group can assign anything
+    TopicPartitions& assigned = member.assignment;
+    assigned.erase(std::unique(assigned.begin(), assigned.end()), assigned.end());
+    std::erase_if(assigned, [&](const auto& name) { return !snapshot.partition(name) && ++unknown > kMaxUnknownPartitions; });
+    assigned.shrink_to_fit();
+  }
   std::map<TopicPartition, GroupPartition> partitions;
   for (const auto& [name, committed] : offsets) partitions[name].committed = committed.offset;
   for (std::size_t i = 0; i < group.members.size(); ++i)
@@ -341,7 +349,7 @@ void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups
     Error last;
     for (const std::string& id : work.at(node)) {
       const Error error = whenDone(results.first.values.at(id), [&](const ConsumerGroupDescription& description) {
-        fillGroup(groups.at(id), description, results.second.values.at(id).get());
+        fillGroup(groups.at(id), description, results.second.values.at(id).get(), snapshot_);
       });
       if (error.code() == ErrorCode::GroupIdNotFound)
         groups.erase(id);

@@ -11,6 +11,7 @@ namespace {
 using Lines = std::vector<std::string>;
 using Sizes = std::vector<std::size_t>;
 
+constexpr std::size_t kWidestPadding = 250;  ///< one absurd name must not widen every row
 constexpr std::size_t kColumnGap = 2;
 constexpr std::size_t kNarrowestColumn = 10;
 
@@ -64,7 +65,7 @@ Lines tableLines(Block& table, const Canvas& canvas) {
     std::size_t spaces = 0;
     for (std::size_t i = 0; i < widths.size(); ++i) {
       const std::string text = shortened(row[i].text, widths[i]);
-      const std::size_t padding = widths[i] - displayWidth(text);
+      const std::size_t padding = std::max(std::min(widths[i], kWidestPadding), displayWidth(text)) - displayWidth(text);
       const std::size_t before = table.columns[i] == 'r' ? padding : 0;
       line.append(spaces + before, ' ') += painted(text, lines.empty() ? Style::Bold : row[i].style, canvas);
       spaces = padding - before + kColumnGap;

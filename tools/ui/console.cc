@@ -4,6 +4,7 @@
 
 #include <stdexcept>
 
+#include "base/platform/heap.h"
 #include "http/server.h"
 #include "inspect/exporter.h"
 #include "security/crypto.h"
@@ -55,6 +56,10 @@ bool isFromOtherOrigin(const http::Request& request) {
   return !origin.empty() && origin != "http://" + host && origin != "https://" + host;
 }
 
+bool hasToken(const http::Request& request, const std::string& token) {
+  return !token.empty() && security::secretsEqual(headerOf(request, "authorization"), "Bearer " + token);
+}
+
 http::Response notFound() { return {kNotFound, "there is no such page\n"}; }
 
 http::Response asset(std::string_view path) {
@@ -83,6 +88,7 @@ class Console::Routes {
     auto opened = http::Server::open(serverOptions(options), [this](const auto& request) { return respond(request); });
     if (!opened) throw std::runtime_error(opened.error().context());
     server = *std::move(opened);
+    if (!options.isMetricsOnly) (void)collector_.view({.offsets = true, .groups = true});  // the user is about to look
   }
   ~Routes() {
     collector_.stop();
@@ -90,6 +96,8 @@ class Console::Routes {
   }
 
   const ConsoleOptions options;
+  /// It is never reused, because an open page goes on sending it to whoever takes the port next.
+  const std::string token = options.isMetricsOnly ? "" : security::toBase64Url(security::randomBytes(kTokenBytes));
   std::unique_ptr<http::Server> server;
 
  private:
@@ -99,10 +107,10 @@ class Console::Routes {
     if (isFromOtherOrigin(request)) return {kForbidden, "requests from other web sites are not allowed\n"};
     if (!isScrape && options.isMetricsOnly) return {kNotFound, "this server has only /metrics\n"};
     if (!isScrape && !request.path.starts_with(kApi)) return isGet ? asset(request.path) : notFound();
-    if (!options.token.empty() &&
-        !security::secretsEqual(headerOf(request, "authorization"), "Bearer " + options.token))
+    const bool isOpen = options.isMetricsOnly && options.metricsToken.empty();
+    if (!isOpen && !hasToken(request, token) && !(isScrape && hasToken(request, options.metricsToken)))
       return {.status = kUnauthorized,
-              .body = "send the console's token in the header 'Authorization: Bearer TOKEN'\n",
+              .body = "send the token in the header 'Authorization: Bearer TOKEN'\n",
               .headers = {{"WWW-Authenticate", "Bearer"}}};
     if (isScrape) return scrape();
     const std::string name = request.path.substr(kApi.size());
@@ -137,15 +145,14 @@ class Console::Routes {
 };
 
 Console::Console(ConsoleOptions options, Timeline& timeline) {
-  if (options.token.empty() && !options.isMetricsOnly)
-    options.token = security::toBase64Url(security::randomBytes(kTokenBytes));
+  platform::preferSmallHeap();
   routes_ = std::make_unique<Routes>(std::move(options), timeline);
 }
 
 Console::~Console() = default;
 
 std::string Console::url() const { return routes_->server->url(); }
-const std::string& Console::token() const noexcept { return routes_->options.token; }
+const std::string& Console::token() const noexcept { return routes_->token; }
 std::string Console::link() const {
   return url() + (routes_->options.isMetricsOnly ? "/metrics" : "/#token=" + token());
 }

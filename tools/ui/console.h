@@ -33,7 +33,7 @@ struct ConsoleOptions {
   std::string host = "127.0.0.1";
   std::uint16_t port = 0;
   std::vector<std::string> allowedHosts = {};
-  std::string token = {};  ///< empty: a random one, or none if `isMetricsOnly`
+  std::string metricsToken = {};  ///< opens only /metrics; without it, `isMetricsOnly` needs no token
   bool allowsWrites = false;
   bool isMetricsOnly = false;
   std::optional<OwnCluster> own = {};

@@ -27,7 +27,7 @@ constexpr Option kUiOptions[] = {
     {"allow-host", Takes::Value, "NAME", "Also accept requests for this host name. May be repeated."},
     {"allow-writes", Takes::Nothing, "", "Allow sending records, and changing topics and groups."},
     {"metrics-only", Takes::Nothing, "", "Serve only /metrics. It needs no token unless --token-file is given."},
-    {"token-file", Takes::Value, "FILE", "Use the token in this file instead of a random one."},
+    {"token-file", Takes::Value, "FILE", "A fixed token for Prometheus. It opens only /metrics."},
     {"timeout", Takes::Value, "DURATION", "How long a node may take to respond, such as 500ms (default 2s)."},
     {"json", Takes::Nothing, "", "Print the address and the token as one line of JSON."},
 };
@@ -37,9 +37,9 @@ constexpr Command kUiCommand = {
     "Serves a web console and Prometheus metrics for a cluster; Ctrl-C stops it.",
     "[-b HOST:PORT] [options]",
     "  klamm ui                                 read-only, for localhost:9092\n"
-    "  klamm ui -b kafka.test:9093 --command-config tls.properties --port 8080 --allow-writes\n"
+    "  klamm ui -b kafka.test:9093 --command-config tls.properties --allow-writes\n"
     "  klamm ui --metrics-only                  then: curl 127.0.0.1:9308/metrics\n"
-    "  klamm cluster start --ui-port 8080       a local cluster, with buttons for faults\n",
+    "  klamm cluster start --ui-port 0          a local cluster, with buttons for faults\n",
     kUiOptions,
     {},
     true};
@@ -74,7 +74,7 @@ ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
   if (options.host.empty()) throw UsageError("--listen must not be empty");
   options.timeout = durationOption(arguments, "timeout", std::chrono::seconds(2));
   options.port = arguments.port("port").value_or(options.isMetricsOnly ? kExporterPort : 0);
-  if (const auto file = arguments.text("token-file")) options.token = readToken(*file);
+  if (const auto file = arguments.text("token-file")) options.metricsToken = readToken(*file);
   return options;
 }
 

@@ -29,6 +29,7 @@ template <class T>
 using Done = std::function<void(Result<T>)>;
 
 constexpr std::string_view kConsumerProtocol = "consumer";
+constexpr std::size_t kLongestTopicName = 249;
 constexpr std::int8_t kConsumerMemberType = 1;
 
 bool isOfConsumers(std::string_view protocol) { return protocol.empty() || protocol == kConsumerProtocol; }
@@ -36,6 +37,7 @@ bool isOfConsumers(std::string_view protocol) { return protocol.empty() || proto
 TopicPartitions partitionsOf(const std::vector<ConsumerGroupDescribeResponse::TopicPartitions>& topics) {
   TopicPartitions partitions;
   for (const auto& topic : topics) {
+    if (topic.topicName.size() > kLongestTopicName) continue;
     for (const std::int32_t partition : topic.partitions) partitions.push_back({topic.topicName, partition});
   }
   std::sort(partitions.begin(), partitions.end());
@@ -50,6 +52,7 @@ TopicPartitions classicAssignment(const Buffer& bytes) {
       protocol::decodeVersioned<protocol::ConsumerProtocolAssignment>(bytes, protocol::NewerVersions::ReadAsNewest);
   if (!assignment) return partitions;
   for (const auto& topic : assignment->assignedPartitions) {
+    if (topic.topic.size() > kLongestTopicName) return {};  // any member can write it, and each partition copies it
     for (const std::int32_t partition : topic.partitions) partitions.push_back({topic.topic, partition});
   }
   std::sort(partitions.begin(), partitions.end());

@@ -10,7 +10,7 @@ import urllib.parse
 
 from hostile_cluster import hostile_cluster, html, watched_tab
 from klammtest import harness
-from klammtest.run import reserve_ports, wait_until
+from klammtest.run import klamm, reserve_ports, wait_until
 from klammtest.ui import Console, chromium, playwright
 
 ABOVE_DOUBLE = 2**53 + 1
@@ -71,8 +71,8 @@ class Pages(BrowserTest):
             self.see(html(page))
 
     def test_paging_searching_and_following_miss_no_record(self):
-        def send(start, end):
-            self.console.send("numbers", "".join(f"{n}\n" for n in range(start, end)).encode())
+        def send(start, end, partition=0):
+            self.console.send("numbers", "".join(f"{n}\n" for n in range(start, end)).encode(), "-p", partition)
 
         self.console.create_topic("numbers")
         self.open(self.console)
@@ -81,7 +81,8 @@ class Pages(BrowserTest):
         self.press("Follow")
         send(0, 300)
         self.see_values(range(299, -1, -1))
-        send(300, 570)
+        klamm("topics", "-b", self.console.bootstrap, "--alter", "--topic", "numbers", "--partitions", 2)
+        send(300, 570, partition=1)
         self.see_values(range(569, 69, -1))
         self.press("Load more")
         self.see_values(range(569, 19, -1))
@@ -90,8 +91,8 @@ class Pages(BrowserTest):
         self.part("Kind of search").select_option("pattern")
         self.see_values([555, 455, 355, 255, 155])
         self.part("Start").select_option("offset")
-        self.part("Offset").fill("355")
-        self.see_values([355, 455, 555])
+        self.part("Offset").fill("156")
+        self.see_values([255, 555])
 
     def test_a_large_binary_value_appears_as_hex_and_downloads_whole(self):
         value = b"\x00\xff<b>" * 20_000

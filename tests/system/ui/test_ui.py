@@ -62,11 +62,12 @@ class AnyCluster(unittest.TestCase):
                 self.assertEqual(self.console.request(path, body, **headers)[0], status, (path, headers))
         self.assertEqual({self.console.request(f"/api/{name}?topic=t")[0] for name in WRITES}, {404})
 
-    def test_writes_need_the_option(self):
+    def test_options_open_no_more_than_they_say(self):
         with tempfile.NamedTemporaryFile("w") as file:
             print("0123456789abcdef+/=", file=file, flush=True)
             with Console("ui", "-b", self.bootstrap, "--token-file", file.name, "--allow-host", "box.test") as console:
-                self.assertEqual(console.token, "0123456789abcdef+/=")
+                for path, status in (("/metrics", 200), ("/api/cluster", 401)):
+                    self.assertEqual(console.request(path, Authorization="Bearer 0123456789abcdef+/=")[0], status)
                 self.assertEqual({console.request(f"/api/{name}", '{"topic":"t"}')[0] for name in WRITES}, {403})
                 self.assertEqual(console.request("/api/cluster", Host="box.test:80")[0], 200)
         self.assertEqual(run(BIN / "klamm", "ui", "--token-file", os.devnull, check=False).returncode, 1)

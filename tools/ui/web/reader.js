@@ -5,19 +5,13 @@ const PAGE = 50;
 const MAX_RECORDS = 500;
 const MAX_REQUESTS = 20; // for one press of "Load more"
 
-/** Moves a backward cursor, "PARTITION:OFFSET,...", so that it returns these records again. */
-function before(cursor, records) {
-  const offsets = Object.fromEntries(
-    cursor
-      .split(",")
-      .filter(Boolean)
-      .map((entry) => entry.split(":")),
-  );
-  for (const record of records.toReversed()) offsets[record.partition] = BigInt(record.offset) + 1n;
-  return Object.entries(offsets)
-    .map((entry) => entry.join(":"))
-    .join(",");
+/** Joins cursors, which look like "PARTITION:OFFSET,...". The last entry for a partition counts. */
+function merged(...cursors) {
+  const entries = cursors.join().split(",").filter(Boolean);
+  return [...new Map(entries.map((entry) => [parseInt(entry), entry])).values()].join();
 }
+
+const after = (record) => `${record.partition}:${BigInt(record.offset) + 1n}`;
 
 export class Reader {
   records = [];
@@ -82,7 +76,7 @@ export class Reader {
   async #load() {
     for (let requests = 0, missing = PAGE; requests < MAX_REQUESTS && missing > 0; requests++) {
       const page = await this.#request({ from: this.#next, limit: String(missing) });
-      this.#newest ??= page.first;
+      this.#newest = merged(page.first, this.#newest); // a partition may be readable for the first time
       this.#next = page.next;
       this.isComplete = page.isComplete;
       this.records = [...this.records, ...page.records];
@@ -99,10 +93,11 @@ export class Reader {
     this.hasSkipped = !page.isComplete && page.records.length === MAX_RECORDS;
     if (this.hasSkipped) return this.#jumpToEnd();
     this.#newest = page.next;
+    this.#next = merged(page.first, this.#next);
     if (page.records.length === 0) return;
     this.records = [...page.records.reverse(), ...this.records];
     const dropped = this.records.splice(MAX_RECORDS);
-    this.#next = before(this.#next, dropped);
+    this.#next = merged(this.#next, dropped.reverse().map(after));
     this.isComplete &&= dropped.length === 0;
   }
 
