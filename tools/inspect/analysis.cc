@@ -41,22 +41,26 @@ void addRate(std::optional<double>& rate, MaybeOffset records, Duration elapsed)
     rate = rate.value_or(0) + static_cast<double>(*records) / std::chrono::duration<double>(elapsed).count();
 }
 
-Health healthOf(const PartitionStatus& partition, std::optional<std::int32_t> minIsr) {
+Health healthOf(const PartitionStatus& partition, std::optional<std::int32_t> minIsr,
+                const std::vector<NodeStatus>& nodes) {
   const auto& replicas = partition.replicas;
   const auto inSync = std::count_if(replicas.begin(), replicas.end(), [](const auto& one) { return one.isInSync; });
   if (!partition.leader) return Health::Offline;
+  const auto leader = std::ranges::lower_bound(nodes, *partition.leader, {}, &NodeStatus::id);
+  if (leader != nodes.end() && leader->state == NodeStatus::State::Unreachable) return Health::LeaderUnreachable;
   if (inSync == std::ssize(replicas)) return Health::Healthy;
   return inSync < minIsr.value_or(0) ? Health::UnderMinIsr : Health::UnderReplicated;
 }
 
 bool isSameTopic(const TopicStatus* a, const TopicStatus* b) { return a != nullptr && b != nullptr && a->id == b->id; }
 
-void completeTopic(TopicStatus& topic, const TopicStatus* before, Duration elapsed) {
+void completeTopic(TopicStatus& topic, const TopicStatus* before, Duration elapsed,
+                   const std::vector<NodeStatus>& nodes) {
   const std::size_t comparable = isSameTopic(&topic, before) ? before->partitions.size() : 0;
   topic.records = 0;
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     PartitionStatus& partition = topic.partitions[i];
-    partition.health = healthOf(partition, topic.minIsr);
+    partition.health = healthOf(partition, topic.minIsr, nodes);
     topic.health = std::max(topic.health, partition.health);
     addOffsets(topic.records, advance(partition.logStartOffset, partition.highWatermark));
     if (i < comparable)
@@ -135,6 +139,7 @@ void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snaps
                        const std::map<TopicPartition, TimePoint>& stalledSince, TimePoint now) {
   std::map<std::pair<std::string, std::string>, TopicPartitions> byObstacle;
   TopicPartitions stalled;
+  bool mayBeMarkers = true;
   Duration stalledFor = Duration::max();
   for (const GroupPartition& one : group.partitions) {
     const PartitionStatus* partition = snapshot.partition(one.partition);
@@ -144,6 +149,7 @@ void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snaps
     } else if (const auto at = stalledSince.find(one.partition);
                at != stalledSince.end() && now - at->second >= kStalledAfter) {
       stalled.push_back(one.partition);
+      mayBeMarkers &= one.lag == 1;
       stalledFor = std::min(stalledFor, now - at->second);
     }
   }
@@ -151,8 +157,9 @@ void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snaps
     group.findings.push_back({obstacle.first, fmt::format("{} {}.", obstacle.second, firstFew(partitions))});
   if (!stalled.empty())
     group.findings.push_back(
-        {"no-progress", fmt::format("The group lags on {}, and its offsets there have not moved for at least {}.",
-                                    firstFew(stalled), spanText(stalledFor))});
+        {"no-progress",
+         fmt::format("The group lags on {}, and its offsets there have not moved for at least {}.{}", firstFew(stalled),
+                     spanText(stalledFor), mayBeMarkers ? " A lag of 1 may be only a transaction marker." : "")});
 }
 
 }  // namespace
@@ -177,7 +184,8 @@ Analysis::Since Analysis::follow(GroupStatus& group, const Snapshot& snapshot, T
 }
 
 void Analysis::complete(Snapshot& snapshot, TimePoint now) {
-  for (TopicStatus& topic : snapshot.topics) completeTopic(topic, previous_.topic(topic.name), now - previousAt_);
+  for (TopicStatus& topic : snapshot.topics)
+    completeTopic(topic, previous_.topic(topic.name), now - previousAt_, snapshot.nodes);
   std::map<std::string, Since> conditions;
   for (GroupStatus& group : snapshot.groups) {
     completeLag(group, snapshot);

@@ -62,7 +62,8 @@ bool hasReplicaOutOfSync(const TopicStatus& topic) {
   return false;
 }
 
-void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, const OffsetMap& offsets, const Snapshot& snapshot) {
+void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, const OffsetMap& offsets,
+               const Snapshot& snapshot) {
   group.type = description.type;
   group.state = description.state;
   group.members = description.members;
@@ -70,7 +71,8 @@ void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, 
   for (MemberDescription& member : group.members) {  // the leader of a classic group can assign anything
     TopicPartitions& assigned = member.assignment;
     assigned.erase(std::unique(assigned.begin(), assigned.end()), assigned.end());
-    std::erase_if(assigned, [&](const auto& name) { return !snapshot.partition(name) && ++unknown > kMaxUnknownPartitions; });
+    std::erase_if(assigned,
+                  [&](const auto& name) { return !snapshot.partition(name) && ++unknown > kMaxUnknownPartitions; });
     assigned.shrink_to_fit();
   }
   std::map<TopicPartition, GroupPartition> partitions;
@@ -322,7 +324,7 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
                                    (coordinator.isStalled ? kSecondChance : nodes_.allowance(coordinator.heardAt)));
     coordinator.isStalled = !hasResult(coordinator.listing);
     if (coordinator.isStalled) {
-      missing(fmt::format("node {} does not list its groups", node));
+      missing(fmt::format("node {} has not listed its groups; it may be waiting for another replica", node));
       continue;
     }
     const Error error = whenDone(std::exchange(coordinator.listing, {}), [&](const std::vector<GroupListing>& listed) {
@@ -378,6 +380,7 @@ void Inspector::State::readGroups(const Scope& scope) {
   }
   if (!scope.groups) {
     warn("some groups", gap);
+    snapshot_.lacksGroups = static_cast<bool>(gap);
     knownGroups_.clear();
     for (const auto& [id, group] : groups) knownGroups_.insert(id);
   }

@@ -208,7 +208,7 @@ std::string NodeMonitor::refreshQuorum() {
     quorum_.leaderEpoch = -1;  // a cluster that is formatted again restarts its epochs
   }
   return quorumError_.retriable() ? "no controller responds, so leaders and in-sync replicas may be out of date"
-                                  : "cannot identify the controller: " + causeText(quorumError_);
+                                  : kNoControllerWarning + causeText(quorumError_);
 }
 
 std::string NodeMonitor::addressOf(std::int32_t node) const {

@@ -20,7 +20,8 @@ std::string_view toString(NodeStatus::State state) noexcept {
 }
 
 std::string_view toString(Health health) noexcept {
-  constexpr std::string_view kNames[] = {"healthy", "under-replicated", "under-min-isr", "offline"};
+  constexpr std::string_view kNames[] = {"healthy", "under-replicated", "under-min-isr", "leader-unreachable",
+                                         "offline"};
   return kNames[static_cast<std::size_t>(health)];
 }
 

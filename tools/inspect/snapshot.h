@@ -40,8 +40,8 @@ struct ReplicaStatus {
   MaybeOffset logEndOffset = {};  ///< only for the topics in Scope::replicasOf
 };
 
-enum class Health { Healthy, UnderReplicated, UnderMinIsr, Offline };
-/// Returns "healthy", "under-replicated", "under-min-isr" or "offline".
+enum class Health { Healthy, UnderReplicated, UnderMinIsr, LeaderUnreachable, Offline };
+/// Returns "healthy", "under-replicated", "under-min-isr", "leader-unreachable" or "offline".
 [[nodiscard]] std::string_view toString(Health health) noexcept;
 
 /// The oldest open transaction of a partition.
@@ -105,6 +105,9 @@ struct GroupStatus {
   [[nodiscard]] bool isRebalancing() const noexcept;
 };
 
+/// Starts the warning for a login that may not describe the quorum.
+inline constexpr const char* kNoControllerWarning = "cannot identify the controller: ";
+
 struct Snapshot {
   std::chrono::system_clock::time_point takenAt = {};
   std::string error = {};                  ///< why no node responded; the other fields are then empty
@@ -114,6 +117,7 @@ struct Snapshot {
   std::vector<NodeStatus> nodes = {};           ///< ordered by id
   std::vector<TopicStatus> topics = {};         ///< ordered by name, with the internal ones
   std::vector<GroupStatus> groups = {};         ///< ordered by id
+  bool lacksGroups = false;                     ///< a coordinator did not list its groups
 
   /// Return nullptr if there is none.
   [[nodiscard]] const TopicStatus* topic(std::string_view name) const noexcept;

@@ -65,7 +65,8 @@ Lines tableLines(Block& table, const Canvas& canvas) {
     std::size_t spaces = 0;
     for (std::size_t i = 0; i < widths.size(); ++i) {
       const std::string text = shortened(row[i].text, widths[i]);
-      const std::size_t padding = std::max(std::min(widths[i], kWidestPadding), displayWidth(text)) - displayWidth(text);
+      const std::size_t padding =
+          std::max(std::min(widths[i], kWidestPadding), displayWidth(text)) - displayWidth(text);
       const std::size_t before = table.columns[i] == 'r' ? padding : 0;
       line.append(spaces + before, ' ') += painted(text, lines.empty() ? Style::Bold : row[i].style, canvas);
       spaces = padding - before + kColumnGap;

@@ -112,6 +112,7 @@ void writeSnapshot(Output& out, const inspect::Snapshot& snapshot, bool hasOnlyG
                     {{"timestamp", std::chrono::duration_cast<Millis>(snapshot.takenAt.time_since_epoch()).count()},
                      {"error", orNull(snapshot.error)},
                      {"warnings", snapshot.warnings},
+                     {"lacksGroups", snapshot.lacksGroups},
                      {"cluster", orNull(snapshot.clusterId)},
                      {"controller", orNull(snapshot.controller)}});
   if (!hasOnlyGroups) {

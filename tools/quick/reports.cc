@@ -38,7 +38,7 @@ Cell rateCell(std::optional<double> rate, const ReportOptions& options) {
 }
 
 Cell healthCell(Health health) {
-  constexpr Style kStyles[] = {Style::Green, Style::Yellow, Style::Red, Style::Red};
+  constexpr Style kStyles[] = {Style::Green, Style::Yellow, Style::Red, Style::Red, Style::Red};
   return textCell(toString(health), kStyles[static_cast<std::size_t>(health)]);
 }
 
@@ -93,7 +93,8 @@ Block clusterSummary(const Snapshot& snapshot, const ReportOptions& options) {
   const std::size_t hidden = snapshot.topics.size() - topics;
   Row sizes{
       {fmt::format("{}{}, {}, {}", counted(topics, "topic"), hidden > 0 ? fmt::format(" and {} internal", hidden) : "",
-                   counted(snapshot.groups.size(), "group"), counted(partitions, "partition"))}};
+                   snapshot.lacksGroups ? "an unknown number of groups" : counted(snapshot.groups.size(), "group"),
+                   counted(partitions, "partition"))}};
   for (const auto& [health, count] : unhealthy) {
     sizes.back().text += sizes.size() == 1 ? ':' : ',';
     sizes.push_back({fmt::format("{} {}", count, toString(health)), healthCell(health).style});
@@ -152,7 +153,7 @@ Row unhealthyRow(const TopicStatus& topic, const PartitionStatus& partition) {
 Block unhealthyTable(const Snapshot& snapshot) {
   Block table = tableOf("llrll", "PARTITION,HEALTH,LEADER,REPLICAS,ISR");
   const auto topics = ranked(snapshot.topics, [](const TopicStatus& one) { return !one.isInternal; });
-  for (const Health health : {Health::Offline, Health::UnderMinIsr, Health::UnderReplicated})
+  for (const Health health : {Health::Offline, Health::LeaderUnreachable, Health::UnderMinIsr, Health::UnderReplicated})
     for (const TopicStatus* topic : topics)
       for (const PartitionStatus& partition : topic->partitions)
         if (partition.health == health) table.rows.push_back(unhealthyRow(*topic, partition));
@@ -214,7 +215,8 @@ Blocks clusterReport(const Snapshot& snapshot, const ReportOptions& options) {
 
 Blocks groupsReport(const Snapshot& snapshot, const ReportOptions& options) {
   Block notes;
-  if (snapshot.groups.empty()) notes.rows.push_back({textCell("No consumer groups were found.")});
+  if (snapshot.groups.empty() && !snapshot.lacksGroups)
+    notes.rows.push_back({textCell("No consumer groups were found.")});
   for (const GroupStatus* group : groupsByLag(snapshot))
     for (const inspect::Finding& finding : group->findings)
       if (group->lag != 0) notes.rows.push_back({{group->id + ":", Style::Yellow}, {finding.text}});

@@ -114,10 +114,10 @@ class Viewer {
   }
 
   int showOnce() {
-    inspect::Snapshot snapshot = inspector_.take(scope_);
+    inspect::Snapshot snapshot = take();
     for (int n = 0; n < 4 && scope_.groups && !snapshot.groups.empty() && snapshot.groups[0].isRebalancing(); ++n) {
       std::this_thread::sleep_for(kRebalanceWatch / 4);
-      snapshot = inspector_.take(scope_);
+      snapshot = take();
     }
     if (const std::string problem = problemOf(snapshot); !problem.empty()) throw std::runtime_error(problem);
     Canvas canvas = outputCanvas();
@@ -125,7 +125,7 @@ class Viewer {
         isLag_ ? Canvas::kUnlimited : std::max<std::size_t>(canvas.height, 24) - 1;  // a line for the prompt
     if (arguments_.has("all")) canvas = {.hasColor = canvas.hasColor};
     arguments_.has("json") ? printJson(snapshot, isLag_) : printBlocks(report(snapshot, false), canvas);
-    return 0;
+    return isLag_ && snapshot.lacksGroups ? 1 : 0;
   }
 
   int watch() {
@@ -160,13 +160,20 @@ class Viewer {
   }
 
  private:
+  inspect::Snapshot take() {
+    inspect::Snapshot snapshot = inspector_.take(scope_);
+    if (isLag_)
+      std::erase_if(snapshot.warnings, [](const auto& one) { return one.starts_with(inspect::kNoControllerWarning); });
+    return snapshot;
+  }
+
   /// Returns nullopt as soon as goesOn() is false, even while a node is silent.
   std::optional<inspect::Snapshot> takeAt(TimePoint due, const std::function<bool()>& goesOn) {
     do {
       std::this_thread::sleep_until(std::min(due, systemClock().now() + kReactionTime));
       if (!goesOn()) return std::nullopt;
     } while (systemClock().now() < due);
-    auto taken = std::async(std::launch::async, [this] { return inspector_.take(scope_); });
+    auto taken = std::async(std::launch::async, [this] { return take(); });
     while (taken.wait_for(kReactionTime) != std::future_status::ready) {
       if (goesOn()) continue;
       inspector_.close();

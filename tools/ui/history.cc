@@ -42,8 +42,9 @@ Measurements measure(const inspect::Snapshot& snapshot) {
     measureReplicas(topic, sums);
   }
   // A group without a coordinator has an error and a finding. One that the user may not see has only an error.
-  const bool lacksGroups = std::ranges::any_of(
-      snapshot.groups, [](const auto& group) { return !group.error.empty() && !group.findings.empty(); });
+  const bool lacksGroups = snapshot.lacksGroups || std::ranges::any_of(snapshot.groups, [](const auto& group) {
+                             return !group.error.empty() && !group.findings.empty();
+                           });
   for (const auto& group : snapshot.groups) {
     sums[{Kind::GroupRate, group.id}] = addend(group.rate);
     sums[{Kind::GroupLag, group.id}] = addend(group.lag);

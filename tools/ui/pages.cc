@@ -117,6 +117,7 @@ class PageWriter {
     json["takenAt"] = millisOf(snapshot_->takenAt);
     json["clusterId"] = snapshot_->clusterId;
     json["controller"] = orNull(snapshot_->controller);
+    json["lacksGroups"] = snapshot_->lacksGroups;
     json["warnings"] = snapshot_->warnings;
     for (const auto& node : snapshot_->nodes) json["nodes"].push_back(nodeJson(node));
     json["content"] = (this->*content)();

@@ -47,9 +47,14 @@ class Changes {
 
   void compare(const inspect::TopicStatus& topic) {
     const inspect::TopicStatus* old = before_.topic(topic.name);
-    if (old == nullptr || old->id != topic.id) return;
-    for (std::size_t i = 0; i < std::min(old->partitions.size(), topic.partitions.size()); ++i)
-      compare(topic.name, old->partitions[i], topic.partitions[i]);
+    const std::size_t known = old != nullptr && old->id == topic.id ? old->partitions.size() : 0;
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+      const PartitionStatus& partition = topic.partitions[i];
+      if (i < known)
+        compare(topic.name, old->partitions[i], partition);
+      else if (partition.leaderEpoch > 0)  // a test can create a topic and kill its leader between two snapshots
+        compare(topic.name, {.replicas = partition.replicas}, partition);
+    }
   }
 
   void compare(const std::string& topic, const PartitionStatus& old, const PartitionStatus& partition) {
@@ -62,7 +67,11 @@ class Changes {
     for (const auto& replica : partition.replicas)
       if (replica.isInSync && !isInSync(old, replica.node))
         add("isr-expand", fmt::format("Node {} joined the ISR", replica.node));
-    if (old.leader == partition.leader) return;
+    if (old.leader == partition.leader) {
+      if (old.leader && old.leaderEpoch && partition.leaderEpoch > old.leaderEpoch)
+        add("leader", fmt::format("Node {} is the leader of a new epoch", *old.leader));
+      return;
+    }
     if (!partition.leader)
       add("offline", fmt::format("No leader after node {}", *old.leader));
     else if (old.leader)

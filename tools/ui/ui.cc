@@ -32,17 +32,16 @@ constexpr Option kUiOptions[] = {
     {"json", Takes::Nothing, "", "Print the address and the token as one line of JSON."},
 };
 
-constexpr Command kUiCommand = {
-    "ui",
-    "Serves a web console and Prometheus metrics for a cluster; Ctrl-C stops it.",
-    "[-b HOST:PORT] [options]",
-    "  klamm ui                                 read-only, for localhost:9092\n"
-    "  klamm ui -b kafka.test:9093 --command-config tls.properties --allow-writes\n"
-    "  klamm ui --metrics-only                  then: curl 127.0.0.1:9308/metrics\n"
-    "  klamm cluster start --ui-port 0          a local cluster, with buttons for faults\n",
-    kUiOptions,
-    {},
-    true};
+constexpr Command kUiCommand = {"ui",
+                                "Serves a web console and Prometheus metrics for a cluster; Ctrl-C stops it.",
+                                "[-b HOST:PORT] [options]",
+                                "  klamm ui                                 read-only, for localhost:9092\n"
+                                "  klamm ui -b kafka.test:9093 --command-config tls.properties --allow-writes\n"
+                                "  klamm ui --metrics-only                  then: curl 127.0.0.1:9308/metrics\n"
+                                "  klamm cluster start --ui-port 0          a local cluster, with buttons for faults\n",
+                                kUiOptions,
+                                {},
+                                true};
 
 constexpr std::uint16_t kExporterPort = 9308;
 

@@ -69,8 +69,7 @@ void setSocketOptions(int socket) {
 [[nodiscard]] std::optional<Response> refusalOf(const httplib::Request& request, const ServerOptions& options) {
   if (request.get_header_value_count("Host") != 1) return Response{400, "the request must have one Host header\n"};
   if (!isAllowedHost(request.get_header_value("Host"), options))
-    return Response{403,
-                    "the name in the Host header is not allowed; send 'Host: localhost'\n"};
+    return Response{403, "the name in the Host header is not allowed; send 'Host: localhost'\n"};
   if (request.method != "GET" && request.method != "HEAD" && request.method != "POST")
     return Response{.status = 405, .body = "use GET or POST\n", .headers = {{"Allow", "GET, HEAD, POST"}}};
   if (request.has_header("Content-Encoding") || request.is_multipart_form_data())

@@ -95,6 +95,7 @@ TEST_F(InspectorOneNode, AStalledCoordinatorHidesOnlyItsGroups) {
     cluster.holdRequests(api, {.count = broker::kAllRequests});
     const Snapshot stalled = awaitSnapshot(impatient, [](const Snapshot& one) { return one.topic("t")->records == 2; });
     EXPECT_EQ(stalled.groups.at(0).findings.at(0).kind, "no-coordinator");
+    EXPECT_TRUE(stalled.lacksGroups || api != std::string("ListGroups"));
     cluster.release(api);
   }
 }
@@ -120,7 +121,9 @@ TEST(InspectorFaults, Trap5PausedNodesHideOnlyTheirOwnData) {
   awaitSnapshot(running, [](const Snapshot& one) { return one.group("g") && one.group("g")->coordinator == 1; });
   const auto lacksOnlyNode1 = [](const Snapshot& one) {
     for (const PartitionStatus& partition : one.topic("t")->partitions)
-      if (partition.highWatermark.has_value() == (partition.leader == 1)) return false;
+      if (partition.highWatermark.has_value() == (partition.leader == 1) ||
+          (partition.health == Health::LeaderUnreachable) != (partition.leader == 1))
+        return false;
     return stateOf(one, 1) == NodeState::Unreachable;
   };
   cluster.pause(1);

@@ -3,12 +3,14 @@
 import base64
 import json
 import os
+import struct
 import tempfile
 import unittest
 
 from klammtest import harness
 from klammtest.run import BIN, run
 from klammtest.ui import Console
+from klammtest.wire import Wire, array, text
 
 PAGES = ("cluster", "topic", "records", "groups")
 WRITES = ("send", "create-topic", "delete-topic", "reset-group", "delete-group", "fault")
@@ -80,9 +82,9 @@ class AnyCluster(unittest.TestCase):
             ("search", '{"topic":"t","text":"(","isPattern":true}', "missing )"),
             ("fault", '{"commands":"kill 1"}', "klamm cluster start"),
         ):
-            status, text = self.console.request(f"/api/{action}", body)
-            self.assertEqual(status, 400, text)
-            self.assertIn(reason, text)
+            status, message = self.console.request(f"/api/{action}", body)
+            self.assertEqual(status, 400, message)
+            self.assertIn(reason, message)
 
 
 class OwnCluster(unittest.TestCase):
@@ -94,6 +96,28 @@ class OwnCluster(unittest.TestCase):
             self.assertNotIn("hunter2", json.dumps(pages) + console.request("/metrics")[1])
             faults = [event["text"] for event in pages[0]["events"] if event["kind"] == "fault"]
             self.assertEqual(faults, ["fail-requests CreateTopics POLICY_VIOLATION"])
+
+    def test_a_hostile_assignment_is_not_multiplied(self):
+        def blob(data):
+            return struct.pack(">i", len(data)) + data
+
+        with Console.with_cluster(1) as console, Wire(console.bootstrap) as wire:
+            console.create_topic("t")
+            for group, topic, kept in (("long", "x" * 32_000, 0), ("many", "x", 1000)):
+                wire.request(10, 0, text(group))
+                wire.committed(group, "t")  # waits for the coordinator
+                join = text(group) + struct.pack(">ii", 300_000, 60_000) + text("") + text("consumer")
+                response = wire.request(11, 2, join + array([text("range") + blob(bytes(10))]))
+                _, _, generation, _, _, member = response.take("ihiSSS")
+                assigned = (
+                    bytes(2) + array([text(topic) + array([struct.pack(">i", n) for n in range(2500)])]) + blob(b"")
+                )
+                sync = (
+                    text(group) + struct.pack(">i", generation) + text(member) + array([text(member) + blob(assigned)])
+                )
+                self.assertEqual(wire.request(14, 1, sync).take("ih")[1], 0)
+                page = console.await_page("groups", lambda content: content["group"]["state"] == "Stable", group=group)
+                self.assertEqual(page["content"]["partitions"]["total"], kept)
 
 
 if __name__ == "__main__":

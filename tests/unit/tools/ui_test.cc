@@ -50,6 +50,16 @@ TEST(UiTimeline, TellsAFailoverOnceForAllItsPartitions) {
   EXPECT_THAT(changeLines(failed, healthyCluster()), ElementsAre("Node 1 is up", "Node 1 is the active controller"));
 }
 
+TEST(UiTimeline, EpochsRevealElectionsBetweenTwoSnapshots) {
+  Snapshot before = healthyCluster();
+  before.topics[0].partitions.pop_back();
+  before.topics[0].partitions[0].leaderEpoch = 0;
+  Snapshot now = healthyCluster();
+  for (auto& partition : now.topics[0].partitions) partition.leaderEpoch = 2;
+  EXPECT_THAT(changeLines(before, now),
+              ElementsAre("Node 1 is the leader of a new epoch t-0", "Node 1 became leader t-1"));
+}
+
 TEST(UiTimeline, OrdersLateEventsAndDropsTheOldest) {
   Timeline timeline;
   for (std::int64_t time = 0; time < 1000; ++time) timeline.add({.time = 2 * time});

@@ -2,7 +2,7 @@
 import { render } from "./vendor/preact.js";
 import { html, link, readRoute, useEffect, useListener, usePolling, usePreference, useState } from "./core.js";
 import { ClusterPage } from "./cluster.js";
-import { clock, duration, sentence, visible } from "./format.js";
+import { clock, count, duration, sentence, visible } from "./format.js";
 import { GroupsPage } from "./groups.js";
 import { Nodes } from "./nodes.js";
 import { Badge, Banner, closeDialog, Dialog, Empty, Icon, IconButton, Loading } from "./parts.js";
@@ -30,12 +30,15 @@ const STALE_MS = 5000;
 /** An element with a data-key attribute responds to that key. */
 function onKey(event) {
   if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
-  if (event.target.matches("input, select, textarea")) {
+  const rows = [...document.querySelectorAll(".open")];
+  const step = { j: 1, k: -1, ...(rows.includes(event.target) && { ArrowDown: 1, ArrowUp: -1 }) }[event.key];
+  if (event.target.type === "search" && (event.key === "Enter" || event.key === "ArrowDown")) {
+    rows[0]?.focus();
+  } else if (event.target.matches("input, select, textarea")) {
     if (event.key !== "Escape") return;
     event.target.blur();
-  } else if (event.key === "j" || event.key === "k") {
-    const rows = [...document.querySelectorAll(".open")];
-    rows[rows.indexOf(document.activeElement) + (event.key === "j" ? 1 : -1)]?.focus();
+  } else if (step) {
+    rows[rows.indexOf(event.target) + step]?.focus();
   } else {
     const target = [...document.querySelectorAll("[data-key]")].find((element) => element.dataset.key === event.key);
     if (!target) return;
@@ -44,20 +47,34 @@ function onKey(event) {
   event.preventDefault();
 }
 
-function Shortcuts() {
+/** A button that opens its children in a dialog. */
+function Popup({ title, label, children, ...rest }) {
   const [isOpen, setOpen] = useState(false);
-  const row = ([keys, text]) => html`<dt>${keys.split(" ").map((key) => html`<kbd>${key}</kbd>`)}</dt><dd>${text}</dd>`;
   return html`
-    <${IconButton} name="keys" label="Keyboard shortcuts" data-key="?" onClick=${() => setOpen(true)} />
+    <button class="quiet" title=${title} aria-label=${title} onClick=${() => setOpen(true)} ...${rest}>${label}</button>
     ${
       isOpen &&
       html`
-      <${Dialog} title="Keyboard shortcuts" onClose=${() => setOpen(false)}>
-        <dl>${KEYS.map(row)}</dl>
+      <${Dialog} title=${title} onClose=${() => setOpen(false)}>
+        ${children}
         <div class="tools"><button onClick=${closeDialog}>Close</button></div>
       <//>`
     }`;
 }
+
+const Shortcuts = () => html`
+  <${Popup} title="Keyboard shortcuts" label=${html`<${Icon} name="keys" />`} data-key="?">
+    <dl>${KEYS.map(([keys, text]) => html`<dt>${keys.split(" ").map((key) => html`<kbd>${key}</kbd>`)}</dt><dd>${text}</dd>`)}</dl>
+  <//>`;
+
+/** Warnings come and go during a failover. In the page, they would move the buttons under the pointer. */
+const Warnings = ({ data }) =>
+  data?.warnings?.length > 0 &&
+  !data.error &&
+  html`
+  <${Popup} title="Some data is missing" label=${html`<${Badge} tone="warn">${count(data.warnings.length, "warning")}<//>`}>
+    <div class="stack">${data.warnings.map((text) => html`<${Banner}>${sentence(text)}<//>`)}</div>
+  <//>`;
 
 function ThemeButton() {
   const [theme, setTheme] = usePreference("theme", "");
@@ -78,7 +95,7 @@ function Notice() {
 
 function Freshness({ data, failure }) {
   if (failure) return html`<${Badge} tone="bad">${failure.status === 401 ? "Locked" : "Disconnected"}<//>`;
-  if (data?.error) return html`<${Badge} tone="bad">Unreachable<//>`;
+  if (data?.error) return html`<${Badge} tone="bad">Not connected<//>`;
   if (!data?.takenAt) return html`<${Badge}>Connecting<//>`;
   const age = Math.max(1000, data.now - data.takenAt);
   return html`<${Badge} tone=${age > STALE_MS ? "warn" : "good"}>Updated ${duration(age)} ago<//>`;
@@ -97,13 +114,7 @@ function Content({ page, query, data, failure }) {
                 ${data?.ownNodes && html`<${Nodes} data=${data} />`}`;
   return html`
     ${reason && html`<${Banner} tone="bad" title="${title}.">${sentence(reason)} This page shows the state at ${clock(data.takenAt)}.<//>`}
-    <div class="stack ${reason ? "stale" : ""}"><${page.view} data=${data} query=${query} /></div>
-    ${
-      !reason &&
-      data.warnings.length > 0 &&
-      html`
-      <aside class="warnings"><${Banner} title="Some data is missing.">${data.warnings.map(sentence).join(" ")}<//></aside>`
-    }`;
+    <div class="stack ${reason ? "stale" : ""}"><${page.view} data=${data} query=${query} /></div>`;
 }
 
 function App() {
@@ -122,7 +133,7 @@ function App() {
       <nav>${PAGES.map(tab)}</nav>
       <div class="tools">
         ${state.data?.allowsWrites === false && html`<span class="tag" title="To write, start the console with --allow-writes">Read-only</span>`}
-        <${Freshness} ...${state} /><${Shortcuts} /><${ThemeButton} />
+        <${Warnings} data=${state.data} /><${Freshness} ...${state} /><${Shortcuts} /><${ThemeButton} />
       </div>
     </header>
     <main class="stack">

@@ -32,8 +32,8 @@ function Topics({ data, query, target, title }) {
   ];
   const tools = html`
     <${Search} query=${query} label="Filter topics" />
-    <${Toggle} query=${query} name="unhealthy">Unhealthy<//>
-    <${Toggle} query=${query} name="internal">Internal<//>`;
+    <${Toggle} query=${query} name="unhealthy">Only unhealthy<//>
+    <${Toggle} query=${query} name="internal">Show internal<//>`;
   return html`
     <${Card} title=${title} tools=${tools}>
       <${List} list=${data.content.topics} columns=${columns} keyOf=${(topic) => topic.name}>
@@ -67,6 +67,7 @@ function Stats({ data }) {
   const [worst, tone, words] =
     [
       [health.offline, "bad", "without a leader"],
+      [health["leader-unreachable"], "bad", "with an unreachable leader"],
       [health["under-min-isr"], "bad", "below min. ISR"],
       [unhealthy, "warn", "under-replicated"],
     ].find(([number]) => number) ?? [];
@@ -77,8 +78,8 @@ function Stats({ data }) {
       <${Stat} label="Topics" value=${integer(topicCount)} note="Without internal topics" href=${link("topic")} />
       <${Stat} label="Unhealthy partitions" value="${integer(unhealthy)} of ${integer(partitions)}" tone=${tone}
         note=${worst ? `${integer(worst)} ${words}` : "All replicas are in sync"} href=${link("topic", { unhealthy: 1 })} />
-      <${Stat} label="Groups" value=${data.hasGroups ? integer(groupCount) : UNKNOWN} tone=${stuck ? "warn" : ""}
-        note=${data.hasGroups ? `${stuck ? integer(stuck) : "None"} with a warning` : "Loading…"} href=${link("groups")} />
+      <${Stat} label="Groups" value=${data.hasGroups && !data.lacksGroups ? integer(groupCount) : UNKNOWN} tone=${stuck ? "warn" : ""}
+        note=${data.lacksGroups ? "Some could not be listed" : data.hasGroups ? `${stuck ? integer(stuck) : "None"} with a warning` : "Loading…"} href=${link("groups")} />
     </div>`;
 }
 

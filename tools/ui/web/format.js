@@ -8,7 +8,8 @@ const pad = (number, width = 2, radix = 10) => number.toString(radix).padStart(w
 export const integer = (value) => (value == null ? UNKNOWN : grouped.format(BigInt(value)));
 export const compact = (value) => (value == null ? UNKNOWN : short.format(value >= 10 ? Math.round(value) : value));
 export const count = (value, noun) => `${integer(value)} ${noun}${String(value) === "1" ? "" : "s"}`;
-export const sentence = (text) => visible(text.charAt(0).toUpperCase() + text.slice(1)).replace(/[^.?]$/, "$&.");
+export const sentence = (text) =>
+  visible(text.replace(/^[a-z](?=[a-z]* )/, (c) => c.toUpperCase())).replace(/[^.?]$/, "$&.");
 export const clock = (ms) => new Date(ms).toTimeString().slice(0, 8);
 
 export function duration(ms) {

@@ -9,10 +9,9 @@ const State = ({ of }) =>
 const nameOf = (group) => visible(group.id) || '""';
 
 export function GroupList({ data, list, hasTrends, children }) {
-  if (!data.hasGroups)
-    return data.error
-      ? html`<${Empty} icon="warning" title="The groups are unknown" />`
-      : html`<${Loading}>Reading the groups…<//>`;
+  if (!data.hasGroups && !data.error) return html`<${Loading}>Reading the groups…<//>`;
+  if (!data.hasGroups || (data.lacksGroups && list.total === 0))
+    return html`<${Empty} icon="warning" title="The groups could not be listed" />`;
   const name = (group) => html`
     <a class="open" href=${link("groups", { group: group.id })}>${nameOf(group)}</a>
     ${group.findings.slice(0, 2).map((text) => html`<small class="warn">${sentence(text)}</small>`)}`;
@@ -21,7 +20,7 @@ export function GroupList({ data, list, hasTrends, children }) {
   const columns = [
     ["Name", name, "wide"],
     ["State", (group) => html`<${State} of=${group.state} />`],
-    ["Protocol", (group) => visible(group.type) || UNKNOWN],
+    ["Protocol", (group) => visible(group.type) || UNKNOWN, "minor"],
     ["Members", (group) => integer(group.memberCount), "number"],
     ["Lag", lag, "number"],
   ];
@@ -53,9 +52,9 @@ const unread = ({ topic, partition, committed: offset }) =>
 const PARTITION_COLUMNS = [
   ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}>${visible(topic)}</a>`],
   ["Partition", (row) => row.partition, "number"],
-  ["Client", (row) => (row.clientId == null ? html`<em>unassigned</em>` : visible(row.clientId)), "wide"],
+  ["Client", (row) => (row.clientId == null ? html`<em>unassigned</em>` : visible(row.clientId)), "wide minor"],
   ["Committed", unread, "number"],
-  ["High watermark", (row) => integer(row.highWatermark), "number"],
+  ["High watermark", (row) => integer(row.highWatermark), "number minor"],
   ["Lag", (row) => integer(row.lag), "number"],
 ];
 const MEMBER_COLUMNS = [
@@ -96,8 +95,8 @@ export function GroupsPage({ data, query }) {
   const { groups } = data.content;
   return html`
     <${Heading} title="Groups" facts=${["Lag is the distance from a group's committed offsets to the high watermarks."]} />
-    ${query.group != null && data.hasGroups && html`<${Banner}>The group ${visible(query.group)} was not found.<//>`}
-    <${Card} title=${data.hasGroups ? count(groups.total, "group") : "Groups"} tools=${html`<${Search} query=${query} label="Filter groups" />`}>
+    ${query.group != null && data.hasGroups && html`<${Banner}>The group ${visible(query.group)} was not found, or this login may not describe it.<//>`}
+    <${Card} title=${data.hasGroups && !data.lacksGroups ? count(groups.total, "group") : "Groups"} tools=${html`<${Search} query=${query} label="Filter groups" />`}>
       <${GroupList} data=${data} list=${groups} hasTrends>
         ${
           query.filter

@@ -83,7 +83,7 @@ export function Nodes({ data }) {
   const spell = LANGUAGES[language] ?? LANGUAGES.Python;
   const ids = [...new Set([...data.nodes, ...(data.ownNodes ?? [])].map((node) => node.id))].sort((a, b) => a - b);
   return html`
-    <section class="card" aria-label="Nodes">
+    <section class="card first" aria-label="Nodes">
       <div class="cells">
         ${ids.map((id) => html`<${Node} key=${id} id=${id} data=${data} spell=${spell} onShow=${setCommands} />`)}
       </div>
@@ -113,13 +113,14 @@ const EVENTS = {
   "isr-shrink": ["warn", "minus"],
   "isr-expand": ["good", "plus"],
 };
+const DEFAULT_OPTIONS = / (timeout=30000ms|count=1|skip=0)(?= |$)/g;
 const VAGUE_MS = 10000;
 
 const Entry = ({ kind, text, time, after, partitions, more }) => html`
   <li>
     <span class="dot ${EVENTS[kind][0]}"><${Icon} name=${EVENTS[kind][1]} /></span>
     <div>
-      ${kind === "fault" ? html`Fault command <code>${visible(text)}</code>` : text}
+      ${kind === "fault" ? html`Ran <code>${visible(text.replace(DEFAULT_OPTIONS, ""))}</code>` : text}
       <small>
         ${time - after > VAGUE_MS ? `between ${clock(after)} and ` : ""}${clock(time)}
         ${partitions.length > 0 && ` · ${visible(partitions.join(", "))}`}${more > 0 && ` and ${integer(more)} more`}

@@ -30,6 +30,7 @@ const HEALTH = {
   healthy: ["good", "Healthy"],
   "under-replicated": ["warn", "Under-replicated"],
   "under-min-isr": ["bad", "Below min. ISR"],
+  "leader-unreachable": ["bad", "Leader unreachable"],
   offline: ["bad", "No leader"],
 };
 

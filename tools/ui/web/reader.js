@@ -22,6 +22,7 @@ export class Reader {
   isComplete = false;
   isFollowing = false;
   hasSkipped = false;
+  isHeld = () => false; // true while new rows would disturb the user
   #isClosed = false;
   #wantsMore = true;
   #openedAt = String(Date.now()); // where following starts in a partition that could not be read at first
@@ -88,8 +89,13 @@ export class Reader {
   }
 
   async #follow() {
-    if (document.hidden) return;
-    const page = await this.#request({ from: this.#newest, since: this.#openedAt, isBackward: false, limit: String(MAX_RECORDS) });
+    if (document.hidden || this.isHeld()) return;
+    const page = await this.#request({
+      from: this.#newest,
+      since: this.#openedAt,
+      isBackward: false,
+      limit: String(MAX_RECORDS),
+    });
     this.hasSkipped = !page.isComplete && page.records.length === MAX_RECORDS;
     if (this.hasSkipped) return this.#jumpToEnd();
     this.#newest = page.next;

@@ -8,6 +8,7 @@ import { FORMATS, Inline, RecordPanel } from "./record.js";
 
 const MODES = { "": "Contains", pattern: "Pattern (RE2)", key: "Key equals" };
 const STARTS = { "": "Newest first", oldest: "Oldest first", time: "From a time", offset: "From an offset" };
+const SCROLLED_PX = 200;
 const keyOf = (record) => `${record.partition}:${record.offset}`;
 
 function searchOf(query, topic) {
@@ -93,13 +94,14 @@ function Progress({ reader, query }) {
 }
 
 function Rows({ records, format, selected, onSelect }) {
+  // The table is one tab stop, so Tab leads on to the open record. Arrow keys move within it.
+  const stop = records.includes(selected) ? selected : records[0];
+  const offset = (record) => html`
+    <button class="open" tabindex=${record === stop ? 0 : -1} onClick=${() => onSelect(record)}>${integer(record.offset)}</button>`;
   const columns = [
-    [
-      "Time",
-      (record) => html`<button class="open" onClick=${() => onSelect(record)}>${timestamp(record.timestamp)}</button>`,
-    ],
-    ["Partition", (record) => record.partition, "number"],
-    ["Offset", (record) => integer(record.offset), "number"],
+    ["Time", (record) => html`<code>${timestamp(record.timestamp)}</code>`, "time minor"],
+    ["Partition", (record) => record.partition, "number minor"],
+    ["Offset", offset, "number"],
     ["Key", (record) => html`<${Inline} field=${record.key} format=${format} />`, "narrow"],
     ["Value", (record) => html`<${Inline} field=${record.value} format=${format} />`, "wide"],
   ];
@@ -112,9 +114,12 @@ function Rows({ records, format, selected, onSelect }) {
 function Results({ reader, query }) {
   const [format, setFormat] = usePreference("format", FORMATS[0]);
   const [selected, select] = useState(null);
+  reader.isHeld = () => !!selected || scrollY > SCROLLED_PX || document.activeElement.matches(".open");
+  const resume = () => (select(null), document.activeElement.blur(), scrollTo(0, 0));
   const more = () => (reader.isLoading ? reader.stopLoading() : (setQuery({ follow: "" }), reader.loadMore()));
   return html`
     ${reader.error && html`<${Banner} tone="bad">${sentence(reader.error)}<//>`}
+    ${reader.isFollowing && reader.isHeld() && html`<button class="primary resume" onClick=${resume}>Paused while you read. Go to the newest</button>`}
     ${reader.notes.map((note) => html`<${Banner}>${sentence(note)}<//>`)}
     <div class=${selected ? "columns detail" : ""}>
       <section class="card records" aria-label="Records" aria-busy=${reader.isLoading}>

@@ -61,7 +61,7 @@ function Partition({ partition, isPending }) {
       <div>
         <h3>Partition ${partition.partition}</h3>
         <${Health} of=${partition.health} />
-        <small>Epoch ${partition.leaderEpoch ?? UNKNOWN} · starts at ${integer(partition.logStartOffset)}</small>
+        <small>Leader epoch ${partition.leaderEpoch ?? UNKNOWN}<br />First offset ${integer(partition.logStartOffset)}</small>
       </div>
       <div class="replicas">
         ${partition.replicas.map(
@@ -82,9 +82,9 @@ function Replicas({ data, query }) {
   const { topic, partitions } = data.content;
   const tools = html`
     <small class="legend"><i class="bar" />Log end offset<i class="watermark" />High watermark</small>
-    <${Toggle} query=${query} name="unhealthy">Unhealthy<//>`;
+    <${Toggle} query=${query} name="unhealthy">Only unhealthy<//>`;
   return html`
-    <${Card} title="Replicas" tools=${tools}>
+    <${Card} title="Replicas" kind="first" tools=${tools}>
       ${partitions.total === 0 && html`<${Empty} icon="check" title="All partitions are healthy" />`}
       ${partitions.rows.map((one) => html`<${Partition} key="${topic.id}/${one.partition}" partition=${one} isPending=${data.isPending} />`)}
       <${Pager} list=${partitions} />
