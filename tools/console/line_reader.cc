@@ -24,13 +24,13 @@ const char* findLineEnd(const char* at, std::size_t size, bool onlyLineFeed) {
 
 }  // namespace
 
-LineReader::Source standardInput(const StopSignal& stop, bool prompt) {
-  return [&stop, prompt](char* to, std::size_t size) -> std::optional<std::size_t> {
+LineReader::Source standardInput(const StopSignal& stop, bool prompt, int cancel) {
+  return [&stop, prompt, cancel](char* to, std::size_t size) -> std::optional<std::size_t> {
     if (prompt) print(">");
     for (;;) {
-      pollfd events[] = {{0, POLLIN, 0}, {stop.descriptor(), POLLIN, 0}};
-      const int ready = ::poll(events, 2, -1);
-      if (stop.stopped() != 0) return std::nullopt;
+      pollfd events[] = {{0, POLLIN, 0}, {stop.descriptor(), POLLIN, 0}, {cancel, POLLIN, 0}};
+      const int ready = ::poll(events, 3, -1);
+      if (stop.stopped() != 0 || events[2].revents != 0) return std::nullopt;
       const ssize_t got = ready < 0 ? -1 : ::read(0, to, size);
       if (got >= 0) return static_cast<std::size_t>(got);
       if (errno != EINTR && errno != EAGAIN)

@@ -52,8 +52,8 @@ class LineReader {
   bool skipLineFeed_ = false;  ///< the previous read ended in \r
 };
 
-/// Reads standard input until a signal interrupts it. The prompt is only for interactive use.
-[[nodiscard]] LineReader::Source standardInput(const StopSignal& stop, bool prompt);
+/// Reads standard input until a signal arrives or `cancel` is readable. The prompt is only for interactive use.
+[[nodiscard]] LineReader::Source standardInput(const StopSignal& stop, bool prompt, int cancel = -1);
 
 /// A line that is not a valid record. Threading: value type.
 class LineError : public std::runtime_error {

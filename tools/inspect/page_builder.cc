@@ -6,6 +6,7 @@ namespace klamm::tools::inspect {
 namespace {
 
 constexpr std::size_t kMaxWindows = 1000;
+constexpr std::size_t kMaxStoredHeaders = 1000;
 constexpr std::size_t kBytesPerRound = 16 << 20;
 constexpr std::size_t kManyPartitions = 100;
 constexpr std::int64_t kMaxWidth = std::int64_t{1} << 56;
@@ -17,15 +18,18 @@ template <class Record>
 std::size_t weightOf(const Record& record) {
   const auto sizeOf = [](const auto& field) { return field ? field->size() : 0; };
   std::size_t bytes = 8 + sizeOf(record.key) + sizeOf(record.value);
-  for (const auto& [key, value] : record.headers) bytes += 8 + key.size() + sizeOf(value);
+  for (const auto& [key, value] : record.headers) bytes += 64 + key.size() + sizeOf(value);
   return bytes;
 }
 
 StoredRecord storedCopy(const RecordView& record) {
   using Field = StoredRecord::Field;
   StoredRecord copy{record.partition, record.offset, record.timestamp, Field(record.key), Field(record.value)};
-  for (const auto& [key, value] : record.headers)
+  for (const auto& [key, value] : record.headers) {
+    if (copy.headers.size() == kMaxStoredHeaders) break;
     copy.headers.emplace_back(key, value ? Field(asText(*value)) : Field());
+  }
+  copy.omittedHeaders = record.headers.size() - copy.headers.size();
   return copy;
 }
 

@@ -20,6 +20,8 @@ RecordFilter::RecordFilter(const Search& search) : key_(search.key), text_(searc
   if (!bytePattern_->ok()) bytePattern_ = textPattern_;  // it names a character above \xff
 }
 
+int RecordFilter::patternSize() const { return bytePattern_ ? bytePattern_->ProgramSize() : 0; }
+
 bool RecordFilter::containsText(const RecordView& record) const {
   return (record.value && containsText(*record.value)) || (record.key && containsText(*record.key)) ||
          std::any_of(record.headers.begin(), record.headers.end(), [this](const Header& header) {

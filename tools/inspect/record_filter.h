@@ -28,6 +28,8 @@ class RecordFilter {
   [[nodiscard]] bool matches(const RecordView& record) const {
     return (!key_ || record.key == key_) && (text_.empty() || containsText(record));
   }
+  /// Returns the most steps that the pattern takes for one character, roughly.
+  [[nodiscard]] int patternSize() const;
 
  private:
   [[nodiscard]] bool containsText(const RecordView& record) const;

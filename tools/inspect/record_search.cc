@@ -1,5 +1,7 @@
 #include "inspect/record_search.h"
 
+#include <stdexcept>
+
 #include "inspect/topic_reader.h"
 
 namespace klamm::tools::inspect {
@@ -18,6 +20,9 @@ RecordSearcher::~RecordSearcher() = default;
 
 Page RecordSearcher::search(const Search& search) {
   const RecordFilter filter(search);
+  constexpr int kMaxPatternSize = 400;  // a match cannot be interrupted, and this one takes seconds for a megabyte
+  if (filter.patternSize() > kMaxPatternSize)
+    throw std::invalid_argument("the pattern is too large: use smaller counts, or klamm tail --grep");
   const auto deadline = std::chrono::steady_clock::now() + search.timeout;
   ReadPlan plan = state_->plan(search, {search.timeout / 4, deadline});
   Page page = state_->readPage(search, filter, plan, {search.timeout / 2, deadline});

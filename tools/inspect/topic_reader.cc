@@ -318,7 +318,9 @@ Page TopicReader::readPage(const Search& search, const RecordFilter& filter, Rea
   PageBuilder builder(search, filter, plan.ranges);
   RangeReader reader(
       consumer(search.isReadCommitted), search.topic, plan,
-      [&](const RecordView& record) { return builder.add(record); },
+      [&](const RecordView& record) {
+        return (search.text.empty() || ReadClock::now() < timeouts.deadline) && builder.add(record);
+      },
       [&](std::int32_t partition) { builder.finishWindow(partition); });
   for (OffsetRanges windows = builder.nextWindows(); !windows.empty(); windows = builder.nextWindows())
     if (!reader.read(std::move(windows), timeouts)) break;

@@ -102,7 +102,8 @@ char* writeJsonField(std::string_view bytes, char* to) noexcept {
 
 inspect::StoredRecord parseRecordJson(std::string_view line) {
   const auto json = nlohmann::json::parse(line, nullptr, false);
-  if (json.is_discarded()) throw std::invalid_argument("invalid JSON; write each record on one line, as jq -c does");
+  if (json.is_discarded() || line.find('\0') != line.npos)  // the parser stops at a NUL byte
+    throw std::invalid_argument("invalid JSON; write each record on one line, as jq -c does");
   if (!json.contains("value"))
     throw std::invalid_argument(R"(a record needs a "value"; to send the text itself, leave out --json)");
   inspect::StoredRecord record{.partition = -1};

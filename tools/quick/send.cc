@@ -1,6 +1,7 @@
 // klamm send: sends its arguments or the lines of standard input to a topic.
 
 #include <fmt/format.h>
+#include <klamm/admin.h>
 #include <klamm/producer.h>
 
 #include <algorithm>
@@ -21,6 +22,7 @@ constexpr Option kSendOptions[] = {
     kQuickBootstrap,
     kQuickConfig,
     kQuickProperty,
+    kTopicOption,
     {"key", Takes::Value, "KEY", "The key of every record.", 'k'},
     {"key-separator", Takes::Value, "TEXT", "Split each input into a key and a value where this text first occurs.",
      'K'},
@@ -46,6 +48,7 @@ constexpr Command kSendCommand = {
     .takesWords = true};
 
 using SendProducer = Producer<std::string_view, std::string_view>;
+constexpr std::int32_t kMaxGrownPartitions = 10'000;
 constexpr std::size_t kMaxSendBytes = 64 << 20;
 
 /// Turns inputs into records, as the options say. Threading: one thread.
@@ -72,6 +75,7 @@ class SendParser {
   }
 
   [[nodiscard]] bool skips(std::string_view input) const { return isJson_ && trimmed(input).empty(); }
+  [[nodiscard]] bool deletesKey() const { return sendsNull_ && key_; }
   [[nodiscard]] bool keepsPartitions() const { return isJson_ && !partition_ && !repartitions_; }
 
   /// The record is valid until the next call. Throws std::invalid_argument.
@@ -128,7 +132,10 @@ class SendReport {
   }
   void addFailure(std::uint64_t input, std::string_view reason) {
     if (++failed_ <= kMaxShown) reportError(fmt::format("{} {}: {}", inputName_, input, reason));
+    failure_.signal();
   }
+  /// Returns a descriptor that is readable after a failure.
+  [[nodiscard]] int failureDescriptor() const { return failure_.descriptor(); }
   [[nodiscard]] bool hasFailed() const { return failed_ > 0; }
 
   [[nodiscard]] std::string text(const std::string& topic) {
@@ -164,6 +171,7 @@ class SendReport {
 
   const std::string_view inputName_;
   std::atomic<std::uint64_t> failed_{0};
+  platform::Event failure_;
   std::mutex mutex_;
   std::uint64_t sent_ = 0;
   std::map<std::int32_t, Written> partitions_;
@@ -183,11 +191,11 @@ Config sendConfig(const Arguments& arguments, const PropertyMap& properties, Mil
 }
 
 /// Lets the broker create a missing topic, as it would for any producer. A broker that creates no topics gives the same
-/// response as one that is still at work, so only a timeout tells them apart.
-void requireTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {
+/// response as one that is still at work, so only a timeout tells them apart. Returns true if the topic is new.
+bool requireTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {
   const auto started = std::chrono::steady_clock::now();
   const TopicCheck check = checkTopic(properties, topic, timeout);
-  if (check.partitions > 0) return;
+  if (check.partitions > 0) return false;
   const auto wait =
       std::min(timeout, Millis(5000) + 4 * std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - started));
   SendProducer creator(
@@ -196,33 +204,46 @@ void requireTopic(const PropertyMap& properties, const std::string& topic, Milli
     const auto partitions = creator.partitionsFor(topic);
     say(fmt::format("The broker created topic '{}' with {} partition{}{}", topic, partitions.size(),
                     pluralSuffix(partitions), check.suggestion.empty() ? "." : check.suggestion));
+    return true;
   } catch (const TimeoutException&) {
     throw std::runtime_error(
         fmt::format("topic '{}' does not exist, and the broker has not created it{}", topic, check.suggestion));
   }
 }
 
-/// `words` are the topic and the values.
+std::string failureText(const Error& error) {
+  if (error.code() == ErrorCode::ClusterAuthorizationFailed)
+    return "not acknowledged; this login needs Write on the topic: " + error.message();
+  const bool isUncertain = error.retriable() || error.code() == ErrorCode::Closed;
+  return fmt::format("not acknowledged{}: {}", isUncertain ? ", but it may still be stored" : "", error.message());
+}
+
+/// `words` are the topic and the values. With `grower`, the topic gets the partitions that the records name.
 void sendInputs(SendProducer& producer, const std::vector<std::string>& words, SendParser& parser, SendReport& report,
-                const StopSignal& stop) {
+                const StopSignal& stop, std::optional<Admin>& grower) {
   const std::string& topic = words.front();
   if (words.size() == 1 && isTerminal(0)) say("Type one record per line, and end with Ctrl-D.");
-  LineReader lines(standardInput(stop, false), {.onlyLineFeed = true, .maxLength = 4 * kMaxSendBytes});
+  LineReader lines(standardInput(stop, false, report.failureDescriptor()),
+                   {.onlyLineFeed = true, .maxLength = 4 * kMaxSendBytes});
   std::int32_t partitions = 0;
   for (std::uint64_t number = 1;; ++number) {
     try {
       if (report.hasFailed() || (words.size() > 1 && number == words.size())) return;
       const auto input = words.size() > 1 ? std::optional<std::string_view>(words[number]) : lines.next();
+      if (!input && number == 1 && parser.deletesKey())
+        throw std::invalid_argument("no input; to delete the key, add an empty value: --null ''");
       if (!input || report.hasFailed() || stop.stopped() != 0) return;
       if (parser.skips(*input)) continue;
       const SendProducer::Record record = parser.parse(topic, *input);
       if (record.partition >= partitions) partitions = static_cast<std::int32_t>(producer.partitionsFor(topic).size());
+      if (record.partition >= partitions && grower && record.partition < kMaxGrownPartitions)
+        grower->createPartitions({{topic, {partitions = *record.partition + 1}}}).all.get();
       if (record.partition >= partitions)
         throw std::invalid_argument(
             fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
                         parser.keepsPartitions() ? "; add partitions, or use --repartition" : ""));
       producer.send(record, [&report, number](const RecordMetadata& sent, const Error& error) {
-        error ? report.addFailure(number, "not acknowledged: " + error.message()) : report.add(sent);
+        error ? report.addFailure(number, failureText(error)) : report.add(sent);
       });
     } catch (const std::exception& error) {
       report.addFailure(number, error.what());
@@ -237,23 +258,30 @@ const Command& sendCommand() noexcept { return kSendCommand; }
 int runSend(const Call& call) {
   const auto arguments = readCall(kSendCommand, call);
   if (!arguments) return 0;
-  std::vector<std::string> words = arguments->words();
+  std::vector<std::string> words = topicAndWords(*arguments);
   if (const auto dashes = std::find(words.begin(), words.end(), "--"); dashes != words.end()) words.erase(dashes);
   if (words.empty()) throw UsageError("Name a topic, as in: klamm send orders tea");
   SendParser parser(*arguments);
   const PropertyMap properties = quickProperties(*arguments, "klamm-send");
   const Millis timeout = durationOption(*arguments, "timeout", std::chrono::seconds(30));
   const Config config = sendConfig(*arguments, properties, timeout);
-  requireTopic(properties, words.front(), timeout);
+  std::optional<Admin> grower;
+  if (requireTopic(properties, words.front(), timeout) && parser.keepsPartitions()) {
+    say("It gets more partitions if the records need them.");
+    grower.emplace(configWithTimeout(properties, ClientKind::Admin, timeout));
+  }
 
   SendReport report(words.size() > 1 ? "value" : "line");
   SendProducer producer(config);
   const StopSignal stop;
   const auto sendAll = [&] {
-    sendInputs(producer, words, parser, report, stop);
+    sendInputs(producer, words, parser, report, stop, grower);
     producer.close();
   };
-  runUntilStopped(stop, sendAll, [&] { producer.close(kTimeoutAfterSignal); });
+  runUntilStopped(stop, sendAll, [&] {
+    if (grower) grower->close(Millis(0));
+    producer.close(kTimeoutAfterSignal);
+  });
   print(arguments->has("json") ? report.json(words.front()) : report.text(words.front()));
   return stop.stopped() != 0 ? stop.exitCode() : report.hasFailed() ? 1 : 0;
 }

@@ -1,9 +1,11 @@
 // klamm tail: prints the last records of a topic, and follows it.
 
 #include <fmt/format.h>
+#include <klamm/admin.h>
 #include <poll.h>
 
 #include <algorithm>
+#include <atomic>
 
 #include "base/text.h"
 #include "common/styled_text.h"
@@ -11,8 +13,10 @@
 #include "common/tools.h"
 #include "groups/reset.h"
 #include "inspect/topic_reader.h"
+#include "quick/follower.h"
 #include "quick/record_printer.h"
 #include "quick/topic_check.h"
+#include "quick/whole_writes.h"
 
 namespace klamm::tools {
 namespace {
@@ -23,6 +27,7 @@ constexpr Option kTailOptions[] = {
     kQuickBootstrap,
     kQuickConfig,
     kQuickProperty,
+    kTopicOption,
     {"records", Takes::Value, "N",
      "Print the last N records of the whole topic (default 10). With --from-beginning, --since or --offset, stop after "
      "N records.",
@@ -75,8 +80,13 @@ std::int64_t parseSince(const std::string& text) {
   using std::chrono::system_clock;
   if (const auto age = parseShortDuration(text))
     return (std::chrono::duration_cast<Millis>(system_clock::now().time_since_epoch()) - *age).count();
-  if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) return *millis;
-  std::string time = text.size() == 10 ? text + "T00:00:00" : text;
+  if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) {
+    constexpr std::int64_t kYear1973 = 100'000'000'000;
+    if (*millis == 0 || *millis >= kYear1973) return *millis;
+    throw UsageError("--since: give an age a unit, as in 10m, and give a Unix time in milliseconds");
+  }
+  std::string time = text.size() == 10 ? text + "T00:00:00" : text.size() == 16 ? text + ":00" : text;
+  std::ranges::replace(time, ' ', 'T');
   if (const std::size_t point = time.find('.'); point != std::string::npos) {  // parseDateTime() reads ".5" as 5 ms
     const std::size_t digits = std::min(time.find_first_not_of("0123456789", point + 1), time.size()) - point - 1;
     time.replace(point + 1, digits, (time.substr(point + 1, digits) + "000").substr(0, 3));
@@ -89,12 +99,16 @@ std::int64_t parseSince(const std::string& text) {
 }
 
 inspect::Search tailSearch(const Arguments& arguments, const Config& config) {
-  if (arguments.words().size() != 1) throw UsageError("Name one topic, as in: klamm tail orders");
+  if (arguments.has("follow") && arguments.words().size() > 1)
+    throw UsageError("Name one topic. -f follows; for kcat's -f, use --format");
+  const std::vector<std::string> words = topicAndWords(arguments);
+  if (words.size() != 1) throw UsageError("Name one topic, as in: klamm tail orders");
   const int starts = arguments.has("from-beginning") + arguments.has("since") + arguments.has("offset");
   if (starts > 1) throw UsageError("Use only one of --from-beginning, --since and --offset");
   for (const char* option : {"records", "offset"})
-    if (arguments.int64(option).value_or(0) < 0) throw UsageError(fmt::format("--{} must be 0 or more", option));
-  return {.topic = arguments.words().front(),
+    if (arguments.int64(option).value_or(0) < 0)
+      throw UsageError(fmt::format("--{} must be 0 or more; for the last N records, use -n N", option));
+  return {.topic = words.front(),
           .partition = arguments.int32("partition"),
           .isBackward = starts == 0,
           .since = arguments.has("since") ? std::optional(parseSince(arguments.required("since"))) : std::nullopt,
@@ -126,6 +140,20 @@ bool isOutputClosed() {
   return ::poll(&output, 1, 0) > 0 && (output.revents & (POLLERR | POLLHUP)) != 0;
 }
 
+/// If retention overtakes a consumer, it continues at the start of the log, and only its log says so.
+Config streamConfig(const Config& config, std::atomic<bool>& hasGap) {
+  const auto log = [warn = config.logSink(), &hasGap](LogLevel level, std::string_view line) {
+    if (line.starts_with("resetting a position")) {
+      hasGap = true;
+      reportError(fmt::format("records were deleted before tail could read them{}", line.substr(line.find(':'))));
+    } else if (level == LogLevel::Warn || level == LogLevel::Error) {
+      warn(level, line);
+    }
+  };
+  return Config{{"metadata.max.age.ms", 2000}, {"fetch.max.bytes", 4 << 20}}.merge(config).setLogger(log,
+                                                                                                     LogLevel::Info);
+}
+
 /// Threading: one thread.
 class TopicTail {
  public:
@@ -133,11 +161,13 @@ class TopicTail {
       : search_(tailSearch(arguments, config)),
         filter_(search_),
         printer_(search_.topic, tailLayout(arguments)),
-        streams_(Config{{"metadata.max.age.ms", 2000}, {"fetch.max.bytes", 4 << 20}}.merge(config)),
+        streamConfig_(streamConfig(config, hasGap_)),
+        streams_(streamConfig_),
         pages_(inspect::pagingConfig(config)),
         remaining_(search_.isBackward ? SIZE_MAX : search_.maxRecords) {}
 
   int run(const Arguments& arguments, const PropertyMap& properties) {
+    const std::int64_t startedAt = systemClock().wallMillis();
     const TopicCheck topic = checkTopic(properties, search_.topic, search_.timeout);
     if (topic.partitions == 0)
       throw std::runtime_error(fmt::format("topic '{}' does not exist{}", search_.topic, topic.suggestion));
@@ -146,26 +176,35 @@ class TopicTail {
     inspect::ReadPlan plan = (search_.isBackward ? pages_ : streams_).plan(search_, {search_.timeout});
     inspect::Cursor start;
     for (const auto& [partition, range] : plan.ranges) start[partition] = search_.isBackward ? range.end : range.begin;
+    for (const auto& [partition, offset] : search_.from)
+      if (start.contains(partition) && start[partition] > offset)
+        say(fmt::format("Partition {} starts at offset {}; earlier records were deleted.", partition,
+                        start[partition]));
+    const bool follows = arguments.has("follow");
+    // Printing the last records can block for any time, and `start` means nothing in a recreated topic.
+    std::optional<Admin> admin;
+    if (follows && search_.isBackward) admin.emplace(configWithTimeout(properties, ClientKind::Admin, search_.timeout));
+    const std::string id = admin ? topicId(*admin) : "";
     if (search_.isBackward)
       printLast(plan, start);
-    else if (!arguments.has("follow"))
+    else if (!follows)
       stream(plan);
     flush();
     if (output_.failed()) return 0;
     for (const std::string& note : plan.failureNotes()) reportError(note);
     for (const std::string& note : plan.transactionNotes()) say(note);
     if (!plan.unstable.empty()) say("To read past it, add --isolation-level read_uncommitted.");
-    if (arguments.has("follow"))
-      follow(start, topic.partitions);
-    else if (!hasPrinted_ && plan.failures.empty() && isTerminal(1))
-      say("No records found.");
-    return plan.failures.empty() ? 0 : 1;
+    if (!id.empty() && topicId(*admin) != id)
+      for (auto& [partition, offset] : start) offset = 0;
+    admin.reset();
+    if (follows) follow(Follower(streamConfig_, search_, start, topic.partitions, startedAt));
+    if (!follows && !hasPrinted_ && plan.failures.empty() && isTerminal(1)) say("No records found.");
+    return plan.failures.empty() && !hasGap_ ? 0 : 1;
   }
 
   void flush() {
     hasPrinted_ = hasPrinted_ || printer_.size() > 0;
-    output_.write(printer_.take());
-    output_.flush();
+    writeWhole(output_, printer_.take());
   }
 
  private:
@@ -188,6 +227,19 @@ class TopicTail {
     if (wantsMore()) streams_.readAll(search_, plan, {search_.timeout}, [this](const auto& one) { return take(one); });
   }
 
+  /// Returns an empty string if the topic is missing, or if the cluster has no topic ids.
+  std::string topicId(Admin& admin) const {
+    try {
+      return admin.describeTopics({search_.topic}, {.timeout = search_.timeout}).values.at(search_.topic).get().topicId;
+    } catch (const UnknownTopicOrPartitionException&) {
+      return {};
+    }
+  }
+
+  void follow(Follower follower) {
+    for (; wantsMore() && !isOutputClosed(); flush()) follower.poll([this](const auto& one) { return take(one); });
+  }
+
   /// If the records do not fit on one page, the pages only find where they begin.
   void printLast(inspect::ReadPlan& plan, const inspect::Cursor& ends) {
     inspect::Search search = search_;
@@ -200,7 +252,8 @@ class TopicTail {
       page = pages_.readPage(search, filter_, plan, {search_.timeout});
       found += page.records.size();
     }
-    if (found > page.records.size()) {
+    if (found > page.records.size() ||
+        std::ranges::any_of(page.records, [](auto& one) { return one.omittedHeaders > 0; })) {
       for (auto& [partition, range] : plan.ranges) range = {range.end, ends.at(partition)};
       return stream(plan);
     }
@@ -211,44 +264,11 @@ class TopicTail {
     }
   }
 
-  [[nodiscard]] TopicPartitions selection(std::int32_t count) const {
-    if (search_.partition) return {{search_.topic, *search_.partition}};
-    TopicPartitions partitions;
-    for (std::int32_t partition = 0; partition < count; ++partition) partitions.push_back({search_.topic, partition});
-    return partitions;
-  }
-
-  /// New partitions and a recreated topic start at their beginning.
-  void follow(inspect::Cursor start, std::int32_t count) {
-    inspect::ViewConsumer& consumer = streams_.consumer(search_.isReadCommitted);
-    start.insert(search_.from.begin(), search_.from.end());
-    if (!start.empty()) count = std::max(count, start.rbegin()->first + 1);
-    consumer.assign(selection(count));
-    for (const TopicPartition& one : consumer.assignment()) {
-      if (const auto offset = start.find(one.partition); offset != start.end())
-        consumer.seek(one, offset->second);
-      else if (search_.isBackward || search_.since)
-        consumer.seekToEnd({one});
-    }
-    constexpr std::chrono::seconds kInterval{1};
-    for (auto checkAt = std::chrono::steady_clock::now() + kInterval; wantsMore() && !isOutputClosed();) {
-      for (const auto& record : consumer.poll(Millis(250)))
-        if (!take(record)) break;
-      flush();
-      if (std::chrono::steady_clock::now() < checkAt) continue;
-      try {
-        const auto current = static_cast<std::int32_t>(consumer.partitionsFor(search_.topic, kInterval).size());
-        // A broker with old metadata may report fewer. Dropping a partition for a while would repeat its records.
-        if (current > count) consumer.assign(selection(count = current));
-      } catch (const RetriableException&) {  // the consumer logs the cause and keeps trying
-      }
-      checkAt = std::chrono::steady_clock::now() + kInterval;
-    }
-  }
-
   inspect::Search search_;
   const inspect::RecordFilter filter_;
   RecordPrinter printer_;
+  std::atomic<bool> hasGap_ = false;
+  const Config streamConfig_;
   inspect::TopicReader streams_;
   inspect::TopicReader pages_;
   Output output_;

@@ -52,6 +52,12 @@ class RefusalProbe {
 
 }  // namespace
 
+std::vector<std::string> topicAndWords(const Arguments& arguments) {
+  std::vector<std::string> words = arguments.words();
+  if (const auto topic = arguments.text("topic")) words.insert(words.begin(), *topic);
+  return words;
+}
+
 TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {
   const Config config = configWithTimeout(properties, ClientKind::Consumer, timeout);
   RefusalProbe probe(inspect::readerConfig(config, false));

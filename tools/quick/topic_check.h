@@ -5,6 +5,12 @@
 
 namespace klamm::tools {
 
+/// For the habits of kcat and Kafka's tools.
+inline constexpr Option kTopicOption = {"topic", Takes::Value, "TOPIC", "The topic, instead of the first argument.",
+                                        't'};
+/// Returns the positional arguments, after the value of --topic if there is one.
+[[nodiscard]] std::vector<std::string> topicAndWords(const Arguments& arguments);
+
 struct TopicCheck {
   std::int32_t partitions = 0;  ///< 0 if the topic does not exist
   std::string suggestion = {};  ///< ". Did you mean orders?", or empty

@@ -100,7 +100,7 @@ Json recordJson(const inspect::StoredRecord& record, bool isWhole) {
   Json json = {{"partition", record.partition},
                {"offset", exact(record.offset)},
                {"timestamp", exact(record.timestamp)},
-               {"headerCount", record.headers.size()},
+               {"headerCount", record.headers.size() + record.omittedHeaders},
                {"headers", Json::array()}};
   json["key"] = field(record.key);
   json["value"] = field(record.value);

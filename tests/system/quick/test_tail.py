@@ -176,6 +176,7 @@ class TailTest(RecordCommandTest):
         topic, good = self.topic(), b'{"value":"good"}\n'
         for line, message in {
             b"{": "invalid JSON",
+            b'{"value":"a"}\0{"value":"b"}': "invalid JSON",
             b'{"id":7}': 'needs a "value"',
             b'{"value":7}': "value must be a string",
             b'{"value":{"base64":"?"}}': "not valid base64",
@@ -189,9 +190,25 @@ class TailTest(RecordCommandTest):
             self.assertEqual(self.jq(".sent, .failed", report), [1, 1])
         self.assert_fails("value 1: the key separator", "send", topic, "-K", ":", "tea")
         self.send(topic, "--json", "--repartition", '{"value":"moved","partition":1}')
-        self.assertEqual(self.kcat(topic), b"good\n" * 8 + b"moved\n")
+        self.assertEqual(self.kcat(topic), b"good\n" * 9 + b"moved\n")
         needs_keys = self.topic(configs=[("cleanup.policy", "compact")])
-        self.assert_fails("line 1: not acknowledged", "send", needs_keys, data=b"tea")
+        with subprocess.Popen(self.command("send", needs_keys), stdin=subprocess.PIPE, stderr=subprocess.PIPE) as idle:
+            os.write(idle.stdin.fileno(), b"tea\n")
+            self.assertEqual(idle.wait(30), 1)
+            self.assertIn(b"line 1: not acknowledged", idle.stderr.read())
+
+    def test_following_starts_no_earlier_than_asked(self):
+        topic = self.topic()
+        writer = self.writer(topic)
+        writer.run("begin", f"send {topic} two", f"send {topic} three")
+        tail = self.start_tail("-t", topic, "-o", 3, "-n", 1, "-f", stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.assertIn(b"open transaction", tail.stderr.readline())
+        writer.run("commit")
+        self.assertEqual(tail.communicate(timeout=60)[0], b"three\n")
+
+    def test_the_last_record_keeps_thousands_of_headers(self):
+        topic = self.topic(1, [{"value": "", "headers": 3000 * [["h", None]]}])
+        self.assertEqual(self.jq(".headers | length", self.tail(topic, "--json")), [3000])
 
     def test_tail_commits_nothing_and_creates_nothing_whatever_the_settings(self):
         topic = self.topic(1, [{"value": "tea"}])

@@ -1,13 +1,15 @@
 """klamm tail and klamm send on clusters that are slow, secured, compacted or partly down."""
+import contextlib
 import json
 import pathlib
+import select
 import subprocess
 import urllib.request
 
 from klammtest import harness
 from klammtest.run import BIN, reserve_ports, run
 
-from record_commands import RecordCommandTest
+from record_commands import RecordCommandTest, json_lines
 
 
 class TailFaultsTest(RecordCommandTest):
@@ -85,6 +87,53 @@ class TailFaultsTest(RecordCommandTest):
         self.await_partition(2, skipped=1)
         self.send("orders", "-p", 0, "recreated")
         expect("recreated")
+
+    def blocked_tail(self, *args):
+        """Returns a tail of 20 MB whose output nobody reads yet."""
+        self.start_cluster("-n", "1")
+        self.send("orders", data=(b"x" * 999 + b"\n") * 20_000)
+        small = ["-X", "fetch.max.bytes=100000"]
+        tail = self.start_tail("orders", *small, *args, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.assertTrue(select.select([tail.stdout], [], [], 60)[0])
+        return tail
+
+    def test_records_that_are_deleted_meanwhile_are_an_error(self):
+        tail = self.blocked_tail("--from-beginning")
+        file = pathlib.Path(self.cluster["directory"]) / "offsets.json"
+        file.write_text('{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":19999}]}')
+        run(*self.command("delete-records", "--offset-json-file", file))
+        self.assertIn(b"records were deleted before", tail.communicate(timeout=60)[1])
+        self.assertEqual(tail.returncode, 1)
+
+    def test_a_signal_leaves_only_whole_records(self):
+        tail = self.blocked_tail("-n", 200, "-f")
+        tail.terminate()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            tail.wait(0.3)
+        self.assertEqual(len(tail.communicate(timeout=60)[0]) % 1000, 0)
+
+    def test_a_topic_that_is_recreated_before_following_begins(self):
+        tail = self.blocked_tail("-n", 200, "-f")
+        self.topics("--delete")
+        self.send("orders", data=b"first\n" + b"later\n" * 21_000)
+        self.assertEqual(tail.stdout.read(200_006)[-6:], b"first\n")
+
+    def test_following_a_partition_that_has_no_leader_at_first(self):
+        self.start_cluster()
+        self.topics("--create", "--replica-assignment", "1,2")
+        self.await_partition(1)
+        self.send("orders", "-p", 1, "waiting")
+        self.fault("stop 2")
+        options = ["--since", "1h", "-n", 1, "-f", "--timeout", "4s"]
+        tail = self.start_tail("orders", *options, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        next(line for line in tail.stderr if b"Cannot read partition" in line)
+        self.fault("restart 2")
+        self.assertEqual(tail.communicate(timeout=30)[0], b"waiting\n")
+
+    def test_a_copy_adds_partitions_to_a_new_topic(self):
+        self.start_cluster("-n", "1")
+        self.send("orders", "--json", data=json_lines({"partition": n, "value": str(n)} for n in (0, 2, 1, 3)))
+        self.assertEqual(sorted(self.tail("orders", "--format", "%p=%s ").split()), [b"0=0", b"1=1", b"2=2", b"3=3"])
 
     def await_partition(self, partition, skipped=None):
         for node in self.cluster["nodes"]:

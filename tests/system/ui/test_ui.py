@@ -80,6 +80,7 @@ class AnyCluster(unittest.TestCase):
             ("search", '{"topic":7}', "malformed"),
             ("search", '{"topic":"t","from":"0:9223372036854775808"}', "offset must be an integer"),
             ("search", '{"topic":"t","text":"(","isPattern":true}', "missing )"),
+            ("search", '{"topic":"t","text":"0[ -~]{1000}!","isPattern":true}', "too large"),
             ("fault", '{"commands":"kill 1"}', "klamm cluster start"),
         ):
             status, message = self.console.request(f"/api/{action}", body)

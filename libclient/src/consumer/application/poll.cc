@@ -315,7 +315,8 @@ Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
     if (state == nullptr) return {};
     if (error.code() == ErrorCode::OffsetOutOfRange &&
         subscriptions.defaultReset(*state).kind != ResetPolicy::Kind::None) {
-      if (outOfRange_.warns) thread_->log().warn("resetting a position, so records may be missed: {}", error.message());
+      const std::string line = "resetting a position, so records may be missed: " + error.message();
+      outOfRange_.warns ? thread_->log().warn("{}", line) : thread_->log().info("{}", line);
       subscriptions.requestReset(*state, outOfRange_.toEarliest ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
                                                                 : subscriptions.defaultReset(*state));
       error = {};
