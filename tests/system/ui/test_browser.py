@@ -189,9 +189,10 @@ class Failures(BrowserTest):
         leader = state["content"]["partitions"]["rows"][0]["leader"]
         follower = min({1, 2, 3} - {leader, state["controller"]})
         replica = f"Replica on node {follower}"
+        expect(self.page.locator(".replica .number")).to_have_text(3 * ["0"])
         self.press(f"Cut node {follower}")
         self.see("Cut off", f"kafka.cut({follower}, {leader})", within="Nodes")
-        self.console.send("t", b"x\n" * 40)
+        self.console.send("t", b"x\n" * 40, "-X", "acks=1")  # the cut node could not give out a producer id
         self.see("Out of sync", "40 behind", within=replica)
         expect(self.part(replica).locator(".bar")).to_have_css("width", "0px")
         self.press(f"Heal node {follower}")
