@@ -15,6 +15,7 @@ An input that crashes a target is kept in DIR/fuzz/findings/TARGET; the last lin
 that reached new code are kept in DIR/fuzz/corpus/TARGET and seed the next run.
 """
 import argparse
+import base64
 import concurrent.futures
 import os
 import pathlib
@@ -88,7 +89,7 @@ def drive(command, log, seconds):
 
 
 def fuzz(build, target, seconds, golden):
-    """Returns a summary line and whether the run passed."""
+    """Returns the run's report, and the cause of its failure or None."""
     program = build / "bin" / f"fuzz_{target}"
     corpus, findings = build / "fuzz" / "corpus" / target, build / "fuzz" / "findings" / target
     corpus.mkdir(parents=True, exist_ok=True)
@@ -116,11 +117,14 @@ def fuzz(build, target, seconds, golden):
         f"{cover} edges"
     )
     if code == 0 and tried > 0:
-        return True, line
-    tail = "\n".join(text.splitlines()[-40:])
-    written = re.search(r"Test unit written to (\S+)", text)
-    again = f"{program} {written[1]}" if written else f"see {log}"
-    return False, f"{tail}\n{line}\nfuzz {target}: FAILED (exit code {code}); repeat: {again}"
+        return line, None
+    cause = [f"fuzz {target}: FAILED (exit code {code}, {max(tried, 0)} new inputs); see {log}"]
+    cause += re.findall(r"^(?:INFO: Seed|SUMMARY): .*", text, re.MULTILINE)
+    if written := re.search(r"Test unit written to (\S+)", text):
+        cause.append(f"repeat: {program} {written[1]}")
+        # A CI machine's files are gone when its log is read.
+        cause.append(f"the input in base64: {base64.b64encode(pathlib.Path(written[1]).read_bytes()).decode()}")
+    return "\n".join([*text.splitlines()[-40:], line]), "\n".join(cause)
 
 
 def minimise(build, target):
@@ -177,17 +181,17 @@ def main():
     if given.total:
         given.seconds = max(1, round(given.total * given.jobs / sum(WEIGHT.get(target, 1) for target in targets)))
     golden = {target: golden_folder(target, os.environ.get("KLAMM_GOLDEN_SEEDS")) for target in targets}
-    failed = 0
+    failed = []
     targets.sort(key=lambda target: -WEIGHT.get(target, 1))
     with concurrent.futures.ThreadPoolExecutor(given.jobs) as pool:
         for future in concurrent.futures.as_completed(
             [pool.submit(fuzz, build, target, given.seconds, golden[target]) for target in targets]
         ):
-            well, line = future.result()
-            failed += not well
-            print(line, flush=True)
+            report, cause = future.result()
+            failed += [cause] if cause else []
+            print(report, flush=True)
     total = sum(given.seconds * WEIGHT.get(target, 1) for target in targets)
-    print(f"fuzz: {len(targets)} targets, {total} s of new inputs in all, {failed} failed")
+    print(f"fuzz: {len(targets)} targets, {total} s of new inputs in all, {len(failed)} failed", *failed, sep="\n")
     return 1 if failed else 0
 
 

@@ -168,7 +168,17 @@ class MixedGroup:
         """A static member's successor takes over its partitions."""
         member = member or self.pick()
         self.wait_for(lambda: member.counts["partitions_assigned"], f"{member.name} is a member")
-        return f"{self.leave(member)}, {self.join(static=member.static)}"
+        words = self.leave(member)
+        if member.static and not self.may_replace:
+            self.outlast_lost_leave()
+        return f"{words}, {self.join(static=member.static)}"
+
+    def outlast_lost_leave(self):
+        """A member that closes before it has found the restarted broker cannot leave. Waits for its session to end."""
+        with self.broker_lock:
+            is_recent = now_ms() - self.broker.restarted_ms < SESSION_MS
+        if is_recent:
+            time.sleep(SESSION_MS / 1000 + 2)
 
     def roll(self):
         """Restarts one member with the next stage's settings."""
@@ -225,6 +235,7 @@ class MixedGroup:
         """Kills and restarts the broker, which reloads the group and its offsets from the log."""
         with self.broker_lock:
             self.broker.restart(pause=self.rng.choice([0, 0, 1, 3]))
+            self.broker.restarted_ms = now_ms()
         return "kill and start the broker"
 
     def actions(self):
@@ -415,6 +426,7 @@ def run_seed(seed, rounds, on_kafka, scenarios=SCENARIOS):
     lines = "".join(f"{key}={value}\n" for key, value in BROKER_SETTINGS.items())
     with SmallKafkaCluster(1, lines) if on_kafka else KlammBroker(*overrides(BROKER_SETTINGS)) as broker:
         broker.start()
+        broker.restarted_ms = 0
         (broker.home / "producer.properties").write_text("metadata.max.age.ms=2000\n")
         lock = threading.Lock()
         return all(stress.run_all(lambda one: run_scenario(broker, lock, one, seed, rounds), scenarios, len(scenarios)))
