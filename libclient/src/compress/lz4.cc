@@ -74,10 +74,13 @@ Status compressLz4(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressLz4(BytesView input, std::size_t limit) {
-  thread_local const Context context = newContext();
-  LZ4F_resetDecompressionContext(context.get());
+  // Reuse a context only after success. In lz4 1.9.4, a reset keeps the content size that an unfinished frame declared.
+  thread_local Context idle;
+  Context context = idle ? std::move(idle) : newContext();
   Frames frames(context.get(), input);
-  return drain(kType, frames, Output(input.size() * kUsualRatio, input.size() * kUsualRatio, limit), limit);
+  auto content = drain(kType, frames, Output(input.size() * kUsualRatio, input.size() * kUsualRatio, limit), limit);
+  if (content) idle = std::move(context);
+  return content;
 }
 
 std::unique_ptr<DecompressionStream> openLz4(BytesView input) {

@@ -180,6 +180,15 @@ TEST(Lz4, WritesIndependentBlocksOf64KiBWithoutChecksums) {
   EXPECT_EQ(bytes[5], std::byte{0x40});  // BD: 64 KiB
 }
 
+TEST(Lz4, ADamagedFrameDoesNotAffectTheNextOne) {
+  // A frame header that declares 100 bytes of content, and nothing after it.
+  const std::string truncated("\x04\x22\x4d\x18\x68\x40\x64\x00\x00\x00\x00\x00\x00\x00\x23", 15);
+  EXPECT_FALSE(decompress(CompressionType::Lz4, asBytes(truncated), kAny));
+  const auto next = decompress(CompressionType::Lz4, compressed(CompressionType::Lz4, "hello"), kAny);
+  ASSERT_TRUE(next) << next.error().message();
+  EXPECT_EQ(next->text(), "hello");
+}
+
 TEST(CompressionType, NamesAndIdsMatchKafka) {
   EXPECT_EQ(compressionFromName("zstd"), CompressionType::Zstd);
   EXPECT_EQ(compressionFromName("ZSTD"), std::nullopt);
