@@ -4,6 +4,7 @@ project(klamm VERSION 0.1.0 LANGUAGES CXX C DESCRIPTION "A native C++20 Kafka cl
 # When Klamm is part of another project only the library is built.
 option(KLAMM_BUILD_BROKER "Build klamm-broker and the embeddable broker" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_BUILD_TOOLS "Build the command line tools" ${PROJECT_IS_TOP_LEVEL})
+option(KLAMM_BUILD_SERDES "Build klamm::serdes, for Avro, Protobuf and JSON Schema; the tools always build it" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_BUILD_BINDINGS "Build the library for C and other languages" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
@@ -15,6 +16,10 @@ option(KLAMM_PRECOMPILE "Precompile the headers that most sources include" OFF)
 option(KLAMM_BATCH "Compile several sources as one file, which takes less than half the time" ON)
 option(KLAMM_BATCH_EDITS "Let ./dev compile edited sources outside their batches" OFF)
 option(KLAMM_LIBFUZZER "Run the fuzz targets with libFuzzer (Clang with -fsanitize=fuzzer-no-link)" OFF)
+
+if(KLAMM_BUILD_TOOLS)
+  set(KLAMM_BUILD_SERDES ON)
+endif()
 
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
 string(FIND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" "-fsanitize=" sanitizers)  # -1: none

@@ -22,3 +22,10 @@ klamm_layer(klamm_processing ${src}/processing DEPENDS klamm_producer klamm_cons
 
 # The target that users link. It combines all layers.
 klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin klamm_processing)
+
+if(KLAMM_BUILD_SERDES)
+  klamm_layer(klamm_avro ${src}/avro DEPENDS klamm_base PRIVATE nlohmann_json::nlohmann_json)
+
+  klamm_layer(klamm_serdes ${src}/serdes DEPENDS klamm_avro klamm_client PRIVATE nlohmann_json::nlohmann_json)
+  klamm_public_target(klamm_with_serdes klamm::serdes ${public} klamm_serdes klamm)
+endif()

@@ -1,6 +1,7 @@
 # Everything except main(), so that tests can link it. Tools that use internal headers have their own directories.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/manual_main.cc)
+list(FILTER sources EXCLUDE REGEX "/tools/(formats|registry)/[^/]*$")
 if(NOT KLAMM_BUILD_BROKER)
   list(FILTER sources EXCLUDE REGEX /tools/storage/[^/]*$)  # formats directories with the broker's code
   file(GLOB reader CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/broker-ref/src/config/*.cc)  # reads server.properties
@@ -20,6 +21,17 @@ else()
   include(${PROJECT_SOURCE_DIR}/broker-ref/web_layers.cmake)
 endif()
 target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their include path also has config/ and faults/nodes.h
+
+# The schema formats.
+klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
+            PRIVATE nlohmann_json::nlohmann_json)
+
+# The schema registry, which is also a library for tests.
+klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/include DEPENDS klamm_formats
+            PRIVATE klamm klamm_http nlohmann_json::nlohmann_json)
+klamm_public_target(klamm_embedded_registry klamm::registry "${CMAKE_CURRENT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}/libclient/include"
+                    klamm_registry)
+target_link_libraries(klamm_tools PRIVATE klamm_registry)
 
 # The web console's files.
 file(GLOB_RECURSE web CONFIGURE_DEPENDS ui/web/*)

@@ -16,7 +16,8 @@ namespace [[gnu::visibility("default")]] klamm {
 
 namespace detail {
 
-enum class Verdict : std::uint8_t { Succeeded, Failed, Rejected };
+/// The last two do not blame the record: Postponed repeats the attempt later, and Blocked stops the consumer.
+enum class Verdict : std::uint8_t { Succeeded, Failed, Rejected, Postponed, Blocked };
 
 /// The state that the copies of a DeferredAttempt share. Threading: thread-safe.
 class DeferredState {

@@ -121,6 +121,9 @@ class Consumer {
   /// RecordDeserializationException. May also throw NoOffsetForPartitionException, OffsetOutOfRangeException,
   /// CorruptRecordException, TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException or
   /// FencedInstanceIdException.
+  ///
+  /// A deserializer's RegistryUnavailableException or RegistryAccessException is thrown unchanged. The record may be
+  /// good, and the position stays before it, so poll again instead of seeking.
   [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {});
   /// Polls without a timeout. A stop request throws nothing. Process the result even then, because it may have records.
   [[nodiscard]] ConsumerRecords<K, V> poll(std::stop_token stop) { return poll(Millis::max(), std::move(stop)); }

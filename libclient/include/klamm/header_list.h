@@ -5,6 +5,7 @@
 
 #include <klamm/headers.h>
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <initializer_list>
@@ -58,6 +59,8 @@ class HeaderList {
   /// Appends a copy of a header, like Java's Headers.add.
   template <class Value>
   void add(std::string_view key, const Value& value);
+  /// Removes all headers with this key, like Java's Headers.remove. Allocates only if there is one.
+  void remove(std::string_view key);
 
   // std::span<const Header> is constructed from these accessors, so they must not convert the list to a span.
   [[nodiscard]] const Header* data() const noexcept { return view_.data(); }
@@ -87,6 +90,14 @@ template <class Value>
 void HeaderList::add(std::string_view key, const Value& value) {
   const Item item(key, value);
   own(view_, &item);
+}
+
+inline void HeaderList::remove(std::string_view key) {
+  const auto matches = [key](const Header& header) { return header.key == key; };
+  if (std::none_of(begin(), end(), matches)) return;
+  std::vector<Header> kept(begin(), end());
+  std::erase_if(kept, matches);
+  own(kept);
 }
 
 template <class Headers>

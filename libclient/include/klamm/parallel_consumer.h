@@ -51,7 +51,8 @@ class ParallelConsumer {
   /// `handler` takes `const Record&`, and optionally `Attempt&`. Several threads call it at once. It returns to finish
   /// the record, and throws to have it retried. A record from a retry topic has its original topic, partition, offset
   /// and timestamp. A record that cannot be deserialized is rejected, unless the deserializer throws
-  /// RetriableException.
+  /// RetriableException. A schema registry's failure never moves a record to another topic: after
+  /// RegistryUnavailableException the record is retried without a limit, and RegistryAccessException ends the run.
   ///
   /// Throws RecordProcessingException if a failed record has nowhere to go, and the exceptions of Consumer::poll() and
   /// Admin::createTopics(). It first stops as stop() does. Unreachable brokers are retried without a limit, except
@@ -164,6 +165,8 @@ std::optional<T> ParallelConsumer<K, V>::field(Deserializer<T>* deserializer, co
   } catch (const std::bad_alloc&) {
     throw;  // the record may be good
   } catch (const RetriableException&) {
+    throw;
+  } catch (const RegistryAccessException&) {
     throw;
   } catch (const std::exception& thrown) {
     attempt.reject(std::string(failure).append(": ").append(thrown.what()));

@@ -69,9 +69,10 @@ class Serializer {
 };
 
 /// Turns bytes into a key or value; pass it in ConsumerOptions. It is never called for null, which becomes
-/// std::nullopt. Throw to report a failure; poll() then throws RecordDeserializationException. As in Java, it may be
-/// called again for the same record. Threading: runs inside poll(), and must not call poll() or unsubscribe(). A
-/// ParallelConsumer calls it from several threads at once.
+/// std::nullopt. Throw to report a failure; poll() then throws RecordDeserializationException, unless the failure is
+/// RegistryUnavailableException or RegistryAccessException. As in Java, it may be called again for the same record.
+/// Threading: runs inside poll(), and must not call poll() or unsubscribe(). A ParallelConsumer calls it from several
+/// threads at once.
 template <class T>
 class Deserializer {
  public:

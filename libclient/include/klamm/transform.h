@@ -21,7 +21,7 @@ namespace [[gnu::visibility("default")]] klamm {
 struct TransformOptions {
   /// Ends the loop after the current transaction.
   std::stop_token stop = {};
-  /// How often to try a transaction that fails, or a call that times out, before throwing the error.
+  /// How often to try a failing transaction, a call that times out or an unavailable schema registry before throwing.
   int maxAttempts = 10;
   /// The pause after the first failure. It grows by the same amount with each further one.
   Millis retryBackoff = Millis(200);
@@ -79,6 +79,9 @@ class TransformLoop {
       } catch (const RecordDeserializationException& bad) {
         if (!options_.onBadRecord) throw;
         passBadRecord(consumer, producer, bad);
+      } catch (const RegistryUnavailableException&) {
+        if (++failures_ >= options_.maxAttempts) throw;
+        backOff();
       }
       process(consumer, producer, std::as_const(records), transform);
     }
@@ -127,7 +130,7 @@ class TransformLoop {
       rewind();
       const Error& error = thrown.error();
       if (error.abortable() || (isOpen && !error.fatal())) abort();
-      if (!error.abortable()) throw;
+      if (!error.abortable() && error.code() != ErrorCode::RegistryUnavailable) throw;
       if (options_.onAbort) options_.onAbort(error);
       if (++failures_ >= options_.maxAttempts) throw;
     } catch (...) {

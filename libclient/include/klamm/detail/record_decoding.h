@@ -87,14 +87,14 @@ class TypedDecoder final : public RecordDecoder {
                                     const RecordMemory::Owner& owner, std::size_t index) override;
   /// Returns the first `count` records.
   [[nodiscard]] std::vector<ConsumerRecord<K, V>> take(std::size_t count) noexcept;
-  /// Throws the RecordDeserializationException of the last record that failed, if any.
+  /// Throws the exception of the last record that failed, if any.
   void rethrowFailure() const;
 
  private:
   template <class T>
   static std::optional<T> field(Deserializer<T>* deserializer, const DeserializationContext& context,
                                 std::optional<BytesView> bytes);
-  /// Stores an exception with the current one nested in it.
+  /// Stores an exception with the current one nested in it, or the current one if the record is not at fault.
   void noteFailure(const ConsumerRecord<BytesView, BytesView>& record, SerializationRole role);
 
   const Deserializers<K, V>& deserializers_;
@@ -198,12 +198,16 @@ void TypedDecoder<K, V>::noteFailure(const ConsumerRecord<BytesView, BytesView>&
   try {
     try {
       throw;
+    } catch (const RegistryUnavailableException&) {
+      throw;
+    } catch (const RegistryAccessException&) {
+      throw;
     } catch (const std::exception& thrown) {
       std::throw_with_nested(RecordDeserializationException(record, role, thrown.what()));
     } catch (...) {
       std::throw_with_nested(RecordDeserializationException(record, role, {}));
     }
-  } catch (const RecordDeserializationException&) {
+  } catch (const KafkaException&) {
     failure_ = std::current_exception();
   }
 }

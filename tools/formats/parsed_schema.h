@@ -1,0 +1,50 @@
+#pragma once
+// One interface to Avro, Protobuf and JSON Schema, for the registry and the tools. An error's context() is a complete
+// message for the user.
+
+#include <klamm/bytes.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "serdes/schema_source.h"
+
+namespace klamm::formats {
+
+/// The position of a Protobuf message in its file, such as {0} for the first. Empty for the other formats.
+using MessagePath = std::vector<std::int32_t>;
+
+/// Threading: immutable, so thread-safe.
+class ParsedSchema {
+ public:
+  virtual ~ParsedSchema() = default;
+
+  /// Returns the text that the registry stores and compares. White space does not affect it, and a .proto file has the
+  /// same text as its descriptor. `normalize` also removes differences in the order of attributes.
+  [[nodiscard]] virtual std::string text(bool normalize) const = 0;
+  /// Returns the text for ?format=serialized: a descriptor in base64 for Protobuf, and otherwise text(false).
+  [[nodiscard]] virtual std::string serialized() const { return text(false); }
+  /// Returns why this schema cannot read all data of `writer`, which has the same type. Each entry names a path and
+  /// the change. Empty means compatible.
+  [[nodiscard]] virtual std::vector<std::string> incompatibilities(const ParsedSchema& writer) const = 0;
+
+  /// Finds a Protobuf message by its name. An empty name selects the first, and is the only one for other formats.
+  [[nodiscard]] virtual Result<MessagePath> findMessage(std::string_view name) const = 0;
+  /// Returns the name for the subject strategies: a full name or a JSON schema's title. Empty if there is none.
+  [[nodiscard]] virtual std::string recordName(const MessagePath& message) const = 0;
+  /// Converts a payload, without id and message path, to one line of JSON. Fails if that exceeds `maxBytes`.
+  [[nodiscard]] virtual Result<std::string> toJson(BytesView payload, const MessagePath& message,
+                                                   std::size_t maxBytes) const = 0;
+  /// Appends the payload for a JSON value. A failure names the field's path. JSON Schema is not validated.
+  [[nodiscard]] virtual Status fromJson(std::string_view json, const MessagePath& message, Bytes& out) const = 0;
+};
+
+/// Fails with IllegalArgument if the schema is invalid, or if Klamm was built without its format.
+[[nodiscard]] Result<std::shared_ptr<const ParsedSchema>> parseSchema(const serdes::SchemaSource& source);
+
+}  // namespace klamm::formats
