@@ -14,6 +14,7 @@ from .run import PEERS, ROOT
 
 SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
+SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0"
@@ -58,6 +59,11 @@ def install(folder, requirement):
 def confluent():
     """Returns a Python that has confluent-kafka."""
     return install("venv", CONFLUENT) / "python3"
+
+
+def schemas():
+    """Returns a Python that has confluent-kafka with its serializers, and fastavro."""
+    return install("schemas", SCHEMAS) / "python3"
 
 
 def aiokafka():
@@ -162,6 +168,10 @@ def parallel_consumer():
     return maven_libraries("parallel_consumer")
 
 
+def avro():
+    return maven_libraries("avro")
+
+
 def list_loaded_classes(folder):
     """Runs a broker and the most used tools. Each JVM writes the classes that it loads to a file in `folder`."""
     options = f'"-XX:DumpLoadedClassList={folder}/%p.list"'
@@ -253,14 +263,23 @@ def go_command():
     return str(home / "bin" / "go"), {**environment, "GOTOOLCHAIN": "local", "GOROOT": str(home)}
 
 
+def go_program(name, **variables):
+    """Builds the Go module in a directory of the peers, with these environment variables. Returns the program."""
+    program = PEERS / name
+    newest = max(path.stat().st_mtime for path in (SOURCES / name).iterdir())
+    if not program.exists() or program.stat().st_mtime <= newest:
+        print(f"peers: building the Go peer {name}", file=sys.stderr)
+        go, environment = go_command()
+        run(go, "build", "-o", program, ".", cwd=SOURCES / name, env={**environment, **variables})
+    return program
+
+
 def franz():
-    program = PEERS / "franz"
-    newest = max(path.stat().st_mtime for path in (SOURCES / "franz").iterdir())
-    if program.exists() and program.stat().st_mtime > newest:
-        return
-    print("peers: building the franz-go peer", file=sys.stderr)
-    go, environment = go_command()
-    run(go, "build", "-o", program, ".", cwd=SOURCES / "franz", env=environment)
+    return go_program("franz")
+
+
+def confluent_go():
+    return go_program("confluent_go", CGO_ENABLED="1")  # it links librdkafka
 
 
 def boost():
@@ -282,6 +301,9 @@ def boost():
 FETCHERS = {
     "kafka": apache_kafka,
     "confluent": confluent,
+    "schemas": schemas,
+    "avro": avro,
+    "confluentgo": confluent_go,
     "aiokafka": aiokafka,
     "kafkapython": kafka_python,
     "pytest": pytest,
