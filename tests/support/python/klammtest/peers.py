@@ -282,6 +282,18 @@ def confluent_go():
     return go_program("confluent_go", CGO_ENABLED="1")  # it links librdkafka
 
 
+def franz_sr():
+    """Returns the program that has franz-go's Schema Registry package."""
+    sources = SOURCES / "franz_sr"
+    digest = zlib.crc32(b"".join(path.read_bytes() for path in sorted(sources.iterdir())))
+
+    def build(folder):
+        go, environment = go_command()
+        run(go, "build", "-buildvcs=false", "-o", folder, ".", cwd=sources, env=environment)
+
+    return fetch_once("franz_sr", f"franz-go's registry client ({digest:08x})", build) / "franz_sr"
+
+
 def boost():
     """Unpacks Debian's newest Boost headers. Installing them on Debian 12 would remove Boost 1.74 and matplotlib."""
 
@@ -309,6 +321,7 @@ FETCHERS = {
     "pytest": pytest,
     "packers": packers,
     "franz": franz,
+    "franzsr": franz_sr,
     "streams": java_peers,
     "spring": spring,
     "parallelconsumer": parallel_consumer,
