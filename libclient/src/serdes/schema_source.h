@@ -3,8 +3,13 @@
 
 #include <klamm/serdes/schema.h>
 
+#include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
+
+#include "base/result.h"
 
 namespace klamm::serdes {
 
@@ -19,5 +24,16 @@ struct SchemaSource {
   std::string text = {};
   std::vector<Import> imports = {};  ///< direct and indirect, each name once, and each after those that it uses
 };
+
+using ReferenceLookUp = std::function<Result<Schema>(const SchemaReference&)>;
+
+/// Follows the references, and looks each name up once. If references share a name, the first one wins. Passes on the
+/// errors of `lookUp`. Fails with IllegalArgument for a cycle, for a reference to another type of schema, and beyond
+/// 100 levels, 1,000 imports or 16 MiB.
+[[nodiscard]] Result<SchemaSource> resolveReferences(const Schema& schema, const ReferenceLookUp& lookUp);
+
+/// Returns "AVRO", "PROTOBUF" or "JSON".
+[[nodiscard]] std::string_view schemaTypeName(SchemaType type) noexcept;
+[[nodiscard]] std::optional<SchemaType> schemaTypeNamed(std::string_view name) noexcept;
 
 }  // namespace klamm::serdes
