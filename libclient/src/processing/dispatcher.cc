@@ -95,7 +95,9 @@ void Dispatcher::report(Work& work, const Outcome& outcome, const std::exception
   {
     const MutexLock lock(mutex_);
     const Scheduler::Next next = scheduler_.fail(work, outcome, now);
-    if (next == Scheduler::Next::GiveUp)
+    if (next == Scheduler::Next::GiveUp && outcome.verdict == detail::Verdict::Blocked)
+      abortLocked(cause);
+    else if (next == Scheduler::Next::GiveUp)
       abortLocked(processingException(work, failure + "; set a deadLetterTopic to continue past such records", cause));
     wakeThreads();
     if (next != Scheduler::Next::Retry) return;

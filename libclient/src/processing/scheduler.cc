@@ -9,6 +9,8 @@
 namespace klamm::processing {
 namespace {
 
+constexpr Duration kPostponement = Millis(1000);
+
 /// These bound the memory for error messages, and for the producer's copies with their error headers.
 constexpr std::size_t kMaxFailed = 1000;
 constexpr std::int64_t kMaxForwardingBytes = 256 * 1024;
@@ -270,6 +272,15 @@ void Scheduler::succeed(Work& work) {
   finish(work, counts_.processed);
 }
 
+Scheduler::Next Scheduler::retryAfter(Work& work, Duration pause, TimePoint now) {
+  now_ = std::max(now_, now);
+  work.due = now + pause;
+  ++counts_.retries;
+  deactivate(*work.assignment);
+  release(work);
+  return Next::Retry;
+}
+
 Scheduler::Next Scheduler::fail(Work& work, const Outcome& outcome, TimePoint now) {
   Assignment& assignment = *work.assignment;
   if (assignment.isAbandoned) {
@@ -277,19 +288,18 @@ Scheduler::Next Scheduler::fail(Work& work, const Outcome& outcome, TimePoint no
     return Next::Ignore;
   }
   --counts_.running;
-  const bool mayRetry = outcome.verdict != detail::Verdict::Rejected;
+  if (outcome.verdict == detail::Verdict::Postponed) {
+    --work.attempts;
+    return retryAfter(work, kPostponement, now);
+  }
+  const bool mayRetry = outcome.verdict == detail::Verdict::Failed;
   if (mayRetry && !assignment.stage->isRetry() && work.attempts < options_.retry.attempts) {
     const ExponentialBackoff backoff{options_.retry.backoff, options_.retry.maxBackoff};
-    now_ = std::max(now_, now);
-    work.due = now + std::min(backoff.after(work.attempts, random_), backoff.limit);
-    ++counts_.retries;
-    deactivate(assignment);
-    release(work);
-    return Next::Retry;
+    return retryAfter(work, std::min(backoff.after(work.attempts, random_), backoff.limit), now);
   }
   Work::kStates.move(work.state, Work::State::Failed);
   const Stage* retry = mayRetry ? assignment.stage->next.get() : nullptr;
-  if (retry == nullptr && options_.deadLetterTopic.empty()) {
+  if (outcome.verdict == detail::Verdict::Blocked || (retry == nullptr && options_.deadLetterTopic.empty())) {
     deactivate(assignment);
     return Next::GiveUp;
   }

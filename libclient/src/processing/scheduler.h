@@ -165,6 +165,7 @@ class Scheduler {
   /// Returns the record that becomes the first of the lane, if any.
   [[nodiscard]] Work* leaveLane(Work& work) noexcept;
   void release(Work& work);
+  Next retryAfter(Work& work, Duration pause, TimePoint now);
   void makeReady(Work& work);
   void deactivate(Assignment& assignment) noexcept;
   /// Removes a record that has ended, and counts it in `total` unless it was abandoned.

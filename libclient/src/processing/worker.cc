@@ -20,6 +20,11 @@ std::string nameOf(const std::type_info& type) {
   return name ? name.get() : type.name();
 }
 
+Verdict verdictOf(const std::exception& thrown) {
+  if (dynamic_cast<const RegistryUnavailableException*>(&thrown) != nullptr) return Verdict::Postponed;
+  return dynamic_cast<const RegistryAccessException*>(&thrown) != nullptr ? Verdict::Blocked : Verdict::Failed;
+}
+
 Outcome outcomeOf(Verdict verdict, std::string_view reason) {
   if (verdict == Verdict::Succeeded) return {};
   return {verdict, verdict == Verdict::Rejected ? "rejected" : "failed", truncatedMessage(reason)};
@@ -80,9 +85,9 @@ class HandlerCall final : public Attempt {
     try {
       handler(work_.record.view(assignment.partition.partition, assignment.stage->isRetry()), *this);
     } catch (const std::exception& thrown) {
-      noteException(nameOf(typeid(thrown)), thrown.what());
+      noteException(verdictOf(thrown), nameOf(typeid(thrown)), thrown.what());
     } catch (...) {
-      noteException("unknown", "the handler threw something that is not a std::exception");
+      noteException(Verdict::Failed, "unknown", "the handler threw something that is not a std::exception");
     }
     if (deferral_)
       deferral_->handlerReturned(std::move(outcome_), std::move(cause_));
@@ -94,8 +99,8 @@ class HandlerCall final : public Attempt {
   }
 
  private:
-  void noteException(std::string type, std::string_view message) {
-    if (outcome_.verdict != Verdict::Rejected) outcome_ = outcomeOf(Verdict::Failed, message);
+  void noteException(Verdict verdict, std::string type, std::string_view message) {
+    if (outcome_.verdict != Verdict::Rejected) outcome_ = outcomeOf(verdict, message);
     outcome_.exceptionType = std::move(type);
     cause_ = std::current_exception();
   }

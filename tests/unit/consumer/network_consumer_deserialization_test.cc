@@ -113,6 +113,21 @@ TEST_F(Deserialization, RunningOutOfMemoryDoesNotMakeARecordBad) {
   EXPECT_THAT(pollAll(), ElementsAre("0@0", "0@1", "0@2", "0@3", "1@0", "1@1"));
 }
 
+TEST_F(Deserialization, Trap1ARegistryFailureDoesNotMakeARecordBad) {
+  ErrorCode failure = ErrorCode::RegistryUnavailable;
+  picky->onValue = [&](int value) {
+    if (value == 2) throwIfError(failure);
+  };
+  EXPECT_THAT(poll(), ElementsAre("0@0", "0@1"));
+  EXPECT_THROW(poll(), RetriableException);
+  failure = ErrorCode::RegistryAccessFailed;
+  EXPECT_THROW(poll(), RegistryAccessException);
+  failure = ErrorCode::RequestTimedOut;  // wrapped, as in Java
+  EXPECT_THROW(poll(), RecordDeserializationException);
+  failure = ErrorCode::None;
+  EXPECT_THAT(pollAll(), ElementsAre("0@2", "0@3", "1@0", "1@1"));
+}
+
 TEST_F(Deserialization, ADeserializerCannotClearTheBufferThatItReads) {
   picky->onValue = [&](int) {
     EXPECT_THROW(consumer.unsubscribe(), IllegalStateException);
