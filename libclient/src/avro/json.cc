@@ -1,0 +1,150 @@
+#include "avro/json.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/utf8.h"
+
+namespace klamm::avro {
+namespace {
+
+/// Receives the parser's events. Without a root it only checks the text.
+class TreeBuilder {
+ public:
+  using Type = JsonTree::Type;
+
+  TreeBuilder(JsonTree* root, std::size_t maxDepth) : root_(root), maxDepth_(maxDepth) {}
+
+  Status run(std::string_view text) {
+    // The parser would take a zero byte for the end of the text.
+    if (text.find('\0') != std::string_view::npos)
+      return fail(ErrorCode::IllegalArgument, "invalid JSON: the text contains a zero byte");
+    if (!nlohmann::json::sax_parse(text, this)) return fail(ErrorCode::IllegalArgument, error_);
+    return {};
+  }
+
+  bool null() { return add(Type::Null, "null"); }
+  bool boolean(bool value) { return add(Type::Boolean, value ? "true" : "false"); }
+  bool number_integer(std::int64_t value) {
+    return add(Type::Number, std::to_string(value), static_cast<double>(value));
+  }
+  bool number_unsigned(std::uint64_t value) {
+    return add(Type::Number, std::to_string(value), static_cast<double>(value));
+  }
+  bool number_float(double value, std::string text) {
+    // The parser substitutes the locale's decimal point.
+    if (const auto point = text.find_first_not_of("0123456789+-eE"); point != std::string::npos) text[point] = '.';
+    return add(Type::Number, std::move(text), value);
+  }
+  bool string(std::string& text) { return add(Type::String, std::move(text)); }
+  bool binary(nlohmann::json::binary_t&) { return false; }
+  bool key(std::string& text) {
+    key_ = std::move(text);
+    return true;
+  }
+  bool start_object(std::size_t) { return add(Type::Object); }
+  bool start_array(std::size_t) { return add(Type::Array); }
+  bool end_object() { return end_array(); }
+  bool end_array() {
+    open_.pop_back();
+    return true;
+  }
+  bool parse_error(std::size_t, const std::string&, const std::exception& error) {
+    std::string_view cause = error.what();
+    cause = cause.substr(0, cause.find("; last read")).substr(cause.find(']') + 1, 200);
+    constexpr std::string_view kPrefix = " parse error";
+    error_ = cause.starts_with(kPrefix) ? fmt::format("invalid JSON{}", cause.substr(kPrefix.size()))
+                                        : fmt::format("invalid JSON:{}", cause);
+    return false;
+  }
+
+ private:
+  bool add(Type type, std::string text = {}, double number = 0) {
+    JsonTree* value = root_ == nullptr || open_.empty() ? root_ : &open_.back()->items.emplace_back();
+    if (value != nullptr) *value = {type, number, std::exchange(key_, {}), std::move(text)};
+    if (type == Type::Array || type == Type::Object) open_.push_back(value);
+    if (open_.size() > maxDepth_) error_ = fmt::format("the JSON is nested more than {} levels deep", maxDepth_);
+    return error_.empty();
+  }
+
+  JsonTree* root_;
+  std::size_t maxDepth_;
+  std::vector<JsonTree*> open_;
+  std::string key_;
+  std::string error_;
+};
+
+void appendQuoted(std::string& out, std::string_view text, bool isBytes) {
+  constexpr std::string_view kEscaped = "\"\\\b\f\n\r\t";
+  out += '"';
+  for (const char c : text) {
+    const unsigned byte = static_cast<unsigned char>(c);
+    if (byte < 0x20 || c == '"' || c == '\\') {
+      const std::size_t index = kEscaped.find(c);
+      out += index < kEscaped.size() ? std::string{'\\', "\"\\bfnrt"[index]} : fmt::format("\\u{:04X}", byte);
+    } else if (isBytes && byte >= 0x80) {
+      out += {static_cast<char>(0xC0 | byte >> 6), static_cast<char>(byte & 0xBF)};
+    } else {
+      out += c;
+    }
+  }
+  out += '"';
+}
+
+}  // namespace
+
+Result<nlohmann::json> parseJson(std::string_view text, std::size_t maxDepth) {
+  KLAMM_TRY(TreeBuilder(nullptr, maxDepth).run(text));
+  return nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+}
+
+Result<JsonTree> JsonTree::parse(std::string_view text, std::size_t maxDepth) {
+  JsonTree root;
+  KLAMM_TRY(TreeBuilder(&root, maxDepth).run(text));
+  return root;
+}
+
+const JsonTree* JsonTree::find(std::string_view name) const noexcept {
+  for (std::size_t i = items.size(); type == Type::Object && i-- > 0;)
+    if (items[i].key == name) return &items[i];
+  return nullptr;
+}
+
+std::vector<const JsonTree*> JsonTree::ordered(bool sortKeys) const {
+  std::vector<const JsonTree*> result;
+  result.reserve(items.size());
+  for (const JsonTree& item : items) result.push_back(&item);
+  if (sortKeys)
+    std::sort(result.begin(), result.end(),
+              [](auto* a, auto* b) { return a->key == b->key ? a < b : a->key < b->key; });
+  return result;
+}
+
+void JsonTree::print(std::string& out, bool sortKeys) const {
+  if (type == Type::String) return appendJsonText(out, text);
+  out += text;
+  if (type != Type::Array && type != Type::Object) return;
+  out += type == Type::Array ? '[' : '{';
+  const char* separator = "";
+  for (const JsonTree* item : ordered(sortKeys)) {
+    out += std::exchange(separator, ",");
+    if (type == Type::Object) {
+      appendJsonText(out, item->key);
+      out += ':';
+    }
+    item->print(out, sortKeys);
+  }
+  out += type == Type::Array ? ']' : '}';
+}
+
+void appendJsonText(std::string& out, std::string_view text) {
+  if (isUtf8(text)) return appendQuoted(out, text, false);
+  appendQuoted(out, readUtf8(text), false);
+}
+
+void appendJsonBytes(std::string& out, std::string_view bytes) { appendQuoted(out, bytes, true); }
+
+}  // namespace klamm::avro

@@ -1,0 +1,45 @@
+#pragma once
+// Parses untrusted JSON. Failures are IllegalArgument, with a context such as "invalid JSON at line 1, column 2: ...".
+
+#include <cstddef>
+#include <cstdint>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace klamm::avro {
+
+/// Copying, comparing and printing recurse, so the depth must fit a small stack.
+inline constexpr std::size_t kMaxJsonDepth = 256;
+
+[[nodiscard]] Result<nlohmann::json> parseJson(std::string_view text, std::size_t maxDepth = kMaxJsonDepth);
+
+/// JSON that keeps the order of keys and the digits of numbers. Unlike nlohmann::ordered_json, it is built in linear
+/// time. Threading: value type.
+struct JsonTree {
+  enum class Type : std::uint8_t { Null, Boolean, Number, String, Array, Object };
+
+  Type type = Type::Null;
+  double number = 0;
+  std::string key = {};   ///< set in an object's items
+  std::string text = {};  ///< a string's content, or another scalar's spelling
+  std::vector<JsonTree> items = {};
+
+  [[nodiscard]] static Result<JsonTree> parse(std::string_view text, std::size_t maxDepth = kMaxJsonDepth);
+  /// Returns an object's last item with this key, or nullptr. Takes linear time.
+  [[nodiscard]] const JsonTree* find(std::string_view name) const noexcept;
+  /// Returns the items in their own order, or sorted by key.
+  [[nodiscard]] std::vector<const JsonTree*> ordered(bool sortKeys) const;
+  /// Appends the value without white space.
+  void print(std::string& out, bool sortKeys = false) const;
+};
+
+/// Appends a JSON string. Invalid UTF-8 becomes U+FFFD.
+void appendJsonText(std::string& out, std::string_view text);
+/// Appends a JSON string with one character, U+0000 to U+00FF, for each byte.
+void appendJsonBytes(std::string& out, std::string_view bytes);
+
+}  // namespace klamm::avro
