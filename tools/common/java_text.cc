@@ -3,31 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
-#include <cmath>
-#include <iterator>
 
+#include "base/float_text.h"
 #include "base/text.h"
 
 namespace klamm::tools {
-namespace {
-
-template <class T>
-std::string floatText(T value) {
-  if (std::isnan(value)) return "NaN";
-  if (std::isinf(value)) return value < 0 ? "-Infinity" : "Infinity";
-  if (value == 0 || (std::abs(value) >= T(1e-3) && std::abs(value) < T(1e7))) {
-    const std::string text = fmt::format("{}", value);
-    return text.find('.') == std::string::npos ? text + ".0" : text;
-  }
-  char buffer[32];
-  std::string text(buffer, std::to_chars(buffer, std::end(buffer), value, std::chars_format::scientific).ptr);
-  if (text.find('.') == std::string::npos) text = fmt::format("{:.1e}", value);  // Java prints at least two digits
-  const std::size_t e = text.find('e');
-  return fmt::format("{}E{}", text.substr(0, e), parseDecimal<int>(text.substr(e + 1)).value_or(0));
-}
-
-}  // namespace
 
 std::string javaNumber(float value) { return floatText(value); }
 std::string javaNumber(double value) { return floatText(value); }

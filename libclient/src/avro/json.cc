@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/float_text.h"
 #include "base/utf8.h"
 
 namespace klamm::avro {
@@ -146,5 +148,13 @@ void appendJsonText(std::string& out, std::string_view text) {
 }
 
 void appendJsonBytes(std::string& out, std::string_view bytes) { appendQuoted(out, bytes, true); }
+
+void appendJsonReal(std::string& out, double value, bool isFloat) {
+  // The shortest digits of this one float become its neighbour when a parser rounds them to a double first.
+  const std::string text =
+      isFloat && std::abs(value) != 7.038531e-26F ? floatText(static_cast<float>(value)) : floatText(value);
+  if (!std::isfinite(value)) return appendJsonText(out, text);
+  out += text;
+}
 
 }  // namespace klamm::avro

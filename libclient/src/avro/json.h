@@ -41,5 +41,7 @@ struct JsonTree {
 void appendJsonText(std::string& out, std::string_view text);
 /// Appends a JSON string with one character, U+0000 to U+00FF, for each byte.
 void appendJsonBytes(std::string& out, std::string_view bytes);
+/// Appends a number as Java prints it. NaN and the infinities become strings.
+void appendJsonReal(std::string& out, double value, bool isFloat);
 
 }  // namespace klamm::avro

@@ -141,10 +141,8 @@ class AvroValue {
   friend struct detail::AvroAccess;
 
   AvroType type_ = AvroType::Null;
-  union {
-    std::int64_t integer_ = 0;
-    double real_;
-  };
+  std::int64_t integer_ = 0;
+  double real_ = 0;
   std::string text_;
   std::vector<AvroValue> items_;
   std::shared_ptr<detail::AvroNames> names_;

@@ -1,0 +1,231 @@
+#pragma once
+// Avro's binary encoding.
+//
+//     null            nothing                     record       its fields, in order
+//     boolean         00 or 01                    enum         [long index]
+//     int, long       zigzag varint               union        [long index][value]
+//     float, double   little-endian IEEE 754      fixed        the bytes
+//     bytes, string   [long size][bytes]          array, map   blocks, then 00
+//     block           [long count][items], or [long -count][long size][items]; a map's item is [string][value]
+
+#include <fmt/core.h>
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "avro/schema.h"
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace klamm::avro {
+
+static_assert(std::endian::native == std::endian::little, "numbers are copied without swapping their bytes");
+
+/// The most records, arrays and maps around a value. Their JSON may be twice as deep, because of unions.
+inline constexpr std::size_t kMaxDepth = 100;
+static_assert(2 * kMaxDepth < kMaxJsonDepth);
+/// The least that a value takes from a budget, so that values without bytes cannot take unbounded time.
+inline constexpr std::size_t kValueCost = 16;
+
+/// The base of a recursive walk. A step returns false to fail, and each level then adds its part of the path, so
+/// success costs nothing. Threading: one thread.
+class Walk {
+ public:
+  /// Returns the failure as "Order.lines[2].cents: cause".
+  [[nodiscard]] tl::unexpected<Error> failure(const Node& root, ErrorCode code = ErrorCode::SerializationFailed) const;
+
+ protected:
+  /// Threading: value type.
+  struct Problem {
+    std::string path;
+    std::string cause;
+  };
+
+  template <class... Arguments>
+  [[gnu::cold, gnu::noinline]] bool refuse(fmt::format_string<const Arguments&...> format, Arguments... arguments) {
+    problem_ = {"", fmt::vformat(format, fmt::make_format_args(arguments...))};
+    return false;
+  }
+  [[gnu::cold]] bool expected(const Node& node, std::string_view found);
+  [[gnu::cold]] bool unknown(const Node& node, std::string_view key);
+  [[gnu::cold]] bool missing(const Field& field);
+  [[gnu::cold]] bool inField(std::string_view name);
+  [[gnu::cold]] bool inItem(std::size_t index);
+  [[gnu::cold]] bool inEntry(std::string_view key);
+  [[gnu::cold]] bool inPart(const std::string& part);
+
+  bool enter() { return ++depth_ <= kMaxDepth || refuse("nested more than {} levels deep", kMaxDepth); }
+  bool leave() {
+    --depth_;
+    return true;
+  }
+
+  std::size_t depth_ = 0;
+  Problem problem_;
+};
+
+/// Reads untrusted data within a budget of memory and work. Threading: one thread.
+class BinaryInput : public Walk {
+ public:
+  BinaryInput(BytesView data, AvroLimits limits)
+      : at_(data.data()),
+        end_(data.data() + data.size()),
+        budget_(limits.baseBytes + std::uint64_t{limits.expansion} * data.size()) {}
+
+  bool finish() {
+    return at_ == end_ || refuse("{} bytes follow the value; was it written with another schema?", remaining());
+  }
+
+ protected:
+  [[nodiscard]] std::size_t remaining() const { return static_cast<std::size_t>(end_ - at_); }
+
+  bool spend(std::uint64_t count, std::uint64_t each = 1) {
+    std::uint64_t cost = 0;
+    if (__builtin_mul_overflow(count, each, &cost) || cost > budget_)
+      return refuse("the value expands beyond the limit for data of its size");
+    budget_ -= cost;
+    return true;
+  }
+
+  bool readLong(std::int64_t& value) {
+    if (at_ == end_ || *at_ >= std::byte{0x80}) return readWideLong(value);
+    value = unzigzag(static_cast<std::uint64_t>(*at_++));
+    return true;
+  }
+  bool readInteger(AvroType type, std::int64_t& value) {
+    return readLong(value) && (type == AvroType::Long || std::in_range<std::int32_t>(value) ||
+                               refuse("{} is out of range for an int", value));
+  }
+  bool readIndex(std::size_t count, std::size_t& index) {
+    std::int64_t value = 0;
+    if (!readLong(value)) return false;
+    index = static_cast<std::size_t>(value);
+    return static_cast<std::uint64_t>(value) < count ||
+           refuse("the index {} is out of range; the schema has {} choices", value, count);
+  }
+  bool readFixed(std::uint64_t size, std::string_view& bytes) {
+    if (size > remaining()) return refuse("the data ends too early");
+    bytes = asText(BytesView(std::exchange(at_, at_ + size), size));
+    return true;
+  }
+  bool readString(std::string_view& bytes) {
+    std::int64_t size = 0;
+    return readLong(size) && readFixed(static_cast<std::uint64_t>(size), bytes);
+  }
+  template <class T>
+  bool readRaw(T& value) {
+    if (sizeof value > remaining()) return refuse("the data ends too early");
+    std::memcpy(&value, std::exchange(at_, at_ + sizeof value), sizeof value);
+    return true;
+  }
+  bool readBool(bool& value) {
+    std::uint8_t byte = 0;
+    if (!readRaw(byte)) return false;
+    value = byte != 0;
+    return byte <= 1 || refuse("a boolean must be 0 or 1, not {}", byte);
+  }
+
+  /// Reads an array or a map. Calls grow(total) before each block, and item(index, key) for each item, which takes
+  /// `itemSize` bytes of memory.
+  template <class Grow, class Item>
+  bool readItems(const Node& node, std::size_t itemSize, const Grow& grow, const Item& item) {
+    if (!enter()) return false;
+    const bool isMap = node.type == AvroType::Map;
+    for (std::size_t index = 0, count = 0; readBlock(node, itemSize, count);) {
+      if (count > 0 || index == 0) grow(index + count);
+      if (count == 0) return leave();
+      for (; count > 0; --count, ++index) {
+        std::string_view key;
+        if (isMap && !readString(key)) return false;
+        if (!item(index, key)) return isMap ? inEntry(key) : inItem(index);
+      }
+    }
+    return false;
+  }
+
+  bool skip(const Node& node);
+
+  const std::byte* at_;
+  const std::byte* end_;
+
+ private:
+  bool readWideLong(std::int64_t& value);
+  bool readBlock(const Node& node, std::size_t itemSize, std::size_t& count);
+
+  std::uint64_t budget_;
+};
+
+/// Appends to a vector through a small buffer, because growing a vector for each number is slow. Threading: one thread.
+class BinaryOutput : public Walk {
+ public:
+  explicit BinaryOutput(Bytes& out) : out_(out), start_(out.size()) {}
+  BinaryOutput(const BinaryOutput&) = delete;
+
+  /// Keeps the output after a success, and removes it after a failure.
+  Status finish(bool isWritten, const Node& root) {
+    flush();
+    if (isWritten) return {};
+    out_.resize(start_);
+    return failure(root);
+  }
+
+ protected:
+  bool writeLong(std::int64_t value) {
+    if (room() < 10) flush();
+    at_ = storeVarint(at_, zigzag(value));
+    return true;
+  }
+  bool writeCount(std::size_t value) { return writeLong(static_cast<std::int64_t>(value)); }
+  bool writeFixed(std::string_view bytes) {
+    if (bytes.size() > room()) return writeLarge(bytes);
+    if (!bytes.empty()) std::memcpy(std::exchange(at_, at_ + bytes.size()), bytes.data(), bytes.size());
+    return true;
+  }
+  bool writeString(std::string_view bytes) { return writeCount(bytes.size()) && writeFixed(bytes); }
+  template <class T>
+  bool writeRaw(T value) {
+    return writeFixed({reinterpret_cast<const char*>(&value), sizeof value});
+  }
+  /// Writes any numeric type.
+  bool writeInteger(const Node& node, std::int64_t value) {
+    if (node.type == AvroType::Long || (node.type == AvroType::Int && std::in_range<std::int32_t>(value)))
+      return writeLong(value);
+    if (node.type == AvroType::Int) return refuse("{} is out of range for an int", value);
+    return node.type == AvroType::Float ? writeRaw(static_cast<float>(value)) : writeRaw(static_cast<double>(value));
+  }
+  /// Writes a float or a double.
+  bool writeReal(const Node& node, double value) {
+    return node.type == AvroType::Double ? writeRaw(value) : writeFloat(value);
+  }
+  /// Writes a string, bytes, a fixed value or a symbol.
+  bool writeText(const Node& node, std::string_view text);
+  bool writeUtf8(std::string_view text);
+
+  /// Returns a position for rewind().
+  std::size_t mark() {
+    flush();
+    return out_.size();
+  }
+  void rewind(std::size_t position) {
+    at_ = buffer_;
+    out_.resize(position);
+  }
+
+ private:
+  [[nodiscard]] std::size_t room() const { return static_cast<std::size_t>(buffer_ + sizeof buffer_ - at_); }
+  void flush();
+  bool writeLarge(std::string_view bytes);
+  bool writeFloat(double value);
+
+  Bytes& out_;
+  std::size_t start_;
+  std::byte buffer_[512];
+  std::byte* at_ = buffer_;
+};
+
+}  // namespace klamm::avro

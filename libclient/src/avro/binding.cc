@@ -1,0 +1,242 @@
+#include "avro/binding.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <tuple>
+
+#include "avro/binary.h"
+
+namespace klamm::avro {
+namespace {
+
+std::string describeShape(const Shape& shape) {
+  static constexpr std::string_view kNames[] = {"an empty std::optional, pointer or std::monostate",
+                                                "bool",
+                                                "",
+                                                "float",
+                                                "double",
+                                                "std::string",
+                                                "klamm::Bytes",
+                                                "",
+                                                "enum ",
+                                                "struct ",
+                                                "std::vector",
+                                                "std::vector",
+                                                "a map",
+                                                "any alternative of the C++ type",
+                                                "AvroValue"};
+  if (shape.kind == Shape::Kind::Fixed) return fmt::format("a std::array of {} bytes", shape.size);
+  if (shape.kind != Shape::Kind::Integer)
+    return fmt::format("{}{}", kNames[static_cast<std::size_t>(shape.kind)], shape.name);
+  if (!shape.name.empty()) return fmt::format("the std::chrono type for {}", shape.name);
+  return fmt::format("std::{}int{}_t", shape.isSigned ? "" : "u", shape.size * 8);
+}
+
+bool hasSameName(const Node& node, const Shape& shape) {
+  const auto matches = [&](std::string_view name) {
+    return shortName(name) == shape.name.substr(shape.name.rfind(':') + 1);
+  };
+  return matches(node.label()) || std::any_of(node.aliases.begin(), node.aliases.end(), matches);
+}
+
+/// Returns the position of the field or symbol that a member stands for, or kNone.
+std::size_t positionOf(const Node& node, std::string_view member) {
+  const std::size_t index = node.findOrAlias(member);
+  return index == kNone && member.ends_with('_') ? node.findOrAlias(member.substr(0, member.size() - 1)) : index;
+}
+
+class Binder : public Walk {
+ public:
+  Binder(detail::AvroBindingState& state, Purpose purpose) : state_(state), purpose_(purpose) {}
+
+  /// Binds the type of a field, of an item or of the root. Returns null after a failure.
+  const Binding* bind(const Node& node, Shape::Describe type) {
+    const Shape& shape = shapeOf(type);
+    const auto isAmbiguous = [&](AvroType named, Kind kind) {
+      return count(shape, kind) > 1 || std::count_if(node.children.begin(), node.children.end(),
+                                                     [&](const Node* branch) { return branch->type == named; }) > 1;
+    };
+    return bind(node, shape, {isAmbiguous(AvroType::Record, Kind::Struct), isAmbiguous(AvroType::Enum, Kind::Enum)});
+  }
+
+ private:
+  using Kind = Shape::Kind;
+  /// Names must match only where a union or a variant has several candidates.
+  struct ByName {
+    bool records;
+    bool enums;
+  };
+
+  const Shape& shapeOf(Shape::Describe type) {
+    const auto [entry, isNew] = state_.shapes.try_emplace(type);
+    if (isNew) type(entry->second);
+    return entry->second;
+  }
+
+  int count(const Shape& shape, Kind kind) {
+    if (shape.kind != Kind::Choice) return shape.kind == kind ? 1 : 0;
+    int total = 0;
+    for (const Shape::Member& member : shape.members) total += count(shapeOf(member.describe), kind);
+    return total;
+  }
+
+  /// Returns 0 if the types do not match, and otherwise more for a closer match. Ignores fields and items.
+  int fit(const Node& node, const Shape& shape, ByName byName) {
+    const auto is = [&](AvroType type, int score = 9) { return node.type == type ? score : 0; };
+    const bool reads = purpose_ == Purpose::Read;
+    switch (shape.kind) {
+      case Kind::Null:
+        return is(AvroType::Null);
+      case Kind::Bool:
+        return is(AvroType::Boolean);
+      case Kind::Integer: {
+        if (!shape.name.empty())
+          return shape.name == node.logicalType ? is(AvroType::Int, 10) + is(AvroType::Long, 10) : 0;
+        const int promoted = reads ? 0 : is(AvroType::Double, 3) + is(AvroType::Float, 2);
+        if (shape.size == 8 || (shape.size == 4 && !shape.isSigned))
+          return is(AvroType::Long) + is(AvroType::Int, 5) + promoted;
+        return is(AvroType::Int) + is(AvroType::Long, reads ? 0 : 5) + promoted;
+      }
+      case Kind::Float:
+        return is(AvroType::Float) + is(AvroType::Double, reads ? 0 : 5);
+      case Kind::Double:
+        return is(AvroType::Double) + is(AvroType::Float, 5);
+      case Kind::String:
+        return is(AvroType::String) + is(AvroType::Enum, 5) + is(AvroType::Bytes, 3);
+      case Kind::Bytes:
+        return is(AvroType::Bytes) + is(AvroType::Fixed, 5) + is(AvroType::String, 3);
+      case Kind::Fixed:
+        return node.size == shape.size ? is(AvroType::Fixed) : 0;
+      case Kind::Enum:
+        return !byName.enums || hasSameName(node, shape) ? is(AvroType::Enum) : 0;
+      case Kind::Struct:
+        return !byName.records || hasSameName(node, shape) ? is(AvroType::Record) : 0;
+      case Kind::Vector:
+      case Kind::BoolVector:
+        return is(AvroType::Array);
+      case Kind::Map:
+        return is(AvroType::Map);
+      case Kind::Value:
+        return 1;
+      case Kind::Choice:
+        break;
+    }
+    int best = 0;
+    for (const Shape::Member& member : shape.members)
+      best = std::max(best, fit(node, shapeOf(member.describe), byName));
+    return best;
+  }
+
+  bool canWrite(const Node& node, const Shape& shape, ByName byName) {
+    if (node.type != AvroType::Union) return fit(node, shape, byName) > 0;
+    return std::any_of(node.children.begin(), node.children.end(),
+                       [&](const Node* branch) { return fit(*branch, shape, byName) > 0; });
+  }
+
+  bool mismatch(const Binding& binding, ByName byName) {
+    return refuse("the schema's {} does not match {}{}", binding.node->describe(), describeShape(*binding.shape),
+                  byName.records || byName.enums ? "; in this union, structs and enums match by name" : "");
+  }
+
+  const Binding* bind(const Node& node, const Shape& shape, ByName byName) {
+    const Binding*& known = known_[{&node, &shape, byName.records, byName.enums}];
+    if (known != nullptr) return known;
+    Binding& binding = state_.bindings.emplace_back(Binding{shape.kind, false, &node, &shape});
+    known = &binding;
+    return fill(binding, byName) ? known : nullptr;
+  }
+
+  static bool link(Binding& parent, const Binding* child, std::size_t position = 0) {
+    parent.links.push_back({child, static_cast<std::int64_t>(position)});
+    return child != nullptr;
+  }
+
+  bool fill(Binding& binding, ByName byName) {
+    const Node& node = *binding.node;
+    const Shape& shape = *binding.shape;
+    if (shape.kind == Kind::Value) return true;
+    if (shape.kind == Kind::Choice && purpose_ != Purpose::Read) return allAlternatives(binding, byName);
+    binding.isUnion = node.type == AvroType::Union;
+    if (binding.isUnion && purpose_ == Purpose::Read)
+      return std::all_of(node.children.begin(), node.children.end(),
+                         [&](const Node* branch) { return link(binding, bind(*branch, shape, byName)); });
+    if (binding.isUnion || shape.kind == Kind::Choice) return closest(binding, byName);
+    if (fit(node, shape, byName) == 0) return mismatch(binding, byName);
+    if (shape.kind == Kind::Struct || shape.kind == Kind::Enum) return enter() && members(binding) && leave();
+    return shape.members.empty() || link(binding, bind(*node.children[0], shape.members[0].describe)) || inPart("[]");
+  }
+
+  bool allAlternatives(Binding& binding, ByName byName) {
+    if (!canWrite(*binding.node, *binding.shape, byName)) return mismatch(binding, byName);
+    for (const Shape::Member& member : binding.shape->members) {
+      const Shape& shape = shapeOf(member.describe);
+      if (purpose_ == Purpose::WriteEvolved && !canWrite(*binding.node, shape, byName))
+        link(binding, nullptr);
+      else if (!link(binding, bind(*binding.node, shape, byName)))
+        return false;
+    }
+    return true;
+  }
+
+  /// Picks the branch to write, or the alternative to read into.
+  bool closest(Binding& binding, ByName byName) {
+    const auto node = [&](std::size_t i) { return binding.isUnion ? binding.node->children[i] : binding.node; };
+    const auto shape = [&](std::size_t i) {
+      return binding.isUnion ? binding.shape : &shapeOf(binding.shape->members[i].describe);
+    };
+    std::vector<int> scores(binding.isUnion ? binding.node->children.size() : binding.shape->members.size());
+    for (std::size_t i = 0; i < scores.size(); ++i) scores[i] = fit(*node(i), *shape(i), byName);
+    const auto best = std::max_element(scores.begin(), scores.end());
+    if (best == scores.end() || *best == 0) return mismatch(binding, byName);
+    const auto index = static_cast<std::size_t>(best - scores.begin());
+    if (node(index)->type != AvroType::Null && std::count(best, scores.end(), *best) > 1)
+      return refuse("the schema's {} matches the C++ type in more than one way; use AvroValue here",
+                    binding.node->describe());
+    return link(binding, bind(*node(index), *shape(index), byName), index);
+  }
+
+  bool members(Binding& binding) {
+    const Node& node = *binding.node;
+    const bool isEnum = node.type == AvroType::Enum;
+    const bool isEvolved = purpose_ == Purpose::WriteEvolved;
+    binding.links.resize(node.names->keys.size());
+    for (const Shape::Member& member : binding.shape->members) {
+      const std::size_t index = positionOf(node, member.name);
+      if (index == kNone && (isEvolved || (isEnum && purpose_ == Purpose::Read))) continue;
+      if (index == kNone) return unknown(node, member.name);
+      if (binding.links[index].binding != nullptr)
+        return refuse("two members of {} match {}", describeShape(*binding.shape), excerpt(node.names->keys[index]));
+      binding.links[index] = {isEnum ? &binding : bind(*node.fields[index].type, member.describe), member.position};
+      if (binding.links[index].binding == nullptr) return inField(node.fields[index].name);
+    }
+    for (std::size_t i = 0; i < binding.links.size(); ++i) {
+      if (binding.links[i].binding != nullptr) continue;
+      if (isEnum && purpose_ == Purpose::Read)
+        return refuse("KLAMM_AVRO_SYMBOLS({}, ...) lacks the symbol {}", binding.shape->name, node.names->keys[i]);
+      if (!isEnum && !(isEvolved && node.fields[i].defaultJson != nullptr))
+        return refuse("KLAMM_AVRO_FIELDS({}, ...) lacks this field{}", binding.shape->name,
+                      isEvolved ? ", which has no default" : "") ||
+               inField(node.fields[i].name);
+    }
+    return true;
+  }
+
+  detail::AvroBindingState& state_;
+  Purpose purpose_;
+  std::map<std::tuple<const Node*, const Shape*, bool, bool>, const Binding*> known_;
+};
+
+}  // namespace
+
+Result<std::shared_ptr<const detail::AvroBindingState>> bindType(Shape::Describe type, const AvroSchema& schema,
+                                                                 Purpose purpose) {
+  auto state = std::make_shared<detail::AvroBindingState>(schema);
+  Binder binder(*state, purpose);
+  if (binder.bind(Access::root(schema), type) == nullptr)
+    return binder.failure(Access::root(schema), ErrorCode::IllegalArgument);
+  return state;
+}
+
+}  // namespace klamm::avro

@@ -1,0 +1,59 @@
+#pragma once
+// Matches a C++ type with a schema, once, so that encoding and decoding look up no names.
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "avro/schema.h"
+#include "base/result.h"
+
+namespace klamm::avro {
+
+using Shape = detail::AvroShape;
+
+/// Pairs one type of the schema with one C++ type. Threading: immutable once bound.
+///
+///     kind        links                                        position
+///     Struct      the schema's fields; null takes the default  the member's offset
+///     Enum        the schema's symbols; null if C++ lacks it   the enumerator's value
+///     containers  the item
+///     Choice      reading: the matching alternative            its index
+///                 writing: all alternatives; null if refused
+///     isUnion     reading: all branches
+///                 writing: the matching branch                 its index
+struct Binding {
+  /// Threading: value type.
+  struct Link {
+    const Binding* binding = nullptr;
+    std::int64_t position = 0;
+  };
+
+  Shape::Kind kind = Shape::Kind::Null;
+  bool isUnion = false;
+  const Node* node = nullptr;
+  const Shape* shape = nullptr;
+  std::vector<Link> links = {};
+};
+
+enum class Purpose : std::uint8_t { Read, Write, WriteEvolved };
+
+/// Fails with IllegalArgument and the path of the first mismatch.
+[[nodiscard]] Result<std::shared_ptr<const detail::AvroBindingState>> bindType(Shape::Describe type,
+                                                                               const AvroSchema& schema,
+                                                                               Purpose purpose);
+
+}  // namespace klamm::avro
+
+/// Threading: immutable once bound.
+struct klamm::detail::AvroBindingState {
+  explicit AvroBindingState(AvroSchema bound) : schema(std::move(bound)) {}
+
+  AvroSchema schema;
+  std::map<AvroShape::Describe, AvroShape> shapes;
+  std::deque<avro::Binding> bindings;  ///< the root comes first
+};

@@ -1,0 +1,67 @@
+// The public classes, which turn errors into exceptions.
+
+#include "avro/codec.h"
+
+#include <memory>
+#include <utility>
+
+#include "avro/avro.h"
+
+namespace klamm {
+namespace {
+
+template <class T>
+T valueOrThrow(Result<T> result) {
+  if (!result) throwError(std::move(result).error());
+  return *std::move(result);
+}
+
+}  // namespace
+
+AvroSchema AvroSchema::parse(std::string_view text, const std::vector<std::string_view>& imports,
+                             AvroValidation validation) {
+  return valueOrThrow(avro::parseSchema(text, imports, validation));
+}
+
+AvroType AvroSchema::type() const noexcept { return state_->root->type; }
+
+const std::string& AvroSchema::fullName() const noexcept { return state_->fullName; }
+
+std::string AvroSchema::toString() const { return avro::printSchema(*this, false); }
+
+std::vector<std::string> AvroSchema::incompatibilities(const AvroSchema& writer) const {
+  return avro::Plan(writer, *this).incompatibilities();
+}
+
+namespace detail {
+
+struct AvroPlanState : avro::Plan {
+  using Plan::Plan;
+};
+
+UntypedAvroWriter::UntypedAvroWriter(AvroShape::Describe type, const AvroSchema& schema, AvroMatch match)
+    : binding_(valueOrThrow(avro::bindType(
+          type, schema, match == AvroMatch::Exact ? avro::Purpose::Write : avro::Purpose::WriteEvolved))) {}
+
+void UntypedAvroWriter::write(const void* value, Bytes& out) const {
+  if (const Status status = avro::encode(binding_->bindings.front(), value, out); !status) throwError(status.error());
+}
+
+UntypedAvroReader::UntypedAvroReader(AvroShape::Describe type, const AvroSchema& schema, AvroLimits limits)
+    : binding_(valueOrThrow(avro::bindType(type, schema, avro::Purpose::Read))),
+      plan_(std::make_shared<AvroPlanState>(schema, schema)),
+      limits_(limits) {}
+
+UntypedAvroReader UntypedAvroReader::forWriter(const AvroSchema& writer) const {
+  UntypedAvroReader reader = *this;
+  reader.plan_ = std::make_shared<AvroPlanState>(writer, binding_->schema);
+  return reader;
+}
+
+void UntypedAvroReader::read(BytesView bytes, void* value) const {
+  if (const Status status = avro::decode(plan_->root(), binding_->bindings.front(), bytes, limits_, value); !status)
+    throwError(status.error());
+}
+
+}  // namespace detail
+}  // namespace klamm

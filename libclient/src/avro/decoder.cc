@@ -1,0 +1,301 @@
+// Follows a plan through binary data, into a bound C++ type or an AvroValue.
+
+#include <cstdint>
+#include <cstring>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "avro/binary.h"
+#include "avro/codec.h"
+
+namespace klamm::avro {
+namespace {
+
+/// Copies bytes, because the target may also be an enum or a chrono type.
+void storeInteger(const Shape& shape, std::int64_t value, void* to) {
+  if (shape.size == 8)
+    std::memcpy(to, &value, 8);
+  else if (shape.size == 4)
+    std::memcpy(to, &value, 4);
+  else if (shape.size == 2)
+    std::memcpy(to, &value, 2);
+  else
+    std::memcpy(to, &value, 1);
+}
+
+class Decoder : public BinaryInput {
+ public:
+  using BinaryInput::BinaryInput;
+
+  bool read(const Step* step, const Binding* binding, void* to) {
+    if (binding->kind == Kind::Value) return read(step, *static_cast<AvroValue*>(to));
+    if (!step->isDirect) {
+      const Step::Link* link = follow(*step);
+      if (link == nullptr) return false;
+      step = link->step;
+      if (binding->isUnion) binding = binding->links[link->index].binding;
+    }
+    switch (binding->kind) {
+      case Kind::Bool:
+        return readBool(*static_cast<bool*>(to));
+      case Kind::Integer:
+        return integer(*step, *binding->shape, to);
+      case Kind::Float:
+        return real(*step, *static_cast<float*>(to));
+      case Kind::Double:
+        return real(*step, *static_cast<double*>(to));
+      case Kind::String:
+        return string(*step, *static_cast<std::string*>(to));
+      case Kind::Bytes:
+      case Kind::Fixed:
+        return bytes(*step, *binding, to);
+      case Kind::Enum:
+        return enumerator(*step, *binding, to);
+      case Kind::Struct:
+        return members(*step, *binding, static_cast<char*>(to));
+      case Kind::Vector:
+        return vector(*step, *binding, to);
+      case Kind::BoolVector:
+        return flags(*step, *binding, *static_cast<std::vector<bool>*>(to));
+      case Kind::Map:
+        return map(*step, *binding, to);
+      case Kind::Choice:
+        return alternative(*step, *binding, to);
+      default:
+        return true;
+    }
+  }
+
+ private:
+  using Kind = Shape::Kind;
+  /// The memory of a map's entry without its value.
+  static constexpr std::size_t kEntrySize = 64;
+
+  [[gnu::cold, gnu::noinline]] const Step::Link* incompatible(const Step& step) {
+    refuse("{}", step.cause());
+    return nullptr;
+  }
+
+  /// Passes the unions. Returns the link to a direct step, or null after a failure.
+  const Step::Link* follow(const Step& step) {
+    if (step.fails) return incompatible(step);
+    std::size_t index = 0;
+    if (step.from == AvroType::Union && !readIndex(step.links.size(), index)) return nullptr;
+    const Step::Link& link = step.links[index];
+    return link.step->isDirect ? &link : incompatible(*link.step);
+  }
+
+  bool integer(const Step& step, const Shape& shape, void* to) {
+    std::int64_t value = 0;
+    if (!readInteger(step.from, value)) return false;
+    storeInteger(shape, value, to);
+    if (shape.isSigned && shape.size == 8) return true;
+    const std::int64_t rest = value >> (shape.size * 8 - (shape.isSigned || shape.size == 8 ? 1 : 0));
+    return rest == 0 || (shape.isSigned && rest == -1) || refuse("{} is out of range for the C++ type", value);
+  }
+
+  template <class T>
+  bool real(const Step& step, T& to) {
+    if (step.from == (sizeof to == sizeof(float) ? AvroType::Float : AvroType::Double)) return readRaw(to);
+    float narrow = 0;
+    std::int64_t whole = 0;
+    if (step.from == AvroType::Float ? !readRaw(narrow) : !readInteger(step.from, whole)) return false;
+    to = step.from == AvroType::Float ? narrow
+         : step.to == AvroType::Float ? static_cast<float>(whole)
+                                      : static_cast<T>(whole);
+    return true;
+  }
+
+  bool symbol(const Step& step, std::size_t& index) {
+    std::size_t written = 0;
+    if (!readIndex(step.links.size(), written)) return false;
+    index = step.links[written].index;
+    return index != kNone || unknown(*step.reader, step.writer->names->keys[written]);
+  }
+
+  bool text(const Step& step, std::string_view& content) {
+    if (step.from == AvroType::Fixed) return readFixed(step.writer->size, content);
+    if (step.from != AvroType::Enum) return readString(content);
+    std::size_t index = 0;
+    if (!symbol(step, index)) return false;
+    content = step.reader->names->keys[index];
+    return spend(content.size());
+  }
+
+  bool string(const Step& step, std::string& to) {
+    std::string_view content;
+    if (!text(step, content)) return false;
+    to.clear();  // append() is faster than assign(), which must allow for overlap
+    to.append(content);
+    return true;
+  }
+
+  [[gnu::noinline]] bool bytes(const Step& step, const Binding& binding, void* to) {
+    std::string_view content;
+    if (!text(step, content)) return false;
+    const BytesView view = asBytes(content);
+    if (binding.kind == Kind::Fixed)
+      std::memcpy(to, view.data(), view.size());
+    else
+      static_cast<Bytes*>(to)->assign(view.begin(), view.end());
+    return true;
+  }
+
+  bool enumerator(const Step& step, const Binding& binding, void* to) {
+    std::size_t index = 0;
+    if (!symbol(step, index)) return false;
+    storeInteger(*binding.shape, binding.links[index].position, to);
+    return true;
+  }
+
+  [[gnu::noinline]] bool alternative(const Step& step, const Binding& binding, void* to) {
+    const Binding::Link& link = binding.links[0];
+    const bool isPointer = link.binding->shape->size >= binding.shape->size;
+    if (isPointer && !spend(link.binding->shape->size)) return false;
+    return read(&step, link.binding, binding.shape->prepare(to, static_cast<std::size_t>(link.position)));
+  }
+
+  /// Calls field(link) once for each of the reader's fields, with the input at its data or its default.
+  template <class ReadField>
+  bool fields(const Step& step, const ReadField& field) {
+    if (!enter() || !spend(step.links.size() + step.added.size(), kValueCost)) return false;
+    const Field* written = step.writer->fields.data();
+    for (const Step::Link& link : step.links) {
+      if (link.step == nullptr ? !skip(*written->type) : !field(link)) return inField(written->name);
+      ++written;
+    }
+    for (const Step::Link& link : step.added) {
+      const Field& added = step.reader->fields[link.index];
+      if (link.step == nullptr) return missing(added);
+      const std::byte* at = std::exchange(at_, added.defaultBytes.data());
+      const std::byte* end = std::exchange(end_, at_ + added.defaultBytes.size());
+      if (!spend(remaining()) || !field(link)) return inField(added.name);
+      at_ = at;
+      end_ = end;
+    }
+    return leave();
+  }
+
+  [[gnu::noinline]] bool members(const Step& step, const Binding& binding, char* to) {
+    return fields(step, [this, to, links = binding.links.data()](const Step::Link& link) {
+      return read(link.step, links[link.index].binding, to + links[link.index].position);
+    });
+  }
+
+  [[gnu::noinline]] bool vector(const Step& step, const Binding& binding, void* to) {
+    const Binding* item = binding.links[0].binding;
+    const std::size_t size = item->shape->size;
+    char* data = nullptr;
+    return readItems(
+        *step.writer, size, [&](std::size_t total) { data = static_cast<char*>(binding.shape->prepare(to, total)); },
+        [&](std::size_t index, std::string_view) { return read(step.links[0].step, item, data + index * size); });
+  }
+
+  [[gnu::noinline]] bool flags(const Step& step, const Binding& binding, std::vector<bool>& to) {
+    const auto item = [&](std::size_t index, std::string_view) {
+      bool flag = false;
+      if (!read(step.links[0].step, binding.links[0].binding, &flag)) return false;
+      to[index] = flag;
+      return true;
+    };
+    return readItems(*step.writer, 1, [&](std::size_t total) { to.resize(total); }, item);
+  }
+
+  [[gnu::noinline]] bool map(const Step& step, const Binding& binding, void* to) {
+    const Binding* item = binding.links[0].binding;
+    binding.shape->prepare(to, 0);
+    return readItems(
+        *step.writer, kEntrySize + item->shape->size, [](std::size_t) {},
+        [&](std::size_t, std::string_view key) {
+          return read(step.links[0].step, item, binding.shape->insert(to, key));
+        });
+  }
+
+  bool read(const Step* step, AvroValue& to) {
+    if (!step->isDirect) {
+      const Step::Link* link = follow(*step);
+      if (link == nullptr) return false;
+      step = link->step;
+    }
+    if (to.type() != step->to) {
+      if (to.type() >= AvroType::Record) clear(to);
+      Access::type(to) = step->to;
+    }
+    bool flag = false;
+    switch (step->to) {
+      case AvroType::Boolean:
+        if (!readBool(flag)) return false;
+        Access::integer(to) = flag;
+        return true;
+      case AvroType::Int:
+      case AvroType::Long:
+        return readInteger(step->from, Access::integer(to));
+      case AvroType::Float:
+      case AvroType::Double:
+        return real(*step, Access::real(to));
+      case AvroType::Enum:
+      case AvroType::Fixed:
+        name(*step, to);
+        [[fallthrough]];
+      case AvroType::Bytes:
+      case AvroType::String:
+        return string(*step, Access::text(to));
+      case AvroType::Record:
+        return record(*step, to);
+      case AvroType::Array:
+        return array(*step, Access::items(to));
+      case AvroType::Map:
+        return entries(*step, to);
+      default:
+        return true;
+    }
+  }
+
+  [[gnu::noinline]] static void clear(AvroValue& value) { value = {}; }
+
+  static void name(const Step& step, AvroValue& to) {
+    if (Access::names(to) != step.reader->names) Access::names(to) = step.reader->names;
+  }
+
+  [[gnu::noinline]] bool record(const Step& step, AvroValue& to) {
+    if (!spend(step.reader->fields.size(), sizeof to)) return false;
+    Access::items(to).resize(step.reader->fields.size());
+    name(step, to);
+    return fields(step, [this, items = Access::items(to).data()](const Step::Link& link) {
+      return read(link.step, items[link.index]);
+    });
+  }
+
+  [[gnu::noinline]] bool array(const Step& step, std::vector<AvroValue>& to) {
+    return readItems(
+        *step.writer, sizeof(AvroValue), [&](std::size_t total) { to.resize(total); },
+        [&](std::size_t index, std::string_view) { return read(step.links[0].step, to[index]); });
+  }
+
+  [[gnu::noinline]] bool entries(const Step& step, AvroValue& to) {
+    auto& items = Access::items(to);
+    auto& names = Access::names(to);
+    if (!names) names = std::make_shared<detail::AvroNames>();
+    const auto grow = [&](std::size_t total) {
+      items.resize(total);
+      names->keys.resize(total);
+    };
+    return spend(kEntrySize) &&
+           readItems(*step.writer, kEntrySize + sizeof to, grow, [&](std::size_t index, std::string_view key) {
+             names->keys[index] = key;
+             return read(step.links[0].step, items[index]);
+           });
+  }
+};
+
+}  // namespace
+
+Status decode(const Step& step, const Binding& binding, BytesView data, AvroLimits limits, void* value) {
+  Decoder decoder(data, limits);
+  if (decoder.read(&step, &binding, value) && decoder.finish()) return {};
+  return decoder.failure(*step.reader);
+}
+
+}  // namespace klamm::avro

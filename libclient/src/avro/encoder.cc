@@ -1,0 +1,284 @@
+// Writes a bound C++ type or an AvroValue as binary data.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "avro/binary.h"
+#include "avro/codec.h"
+
+namespace klamm::avro {
+namespace {
+
+template <class T>
+std::int64_t loadAs(const void* from, bool isSigned) {
+  T value = 0;
+  std::memcpy(&value, from, sizeof value);
+  return isSigned ? value : static_cast<std::int64_t>(static_cast<std::make_unsigned_t<T>>(value));
+}
+
+std::int64_t loadInteger(const Shape& shape, const void* from) {
+  if (shape.size == 8) return loadAs<std::int64_t>(from, true);
+  if (shape.size == 4) return loadAs<std::int32_t>(from, shape.isSigned);
+  return shape.size == 2 ? loadAs<std::int16_t>(from, shape.isSigned) : loadAs<std::int8_t>(from, shape.isSigned);
+}
+
+/// Returns true if some values of the first type can be written as the second.
+bool isWritableAs(AvroType value, AvroType schema) {
+  const auto are = [&](AvroType a, AvroType b) { return std::min(value, schema) == a && std::max(value, schema) == b; };
+  return converts(value, schema) || are(AvroType::Int, AvroType::Long) || are(AvroType::Float, AvroType::Double) ||
+         are(AvroType::String, AvroType::Enum) || are(AvroType::Bytes, AvroType::Fixed);
+}
+
+bool hasFieldsOf(const Node& record, const AvroValue& value) {
+  const auto keys = value.keys();
+  return std::all_of(keys.begin(), keys.end(), [&](const std::string& key) { return record.find(key) != kNone; }) &&
+         std::all_of(record.fields.begin(), record.fields.end(), [&](const Field& field) {
+           return field.defaultJson != nullptr || value.find(field.name) != nullptr;
+         });
+}
+
+/// Returns 0 if the value does not belong in this branch, 1 if it will fail there, and more for a closer match.
+int branchScore(const Node& branch, const AvroValue& value) {
+  if (!isWritableAs(value.type(), branch.type)) return 0;
+  if (const std::string_view name = value.typeName(); branch.names && !name.empty()) {
+    if (branch.label() == name) return 9;
+    if (std::count(branch.aliases.begin(), branch.aliases.end(), name) > 0) return 8;
+    return shortName(branch.label()) == shortName(name) ? 7 : 0;
+  }
+  switch (branch.type) {
+    case AvroType::Record:
+      return !hasFieldsOf(branch, value) ? 1 : branch.fields.size() == value.size() ? 6 : 5;
+    case AvroType::Enum:
+      return branch.find(Access::text(value)) != kNone ? 5 : 1;
+    case AvroType::Fixed:
+      return branch.size == Access::text(value).size() ? 5 : 1;
+    case AvroType::Int:
+      return std::in_range<std::int32_t>(Access::integer(value)) ? 4 : 1;
+    case AvroType::Long:
+      return 4;
+    case AvroType::Double:
+      return 3;
+    default:
+      return 2;
+  }
+}
+
+class Encoder : public BinaryOutput {
+ public:
+  using BinaryOutput::BinaryOutput;
+
+  bool write(const Binding* binding, const void* from) {
+    if (binding->isUnion) {
+      writeLong(binding->links[0].position);
+      binding = binding->links[0].binding;
+    }
+    const Node& node = *binding->node;
+    switch (binding->kind) {
+      case Kind::Null:
+        return true;
+      case Kind::Bool:
+        return writeRaw(*static_cast<const bool*>(from));
+      case Kind::Integer:
+        return integer(*binding, loadInteger(*binding->shape, from));
+      case Kind::Float:
+        return writeReal(node, *static_cast<const float*>(from));
+      case Kind::Double:
+        return writeReal(node, *static_cast<const double*>(from));
+      case Kind::String:
+        return writeText(node, *static_cast<const std::string*>(from));
+      case Kind::Bytes:
+        return writeText(node, asText(*static_cast<const Bytes*>(from)));
+      case Kind::Fixed:
+        return writeFixed({static_cast<const char*>(from), node.size});
+      case Kind::Enum:
+        return enumerator(*binding, loadInteger(*binding->shape, from));
+      case Kind::Struct:
+        return members(*binding, static_cast<const char*>(from));
+      case Kind::Vector:
+        return vector(*binding, from);
+      case Kind::BoolVector:
+        return flags(*binding, *static_cast<const std::vector<bool>*>(from));
+      case Kind::Map:
+        return map(*binding, from);
+      case Kind::Choice:
+        return alternative(*binding, from);
+      case Kind::Value:
+        break;
+    }
+    return write(node, *static_cast<const AvroValue*>(from));
+  }
+
+ private:
+  using Kind = Shape::Kind;
+
+  bool integer(const Binding& binding, std::int64_t value) {
+    if (!binding.shape->isSigned && value < 0)
+      return refuse("{} is out of range for a long", static_cast<std::uint64_t>(value));
+    return writeInteger(*binding.node, value);
+  }
+
+  bool enumerator(const Binding& binding, std::int64_t value) {
+    const auto matches = [&](std::size_t i) {
+      return binding.links[i].position == value && binding.links[i].binding != nullptr;
+    };
+    if (const auto usual = static_cast<std::size_t>(value); usual < binding.links.size() && matches(usual))
+      return writeCount(usual);
+    for (std::size_t i = 0; i < binding.links.size(); ++i)
+      if (matches(i)) return writeCount(i);
+    for (const Shape::Member& member : binding.shape->members)
+      if (member.position == value) return unknown(*binding.node, member.name);
+    return refuse("KLAMM_AVRO_SYMBOLS({}, ...) has no enumerator with the value {}", binding.shape->name, value);
+  }
+
+  [[gnu::noinline]] bool alternative(const Binding& binding, const void* from) {
+    const auto [held, index] = binding.shape->content(from);
+    if (held == nullptr || binding.links[index].binding == nullptr)
+      return expected(*binding.node, "an empty value or another alternative");
+    return write(binding.links[index].binding, held);
+  }
+
+  [[gnu::noinline]] bool members(const Binding& binding, const char* from) {
+    if (!enter()) return false;
+    const Field* field = binding.node->fields.data();
+    for (const Binding::Link& link : binding.links) {
+      if (link.binding == nullptr)
+        writeFixed(asText(field->defaultBytes));
+      else if (!write(link.binding, from + link.position))
+        return inField(field->name);
+      ++field;
+    }
+    return leave();
+  }
+
+  bool openBlock(std::size_t count) { return enter() && (count == 0 || writeCount(count)); }
+  bool closeBlock() { return writeCount(0) && leave(); }
+
+  template <class Item>
+  bool block(std::size_t count, const Item& item) {
+    if (!openBlock(count)) return false;
+    for (std::size_t i = 0; i < count; ++i)
+      if (!item(i)) return false;
+    return closeBlock();
+  }
+
+  [[gnu::noinline]] bool vector(const Binding& binding, const void* from) {
+    const Binding* item = binding.links[0].binding;
+    const Shape::Content content = binding.shape->content(from);
+    return block(content.number, [&](std::size_t i) {
+      return write(item, static_cast<const char*>(content.data) + i * item->shape->size) || inItem(i);
+    });
+  }
+
+  [[gnu::noinline]] bool flags(const Binding& binding, const std::vector<bool>& from) {
+    return block(from.size(), [&](std::size_t i) {
+      const bool flag = from[i];
+      return write(binding.links[0].binding, &flag);
+    });
+  }
+
+  [[gnu::noinline]] bool map(const Binding& binding, const void* from) {
+    const auto entry = [&](const std::string& key, const void* value) {
+      return (writeUtf8(key) && write(binding.links[0].binding, value)) || inEntry(key);
+    };
+    return openBlock(binding.shape->content(from).number) && binding.shape->forEach(from, entry) && closeBlock();
+  }
+
+  bool write(const Node& node, const AvroValue& value) {
+    if (node.type != value.type()) {
+      if (node.type == AvroType::Union) return branch(node, value);
+      if (!isWritableAs(value.type(), node.type)) return mismatch(node, value);
+    }
+    switch (value.type()) {
+      case AvroType::Null:
+        return true;
+      case AvroType::Boolean:
+        return writeRaw(Access::integer(value) != 0);
+      case AvroType::Int:
+      case AvroType::Long:
+        return writeInteger(node, Access::integer(value));
+      case AvroType::Float:
+      case AvroType::Double:
+        return writeReal(node, Access::real(value));
+      case AvroType::Record:
+        return record(node, value);
+      case AvroType::Array:
+      case AvroType::Map:
+        return items(*node.children[0], value);
+      default:
+        return writeText(node, Access::text(value));
+    }
+  }
+
+  [[gnu::cold, gnu::noinline]] bool mismatch(const Node& node, const AvroValue& value) {
+    return expected(
+        node, fmt::format("{}{}{}", keyword(value.type()), value.typeName().empty() ? "" : " ", value.typeName()));
+  }
+
+  [[gnu::noinline]] bool branch(const Node& node, const AvroValue& value) {
+    const auto& branches = node.children;
+    for (std::size_t i = 0; i < branches.size(); ++i)
+      if (branches[i]->type == value.type() && (!branches[i]->names || branches[i]->names == Access::names(value)))
+        return writeCount(i) && write(*branches[i], value);
+    std::size_t best = 0;
+    int most = 0;
+    for (std::size_t i = 0; i < branches.size(); ++i) {
+      const int score = branchScore(*branches[i], value);
+      if (score > most) best = i;
+      most = std::max(most, score);
+    }
+    return most == 0 ? mismatch(node, value) : writeCount(best) && write(*branches[best], value);
+  }
+
+  [[gnu::noinline]] bool items(const Node& item, const AvroValue& value) {
+    const auto values = value.items();
+    if (value.type() == AvroType::Array)
+      return block(values.size(), [&](std::size_t i) { return write(item, values[i]) || inItem(i); });
+    const auto keys = value.keys();
+    return block(keys.size(),
+                 [&](std::size_t i) { return (writeUtf8(keys[i]) && write(item, values[i])) || inEntry(keys[i]); });
+  }
+
+  [[gnu::noinline]] bool record(const Node& node, const AvroValue& value) {
+    if (!enter()) return false;
+    const auto& names = Access::names(value);
+    if (names != node.names && (!names || names->keys != node.names->keys)) return fieldsByName(node, value) && leave();
+    const AvroValue* item = value.items().data();
+    for (const Field& field : node.fields)
+      if (!write(*field.type, *item++)) return inField(field.name);
+    return leave();
+  }
+
+  [[gnu::noinline]] bool fieldsByName(const Node& node, const AvroValue& value) {
+    std::vector<const AvroValue*> values(node.fields.size());
+    for (std::size_t i = 0; i < value.size(); ++i) {
+      const std::size_t index = node.findOrAlias(value.keys()[i]);
+      if (index == kNone) return unknown(node, value.keys()[i]);
+      values[index] = &value.items()[i];
+    }
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      const Field& field = node.fields[i];
+      if (values[i] == nullptr && field.defaultJson == nullptr) return missing(field);
+      if (values[i] == nullptr)
+        writeFixed(asText(field.defaultBytes));
+      else if (!write(*field.type, *values[i]))
+        return inField(field.name);
+    }
+    return true;
+  }
+};
+
+}  // namespace
+
+Status encode(const Binding& binding, const void* value, Bytes& out) {
+  Encoder encoder(out);
+  return encoder.finish(encoder.write(&binding, value), *binding.node);
+}
+
+}  // namespace klamm::avro

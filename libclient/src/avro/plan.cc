@@ -1,0 +1,157 @@
+#include "avro/plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace klamm::avro {
+namespace {
+
+/// Two schemas with n types each can form n * n pairs. A step counts as 8, and each name that it looks at as 1.
+constexpr std::size_t kMaxPlanWork = 1'000'000;
+constexpr std::size_t kMaxMessages = 100;
+
+/// Returns 0 if the reader's type cannot stand for the writer's, and otherwise more for a closer match.
+int closeness(const Node& writer, const Node& reader) {
+  if (writer.type != reader.type) return converts(writer.type, reader.type) ? 1 : 0;
+  if (writer.label() == reader.label()) return 3;
+  if (std::find(reader.aliases.begin(), reader.aliases.end(), writer.label()) != reader.aliases.end()) return 2;
+  return shortName(writer.label()) == shortName(reader.label()) ? 1 : 0;
+}
+
+std::string renamed(const Step& step) {
+  return fmt::format("the writer's {} is named {} in the reader's schema, which has no alias for it",
+                     step.writer->describe(), step.reader->label());
+}
+
+std::string pathOf(const Step* step) {
+  std::string path;
+  for (; step->parent != nullptr; step = step->parent) {
+    if (path.size() > 300) return ".." + path;
+    if (!step->field.empty()) path = fmt::format(".{}{}", step->field, path);
+    if (step->field.empty() && step->parent->isDirect) path = fmt::format("[]{}", path);
+  }
+  return fmt::format("{}{}", step->reader->names ? shortName(step->reader->label()) : "value", path);
+}
+
+}  // namespace
+
+bool converts(AvroType from, AvroType to) noexcept {
+  if (from >= AvroType::Int && to <= AvroType::Double) return from <= to;
+  return from == to || (std::min(from, to) == AvroType::Bytes && std::max(from, to) == AvroType::String);
+}
+
+std::string Step::cause() const {
+  if (writer == nullptr) return "the two schemas are too complex to compare";
+  if (from == to && closeness(*writer, *reader) == 0) return renamed(*this);
+  return fmt::format("the writer's {} cannot be read as {}", writer->describe(), reader->describe());
+}
+
+Plan::Plan(AvroSchema writer, AvroSchema reader) : writer_(std::move(writer)), reader_(std::move(reader)) {
+  stepFor(Access::root(writer_), Access::root(reader_), nullptr);
+  // A queue instead of recursion, because a flat text can chain any number of named types.
+  for (std::size_t i = 0; i < steps_.size() && work_ <= kMaxPlanWork; ++i) resolve(steps_[i]);
+  known_.clear();
+  if (work_ <= kMaxPlanWork) return;
+  steps_.clear();
+  steps_.push_back({.reader = &Access::root(reader_), .fails = true});
+}
+
+const Step* Plan::stepFor(const Node& writer, const Node& reader, const Step* parent, std::string_view field) {
+  const Step*& step = known_[{&writer, &reader}];
+  if (step != nullptr) return step;
+  work_ += 8;
+  steps_.push_back(
+      {.writer = &writer, .reader = &reader, .from = writer.type, .to = reader.type, .parent = parent, .field = field});
+  return step = &steps_.back();
+}
+
+void Plan::resolve(Step& step) {
+  const Node& writer = *step.writer;
+  const Node& reader = *step.reader;
+  work_ += writer.positions.size() + reader.fields.size() + reader.aliases.size();
+  if (step.from == AvroType::Union) {
+    for (const Node* branch : writer.children) {
+      const Step::Link link = step.to == AvroType::Union ? resolveBranch(*branch, step) : Step::Link();
+      step.links.push_back(link.step != nullptr ? link : Step::Link{stepFor(*branch, reader, &step)});
+    }
+    return;
+  }
+  if (step.to == AvroType::Union) {
+    step.links.push_back(resolveBranch(writer, step));
+    step.fails = step.links[0].step == nullptr;
+    return;
+  }
+  // Like Java, read a record of another name, although the compatibility check refuses it.
+  const bool areRecords = step.from == AvroType::Record && step.to == AvroType::Record;
+  step.isDirect = areRecords || (closeness(writer, reader) > 0 && writer.size == reader.size);
+  step.fails = !step.isDirect;
+  if (step.fails) return;
+  if (areRecords) resolveFields(step);
+  if (!writer.children.empty()) step.links.push_back({stepFor(*writer.children[0], *reader.children[0], &step)});
+  if (step.from != AvroType::Enum) return;
+  for (const std::string& symbol : writer.names->keys) {
+    const std::size_t index = reader.find(symbol);
+    step.links.push_back({nullptr, index == kNone ? reader.defaultSymbol : index});
+  }
+}
+
+Step::Link Plan::resolveBranch(const Node& writer, const Step& step) {
+  const auto& branches = step.reader->children;
+  std::size_t best = step.reader->find(writer.label());
+  if (best == kNone || branches[best]->type != writer.type) {
+    int most = 0;
+    for (std::size_t i = 0; i < branches.size() && work_ <= kMaxPlanWork; ++i) {
+      work_ += 1 + branches[i]->aliases.size();
+      const int score = closeness(writer, *branches[i]);
+      if (score > most) best = i;
+      most = std::max(most, score);
+    }
+    if (most == 0) return {};
+  }
+  return {stepFor(writer, *branches[best], &step), best};
+}
+
+void Plan::resolveFields(Step& step) {
+  step.links.resize(step.writer->fields.size());
+  for (std::size_t i = 0; i < step.reader->fields.size(); ++i) {
+    const Field& field = step.reader->fields[i];
+    std::size_t source = step.writer->find(field.name);
+    work_ += field.aliases.size();
+    for (const std::string& alias : field.aliases) {
+      const std::size_t old = step.writer->find(alias);
+      if (source == kNone && old != kNone && step.reader->find(alias) == kNone && step.links[old].step == nullptr)
+        source = old;
+    }
+    if (source != kNone)
+      step.links[source] = {stepFor(*step.writer->fields[source].type, *field.type, &step, field.name), i};
+    else
+      step.added.push_back(
+          {field.defaultJson == nullptr ? nullptr : stepFor(*field.type, *field.type, &step, field.name), i});
+  }
+}
+
+std::vector<std::string> Plan::incompatibilities() const {
+  std::vector<std::string> messages;
+  for (const Step& step : steps_) {
+    if (messages.size() == kMaxMessages) break;
+    const auto add = [&](const std::string& cause, std::string_view field = {}) {
+      if (messages.size() < kMaxMessages)
+        messages.push_back(fmt::format("{}{}{}: {}", pathOf(&step), field.empty() ? "" : ".", field, cause));
+    };
+    if (step.fails) add(step.cause());
+    if (!step.isDirect) continue;
+    if (closeness(*step.writer, *step.reader) == 0) add(renamed(step));
+    for (const Step::Link& link : step.added)
+      if (link.step == nullptr)
+        add("the reader's field has no default, and the writer's schema lacks it",
+            step.reader->fields[link.index].name);
+    for (std::size_t i = 0; step.from == AvroType::Enum && i < step.links.size(); ++i)
+      if (step.links[i].index == kNone)
+        add(fmt::format("the reader's {} lacks the writer's symbol {} and has no default", step.reader->describe(),
+                        step.writer->names->keys[i]));
+  }
+  return messages;
+}
+
+}  // namespace klamm::avro

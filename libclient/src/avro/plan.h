@@ -1,0 +1,68 @@
+#pragma once
+// Schema resolution. A plan has one step for each pair of a writer's and a reader's type that data can reach. The
+// decoder follows the steps, and the compatibility check lists those that can fail.
+
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "avro/schema.h"
+
+namespace klamm::avro {
+
+/// Threading: immutable once planned.
+struct Step {
+  /// Threading: value type.
+  struct Link {
+    const Step* step = nullptr;  ///< null for a symbol or a skipped field
+    std::size_t index = kNone;   ///< the reader's field, branch or symbol
+  };
+
+  const Node* writer = nullptr;
+  const Node* reader = nullptr;
+  AvroType from = AvroType::Null;  ///< the writer's type
+  AvroType to = AvroType::Null;    ///< the reader's type
+  bool fails = false;
+  bool isDirect = false;  ///< neither type is a union, and the step does not fail
+  /// One for each of the writer's fields, symbols or branches. Otherwise one, for the items or the reader's branch.
+  std::vector<Link> links = {};
+  /// The fields that only the reader has. The step reads the default, and is null if there is none.
+  std::vector<Link> added = {};
+  const Step* parent = nullptr;
+  std::string_view field = {};  ///< the reader's field that leads here from the parent
+
+  /// Returns why the step fails.
+  [[nodiscard]] std::string cause() const;
+};
+
+/// Threading: immutable, so thread-safe.
+class Plan {
+ public:
+  Plan(AvroSchema writer, AvroSchema reader);
+  Plan(const Plan&) = delete;
+
+  [[nodiscard]] const Step& root() const { return steps_.front(); }
+  /// Returns up to 100 messages. Each pair of types appears once, with its shortest path.
+  [[nodiscard]] std::vector<std::string> incompatibilities() const;
+
+ private:
+  const Step* stepFor(const Node& writer, const Node& reader, const Step* parent, std::string_view field = {});
+  void resolve(Step& step);
+  void resolveFields(Step& step);
+  Step::Link resolveBranch(const Node& writer, const Step& step);
+
+  AvroSchema writer_;
+  AvroSchema reader_;
+  std::deque<Step> steps_;
+  std::map<std::pair<const Node*, const Node*>, const Step*> known_;
+  std::size_t work_ = 0;
+};
+
+/// Returns true if the types are equal, or the specification promotes the first to the second.
+[[nodiscard]] bool converts(AvroType from, AvroType to) noexcept;
+
+}  // namespace klamm::avro

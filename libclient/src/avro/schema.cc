@@ -1,0 +1,309 @@
+#include "avro/schema.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+
+#include "avro/avro.h"
+#include "avro/from_json.h"
+#include "base/text.h"
+
+namespace klamm::avro {
+namespace {
+
+constexpr std::size_t kMaxNameLength = 1000;
+
+/// Returns AvroType::Union for a word that is no keyword.
+AvroType typeOfKeyword(std::string_view word) {
+  if (word == "error") return AvroType::Record;
+  auto type = AvroType::Null;
+  while (type != AvroType::Union && keyword(type) != word) type = static_cast<AvroType>(static_cast<int>(type) + 1);
+  return type;
+}
+
+bool isPrimitive(AvroType type) { return type <= AvroType::String; }
+
+/// Like Java, allows letters beyond ASCII.
+bool isIdentifier(std::string_view name) {
+  const auto isLetter = [](unsigned char c) {
+    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || c >= 0x80;
+  };
+  return !name.empty() && isLetter(name[0]) &&
+         std::all_of(name.begin(), name.end(), [&](char c) { return isLetter(c) || (c >= '0' && c <= '9'); });
+}
+
+std::string qualified(std::string_view name, std::string_view space) {
+  if (name.rfind('.') == 0) return std::string(name.substr(1));
+  return space.empty() || name.find('.') != kNone ? std::string(name) : fmt::format("{}.{}", space, name);
+}
+
+/// Recurses only as deep as the JSON.
+class SchemaParser {
+ public:
+  SchemaParser(detail::AvroSchemaState& state, AvroValidation validation)
+      : state_(state), isStrict_(validation == AvroValidation::Strict) {}
+
+  Status parse(std::string_view text, bool isImport) {
+    budget_ += 16 * text.size();
+    KLAMM_TRY_ASSIGN(state_.documents.emplace_back(), JsonTree::parse(text));
+    const std::size_t first = state_.nodes.size();
+    KLAMM_TRY_ASSIGN(state_.root, type(state_.documents.back(), ""));
+    for (std::size_t i = first; i < state_.nodes.size(); ++i) {
+      state_.nodes[i].isImported = isImport;
+      for (Field& field : state_.nodes[i].fields) KLAMM_TRY(prepareDefault(state_.nodes[i], field));
+    }
+    return {};
+  }
+
+ private:
+  using Json = JsonTree::Type;
+
+  tl::unexpected<Error> invalid(const std::string& cause) const {
+    return fail(ErrorCode::IllegalArgument, path_.empty() ? cause : path_ + ": " + cause);
+  }
+
+  Result<const JsonTree*> attribute(const JsonTree& json, std::string_view name, Json expected = Json::Null) const {
+    const JsonTree* value = json.find(name);
+    if (value == nullptr) return invalid(fmt::format("the attribute \"{}\" is missing", name));
+    if (expected == Json::Null || value->type == expected) return value;
+    return invalid(fmt::format("\"{}\" must be {}", name, expected == Json::Array ? "an array" : "a string"));
+  }
+
+  Status checkName(std::string_view name) const {
+    if (name.size() > kMaxNameLength)
+      return invalid(fmt::format("the name {} exceeds {} bytes", excerpt(name), kMaxNameLength));
+    if (isStrict_ ? isIdentifier(name) : !name.empty()) return {};
+    return invalid(excerpt(name) + " is not a valid name; use letters, digits and underscores, and no leading digit");
+  }
+
+  Node& add(AvroType kind, const JsonTree& json) {
+    Node& node = state_.nodes.emplace_back();
+    node.type = kind;
+    node.json = &json;
+    if (const JsonTree* logical = json.find("logicalType")) node.logicalType = logical->text;
+    return node;
+  }
+
+  Result<const Node*> type(const JsonTree& json, std::string_view space) {
+    if (json.type == Json::Array) return branches(add(AvroType::Union, json), space);
+    if (json.type != Json::String && json.type != Json::Object)
+      return invalid("a type must be a string, an object or an array, not " + json.text);
+    KLAMM_TRY_ASSIGN(const JsonTree* word, json.type == Json::String ? &json : attribute(json, "type", Json::String));
+    const AvroType kind = typeOfKeyword(word->text);
+    if (isPrimitive(kind)) return &add(kind, json);
+    if (kind == AvroType::Union || json.type == Json::String) return reference(word->text, space);
+    if (kind != AvroType::Array && kind != AvroType::Map) return definition(kind, json, space);
+    Node& node = add(kind, json);
+    KLAMM_TRY_ASSIGN(const JsonTree* item, attribute(json, kind == AvroType::Array ? "items" : "values"));
+    KLAMM_TRY_ASSIGN(node.children.emplace_back(), type(*item, space));
+    return &node;
+  }
+
+  Result<const Node*> reference(std::string_view name, std::string_view space) const {
+    auto found = state_.named.find(qualified(name, space));
+    if (found == state_.named.end()) found = state_.named.find(name);
+    if (found != state_.named.end()) return &state_.nodes[found->second];
+    if (typeOfKeyword(name) != AvroType::Union)
+      return invalid(fmt::format(R"(the type "{0}" needs its own object: {{"type": "{0}", ...}})", name));
+    return invalid("unknown type " + excerpt(name) + "; define it before its first use, or reference its schema");
+  }
+
+  Result<const Node*> branches(Node& node, std::string_view space) {
+    for (const JsonTree& json : node.json->items) {
+      if (json.type == Json::Array) return invalid("a union cannot directly contain another union");
+      KLAMM_TRY_ASSIGN(const Node* branch, type(json, space));
+      KLAMM_TRY(index(node, branch->label(), "branch"));
+      node.children.push_back(branch);
+    }
+    return &node;
+  }
+
+  Status index(Node& node, std::string_view name, std::string_view noun) const {
+    if (node.positions.emplace(name, node.positions.size()).second) return {};
+    return invalid(fmt::format("the {} {} appears twice", noun, excerpt(name)));
+  }
+
+  Status addKey(Node& node, const std::string& name, std::string_view noun) const {
+    KLAMM_TRY(checkName(name));
+    node.names->keys.push_back(name);
+    return index(node, name, noun);
+  }
+
+  Result<std::string> fullName(const JsonTree& json, std::string_view space) const {
+    KLAMM_TRY_ASSIGN(const JsonTree* name, attribute(json, "name", Json::String));
+    if (const JsonTree* own = json.find("namespace"); own != nullptr && own->type == Json::String) space = own->text;
+    std::string full = qualified(name->text, space);
+    if (full.size() > kMaxNameLength) KLAMM_TRY(checkName(full));
+    for (std::size_t at = 0, end = 0; end != kNone; at = end + 1) {
+      end = full.find('.', at);
+      KLAMM_TRY(checkName(full.substr(at, end - at)));
+    }
+    if (isPrimitive(typeOfKeyword(shortName(full))))
+      return invalid(excerpt(full) + " has the name of a primitive type");
+    return full;
+  }
+
+  Status aliases(const JsonTree& json, std::string_view space, std::vector<std::string>& out) {
+    if (json.find("aliases") == nullptr) return {};
+    KLAMM_TRY_ASSIGN(const JsonTree* list, attribute(json, "aliases", Json::Array));
+    for (const JsonTree& alias : list->items) {
+      if (alias.type != Json::String) return invalid("an alias must be a string");
+      if (alias.text.size() > kMaxNameLength) return checkName(alias.text);
+      if (space.size() > budget_) return invalid("the schema has too many aliases");
+      budget_ -= space.size();
+      out.push_back(qualified(alias.text, space));
+    }
+    return {};
+  }
+
+  Result<const Node*> definition(AvroType kind, const JsonTree& json, std::string_view space) {
+    KLAMM_TRY_ASSIGN(std::string name, fullName(json, space));
+    const std::size_t outerPath = path_.size();
+    if (path_.empty()) path_ = shortName(name);
+    const std::string_view key = kind == AvroType::Record ? "fields" : kind == AvroType::Enum ? "symbols" : "size";
+    KLAMM_TRY_ASSIGN(const JsonTree* body, attribute(json, key, kind == AvroType::Fixed ? Json::Null : Json::Array));
+    if (const auto known = state_.named.find(name); known != state_.named.end()) {
+      path_.resize(outerPath);
+      return repeated(state_.nodes[known->second], kind, *body);
+    }
+    Node& node = add(kind, json);
+    node.names = std::make_shared<detail::AvroNames>();
+    node.names->type = std::move(name);
+    state_.named.emplace(node.label(), state_.nodes.size() - 1);
+    KLAMM_TRY(aliases(json, namespaceOf(node.label()), node.aliases));
+    KLAMM_TRY(kind == AvroType::Record ? fields(node, *body)
+              : kind == AvroType::Enum ? symbols(node, *body)
+                                       : size(node, *body));
+    path_.resize(outerPath);
+    return &node;
+  }
+
+  /// Generated schemas each contain a copy of the types that they share.
+  Result<const Node*> repeated(const Node& known, AvroType kind, const JsonTree& body) const {
+    std::string before;
+    std::string now;
+    if (known.isImported && known.type == kind) known.json->find(body.key)->print(before, true);
+    body.print(now, true);
+    if (before != now) return invalid("the type " + excerpt(known.label()) + " is defined twice");
+    return &known;
+  }
+
+  Status fields(Node& node, const JsonTree& list) {
+    const std::size_t outerPath = path_.size();
+    for (const JsonTree& json : list.items) {
+      KLAMM_TRY_ASSIGN(const JsonTree* name, attribute(json, "name", Json::String));
+      KLAMM_TRY(addKey(node, name->text, "field"));
+      path_.append(".").append(name->text);
+      Field& field = node.fields.emplace_back(Field{name->text, nullptr, &json, json.find("default")});
+      KLAMM_TRY_ASSIGN(const JsonTree* fieldType, attribute(json, "type"));
+      KLAMM_TRY_ASSIGN(field.type, type(*fieldType, namespaceOf(node.label())));
+      KLAMM_TRY(aliases(json, "", field.aliases));
+      if (const JsonTree* order = json.find("order"); order != nullptr && isStrict_) {
+        const std::string word = lowerCase(order->text);
+        if (word != "ascending" && word != "descending" && word != "ignore")
+          return invalid("\"order\" must be ascending, descending or ignore");
+      }
+      path_.resize(outerPath);
+    }
+    return {};
+  }
+
+  Status symbols(Node& node, const JsonTree& list) const {
+    for (const JsonTree& symbol : list.items) {
+      if (symbol.type != Json::String) return invalid("a symbol must be a string");
+      KLAMM_TRY(addKey(node, symbol.text, "symbol"));
+    }
+    const JsonTree* fallback = node.json->find("default");
+    if (fallback == nullptr || fallback->type == Json::Null) return {};
+    if (fallback->type == Json::String) node.defaultSymbol = node.find(fallback->text);
+    if (node.defaultSymbol == kNone && isStrict_)
+      return invalid("the default " + excerpt(fallback->text) + " is not a symbol of " + node.describe());
+    return {};
+  }
+
+  Status size(Node& node, const JsonTree& json) const {
+    const std::int32_t bytes = parseDecimal<std::int32_t>(json.text).value_or(-1);
+    if (json.type != Json::Number || bytes < 0) return invalid("\"size\" must be an integer, 0 or more");
+    node.size = static_cast<std::size_t>(bytes);
+    return {};
+  }
+
+  Status prepareDefault(const Node& record, Field& field) {
+    if (field.defaultJson == nullptr) return {};
+    const Status status = encodeDefault(record, field, budget_, field.defaultBytes);
+    if (status) return {};
+    if (isStrict_ || budget_ == 0) return invalid("bad default for " + status.error().context());
+    field.defaultJson = nullptr;
+    return {};
+  }
+
+  detail::AvroSchemaState& state_;
+  bool isStrict_;
+  std::string path_;
+  std::size_t budget_ = 1 << 20;  // for the parts that can be much larger than their text
+};
+
+}  // namespace
+
+std::string_view keyword(AvroType type) noexcept {
+  static constexpr std::string_view kWords[] = {"null",   "boolean", "int",  "long",  "float", "double", "bytes",
+                                                "string", "record",  "enum", "array", "map",   "fixed",  "union"};
+  return kWords[static_cast<std::size_t>(type)];
+}
+
+std::string_view shortName(std::string_view fullName) noexcept { return fullName.substr(fullName.rfind('.') + 1); }
+
+std::string_view namespaceOf(std::string_view fullName) noexcept {
+  const std::size_t dot = fullName.rfind('.');
+  return fullName.substr(0, dot == kNone ? 0 : dot);
+}
+
+std::string excerpt(std::string_view text) {
+  constexpr std::size_t kLength = 100;
+  std::string out;
+  appendJsonText(out, text.substr(0, kLength));
+  return text.size() > kLength ? out + "..." : out;
+}
+
+std::string_view Node::label() const noexcept { return names ? names->type : keyword(type); }
+
+std::size_t Node::find(std::string_view name) const {
+  const auto found = positions.find(name);
+  return found == positions.end() ? kNone : found->second;
+}
+
+std::size_t Node::findOrAlias(std::string_view name) const {
+  std::size_t index = find(name);
+  for (std::size_t i = 0; index == kNone && i < fields.size(); ++i)
+    if (std::count(fields[i].aliases.begin(), fields[i].aliases.end(), name) > 0) index = i;
+  return index;
+}
+
+std::string Node::describe() const {
+  if (type == AvroType::Fixed) return fmt::format("fixed {} of {} bytes", label(), size);
+  if (names) return fmt::format("{} {}", keyword(type), label());
+  if (!logicalType.empty()) return fmt::format("{} with the logical type {}", label(), excerpt(logicalType));
+  if (type != AvroType::Union) return std::string(label());
+  std::string text = "[";
+  for (const Node* branch : children) {
+    if (text.size() > 200) return text + ", ...]";
+    text.append(text.size() > 1 ? ", " : "").append(branch->label());
+  }
+  return text + ']';
+}
+
+Result<AvroSchema> parseSchema(std::string_view text, const std::vector<std::string_view>& imports,
+                               AvroValidation validation) {
+  auto state = std::make_shared<detail::AvroSchemaState>();
+  SchemaParser parser(*state, validation);
+  for (const std::string_view import : imports)
+    if (const Status status = parser.parse(import, true); !status)
+      return fail(ErrorCode::IllegalArgument, "invalid referenced Avro schema: " + status.error().context());
+  if (const Status status = parser.parse(text, false); !status)
+    return fail(ErrorCode::IllegalArgument, "invalid Avro schema: " + status.error().context());
+  if (state->root->names) state->fullName = state->root->label();
+  return Access::schema(std::move(state));
+}
+
+}  // namespace klamm::avro

@@ -1,0 +1,202 @@
+// Structs and generic values.
+
+#include <map>
+#include <unordered_map>
+
+#include "unit/avro/schemas.h"
+
+namespace shop {
+
+enum class Size : std::int8_t { LARGE = -5, SMALL = 1 };
+KLAMM_AVRO_SYMBOLS(Size, LARGE, SMALL);
+
+struct Paid {
+  std::int32_t id;
+};
+KLAMM_AVRO_FIELDS(Paid, id);
+struct Refunded : Paid {};
+KLAMM_AVRO_FIELDS(Refunded, id);
+
+struct Everything {
+  bool class_;
+  std::uint16_t port;
+  float ratio;
+  double price;
+  klamm::Bytes blob;
+  std::array<std::byte, 2> hash;
+  std::vector<bool> flags;
+  std::map<std::string, Size> sizes;
+  std::unordered_map<std::string, klamm::AvroValue> any;
+  std::vector<std::optional<std::variant<Refunded, std::string, Paid>>> events;
+  std::chrono::sys_days day;
+  std::chrono::sys_time<klamm::Millis> time;
+  std::unique_ptr<Everything> next;
+};
+KLAMM_AVRO_FIELDS(Everything, next, class_, port, ratio, price, blob, hash, flags, sizes, any, events, day, time);
+
+struct Order {
+  std::int64_t cents;
+  Size size;
+  std::optional<std::string> note;
+};
+KLAMM_AVRO_FIELDS(Order, cents, size, note);
+
+}  // namespace shop
+
+namespace klamm::avro::testing {
+namespace {
+
+using shop::Order;
+using shop::Size;
+
+std::string sizes(const std::string& symbols) { return "{'type':'enum','name':'Size','symbols':[" + symbols + "]}"; }
+const std::string kCents = field("cents", "'long'");
+const std::string kSize = field("size", sizes("'SMALL','LARGE'"));
+const std::string kNote = field("note", "['null','string']", "'none'");
+const std::string kEvent =
+    "['null'," + record("Paid", field("id", "'int'")) + "," + record("Refunded", field("id", "'int'")) + ",'string']";
+AvroSchema orderWith(const std::string& fields) { return schemaOf(record("Order", fields)); }
+
+TEST(AvroCodec, ReadsAndWritesEveryKindOfMemberAndOverwritesOldContent) {
+  const auto schema = schemaOf(record(
+      "All", field("class", "'boolean'", "false") + field("port", "'int'", "0") + field("ratio", "'float'", "0") +
+                 field("price", "'double'", "0") + field("blob", "'bytes'", "''") +
+                 field("hash", "{'type':'fixed','name':'Hash','size':2}", "'..'") +
+                 field("flags", arrayOf("'boolean'"), "[]") +
+                 field("sizes", "{'type':'map','values':" + sizes("'SMALL','LARGE'") + "}", "{}") +
+                 field("any", "{'type':'map','values':['int','string']}", "{}") +
+                 field("events", arrayOf(kEvent), "[]") + field("day", "{'type':'int','logicalType':'date'}", "0") +
+                 field("time", "{'type':'long','logicalType':'timestamp-millis'}", "0") +
+                 field("next", "['null','All']", "null")));
+  const std::string blob(600, 'x');
+  const Bytes full = binary(schema,
+                            "{'class':true,'port':65535,'ratio':0.5,'price':4.5,'hash':'ab','flags':[false,true],'"
+                            "sizes':{'a':'LARGE','b':'SMALL'},"
+                            "'any':{'k':'v'},'events':[null,'s',{'Paid':{'id':1}},{'Refunded':{'id':-2}}],'day':-1,'"
+                            "time':1500,'next':{'port':7},'blob':'" +
+                                blob + "'}");
+  const AvroReader<shop::Everything> reader(schema);
+  shop::Everything all = reader.read(full);
+  EXPECT_TRUE(all.class_ && all.port == 65535 && all.ratio == 0.5F && all.price == 4.5 && all.next->port == 7);
+  EXPECT_TRUE(asText(all.blob) == blob && asText(all.hash) == "ab" && !all.flags.at(0) && all.flags.at(1));
+  EXPECT_TRUE(all.sizes.at("a") == Size::LARGE && all.any.at("k") == "v" && !all.events.at(0));
+  EXPECT_EQ(std::get<shop::Refunded>(all.events.at(3).value()).id, -2);
+  EXPECT_TRUE(all.day == std::chrono::year(1969) / 12 / 31 && all.time.time_since_epoch() == Millis(1500));
+  AvroValue value;
+  for (const Bytes& data : {full, binary(schema, "{'events':['s',null]}"), full, binary(schema, "{}")}) {
+    reader.read(data, all);
+    AvroReader<>(schema).read(data, value);
+    EXPECT_EQ(AvroWriter<shop::Everything>(schema).write(all), data);
+    EXPECT_EQ(AvroWriter<>(schema).write(value), data);
+    EXPECT_EQ(value, AvroReader<>(schema).read(data));
+  }
+  EXPECT_EQ(BAD_DATA(reader.read(binary(schema, "{'next':{'port':65536}}"))),
+            "All.next.port: 65536 is out of range for the C++ type");
+  for (std::size_t size = 0; size < full.size(); size += size == 20 ? 590 : 1)
+    EXPECT_THAT(BAD_DATA(reader.read(BytesView(full).first(size))), HasSubstr("ends too early"));
+}
+
+TEST(AvroCodec, ChecksTheStructAtConstruction) {
+  const std::string cases[][2] = {
+      {field("cents", "'string'") + kSize + kNote, "Order.cents: the schema's string does not match std::int64_t"},
+      {kCents + kSize, "Order: record Order has no field \"note\""},
+      {kCents + kSize + kNote + field("id", "'int'", "0"), "Order.id: KLAMM_AVRO_FIELDS(Order, ...) lacks this field"}};
+  for (const auto& each : cases) {
+    EXPECT_EQ(BAD_ARGUMENT(AvroWriter<Order>(orderWith(each[0]))), each[1]);
+    EXPECT_EQ(BAD_ARGUMENT(AvroReader<Order>(orderWith(each[0]))), each[1]);
+  }
+  EXPECT_THAT(BAD_ARGUMENT(AvroWriter<Order>(orderWith(kCents + kSize + field("note", "'string'")))),
+              HasSubstr("Order.note: the schema's string does not match an empty"));
+  EXPECT_THAT(BAD_ARGUMENT(AvroReader<int>(schemaOf("['null','int']"))), HasSubstr("null does not match"));
+  EXPECT_THAT(BAD_ARGUMENT(AvroReader<int>(schemaOf("'long'"))), HasSubstr("long does not match std::int32_t"));
+  EXPECT_THAT(BAD_ARGUMENT(AvroReader<Size>(schemaOf(sizes("'SMALL','HUGE'")))), HasSubstr("lacks the symbol HUGE"));
+  EXPECT_THAT(BAD_ARGUMENT(AvroWriter<Order>(schemaOf(kEvent))), HasSubstr("match by name"));
+  EXPECT_THAT(BAD_ARGUMENT(AvroWriter<Millis>(schemaOf("{'type':'long','logicalType':'time-micros'}"))),
+              HasSubstr("type for time-millis"));
+}
+
+TEST(AvroCodec, ReadsAStructFromAnotherVersion) {
+  const auto old = orderWith(field("size", sizes("'LARGE','HUGE','SMALL'")) + field("gone", arrayOf("'string'")) +
+                             field("cents", "['null','int']"));
+  const auto reader = AvroReader<Order>(orderWith(kCents + kSize + kNote)).forWriter(old);
+  const Order order = reader.read(binary(old, "{'size':'LARGE','gone':['a'],'cents':450}"));
+  EXPECT_TRUE(order.cents == 450 && order.size == Size::LARGE && order.note == "none");
+  EXPECT_EQ(BAD_DATA(reader.read(binary(old, "{'size':'HUGE','gone':[],'cents':1}"))),
+            json("Order.size: enum Size has no symbol 'HUGE'"));
+  EXPECT_EQ(BAD_DATA(reader.read(binary(old, "{'size':'SMALL','gone':[],'cents':null}"))),
+            "Order.cents: the writer's null cannot be read as long");
+}
+
+TEST(AvroCodec, WritesAStructWithAnotherVersion) {
+  const auto latest = orderWith(field("id", "'int'", "7") + field("size", sizes("'HUGE','LARGE'")) +
+                                field("sum", "['null','double'],'aliases':['cents']"));
+  const AvroWriter<Order> writer(latest, AvroMatch::Evolved);
+  EXPECT_EQ(writer.write({450, Size::LARGE, "dropped"}), binary(latest, "{'id':7,'size':'LARGE','sum':450}"));
+  EXPECT_EQ(BAD_DATA(writer.write({450, Size::SMALL})), json("Order.size: enum Size has no symbol 'SMALL'"));
+  const AvroWriter<Order> required(orderWith(field("note", "'string'")), AvroMatch::Evolved);
+  EXPECT_THAT(BAD_DATA(required.write({})), HasSubstr("Order.note: expected string"));
+  EXPECT_THAT(BAD_ARGUMENT(AvroWriter<Order>(orderWith(field("id", "'int'")), AvroMatch::Evolved)),
+              HasSubstr("has no default"));
+}
+
+TEST(AvroCodec, RefusesBadValuesAndKeepsTheOutput) {
+  const AvroWriter<Order> writer(orderWith(kNote + kSize + field("cents", "'int'")));
+  Bytes out(5);
+  EXPECT_EQ(BAD_DATA(writer.write({1LL << 31, Size::SMALL, std::string(600, 'x')}, out)),
+            "Order.cents: 2147483648 is out of range for an int");
+  EXPECT_THAT(BAD_DATA(writer.write({}, out)), HasSubstr("no enumerator with the value 0"));
+  for (std::size_t size = 1; size < 20; ++size)
+    for (std::size_t at = 0; at < size; ++at)
+      EXPECT_EQ(BAD_DATA(writer.write({1, Size::SMALL, std::string(size, 'x').replace(at, 1, "\xFF")}, out)),
+                "Order.note: the string is not valid UTF-8");
+  EXPECT_EQ(out, Bytes(5));
+  EXPECT_THAT(BAD_DATA(AvroWriter<std::uint64_t>(schemaOf("'long'")).write(1ULL << 63)), HasSubstr("out of range"));
+}
+
+TEST(AvroCodec, RefusesDamagedData) {
+  const std::string cases[][3] = {{"'boolean'", "\2", "0 or 1"},
+                                  {"'int'", "\x80\x80\x80\x80\x10", "range for an int"},
+                                  {"'long'", std::string(11, '\x80'), "64 bits"},
+                                  {"'string'", "\1", "ends too early"},
+                                  {"['null']", "\2", "index 1"},
+                                  {sizes("'A'"), "\1", "index -1"},
+                                  {"'int'", "\2\2\2", "2 bytes follow"}};
+  for (const auto& each : cases) {
+    EXPECT_THAT(BAD_DATA(AvroReader<>(schemaOf(each[0])).read(asBytes(each[1]))), HasSubstr(each[2]));
+    EXPECT_THAT(shown(schemaOf(each[0]), asBytes(each[1])), HasSubstr(each[2]));
+  }
+}
+
+TEST(AvroValue, IsWrittenByNameWithConversionsAndDefaults) {
+  const auto schema = orderWith(kCents + kSize + kNote + field("event", kEvent, "null"));
+  const AvroWriter<> writer(schema);
+  auto order = AvroValue::record({{"size", "LARGE"}});
+  EXPECT_EQ(BAD_DATA(writer.write(order)), "Order.cents: the field is missing and has no default");
+  order.set("cents", 4.5);
+  EXPECT_EQ(BAD_DATA(writer.write(order)), "Order.cents: expected long, but got double");
+  order["cents"] = 450;
+  order.set("event", AvroValue::record({{"id", 1}}, "Refunded"));
+  EXPECT_EQ(writer.write(order), binary(schema, "{'cents':450,'size':'LARGE','event':{'Refunded':{'id':1}}}"));
+  order.set("note", nullptr);
+  EXPECT_EQ(AvroReader<>(schema).read(writer.write(order)), order);
+  order.set("typo", true);
+  EXPECT_EQ(BAD_DATA(writer.write(order)), json("Order: record Order has no field 'typo'"));
+}
+
+TEST(AvroValue, CopiesAreIndependentAndMisuseThrows) {
+  const auto original = AvroValue::record({{"m", AvroValue::map({{"a", AvroValue::array({1, "x"})}})}});
+  AvroValue copy = original;
+  copy["m"]["a"].append(0.5F);
+  EXPECT_NE(copy, original);
+  copy["m"].set("b", nullptr);
+  copy.set("n", false);
+  EXPECT_TRUE(original.keys().size() == 1 && original["m"].keys().size() == 1);
+  copy = std::move(copy["m"]);
+  EXPECT_EQ(copy.toString(), json("{'a':[1,'x',0.5],'b':null}"));
+  EXPECT_EQ(BAD_ARGUMENT(copy["c"]), json("the Avro map does not contain 'c'"));
+  EXPECT_EQ(BAD_ARGUMENT(copy["a"][3]), "the Avro array has no item 3; its size is 3");
+  EXPECT_EQ(BAD_ARGUMENT(copy["a"][0].asString()), "the Avro value has the type int, not string");
+}
+
+}  // namespace
+}  // namespace klamm::avro::testing
