@@ -26,6 +26,14 @@ klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer k
 if(KLAMM_BUILD_SERDES)
   klamm_layer(klamm_avro ${src}/avro DEPENDS klamm_base PRIVATE nlohmann_json::nlohmann_json)
 
-  klamm_layer(klamm_serdes ${src}/serdes DEPENDS klamm_avro klamm_client PRIVATE nlohmann_json::nlohmann_json)
+  klamm_layer(klamm_serdes ${src}/serdes DEPENDS klamm_avro klamm_client PRIVATE nlohmann_json::nlohmann_json PkgConfig::RE2)
+  # Optional: without valijson, the JSON serializer cannot validate.
+  find_path(KLAMM_VALIJSON_INCLUDE valijson/validator.hpp)
+  if(KLAMM_VALIJSON_INCLUDE)
+    target_include_directories(klamm_serdes SYSTEM PRIVATE ${KLAMM_VALIJSON_INCLUDE})
+    # The namespace is renamed, so that it cannot clash with an application's own version.
+    set_property(SOURCE ${src}/serdes/json_validator.cc APPEND PROPERTY COMPILE_DEFINITIONS
+                 KLAMM_HAS_VALIJSON VALIJSON_USE_EXCEPTIONS=1 valijson=klamm_valijson)
+  endif()
   klamm_public_target(klamm_with_serdes klamm::serdes ${public} klamm_serdes klamm)
 endif()

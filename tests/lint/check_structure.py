@@ -18,8 +18,8 @@ ROOT = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else __file__).resolve()
 ROOT = ROOT if ROOT.is_dir() else ROOT.parents[2]
 HERE = ROOT / "tests" / "lint"
 MAX_FILE, MAX_FUNCTION = 600, 60
-# The only public header that includes another library. Only the optional <klamm/asio.h> includes it.
-ASIO_ADAPTER = "libclient/include/klamm/detail/asio_operations.h"
+# The only public headers that include another library. They are optional, and use the application's version of it.
+ADAPTERS = [f"libclient/include/klamm/{name}.h" for name in ("detail/asio_operations", "json_codec", "serdes/protobuf")]
 
 PLATFORM = "libclient/src/base/platform/"
 # `./dev cross macos` finds the names that this list lacks.
@@ -102,7 +102,7 @@ def check_includes(path, text, layers, only):
             continue
         header = match[2]
         target = included_layer(header, layers)
-        if path == ASIO_ADAPTER and target is None:
+        if path in ADAPTERS and target is None:
             continue
         if layer and target and target not in layers[layer][1]:
             yield f"{path}:{number}: layer {layer} must not include {header} of layer {target}"

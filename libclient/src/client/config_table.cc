@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "client/config_hints.h"
+#include "client/serdes_keys.h"
 #include "client/stderr_log.h"
 
 namespace klamm::client {
@@ -32,7 +33,8 @@ std::string_view clientName(ClientKind client) noexcept {
 }
 
 Status checkUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
-  if (findConfig(name) != nullptr) {  // the key is for another client type; programs often share one file
+  // The key may be for another type of client, because programs often share one file.
+  if (findConfig(name) != nullptr || findSerdesKey(name) != nullptr || name.starts_with(kRegistryPrefix)) {
     log.debug("configuration {} has no effect on the {}", name, clientName(client));
     return {};
   }
@@ -50,6 +52,7 @@ Status checkUnknown(const Config& config, std::string_view name, ClientKind clie
     for (const ConfigRow& row : kRows) {
       if ((row.clients & static_cast<unsigned>(client)) != 0) known.push_back(row.name);
     }
+    for (const ConfigSpec& key : serializerKeys()) known.push_back(key.name);
     if (const std::string_view nearest = nearestKey(name, known); !nearest.empty())
       hint.advice = "did you mean " + std::string(nearest) + "?";
   }

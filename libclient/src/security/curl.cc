@@ -33,7 +33,7 @@ struct Curl {
 };
 
 Result<Curl> bindCurl() {
-  KLAMM_TRY_ASSIGN(const SharedLibrary library, SharedLibrary::load("libcurl.so.4", "libcurl4", "HTTP for logins"));
+  KLAMM_TRY_ASSIGN(const SharedLibrary library, SharedLibrary::load("libcurl.so.4", "libcurl4", "HTTP"));
   Curl curl;
 #define KLAMM_BIND(name) KLAMM_TRY(library.bind("curl_" #name, curl.name));
   KLAMM_CURL_FUNCTIONS(KLAMM_BIND)
@@ -104,10 +104,11 @@ class Transfer {
     set(CURLOPT_USERAGENT, "klamm");
     if (!request_.useProxy) set(CURLOPT_PROXY, "");
     set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request_.connectTimeout.count()));
+    set(CURLOPT_TIMEOUT_MS, static_cast<long>(request_.totalTimeout.count()));
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_ERRORBUFFER, cause_);
     set(CURLOPT_WRITEFUNCTION, &Transfer::receive);
-    set(CURLOPT_WRITEDATA, &response_.body);
+    set(CURLOPT_WRITEDATA, this);
 #if LIBCURL_VERSION_NUM >= 0x075700
     curl_.easy_setopt(easy_, CURLOPT_QUICK_EXIT, 1L);  // otherwise the cleanup waits for a name lookup that hangs
 #endif
@@ -118,6 +119,7 @@ class Transfer {
     const long lowest = tls.tls12 ? CURL_SSLVERSION_TLSv1_2 : CURL_SSLVERSION_TLSv1_3;
     const long highest = tls.tls13 ? CURL_SSLVERSION_MAX_DEFAULT : CURL_SSLVERSION_MAX_TLSv1_2;
     set(CURLOPT_SSLVERSION, lowest | highest);
+    if (!tls.checkHost) set(CURLOPT_SSL_VERIFYHOST, 0L);
     if (tls.trusted) {  // replaces the system's certificates
       set(CURLOPT_CAINFO, static_cast<const char*>(nullptr));
       set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
@@ -134,8 +136,9 @@ class Transfer {
   }
 
   static std::size_t receive(char* bytes, std::size_t, std::size_t count, void* target) noexcept {
-    auto& body = *static_cast<std::string*>(target);
-    if (body.size() + count > kMaxFetchedBytes) return 0;
+    auto& transfer = *static_cast<Transfer*>(target);
+    std::string& body = transfer.response_.body;
+    if (body.size() + count > transfer.request_.maxResponseBytes) return 0;
     try {
       body.append(bytes, count);
       return count;
@@ -167,7 +170,8 @@ class Transfer {
     const std::string cause = cause_[0] != '\0' ? printableText(cause_) : curl_.easy_strerror(code);
     switch (code) {
       case CURLE_WRITE_ERROR:
-        return fail(ErrorCode::NetworkException, "the response is larger than 1 MiB");
+        return fail(ErrorCode::NetworkException,
+                    fmt::format("the response is larger than {} MiB", request_.maxResponseBytes >> 20U));
       case CURLE_PEER_FAILED_VERIFICATION:
       case CURLE_SSL_CACERT_BADFILE:
       case CURLE_SSL_CERTPROBLEM:
@@ -208,7 +212,7 @@ namespace klamm::security {
 
 Status loadCurl() {
   return fail(ErrorCode::InvalidClientConfig,
-              "HTTP for logins needs libcurl; install the package libcurl4-openssl-dev and build Klamm again");
+              "HTTP needs libcurl; install the package libcurl4-openssl-dev and build Klamm again");
 }
 
 Result<HttpResponse> sendWithCurl(const HttpRequest&, const std::atomic<bool>&) { return fail(loadCurl().error()); }

@@ -42,6 +42,7 @@ Result<HttpRequest> requestFor(std::string_view key, const std::string& url, con
              printableUrl(url));
   }
   request.tls = *std::move(tls);
+  request.tls.checkHost = true;
   return request;
 }
 
@@ -61,16 +62,20 @@ std::optional<std::string> pathOfFileUrl(std::string_view url) {
   if (!lowerCase(url).starts_with("file:")) return std::nullopt;
   url.remove_prefix(url.find(':') + 1);
   if (url.starts_with("//")) url.remove_prefix(std::min(url.find('/', 2), url.size()));
-  std::string path;
-  for (std::size_t at = 0; at < url.size(); ++at) {
+  return urlDecoded(url);
+}
+
+std::string urlDecoded(std::string_view text) {
+  std::string result;
+  for (std::size_t at = 0; at < text.size(); ++at) {
     unsigned byte = 0;
-    const char* digits = url.data() + at + 1;
+    const char* digits = text.data() + at + 1;
     const bool isEscape =
-        url[at] == '%' && at + 2 < url.size() && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
-    path += isEscape ? static_cast<char>(byte) : url[at];
+        text[at] == '%' && at + 2 < text.size() && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
+    result += isEscape ? static_cast<char>(byte) : text[at];
     if (isEscape) at += 2;
   }
-  return path;
+  return result;
 }
 
 std::string urlEncoded(std::string_view text) {
@@ -94,11 +99,10 @@ std::string printableUrl(std::string_view url) {
   return text;
 }
 
-std::string printableText(std::string_view text) {
-  constexpr std::size_t kMaxLength = 400;
-  std::string line(text.substr(0, kMaxLength));
+std::string printableText(std::string_view text, std::size_t maxLength) {
+  std::string line(text.substr(0, maxLength));
   std::replace_if(line.begin(), line.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
-  return text.size() > kMaxLength ? line + "..." : line;
+  return text.size() > maxLength ? line + "..." : line;
 }
 
 }  // namespace klamm::security

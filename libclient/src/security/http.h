@@ -34,6 +34,8 @@ struct HttpRequest {
   Millis readTimeout{10'000};  ///< for the whole response, once connected
   bool useProxy = true;        ///< honours https_proxy and similar variables
   net::TlsSettings tls = {};
+  Millis totalTimeout{0};  ///< for connecting and reading together; 0 is no limit
+  std::size_t maxResponseBytes = kMaxFetchedBytes;
 };
 
 struct HttpResponse {
@@ -69,9 +71,11 @@ struct TokenSeams {
 
 /// Escapes all but RFC 3986's unreserved characters.
 [[nodiscard]] std::string urlEncoded(std::string_view text);
+/// Replaces each valid %XX.
+[[nodiscard]] std::string urlDecoded(std::string_view text);
 /// Returns the URL without its password and query, for messages.
 [[nodiscard]] std::string printableUrl(std::string_view url);
 /// Shortens a peer's text and makes it one line of ASCII, for messages.
-[[nodiscard]] std::string printableText(std::string_view text);
+[[nodiscard]] std::string printableText(std::string_view text, std::size_t maxLength = 400);
 
 }  // namespace klamm::security

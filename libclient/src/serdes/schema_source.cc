@@ -28,7 +28,8 @@ struct ReferenceWalk {
     KLAMM_TRY_ASSIGN(Schema schema, lookUp(reference));
     if (schema.type != source.type) return refuse(fmt::format("has the type {}", schemaTypeName(schema.type)));
     bytes += schema.text.size();
-    for (const SchemaReference& next : schema.references) bytes += sizeof(next) + next.name.size() + next.subject.size();
+    for (const SchemaReference& next : schema.references)
+      bytes += sizeof(next) + next.name.size() + next.subject.size();
     if (bytes > kMaxBytes) return refuse("exceeds the limit of 16 MiB for all references");
     for (const SchemaReference& next : schema.references) KLAMM_TRY(follow(next, depth + 1));
     entry->second = true;

@@ -96,8 +96,9 @@ Result<SchemaTag> SchemaTag::of(const RegisteredSchema& schema, WireForm form,
   } else if (const auto guid = parseGuid(schema.guid)) {
     for (const std::byte byte : *guid) tag.bytes.push_back(byte);
   } else {
-    return fail(ErrorCode::RegistryAccessFailed,
-                "the schema registry has no GUIDs; set key.schema.id.serializer and value.schema.id.serializer to prefix");
+    return fail(
+        ErrorCode::RegistryAccessFailed,
+        "the schema registry has no GUIDs; set key.schema.id.serializer and value.schema.id.serializer to prefix");
   }
   if (messagePath.empty()) return tag;
   if (messagePath.size() == 1 && messagePath[0] == 0) messagePath = {};

@@ -16,6 +16,7 @@
 
 #include "base/text.h"
 #include "client/config_table.h"
+#include "client/serdes_keys.h"
 #include "config/config_table.h"
 #include "config/group_keys.h"
 
@@ -53,8 +54,8 @@ std::string head(const std::vector<std::string>& cells) {
   }();
 }
 
-std::string page(const std::string& title, const std::string& about) {
-  return "# " + title + "\n\nGenerated from `config.def` by `./dev docs`. Do not edit.\n\n" + about + "\n\n";
+std::string page(const std::string& title, const std::string& about, const std::string& source = "config.def") {
+  return "# " + title + "\n\nGenerated from `" + source + "` by `./dev docs`. Do not edit.\n\n" + about + "\n\n";
 }
 
 std::string clientPage(const std::string& what, ClientKind kind, const std::string& about) {
@@ -126,6 +127,30 @@ std::string groupPage() {
          overridesTable(broker::config::groupRows());
 }
 
+std::string serdesPage() {
+  const auto table = [](std::span<const ConfigSpec> keys) {
+    std::string text = head({"key", "type", "default", "allowed", "meaning"});
+    for (const ConfigSpec& key : keys) {
+      text += row({fmt::format("`{}`", key.name), typeName(key.type), defaultText(key), escaped(allowedText(key)),
+                   escaped(std::string(key.doc))});
+    }
+    return text;
+  };
+  return page("Configuration of the schema registry client",
+              "Pass these keys to `SchemaRegistry::connect`. The same `klamm::Config` can configure a producer or "
+              "consumer.\n"
+              "Confluent's keys for rules, contexts and proxies are rejected. To use a proxy, set the variable "
+              "`https_proxy`.",
+              "serdes_keys.cc") +
+         "## Connection\n\nEach key may also have the prefix `schema.registry.`. For HTTPS, put that prefix before "
+         "the\n"
+         "[producer's](producer.md) `ssl.*` keys for stores, protocols and the host name check, as in\n"
+         "`schema.registry.ssl.truststore.location`. They also apply to the token endpoint.\n\n" +
+         table(client::registryKeys()) +
+         "\n## Serializers\n\nA serializer's factory can override these keys. Deserializers do not use them.\n\n" +
+         table(client::serializerKeys());
+}
+
 std::map<std::string, std::string> allPages() {
   const std::string how =
       "Klamm accepts the keys of Kafka 4.4's {}. Set them in a `klamm::Config` or load them from a `.properties` "
@@ -134,6 +159,7 @@ std::map<std::string, std::string> allPages() {
   return {{"producer.md", clientPage("producer", ClientKind::Producer, fmt::format(fmt::runtime(how), "producer"))},
           {"consumer.md", clientPage("consumer", ClientKind::Consumer, fmt::format(fmt::runtime(how), "consumer"))},
           {"admin.md", clientPage("admin client", ClientKind::Admin, fmt::format(fmt::runtime(how), "admin client"))},
+          {"serdes.md", serdesPage()},
           {"broker.md", brokerPage()},
           {"topic.md", topicPage()},
           {"group.md", groupPage()}};

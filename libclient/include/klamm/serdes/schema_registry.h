@@ -43,6 +43,11 @@ class SchemaRegistryException : public SerializationException {
 /// Copies share one client, whose cache serves their deserializers. The cache assumes that an id never changes its
 /// meaning. If a temporary registry may restart empty, write GUIDs with value.schema.id.serializer=header.
 ///
+/// A deserializer blocks in poll() while it fetches a schema that is new to it. It blames a record only if the data is
+/// wrong or the registry says that its schema does not exist. Otherwise poll() throws one of the last two exceptions
+/// below and keeps the position. A failure is repeated for up to 5 s without a request, after a pause of 20 ms each
+/// time, so you may poll again at once.
+///
 /// The methods below always ask the registry, and block for at most schema.registry.timeout.ms. They throw:
 /// - SchemaRegistryException if the registry refuses the request.
 /// - RegistryUnavailableException if it is down, overloaded or too slow. A change may still have been made.
@@ -54,6 +59,9 @@ class SchemaRegistry {
   /// Checks the settings and sends nothing. `config` may also hold the keys of a producer or consumer, and the defaults
   /// for serializers. Throws ConfigException.
   [[nodiscard]] static SchemaRegistry connect(const Config& config);
+  /// Moving copies, so a handle is never empty.
+  SchemaRegistry(const SchemaRegistry&) = default;
+  SchemaRegistry& operator=(const SchemaRegistry&) = default;
 
   /// Adds a schema to a subject, unless it is already there, and returns its id. Java calls it register().
   std::int32_t registerSchema(std::string_view subject, const Schema& schema, bool normalize = false) const;

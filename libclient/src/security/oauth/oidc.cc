@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -67,17 +68,8 @@ class OidcTokens final : public CredentialSource {
                        makeAssertion(*grant.assertion, seams_.clock->wallMillis(), ErrorCode::NetworkException));
       grant.request.body += urlEncoded(grant.secret);
     }
-    KLAMM_TRY_ASSIGN(const HttpResponse response, seams_.http(grant.request, cancelled));
-    const Json body = parseObject(response.body);
-    const std::string endpoint = "the token endpoint " + printableUrl(settings_.url);
-    if (!response.succeeded()) {
-      return fail(response.errorCode(), fmt::format("{} responded with status {}{}", endpoint, response.status,
-                                                    refusalIn(body, grant.secret)));
-    }
-    for (const char* name : {"access_token", "id_token"}) {
-      if (std::string token = textOf(body, name); !token.empty()) return token;
-    }
-    return fail(ErrorCode::NetworkException, endpoint + " responded without an access_token");
+    KLAMM_TRY_ASSIGN(IssuedToken token, requestToken(grant.request, grant.secret, seams_.http, cancelled));
+    return std::move(token.value);
   }
 
   Result<std::int64_t> expiryOf(std::string_view token) const {
@@ -142,6 +134,24 @@ Result<Grant> grantOf(const SaslInputs& inputs, const JaasConfig& jaas, HttpRequ
 }
 
 }  // namespace
+
+Result<IssuedToken> requestToken(const HttpRequest& request, std::string_view secret, const HttpSender& http,
+                                 const std::atomic<bool>& cancelled) {
+  KLAMM_TRY_ASSIGN(const HttpResponse response, http(request, cancelled));
+  const Json body = parseObject(response.body);
+  const std::string endpoint = "the token endpoint " + printableUrl(request.url);
+  if (!response.succeeded()) {
+    return fail(response.errorCode(),
+                fmt::format("{} responded with status {}{}", endpoint, response.status, refusalIn(body, secret)));
+  }
+  std::optional<std::chrono::seconds> lifetime;
+  if (const Json& seconds = memberOf(body, "expires_in"); seconds.is_number_unsigned())
+    lifetime.emplace(std::min<std::uint64_t>(seconds.get<std::uint64_t>(), INT32_MAX));
+  for (const char* name : {"access_token", "id_token"}) {
+    if (std::string token = textOf(body, name); !token.empty()) return IssuedToken{std::move(token), lifetime};
+  }
+  return fail(ErrorCode::NetworkException, endpoint + " responded without an access_token");
+}
 
 Result<std::shared_ptr<const CredentialSource>> oidcTokens(const SaslInputs& inputs, const JaasConfig& jaas,
                                                            Extensions extensions, TokenSeams seams) {

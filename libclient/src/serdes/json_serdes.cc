@@ -1,0 +1,37 @@
+#include <klamm/detail/schema_serdes.h>
+
+#include "avro/json.h"
+#include "base/bytes.h"
+#include "serdes/json_validator.h"
+#include "serdes/serializers.h"
+
+namespace klamm::detail {
+namespace {
+
+serdes::PayloadWriter jsonPayloadWriter(const serdes::SchemaSource& source, const serdes::WriterSettings& settings) {
+  const auto validate = settings.validateJson ? serdes::orThrow(serdes::jsonValidator(source)) : nullptr;
+  return {[validate](const void* value, Bytes& out) {
+    const auto& text = *static_cast<const std::string*>(value);
+    if (const Status valid = validate ? validate(text) : Status(); !valid) throwError(valid.error());
+    ByteWriter(out).writeBytes(asBytes(text));
+  }};
+}
+
+}  // namespace
+
+std::unique_ptr<UntypedSerializer> jsonTextSerializer(const SchemaRegistry& registry, const Schema& schema,
+                                                      const Config& overrides) {
+  using serdes::orThrow;
+  const auto settings =
+      orThrow(serdes::WriterSettings::from(serdes::serializerConfig(registry, overrides), SerializationRole::Value));
+  const auto source = serdes::ownSource(registry, schema, SchemaType::Json);
+  const auto json = orThrow(avro::JsonTree::parse(schema.text));
+  const avro::JsonTree* title = json.find("title");
+  return serdes::makeSerializer(registry, overrides,
+                                {{.schema = schema},
+                                 title == nullptr ? "" : title->text,
+                                 jsonPayloadWriter(source, settings),
+                                 jsonPayloadWriter});
+}
+
+}  // namespace klamm::detail

@@ -1,0 +1,330 @@
+#include "serdes/json_validator.h"
+
+#ifdef KLAMM_HAS_VALIJSON
+
+// valijson follows "$ref" without a limit, and its std::regex recurses for each character. Either can overflow the
+// stack, so we replace "$ref" and "pattern" with our own keyword before valijson sees a schema.
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <new>
+#include <nlohmann/json.hpp>
+#include <regex>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <valijson/adapters/nlohmann_json_adapter.hpp>
+#include <valijson/schema.hpp>
+#include <valijson/schema_parser.hpp>
+#include <valijson/validator.hpp>
+#include <vector>
+
+#include "avro/json.h"
+#include "security/http.h"
+
+namespace klamm::serdes {
+namespace {
+
+using Json = nlohmann::json;
+using JsonAdapter = valijson::adapters::NlohmannJsonAdapter;
+using valijson::ValidationResults;
+using valijson::adapters::Adapter;
+using Path = std::vector<std::string>;  ///< "<root>", and then "[name]" for each step
+using Check = std::function<bool(const Adapter&, const Path&, ValidationResults*)>;
+
+constexpr std::size_t kMaxSchemaDepth = 64;
+constexpr std::size_t kMaxRegexBytes = 256;
+constexpr std::uintptr_t kMaxStackBytes = std::uintptr_t{192} * 1024;
+constexpr const char* kRefKeyword = "klamm:ref";
+constexpr const char* kPatternKeyword = "klamm:pattern";
+
+/// The limits of the running validation. valijson has no way to pass them to a constraint.
+thread_local struct {
+  std::uintptr_t stackStart = 0;
+  std::size_t stepsLeft = 0;
+} budget;
+
+std::uintptr_t stackPosition() { return reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)); }
+
+class CheckConstraint final : public valijson::constraints::PolyConstraint {
+ public:
+  explicit CheckConstraint(const Check& check) : check_(check) {}
+  bool validate(const Adapter& value, const Path& path, ValidationResults* results) const override {
+    return check_(value, path, results);
+  }
+
+ private:
+  Constraint* cloneInto(void* place) const override { return new (place) CheckConstraint(check_); }
+  std::size_t sizeOf() const override { return sizeof(*this); }
+
+  const Check& check_;
+};
+
+/// The value of our keywords is an index into `checks`.
+class CheckBuilder final : public valijson::ConstraintBuilder {
+ public:
+  explicit CheckBuilder(const std::deque<Check>& checks) : checks_(checks) {}
+  valijson::constraints::Constraint* make(const Adapter& index) const override {
+    return new CheckConstraint(checks_.at(static_cast<std::size_t>(index.asInteger())));
+  }
+
+ private:
+  const std::deque<Check>& checks_;
+};
+
+/// Adds only the error that is deepest in the value, because the others mostly repeat it for its parents.
+bool matches(const valijson::Schema& schema, const Adapter& value, const Path& path, ValidationResults* results) {
+  if (budget.stackStart > stackPosition() + kMaxStackBytes || budget.stepsLeft-- == 0)
+    throw std::runtime_error(
+        "the value is too deep, or the schema's $ref keywords form a cycle or take too many steps");
+  const auto* adapter = dynamic_cast<const JsonAdapter*>(&value);
+  const Json name = adapter == nullptr ? Json(value.asString()) : Json();  // "propertyNames" has another adapter
+  const auto errors = results == nullptr ? nullptr : std::make_unique<ValidationResults>();
+  if (valijson::Validator().validate(schema, adapter == nullptr ? JsonAdapter(name) : *adapter, errors.get()))
+    return true;
+  if (results == nullptr) return false;
+  errors->pushError(Path(1), "No value is allowed.");
+  const auto* deepest = &*errors->begin();
+  for (const auto& error : *errors) {
+    if (error.context.size() > deepest->context.size()) deepest = &error;
+  }
+  Path whole = path;
+  whole.insert(whole.end(), deepest->context.begin() + 1, deepest->context.end());
+  results->pushError(whole, deepest->description);
+  return false;
+}
+
+const std::string& shortEnough(const std::string& text, std::string_view what) {
+  if (text.size() <= kMaxRegexBytes) return text;
+  throw std::runtime_error(fmt::format("{} is longer than {} bytes", what, kMaxRegexBytes));
+}
+
+std::regex standardRegex(const std::string& pattern) {
+  try {
+    return std::regex(shortEnough(pattern, "a pattern that RE2 does not handle"));
+  } catch (const std::regex_error&) {
+    throw std::runtime_error(fmt::format("the pattern '{}' is invalid", pattern));
+  }
+}
+
+Check patternCheck(const std::string& pattern) {
+  const auto linear = std::make_shared<const RE2>(pattern, RE2::Quiet);
+  const std::regex fallback = linear->ok() ? std::regex() : standardRegex(pattern);
+  return [linear, fallback](const Adapter& value, const Path& path, ValidationResults* results) {
+    if (!value.isString()) return true;
+    const std::string text = value.asString();
+    const bool found =
+        linear->ok() ? RE2::PartialMatch(text, *linear)
+                     : std::regex_search(shortEnough(text, "a string for the pattern " + linear->pattern()), fallback);
+    if (!found && results != nullptr) results->pushError(path, "Value does not match the pattern " + linear->pattern());
+    return found;
+  };
+}
+
+std::string textAt(const Json& object, const char* name) {
+  return object.contains(name) && object[name].is_string() ? object[name].get<std::string>() : std::string();
+}
+
+/// A schema as one valijson::Schema for each target of a "$ref". It reports failures by throwing, as valijson does.
+class CompiledSchema {
+ public:
+  explicit CompiledSchema(const SchemaSource& source) {
+    addDocument("", source.text);
+    for (const auto& import : source.imports) addDocument(import.name, import.text);
+    partFor(documents_.front(), "#");
+    for (std::size_t i = 0; i < parts_.size(); ++i) compile(parts_[i]);  // compiling adds parts
+  }
+
+  [[nodiscard]] Status validate(std::string_view text) const {
+    const Json value = parsed(text, avro::kMaxJsonDepth);
+    if (hasPatternProperties_) checkKeys(value);
+    const auto run = [&](ValidationResults* results) {
+      budget = {stackPosition(), 10'000 + 100 * text.size()};
+      return matches(parts_.front().schema, JsonAdapter(value), {}, results);
+    };
+    if (run(nullptr)) return {};
+    ValidationResults results;
+    run(&results);
+    results.pushError(Path(), "No value is allowed.");
+    std::string path = "$";
+    for (const std::string& step : results.begin()->context) {
+      const std::string name = step.substr(1, step.size() - 2);
+      path += name.find_first_not_of("0123456789") == std::string::npos ? step : '.' + name;
+    }
+    return fail(ErrorCode::SerializationFailed,
+                fmt::format("the value does not match its JSON schema at {}: {}", path, results.begin()->description));
+  }
+
+ private:
+  struct Document {
+    std::string name;
+    std::string id;
+    Json root;
+  };
+  struct Part {
+    const Document* document = nullptr;
+    const Json* node = nullptr;
+    valijson::Schema schema;
+  };
+
+  static Json parsed(std::string_view text, std::size_t maxDepth) {
+    auto json = avro::parseJson(text, maxDepth);
+    if (!json) throw std::runtime_error(json.error().context());
+    return *std::move(json);
+  }
+
+  static void checkKeys(const Json& value) {
+    if (!value.is_structured()) return;
+    for (auto item = value.begin(); item != value.end(); ++item) {
+      if (value.is_object()) shortEnough(item.key(), "the schema has patternProperties, and a key");
+      checkKeys(*item);
+    }
+  }
+
+  void addDocument(const std::string& name, std::string_view text) {
+    Json root = parsed(text, kMaxSchemaDepth);
+    const std::string id = textAt(root, root.contains("$id") ? "$id" : "id");
+    documents_.push_back({name, id.substr(0, id.find('#')), std::move(root)});
+  }
+
+  [[nodiscard]] const Document* findDocument(const Document& from, const std::string& url) const {
+    if (url.empty()) return &from;
+    const auto beside = [&](const std::string& base) {
+      return base.substr(0, base.rfind('/') + 1) + url.substr(url.starts_with("./") ? 2 : 0);
+    };
+    for (const std::string& wanted : {url, beside(from.id), beside(from.name)}) {
+      for (const Document& document : documents_) {
+        if (document.name == wanted || document.id == wanted) return &document;
+      }
+    }
+    return nullptr;
+  }
+
+  const Part& partFor(const Document& from, const std::string& ref) {
+    const std::size_t hash = ref.find('#');
+    const Document* document = findDocument(from, ref.substr(0, hash));
+    const std::string pointer = hash == std::string::npos ? "" : security::urlDecoded(ref.substr(hash + 1));
+    const bool isPointer = pointer.empty() || pointer.front() == '/';
+    if (document == nullptr || !isPointer || !document->root.contains(Json::json_pointer(pointer)))
+      throw std::runtime_error(
+          fmt::format("the $ref '{}' is not a JSON pointer into the schema or its references", ref));
+    const Json* node = &document->root.at(Json::json_pointer(pointer));
+    Part*& part = partOfNode_[node];
+    if (part == nullptr) part = &parts_.emplace_back();
+    part->document = document;
+    part->node = node;
+    return *part;
+  }
+
+  void compile(Part& part) {
+    Json schema = *part.node;
+    rewrite(schema, *part.document);
+    valijson::SchemaParser parser;
+    for (const char* keyword : {kRefKeyword, kPatternKeyword})
+      parser.addConstraintBuilder(keyword, new CheckBuilder(checks_));
+    parser.populateSchema(JsonAdapter(schema), part.schema);
+  }
+
+  void rewrite(Json& schema, const Document& document) {
+    if (schema.is_array()) {
+      for (Json& item : schema) rewrite(item, document);
+    }
+    if (!schema.is_object()) return;
+    for (const char* keyword : {"id", "format", kRefKeyword, kPatternKeyword}) schema.erase(keyword);
+    const auto replace = [&](const char* keyword, const char* ours, Check check) {
+      schema.erase(keyword);
+      schema[ours] = checks_.size();
+      checks_.push_back(std::move(check));
+    };
+    if (schema.contains("$ref")) {
+      const Part& part = partFor(document, schema["$ref"].get<std::string>());
+      // Before draft 2019-09, the keywords beside "$ref" have no effect.
+      if (textAt(document.root, "$schema").find("/draft/20") == std::string::npos) schema.clear();
+      replace("$ref", kRefKeyword, [&part](const Adapter& value, const Path& path, ValidationResults* results) {
+        return matches(part.schema, value, path, results);
+      });
+    }
+    if (schema.contains("pattern"))
+      replace("pattern", kPatternKeyword, patternCheck(schema["pattern"].get<std::string>()));
+    checkKeywords(schema);
+    upgradeBound(schema, "exclusiveMinimum", "minimum");
+    upgradeBound(schema, "exclusiveMaximum", "maximum");
+    for (const char* keyword : {"allOf", "anyOf", "oneOf", "not", "if", "then", "else", "items", "additionalItems",
+                                "contains", "additionalProperties", "propertyNames"}) {
+      if (schema.contains(keyword)) rewrite(schema[keyword], document);
+    }
+    for (const char* keyword : {"properties", "patternProperties", "dependencies"}) {
+      if (!schema.contains(keyword)) continue;
+      for (Json& item : schema[keyword]) rewrite(item, document);
+    }
+  }
+
+  /// Converts draft 4's flag into draft 7's number.
+  static void upgradeBound(Json& schema, const char* exclusive, const char* bound) {
+    if (!schema.contains(exclusive) || !schema[exclusive].is_boolean()) return;
+    if (schema[exclusive].get<bool>())
+      schema[exclusive] = schema.at(bound);
+    else
+      schema.erase(exclusive);
+  }
+
+  void checkKeywords(const Json& schema) {
+    for (const char* keyword :
+         {"prefixItems", "dependentRequired", "dependentSchemas", "unevaluatedItems", "unevaluatedProperties",
+          "minContains", "maxContains", "$dynamicRef", "$recursiveRef"}) {
+      if (schema.contains(keyword)) throw std::runtime_error(fmt::format("{} is newer than draft 7", keyword));
+    }
+    if (schema.contains("multipleOf") && schema["multipleOf"].get<double>() <= 0)
+      throw std::runtime_error("multipleOf must be more than 0");
+    if (!schema.contains("patternProperties")) return;
+    hasPatternProperties_ = true;
+    for (const auto& item : schema["patternProperties"].items()) standardRegex(item.key());
+  }
+
+  std::vector<Document> documents_;
+  std::deque<Check> checks_;
+  std::deque<Part> parts_;
+  std::map<const Json*, Part*> partOfNode_;
+  bool hasPatternProperties_ = false;
+};
+
+/// Converts the current exception.
+tl::unexpected<Error> cannotValidate(ErrorCode code, const std::exception& thrown) {
+  if (dynamic_cast<const std::bad_alloc*>(&thrown) != nullptr) throw;
+  return fail(
+      code, fmt::format("cannot validate with the JSON schema: {}; json.fail.invalid.schema=false turns validation off",
+                        security::printableText(thrown.what())));
+}
+
+}  // namespace
+
+Result<JsonValidator> jsonValidator(const SchemaSource& source) {
+  try {
+    return [schema = std::make_shared<CompiledSchema>(source)](std::string_view json) -> Status {
+      try {
+        return schema->validate(json);
+      } catch (const std::exception& thrown) {
+        return cannotValidate(ErrorCode::SerializationFailed, thrown);
+      }
+    };
+  } catch (const std::exception& thrown) {
+    return cannotValidate(ErrorCode::IllegalArgument, thrown);
+  }
+}
+
+}  // namespace klamm::serdes
+
+#else
+
+klamm::Result<klamm::serdes::JsonValidator> klamm::serdes::jsonValidator(const SchemaSource&) {
+  return fail(ErrorCode::InvalidClientConfig,
+              "validating JSON needs valijson; set json.fail.invalid.schema=false, or install the package "
+              "libvalijson-dev and build Klamm again");
+}
+
+#endif

@@ -1,0 +1,236 @@
+#include "serdes/registry_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "security/curl.h"
+
+namespace klamm::serdes {
+namespace {
+
+using Choice = WriterSettings::Choice;
+
+constexpr Duration kFailurePause = Millis(20);
+constexpr Duration kMissInterval = Millis(10);
+constexpr Duration kMinHold = Millis(250);
+constexpr Duration kMaxHold = Millis(5000);
+/// Registries assign ids in order. We assume that they assign at most this many within missing.id.cache.ttl.sec.
+constexpr std::int32_t kIdMargin = 32;
+
+std::string keyOf(const WriterRequest& request) {
+  const WriterSettings& settings = request.settings;
+  std::string key = fmt::format("{} {} {} {} {} {}", static_cast<int>(settings.choice), static_cast<int>(settings.form),
+                                settings.id, settings.normalize, settings.strict, request.serialized);
+  const auto add = [&](std::string_view text, int number) {
+    key += fmt::format(" {}:{}{}", text.size(), text, number);
+  };
+  const auto addSchema = [&](std::string_view subject, const Schema& schema) {
+    add(subject, static_cast<int>(schema.references.size()));
+    add(schema.text, static_cast<int>(schema.type));
+    for (const SchemaReference& reference : schema.references) {
+      add(reference.name, 0);
+      add(reference.subject, reference.version);
+    }
+  };
+  addSchema(request.subject, request.schema.value_or(Schema()));
+  for (const auto& [subject, schema] : request.imports) addSchema(subject, schema);
+  return key;
+}
+
+/// Returns the writer's schema with the versions of its imports.
+Result<Schema> withImports(const WriterRequest& request, RegistryCall& call) {
+  const WriterSettings& settings = request.settings;
+  std::map<std::string, std::int32_t> versions;
+  const auto completed = [&](Schema schema) {
+    for (SchemaReference& reference : schema.references) {
+      if (reference.version == 0) reference.version = versions[reference.subject];
+    }
+    return schema;
+  };
+  for (const auto& [subject, incomplete] : request.imports) {
+    const Schema schema = completed(incomplete);
+    Result<RegisteredSchema> found;
+    if (settings.choice == Choice::Register) found = call.add(subject, schema, settings.normalize);
+    if (found && found->version == 0) found = call.lookUp(subject, schema, settings.normalize);
+    if (!found && call.schemaNotFound() && !settings.usesOwnSchema()) found = call.version(subject, kLatestVersion);
+    if (!found) return fail(found.error());
+    versions[subject] = found->version;
+  }
+  return completed(*request.schema);
+}
+
+/// The registry has already checked the versions of a subject against each other.
+Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, RegistryCall& call) {
+  KLAMM_TRY_ASSIGN(const Schema own, withImports(request, call));
+  if (chosen.version == 0 || chosen.subject != request.subject) {
+    KLAMM_TRY_ASSIGN(chosen, call.lookUp(request.subject, chosen.schema, false));
+  }
+  const auto found = call.lookUp(request.subject, own, request.settings.normalize);
+  if (found) return {};
+  if (!call.schemaNotFound()) return fail(found.error());
+  KLAMM_TRY_ASSIGN(const auto reasons, call.incompatibilities(request.subject, own, chosen.version));
+  if (reasons.empty()) return {};
+  return fail(ErrorCode::SerializationFailed,
+              fmt::format("the schema is incompatible with version {} of subject '{}': {}", chosen.version,
+                          request.subject, security::printableText(reasons.front())));
+}
+
+Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& call) {
+  const WriterSettings& settings = request.settings;
+  ResolvedSchema result;
+  RegisteredSchema& chosen = result.registered;
+  if (settings.usesOwnSchema()) {
+    if (!request.schema) return fail(ErrorCode::InvalidClientConfig, "give a schema, or set use.latest.version=true");
+    KLAMM_TRY_ASSIGN(const Schema own, withImports(request, call));
+    KLAMM_TRY_ASSIGN(chosen, settings.choice == Choice::Register
+                                 ? call.add(request.subject, own, settings.normalize)
+                                 : call.lookUp(request.subject, own, settings.normalize));
+  } else {
+    KLAMM_TRY_ASSIGN(
+        chosen, settings.choice == Choice::Id
+                    ? call.byId({settings.id}, request.serialized)
+                    : call.version(request.subject, kLatestVersion, request.serialized ? "?format=serialized" : ""));
+    KLAMM_TRY_ASSIGN(result.source, call.resolve(chosen.schema));
+    if (settings.strict && request.schema) KLAMM_TRY(checkStrictly(request, chosen, call));
+  }
+  if (settings.form == WireForm::Header && chosen.guid.empty()) {  // not every response includes it
+    KLAMM_TRY_ASSIGN(const RegisteredSchema found, call.lookUp(request.subject, chosen.schema, settings.normalize));
+    chosen.guid = found.guid;
+  }
+  return result;
+}
+
+/// Fails with SerializationFailed only if the registry says that this very id does not exist.
+Result<ResolvedSchema> fetchSchema(const SchemaId& id, RegistryCall& call) {
+  auto found = call.byId(id);
+  if (!found && call.schemaNotFound()) return fail(found.error());
+  auto source = found ? call.resolve(found->schema) : fail(found.error());
+  if (source) return ResolvedSchema{*std::move(found), *std::move(source)};
+  const Error& error = source.error();
+  if (error.retriable() || error.code() == ErrorCode::Cancelled) return fail(error);
+  return fail(ErrorCode::RegistryAccessFailed, (found ? "the schema with " + id.text() + ": " : "") + error.context());
+}
+
+}  // namespace
+
+struct RegistryClient::Lookup {
+  Found result = {};
+  TimePoint startedAt = {};
+  TimePoint heldUntil = {};  ///< a failure is repeated until then
+  bool isMiss = false;
+};
+
+struct RegistryClient::Query {
+  std::string key = {};
+  const WriterRequest* writer = nullptr;  ///< null for a reader, which has the next two
+  SchemaId id = {};
+  TimePoint receivedAt = {};
+};
+
+Result<std::shared_ptr<RegistryClient>> RegistryClient::create(const Config& config, RegistrySeams seams) {
+  KLAMM_TRY_ASSIGN(RegistrySettings settings, RegistrySettings::from(config));
+  if (seams.http.target<decltype(&security::sendHttp)>() != nullptr) KLAMM_TRY(security::loadCurl());
+  return std::make_shared<RegistryClient>(std::move(settings), std::move(seams));
+}
+
+RegistryClient::RegistryClient(RegistrySettings settings, RegistrySeams seams)
+    : connection_(std::move(settings), std::move(seams)),
+      successes_(connection_.settings().cacheSize),
+      failures_(connection_.settings().missCacheSize) {}
+
+RegistryClient::Found RegistryClient::schemaOf(const SchemaId& id, std::optional<TimePoint> receivedAt) {
+  return share({id.text(), nullptr, id, receivedAt.value_or(connection_.now())});
+}
+
+RegistryClient::Found RegistryClient::writerSchema(const WriterRequest& request) {
+  return share({keyOf(request), &request});
+}
+
+RegistryClient::Found RegistryClient::share(const Query& query) {
+  RegistryCall call(connection_);
+  TimePoint notBefore;
+  if (const auto known = awaitTurn(query, call.deadline(), notBefore)) {
+    if (!known->result && !known->isMiss)
+      KLAMM_TRY(connection_.sleepUntil(std::min(connection_.now() + kFailurePause, call.deadline())));
+    return known->result;
+  }
+  const auto endTurn = [this](const Query* ended) {
+    const MutexLock lock(mutex_);
+    running_.erase(ended->key);
+    finished_.notifyAll();
+  };
+  const std::unique_ptr<const Query, decltype(endTurn)> turn(&query, endTurn);
+  KLAMM_TRY(connection_.sleepUntil(notBefore));
+
+  Lookup lookup{.startedAt = connection_.now()};
+  auto result = query.writer != nullptr ? chooseSchema(*query.writer, call) : fetchSchema(query.id, call);
+  lookup.result = result ? Found(std::make_shared<ResolvedSchema>(*std::move(result))) : fail(result.error());
+  lookup.isMiss = !result && query.writer == nullptr && result.error().code() == ErrorCode::SerializationFailed;
+  if (!lookup.isMiss) {
+    // poll() tries each partition, and must not wait for the same slow failure each time.
+    lookup.heldUntil = connection_.now() + std::clamp(connection_.now() - lookup.startedAt, kMinHold, kMaxHold);
+  } else if (isFarFromAssigned(query.id, call)) {
+    lookup.heldUntil = lookup.startedAt + connection_.settings().missTtl;
+  }
+  remember(query, lookup, call.status());
+  return lookup.result;
+}
+
+std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitTurn(const Query& query, TimePoint deadline,
+                                                                        TimePoint& notBefore) {
+  const MutexLock lock(mutex_);
+  // A subject can change, so a writer takes only a result that arrives while it waits.
+  const auto stale = query.writer != nullptr ? successes_.find(query.key) : nullptr;
+  while (true) {
+    const TimePoint now = connection_.now();
+    if (auto success = successes_.find(query.key); success && success != stale) return success;
+    if (auto failure = failures_.find(query.key)) {
+      if (now < failure->heldUntil && (!failure->isMiss || isPastKnownIds(query.id))) return failure;
+      if (failure->isMiss && failure->startedAt > query.receivedAt) return failure;
+      notBefore = failure->startedAt + kMissInterval;
+    }
+    if (outage_ && now < outage_->heldUntil) return outage_;
+    if (running_.insert(query.key).second) return nullptr;
+    // Another thread may take the next turn first, so a new miss must end the wait too.
+    const auto isOver = [&, before = failures_.find(query.key)]() KLAMM_REQUIRES(mutex_) {
+      return !running_.contains(query.key) || failures_.find(query.key) != before;
+    };
+    if (!finished_.waitUntil(mutex_, systemClock().now() + (deadline - now), isOver)) {
+      return std::make_shared<Lookup>(Lookup{fail(
+          ErrorCode::RegistryUnavailable, "the schema registry did not respond within schema.registry.timeout.ms")});
+    }
+  }
+}
+
+void RegistryClient::remember(const Query& query, Lookup lookup, int status) {
+  const auto kept = std::make_shared<const Lookup>(std::move(lookup));
+  const MutexLock lock(mutex_);
+  (kept->result ? successes_ : failures_).put(query.key, kept);
+  if (kept->result) {
+    highestId_ = std::max(highestId_.load(), (*kept->result)->registered.id);
+  } else if (kept->result.error().retriable() && status != 500 && status != 200) {  // those may concern only one schema
+    outage_ = kept;
+  }
+}
+
+bool RegistryClient::isPastKnownIds(const SchemaId& id) const noexcept {
+  return !id.guid && (id.number <= 0 || id.number - kIdMargin > highestId_);  // ids start at 1
+}
+
+bool RegistryClient::isFarFromAssigned(const SchemaId& id, RegistryCall& call) {
+  if (connection_.settings().missTtl == Duration::zero() || !isPastKnownIds(id)) return false;
+  // We may have seen only old ids. The nearer probe covers a registry whose first id is large.
+  for (const std::int32_t distance : {1, kIdMargin}) {
+    if (id.number <= distance) break;
+    if (call.byId({id.number - distance})) {
+      const MutexLock lock(mutex_);
+      highestId_ = std::max(highestId_.load(), id.number - distance);
+    }
+    if (!call.schemaNotFound()) return false;
+  }
+  return true;
+}
+
+}  // namespace klamm::serdes

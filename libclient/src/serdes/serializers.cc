@@ -1,0 +1,207 @@
+#include "serdes/serializers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "client/serdes_keys.h"
+#include "security/crypto.h"
+
+namespace klamm::serdes {
+namespace {
+
+using detail::RegistryState;
+
+std::string wrongType(SchemaType found, SchemaType wanted) {
+  return fmt::format("has the type {}, not {}", schemaTypeName(found), schemaTypeName(wanted));
+}
+
+class RegistrySerializer final : public detail::UntypedSerializer {
+ public:
+  RegistrySerializer(std::shared_ptr<RegistryClient> client, const Config& config, WriterFormat format)
+      : client_(std::move(client)),
+        format_(std::move(format)),
+        keys_(config, SerializationRole::Key, *client_),
+        values_(config, SerializationRole::Value, *client_) {}
+
+  void prepare(std::string_view topic, SerializationRole role) override { targetFor(topic, role); }
+
+  void serialize(const SerializationContext& context, const void* value, Bytes& out) override {
+    const auto target = targetFor(context.topic, context.role);
+    target->tag.write(context.role, context.headers, out);
+    if (target->payload.write) target->payload.write(value, out);
+  }
+
+ private:
+  /// How to write to one topic.
+  struct Target {
+    SchemaTag tag = {};
+    PayloadWriter payload = {};
+    Error failure = {};
+    std::optional<TimePoint> expiresAt = {};
+  };
+  struct Role {
+    Role(const Config& config, SerializationRole role, const RegistryClient& client)
+        : settings(orThrow(WriterSettings::from(config, role))), topics(client.connection().settings().cacheSize) {}
+    const WriterSettings settings;
+    HotCache<Target> topics;
+  };
+
+  std::shared_ptr<const Target> targetFor(std::string_view topic, SerializationRole which) {
+    Role& role = which == SerializationRole::Key ? keys_ : values_;
+    auto target = role.topics.find(topic);
+    if (!target || (target->expiresAt && client_->connection().now() >= *target->expiresAt)) [[unlikely]] {
+      target = choose(topic, role.settings);
+      role.topics.put(topic, target, !target->expiresAt);
+    }
+    if (target->failure) throwError(target->failure);
+    return target;
+  }
+
+  std::shared_ptr<const Target> choose(std::string_view topic, const WriterSettings& settings) {
+    WriterRequest request = format_.request;
+    request.settings = settings;
+    request.subject = orThrow(settings.subject(topic, format_.recordName));
+    const SchemaType type = request.schema->type;
+    if (type == SchemaType::Avro && !settings.usesOwnSchema()) request.schema.reset();  // forOther() compares them
+    const auto chosen = orThrow(client_->writerSchema(request));
+    const RegisteredSchema& registered = chosen->registered;
+    auto target = std::make_shared<Target>();
+    if (settings.latestTtl) target->expiresAt = client_->connection().now() + *settings.latestTtl;
+    try {
+      if (registered.schema.type != type)
+        throwError({ErrorCode::SerializationFailed, "it " + wrongType(registered.schema.type, type)});
+      target->payload = settings.usesOwnSchema() ? format_.own : format_.forOther(chosen->source, settings);
+      target->tag = orThrow(SchemaTag::of(registered, settings.form, target->payload.messagePath));
+    } catch (const KafkaException& thrown) {  // kept briefly, so that each further record does not cause a request
+      const Error& error = thrown.error();
+      target->failure = {
+          error.code() == ErrorCode::IllegalArgument ? ErrorCode::SerializationFailed : error.code(),
+          fmt::format("cannot write to topic '{}' with schema id {}: {}", topic, registered.id, error.context())};
+      target->expiresAt = client_->connection().now() + Millis(1000);
+    }
+    return target;
+  }
+
+  const std::shared_ptr<RegistryClient> client_;
+  const WriterFormat format_;
+  Role keys_;
+  Role values_;
+};
+
+class RegistryDeserializer final : public detail::UntypedDeserializer {
+ public:
+  RegistryDeserializer(std::shared_ptr<RegistryClient> client, SchemaType type,
+                       std::function<PayloadReader(const SchemaSource&)> forWriter)
+      : client_(std::move(client)),
+        type_(type),
+        forWriter_(std::move(forWriter)),
+        plans_(client_->connection().settings().cacheSize) {}
+
+  BytesView deserialize(const DeserializationContext& context, BytesView bytes, void* value) override {
+    Result<Frame> frame = readFrame(context, bytes);
+    if (!frame) throwError(frame.error());
+    auto plan = plans_.find(asText(frame->idBytes));
+    if (!plan) [[unlikely]] {
+      plan = planFor(frame->id());
+      plans_.put(asText(frame->idBytes), plan, !plan->failure);
+    }
+    if (plan->failure) throwError(plan->failure);
+    if (type_ == SchemaType::Protobuf) {
+      if (const Status skipped = frame->takeMessagePath(nullptr); !skipped) throwError(skipped.error());
+    }
+    if (plan->read) plan->read(frame->payload, value);
+    return frame->payload;
+  }
+
+ private:
+  struct Plan {
+    PayloadReader read = {};
+    Error failure = {};
+  };
+
+  std::shared_ptr<const Plan> planFor(const SchemaId& id) {
+    const auto writer = orThrow(client_->schemaOf(id));
+    const std::string name = "the schema with " + id.text();
+    auto plan = std::make_shared<Plan>();
+    try {
+      if (writer->source.type != type_)
+        plan->failure = {ErrorCode::SerializationFailed, name + " " + wrongType(writer->source.type, type_)};
+      else if (forWriter_)
+        plan->read = forWriter_(writer->source);
+    } catch (const KafkaException& thrown) {  // the record may be good
+      plan->failure = {ErrorCode::RegistryAccessFailed,
+                       fmt::format("cannot use {}: {}", name, thrown.error().context())};
+    }
+    return plan;
+  }
+
+  const std::shared_ptr<RegistryClient> client_;
+  const SchemaType type_;
+  const std::function<PayloadReader(const SchemaSource&)> forWriter_;
+  HotCache<Plan> plans_;
+};
+
+}  // namespace
+
+Config serializerConfig(const SchemaRegistry& registry, const Config& overrides) {
+  const Config& base = RegistryState::of(registry).config;
+  const auto keys = client::serializerKeys();
+  for (const auto& setting : overrides.properties()) {
+    const auto matches = [&](const ConfigSpec& key) { return key.name == setting.first; };
+    if (std::none_of(keys.begin(), keys.end(), matches) && base.find(setting.first) != setting.second)
+      throwError({ErrorCode::InvalidClientConfig, setting.first + " is not a key that a serializer can override"});
+  }
+  return Config(base).merge(overrides);
+}
+
+std::unique_ptr<detail::UntypedSerializer> makeSerializer(const SchemaRegistry& registry, const Config& overrides,
+                                                          WriterFormat format) {
+  return std::make_unique<RegistrySerializer>(RegistryState::of(registry).client, serializerConfig(registry, overrides),
+                                              std::move(format));
+}
+
+std::unique_ptr<detail::UntypedDeserializer> makeDeserializer(
+    const SchemaRegistry& registry, SchemaType type, std::function<PayloadReader(const SchemaSource&)> forWriter) {
+  return std::make_unique<RegistryDeserializer>(RegistryState::of(registry).client, type, std::move(forWriter));
+}
+
+SchemaSource ownSource(const SchemaRegistry& registry, const Schema& schema, SchemaType type) {
+  if (schema.type != type) throwError({ErrorCode::IllegalArgument, "the schema " + wrongType(schema.type, type)});
+  return RegistryState::of(registry).ask(&RegistryCall::resolve, schema);
+}
+
+}  // namespace klamm::serdes
+
+namespace klamm::detail {
+
+std::unique_ptr<UntypedDeserializer> payloadFinder(const SchemaRegistry& registry, SchemaType type) {
+  return serdes::makeDeserializer(registry, type, nullptr);
+}
+
+std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry, const Config& overrides,
+                                                  const std::vector<ProtobufFile>& files, const std::string& message,
+                                                  FindProtobufMessage findMessage) {
+  serdes::WriterFormat format{.recordName = message, .own = {nullptr, findMessage(files.back().descriptor, message)}};
+  format.request.serialized = true;
+  for (const ProtobufFile& file : files) {
+    Schema schema{SchemaType::Protobuf, security::toBase64(file.descriptor)};
+    for (const std::string& name : file.imports) schema.references.push_back({name, name, 0});
+    if (&file == &files.back())
+      format.request.schema = std::move(schema);
+    else
+      format.request.imports.emplace_back(file.name, std::move(schema));
+  }
+  format.forOther = [message, findMessage](const serdes::SchemaSource& other, const serdes::WriterSettings&) {
+    const auto descriptor = security::fromBase64(other.text);
+    if (!descriptor) throwError({ErrorCode::RegistryAccessFailed, "the registry does not support format=serialized"});
+    serdes::PayloadWriter writer{nullptr, findMessage(*descriptor, message)};  // its position may have changed
+    if (writer.messagePath.empty()) throwError({ErrorCode::SerializationFailed, "it has no message " + message});
+    return writer;
+  };
+  return serdes::makeSerializer(registry, overrides, std::move(format));
+}
+
+}  // namespace klamm::detail

@@ -1,0 +1,243 @@
+#include "serdes/settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <initializer_list>
+#include <utility>
+
+#include "base/text.h"
+#include "client/config_table.h"
+#include "client/serdes_keys.h"
+#include "security/crypto.h"
+
+namespace klamm::serdes {
+namespace {
+
+using client::kRegistryPrefix;
+
+template <class... Args>
+auto badSetting(fmt::format_string<Args...> format, Args&&... args) {
+  return fail(ErrorCode::InvalidClientConfig, fmt::format(format, std::forward<Args>(args)...));
+}
+
+bool startsWithAny(std::string_view text, std::initializer_list<std::string_view> starts) {
+  return std::any_of(starts.begin(), starts.end(), [&](std::string_view start) { return text.starts_with(start); });
+}
+
+/// Reads the keys of the tables.
+struct Keys {
+  [[nodiscard]] std::string text(std::string_view name) const {
+    auto value = config.find(std::string(kRegistryPrefix).append(name));
+    if (!value) value = config.find(name);
+    if (value) return std::string(trimmed(*value));
+    const char* fallback = client::findSerdesKey(name)->defaultValue;
+    return fallback == nullptr ? "" : fallback;
+  }
+  [[nodiscard]] std::string word(std::string_view name) const { return lowerCase(text(name)); }
+  [[nodiscard]] bool has(std::string_view name) const { return !text(name).empty(); }
+  [[nodiscard]] bool flag(std::string_view name) const { return word(name) == "true"; }
+  [[nodiscard]] std::int32_t number(std::string_view name) const {
+    return parseDecimal<std::int32_t>(text(name)).value_or(0);
+  }
+
+  /// Returns the position of the value in `classes`, which has the Java name and the short name of each.
+  [[nodiscard]] Result<int> choice(const std::string& name, std::string_view package,
+                                   std::initializer_list<std::pair<std::string_view, std::string_view>> classes) const {
+    std::string value = word(name);
+    if (value.starts_with(package)) value.erase(0, package.size());
+    std::string known;
+    int index = 0;
+    for (const auto& [javaName, shortName] : classes) {
+      if (value == lowerCase(javaName) || value == shortName) return index;
+      known += fmt::format("{}{} ({})", index++ == 0 ? "" : ", ", shortName, javaName);
+    }
+    return badSetting("{}={} is invalid: the value must be one of {}", name, text(name), known);
+  }
+
+  const Config& config;
+};
+
+bool isRegistryTlsKey(std::string_view name) {
+  if (!name.starts_with(kRegistryPrefix)) return false;
+  name.remove_prefix(kRegistryPrefix.size());
+  return client::findConfig(name) != nullptr && startsWithAny(name, {"ssl.truststore.", "ssl.keystore.", "ssl.key.",
+                                                                     "ssl.protocol", "ssl.enabled.", "ssl.endpoint."});
+}
+
+Status checkKeys(const Config& config) {
+  std::vector<std::string_view> known;
+  for (const auto table : {client::registryKeys(), client::serializerKeys()}) {
+    for (const ConfigSpec& key : table) known.push_back(key.name);
+  }
+  for (const auto& [name, value] : config.properties()) {
+    if (const ConfigSpec* key = client::findSerdesKey(name)) {
+      KLAMM_TRY(validateValue(*key, value, ErrorCode::InvalidClientConfig));
+      continue;
+    }
+    if (client::findConfig(name) != nullptr || isRegistryTlsKey(name)) continue;
+    const std::string_view nearest = nearestKey(name, known);
+    const std::string hint = nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest);
+    if (startsWithAny(name, {kRegistryPrefix, "basic.auth.", "bearer.auth.", "proxy.host", "proxy.port",
+                             "rule.executors", "rule.actions", "context.name.strategy", "use.latest.", "use.schema.",
+                             "skip.known.types", "reference.subject.", "key.schema.id.", "value.schema.id."}))
+      return badSetting("the schema registry client does not support {}{}", name, hint);
+    if (!hint.empty()) client::logOf(config).warn("unknown configuration key {} is ignored{}", name, hint);
+  }
+  return {};
+}
+
+/// Removes "user:password@" from a URL and returns it decoded.
+Result<std::string> takeUserInfo(std::string& url, std::string_view key) {
+  const auto invalid = [&] { return badSetting("{} must have the form http://host:port or https://host:port", key); };
+  if (!startsWithAny(lowerCase(url), {"http://", "https://"})) return invalid();
+  const std::size_t host = url.find("//") + 2;
+  std::string userInfo;
+  if (const std::size_t at = url.rfind('@'); at != std::string::npos) {  // the last, since passwords may not be encoded
+    userInfo = security::urlDecoded(url.substr(host, at - host));
+    url.erase(host, at + 1 - host);
+  }
+  if (url.size() == host || url[host] == '/' || url.find_first_of(" #") != std::string::npos) return invalid();
+  return userInfo;
+}
+
+/// Returns "user:password", or an empty string.
+Result<std::string> basicCredentials(const Keys& keys, const std::string& inUrl) {
+  const std::string source = keys.word("basic.auth.credentials.source");
+  const std::string userInfo = keys.text("basic.auth.user.info");
+  if (source == "user_info" || !userInfo.empty()) {
+    if (!inUrl.empty() || (!source.empty() && source != "user_info"))
+      return badSetting("basic.auth.user.info needs basic.auth.credentials.source=USER_INFO and a URL without a user");
+    if (userInfo.find(':') == std::string::npos) return badSetting("basic.auth.user.info must be user:password");
+    return userInfo;
+  }
+  if (source != "sasl_inherit") return inUrl.empty() || inUrl.find(':') != std::string::npos ? inUrl : inUrl + ':';
+  const auto jaas = security::JaasConfig::parse(keys.config.find("sasl.jaas.config").value_or(""));
+  if (!inUrl.empty() || !jaas || !jaas->option("username") || !jaas->option("password"))
+    return badSetting("SASL_INHERIT needs a username and a password in sasl.jaas.config, and a URL without a user");
+  return *jaas->option("username") + ':' + *jaas->option("password");
+}
+
+Status readOAuth(const Keys& keys, security::HttpRequest request, RegistrySettings& settings) {
+  constexpr std::string_view kEndpoint = "bearer.auth.issuer.endpoint.url";
+  const std::string source = keys.word("bearer.auth.credentials.source");
+  const std::string id = keys.text("bearer.auth.client.id");
+  const std::string secret = keys.text("bearer.auth.client.secret");
+  const std::string scope = keys.text("bearer.auth.scope");
+  request.url = keys.text(kEndpoint);
+  if (source == "static_token" && !keys.has("bearer.auth.token"))
+    return badSetting("STATIC_TOKEN needs bearer.auth.token");
+  if (source != "oauthbearer" && (request.url + id + secret + scope).empty()) return {};
+  if (keys.has("bearer.auth.token")) return badSetting("bearer.auth.token and OAuth are both configured: remove one");
+  if (id.empty() || secret.empty())
+    return badSetting("OAuth needs bearer.auth.client.id and bearer.auth.client.secret");
+  KLAMM_TRY_ASSIGN(const std::string userInfo, takeUserInfo(request.url, kEndpoint));
+  if (!userInfo.empty()) return badSetting("{} must not have a user", kEndpoint);
+  request.method = "POST";
+  request.headers = {"Accept: application/json", "Content-Type: application/x-www-form-urlencoded",
+                     "Authorization: Basic " + security::toBase64(id + ':' + secret)};
+  request.body = "grant_type=client_credentials" + (scope.empty() ? "" : "&scope=" + security::urlEncoded(scope));
+  settings.tokenRequest = std::move(request);
+  settings.clientSecret = secret;
+  return {};
+}
+
+Status addServer(const Keys& keys, security::HttpRequest server, RegistrySettings& settings) {
+  KLAMM_TRY_ASSIGN(const std::string inUrl, takeUserInfo(server.url, "schema.registry.url"));
+  if (server.url.find('?') != std::string::npos) return badSetting("schema.registry.url must not have a query");
+  while (server.url.ends_with('/')) server.url.pop_back();
+  KLAMM_TRY_ASSIGN(const std::string basic, basicCredentials(keys, inUrl));
+  const std::string token = keys.text("bearer.auth.token");
+  if (!basic.empty() && (!token.empty() || settings.tokenRequest))
+    return badSetting("the schema registry has both basic and bearer credentials: remove one");
+  server.maxResponseBytes = std::size_t{16} << 20U;
+  server.headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json",
+                    "Content-Type: application/vnd.schemaregistry.v1+json", "Confluent-Accept-Unknown-Properties: true",
+                    "Expect:"};
+  const auto addIfSet = [&](const char* start, const std::string& value) {
+    if (!value.empty()) server.headers.push_back(start + value);
+  };
+  addIfSet("Authorization: Basic ", security::toBase64(basic));
+  addIfSet("Authorization: Bearer ", token);
+  addIfSet("target-sr-cluster: ", keys.text("bearer.auth.logical.cluster"));
+  addIfSet("Confluent-Identity-Pool-Id: ", keys.text("bearer.auth.identity.pool.id"));
+  settings.secrets.insert(settings.secrets.end(),
+                          {token, security::toBase64(basic), basic.substr(basic.find(':') + 1)});
+  settings.servers.push_back(std::move(server));
+  return {};
+}
+
+}  // namespace
+
+Result<RegistrySettings> RegistrySettings::from(const Config& config) {
+  KLAMM_TRY(checkKeys(config));
+  const Keys keys{config};
+  RegistrySettings settings{
+      .tokenExpiryBuffer = std::chrono::seconds(keys.number("bearer.auth.cache.expiry.buffer.seconds")),
+      .callTimeout = Millis(keys.number("schema.registry.timeout.ms")),
+      .maxRetries = keys.number("max.retries"),
+      .backoff = {Millis(keys.number("retries.wait.ms")), Millis(keys.number("retries.max.wait.ms"))},
+      .cacheSize = static_cast<std::size_t>(keys.number("max.schemas.per.subject")),
+      .missCacheSize = static_cast<std::size_t>(keys.number("missing.cache.size")),
+      .missTtl = std::chrono::seconds(keys.number("missing.id.cache.ttl.sec"))};
+  const auto prefixed = [&](std::string_view name) { return config.find(std::string(kRegistryPrefix).append(name)); };
+  auto tls = net::tlsSettings(prefixed, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
+  if (!tls) return badSetting("schema.registry.ssl.*: {}", tls.error().context());
+  security::HttpRequest request{.connectTimeout = Millis(keys.number("http.connect.timeout.ms")),
+                                .readTimeout = Millis(keys.number("http.read.timeout.ms")),
+                                .tls = *std::move(tls)};
+  KLAMM_TRY(readOAuth(keys, request, settings));
+  for (std::string& url : splitDistinct(keys.text("schema.registry.url"))) {
+    request.url = std::move(url);
+    KLAMM_TRY(addServer(keys, request, settings));
+  }
+  if (settings.servers.empty()) return badSetting("schema.registry.url is not set");
+  return settings;
+}
+
+Result<WriterSettings> WriterSettings::from(const Config& config, SerializationRole role) {
+  for (const ConfigSpec& key : client::serializerKeys()) {
+    if (const auto value = config.find(key.name)) KLAMM_TRY(validateValue(key, *value, ErrorCode::InvalidClientConfig));
+  }
+  const Keys keys{config};
+  const std::string part = role == SerializationRole::Key ? "key" : "value";
+  KLAMM_TRY_ASSIGN(const int strategy,
+                   keys.choice(part + ".subject.name.strategy", "io.confluent.kafka.serializers.subject.",
+                               {{"TopicNameStrategy", "topic"},
+                                {"RecordNameStrategy", "record"},
+                                {"TopicRecordNameStrategy", "topic_record"}}));
+  KLAMM_TRY_ASSIGN(const int form,
+                   keys.choice(part + ".schema.id.serializer", "io.confluent.kafka.serializers.schema.id.",
+                               {{"PrefixSchemaIdSerializer", "prefix"}, {"HeaderSchemaIdSerializer", "header"}}));
+  WriterSettings settings{.role = role,
+                          .strategy = static_cast<SubjectStrategy>(strategy),
+                          .form = static_cast<WireForm>(form),
+                          .id = keys.number("use.schema.id"),
+                          .normalize = keys.flag("normalize.schemas"),
+                          .validateJson = keys.flag("json.fail.invalid.schema")};
+  const bool usesLatest = keys.flag("use.latest.version");
+  if (int{usesLatest} + int{settings.id >= 0} + int{keys.flag("auto.register.schemas")} > 1)
+    return badSetting("use only one of auto.register.schemas=true, use.latest.version=true and use.schema.id");
+  if (usesLatest) {
+    settings.choice = Choice::Latest;
+    settings.strict = keys.flag("latest.compatibility.strict");
+    if (const auto ttl = keys.number("latest.cache.ttl.sec"); ttl >= 0) settings.latestTtl = std::chrono::seconds(ttl);
+  } else if (settings.id >= 0) {
+    settings.choice = Choice::Id;
+    settings.strict = keys.flag("id.compatibility.strict");
+  } else if (keys.word("auto.register.schemas") == "false") {
+    settings.choice = Choice::LookUp;
+  }
+  return settings;
+}
+
+Result<std::string> WriterSettings::subject(std::string_view topic, std::string_view recordName) const {
+  const std::string_view part = role == SerializationRole::Key ? "key" : "value";
+  if (strategy == SubjectStrategy::TopicName) return fmt::format("{}-{}", topic, part);
+  if (recordName.empty())
+    return badSetting("{}.subject.name.strategy needs a schema with a name, or a JSON schema with a title", part);
+  return strategy == SubjectStrategy::RecordName ? std::string(recordName) : fmt::format("{}-{}", topic, recordName);
+}
+
+}  // namespace klamm::serdes
