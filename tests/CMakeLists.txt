@@ -101,6 +101,10 @@ if(KLAMM_BUILD_BROKER)
   target_link_libraries(unit_node PRIVATE klamm_faulty_disk)
 endif()
 
+if(KLAMM_BUILD_SERDES)
+  klamm_unit_tests(serdes klamm_serdes)
+endif()
+
 if(CMAKE_CROSSCOMPILING_EMULATOR MATCHES qemu-aarch64)
   klamm_test(unit.crc_instructions TIER quick TARGETS unit_base
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/support/dev/check_crc_instructions.py

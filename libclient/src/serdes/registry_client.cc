@@ -12,7 +12,6 @@ namespace {
 
 using Choice = WriterSettings::Choice;
 
-constexpr Duration kFailurePause = Millis(20);
 constexpr Duration kMissInterval = Millis(10);
 constexpr Duration kMinHold = Millis(250);
 constexpr Duration kMaxHold = Millis(5000);
@@ -210,8 +209,12 @@ void RegistryClient::remember(const Query& query, Lookup lookup, int status) {
   (kept->result ? successes_ : failures_).put(query.key, kept);
   if (kept->result) {
     highestId_ = std::max(highestId_.load(), (*kept->result)->registered.id);
-  } else if (kept->result.error().retriable() && status != 500 && status != 200) {  // those may concern only one schema
-    outage_ = kept;
+    lastUnavailable_.clear();
+  } else if (kept->result.error().retriable()) {
+    const bool mayConcernOneSchema =
+        (status == 500 || status == 200) && (lastUnavailable_.empty() || lastUnavailable_ == query.key);
+    if (!mayConcernOneSchema) outage_ = kept;
+    lastUnavailable_ = query.key;
   }
 }
 

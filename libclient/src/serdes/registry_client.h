@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -15,6 +14,9 @@
 #include "serdes/registry_rest.h"
 
 namespace klamm::serdes {
+
+/// The wait before a remembered failure is repeated.
+inline constexpr Duration kFailurePause = Millis(20);
 
 /// Threading: value type.
 struct ResolvedSchema {
@@ -79,8 +81,9 @@ class RegistryClient {
   CondVar finished_;
   std::set<std::string> running_ KLAMM_GUARDED_BY(mutex_);
   LruCache<Lookup> successes_ KLAMM_GUARDED_BY(mutex_);
-  LruCache<Lookup> failures_ KLAMM_GUARDED_BY(mutex_);  ///< separate, so that garbage cannot evict schemas
-  std::shared_ptr<const Lookup> outage_ KLAMM_GUARDED_BY(mutex_);
+  LruCache<Lookup> failures_ KLAMM_GUARDED_BY(mutex_);             ///< separate, so that garbage cannot evict schemas
+  std::shared_ptr<const Lookup> outage_ KLAMM_GUARDED_BY(mutex_);  ///< a failure that is repeated for all keys
+  std::string lastUnavailable_ KLAMM_GUARDED_BY(mutex_);
 };
 
 }  // namespace klamm::serdes

@@ -108,6 +108,8 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
       plan = planFor(frame->id());
       plans_.put(asText(frame->idBytes), plan, !plan->failure);
     }
+    if (plan->failure.code() == ErrorCode::RegistryAccessFailed) [[unlikely]]
+      static_cast<void>(client_->connection().sleepUntil(client_->connection().now() + kFailurePause));
     if (plan->failure) throwError(plan->failure);
     if (type_ == SchemaType::Protobuf) {
       if (const Status skipped = frame->takeMessagePath(nullptr); !skipped) throwError(skipped.error());

@@ -1,0 +1,69 @@
+#include <klamm/serdes/protobuf.h>
+
+#include "invoice.pb.h"
+#include "security/crypto.h"
+#include "unit/serdes/serdes_fixture.h"
+
+namespace klamm::test {
+namespace {
+
+using namespace std::literals;
+using Line = shop::InvoicePage::Line;
+
+struct ProtobufSerdes : SerdesTest {
+  ProtobufSerdes() {
+    const std::string guid = "61626364-6566-6768-696a-6b6c6d6e6f70";
+    const Response stored = schema("", R"(,"schemaType":"PROTOBUF","id":2,"guid":")" + guid + '"');
+    responses = {{"POST /subjects/money.proto/versions", status(200, R"({"id":1})")},
+                 {"POST /subjects/money.proto", status(200, R"({"id":1,"version":4})")},
+                 {"POST /subjects/t-value/versions", stored},
+                 {"GET /schemas/ids/2", stored},
+                 {"GET /schemas/guids/" + guid, stored}};
+    line.set_item("tea");
+  }
+  SchemaRegistry registry = connect();
+  Line line;
+};
+
+TEST_F(ProtobufSerdes, RegistersImportsExceptWellKnownOnes) {
+  EXPECT_EQ(write(protobufSerializer<shop::Invoice>(registry), {}), framed(2, "\0"s));
+  ASSERT_EQ(requests.size(), 3U);
+  EXPECT_THAT(requests[2].body,
+              testing::EndsWith(R"("references":[{"name":"money.proto","subject":"money.proto","version":4}]})"));
+}
+
+TEST_F(ProtobufSerdes, NamesANestedMessageInBothForms) {
+  const auto reader = protobufDeserializer<Line>(registry);
+  EXPECT_EQ(write(protobufSerializer<Line>(registry), line), framed(2, "\4\2\2\n\3tea"));
+  EXPECT_EQ(read(reader, framed(2, "\4\2\2\n\3tea")).item(), "tea");
+  EXPECT_EQ(write(protobufSerializer<Line>(registry, {{"value.schema.id.serializer", "header"}}), line), "\n\3tea");
+  EXPECT_EQ(asText(*headers.data()->value), "\1abcdefghijklmnop\4\2\2");
+  EXPECT_EQ(read(reader, "\n\3tea").item(), "tea");
+  EXPECT_EQ(read(reader, "").item(), "");
+}
+
+TEST_F(ProtobufSerdes, RefusesMissingFieldsAndBadBytes) {
+  shop::Invoice invoice;
+  invoice.mutable_total();
+  EXPECT_FAILS(write(protobufSerializer<shop::Invoice>(registry), invoice), "total.cents");
+  for (const std::string& payload : {""s, "\1"s, "\2\1"s, "\xfe\xff\xff\x7f"s, "\0\n\5"s, "\0\n\0"s})
+    EXPECT_FAILS(read(protobufDeserializer<shop::Invoice>(registry), framed(2, payload)), "SERIALIZATION_FAILED");
+}
+
+TEST_F(ProtobufSerdes, FindsItsMessageInTheLatestSchema) {
+  google::protobuf::FileDescriptorProto file;
+  Line::descriptor()->file()->CopyTo(&file);
+  file.mutable_message_type()->DeleteSubrange(0, 1);
+  responses["GET /subjects/t-value/versions/latest?format=serialized"] =
+      schema(security::toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF","id":9,"version":3)");
+  Response& verdict = responses["POST /compatibility/subjects/t-value/versions/3?verbose=true"];
+  verdict = status(200, R"({"is_compatible":true})");
+  const Config latest{{"use.latest.version", true}};
+  EXPECT_EQ(write(protobufSerializer<Line>(registry, latest), line), framed(9, "\4\0\2\n\3tea"s));
+  EXPECT_FAILS(write(protobufSerializer<shop::Invoice>(registry, latest), {}), "no message shop.Invoice");
+  verdict = status(200, R"({"is_compatible":false,"messages":["retyped"]})");
+  EXPECT_FAILS(write(protobufSerializer<Line>(registry, latest), line), "version 3.*retyped");
+}
+
+}  // namespace
+}  // namespace klamm::test

@@ -1,0 +1,49 @@
+#pragma once
+// A schema registry for the HttpSender seam, in virtual time. It gives prepared responses, and 40403 to everything
+// else.
+
+#include <fmt/format.h>
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "avro/json.h"
+#include "serdes/registry_state.h"
+#include "support/fakes/manual_clock.h"
+
+namespace klamm::test {
+
+/// Threading: one thread.
+struct ScriptedRegistry {
+  using Response = Result<security::HttpResponse>;
+
+  static Response status(long code, std::string body = {}) { return security::HttpResponse{code, std::move(body)}; }
+  static Response refusal(int code) { return status(code / 100, fmt::format(R"({{"error_code":{}}})", code)); }
+  /// `more` has further members, each after a comma.
+  static Response schema(std::string_view text, std::string_view more = {}) {
+    std::string body = R"({"schema":)";
+    avro::appendJsonText(body, text);
+    return status(200, body.append(more).append("}"));
+  }
+
+  SchemaRegistry connect(const Config& config = {}) {
+    const auto http = [this](const security::HttpRequest& request, const std::atomic<bool>&) {
+      requests.push_back(request);
+      const auto found =
+          responses.find(request.method + ' ' + request.url.substr(request.url.starts_with("http://r/") ? 8 : 0));
+      return found == responses.end() ? otherwise(request) : found->second;
+    };
+    return detail::RegistryState::connect(Config{{"schema.registry.url", "http://r"}}.merge(config),
+                                          {&clock, http, [this](Duration time) { clock.advance(time); }});
+  }
+
+  ManualClock clock;
+  std::map<std::string, Response> responses;  ///< by "GET /path", or by "GET URL" for another host than r
+  std::function<Response(const security::HttpRequest&)> otherwise = [](const auto&) { return refusal(40403); };
+  std::vector<security::HttpRequest> requests;
+};
+
+}  // namespace klamm::test
