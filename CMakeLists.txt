@@ -9,6 +9,7 @@ option(KLAMM_BUILD_BINDINGS "Build the library for C and other languages" ${PROJ
 option(KLAMM_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_INSTALL "Build the libraries, headers and programs for cmake --install" ${PROJECT_IS_TOP_LEVEL})
+option(KLAMM_WITH_PROTOBUF "Support Protobuf in the registry and the tools, if libprotobuf is installed" ON)
 option(KLAMM_WERROR "Treat warnings as errors" OFF)
 option(KLAMM_THREADS_ONLY "Skip single-threaded tests, for the thread sanitizer" OFF)
 option(KLAMM_MUTANTS "Build the simulations with mutants of the client and the broker" OFF)

@@ -24,7 +24,16 @@ target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their 
 
 # The schema formats.
 klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
-            PRIVATE nlohmann_json::nlohmann_json)
+            PRIVATE klamm_security nlohmann_json::nlohmann_json PkgConfig::RE2)
+klamm_optimize_less(klamm_formats)
+if(TARGET PkgConfig::KLAMM_PROTOBUF)
+  target_compile_definitions(klamm_formats PUBLIC KLAMM_WITH_PROTOBUF)
+  target_link_libraries(klamm_formats PRIVATE PkgConfig::KLAMM_PROTOBUF)
+else()
+  get_target_property(format_sources klamm_formats SOURCES)
+  list(FILTER format_sources EXCLUDE REGEX "/protobuf_[^/]*$")
+  set_property(TARGET klamm_formats PROPERTY SOURCES ${format_sources})
+endif()
 
 # The schema registry, which is also a library for tests.
 klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/include DEPENDS klamm_formats

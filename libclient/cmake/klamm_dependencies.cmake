@@ -80,6 +80,12 @@ endif()
 if(KLAMM_BUILD_TOOLS)
   find_program(KLAMM_GZIP gzip)
   klamm_require(gzip gzip KLAMM_GZIP)
+  if(PKG_CONFIG_FOUND AND KLAMM_WITH_PROTOBUF)  # unlike FindProtobuf, pkg-config knows that newer versions need Abseil
+    pkg_check_modules(KLAMM_PROTOBUF QUIET IMPORTED_TARGET protobuf>=3.21)
+    if(NOT TARGET PkgConfig::KLAMM_PROTOBUF)
+      message(STATUS "Klamm is built without Protobuf in the registry and the tools: install libprotobuf-dev to change that")
+    endif()
+  endif()
 endif()
 if(KLAMM_BUILD_TESTS)
   find_package(GTest QUIET)
@@ -106,7 +112,7 @@ foreach(optional "curl/curl.h;libcurl4-openssl-dev;OIDC and MSK IAM" "gssapi/gss
   endif()
 endforeach()
 
-foreach(module RE2 KLAMM_HTTPLIB)
+foreach(module RE2 KLAMM_HTTPLIB KLAMM_PROTOBUF)
   if(TARGET PkgConfig::${module})  # their options, such as -pthread, would disable the precompiled headers
     set_property(TARGET PkgConfig::${module} PROPERTY INTERFACE_COMPILE_OPTIONS)
   endif()

@@ -46,5 +46,7 @@ class ParsedSchema {
 
 /// Fails with IllegalArgument if the schema is invalid, or if Klamm was built without its format.
 [[nodiscard]] Result<std::shared_ptr<const ParsedSchema>> parseSchema(const serdes::SchemaSource& source);
+/// Parses a schema that a registry has accepted. Some registries do not check Avro's names and defaults.
+[[nodiscard]] Result<std::shared_ptr<const ParsedSchema>> parseRegisteredSchema(const serdes::SchemaSource& source);
 
 }  // namespace klamm::formats

@@ -1,0 +1,68 @@
+// Reads the input as a letter, then a schema, a value and a second schema, each ended by "\n--\n". The letter is j for
+// JSON Schema, d for a Protobuf descriptor, and any other for a .proto file.
+
+#include <limits>
+
+#include "formats/parsed_schema.h"
+#include "fuzz/targets/fuzz.h"
+#include "security/crypto.h"
+
+namespace klamm::fuzz {
+namespace {
+
+std::shared_ptr<const formats::ParsedSchema> parseAndPrint(serdes::SchemaSource source) {
+  const auto schema = formats::parseSchema(source);
+  if (!schema) {
+    demandTyped(schema.error());
+    return nullptr;
+  }
+  for (const std::string& form : {(*schema)->text(false), (*schema)->serialized()}) {
+    source.text = form;
+    const auto again = formats::parseSchema(source);
+    demand(again.has_value(), "a printed schema does not parse:", form);
+    demand((*again)->text(false) == (*schema)->text(false), "a printed schema changes:", form);
+    demand((*again)->incompatibilities(**schema).empty(), "a schema cannot read its own data:", form);
+  }
+  source.text = (*schema)->text(true);
+  demand(formats::parseSchema(source).has_value(), "a normalized schema does not parse:", source.text);
+  return *schema;
+}
+
+void convert(const formats::ParsedSchema& schema, std::string_view value) {
+  constexpr std::size_t kMaxBytes = 4096;
+  const auto json = schema.toJson(asBytes(value), {}, kMaxBytes);
+  if (json) demand(json->size() <= kMaxBytes && json->find('\n') == std::string::npos, "not one short line:", *json);
+  for (const std::string& text : {std::string(value), json.value_or("")}) {
+    Bytes payload;
+    if (!schema.fromJson(text, {}, payload)) {
+      demand(payload.empty(), "a failed conversion left output");
+    } else if (const auto back = schema.toJson(payload, {}, std::numeric_limits<std::size_t>::max()); !back) {
+      demand(text.find("@bytes") != std::string::npos, "cannot decode an encoded value:", back.error().context());
+    }
+  }
+}
+
+}  // namespace
+
+void run(BytesView input) {
+  Input fields(input);
+  const std::uint8_t letter = fields.byte();
+  std::string_view rest = asText(fields.rest());
+  const auto next = [&] {
+    std::string part(rest.substr(0, rest.find("\n--\n")));
+    rest.remove_prefix(std::min(rest.size(), part.size() + 4));
+    return part;
+  };
+  const SchemaType type = letter == 'j' ? SchemaType::Json : SchemaType::Protobuf;
+  const auto first = parseAndPrint({type, letter == 'd' ? security::toBase64(next()) : next()});
+  if (!first) return;
+  convert(*first, next());
+  serdes::SchemaSource source{type, next()};
+  if (source.text.find("first") != std::string::npos) source.imports = {{"first", first->text(false)}};
+  if (const auto second = parseAndPrint(source)) {
+    for (const auto& problems : {first->incompatibilities(*second), second->incompatibilities(*first)})
+      for (const std::string& problem : problems) demand(problem.find(": ") != std::string::npos, "no path:", problem);
+  }
+}
+
+}  // namespace klamm::fuzz

@@ -1,0 +1,86 @@
+#include "formats/parsed_schema.h"
+
+#include <algorithm>
+
+#include "avro/avro.h"
+#include "base/utf8.h"
+#include "formats/formats.h"
+
+namespace klamm::formats {
+namespace {
+
+class AvroFormat final : public SingleTypeSchema {
+ public:
+  explicit AvroFormat(AvroSchema schema) : schema_(std::move(schema)) {}
+
+  [[nodiscard]] std::string text(bool normalize) const override { return avro::printSchema(schema_, normalize); }
+  [[nodiscard]] std::string recordName(const MessagePath& /*message*/) const override { return schema_.fullName(); }
+
+  [[nodiscard]] std::vector<std::string> incompatibilities(const ParsedSchema& writer) const override {
+    return schema_.incompatibilities(dynamic_cast<const AvroFormat&>(writer).schema_);
+  }
+
+  [[nodiscard]] Result<std::string> toJson(BytesView payload, const MessagePath& /*message*/,
+                                           std::size_t maxBytes) const override {
+    if (!isRaw()) return avro::toJson(schema_, payload, maxBytes);
+    std::string json;
+    avro::appendJsonBytes(json, asText(payload).substr(0, maxBytes));
+    if (json.size() > maxBytes) return jsonTooLong(maxBytes);
+    return json;
+  }
+
+  [[nodiscard]] Status fromJson(std::string_view json, const MessagePath& /*message*/, Bytes& out) const override {
+    const auto before = std::ssize(out);
+    KLAMM_TRY(avro::fromJson(schema_, json, out));
+    if (isRaw()) {
+      const auto length = out.begin() + before;
+      out.erase(length, std::find_if(length, out.end(), [](std::byte digit) { return digit < std::byte{0x80}; }) + 1);
+    }
+    return {};
+  }
+
+ private:
+  /// Confluent's serializers write a value of the schema "bytes" without its length.
+  [[nodiscard]] bool isRaw() const { return schema_.type() == AvroType::Bytes; }
+
+  AvroSchema schema_;
+};
+
+ParseResult parseAnyFormat(const serdes::SchemaSource& source, AvroValidation validation) {
+  if (source.type == SchemaType::Protobuf) return parseProtobuf(source);
+  if (source.type == SchemaType::Json) return parseJsonSchema(source);
+  std::vector<std::string_view> imports;
+  imports.reserve(source.imports.size());
+  for (const auto& imported : source.imports) imports.emplace_back(imported.text);
+  KLAMM_TRY_ASSIGN(AvroSchema schema, avro::parseSchema(source.text, imports, validation));
+  return std::make_shared<AvroFormat>(std::move(schema));
+}
+
+}  // namespace
+
+#ifndef KLAMM_WITH_PROTOBUF
+ParseResult parseProtobuf(const serdes::SchemaSource& /*source*/) {
+  return invalidSchema("this build of Klamm has no Protobuf support: install libprotobuf-dev and build it again");
+}
+#endif
+
+ParseResult parseSchema(const serdes::SchemaSource& source) { return parseAnyFormat(source, AvroValidation::Strict); }
+
+ParseResult parseRegisteredSchema(const serdes::SchemaSource& source) {
+  return parseAnyFormat(source, AvroValidation::Lenient);
+}
+
+Result<JsonTree> parseValue(std::string_view json) {
+  auto tree = JsonTree::parse(json);
+  if (!tree) return invalidValue(std::string(tree.error().context()));
+  return tree;
+}
+
+std::string excerptOf(const JsonTree& value) {
+  constexpr std::size_t kMaxExcerpt = 100;
+  std::string text;
+  value.print(text);
+  return text.size() <= kMaxExcerpt ? text : readUtf8(text.substr(0, kMaxExcerpt)) + "...";
+}
+
+}  // namespace klamm::formats

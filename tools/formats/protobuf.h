@@ -1,0 +1,59 @@
+#pragma once
+// The parts of the Protobuf format. Only the protobuf_*.cc sources include this, and only they need libprotobuf.
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/descriptor.pb.h>
+
+#include <optional>
+
+#include "formats/formats.h"
+
+namespace klamm::formats {
+
+namespace pb = google::protobuf;
+using Field = pb::FieldDescriptor;
+
+/// A file, in a pool with its imports. Threading: immutable, so thread-safe.
+struct ProtoFile {
+  std::unique_ptr<pb::DescriptorPool> pool;
+  const pb::FileDescriptor* file = nullptr;
+};
+
+/// Parses and links a .proto file, or a descriptor in base64. Keeps options that nothing declares, as Confluent does.
+[[nodiscard]] Result<ProtoFile> loadProto(std::string_view text,
+                                          const std::vector<serdes::SchemaSource::Import>& imports);
+/// Returns libprotobuf's own google/protobuf/ file of this name, or null. A reference cannot replace it.
+[[nodiscard]] const pb::FileDescriptor* standardProto(std::string_view name);
+/// Returns the text of a confluent/ or google/type/ file. Confluent's clients import these without registering them.
+[[nodiscard]] std::optional<std::string> knownProto(std::string_view name);
+
+/// Prints a .proto file in which each message keeps its index. `normalize` sorts imports, fields and enum values.
+[[nodiscard]] std::string printProto(const pb::FileDescriptor& file, bool normalize);
+[[nodiscard]] std::vector<std::string> compareProtos(const pb::FileDescriptor& reader,
+                                                     const pb::FileDescriptor& writer);
+
+/// These two implement https://protobuf.dev/programming-guides/json/. libprotobuf 3.21's converter drops groups, and
+/// limits neither its output nor the nesting of Any.
+[[nodiscard]] Result<std::string> protoToJson(const pb::Descriptor& type, std::string_view payload,
+                                              std::size_t maxBytes);
+[[nodiscard]] Result<std::string> protoFromJson(const pb::Descriptor& type, std::string_view json);
+
+/// Returns all messages of a file, outer ones first, without map entries.
+[[nodiscard]] std::vector<const pb::Descriptor*> messagesOf(const pb::FileDescriptor& file);
+/// Returns a field's type as a .proto file spells it.
+[[nodiscard]] std::string typeOf(const Field& field);
+
+/// Collects a descriptor's children: childrenOf(message, &Descriptor::field, message.field_count()).
+template <class Parent, class Child>
+[[nodiscard]] std::vector<const Child*> childrenOf(const Parent& parent, const Child* (Parent::*at)(int) const,
+                                                   int count) {
+  std::vector<const Child*> children(count);
+  for (int i = 0; i < count; ++i) children[i] = (parent.*at)(i);
+  return children;
+}
+template <class Parent>
+[[nodiscard]] std::vector<const Field*> fieldsOf(const Parent& parent) {
+  return childrenOf(parent, &Parent::field, parent.field_count());
+}
+
+}  // namespace klamm::formats

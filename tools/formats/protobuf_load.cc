@@ -1,0 +1,214 @@
+// libprotobuf trusts its schemas. It recurses on their nesting, and some of its checks take quadratic time. So this
+// file checks limits before each step.
+
+#include <fmt/format.h>
+#include <google/protobuf/compiler/parser.h>
+#include <google/protobuf/io/tokenizer.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "formats/protobuf.h"
+#include "security/crypto.h"
+
+namespace klamm::formats {
+namespace {
+
+constexpr std::size_t kMaxProtoBytes = 8 << 20;
+constexpr int kMaxProtoNesting = 30;
+constexpr std::size_t kMaxFullName = 500;
+constexpr int kMaxMessages = 2000;   // libprotobuf recurses from an option's type through all types that it uses
+constexpr int kMaxMembers = 20'000;  // fields or enum values
+constexpr int kMaxOtherEntries = 2000;
+
+/// Keeps the first error of the parser or the pool.
+struct FirstError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+#define KLAMM_ON_ERROR AddError
+  using Text = const std::string&;
+#else
+#define KLAMM_ON_ERROR RecordError
+  using Text = absl::string_view;
+#endif
+  void KLAMM_ON_ERROR(int line, int column, Text what) override {
+    if (message.empty()) message = fmt::format("line {}, column {}: {}", line + 1, column + 1, std::string(what));
+  }
+  void KLAMM_ON_ERROR(Text /*file*/, Text element, const pb::Message* /*descriptor*/, ErrorLocation /*location*/,
+                      Text what) override {
+    if (message.empty()) message = std::string(element) + ": " + std::string(what);
+  }
+#undef KLAMM_ON_ERROR
+
+  std::string message;
+};
+
+/// Tokenizes a text, and ends soon after the first error. The parser's recovery skips closing braces, so it could
+/// recurse deeper than the text nests.
+struct ProtoTokens final : pb::io::CopyingInputStream {
+  explicit ProtoTokens(std::string_view text) : rest(text) {}
+
+  int Read(void* buffer, int size) override {
+    const std::size_t count = error.message.empty() ? rest.copy(static_cast<char*>(buffer), size) : 0;
+    rest.remove_prefix(count);
+    return static_cast<int>(count);
+  }
+
+  std::string_view rest;
+  FirstError error;
+  pb::io::CopyingInputStreamAdaptor stream{this, 256};
+  pb::io::Tokenizer tokenizer{&stream, &error};
+};
+
+/// Checks a file, or an option's value.
+Status checkNesting(std::string_view text) {
+  ProtoTokens tokens(text);
+  int braces = 0;
+  int angles = 0;
+  while (tokens.tokenizer.Next()) {
+    const std::string& token = tokens.tokenizer.current().text;
+    if (token.size() != 1) continue;
+    if (token[0] == '#') return invalidSchema("unexpected '#'");  // in an option's value, it would hide brackets
+    braces = std::max(0, braces + int{token[0] == '{'} - int{token[0] == '}'});
+    angles = std::max(0, angles + int{token[0] == '<'} - int{token[0] == '>'});
+    if (braces + angles > kMaxProtoNesting)
+      return invalidSchema(fmt::format("it nests more than {} levels deep", kMaxProtoNesting));
+  }
+  if (!tokens.error.message.empty()) return invalidSchema(tokens.error.message);
+  return {};
+}
+
+Status readProto(std::string_view text, pb::FileDescriptorProto& file) {
+  if (text.size() > kMaxProtoBytes) return invalidSchema(fmt::format("it is longer than {} bytes", kMaxProtoBytes));
+  if (trimmed(text).empty()) return invalidSchema("it is empty");
+  if (const auto bytes = security::fromBase64(trimmed(text))) {
+    if (!file.ParseFromString(*bytes)) return invalidSchema("it is neither a .proto file nor a descriptor in base64");
+  } else {
+    KLAMM_TRY(checkNesting(text));
+    ProtoTokens tokens(text);
+    pb::compiler::Parser parser;
+    parser.RecordErrorsTo(&tokens.error);
+    if (!parser.Parse(&tokens.tokenizer, &file)) return invalidSchema(tokens.error.message);
+  }
+  if (file.syntax() == "editions") return invalidSchema("editions are not supported; use proto2 or proto3");
+  file.clear_source_code_info();
+  return {};
+}
+
+/// Builds files in a new pool. A pool that keeps undeclared options also accepts undeclared types. So a strict pass
+/// first checks the files without their custom options.
+class ProtoLoader {
+ public:
+  explicit ProtoLoader(bool isStrict) : isStrict_(isStrict) {
+    if (!isStrict) pool_->AllowUnknownDependencies();
+  }
+
+  Result<ProtoFile> load(std::string_view text, const std::vector<serdes::SchemaSource::Import>& imports) {
+    for (const auto& [name, imported] : imports) {
+      if (standardProto(name) || pool_->FindFileByName(name)) continue;
+      if (const Status added = add(name, imported); !added)
+        return invalidSchema(fmt::format("reference '{}': {}", name, added.error().context()));
+    }
+    std::string name = "default";
+    while (pool_->FindFileByName(name)) name += '_';
+    KLAMM_TRY(add(name, text));
+    const pb::FileDescriptor* file = pool_->FindFileByName(name);
+    return ProtoFile{std::move(pool_), file};
+  }
+
+  [[nodiscard]] bool droppedOptions() const { return droppedOptions_; }
+
+ private:
+  Status add(const std::string& name, std::string_view text) {
+    pb::FileDescriptorProto file;
+    KLAMM_TRY(readProto(text, file));
+    file.clear_name();
+    KLAMM_TRY(prepare(file, file.package().size()));
+    file.set_name(name);
+    return build(file);
+  }
+
+  Status build(const pb::FileDescriptorProto& file) {
+    for (const std::string& name : file.dependency())
+      if (!pool_->FindFileByName(name)) KLAMM_TRY(addBuiltIn(name));
+    for (const auto* indexes : {&file.public_dependency(), &file.weak_dependency()})
+      for (const int index : *indexes)
+        if (index < 0 || index >= file.dependency_size()) return invalidSchema("an import's index is out of range");
+    FirstError error;
+    if (!pool_->BuildFileCollectingErrors(file, &error)) return invalidSchema(error.message);
+    return {};
+  }
+
+  Status addBuiltIn(const std::string& name) {
+    if (const auto text = knownProto(name)) return add(name, *text);
+    const pb::FileDescriptor* standard = standardProto(name);
+    if (!standard) return invalidSchema(fmt::format("it imports '{}', but has no reference with that name", name));
+    pb::FileDescriptorProto file;
+    standard->CopyTo(&file);
+    return build(file);
+  }
+
+  /// Checks the limits in any part of a FileDescriptorProto. `nameSize` is the length of its scope's full name.
+  Status prepare(pb::Message& part, std::size_t nameSize) {
+    const pb::Reflection& reflection = *part.GetReflection();
+    if (part.GetDescriptor() == pb::DescriptorProto::descriptor() && ++messages_ > kMaxMessages)
+      return invalidSchema(fmt::format("it has more than {} messages, including its imports", kMaxMessages));
+    if (nameSize > kMaxFullName) return invalidSchema(fmt::format("a full name is longer than {} bytes", kMaxFullName));
+    std::vector<const Field*> fields;
+    reflection.ListFields(part, &fields);
+    for (const Field* field : fields) {
+      if (field->is_extension()) continue;  // a custom option that this program happens to link
+      if (field->name() == "name") nameSize += reflection.GetString(part, field).size() + 1;
+      if (!field->message_type()) continue;
+      if (!field->is_repeated()) {
+        KLAMM_TRY(prepare(*reflection.MutableMessage(&part, field), nameSize));
+        continue;
+      }
+      const int count = reflection.FieldSize(part, field);
+      const int limit = field->name() == "field" || field->name() == "value" ? kMaxMembers : kMaxOtherEntries;
+      if (count > limit)
+        return invalidSchema(fmt::format("a declaration has more than {} of '{}'", limit, field->name()));
+      for (int i = count; i-- > 0;) {
+        if (field->message_type() == pb::UninterpretedOption::descriptor())
+          KLAMM_TRY(prepareOption(part, *field, i));
+        else
+          KLAMM_TRY(prepare(*reflection.MutableRepeatedMessage(&part, field, i), nameSize));
+      }
+    }
+    return {};
+  }
+
+  Status prepareOption(pb::Message& options, const Field& list, int index) {
+    const pb::Reflection& reflection = *options.GetReflection();
+    const auto& option =
+        static_cast<const pb::UninterpretedOption&>(reflection.GetRepeatedMessage(options, &list, index));
+    if (option.name().empty() || option.name_size() > kMaxProtoNesting)
+      return invalidSchema(fmt::format("an option's name must have 1 to {} parts", kMaxProtoNesting));
+    KLAMM_TRY(checkNesting(option.aggregate_value()));
+    const auto& name = option.name(0);
+    if (isStrict_ && (name.is_extension() || !options.GetDescriptor()->FindFieldByName(name.name_part()))) {
+      reflection.SwapElements(&options, &list, index, reflection.FieldSize(options, &list) - 1);
+      reflection.RemoveLast(&options, &list);
+      droppedOptions_ = true;
+    }
+    return {};
+  }
+
+  std::unique_ptr<pb::DescriptorPool> pool_ = std::make_unique<pb::DescriptorPool>();
+  bool isStrict_;
+  bool droppedOptions_ = false;
+  int messages_ = 0;
+};
+
+}  // namespace
+
+Result<ProtoFile> loadProto(std::string_view text, const std::vector<serdes::SchemaSource::Import>& imports) {
+  ProtoLoader strict(true);
+  auto loaded = strict.load(text, imports);
+  if (loaded && strict.droppedOptions()) loaded = ProtoLoader(false).load(text, imports);
+  if (!loaded) return invalidSchema("invalid Protobuf schema: " + readUtf8(loaded.error().context()));
+  return loaded;
+}
+
+}  // namespace klamm::formats
