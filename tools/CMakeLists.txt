@@ -37,7 +37,7 @@ endif()
 
 # The schema registry, which is also a library for tests.
 klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/include DEPENDS klamm_formats
-            PRIVATE klamm klamm_http nlohmann_json::nlohmann_json)
+            PRIVATE klamm klamm_security klamm_http nlohmann_json::nlohmann_json)
 klamm_public_target(klamm_embedded_registry klamm::registry "${CMAKE_CURRENT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}/libclient/include"
                     klamm_registry)
 target_link_libraries(klamm_tools PRIVATE klamm_registry)
@@ -64,7 +64,7 @@ if(KLAMM_BUILD_BROKER)
   list(APPEND tools storage)
 endif()
 set(KLAMM_TOOL_NAMES ${tools} PARENT_SCOPE)
-set(own_tools status top tail send lag ui redrive)  # Kafka has no such scripts
+set(own_tools status top tail send lag ui redrive registry)  # Kafka has no such scripts
 set(KLAMM_OWN_TOOL_NAMES ${own_tools} PARENT_SCOPE)
 set(links "")
 foreach(tool ${own_tools})

@@ -84,6 +84,11 @@ klamm_test(system.tools.klamm_tls ${tools} klamm-test-certificates TIER full TIM
 klamm_on_kafka(system.tools kafka ${tools})
 klamm_on_kafka(system.tools kafka3 ${tools})
 
+klamm_system_test(registry TIER full SANITIZED TARGETS programs NEEDS franzsr)
+klamm_on_kafka(system.registry kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/registry/test_registry.py AnyCluster TARGETS programs NEEDS franzsr)
+klamm_test(system.registry_kills TIER full TARGETS programs TIMEOUT 600
+           COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/registry/registry_kills.py --runs 1 --rounds 1)
+
 klamm_system_test(ui TIER quick TARGETS programs)
 klamm_on_kafka(system.ui kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/ui/test_ui.py AnyCluster TARGETS programs)
 klamm_system_test(browser TIER full TARGETS programs NEEDS chromium)

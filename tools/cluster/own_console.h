@@ -12,7 +12,8 @@ namespace klamm::tools {
 /// Returns a listener that adds each fault to the timeline.
 [[nodiscard]] broker::faults::Injector::Listener faultRecorder(ui::Timeline& timeline);
 
-/// Returns the console's client settings: those of --ui-config, or else of the user admin, or else of the first user.
+/// Returns the settings of the console and the registry: those of --ui-config, or else of the user admin, or else of
+/// the first user.
 [[nodiscard]] PropertyMap consoleClient(const Arguments& arguments, const std::string& servers,
                                         const std::vector<std::string>& clientFiles);
 

@@ -1,6 +1,7 @@
 #include "cluster/start.h"
 
 #include <fmt/format.h>
+#include <klamm/registry.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -44,7 +45,10 @@ constexpr Option kStartOptions[] = {
     {"ui-port", Takes::Value, "PORT",
      "Serve the web console, with fault buttons, on this port of 127.0.0.1; 0 picks one."},
     {"ui-config", Takes::Value, "FILE",
-     "Client settings for the console. By default, it logs in as admin or as the first user."},
+     "Client settings for the console and the registry. By default, they log in as admin or as the first user."},
+    {"registry-port", Takes::Value, "PORT",
+     "Serve a schema registry on this port of 127.0.0.1; 0 picks one. Without --data, ids start at 1 in each run, so a "
+     "client that outlives the cluster can decode with the wrong schema."},
     // "run" has only the options above.
     {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
     {"scenario", Takes::Value, "FILE", "Run the fault commands in this file once the cluster is ready."},
@@ -64,6 +68,7 @@ constexpr Command kStartCommand = {
     "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
     "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
     "  klamm cluster start --ui-port 0              watch and break it in a browser\n"
+    "  klamm cluster start --registry-port 8081     with a schema registry\n"
     "  klamm cluster start --json --stop-on-eof     for a test fixture\n"
     "  klamm cluster start --config 1.properties 2.properties 3.properties\n",
     kStartOptions,
@@ -74,8 +79,8 @@ constexpr Command kRunCommand = {
     "cluster run",
     "Runs a command with its own cluster, and returns the command's exit code.\n"
     "KLAMM_BOOTSTRAP and KAFKA_BOOTSTRAP_SERVERS hold the addresses, KLAMM_FAULTS the URL of\n"
-    "--fault-port, KLAMM_UI the link of --ui-port, and KLAMM_CLUSTER_DIR the directory with\n"
-    "the data and the clients' settings.",
+    "--fault-port, KLAMM_UI the link of --ui-port, SCHEMA_REGISTRY_URL that of --registry-port,\n"
+    "and KLAMM_CLUSTER_DIR the directory with the data and the clients' settings.",
     "[-n N] [options] -- COMMAND [ARGUMENT...]",
     "  klamm cluster run -- go test ./...\n"
     "  klamm cluster run -n 1 --port 9092 -- npm test\n"
@@ -153,7 +158,8 @@ class LocalCluster {
   /// Returns the exit code.
   int run() {
     const auto overrides = overridesOf(arguments_);
-    if (arguments_.has("ui-config") && !uiPort_) throw UsageError("--ui-config needs --ui-port");
+    if (arguments_.has("ui-config") && !uiPort_ && !registryPort_)
+      throw UsageError("--ui-config needs --ui-port or --registry-port");
     nodes_ = arguments_.has("config") ? readNodes() : makeNodes();
     for (ClusterNode& node : nodes_) {
       node.overrides = overrides;
@@ -218,6 +224,16 @@ class LocalCluster {
     return directory_.empty() ? std::vector<std::string>() : clientFilesIn(directory_);
   }
 
+  /// Returns null without --registry-port.
+  std::unique_ptr<EmbeddedRegistry> startRegistry() {
+    if (!registryPort_) return nullptr;
+    Config client = clientConfig(consoleClient(arguments_, servers_, clientFiles()), ClientKind::Admin);
+    client.setLogger(nullptr);  // it would report each node that the user kills
+    auto registry = std::make_unique<EmbeddedRegistry>(client, EmbeddedRegistryOptions{.port = *registryPort_});
+    registryUrl_ = registry->url();
+    return registry;
+  }
+
   /// Prints lines for scripts and, on a terminal, a command to try next.
   void announce(const std::string& faultUrl) {
     const auto files = clientFiles();
@@ -225,12 +241,14 @@ class LocalCluster {
       json_["bootstrap"] = servers_;
       if (!faultUrl.empty()) json_["faults"] = faultUrl;
       if (!uiLink_.empty()) json_["ui"] = uiLink_;
+      if (registryPort_) json_["registry"] = registryUrl_;
       if (!directory_.empty()) json_["directory"] = directory_;
       if (!files.empty()) json_["clients"] = files;
       return print(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
     }
     if (!faultUrl.empty()) print("faults " + faultUrl + "\n");
     if (!uiLink_.empty()) print("ui " + uiLink_ + "\n");
+    if (registryPort_) print("registry " + registryUrl_ + "\n");
     for (const std::string& file : files) print("client " + file + "\n");
     print("bootstrap " + servers_ + "\n");
     if (!isTerminal(1)) return;
@@ -242,11 +260,13 @@ class LocalCluster {
 
   int runCommand(const std::string& faultUrl) const {
     if (!uiLink_.empty()) say("ui " + uiLink_);
-    const int code = Supervisor::run(command_, {{"KLAMM_BOOTSTRAP", servers_},
-                                                {"KAFKA_BOOTSTRAP_SERVERS", servers_},
-                                                {"KLAMM_FAULTS", faultUrl},
-                                                {"KLAMM_UI", uiLink_},
-                                                {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory_).string()}});
+    PropertyMap variables{{"KLAMM_BOOTSTRAP", servers_},
+                          {"KAFKA_BOOTSTRAP_SERVERS", servers_},
+                          {"KLAMM_FAULTS", faultUrl},
+                          {"KLAMM_UI", uiLink_},
+                          {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory_).string()}};
+    if (registryPort_) variables["SCHEMA_REGISTRY_URL"] = registryUrl_;  // otherwise the user's own value stays
+    const int code = Supervisor::run(command_, variables);
     Supervisor::stopRequested = true;  // cancels the fault commands that still wait
     return code;
   }
@@ -255,6 +275,7 @@ class LocalCluster {
   int runPlain() {
     Processes processes(nodes_, prepareDirectories(nodes_), -1);
     if (!startAll(processes)) return codeOfUnfinishedStart();
+    const auto registry = startRegistry();
     if (!command_.empty()) return runCommand({});
     announce({});
     std::size_t ended = 0;
@@ -277,6 +298,7 @@ class LocalCluster {
 
     Processes processes(nodes_, prepareDirectories(nodes_), shared.descriptor);
     if (!startAll(processes)) return codeOfUnfinishedStart();
+    const auto registry = startRegistry();
     ui::Timeline timeline;
     faults::Injector injector(*shared.board, processes, Supervisor::stopRequested, faultRecorder(timeline));
     std::optional<ui::Console> console;
@@ -312,6 +334,7 @@ class LocalCluster {
   const std::vector<std::string> command_;
   const std::optional<std::uint16_t> faultPort_ = arguments_.port("fault-port");
   const std::optional<std::uint16_t> uiPort_ = arguments_.port("ui-port");
+  const std::optional<std::uint16_t> registryPort_ = arguments_.port("registry-port");
   Supervisor supervisor_{arguments_.has("stop-on-eof"), arguments_.int32("parent")};
   std::optional<TemporaryDirectory> temporary_;
   std::optional<ClusterLock> lock_;
@@ -319,6 +342,7 @@ class LocalCluster {
   std::vector<ClusterNode> nodes_;
   std::string servers_;
   std::string uiLink_;
+  std::string registryUrl_;
   nlohmann::json json_;
 };
 

@@ -57,6 +57,7 @@ constexpr Tool kTools[] = {
     {"server-stop", "stop the brokers that run in the background", serverStopCommand, runServerStop},
     {"run-class", "run a command by the name of its Java class", runClassCommand, runRunClass},
     {"ui", "serve a web console and Prometheus metrics", uiCommand, runUi, "", true},
+    {"registry", "serve a schema registry for development and tests", registryCommand, runRegistry, "", true},
     {"completion", "print a shell completion script", completionCommand, runCompletion},
 };
 

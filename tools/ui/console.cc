@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "base/platform/heap.h"
+#include "http/host.h"
 #include "http/server.h"
 #include "inspect/exporter.h"
 #include "security/crypto.h"
@@ -44,20 +45,8 @@ http::ServerOptions serverOptions(const ConsoleOptions& options) {
                       {"Cache-Control", "no-store"}}};
 }
 
-std::string headerOf(const http::Request& request, std::string_view name) {
-  const auto found = request.headers.find(name);
-  return found == request.headers.end() ? "" : found->second;
-}
-
-/// The server has checked Host. A proxy may have added TLS.
-bool isFromOtherOrigin(const http::Request& request) {
-  const std::string origin = headerOf(request, "origin");
-  const std::string host = headerOf(request, "host");
-  return !origin.empty() && origin != "http://" + host && origin != "https://" + host;
-}
-
 bool hasToken(const http::Request& request, const std::string& token) {
-  return !token.empty() && security::secretsEqual(headerOf(request, "authorization"), "Bearer " + token);
+  return !token.empty() && security::secretsEqual(request.header("authorization"), "Bearer " + token);
 }
 
 http::Response notFound() { return {kNotFound, "there is no such page\n"}; }
@@ -104,7 +93,7 @@ class Console::Routes {
   http::Response respond(const http::Request& request) {
     const bool isGet = request.method == "GET";
     const bool isScrape = isGet && request.path == "/metrics";
-    if (isFromOtherOrigin(request)) return {kForbidden, "requests from other web sites are not allowed\n"};
+    if (http::isFromOtherOrigin(request)) return {kForbidden, "requests from other web sites are not allowed\n"};
     if (!isScrape && options.isMetricsOnly) return {kNotFound, "this server has only /metrics\n"};
     if (!isScrape && !request.path.starts_with(kApi)) return isGet ? asset(request.path) : notFound();
     const bool isOpen = options.isMetricsOnly && options.metricsToken.empty();

@@ -37,7 +37,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
-        "markers", "kafka(nodes=1, config=None, users=None, acls=False, tls=False): options for the kafka fixture"
+        "markers",
+        "kafka(nodes=1, config=None, users=None, acls=False, tls=False, registry=False): options for the kafka fixture",
     )
 
 

@@ -243,7 +243,8 @@ class Cluster(Kit):
 
     `config` has broker settings. Topics get up to three replicas by default. With `users`, a mapping of names to
     passwords, clients must log in with PLAIN or SCRAM. `acls` allows only what an ACL allows, except to the user
-    "admin". `tls` turns on TLS, with the certificate in `directory / "certificate.pem"`.
+    "admin". `tls` turns on TLS, with the certificate in `directory / "certificate.pem"`. `registry` adds a schema
+    registry at `registry_url`.
 
     The nodes and their data are removed by close(), by the garbage collector, or when this process dies.
     """
@@ -256,12 +257,15 @@ class Cluster(Kit):
         users: Mapping[str, str] | None = None,
         acls: bool = False,
         tls: bool = False,
+        registry: bool = False,
     ) -> None:
         options = [f"--nodes={_arguments.integer('nodes', nodes, least=1)}", "--fault-port=0"]
         # Some disks take seconds to delete the default of 50 partitions.
         options += [f"--override={t}.num.partitions={nodes}" for t in ("offsets.topic", "transaction.state.log")]
         options += [f"--override={key}={setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
         options += [f"--{name}" for name, on in (("acls", acls), ("tls", tls)) if _arguments.instance(name, on, bool)]
+        if _arguments.instance("registry", registry, bool):
+            options.append("--registry-port=0")
         for user, password in _arguments.pairs("users", users or {}):
             if ":" in _arguments.instance("a name in users", user, str):
                 raise ValueError("a name in users must not contain a colon")
@@ -294,6 +298,13 @@ class Cluster(Kit):
         if not file.exists():
             raise errors.IllegalArgumentError(f"the cluster has no user {user!r}")
         return self._config | _read_properties(file)
+
+    @property
+    def registry_url(self) -> str:
+        """The value for schema.registry.url. Ids start at 1 in each cluster, so do not share a registry client."""
+        if "registry" not in self._tool.description:
+            raise errors.IllegalStateError("the cluster has no schema registry: pass registry=True")
+        return str(self._tool.description["registry"])
 
     def logs(self) -> str:
         """Returns the log lines of all nodes, and the fault commands between them. Also works after close()."""

@@ -44,4 +44,10 @@ bool isAllowedHost(std::string_view header, const ServerOptions& options) {
   return matches(options.host) || std::any_of(options.allowedHosts.begin(), options.allowedHosts.end(), matches);
 }
 
+bool isFromOtherOrigin(const Request& request) {
+  const std::string origin = request.header("origin");
+  const std::string host = request.header("host");
+  return !origin.empty() && origin != "http://" + host && origin != "https://" + host;
+}
+
 }  // namespace klamm::broker::http

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <csignal>
 #include <cstring>
 #include <exception>
@@ -26,7 +27,6 @@
 namespace klamm::broker::http {
 namespace {
 
-constexpr std::size_t kMaxConnections = 64;
 constexpr std::size_t kMaxUnsentBytes = 32 * 1024 * 1024;
 constexpr Millis kGrace{200};  ///< a connection can be evicted once it has waited this long for its client
 constexpr Millis kRetryDelay{20};
@@ -70,15 +70,18 @@ void setSocketOptions(int socket) {
   if (request.get_header_value_count("Host") != 1) return Response{400, "the request must have one Host header\n"};
   if (!isAllowedHost(request.get_header_value("Host"), options))
     return Response{403, "the name in the Host header is not allowed; send 'Host: localhost'\n"};
-  if (request.method != "GET" && request.method != "HEAD" && request.method != "POST")
-    return Response{.status = 405, .body = "use GET or POST\n", .headers = {{"Allow", "GET, HEAD, POST"}}};
+  const std::string methods = options.allowsPutAndDelete ? "GET, HEAD, POST, PUT, DELETE" : "GET, HEAD, POST";
+  if (std::ranges::count(splitList(methods), request.method) == 0)
+    return Response{.status = 405, .body = "use one of " + methods + "\n", .headers = {{"Allow", methods}}};
   if (request.has_header("Content-Encoding") || request.is_multipart_form_data())
     return Response{415, "the body must not be compressed or a multipart form\n"};
   return std::nullopt;
 }
 
 [[nodiscard]] Request convert(const httplib::Request& parsed) {
-  Request request{parsed.method == "POST" ? "POST" : "GET", parsed.path, {parsed.params.begin(), parsed.params.end()}};
+  Request request{
+      parsed.method == "HEAD" ? "GET" : parsed.method, parsed.path, {parsed.params.begin(), parsed.params.end()}};
+  request.segments = segmentsOf(parsed.target);
   for (const auto& [name, value] : parsed.headers) {
     if (const auto [entry, isNew] = request.headers.emplace(lowerCase(name), value); !isNew)
       entry->second.append(", ").append(value);
@@ -217,6 +220,7 @@ class BoundedServer final : public Server {
           connection.refusal = refusalOf(request, options_);
           if (head == BoundedStream::Head::TooLarge) connection.refusal = {431, "the headers exceed 32 KiB\n"};
           connection.request = convert(request);
+          if (request.method == "PUT") request.method = "POST";  // one route reads all bodies
           request.path = "/";                       // routing uses std::regex, which recurses for each character
           request.remote_port = connection.socket;  // for connectionOf(); a request has no field for user data
         });
@@ -311,6 +315,25 @@ class BoundedServer final : public Server {
 };
 
 }  // namespace
+
+std::vector<std::string> segmentsOf(std::string_view target) {
+  std::string_view path = target.substr(0, target.find('?'));
+  while (path.starts_with('/')) path.remove_prefix(1);
+  while (path.ends_with('/')) path.remove_suffix(1);
+  std::vector<std::string> segments(path.empty() ? 0 : 1);
+  for (const char *next = path.data(), *end = next + path.size(); next != end; ++next) {
+    if (unsigned char byte = 0;
+        *next == '%' && end - next > 2 && std::from_chars(next + 1, next + 3, byte, 16).ptr == next + 3) {
+      segments.back() += static_cast<char>(byte);
+      next += 2;
+    } else if (*next == '/') {
+      segments.emplace_back();
+    } else {
+      segments.back() += *next;
+    }
+  }
+  return segments;
+}
 
 Result<std::unique_ptr<Server>> Server::open(ServerOptions options, Handler handler) {
   if (options.host.empty())

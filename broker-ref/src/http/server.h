@@ -1,5 +1,5 @@
 #pragma once
-// The HTTP server of the fault endpoint, the metrics and the web console.
+// The HTTP server of the fault endpoint, the metrics, the web console and the schema registry.
 
 #include <chrono>
 #include <cstdint>
@@ -8,21 +8,35 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
 
 namespace klamm::broker::http {
 
+inline constexpr std::size_t kMaxConnections = 64;
+
 using Fields = std::map<std::string, std::string, std::less<>>;
 
 struct Request {
-  std::string method = {};  ///< "GET" (also for HEAD) or "POST"
+  std::string method = {};  ///< "GET" (also for HEAD), "POST", "PUT" or "DELETE"
   std::string path = {};
   Fields query = {};    ///< decoded
   Fields headers = {};  ///< with names in lower case
   std::string body = {};
+  std::vector<std::string> segments = {};  ///< see segmentsOf()
+
+  /// Returns an empty string for a missing header.
+  [[nodiscard]] std::string header(std::string_view name) const {
+    const auto found = headers.find(name);
+    return found == headers.end() ? "" : found->second;
+  }
 };
+
+/// Splits a URL's path at its slashes and then decodes it, so a segment may hold an escaped slash. Drops the query and
+/// the slashes at both ends.
+[[nodiscard]] std::vector<std::string> segmentsOf(std::string_view target);
 
 struct Response {
   int status = 200;
@@ -43,6 +57,7 @@ struct ServerOptions {
   Fields headers = {};  ///< added to every response, also to errors
   /// Maximum time for each of these: to receive a request, to wait for a free thread, and to send the response.
   std::chrono::milliseconds timeout = std::chrono::seconds(30);
+  bool allowsPutAndDelete = false;
 };
 
 /// Serves on background threads. The destructor waits for running handlers.

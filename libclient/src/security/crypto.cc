@@ -37,6 +37,12 @@ std::string digest(Hash hash, std::string_view data) {
   return result;
 }
 
+std::string md5(std::string_view data) {
+  std::string result(16, '\0');
+  requireSuccess(EVP_Q_digest(nullptr, "MD5", "-fips", input(data), data.size(), output(result), nullptr) == 1);
+  return result;
+}
+
 std::string hmac(Hash hash, std::string_view key, std::string_view data) {
   std::string result = emptyDigest(hash);
   requireSuccess(

@@ -10,6 +10,7 @@ string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
 set(options_guide_tls NEEDS openssl)
 set(options_guide_metrics NEEDS prometheus)
+set(options_guide_registry NEEDS curl)
 set(options_guide_c klamm-c)
 set(options_guide_quick NEEDS jq)
 set(options_guide_examples example_programs NEEDS sqlite)
@@ -49,6 +50,7 @@ foreach(line ${listed})  # the pages come last
   endif()
   set_target_properties(docs_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/docs)
 endforeach()
+target_link_libraries(docs_guide_registry PRIVATE klamm::registry)
 klamm_use_application_asio(docs_guide_event-loops)
 
 klamm_test(docs.harness TIER full COMMAND ${python} ${pages}/test_pages.py)

@@ -23,7 +23,7 @@ from klammtest.run import BIN, reserve_ports
 import pages
 
 SECONDS = 60
-PORTS = ("9092", "19443", "19093", "29092", "29093", "39092", "39093", "9404", "9308")
+PORTS = ("9092", "19443", "19093", "29092", "29093", "39092", "39093", "9404", "9308", "8081")
 
 
 class Failure(Exception):

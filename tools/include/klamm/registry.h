@@ -28,7 +28,7 @@ struct EmbeddedRegistryOptions {
 
 /// Serves the REST API of Confluent's Schema Registry, and stores the schemas in a topic of any Kafka cluster.
 ///
-///     klamm::broker::Embedded broker;
+///     auto broker = klamm::broker::Embedded::start();
 ///     klamm::EmbeddedRegistry registry(broker.clientConfig());
 ///     auto client = klamm::SchemaRegistry::connect({{"schema.registry.url", registry.url()}});
 ///

@@ -1,0 +1,75 @@
+"""Starts `klamm registry`, and calls a registry's API."""
+import contextlib
+import http.client
+import json
+import subprocess
+
+from klammtest.run import BIN
+
+TOPIC = "_klamm_schemas"
+
+
+def schema(name):
+    """Returns an Avro schema that is compatible with all others from this function."""
+    return {"type": "record", "name": "R", "fields": [{"name": name, "type": "int", "default": 0}]}
+
+
+class Api:
+    def __init__(self, url):
+        self.url = url
+
+    def request(self, method, path, body=None, **headers):
+        """Returns the status, and the body as JSON if it has the registry's content type."""
+        with contextlib.closing(
+            http.client.HTTPConnection(self.url.removeprefix("http://"), timeout=120)
+        ) as connection:
+            connection.request(method, path, body and json.dumps(body), headers)
+            response = connection.getresponse()
+            is_json = response.headers["Content-Type"] == "application/vnd.schemaregistry.v1+json"
+            return response.status, json.load(response) if is_json else response.read().decode()
+
+    def call(self, *request):
+        status, body = self.request(*request)
+        assert status == 200, f"{request}: {status} {body}"
+        return body
+
+    def try_register(self, name, subject="s"):
+        return self.request("POST", f"/subjects/{subject}/versions", {"schema": json.dumps(schema(name))})
+
+    def register(self, name):
+        status, body = self.try_register(name)
+        assert status == 200, f"cannot register {name}: {body}"
+        return body["id"]
+
+    def name_of(self, number):
+        return self.call("GET", f"/schemas/ids/{number}/schema")["fields"][0]["name"]
+
+
+class Registry(Api):
+    """A process of `klamm registry`. `timeout` is in seconds."""
+
+    def __init__(self, bootstrap, *options, timeout=90, port=0):
+        self.command = [BIN / "klamm", "registry", "-b", bootstrap, f"--port={port}", f"--timeout={timeout}s", *options]
+        self.start()
+
+    def start(self):
+        self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, text=True)
+        with self.process.stdout as output:
+            line = output.readline()
+        assert line.startswith("registry "), f"the registry exited with {self.process.wait()}"
+        self.url = line.split()[1]
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.terminate()
+        try:
+            code = self.process.wait(60)
+        finally:
+            self.kill()
+        assert code == 0, f"the registry exited with {code}"

@@ -1,0 +1,402 @@
+#include "registry/exchange.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "base/utf8.h"
+
+namespace klamm::registry {
+namespace {
+
+constexpr std::size_t kMaxListBytes = 32 * 1024 * 1024;
+constexpr std::size_t kMaxConflicts = 20;
+constexpr std::int32_t kLatest = -1;
+
+Refusal unsupported(std::string_view feature) {
+  return {Code::NotPermitted, fmt::format("This registry does not support {}", feature)};
+}
+
+/// Removes the prefix for the default context or for all contexts, which are the same here.
+std::string withoutContext(const std::string& subject) {
+  const std::string rest = subject.substr(subject.starts_with(":.:") || subject.starts_with(":*:") ? 3 : 0);
+  if (rest.starts_with(":.")) throw unsupported("contexts");
+  return rest;
+}
+
+/// Clients send such values for the features that they do not use.
+bool isBlank(const Json& value) {
+  if (value.is_structured()) return std::all_of(value.begin(), value.end(), isBlank);
+  return value.is_null() || value == false || value == "" || value == 0 || value == -1;
+}
+
+}  // namespace
+
+Exchange::Exchange(const State& state, const http::Request& request, PathValues path)
+    : state_(state), request_(request), path_(std::move(path)) {
+  if (std::string& subject = path_.subject; !subject.empty()) {
+    subject = withoutContext(subject);
+    const auto isControl = [](unsigned char byte) { return byte < ' ' || byte == 0x7F; };
+    if (subject.empty() || !isUtf8(subject) || std::ranges::any_of(subject, isControl))
+      throw Refusal(Code::InvalidSubject, "A subject must be UTF-8 text without control characters");
+  }
+  (void)withoutContext(parameter("subject"));  // it only selects a context
+  if (const std::string format = parameter("format"); !format.empty() && format != "serialized")
+    throw unsupported("formats other than 'serialized'");
+  for (const char* name : {"ruleType", "findTags"})
+    if (!parameter(name).empty()) throw unsupported(name);
+}
+
+// ---- Parts of the request ----
+
+std::string Exchange::parameter(std::string_view name) const {
+  const auto found = request_.query.find(name);
+  return found == request_.query.end() ? "" : found->second;
+}
+
+bool Exchange::flag(std::string_view name) const {
+  const std::string value = lowerCase(parameter(name));
+  if (!value.empty() && value != "true" && value != "false")
+    throw Refusal(Code::BadRequest, fmt::format("The parameter {} must be true or false", name));
+  return value == "true";
+}
+
+bool Exchange::wantsOnlyDeleted() const { return flag("deletedOnly") || flag("deleted_only"); }  // Python's spelling
+
+Json Exchange::page(Json list) const {
+  const auto count = [&](std::string_view name, std::ptrdiff_t byDefault) {
+    const auto value = parameter(name).empty() ? byDefault : parseDecimal<std::ptrdiff_t>(parameter(name));
+    if (!value) throw Refusal(Code::BadRequest, fmt::format("The parameter {} must be an integer", name));
+    return std::min(*value < 0 ? byDefault : *value, std::ssize(list));
+  };
+  list.erase(list.begin(), list.begin() + count("offset", 0));
+  list.erase(list.begin() + count("limit", std::ssize(list)), list.end());
+  return list;
+}
+
+Json Exchange::body(const std::set<std::string_view>& knownFields) const {
+  Json json = readObject(request_.body);
+  for (auto field = json.begin(); field != json.end(); ++field)
+    if (!knownFields.contains(field.key()) && !isBlank(*field)) throw unsupported("the field \"" + field.key() + '"');
+  return json;
+}
+
+Exchange::Numbers Exchange::numbersOf(const std::string& subject, bool includesDeleted) const {
+  Numbers numbers;
+  if (!state_.subjects.contains(subject)) return numbers;
+  for (const auto& [number, version] : state_.subjects.at(subject))
+    if (includesDeleted || !version.isDeleted) numbers.insert(number);
+  return numbers;
+}
+
+Exchange::Numbers Exchange::requireSubject(bool includesDeleted) const {
+  Numbers numbers = numbersOf(path_.subject, includesDeleted);
+  if (numbers.empty()) throw Refusal(Code::SubjectNotFound, fmt::format("Subject '{}' not found", path_.subject));
+  return numbers;
+}
+
+std::int32_t Exchange::requireVersion(bool includesDeleted) const {
+  const std::int32_t number = path_.version == "latest" ? kLatest : parseDecimal<int>(path_.version).value_or(0);
+  if (number < 1 && number != kLatest)
+    throw Refusal(Code::InvalidVersion, "The version must be 'latest' or an integer from 1 to 2147483647");
+  const Numbers numbers = requireSubject(includesDeleted);
+  if (number != kLatest && !numbers.contains(number))
+    throw Refusal(Code::VersionNotFound, fmt::format("Version {} not found in subject '{}'", number, path_.subject));
+  if (number != kLatest) return number;
+  // Clients pass deleted=true with every version, but must not write with a deleted schema.
+  const Numbers live = numbersOf(path_.subject, false);
+  return live.empty() || flag("permanent") ? *numbers.rbegin() : *live.rbegin();
+}
+
+std::int32_t Exchange::requireId() const {
+  const std::int32_t id =
+      path_.id.empty() ? state_.idFor(lowerCase(path_.guid)) : parseDecimal<int>(path_.id).value_or(0);
+  if (!state_.schemas.contains(id))
+    throw Refusal(Code::SchemaNotFound, fmt::format("Schema {}{} not found", path_.id, path_.guid));
+  return id;
+}
+
+const Version& Exchange::versionAt(std::int32_t number) const { return state_.subjects.at(path_.subject).at(number); }
+
+std::optional<std::int32_t> Exchange::versionWith(std::int32_t id, const Numbers& numbers) const {
+  for (auto number = numbers.rbegin(); number != numbers.rend(); ++number)
+    if (versionAt(*number).id == id) return *number;
+  return std::nullopt;
+}
+
+// ---- Reading ----
+
+Json Exchange::describe(const Schema& schema, const std::string& guid) const {
+  Json json = toJson(schema);
+  json["id"] = state_.idFor(guid);
+  json["guid"] = guid;
+  if (schema.type == SchemaType::Protobuf && parameter("format") == "serialized")
+    json["schema"] = parse(schema)->serialized();
+  return json;
+}
+
+Json Exchange::describe(const Use& use) const {
+  const StoredSchema& stored = state_.schemas.at(state_.subjects.at(use.first).at(use.second).id);
+  Json json = describe(stored.schema, stored.guid);
+  json["subject"] = use.first;
+  json["version"] = use.second;
+  if (state_.isDeleted(use)) json["deleted"] = true;
+  return json;
+}
+
+Json Exchange::listSchemas() {
+  const std::string prefix = withoutContext(parameter("subjectPrefix"));
+  Json list = Json::array();
+  for (const auto& [subject, versions] : state_.subjects) {
+    if (!subject.starts_with(prefix)) continue;
+    const Numbers numbers = numbersOf(subject, flag("deleted"));
+    for (const std::int32_t number : numbers)
+      if (number == *numbers.rbegin() || !flag("latestOnly")) list.push_back(Json::array({subject, number}));
+  }
+  list = page(std::move(list));
+  std::size_t bytes = 0;
+  for (Json& entry : list) {
+    entry = describe({entry[0].get<std::string>(), entry[1].get<std::int32_t>()});
+    if ((bytes += textOf(entry).size()) > kMaxListBytes)
+      throw Refusal(Code::BadRequest, "The list exceeds 32 MiB: use the parameters offset and limit");
+  }
+  return list;
+}
+
+Json Exchange::getSchema() {
+  const StoredSchema& stored = state_.schemas.at(requireId());
+  Json json = describe(stored.schema, stored.guid);
+  if (flag("fetchMaxId")) json["maxId"] = state_.lastId;
+  return json;
+}
+
+Json Exchange::getSchemaText() { return getSchema()["schema"]; }
+
+Json Exchange::listIdsOfGuid() {
+  const Json entry = {{"context", "."}, {"id", requireId()}};
+  return Json::array({entry});
+}
+
+Json Exchange::listSubjectsOfSchema() {
+  Json list = Json::array();
+  for (const Use& use : state_.schemas.at(requireId()).uses) {
+    if ((flag("deleted") || !state_.isDeleted(use)) && (list.empty() || list.back() != use.first))
+      list.push_back(use.first);
+  }
+  return page(std::move(list));
+}
+
+Json Exchange::listUsesOfSchema() {
+  Json list = Json::array();
+  for (const Use& use : state_.schemas.at(requireId()).uses)
+    if (flag("deleted") || !state_.isDeleted(use)) list.push_back({{"subject", use.first}, {"version", use.second}});
+  return page(std::move(list));
+}
+
+Json Exchange::listSubjects() {
+  const std::string prefix = withoutContext(parameter("subjectPrefix"));
+  Json list = Json::array();
+  for (const auto& [subject, versions] : state_.subjects) {
+    const bool isDeleted = numbersOf(subject, false).empty();
+    if (subject.starts_with(prefix) && (wantsOnlyDeleted() ? isDeleted : !isDeleted || flag("deleted")))
+      list.push_back(subject);
+  }
+  return page(std::move(list));
+}
+
+Json Exchange::listVersions() {
+  Json list = Json::array();
+  for (const std::int32_t number : requireSubject(flag("deleted") || wantsOnlyDeleted())) {
+    const bool isDeleted = versionAt(number).isDeleted;
+    if (isDeleted || !wantsOnlyDeleted()) list.push_back(isDeleted && flag("deletedAsNegative") ? -number : number);
+  }
+  return page(std::move(list));
+}
+
+Json Exchange::getVersion() {
+  const std::int32_t number = requireVersion(flag("deleted"));
+  return describe({path_.subject, number});
+}
+
+Json Exchange::getVersionText() { return getVersion()["schema"]; }
+
+Json Exchange::listReferrers() {
+  Json list = Json::array();
+  const auto isLive = [this](const Use& use) { return !state_.isDeleted(use); };
+  for (const std::int32_t id : versionAt(requireVersion(true)).referrers)
+    if (flag("deleted") || std::ranges::any_of(state_.schemas.at(id).uses, isLive)) list.push_back(id);
+  return page(std::move(list));
+}
+
+// ---- Requests with a schema ----
+
+std::shared_ptr<const formats::ParsedSchema> Exchange::parse(const Schema& schema) const {
+  const auto source = serdes::resolveReferences(schema, [this](const SchemaReference& reference) -> Result<Schema> {
+    return state_.schemas.at(state_.subjects.at(reference.subject).at(reference.version).id).schema;
+  });
+  const auto parsed = source.and_then(formats::parseSchema);
+  if (!parsed) throw Refusal(Code::InvalidSchema, "Invalid schema: " + parsed.error().context());
+  return *parsed;
+}
+
+Exchange::Candidate Exchange::readCandidate(bool isForRegistration) const {
+  const Json json = body({"schema", "schemaType", "references", "subject", "version", "id", "guid", "ts", "deleted"});
+  if (isForRegistration && !(isBlank(fieldOf(json, "id")) && isBlank(fieldOf(json, "version"))))
+    throw unsupported("import mode, so a new schema must have no id or version");
+  Schema schema = readSchema(json);
+  for (auto& [name, subject, version] : schema.references) {
+    subject = withoutContext(subject);
+    if (version == kLatest) {
+      if (const Numbers live = numbersOf(subject, false); !live.empty()) version = *live.rbegin();
+    }
+    if (const Version* found = state_.find(subject, version);
+        found == nullptr || (isForRegistration && found->isDeleted))
+      throw Refusal(
+          Code::InvalidSchema,
+          fmt::format("Invalid schema: the reference '{}' needs version {} of subject '{}'; register it first", name,
+                      version, subject));
+  }
+  const bool normalizes = flag("normalize") || state_.effectiveSettings(path_.subject).normalizes.value_or(false);
+  if (normalizes) std::ranges::sort(schema.references);
+  auto parsed = parse(schema);
+  schema.text = parsed->text(normalizes);
+  if (!isUtf8(schema.text)) throw Refusal(Code::InvalidSchema, "Invalid schema: its text is not UTF-8");
+  const std::string guid = guidOf(schema);
+  const std::int32_t id = state_.idFor(guid);
+  if (id <= state_.lastId && state_.schemas.at(id).schema != schema)
+    throw Refusal(Code::InvalidSchema, fmt::format("Invalid schema: it has the same MD5 as schema {}", id));
+  return {std::move(schema), std::move(parsed), guid, id};
+}
+
+/// Stops at the newest version that has conflicts.
+std::vector<std::string> Exchange::conflictsOf(const Candidate& candidate, Numbers numbers) const {
+  const Level& level = *state_.effectiveSettings(path_.subject).level;
+  if (numbers.empty() || (!level.isBackward && !level.isForward)) return {};
+  if (!level.isTransitive) numbers = {*numbers.rbegin()};
+  std::vector<std::string> conflicts;
+  for (auto number = numbers.rbegin(); number != numbers.rend() && conflicts.empty(); ++number) {
+    const Schema& schema = state_.schemas.at(versionAt(*number).id).schema;
+    if (schema.type != candidate.schema.type)
+      return {fmt::format("version {} has the type {}, and only the level NONE allows another", *number,
+                          serdes::schemaTypeName(schema.type))};
+    const auto old = parse(schema);
+    if (level.isBackward) {
+      for (const std::string& change : candidate.parsed->incompatibilities(*old))
+        conflicts.push_back(fmt::format("the new schema cannot read data of version {}: {}", *number, change));
+    }
+    if (level.isForward) {
+      for (const std::string& change : old->incompatibilities(*candidate.parsed))
+        conflicts.push_back(fmt::format("version {} cannot read data of the new schema: {}", *number, change));
+    }
+  }
+  conflicts.resize(std::min(conflicts.size(), kMaxConflicts));
+  return conflicts;
+}
+
+Json Exchange::lookUp() {
+  const Numbers numbers = requireSubject(flag("deleted"));
+  const auto number = versionWith(readCandidate(false).id, numbers);
+  if (!number) throw Refusal(Code::SchemaNotFound, fmt::format("Schema not found in subject '{}'", path_.subject));
+  return describe({path_.subject, *number});
+}
+
+Json Exchange::registerSchema() {
+  const Candidate candidate = readCandidate(true);
+  const Numbers live = numbersOf(path_.subject, false);
+  if (const auto number = versionWith(candidate.id, live)) return describe({path_.subject, *number});
+  if (const auto conflicts = conflictsOf(candidate, live); !conflicts.empty())
+    throw Refusal(Code::Incompatible,
+                  fmt::format("The schema is incompatible with subject '{}' at level {}: {}", path_.subject,
+                              state_.effectiveSettings(path_.subject).level->name, fmt::join(conflicts, "; ")));
+  (void)parse(candidate.schema);  // the stored text must be within the parser's limits too
+  Json response = describe(candidate.schema, candidate.guid);
+  Json fields = toJson(candidate.schema);
+  response["subject"] = path_.subject;
+  response["version"] = fields["version"] = state_.nextVersion(path_.subject);
+  fields["id"] = candidate.id;
+  store("register", std::move(fields));
+  return response;
+}
+
+Json Exchange::checkCompatibility() {
+  const Numbers numbers = path_.version.empty() ? numbersOf(path_.subject, false) : Numbers{requireVersion(false)};
+  const auto conflicts = conflictsOf(readCandidate(false), numbers);
+  Json json = {{"is_compatible", conflicts.empty()}};
+  if (flag("verbose")) json["messages"] = conflicts;
+  return json;
+}
+
+// ---- Deletion and settings ----
+
+void Exchange::store(const char* action, Json fields) {
+  fields["sequence"] = state_.sequence + 1;
+  fields["action"] = action;
+  fields["subject"] = path_.subject;
+  record_ = textOf(fields);
+  if (record_.size() > kMaxRecordBytes)
+    throw Refusal(Code::TooLarge,
+                  fmt::format("The schema takes {} bytes, but the limit is {}", record_.size(), kMaxRecordBytes));
+}
+
+void Exchange::remove(const Numbers& numbers) {
+  const bool isPermanent = flag("permanent");
+  if (const auto use = state_.referrerOf(path_.subject, numbers, isPermanent))
+    throw Refusal(Code::Referenced,
+                  fmt::format("Version {} of subject '{}' refers to subject '{}': delete it {}first", use->second,
+                              use->first, path_.subject, isPermanent ? "permanently " : ""));
+  store(isPermanent ? "purge" : "delete", {{"versions", numbers}});
+}
+
+Json Exchange::deleteSubject() {
+  const Numbers all = requireSubject(true);
+  const Numbers live = numbersOf(path_.subject, false);
+  if (flag("permanent") && !live.empty())
+    throw Refusal(Code::SubjectNotDeleted,
+                  fmt::format("First delete subject '{}' without permanent=true", path_.subject));
+  if (!flag("permanent") && live.empty())
+    throw Refusal(Code::SubjectDeleted,
+                  fmt::format("Subject '{}' was soft deleted; permanent=true removes it", path_.subject));
+  remove(live.empty() ? all : live);
+  return live.empty() ? all : live;
+}
+
+Json Exchange::deleteVersion() {
+  const std::int32_t number = requireVersion(true);
+  if (flag("permanent") && !versionAt(number).isDeleted)
+    throw Refusal(Code::VersionNotDeleted, fmt::format("First delete version {} without permanent=true", number));
+  if (!flag("permanent") && versionAt(number).isDeleted)
+    throw Refusal(Code::VersionDeleted, fmt::format("Version {} was soft deleted; permanent=true removes it", number));
+  remove({number});
+  return number;
+}
+
+Json Exchange::getSettings() {
+  if (!path_.subject.empty() && !state_.settings.contains(path_.subject) && !flag("defaultToGlobal"))
+    throw Refusal(request_.method == "GET" ? Code::NoSubjectSettings : Code::SubjectNotFound,
+                  fmt::format("Subject '{}' has no settings, so the global ones apply", path_.subject));
+  return toJson(state_.effectiveSettings(path_.subject), "compatibilityLevel");
+}
+
+Json Exchange::putSettings() {
+  const Settings given = readSettings(body({"compatibility", "compatibilityLevel", "normalize"}));
+  const Settings old = state_.ownSettings(path_.subject);
+  if (given.over(old) != old) store("configure", toJson(given.over(old), "compatibility"));
+  return toJson(given, "compatibility");
+}
+
+Json Exchange::deleteSettings() {
+  if (state_.settings.contains(path_.subject)) store("configure", Json::object());
+  return getSettings();
+}
+
+Json Exchange::changeMode() {
+  if (readText(body({"mode"}), "mode", Code::BadRequest) != "READWRITE")
+    throw unsupported("modes other than READWRITE");
+  return getMode();
+}
+
+Json Exchange::refuseMetadata() { throw unsupported("metadata and tags"); }
+
+}  // namespace klamm::registry

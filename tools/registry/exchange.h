@@ -1,0 +1,93 @@
+#pragma once
+// The endpoints, apart from their routing.
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "formats/parsed_schema.h"
+#include "registry/fields.h"
+
+namespace klamm::registry {
+
+/// The variable parts of a path. Those that it lacks are empty.
+struct PathValues {
+  std::string subject = {};
+  std::string version = {};
+  std::string id = {};
+  std::string guid = {};
+};
+
+/// Handles one request. Each endpoint returns the body, or throws Refusal. A string is sent as it is.
+/// Threading: one thread.
+class Exchange {
+ public:
+  Exchange(const State& state, const http::Request& request, PathValues path);
+
+  Json listSchemas();
+  Json getSchema();
+  Json getSchemaText();
+  Json listIdsOfGuid();
+  Json listSubjectsOfSchema();
+  Json listUsesOfSchema();
+  Json listSubjects();
+  Json listVersions();
+  Json getVersion();
+  Json getVersionText();
+  Json listReferrers();
+  Json lookUp();
+  Json registerSchema();
+  Json checkCompatibility();
+  Json deleteSubject();
+  Json deleteVersion();
+  Json getSettings();
+  Json putSettings();
+  Json deleteSettings();
+  Json getRoot() { return Json::object(); }
+  Json listTypes() { return Json::array({"AVRO", "JSON", "PROTOBUF"}); }
+  Json listContexts() { return page(Json::array({"."})); }
+  Json getMode() { return {{"mode", "READWRITE"}}; }
+  Json changeMode();
+  Json refuseMetadata();
+
+  /// Returns the record that the endpoint wants stored, if any.
+  [[nodiscard]] const std::string& record() const { return record_; }
+
+ private:
+  /// The schema of a request, in the form in which it would be stored.
+  struct Candidate {
+    Schema schema;
+    std::shared_ptr<const formats::ParsedSchema> parsed;
+    std::string guid;
+    std::int32_t id = 0;
+  };
+  using Numbers = std::set<std::int32_t>;
+
+  [[nodiscard]] std::string parameter(std::string_view name) const;
+  [[nodiscard]] bool flag(std::string_view name) const;
+  [[nodiscard]] Json page(Json list) const;
+  [[nodiscard]] Json body(const std::set<std::string_view>& knownFields) const;
+  [[nodiscard]] bool wantsOnlyDeleted() const;
+
+  [[nodiscard]] Numbers numbersOf(const std::string& subject, bool includesDeleted) const;
+  [[nodiscard]] Numbers requireSubject(bool includesDeleted) const;
+  [[nodiscard]] std::int32_t requireVersion(bool includesDeleted) const;
+  [[nodiscard]] std::int32_t requireId() const;
+  [[nodiscard]] const Version& versionAt(std::int32_t number) const;
+  [[nodiscard]] std::optional<std::int32_t> versionWith(std::int32_t id, const Numbers& numbers) const;
+
+  [[nodiscard]] std::shared_ptr<const formats::ParsedSchema> parse(const Schema& schema) const;
+  [[nodiscard]] Candidate readCandidate(bool isForRegistration) const;
+  [[nodiscard]] std::vector<std::string> conflictsOf(const Candidate& candidate, Numbers numbers) const;
+  [[nodiscard]] Json describe(const Schema& schema, const std::string& guid) const;
+  [[nodiscard]] Json describe(const Use& use) const;
+  void remove(const Numbers& numbers);
+  void store(const char* action, Json fields);
+
+  const State& state_;
+  const http::Request& request_;
+  PathValues path_;
+  std::string record_;
+};
+
+}  // namespace klamm::registry

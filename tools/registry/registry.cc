@@ -1,0 +1,125 @@
+#include <klamm/registry.h>
+
+#include <list>
+
+#include "base/mutex.h"
+#include "base/time_limit.h"
+#include "registry/api.h"
+#include "registry/store.h"
+
+namespace klamm {
+
+using registry::Code;
+using registry::errorResponse;
+namespace http = broker::http;
+
+/// Requests that need the cluster take turns, in order of arrival. The others only need the state.
+class EmbeddedRegistry::Service {
+ public:
+  Service(const Config& config, const EmbeddedRegistryOptions& options)
+      : timeout_(options.timeout), store_(config, options.topic, [this](std::string_view record) {
+          const MutexLock lock(stateMutex_);
+          return state_.apply(record);
+        }) {
+    if (timeout_ <= Millis(0)) throwError({ErrorCode::InvalidClientConfig, "the registry's timeout must be positive"});
+    store_.setDeadline(after(systemClock().now(), timeout_));
+    store_.open();
+    const http::ServerOptions serverOptions{
+        .purpose = "the schema registry",
+        .host = options.host,
+        .port = options.port,
+        .allowedHosts = options.allowedHosts,
+        .threads = http::kMaxConnections,
+        .maxBodyBytes = 2 * registry::kMaxRecordBytes,
+        .headers = {{"X-Content-Type-Options", "nosniff"}, {"Cross-Origin-Resource-Policy", "same-origin"}},
+        .allowsPutAndDelete = true};
+    auto server = http::Server::open(serverOptions, [this](const http::Request& request) { return handle(request); });
+    if (!server) throwError(server.error());
+    server_ = *std::move(server);
+  }
+  ~Service() { store_.stop(); }
+
+  [[nodiscard]] std::string url() const { return server_->url(); }
+
+ private:
+  /// Only this many requests wait for a cluster that is down, so that connections remain for the known ids.
+  static constexpr std::size_t kMaxStalled = http::kMaxConnections / 2;
+  static constexpr Millis kStalledAfter{2000};
+
+  /// A request's place in the queue.
+  class Turn {
+   public:
+    explicit Turn(Service& service) : service_(service) {}
+    ~Turn() {
+      const MutexLock lock(service_.queueMutex_);
+      service_.queue_.remove(this);
+      service_.queueChanged_.notifyAll();
+    }
+
+    [[nodiscard]] bool await(TimePoint deadline) {
+      const MutexLock lock(service_.queueMutex_);
+      auto& queue = service_.queue_;
+      if (queue.empty()) service_.lastProgress_ = systemClock().now();
+      const bool isSurplus = queue.size() >= kMaxStalled;
+      queue.push_back(this);
+      const auto isFirst = [this]() KLAMM_REQUIRES(service_.queueMutex_) { return service_.queue_.front() == this; };
+      for (;;) {
+        const TimePoint end = isSurplus ? std::min(deadline, service_.lastProgress_.load() + kStalledAfter) : deadline;
+        if (systemClock().now() >= end) return false;
+        if (service_.queueChanged_.waitUntil(service_.queueMutex_, end, isFirst)) return true;
+      }
+    }
+
+   private:
+    Service& service_;
+  };
+
+  http::Response handle(const http::Request& request) {
+    if (const MutexLock lock(stateMutex_); auto response = registry::respondFromMemory(state_, request))
+      return *std::move(response);
+    const TimePoint deadline = after(systemClock().now(), timeout_);
+    Turn turn(*this);
+    if (!turn.await(deadline))
+      return errorResponse(Code::Busy, "Earlier requests are waiting for the cluster; try again");
+    store_.setDeadline(deadline);
+    try {
+      http::Response response = handleInTurn(request);
+      lastProgress_ = systemClock().now();
+      return response;
+    } catch (const TimeoutException& failure) {
+      return errorResponse(Code::TimedOut, failure.what());
+    } catch (const KafkaException& failure) {
+      return errorResponse(Code::StoreFailed, failure.what());
+    }
+  }
+
+  http::Response handleInTurn(const http::Request& request) {
+    store_.catchUp();
+    for (bool isConfirmed = false;; isConfirmed = true) {
+      registry::Outcome outcome = registry::respond(state_, request);
+      if (outcome.response.status == 404 && !isConfirmed)
+        store_.confirmEnd();  // clients skip a record whose schema is not found
+      else if (outcome.record.empty() || store_.append(outcome.record))
+        return std::move(outcome.response);
+    }
+  }
+
+  const Millis timeout_;
+  Mutex stateMutex_;
+  registry::State state_;  ///< reading needs the turn or the mutex, and writing needs both
+  Mutex queueMutex_;
+  CondVar queueChanged_;
+  std::list<const Turn*> queue_ KLAMM_GUARDED_BY(queueMutex_);
+  std::atomic<TimePoint> lastProgress_ = TimePoint();
+  registry::Store store_;
+  std::unique_ptr<http::Server> server_;
+};
+
+EmbeddedRegistry::EmbeddedRegistry(const Config& config, const EmbeddedRegistryOptions& options)
+    : service_(std::make_unique<Service>(config, options)) {}
+
+EmbeddedRegistry::~EmbeddedRegistry() = default;
+
+std::string EmbeddedRegistry::url() const { return service_->url(); }
+
+}  // namespace klamm

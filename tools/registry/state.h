@@ -1,0 +1,94 @@
+#pragma once
+// What a registry knows: the result of replaying its topic. Each record is one change, as JSON:
+//
+//   {"sequence":1, "action":"register",  "subject":"s", "version":1, "id":1, "schemaType":"AVRO", "schema":"...",
+//                                                                                                 "references":[...]}
+//   {"sequence":2, "action":"delete",    "subject":"s", "versions":[1]}          softly
+//   {"sequence":3, "action":"purge",     "subject":"s", "versions":[1]}          permanently
+//   {"sequence":4, "action":"configure", "subject":"s", "compatibility":"FULL", "normalize":true}
+//
+// The sequence counts the changes, so a gap shows that records were lost. An empty subject has the global settings.
+
+#include <klamm/serdes/schema.h>
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace klamm::registry {
+
+struct Level {
+  std::string_view name;
+  bool isBackward = false;
+  bool isForward = false;
+  bool isTransitive = false;
+};
+
+/// The first is the default.
+inline constexpr Level kLevels[] = {{"BACKWARD", true, false},
+                                    {"BACKWARD_TRANSITIVE", true, false, true},
+                                    {"FORWARD", false, true},
+                                    {"FORWARD_TRANSITIVE", false, true, true},
+                                    {"FULL", true, true},
+                                    {"FULL_TRANSITIVE", true, true, true},
+                                    {"NONE"}};
+
+struct Settings {
+  const Level* level = nullptr;
+  std::optional<bool> normalizes = {};
+
+  /// Takes the values that are not set from `fallback`.
+  [[nodiscard]] Settings over(const Settings& fallback) const {
+    return {level != nullptr ? level : fallback.level, normalizes ? normalizes : fallback.normalizes};
+  }
+  bool operator==(const Settings&) const = default;
+};
+
+struct Version {
+  std::int32_t id = 0;
+  bool isDeleted = false;
+  std::set<std::int32_t> referrers = {};  ///< the ids of the schemas that refer to it
+};
+using Versions = std::map<std::int32_t, Version>;
+using Use = std::pair<std::string, std::int32_t>;  ///< a subject and a version
+
+struct StoredSchema {
+  Schema schema = {};
+  std::string guid = {};
+  std::set<Use> uses = {};  ///< never empty
+};
+
+/// Every id, use and reference in it exists. Threading: value type.
+struct State {
+  /// Applies the next record. Fails without an effect if the record is unknown or contradicts the earlier ones.
+  [[nodiscard]] Status apply(std::string_view record);
+
+  /// Also finds a softly deleted version. Returns null if there is none.
+  [[nodiscard]] const Version* find(const std::string& subject, std::int32_t version) const;
+  [[nodiscard]] bool isDeleted(const Use& use) const { return subjects.at(use.first).at(use.second).isDeleted; }
+  /// Returns another version that refers to one of these, which must exist.
+  [[nodiscard]] std::optional<Use> referrerOf(const std::string& subject, const std::set<std::int32_t>& versions,
+                                              bool includesDeleted) const;
+  /// Returns the id of a schema's GUID, or else the next unused id.
+  [[nodiscard]] std::int32_t idFor(const std::string& guid) const;
+  [[nodiscard]] std::int32_t nextVersion(const std::string& subject) const;
+  [[nodiscard]] Settings ownSettings(const std::string& subject) const;
+  [[nodiscard]] Settings effectiveSettings(const std::string& subject) const;
+
+  std::int32_t sequence = 0;
+  std::int32_t lastId = 0;
+  std::map<std::int32_t, StoredSchema> schemas = {};
+  std::map<std::string, std::int32_t> idsByGuid = {};
+  std::map<std::string, Versions> subjects = {};  ///< each has a version
+  std::map<std::string, Settings> settings = {};
+};
+
+/// Returns the MD5 of a schema's type, text and references, as a UUID. Record headers hold it, so it must never change.
+[[nodiscard]] std::string guidOf(const Schema& schema);
+
+}  // namespace klamm::registry
