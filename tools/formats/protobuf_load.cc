@@ -19,7 +19,8 @@ namespace {
 constexpr std::size_t kMaxProtoBytes = 8 << 20;
 constexpr int kMaxProtoNesting = 30;
 constexpr std::size_t kMaxFullName = 500;
-constexpr int kMaxMessages = 2000;   // libprotobuf recurses from an option's type through all types that it uses
+// For an option's value, libprotobuf recurses through all types that it can reach, with 500 bytes of stack for each.
+constexpr int kMaxMessagesWithOptions = 800;
 constexpr int kMaxMembers = 20'000;  // fields or enum values
 constexpr int kMaxOtherEntries = 2000;
 
@@ -125,6 +126,9 @@ class ProtoLoader {
     KLAMM_TRY(readProto(text, file));
     file.clear_name();
     KLAMM_TRY(prepare(file, file.package().size()));
+    if (hasCustomOptions_ && messages_ > kMaxMessagesWithOptions)
+      return invalidSchema(fmt::format(
+          "it has custom options or extensions, and more than {} messages with its imports", kMaxMessagesWithOptions));
     file.set_name(name);
     return build(file);
   }
@@ -152,14 +156,14 @@ class ProtoLoader {
   /// Checks the limits in any part of a FileDescriptorProto. `nameSize` is the length of its scope's full name.
   Status prepare(pb::Message& part, std::size_t nameSize) {
     const pb::Reflection& reflection = *part.GetReflection();
-    if (part.GetDescriptor() == pb::DescriptorProto::descriptor() && ++messages_ > kMaxMessages)
-      return invalidSchema(fmt::format("it has more than {} messages, including its imports", kMaxMessages));
+    if (part.GetDescriptor() == pb::DescriptorProto::descriptor()) ++messages_;
     if (nameSize > kMaxFullName) return invalidSchema(fmt::format("a full name is longer than {} bytes", kMaxFullName));
     std::vector<const Field*> fields;
     reflection.ListFields(part, &fields);
     for (const Field* field : fields) {
       if (field->is_extension()) continue;  // a custom option that this program happens to link
       if (field->name() == "name") nameSize += reflection.GetString(part, field).size() + 1;
+      hasCustomOptions_ |= field->name() == "extension";
       if (!field->message_type()) continue;
       if (!field->is_repeated()) {
         KLAMM_TRY(prepare(*reflection.MutableMessage(&part, field), nameSize));
@@ -186,6 +190,7 @@ class ProtoLoader {
     if (option.name().empty() || option.name_size() > kMaxProtoNesting)
       return invalidSchema(fmt::format("an option's name must have 1 to {} parts", kMaxProtoNesting));
     KLAMM_TRY(checkNesting(option.aggregate_value()));
+    hasCustomOptions_ |= option.has_aggregate_value();
     const auto& name = option.name(0);
     if (isStrict_ && (name.is_extension() || !options.GetDescriptor()->FindFieldByName(name.name_part()))) {
       reflection.SwapElements(&options, &list, index, reflection.FieldSize(options, &list) - 1);
@@ -198,6 +203,7 @@ class ProtoLoader {
   std::unique_ptr<pb::DescriptorPool> pool_ = std::make_unique<pb::DescriptorPool>();
   bool isStrict_;
   bool droppedOptions_ = false;
+  bool hasCustomOptions_ = false;
   int messages_ = 0;
 };
 

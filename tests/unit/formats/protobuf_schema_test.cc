@@ -110,7 +110,7 @@ TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
                                          {"option (a) = {" + times(20'000, "a <") + "};", "levels deep"},
                                          {times(50'000, "{{}}"), "line 1"},
                                          {"package a" + times(20'000, ".a") + ";", "longer than"},
-                                         {times(1001, "message M% { message N {} }"), "more than 2000 messages"}})
+                                         {"option (a) = {};" + times(801, "message M% {}"), "more than 800 messages"}})
     EXPECT_THAT(refusal(SchemaType::Protobuf, text), HasSubstr(error));
   EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
 }
