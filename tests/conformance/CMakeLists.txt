@@ -1,4 +1,7 @@
 add_subdirectory(golden)
+if(KLAMM_BUILD_SERDES)
+  add_subdirectory(differential_avro)
+endif()
 if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
