@@ -9,6 +9,12 @@ add_custom_target(bench_clients DEPENDS bench-rdkafka bench-klamm klamm-test-cer
 add_custom_target(bench_programs)
 add_dependencies(bench_programs bench_clients)
 
+if(KLAMM_BUILD_SERDES)
+  add_executable(bench-avro serdes_peers/klamm.cc)
+  klamm_compile_settings(bench-avro)
+  target_link_libraries(bench-avro PRIVATE klamm::serdes)
+endif()
+
 # Compares the producer's hand-optimized code with a plain version.
 add_executable(bench-producer-forms micro/producer_forms.cc)
 klamm_compile_settings(bench-producer-forms)
@@ -44,6 +50,8 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/processing.py --quick)
   klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest TIMEOUT 300
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
+  klamm_test(bench.serdes TIER bench TARGETS programs bench-avro NEEDS avro libavro TIMEOUT 300
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/serdes.py --quick)
   klamm_test(bench.security TIER bench TARGETS programs klamm-test-certificates TIMEOUT 120
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/security.py --rounds 2 --records 10000)
   klamm_test(bench.quotas TIER bench TARGETS programs TIMEOUT 120 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/quotas.py)

@@ -32,6 +32,35 @@ static_assert(2 * kMaxDepth < kMaxJsonDepth);
 /// The least that a value takes from a budget, so that values without bytes cannot take unbounded time.
 inline constexpr std::size_t kValueCost = 16;
 
+/// The longest string that copyShort() handles faster than memcpy(). Its length also takes one byte.
+inline constexpr std::size_t kShortString = 63;
+
+template <class T>
+T load(const void* from) {
+  T value;
+  std::memcpy(&value, from, sizeof value);
+  return value;
+}
+
+/// Copies in overlapping words, without a call. Returns true if all bytes are ASCII.
+[[gnu::always_inline]] inline bool copyShort(std::string_view text, void* to) {
+  std::uint64_t bits = 0;
+  const auto copy = [&](auto word, std::size_t at) {
+    bits |= word = load<decltype(word)>(text.data() + at);
+    std::memcpy(static_cast<char*>(to) + at, &word, sizeof word);
+  };
+  if (text.size() >= 8) {
+    for (std::size_t at = 0; at < text.size() - 8; at += 8) copy(std::uint64_t(), at);
+    copy(std::uint64_t(), text.size() - 8);
+  } else if (text.size() >= 4) {
+    copy(std::uint32_t(), 0);
+    copy(std::uint32_t(), text.size() - 4);
+  } else {
+    for (std::size_t at = 0; at < text.size(); ++at) copy(std::uint8_t(), at);
+  }
+  return (bits & 0x8080808080808080U) == 0;
+}
+
 /// The base of a recursive walk. A step returns false to fail, and each level then adds its part of the path, so
 /// success costs nothing. Threading: one thread.
 class Walk {
@@ -51,13 +80,13 @@ class Walk {
     problem_ = {"", fmt::vformat(format, fmt::make_format_args(arguments...))};
     return false;
   }
-  [[gnu::cold]] bool expected(const Node& node, std::string_view found);
-  [[gnu::cold]] bool unknown(const Node& node, std::string_view key);
-  [[gnu::cold]] bool missing(const Field& field);
-  [[gnu::cold]] bool inField(std::string_view name);
-  [[gnu::cold]] bool inItem(std::size_t index);
-  [[gnu::cold]] bool inEntry(std::string_view key);
-  [[gnu::cold]] bool inPart(const std::string& part);
+  [[gnu::cold, gnu::noinline]] bool expected(const Node& node, std::string_view found);
+  [[gnu::cold, gnu::noinline]] bool unknown(const Node& node, std::string_view key);
+  [[gnu::cold, gnu::noinline]] bool missing(const Field& field);
+  [[gnu::cold, gnu::noinline]] bool inField(std::string_view name);
+  [[gnu::cold, gnu::noinline]] bool inItem(std::size_t index);
+  [[gnu::cold, gnu::noinline]] bool inEntry(std::string_view key);
+  [[gnu::cold, gnu::noinline]] bool inPart(const std::string& part);
 
   bool enter() { return ++depth_ <= kMaxDepth || refuse("nested more than {} levels deep", kMaxDepth); }
   bool leave() {
@@ -93,9 +122,19 @@ class BinaryInput : public Walk {
   }
 
   bool readLong(std::int64_t& value) {
-    if (at_ == end_ || *at_ >= std::byte{0x80}) return readWideLong(value);
-    value = unzigzag(static_cast<std::uint64_t>(*at_++));
-    return true;
+    std::uint64_t bits = 0;
+    const std::byte* at = at_;
+#pragma GCC unroll 7
+    for (int shift = 0; shift < 49; shift += 7) {
+      if (at == end_) break;
+      const auto byte = static_cast<std::uint64_t>(*at++);
+      bits |= (byte & 0x7F) << shift;
+      if (byte >= 0x80) continue;
+      at_ = at;
+      value = unzigzag(bits);
+      return true;
+    }
+    return readWideLong(value);
   }
   bool readInteger(AvroType type, std::int64_t& value) {
     return readLong(value) && (type == AvroType::Long || std::in_range<std::int32_t>(value) ||
@@ -148,13 +187,13 @@ class BinaryInput : public Walk {
     return false;
   }
 
-  bool skip(const Node& node);
+  [[gnu::noinline]] bool skip(const Node& node);
 
   const std::byte* at_;
   const std::byte* end_;
 
  private:
-  bool readWideLong(std::int64_t& value);
+  [[gnu::noinline]] bool readWideLong(std::int64_t& value);
   bool readBlock(const Node& node, std::size_t itemSize, std::size_t& count);
 
   std::uint64_t budget_;
@@ -205,6 +244,29 @@ class BinaryOutput : public Walk {
   /// Writes a string, bytes, a fixed value or a symbol.
   bool writeText(const Node& node, std::string_view text);
   bool writeUtf8(std::string_view text);
+
+  /// Calls shortPath(at, item) for each item. That writes up to 100 bytes and returns their end, or returns null to
+  /// have fullPath(item) called. The position then stays in a register; a member would be reloaded after each byte.
+  template <class Items, class Short, class Full>
+  bool writeEach(const Items& items, const Short& shortPath, const Full& fullPath) {
+    std::byte* at = at_;
+    for (const auto& item : items) {
+      if (at > buffer_ + sizeof buffer_ - 100) [[unlikely]] {
+        at_ = at;
+        flush();
+        at = buffer_;
+      }
+      if (std::byte* end = shortPath(at, item)) [[likely]] {
+        at = end;
+        continue;
+      }
+      at_ = at;
+      if (!fullPath(item)) return false;
+      at = at_;
+    }
+    at_ = at;
+    return true;
+  }
 
   /// Returns a position for rewind().
   std::size_t mark() {

@@ -47,6 +47,40 @@ std::size_t positionOf(const Node& node, std::string_view member) {
   return index == kNone && member.ends_with('_') ? node.findOrAlias(member.substr(0, member.size() - 1)) : index;
 }
 
+Shortcut shortcutOf(const Binding& binding) {
+  using Kind = Shape::Kind;
+  const auto when = [&](Kind kind, Shortcut shortcut, bool holds = true) {
+    return binding.kind == kind && holds ? shortcut : Shortcut::None;
+  };
+  const Shape& shape = *binding.shape;
+  const auto& links = binding.links;
+  const auto isOrdinal = [&](const Binding::Link& link) {
+    return link.binding != nullptr && link.position == &link - links.data();
+  };
+  switch (binding.node->type) {
+    case AvroType::Null:
+      return when(Kind::Null, Shortcut::Null);
+    case AvroType::Boolean:
+      return when(Kind::Bool, Shortcut::Bool);
+    case AvroType::Int:
+      return when(Kind::Integer, Shortcut::Int, shape.isSigned && shape.size == 4);
+    case AvroType::Long:
+      return when(Kind::Integer, Shortcut::Long, shape.isSigned && shape.size == 8);
+    case AvroType::Float:
+      return when(Kind::Float, Shortcut::Float);
+    case AvroType::Double:
+      return when(Kind::Double, Shortcut::Double);
+    case AvroType::String:
+      return when(Kind::String, Shortcut::String);
+    case AvroType::Enum:
+      return when(Kind::Enum, Shortcut::Ordinal, shape.size == 4 && std::all_of(links.begin(), links.end(), isOrdinal));
+    case AvroType::Union:
+      return when(Kind::Choice, Shortcut::Choice);
+    default:
+      return Shortcut::None;
+  }
+}
+
 class Binder : public Walk {
  public:
   Binder(detail::AvroBindingState& state, Purpose purpose) : state_(state), purpose_(purpose) {}
@@ -145,7 +179,9 @@ class Binder : public Walk {
     if (known != nullptr) return known;
     Binding& binding = state_.bindings.emplace_back(Binding{shape.kind, false, &node, &shape});
     known = &binding;
-    return fill(binding, byName) ? known : nullptr;
+    if (!fill(binding, byName)) return nullptr;
+    binding.shortcut = shortcutOf(binding);
+    return known;
   }
 
   static bool link(Binding& parent, const Binding* child, std::size_t position = 0) {

@@ -16,6 +16,10 @@ namespace klamm::avro {
 
 using Shape = detail::AvroShape;
 
+/// The common pairs of types, for which the loops over fields have a short path. The C++ type equals the schema's.
+/// Ordinal is a 32-bit enum whose values are the symbols' positions.
+enum class Shortcut : std::uint8_t { None, Null, Bool, Int, Long, Float, Double, String, Ordinal, Choice };
+
 /// Pairs one type of the schema with one C++ type. Threading: immutable once bound.
 ///
 ///     kind        links                                        position
@@ -38,6 +42,7 @@ struct Binding {
   const Node* node = nullptr;
   const Shape* shape = nullptr;
   std::vector<Link> links = {};
+  Shortcut shortcut = Shortcut::None;
 };
 
 enum class Purpose : std::uint8_t { Read, Write, WriteEvolved };

@@ -25,11 +25,26 @@ void storeInteger(const Shape& shape, std::int64_t value, void* to) {
     std::memcpy(to, &value, 1);
 }
 
+[[gnu::noinline]] void replaceText(std::string& to, std::string_view content) {
+  to.clear();
+  to.append(content);
+}
+
+/// Faster than assign(), which is a call and allows for overlap.
+inline void overwrite(std::string& to, std::string_view content) {
+  if (content.size() <= to.size() && content.size() <= kShortString) {
+    to.erase(content.size());
+    copyShort(content, to.data());
+  } else {
+    replaceText(to, content);
+  }
+}
+
 class Decoder : public BinaryInput {
  public:
   using BinaryInput::BinaryInput;
 
-  bool read(const Step* step, const Binding* binding, void* to) {
+  [[gnu::noinline]] bool read(const Step* step, const Binding* binding, void* to) {
     if (binding->kind == Kind::Value) return read(step, *static_cast<AvroValue*>(to));
     if (!step->isDirect) {
       const Step::Link* link = follow(*step);
@@ -62,7 +77,7 @@ class Decoder : public BinaryInput {
       case Kind::Map:
         return map(*step, *binding, to);
       case Kind::Choice:
-        return alternative(*step, *binding, to);
+        return select(binding, to) && read(step, binding, to);
       default:
         return true;
     }
@@ -124,11 +139,17 @@ class Decoder : public BinaryInput {
     return spend(content.size());
   }
 
-  bool string(const Step& step, std::string& to) {
+  bool string(std::string& to) {
+    std::string_view content;
+    if (!readString(content)) return false;
+    overwrite(to, content);
+    return true;
+  }
+
+  [[gnu::noinline]] bool string(const Step& step, std::string& to) {
     std::string_view content;
     if (!text(step, content)) return false;
-    to.clear();  // append() is faster than assign(), which must allow for overlap
-    to.append(content);
+    overwrite(to, content);
     return true;
   }
 
@@ -150,11 +171,15 @@ class Decoder : public BinaryInput {
     return true;
   }
 
-  [[gnu::noinline]] bool alternative(const Step& step, const Binding& binding, void* to) {
-    const Binding::Link& link = binding.links[0];
-    const bool isPointer = link.binding->shape->size >= binding.shape->size;
-    if (isPointer && !spend(link.binding->shape->size)) return false;
-    return read(&step, link.binding, binding.shape->prepare(to, static_cast<std::size_t>(link.position)));
+  /// Moves from a choice to its alternative.
+  bool select(const Binding*& binding, void*& to) {
+    const Shape& choice = *binding->shape;
+    const Binding::Link& link = binding->links[0];
+    binding = link.binding;
+    const bool isPointer = binding->shape->size >= choice.size;
+    if (isPointer && !spend(binding->shape->size)) return false;
+    to = choice.prepare(to, static_cast<std::size_t>(link.position));
+    return true;
   }
 
   /// Calls field(link) once for each of the reader's fields, with the input at its data or its default.
@@ -178,9 +203,39 @@ class Decoder : public BinaryInput {
     return leave();
   }
 
-  [[gnu::noinline]] bool members(const Step& step, const Binding& binding, char* to) {
+  bool member(const Step* step, const Binding* binding, void* to) {
+    if (!step->isDirect) {
+      if (binding->shortcut != Shortcut::Choice) return read(step, binding, to);
+      const Step::Link* link = follow(*step);
+      if (link == nullptr) return false;
+      step = link->step;
+      binding = binding->links[link->index].binding;
+      if (!select(binding, to)) return false;
+    }
+    std::int64_t number = 0;
+    switch (binding->shortcut) {
+      case Shortcut::Null:
+        return true;
+      case Shortcut::Bool:
+        return readBool(*static_cast<bool*>(to));
+      case Shortcut::Int:
+        return readInteger(AvroType::Int, number) && std::memcpy(to, &number, 4) != nullptr;
+      case Shortcut::Long:
+        return readInteger(step->from, number) && std::memcpy(to, &number, 8) != nullptr;
+      case Shortcut::Double:
+        return real(*step, *static_cast<double*>(to));
+      case Shortcut::String:
+        return string(*static_cast<std::string*>(to));
+      case Shortcut::Ordinal:
+        return enumerator(*step, *binding, to);
+      default:
+        return read(step, binding, to);
+    }
+  }
+
+  [[gnu::noinline, gnu::flatten]] bool members(const Step& step, const Binding& binding, char* to) {
     return fields(step, [this, to, links = binding.links.data()](const Step::Link& link) {
-      return read(link.step, links[link.index].binding, to + links[link.index].position);
+      return member(link.step, links[link.index].binding, to + links[link.index].position);
     });
   }
 
@@ -236,12 +291,13 @@ class Decoder : public BinaryInput {
       case AvroType::Double:
         return real(*step, Access::real(to));
       case AvroType::Enum:
+        return symbol(*step, to);
       case AvroType::Fixed:
         name(*step, to);
-        [[fallthrough]];
+        return string(*step, Access::text(to));
       case AvroType::Bytes:
       case AvroType::String:
-        return string(*step, Access::text(to));
+        return string(Access::text(to));
       case AvroType::Record:
         return record(*step, to);
       case AvroType::Array:
@@ -259,10 +315,24 @@ class Decoder : public BinaryInput {
     if (Access::names(to) != step.reader->names) Access::names(to) = step.reader->names;
   }
 
-  [[gnu::noinline]] bool record(const Step& step, AvroValue& to) {
-    if (!spend(step.reader->fields.size(), sizeof to)) return false;
+  [[gnu::noinline]] static void reshape(const Step& step, AvroValue& to) {
     Access::items(to).resize(step.reader->fields.size());
     name(step, to);
+  }
+
+  /// Also keeps the symbol's position, which the encoder uses for the same schema.
+  bool symbol(const Step& step, AvroValue& to) {
+    std::size_t index = 0;
+    if (!symbol(step, index)) return false;
+    name(step, to);
+    Access::integer(to) = static_cast<std::int64_t>(index);
+    overwrite(Access::text(to), step.reader->names->keys[index]);
+    return spend(Access::text(to).size());
+  }
+
+  [[gnu::noinline, gnu::flatten]] bool record(const Step& step, AvroValue& to) {
+    if (!spend(step.reader->fields.size(), sizeof to)) return false;
+    if (Access::names(to) != step.reader->names) reshape(step, to);
     return fields(step, [this, items = Access::items(to).data()](const Step::Link& link) {
       return read(link.step, items[link.index]);
     });

@@ -18,8 +18,7 @@ namespace {
 
 template <class T>
 std::int64_t loadAs(const void* from, bool isSigned) {
-  T value = 0;
-  std::memcpy(&value, from, sizeof value);
+  const T value = load<T>(from);
   return isSigned ? value : static_cast<std::int64_t>(static_cast<std::make_unsigned_t<T>>(value));
 }
 
@@ -67,6 +66,90 @@ int branchScore(const Node& branch, const AvroValue& value) {
       return 3;
     default:
       return 2;
+  }
+}
+
+// The short paths of BinaryOutput::writeEach().
+
+template <class T>
+std::byte* putRaw(std::byte* at, T value) {
+  std::memcpy(at, &value, sizeof value);
+  return at + sizeof value;
+}
+
+[[gnu::always_inline]] inline std::byte* putString(std::byte* at, std::string_view text) {
+  *at++ = static_cast<std::byte>(2 * text.size());
+  return text.size() <= kShortString && copyShort(text, at) ? at + text.size() : nullptr;
+}
+
+[[gnu::always_inline]] inline std::byte* putMember(std::byte* at, const Binding* binding, const void* from) {
+  for (;;) {
+    switch (binding->shortcut) {
+      case Shortcut::None:
+        return nullptr;
+      case Shortcut::Null:
+        return at;
+      case Shortcut::Bool:
+        return putRaw(at, load<bool>(from));
+      case Shortcut::Int:
+        return storeVarint(at, zigzag(load<std::int32_t>(from)));
+      case Shortcut::Long:
+        return storeVarint(at, zigzag(load<std::int64_t>(from)));
+      case Shortcut::Float:
+        return putRaw(at, load<float>(from));
+      case Shortcut::Double:
+        return putRaw(at, load<double>(from));
+      case Shortcut::String:
+        return putString(at, *static_cast<const std::string*>(from));
+      case Shortcut::Ordinal:
+        return load<std::uint32_t>(from) < binding->links.size() ? storeVarint(at, zigzag(load<std::uint32_t>(from)))
+                                                                 : nullptr;
+      case Shortcut::Choice:
+        break;
+    }
+    const auto [held, index] = binding->shape->content(from);
+    binding = held == nullptr ? nullptr : binding->links[index].binding;
+    if (binding == nullptr || !binding->isUnion) return nullptr;
+    at = storeVarint(at, zigzag(binding->links[0].position));
+    binding = binding->links[0].binding;
+    from = held;
+  }
+}
+
+/// Returns the branch that has the value's own type, or kNone.
+inline std::size_t exactBranch(const Node& node, const AvroValue& value) {
+  for (const Node* const& branch : node.children)
+    if (branch->type == value.type() && (!branch->names || branch->names == Access::names(value)))
+      return static_cast<std::size_t>(&branch - node.children.data());
+  return kNone;
+}
+
+[[gnu::always_inline]] inline std::byte* putValue(std::byte* at, const Node* node, const AvroValue& value) {
+  if (node->type != value.type()) {
+    const std::size_t index = node->type == AvroType::Union ? exactBranch(*node, value) : kNone;
+    if (index == kNone) return nullptr;
+    at = storeVarint(at, 2 * index);
+    node = node->children[index];
+  }
+  switch (value.type()) {
+    case AvroType::Null:
+      return at;
+    case AvroType::Boolean:
+      return putRaw(at, Access::integer(value) != 0);
+    case AvroType::Int:
+      return storeVarint(at, zigzag(static_cast<std::int32_t>(Access::integer(value))));
+    case AvroType::Long:
+      return storeVarint(at, zigzag(Access::integer(value)));
+    case AvroType::Float:
+      return putRaw(at, static_cast<float>(Access::real(value)));
+    case AvroType::Double:
+      return putRaw(at, Access::real(value));
+    case AvroType::String:
+      return putString(at, Access::text(value));
+    case AvroType::Enum:
+      return node->names == Access::names(value) ? storeVarint(at, zigzag(Access::integer(value))) : nullptr;
+    default:
+      return nullptr;
   }
 }
 
@@ -125,13 +208,8 @@ class Encoder : public BinaryOutput {
   }
 
   bool enumerator(const Binding& binding, std::int64_t value) {
-    const auto matches = [&](std::size_t i) {
-      return binding.links[i].position == value && binding.links[i].binding != nullptr;
-    };
-    if (const auto usual = static_cast<std::size_t>(value); usual < binding.links.size() && matches(usual))
-      return writeCount(usual);
     for (std::size_t i = 0; i < binding.links.size(); ++i)
-      if (matches(i)) return writeCount(i);
+      if (binding.links[i].position == value && binding.links[i].binding != nullptr) return writeCount(i);
     for (const Shape::Member& member : binding.shape->members)
       if (member.position == value) return unknown(*binding.node, member.name);
     return refuse("KLAMM_AVRO_SYMBOLS({}, ...) has no enumerator with the value {}", binding.shape->name, value);
@@ -145,16 +223,15 @@ class Encoder : public BinaryOutput {
   }
 
   [[gnu::noinline]] bool members(const Binding& binding, const char* from) {
-    if (!enter()) return false;
-    const Field* field = binding.node->fields.data();
-    for (const Binding::Link& link : binding.links) {
-      if (link.binding == nullptr)
-        writeFixed(asText(field->defaultBytes));
-      else if (!write(link.binding, from + link.position))
-        return inField(field->name);
-      ++field;
-    }
-    return leave();
+    const auto shortPath = [from](std::byte* at, const Binding::Link& link) {
+      return link.binding == nullptr ? nullptr : putMember(at, link.binding, from + link.position);
+    };
+    const auto fullPath = [&](const Binding::Link& link) {
+      const Field& field = binding.node->fields[&link - binding.links.data()];
+      if (link.binding == nullptr) return writeFixed(asText(field.defaultBytes));
+      return write(link.binding, from + link.position) || inField(field.name);
+    };
+    return enter() && writeEach(binding.links, shortPath, fullPath) && leave();
   }
 
   bool openBlock(std::size_t count) { return enter() && (count == 0 || writeCount(count)); }
@@ -223,10 +300,8 @@ class Encoder : public BinaryOutput {
 
   [[gnu::noinline]] bool branch(const Node& node, const AvroValue& value) {
     const auto& branches = node.children;
-    for (std::size_t i = 0; i < branches.size(); ++i)
-      if (branches[i]->type == value.type() && (!branches[i]->names || branches[i]->names == Access::names(value)))
-        return writeCount(i) && write(*branches[i], value);
-    std::size_t best = 0;
+    std::size_t best = exactBranch(node, value);
+    if (best != kNone) return writeCount(best) && write(*branches[best], value);
     int most = 0;
     for (std::size_t i = 0; i < branches.size(); ++i) {
       const int score = branchScore(*branches[i], value);
@@ -249,10 +324,10 @@ class Encoder : public BinaryOutput {
     if (!enter()) return false;
     const auto& names = Access::names(value);
     if (names != node.names && (!names || names->keys != node.names->keys)) return fieldsByName(node, value) && leave();
-    const AvroValue* item = value.items().data();
-    for (const Field& field : node.fields)
-      if (!write(*field.type, *item++)) return inField(field.name);
-    return leave();
+    const AvroValue* next = value.items().data();
+    const auto shortPath = [&](std::byte* at, const Field& field) { return putValue(at, field.type, *next++); };
+    const auto fullPath = [&](const Field& field) { return write(*field.type, next[-1]) || inField(field.name); };
+    return writeEach(node.fields, shortPath, fullPath) && leave();
   }
 
   [[gnu::noinline]] bool fieldsByName(const Node& node, const AvroValue& value) {

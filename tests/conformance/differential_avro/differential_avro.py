@@ -98,7 +98,11 @@ def compare_with_java(java, ours, verdict, python):
         return "both refuse" if outcome(ours) is None else "equal"
     if java.aliased == ours:
         return "equal once Java has an alias for a type whose name or namespace changed"
-    if verdict == "INCOMPATIBLE" and isinstance(python, Exception) and re.search(r"record \S+ cannot be read as \[", ours):
+    if (
+        verdict == "INCOMPATIBLE"
+        and isinstance(python, Exception)
+        and re.search(r"record \S+ cannot be read as \[", ours)
+    ):
         return "Java's reader takes a union's record of another name; we refuse, like Java's verdict and fastavro"
 
 
@@ -141,14 +145,19 @@ def run_batch(seeds):
     command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", peers.avro()]
     inputs = [[",".join(map("=".join, case.renamed.items())), *encoded(case)] for case in cases]
     java = list(ask([*command, pathlib.Path(__file__).with_name("Peer.java")], cases, inputs, Java))
-    inputs = [[column for text, value in zip(row, output.values) for column in (text, value.blocks)] for row, output in zip(texts, java)]
+    inputs = [
+        [column for text, value in zip(row, output.values) for column in (text, value.blocks)]
+        for row, output in zip(texts, java)
+    ]
     counts = collections.Counter()
     for case, theirs, ours in zip(cases, java, ask([BIN / "klamm-avro-peer"], cases, inputs, Klamm), strict=True):
         for subject, kind, *details in compare(case, theirs, ours):
             counts[subject, kind or FAILED] += 1
             if not kind and counts[subject, FAILED] <= 3:
                 hint = stress.repeat_hint("avro", case.number, False)
-                print(f"{FAILED}: {subject}", json.dumps(case.writer), json.dumps(case.reader), *details, hint, sep="\n  ")
+                print(
+                    f"{FAILED}: {subject}", json.dumps(case.writer), json.dumps(case.reader), *details, hint, sep="\n  "
+                )
     return counts
 
 
@@ -160,7 +169,10 @@ def main():
     print(f"{options.runs} pairs of schemas, with {VALUES} values each")
     for (subject, kind), count in sorted(counts.items(), key=lambda item: (item[0][0], -item[1])):
         print(f"{count:7}  {subject}: {kind}")
-    if options.runs >= BATCH and min(counts["verdict", f"both say {word}"] for word in ("compatible", "incompatible")) < options.runs / 4:
+    if (
+        options.runs >= BATCH
+        and min(counts["verdict", f"both say {word}"] for word in ("compatible", "incompatible")) < options.runs / 4
+    ):
         sys.exit("the pairs lack a good mix of verdicts")
     sys.exit(any(kind == FAILED for _, kind in counts))
 

@@ -7,7 +7,13 @@ import struct
 
 PRIMITIVES = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"]
 SIMPLE = ["null", "boolean", "int", "long", "string"]
-PROMOTIONS = {"int": ["long", "float", "double"], "long": ["float", "double"], "float": ["double"], "bytes": ["string"], "string": ["bytes"]}
+PROMOTIONS = {
+    "int": ["long", "float", "double"],
+    "long": ["float", "double"],
+    "float": ["double"],
+    "bytes": ["string"],
+    "string": ["bytes"],
+}
 LOGICAL_TYPES = {"int": ["date", "time-millis"], "long": ["timestamp-millis", "timestamp-micros"], "string": ["custom"]}
 NAMESPACES = ["shop", "shop", "org.example"]
 
@@ -88,7 +94,11 @@ class Case(random.Random):
         self.writer, self.reader = (self.schema(root.type, "", set()) for root in (writer, reader))
         written = {slot.type.first_name: slot.type.name for slot in slots_under(writer, set())}
         types = (slot.type for slot in slots_under(reader, set()))
-        self.renamed = {type.name: written[type.first_name] for type in types if written.get(type.first_name, type.name) != type.name}
+        self.renamed = {
+            type.name: written[type.first_name]
+            for type in types
+            if written.get(type.first_name, type.name) != type.name
+        }
         self.values = [self.value(writer.type, 4) for _ in range(values)]
 
     def chance(self, probability):
@@ -101,7 +111,11 @@ class Case(random.Random):
     def field(self, depth, named, defaults):
         field = Slot(self.type(depth, named), self.name("f"), self.chance(defaults))
         if self.chance(0.1):
-            field.attributes = {"z": [1, {"b": None, "a": True}], "doc": 'a "field"', "order": self.choice(["ascending", "ignore"])}
+            field.attributes = {
+                "z": [1, {"b": None, "a": True}],
+                "doc": 'a "field"',
+                "order": self.choice(["ascending", "ignore"]),
+            }
         return field
 
     def type(self, depth, named, kind=None):
@@ -116,7 +130,9 @@ class Case(random.Random):
         if type.kind == "record":
             type.slots = [self.field(depth - 1, named, 0.3) for _ in range(self.randint(depth // 2, 2 * depth))]
         elif type.kind == "union":
-            branches = [Type("null")] * self.chance(0.6) + [self.type(depth - 1, named) for _ in range(self.randint(1, 3))]
+            branches = [Type("null")] * self.chance(0.6) + [
+                self.type(depth - 1, named) for _ in range(self.randint(1, 3))
+            ]
             type.slots = list({each.label: Slot(each) for each in branches if each.kind != "union"}.values())
         elif type.kind in ("array", "map"):
             type.slots = [Slot(self.type(depth - 1, named))]
@@ -188,7 +204,12 @@ class Case(random.Random):
         result.update(self.choice([{"name": name}, {"name": short, "namespace": space}]))
         if type.kind == "record":
             result["fields"] = [
-                {**slot.attributes, **self.default(slot, type), "name": slot.name, "type": self.schema(slot.type, space, defined)}
+                {
+                    **slot.attributes,
+                    **self.default(slot, type),
+                    "name": slot.name,
+                    "type": self.schema(slot.type, space, defined),
+                }
                 for slot in type.slots
             ]
         return result
@@ -237,4 +258,6 @@ class Case(random.Random):
         if type.kind == "fixed":
             return self.randbytes(type.attributes["size"])
         # Bytes are valid UTF-8, because they may become a string.
-        return {"null": None, "boolean": self.chance(0.5), "string": self.text(), "bytes": self.text().encode()}[type.kind]
+        return {"null": None, "boolean": self.chance(0.5), "string": self.text(), "bytes": self.text().encode()}[
+            type.kind
+        ]

@@ -20,13 +20,12 @@ std::string toHex(const Bytes& bytes) {
 
 Bytes fromHex(const std::string& text) {
   Bytes bytes;
-  for (std::size_t i = 0; i < text.size(); i += 2) bytes.push_back(static_cast<std::byte>(std::stoi(text.substr(i, 2), nullptr, 16)));
+  for (std::size_t i = 0; i < text.size(); i += 2)
+    bytes.push_back(static_cast<std::byte>(std::stoi(text.substr(i, 2), nullptr, 16)));
   return bytes;
 }
 
-void column(const auto& compute) try {
-  std::cout << compute() << '\t';
-} catch (const KafkaException& thrown) {
+void column(const auto& compute) try { std::cout << compute() << '\t'; } catch (const KafkaException& thrown) {
   std::cout << '!' << thrown.error().context() << '\t';
 }
 
@@ -39,7 +38,8 @@ void runCase(std::istringstream line) {
   };
   const AvroSchema writer = nextSchema();
   const AvroSchema reader = nextSchema();
-  std::cout << reader.toString() << '\t' << (reader.incompatibilities(writer).empty() ? "COMPATIBLE" : "INCOMPATIBLE") << '\t';
+  std::cout << reader.toString() << '\t' << (reader.incompatibilities(writer).empty() ? "COMPATIBLE" : "INCOMPATIBLE")
+            << '\t';
   const auto resolver = AvroReader<>(reader).forWriter(writer);
   while (std::getline(line, json, '\t') && std::getline(line, blocks, '\t')) {
     Bytes data;
