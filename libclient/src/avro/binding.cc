@@ -268,7 +268,7 @@ class Binder : public Walk {
 
 Result<std::shared_ptr<const detail::AvroBindingState>> bindType(Shape::Describe type, const AvroSchema& schema,
                                                                  Purpose purpose) {
-  auto state = std::make_shared<detail::AvroBindingState>(schema);
+  auto state = std::make_shared<detail::AvroBindingState>(schema, purpose);
   Binder binder(*state, purpose);
   if (binder.bind(Access::root(schema), type) == nullptr)
     return binder.failure(Access::root(schema), ErrorCode::IllegalArgument);

@@ -56,9 +56,10 @@ enum class Purpose : std::uint8_t { Read, Write, WriteEvolved };
 
 /// Threading: immutable once bound.
 struct klamm::detail::AvroBindingState {
-  explicit AvroBindingState(AvroSchema bound) : schema(std::move(bound)) {}
+  AvroBindingState(AvroSchema bound, avro::Purpose use) : schema(std::move(bound)), purpose(use) {}
 
   AvroSchema schema;
+  avro::Purpose purpose;
   std::map<AvroShape::Describe, AvroShape> shapes;
   std::deque<avro::Binding> bindings;  ///< the root comes first
 };

@@ -44,7 +44,8 @@ UntypedAvroWriter::UntypedAvroWriter(AvroShape::Describe type, const AvroSchema&
           type, schema, match == AvroMatch::Exact ? avro::Purpose::Write : avro::Purpose::WriteEvolved))) {}
 
 void UntypedAvroWriter::write(const void* value, Bytes& out) const {
-  if (const Status status = avro::encode(binding_->bindings.front(), value, out); !status) throwError(status.error());
+  if (const Status status = avro::encode(binding_->bindings.front(), binding_->purpose, value, out); !status)
+    throwError(status.error());
 }
 
 UntypedAvroReader::UntypedAvroReader(AvroShape::Describe type, const AvroSchema& schema, AvroLimits limits)

@@ -43,7 +43,7 @@ bool hasFieldsOf(const Node& record, const AvroValue& value) {
          });
 }
 
-/// Returns 0 if the value does not belong in this branch, 1 if it will fail there, and more for a closer match.
+/// Returns 0 if the value does not belong in this branch, 1 if only its type fits, and more for a closer match.
 int branchScore(const Node& branch, const AvroValue& value) {
   if (!isWritableAs(value.type(), branch.type)) return 0;
   if (const std::string_view name = value.typeName(); branch.names && !name.empty()) {
@@ -155,7 +155,7 @@ inline std::size_t exactBranch(const Node& node, const AvroValue& value) {
 
 class Encoder : public BinaryOutput {
  public:
-  using BinaryOutput::BinaryOutput;
+  Encoder(Bytes& out, Purpose purpose) : BinaryOutput(out), purpose_(purpose) {}
 
   bool write(const Binding* binding, const void* from) {
     if (binding->isUnion) {
@@ -303,12 +303,15 @@ class Encoder : public BinaryOutput {
     std::size_t best = exactBranch(node, value);
     if (best != kNone) return writeCount(best) && write(*branches[best], value);
     int most = 0;
+    int candidates = 0;
     for (std::size_t i = 0; i < branches.size(); ++i) {
       const int score = branchScore(*branches[i], value);
+      if (score > 0) ++candidates;
       if (score > most) best = i;
       most = std::max(most, score);
     }
-    return most == 0 ? mismatch(node, value) : writeCount(best) && write(*branches[best], value);
+    // A single candidate gives the better message. Of several that do not fit, none is the right one.
+    return most <= 1 && candidates != 1 ? mismatch(node, value) : writeCount(best) && write(*branches[best], value);
   }
 
   [[gnu::noinline]] bool items(const Node& item, const AvroValue& value) {
@@ -334,6 +337,7 @@ class Encoder : public BinaryOutput {
     std::vector<const AvroValue*> values(node.fields.size());
     for (std::size_t i = 0; i < value.size(); ++i) {
       const std::size_t index = node.findOrAlias(value.keys()[i]);
+      if (index == kNone && purpose_ == Purpose::WriteEvolved) continue;
       if (index == kNone) return unknown(node, value.keys()[i]);
       values[index] = &value.items()[i];
     }
@@ -347,12 +351,14 @@ class Encoder : public BinaryOutput {
     }
     return true;
   }
+
+  Purpose purpose_;
 };
 
 }  // namespace
 
-Status encode(const Binding& binding, const void* value, Bytes& out) {
-  Encoder encoder(out);
+Status encode(const Binding& binding, Purpose purpose, const void* value, Bytes& out) {
+  Encoder encoder(out, purpose);
   return encoder.finish(encoder.write(&binding, value), *binding.node);
 }
 

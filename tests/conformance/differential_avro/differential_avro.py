@@ -96,7 +96,7 @@ def compare_json(java, ours):
 def compare_with_java(java, ours, verdict, python):
     if outcome(java.resolved) == outcome(ours):
         return "both refuse" if outcome(ours) is None else "equal"
-    if java.aliased == ours:
+    if outcome(java.aliased) == outcome(ours):
         return "equal once Java has an alias for a type whose name or namespace changed"
     if (
         verdict == "INCOMPATIBLE"
@@ -131,10 +131,12 @@ def compare(case, java, ours):
     yield "verdict", java.verdict == ours.verdict and f"both say {java.verdict.lower()}", java.verdict
     for data, theirs, own in zip(encoded(case), java.values, ours.values, strict=True):
         python = decoded(data, case.writer, case.reader)
-        yield "bytes", data == theirs.data == own.data == own.rewritten and "equal to Java's and fastavro's", theirs, own
+        is_same = data == theirs.data == own.data == own.rewritten
+        yield "bytes", is_same and "equal to Java's and fastavro's", theirs, own
         yield "JSON", compare_json(theirs.json, own.json), theirs.json, own.json
         yield "resolved, against Java", compare_with_java(theirs, own.resolved, java.verdict, python), theirs, own
-        yield "resolved, against fastavro", compare_with_fastavro(case, own.resolved, java.verdict, python), python, own
+        kind = compare_with_fastavro(case, own.resolved, java.verdict, python)
+        yield "resolved, against fastavro", kind, python, own
         if ours.verdict == "COMPATIBLE" and outcome(own.resolved) is None:
             yield "reading with a compatible schema", False, own
 

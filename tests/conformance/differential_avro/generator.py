@@ -140,6 +140,8 @@ class Case(random.Random):
             type.attributes["symbols"] = [self.name("S") for _ in range(self.randint(1, 4))]
         elif type.kind == "fixed":
             type.attributes["size"] = self.randint(0, 5)
+        elif type.kind == "bytes" and self.chance(0.4):
+            type.attributes = {"logicalType": "decimal", "precision": 9, "scale": self.randint(0, 3)}
         elif type.kind in LOGICAL_TYPES and self.chance(0.2):
             type.attributes["logicalType"] = self.choice(LOGICAL_TYPES[type.kind])
         return type
@@ -182,6 +184,8 @@ class Case(random.Random):
                 type.attributes["default"] = self.choice(type.attributes["symbols"])
         elif type.kind == "fixed" and self.chance(0.3):
             type.attributes["size"] += 1
+        elif "logicalType" in type.attributes and self.chance(0.5):
+            slot.type = self.type(0, [], type.kind)
         elif type.kind in PROMOTIONS:
             slot.type = self.type(0, [], self.choice(PROMOTIONS[type.kind]))
         else:

@@ -41,6 +41,15 @@ struct Order {
 };
 KLAMM_AVRO_FIELDS(Order, cents, size, note);
 
+enum class Side { BUY, SELL };
+KLAMM_AVRO_SYMBOLS(Side, BUY, SELL);
+struct Trade {
+  Side side;
+  std::string text;
+  std::int64_t number;
+};
+KLAMM_AVRO_FIELDS(Trade, side, text, number);
+
 }  // namespace shop
 
 namespace klamm::avro::testing {
@@ -96,6 +105,30 @@ TEST(AvroCodec, ReadsAndWritesEveryKindOfMemberAndOverwritesOldContent) {
     EXPECT_THAT(BAD_DATA(reader.read(BytesView(full).first(size))), HasSubstr("ends too early"));
 }
 
+TEST(AvroCodec, ShortPathsHandleEveryLengthAndOrderOfSymbols) {
+  std::vector<shop::Trade> trades;
+  std::string text;
+  std::string items;
+  for (int i = 0; i < 70; text += static_cast<char>('a' + i++ % 26)) {
+    trades.push_back({shop::Side::SELL, text, INT64_MIN >> i % 64});
+    items += ",{'side':'SELL','text':'" + text + "','number':" + std::to_string(trades.back().number) + "}";
+  }
+  AvroValue generic;
+  for (const char* symbols : {"'BUY','SELL'", "'SELL','BUY'"}) {
+    const auto schema = schemaOf(
+        arrayOf(record("T", field("side", sizes(symbols)) + field("text", "'string'") + field("number", "'long'"))));
+    const Bytes data = binary(schema, "[" + items.substr(1) + "]");
+    const AvroWriter<std::vector<shop::Trade>> writer(schema);
+    EXPECT_EQ(writer.write(trades), data);
+    std::vector<shop::Trade> reused(80, {shop::Side::BUY, std::string(66, '-')});
+    AvroReader<std::vector<shop::Trade>>(schema).read(data, reused);
+    EXPECT_EQ(writer.write(reused), data);
+    if (generic.isNull()) generic = AvroReader<>(schema).read(data);
+    EXPECT_EQ(AvroWriter<>(schema).write(generic), data);
+    EXPECT_THAT(BAD_DATA(writer.write({{static_cast<shop::Side>(2)}})), HasSubstr("value[0].side: "));
+  }
+}
+
 TEST(AvroCodec, ChecksTheStructAtConstruction) {
   const std::string cases[][2] = {
       {field("cents", "'string'") + kSize + kNote, "Order.cents: the schema's string does not match std::int64_t"},
@@ -133,6 +166,9 @@ TEST(AvroCodec, WritesAStructWithAnotherVersion) {
   const AvroWriter<Order> writer(latest, AvroMatch::Evolved);
   EXPECT_EQ(writer.write({450, Size::LARGE, "dropped"}), binary(latest, "{'id':7,'size':'LARGE','sum':450}"));
   EXPECT_EQ(BAD_DATA(writer.write({450, Size::SMALL})), json("Order.size: enum Size has no symbol 'SMALL'"));
+  const auto generic = AvroValue::record({{"cents", 450}, {"size", "LARGE"}, {"note", "dropped"}, {"id", 7}});
+  EXPECT_EQ(AvroWriter<>(latest, AvroMatch::Evolved).write(generic), writer.write({450, Size::LARGE}));
+  EXPECT_THAT(BAD_DATA(AvroWriter<>(schemaOf(kEvent), AvroMatch::Evolved).write(generic)), HasSubstr("but got record"));
   const AvroWriter<Order> required(orderWith(field("note", "'string'")), AvroMatch::Evolved);
   EXPECT_THAT(BAD_DATA(required.write({})), HasSubstr("Order.note: expected string"));
   EXPECT_THAT(BAD_ARGUMENT(AvroWriter<Order>(orderWith(field("id", "'int'")), AvroMatch::Evolved)),

@@ -26,6 +26,9 @@
 //     any logical type         the underlying type, such as Bytes for a decimal
 //     anything                 AvroValue
 //
+// As in Java, a reader ignores the writer's logical types, and checks a record's name only in a union. So never change
+// a timestamp's unit or a decimal's scale; add a new field instead.
+//
 // Nothing here blocks.
 
 #include <klamm/detail/cxx20.h>
@@ -110,8 +113,8 @@ class AvroSchema {
 /// How closely a writer's C++ type must match its schema.
 enum class AvroMatch : std::uint8_t {
   Exact,
-  /// The schema may be another version. Fields that a struct lacks take their defaults, and members that the schema
-  /// lacks are not written. A missing symbol or union branch fails only the values that use it.
+  /// The schema may be another version. Fields that a value lacks take their defaults, and fields that the schema lacks
+  /// are not written. A missing symbol or union branch fails only the values that use it.
   Evolved,
 };
 

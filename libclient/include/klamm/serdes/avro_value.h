@@ -18,6 +18,8 @@
 
 namespace [[gnu::visibility("default")]] klamm {
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"  // GCC takes AvroType::Bytes for a second klamm::Bytes
 /// Avro's types. A value never has the type Union; it has the type of its branch.
 enum class AvroType : std::uint8_t {
   Null,
@@ -35,6 +37,7 @@ enum class AvroType : std::uint8_t {
   Fixed,
   Union
 };
+#pragma GCC diagnostic pop
 
 namespace detail {
 
