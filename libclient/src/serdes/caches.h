@@ -55,13 +55,18 @@ class HotCache {
  public:
   explicit HotCache(std::size_t capacity) : others_(capacity) {}
 
-  /// The result must not outlive the cache.
-  [[nodiscard]] std::shared_ptr<const T> find(std::string_view key) {
+  [[nodiscard]] const T* findPinned(std::string_view key) noexcept {
     for (std::size_t probe = 0; probe < kProbes; ++probe) {
       const Slot& slot = slotOf(key, probe);
       if (!slot.isUsed.load(std::memory_order_acquire)) break;
-      if (slot.key == key) return {std::shared_ptr<const T>(), slot.value.get()};
+      if (slot.key == key) return slot.value.get();
     }
+    return nullptr;
+  }
+
+  /// The result must not outlive the cache.
+  [[nodiscard]] std::shared_ptr<const T> find(std::string_view key) {
+    if (const T* pinned = findPinned(key)) return {std::shared_ptr<const T>(), pinned};
     const MutexLock lock(mutex_);
     return others_.find(key);
   }

@@ -3,13 +3,14 @@
 #ifdef KLAMM_HAS_VALIJSON
 
 // valijson follows "$ref" without a limit, and its std::regex recurses for each character. Either can overflow the
-// stack, so we replace "$ref" and "pattern" with our own keyword before valijson sees a schema.
+// stack, so we replace "$ref" and the patterns with our own keywords before valijson sees a schema.
 
 #include <fmt/format.h>
 #include <re2/re2.h>
 
 #include <cstdint>
 #include <deque>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <new>
@@ -42,6 +43,7 @@ constexpr std::size_t kMaxRegexBytes = 256;
 constexpr std::uintptr_t kMaxStackBytes = std::uintptr_t{192} * 1024;
 constexpr const char* kRefKeyword = "klamm:ref";
 constexpr const char* kPatternKeyword = "klamm:pattern";
+constexpr const char* kPropertiesKeyword = "klamm:properties";
 
 /// The limits of the running validation. valijson has no way to pass them to a constraint.
 thread_local struct {
@@ -50,6 +52,11 @@ thread_local struct {
 } budget;
 
 std::uintptr_t stackPosition() { return reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)); }
+
+void takeStep(const char* failure) {
+  if (budget.stackStart > stackPosition() + kMaxStackBytes || budget.stepsLeft-- == 0)
+    throw std::runtime_error(failure);
+}
 
 class CheckConstraint final : public valijson::constraints::PolyConstraint {
  public:
@@ -79,9 +86,7 @@ class CheckBuilder final : public valijson::ConstraintBuilder {
 
 /// Adds only the error that is deepest in the value, because the others mostly repeat it for its parents.
 bool matches(const valijson::Schema& schema, const Adapter& value, const Path& path, ValidationResults* results) {
-  if (budget.stackStart > stackPosition() + kMaxStackBytes || budget.stepsLeft-- == 0)
-    throw std::runtime_error(
-        "the value is too deep, or the schema's $ref keywords form a cycle or take too many steps");
+  takeStep("the value is too deep, or the schema's $ref keywords form a cycle or take too many steps");
   const auto* adapter = dynamic_cast<const JsonAdapter*>(&value);
   const Json name = adapter == nullptr ? Json(value.asString()) : Json();  // "propertyNames" has another adapter
   const auto errors = results == nullptr ? nullptr : std::make_unique<ValidationResults>();
@@ -99,32 +104,75 @@ bool matches(const valijson::Schema& schema, const Adapter& value, const Path& p
   return false;
 }
 
-const std::string& shortEnough(const std::string& text, std::string_view what) {
-  if (text.size() <= kMaxRegexBytes) return text;
-  throw std::runtime_error(fmt::format("{} is longer than {} bytes", what, kMaxRegexBytes));
-}
+/// Stops std::regex when it has used up the budget.
+struct GuardedIterator {
+  using iterator_category = std::bidirectional_iterator_tag;
+  using value_type = char;
+  using difference_type = std::ptrdiff_t;
+  using pointer = const char*;
+  using reference = const char&;
 
-std::regex standardRegex(const std::string& pattern) {
+  reference operator*() const {
+    takeStep("a string is too long for a pattern that RE2 does not support");
+    return *at;
+  }
+  GuardedIterator& operator++() { return *this = {at + 1}; }
+  GuardedIterator& operator--() { return *this = {at - 1}; }
+  GuardedIterator operator++(int) { return {at++}; }
+  GuardedIterator operator--(int) { return {at--}; }
+  bool operator==(const GuardedIterator&) const = default;
+
+  const char* at = nullptr;
+};
+
+using Matcher = std::function<bool(const std::string&)>;
+
+Matcher matcherOf(const std::string& pattern) {
+  if (auto linear = std::make_shared<const RE2>(pattern, RE2::Quiet); linear->ok())
+    return [linear](const std::string& text) { return RE2::PartialMatch(text, *linear); };
+  if (pattern.size() > kMaxRegexBytes)  // compiling recurses too
+    throw std::runtime_error("a pattern that RE2 does not support is longer than 256 bytes");
   try {
-    return std::regex(shortEnough(pattern, "a pattern that RE2 does not handle"));
+    return [regex = std::regex(pattern)](const std::string& text) {
+#ifdef __GLIBCXX__
+      return std::regex_search(GuardedIterator{text.data()}, GuardedIterator{text.data() + text.size()}, regex);
+#else
+      return std::regex_search(text, regex);  // libc++ does not recurse, and limits its own steps
+#endif
+    };
   } catch (const std::regex_error&) {
     throw std::runtime_error(fmt::format("the pattern '{}' is invalid", pattern));
   }
 }
 
 Check patternCheck(const std::string& pattern) {
-  const auto linear = std::make_shared<const RE2>(pattern, RE2::Quiet);
-  const std::regex fallback = linear->ok() ? std::regex() : standardRegex(pattern);
-  return [linear, fallback](const Adapter& value, const Path& path, ValidationResults* results) {
-    if (!value.isString()) return true;
-    const std::string text = value.asString();
-    const bool found =
-        linear->ok() ? RE2::PartialMatch(text, *linear)
-                     : std::regex_search(shortEnough(text, "a string for the pattern " + linear->pattern()), fallback);
-    if (!found && results != nullptr) results->pushError(path, "Value does not match the pattern " + linear->pattern());
-    return found;
+  return [pattern, matcher = matcherOf(pattern)](const Adapter& value, const Path& path, ValidationResults* results) {
+    if (!value.isString() || matcher(value.asString())) return true;
+    if (results != nullptr) results->pushError(path, "Value does not match the pattern " + pattern);
+    return false;
   };
 }
+
+/// The Check for "patternProperties" and the "additionalProperties" beside it.
+struct PropertiesCheck {
+  bool operator()(const Adapter& value, const Path& path, ValidationResults* results) const {
+    return !value.isObject() || value.applyToObject([&](const std::string& key, const Adapter& item) {
+      Path inner = path;
+      inner.push_back('[' + key + ']');
+      bool isKnown = named.contains(key);
+      for (const auto& [matcher, schema] : patterns) {
+        if (!matcher(key)) continue;
+        if (!matches(*schema, item, inner, results)) return false;
+        isKnown = true;
+      }
+      return isKnown || matches(*additional, item, inner, results);
+    });
+  }
+
+  Json named;
+  const valijson::Schema* additional = nullptr;
+  std::vector<std::pair<Matcher, const valijson::Schema*>> patterns = {};
+};
 
 std::string textAt(const Json& object, const char* name) {
   return object.contains(name) && object[name].is_string() ? object[name].get<std::string>() : std::string();
@@ -142,7 +190,6 @@ class CompiledSchema {
 
   [[nodiscard]] Status validate(std::string_view text) const {
     const Json value = parsed(text, avro::kMaxJsonDepth);
-    if (hasPatternProperties_) checkKeys(value);
     const auto run = [&](ValidationResults* results) {
       budget = {stackPosition(), 10'000 + 100 * text.size()};
       return matches(parts_.front().schema, JsonAdapter(value), {}, results);
@@ -178,14 +225,6 @@ class CompiledSchema {
     return *std::move(json);
   }
 
-  static void checkKeys(const Json& value) {
-    if (!value.is_structured()) return;
-    for (auto item = value.begin(); item != value.end(); ++item) {
-      if (value.is_object()) shortEnough(item.key(), "the schema has patternProperties, and a key");
-      checkKeys(*item);
-    }
-  }
-
   void addDocument(const std::string& name, std::string_view text) {
     Json root = parsed(text, kMaxSchemaDepth);
     const std::string id = textAt(root, root.contains("$id") ? "$id" : "id");
@@ -213,19 +252,31 @@ class CompiledSchema {
     if (document == nullptr || !isPointer || !document->root.contains(Json::json_pointer(pointer)))
       throw std::runtime_error(
           fmt::format("the $ref '{}' is not a JSON pointer into the schema or its references", ref));
-    const Json* node = &document->root.at(Json::json_pointer(pointer));
-    Part*& part = partOfNode_[node];
+    return partAt(*document, document->root.at(Json::json_pointer(pointer)));
+  }
+
+  const Part& partAt(const Document& document, const Json& node) {
+    Part*& part = partOfNode_[&node];
     if (part == nullptr) part = &parts_.emplace_back();
-    part->document = document;
-    part->node = node;
+    part->document = &document;
+    part->node = &node;
     return *part;
+  }
+
+  Check takePropertiesCheck(Json& schema, const Document& document) {
+    const auto detach = [&](const Json& node) { return &partAt(document, detached_.emplace_back(node)).schema; };
+    PropertiesCheck check{schema.value("properties", Json()), detach(schema.value("additionalProperties", Json(true)))};
+    for (const auto& item : schema["patternProperties"].items())
+      check.patterns.emplace_back(matcherOf(item.key()), detach(item.value()));
+    schema.erase("additionalProperties");
+    return check;
   }
 
   void compile(Part& part) {
     Json schema = *part.node;
     rewrite(schema, *part.document);
     valijson::SchemaParser parser;
-    for (const char* keyword : {kRefKeyword, kPatternKeyword})
+    for (const char* keyword : {kRefKeyword, kPatternKeyword, kPropertiesKeyword})
       parser.addConstraintBuilder(keyword, new CheckBuilder(checks_));
     parser.populateSchema(JsonAdapter(schema), part.schema);
   }
@@ -235,7 +286,8 @@ class CompiledSchema {
       for (Json& item : schema) rewrite(item, document);
     }
     if (!schema.is_object()) return;
-    for (const char* keyword : {"id", "format", kRefKeyword, kPatternKeyword}) schema.erase(keyword);
+    for (const char* keyword : {"id", "format", kRefKeyword, kPatternKeyword, kPropertiesKeyword})
+      schema.erase(keyword);
     const auto replace = [&](const char* keyword, const char* ours, Check check) {
       schema.erase(keyword);
       schema[ours] = checks_.size();
@@ -251,6 +303,8 @@ class CompiledSchema {
     }
     if (schema.contains("pattern"))
       replace("pattern", kPatternKeyword, patternCheck(schema["pattern"].get<std::string>()));
+    if (schema.contains("patternProperties"))
+      replace("patternProperties", kPropertiesKeyword, takePropertiesCheck(schema, document));
     checkKeywords(schema);
     upgradeBound(schema, "exclusiveMinimum", "minimum");
     upgradeBound(schema, "exclusiveMaximum", "maximum");
@@ -258,7 +312,7 @@ class CompiledSchema {
                                 "contains", "additionalProperties", "propertyNames"}) {
       if (schema.contains(keyword)) rewrite(schema[keyword], document);
     }
-    for (const char* keyword : {"properties", "patternProperties", "dependencies"}) {
+    for (const char* keyword : {"properties", "dependencies"}) {
       if (!schema.contains(keyword)) continue;
       for (Json& item : schema[keyword]) rewrite(item, document);
     }
@@ -273,7 +327,7 @@ class CompiledSchema {
       schema.erase(exclusive);
   }
 
-  void checkKeywords(const Json& schema) {
+  static void checkKeywords(const Json& schema) {
     for (const char* keyword :
          {"prefixItems", "dependentRequired", "dependentSchemas", "unevaluatedItems", "unevaluatedProperties",
           "minContains", "maxContains", "$dynamicRef", "$recursiveRef"}) {
@@ -281,16 +335,13 @@ class CompiledSchema {
     }
     if (schema.contains("multipleOf") && schema["multipleOf"].get<double>() <= 0)
       throw std::runtime_error("multipleOf must be more than 0");
-    if (!schema.contains("patternProperties")) return;
-    hasPatternProperties_ = true;
-    for (const auto& item : schema["patternProperties"].items()) standardRegex(item.key());
   }
 
   std::vector<Document> documents_;
   std::deque<Check> checks_;
   std::deque<Part> parts_;
   std::map<const Json*, Part*> partOfNode_;
-  bool hasPatternProperties_ = false;
+  std::deque<Json> detached_;
 };
 
 /// Converts the current exception.

@@ -29,7 +29,9 @@ class RegistrySerializer final : public detail::UntypedSerializer {
   void prepare(std::string_view topic, SerializationRole role) override { targetFor(topic, role); }
 
   void serialize(const SerializationContext& context, const void* value, Bytes& out) override {
-    const auto target = targetFor(context.topic, context.role);
+    const Target* target = (context.role == SerializationRole::Key ? keys_ : values_).topics.findPinned(context.topic);
+    const auto owner = target == nullptr ? targetFor(context.topic, context.role) : nullptr;
+    if (owner) target = owner.get();
     target->tag.write(context.role, context.headers, out);
     if (target->payload.write) target->payload.write(value, out);
   }
@@ -101,6 +103,15 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
         plans_(client_->connection().settings().cacheSize) {}
 
   BytesView deserialize(const DeserializationContext& context, BytesView bytes, void* value) override {
+    const bool mayHavePlainPrefix = type_ != SchemaType::Protobuf && bytes.size() >= kIdSize && context.headers.empty();
+    const Plan* plan = mayHavePlainPrefix ? plans_.findPinned(asText(bytes.first(kIdSize))) : nullptr;
+    if (plan == nullptr) return readAnyForm(context, bytes, value);
+    if (plan->read) plan->read(bytes.subspan(kIdSize), value);
+    return bytes.subspan(kIdSize);
+  }
+
+ private:
+  BytesView readAnyForm(const DeserializationContext& context, BytesView bytes, void* value) {
     Result<Frame> frame = readFrame(context, bytes);
     if (!frame) throwError(frame.error());
     auto plan = plans_.find(asText(frame->idBytes));
@@ -118,7 +129,6 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     return frame->payload;
   }
 
- private:
   struct Plan {
     PayloadReader read = {};
     Error failure = {};

@@ -12,7 +12,6 @@ namespace {
 
 constexpr std::byte kIdMagic{0};
 constexpr std::byte kGuidMagic{1};
-constexpr std::size_t kIdSize = 5;
 constexpr std::size_t kGuidSize = 17;
 
 constexpr bool followsDash(std::size_t index) { return index == 4 || index == 6 || index == 8 || index == 10; }

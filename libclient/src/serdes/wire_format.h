@@ -26,6 +26,9 @@ namespace klamm::serdes {
 
 enum class WireForm : std::uint8_t { Prefix, Header };
 
+/// The size of the zero byte and the id.
+inline constexpr std::size_t kIdSize = 5;
+
 using Guid = std::array<std::byte, 16>;
 /// Returns a UUID with dashes.
 [[nodiscard]] std::string guidText(const Guid& guid);

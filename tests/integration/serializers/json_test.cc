@@ -81,18 +81,27 @@ TEST_F(JsonSerdes, FollowsReferencesAndNamesTheField) {
   check(R"({"prefixItems":[]})", "1", "newer than draft 7");
 }
 
+TEST_F(JsonSerdes, ChecksPatternProperties) {
+  const char* text =
+      R"({"properties":{"a":{"minimum":1}},"patternProperties":{"^x":{"type":"null"}},"additionalProperties":false})";
+  check(text, R"({"a":1,"xy":null})", "no failure");
+  for (const std::string key : {"a", "xy", "b"})
+    check(text, "{\"" + key + "\":0}", (R"(at \$\.)" + key + ": ").c_str());
+}
+
 TEST_F(JsonSerdes, SurvivesLongStringsAndCycles) {
   const std::string longText = '"' + std::string(200'000, '1') + '"';
   check(R"({"pattern":"^(1|2)*$","format":"date"})", longText, "no failure");
   check(R"({"pattern":"^(1|2)*3$"})", longText, "does not match the pattern");
-  check(R"({"pattern":"^(?!0).*$"})", longText, "longer than 256");
-  check(R"({"pattern":"^(?!0).*$"})", longText.substr(0, 257) + '"', "no failure");
+  check(R"({"pattern":"^(?!0).*$"})", longText, "too long");
+  check(R"({"pattern":"^(?!0).*$"})", longText.substr(0, 30) + '"', "no failure");
   check(R"({"pattern":"^(?!0).*$"})", R"("0")", "does not match the pattern");
-  check(R"({"patternProperties":{".*":{}}})", '{' + longText + ":1}", "longer than 256");
+  check(R"({"patternProperties":{".*":{}}})", '{' + longText + ":1}", "no failure");
+  check(R"({"pattern":"^(?!0)(1|1)*2"})", longText.substr(0, 30) + '"', "too long");
   check(R"({"multipleOf":0})", "1", "ILLEGAL_ARGUMENT");
   check(R"({"$ref":"#"})", "1", "cycle");
   check(R"({"anyOf":[{"$ref":"#"},{"$ref":"#"}]})", "1", "cycle");
-  check(R"({"items":{"$ref":"#"}})", nested(25), "no failure");
+  check(R"({"items":{"$ref":"#"}})", nested(10), "no failure");  // the sanitizers have large frames
   std::string doubling = R"({"$ref":"#/0","20":{})";
   for (int i = 0; i < 20; ++i)
     doubling += fmt::format(R"(,"{0}":{{"allOf":[{{"$ref":"#/{1}"}},{{"$ref":"#/{1}"}}]}})", i, i + 1);
