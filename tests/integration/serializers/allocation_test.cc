@@ -1,7 +1,7 @@
 #include <klamm/serdes/avro.h>
 
+#include "support/fixtures/serdes_fixture.h"
 #include "support/process/allocations.h"
-#include "unit/serdes/serdes_fixture.h"
 
 namespace klamm::test {
 

@@ -1,7 +1,7 @@
 #include <klamm/serdes/json.h>
 #include <pthread.h>
 
-#include "unit/serdes/serdes_fixture.h"
+#include "support/fixtures/serdes_fixture.h"
 
 namespace klamm::test {
 struct Point {

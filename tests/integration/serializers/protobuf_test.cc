@@ -2,7 +2,7 @@
 
 #include "invoice.pb.h"
 #include "security/crypto.h"
-#include "unit/serdes/serdes_fixture.h"
+#include "support/fixtures/serdes_fixture.h"
 
 namespace klamm::test {
 namespace {

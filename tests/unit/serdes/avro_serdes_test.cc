@@ -1,6 +1,6 @@
 #include <klamm/serdes/avro.h>
 
-#include "unit/serdes/serdes_fixture.h"
+#include "support/fixtures/serdes_fixture.h"
 
 namespace klamm::test {
 namespace {

@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "client/config_table.h"
-#include "unit/serdes/serdes_fixture.h"
+#include "support/fixtures/serdes_fixture.h"
 
 namespace klamm::test {
 namespace {
