@@ -325,10 +325,24 @@ class JsonComparison : private SchemaFacts {
       for (const JsonTree& property : written->items)
         if (!memberOf(properties, property.key)) checkProperty(reader, shape, property.key);
     checkUnnamedProperties(reader, shape);
-    compare("/propertyNames", memberOf(reader, "propertyNames"), shape.all("propertyNames"), kString);
+    if (Node names = memberOf(reader, "propertyNames")) checkNames(names, shape);
     for (const char* keyword : {"dependencies", "dependentRequired", "dependentSchemas"})
       for (const JsonTree& dependency : itemsOf(memberOf(reader, keyword)))
         checkDependency(dependency, shape.all(keyword));
+  }
+
+  void checkNames(Node names, const Shape& shape) {
+    for (Node part : shape.parts) {  // a closed content model lists all its names
+      if (!isFalse(memberOf(part, "additionalProperties")) || memberOf(part, "patternProperties")) continue;
+      const auto checkListed = [&] {
+        for (const JsonTree& property : itemsOf(memberOf(part, "properties"))) {
+          const JsonTree name{.type = JsonType::String, .text = property.key};
+          if (checkTypes(names, kString)) check(names, {.types = kString, .value = &name});
+        }
+      };
+      if (passes(checkListed)) return;
+    }
+    compare("/propertyNames", names, shape.all("propertyNames"), kString);
   }
 
   void checkProperty(Node reader, const Shape& shape, const std::string& name) {

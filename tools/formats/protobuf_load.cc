@@ -97,6 +97,28 @@ Status readProto(std::string_view text, pb::FileDescriptorProto& file) {
   return {};
 }
 
+template <class Scope>
+Status checkExtensions(const Scope& scope) {
+  for (int i = 0; i < scope.extension_count(); ++i)
+    if (scope.extension(i)->is_map())
+      return invalidSchema(fmt::format("{}: an extension cannot be a map", scope.extension(i)->full_name()));
+  return {};
+}
+
+/// Refuses declarations that libprotobuf accepts, but that make its reflection fail.
+Status checkMessage(const pb::Descriptor& type) {
+  if (type.options().message_set_wire_format())
+    return invalidSchema(fmt::format("{}: message_set_wire_format is not supported", type.full_name()));
+  if (type.options().map_entry()) {
+    const auto users = type.containing_type() ? fieldsOf(*type.containing_type()) : std::vector<const Field*>();
+    const auto isUser = [&](const Field* field) { return field->is_map() && field->message_type() == &type; };
+    if (type.oneof_decl_count() > 0 || std::none_of(users.begin(), users.end(), isUser))
+      return invalidSchema(fmt::format("{}: it has the option map_entry, but is not a map's entry", type.full_name()));
+  }
+  for (int i = 0; i < type.nested_type_count(); ++i) KLAMM_TRY(checkMessage(*type.nested_type(i)));
+  return checkExtensions(type);
+}
+
 /// Builds files in a new pool. A pool that keeps undeclared options also accepts undeclared types. So a strict pass
 /// first checks the files without their custom options.
 class ProtoLoader {
@@ -140,8 +162,10 @@ class ProtoLoader {
       for (const int index : *indexes)
         if (index < 0 || index >= file.dependency_size()) return invalidSchema("an import's index is out of range");
     FirstError error;
-    if (!pool_->BuildFileCollectingErrors(file, &error)) return invalidSchema(error.message);
-    return {};
+    const pb::FileDescriptor* built = pool_->BuildFileCollectingErrors(file, &error);
+    if (!built) return invalidSchema(error.message);
+    for (int i = 0; i < built->message_type_count(); ++i) KLAMM_TRY(checkMessage(*built->message_type(i)));
+    return checkExtensions(*built);
   }
 
   Status addBuiltIn(const std::string& name) {
@@ -192,7 +216,8 @@ class ProtoLoader {
     KLAMM_TRY(checkNesting(option.aggregate_value()));
     hasCustomOptions_ |= option.has_aggregate_value();
     const auto& name = option.name(0);
-    if (isStrict_ && (name.is_extension() || !options.GetDescriptor()->FindFieldByName(name.name_part()))) {
+    if (isStrict_ && (name.is_extension() || option.has_aggregate_value() ||
+                      !options.GetDescriptor()->FindFieldByName(name.name_part()))) {
       reflection.SwapElements(&options, &list, index, reflection.FieldSize(options, &list) - 1);
       reflection.RemoveLast(&options, &list);
       droppedOptions_ = true;

@@ -1,5 +1,8 @@
 #include <fmt/format.h>
 
+#include <exception>
+#include <new>
+
 #include "formats/protobuf.h"
 #include "security/crypto.h"
 
@@ -95,7 +98,7 @@ class ProtobufFormat final : public ParsedSchema {
 
 }  // namespace
 
-ParseResult parseProtobuf(const serdes::SchemaSource& source) {
+ParseResult parseProtobuf(const serdes::SchemaSource& source) try {
   const Silence silence;
   KLAMM_TRY_ASSIGN(ProtoFile loaded, loadProto(source.text, source.imports));
   // Continue from the printed text. That refuses a descriptor that no .proto file yields, before a registry stores it.
@@ -103,6 +106,10 @@ ParseResult parseProtobuf(const serdes::SchemaSource& source) {
     KLAMM_TRY_ASSIGN(loaded, loadProto(text, source.imports));
   }
   return std::make_shared<ProtobufFormat>(std::move(loaded));
+} catch (const std::bad_alloc&) {
+  throw;
+} catch (const std::exception& failed) {  // libprotobuf 3.21 throws if one of its own checks fails
+  return invalidSchema(fmt::format("invalid Protobuf schema: {}", failed.what()));
 }
 
 }  // namespace klamm::formats

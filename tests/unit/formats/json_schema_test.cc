@@ -35,6 +35,8 @@ constexpr Change kJsonChanges[] = {
      "#/patternProperties/^s_"},
     {"'patternProperties':{'(?=a)':{}}", "'properties':{'b':{}}", "NONE", "NONE"},
     {"'propertyNames':{'maxLength':3}", "'propertyNames':{'type':'string'}", "OK", "#/propertyNames"},
+    {"'properties':{'a':{}},'additionalProperties':false", "'propertyNames':{'maxLength':1}", "OK", "additional"},
+    {"'properties':{'ab':{}},'additionalProperties':false", "'propertyNames':{'maxLength':1}", "Names", "additional"},
     {"'dependencies':{'a':['b','c']}", "'dependencies':{'a':['b']}", "OK", "'c' together with 'a'"},
     {"'enum':['a',1]", "'enum':[1.0,'b','a']", "OK", "allows \"b\""},
     {"'const':'ab'", "'type':'string','maxLength':2,'pattern':'b$'", "OK", "restricts the values"},

@@ -100,17 +100,19 @@ TEST(ProtobufFormat, KnowsTheFilesThatClientsNeverRegister) {
 
 TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
   testing::internal::CaptureStderr();
-  for (const auto& [text, error] : Table{{" ", "empty"},
-                                         {"message M {\n optional int32 a; }", "line 2, column 18"},
-                                         {"message M { optional N a = 1 [(x) = 1]; }", "M.a: \"N\" is not defined"},
-                                         {"import 'a.proto';", "imports 'a.proto', but has no reference"},
-                                         {"abcd", "neither"},
-                                         {security::toBase64("\x58\x05"), "import's index"},
-                                         {times(20'000, "message M {"), "levels deep"},
-                                         {"option (a) = {" + times(20'000, "a <") + "};", "levels deep"},
-                                         {times(50'000, "{{}}"), "line 1"},
-                                         {"package a" + times(20'000, ".a") + ";", "longer than"},
-                                         {"option (a) = {};" + times(801, "message M% {}"), "more than 800 messages"}})
+  for (const auto& [text, error] :
+       Table{{" ", "empty"},
+             {"message M {\n optional int32 a; }", "line 2, column 18"},
+             {"message M { optional N a = 1 [(x) = 1]; }", "M.a: \"N\" is not defined"},
+             {"import 'a.proto';", "imports 'a.proto', but has no reference"},
+             {"message M { optional group G = 1 { option map_entry = true; } }", "not a map's entry"},
+             {"abcd", "neither"},
+             {security::toBase64("\x58\x05"), "import's index"},
+             {times(20'000, "message M {"), "levels deep"},
+             {"option (a) = {" + times(20'000, "a <") + "};", "levels deep"},
+             {times(50'000, "{{}}"), "line 1"},
+             {"package a" + times(20'000, ".a") + ";", "longer than"},
+             {"option (a) = {};" + times(801, "message M% {}"), "more than 800 messages"}})
     EXPECT_THAT(refusal(SchemaType::Protobuf, text), HasSubstr(error));
   EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
 }

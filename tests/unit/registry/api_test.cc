@@ -48,6 +48,20 @@ TEST_F(RegistryApi, GivesASchemaOneIdAndAStableGuid) {
   EXPECT_EQ(state_.sequence, 2);
 }
 
+#ifdef KLAMM_WITH_PROTOBUF
+TEST_F(RegistryApi, Trap8ReturnsTextAndDescriptorUnderOneId) {
+  const std::string type = R"(,"schemaType":"PROTOBUF")";
+  const std::string text = bodyOf("syntax = 'proto3'; message M {}", type);
+  const std::string descriptor = bodyOf("CgdtLnByb3RvIgMKAU1iBnByb3RvMw==", type);  // of a file named m.proto
+  expect({{"POST /subjects/python/versions" + descriptor, R"("id":1)"},
+          {"POST /subjects/java/versions" + text, R"("id":1)"},
+          {"POST /subjects/java" + descriptor, R"("id":1)"},
+          {"GET /schemas/ids/1", "message M {"},
+          {"GET /schemas/ids/1?format=serialized", "CgdkZWZhdWx0IgMKAU1iBnByb3RvMw=="},
+          {"GET /subjects/java/versions/latest?format=serialized", "CgdkZWZhdWx0IgMKAU1iBnByb3RvMw=="}});
+}
+#endif
+
 TEST_F(RegistryApi, DeletesInTwoStepsAndNeverReusesAnId) {
   expect({{"POST /subjects/a/versions" + kInt, "200 "},
           {"POST /subjects/a/versions" + kLong, R"("id":2)"},
