@@ -163,10 +163,12 @@ class ProtoEncoder {
   static std::string text(const pb::Descriptor& type, const JsonTree& json) {
     const auto compiled = newCompiledMessage(type);
     std::string literal;
+    std::string printed;  // only printing checks the range
     avro::appendJsonText(literal, json.text);
     // libprotobuf would expand the mask "a(b,c)" to "a.b,a.c", without a limit.
     if (json.type != JsonType::String || json.text.find('(') != std::string::npos ||
-        !pb::util::JsonStringToMessage(literal, compiled.get()).ok()) {
+        !pb::util::JsonStringToMessage(literal, compiled.get()).ok() ||
+        !pb::util::MessageToJsonString(*compiled, &printed).ok()) {
       if (type.name() == "Timestamp") refuse(R"(a time such as "2026-01-31T12:00:00Z")", json);
       refuse(type.name() == "Duration" ? R"(a duration such as "1.5s")" : R"(paths such as "a.b,c")", json);
     }

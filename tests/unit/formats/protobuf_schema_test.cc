@@ -106,6 +106,7 @@ TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
              {"message M { optional N a = 1 [(x) = 1]; }", "M.a: \"N\" is not defined"},
              {"import 'a.proto';", "imports 'a.proto', but has no reference"},
              {"message M { optional group G = 1 { option map_entry = true; } }", "not a map's entry"},
+             {"message M { optional M a = 1 [weak = true]; }", "weak fields"},
              {"abcd", "neither"},
              {security::toBase64("\x58\x05"), "import's index"},
              {times(20'000, "message M {"), "levels deep"},
@@ -193,7 +194,7 @@ TEST(ProtobufFormat, NamesThePathOfABadValue) {
                                          {R"({"f":1e39})", "expected float"},
                                          {R"({"e":["C"]})", "M.e[0]"},
                                          {R"({"x":true,"y":""})", "M.y: oneof 'o' already has 'x'"},
-                                         {R"({"t":"today"})", "M.t: expected a time"},
+                                         {R"({"t":"0001-01-01T00:00:00+01:00"})", "M.t: expected a time"},
                                          {times(100, R"({"next":)") + "{}" + times(100, "}"), "100 levels"}})
     EXPECT_THAT(encoded(schema, json), HasSubstr(error));
   EXPECT_THAT(decoded(schema, "\x3a\2\x22\5"), HasSubstr("M.list[0].b: the data is truncated"));
