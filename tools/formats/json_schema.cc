@@ -298,7 +298,7 @@ unsigned typeBitsOf(const JsonTree& type) {
   return all;
 }
 
-const JsonTree* memberOf(const JsonTree* object, std::string_view key) {
+[[nodiscard]] const JsonTree* memberOf(const JsonTree* object, std::string_view key) {
   if (!object || object->type != JsonType::Object) return nullptr;
   const auto found = std::partition_point(object->items.begin(), object->items.end(),
                                           [&](const JsonTree& item) { return item.key < key; });

@@ -40,7 +40,7 @@ std::unique_ptr<pb::Message> newCompiledMessage(const pb::Descriptor& type) {
   return std::unique_ptr<pb::Message>(pb::MessageFactory::generated_factory()->GetPrototype(compiled)->New());
 }
 
-const pb::Descriptor* typeOfUrl(const pb::Descriptor& root, std::string_view url) {
+[[nodiscard]] const pb::Descriptor* typeOfUrl(const pb::Descriptor& root, std::string_view url) {
   const std::string name(url.substr(url.rfind('/') + 1));
   if (const pb::Descriptor* type = root.file()->pool()->FindMessageTypeByName(name)) return type;
   constexpr std::size_t kMaxStandardName = 64;  // the lookup takes quadratic time

@@ -64,7 +64,7 @@ constexpr std::pair<std::string_view, std::string_view> kKnownProtos[] = {
 
 }  // namespace
 
-const pb::FileDescriptor* standardProto(std::string_view name) {
+[[nodiscard]] const pb::FileDescriptor* standardProto(std::string_view name) {
   if (!name.starts_with("google/protobuf/")) return nullptr;
   // A static libprotobuf has only the files whose types are used.
   for (const pb::Descriptor* type :
