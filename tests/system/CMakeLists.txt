@@ -44,7 +44,7 @@ klamm_system_test(managed TIER full TARGETS programs klamm-test-certificates NEE
 add_executable(klamm-registry-client registry/registry_client_peer.cc)
 klamm_compile_settings(klamm-registry-client)
 target_link_libraries(klamm-registry-client PRIVATE klamm::serdes)
-klamm_system_test(registry_client TIER full TARGETS klamm-registry-client klamm-test-certificates NEEDS franzsr)
+klamm_system_test(registry_client TIER full TARGETS programs klamm-registry-client klamm-test-certificates NEEDS franzsr)
 klamm_system_test(mixed_groups TIER full TARGETS programs NEEDS kafka confluent franz)
 klamm_system_test(consumer_protocol TIER full TARGETS programs NEEDS kafka confluent platformatic)
 klamm_system_test(clients TIER full TARGETS programs klamm-peer NEEDS kcat confluent franz)

@@ -10,7 +10,9 @@ import tempfile
 import threading
 
 from klammtest import harness, peers
+from klammtest.broker import KlammBroker
 from klammtest.run import BIN, reserve_ports, run
+from registries import Registry
 
 BASIC = "Basic " + base64.b64encode(b"me:hunter2").decode()
 DENIED, DOWN = r"\(REGISTRY_ACCESS_FAILED\)$", r"\(REGISTRY_UNAVAILABLE\)$"
@@ -136,6 +138,12 @@ class RegistryClient(harness.SystemTest):
     def test_every_method_against_franz_gos_registry(self):
         with subprocess.Popen([peers.franz_sr(), "serve"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as fake:
             self.assertEqual(client(fake.stdout.readline().decode().strip(), command="tour").splitlines(), TOUR)
+
+    def test_every_method_against_klamms_registry(self):
+        broker = KlammBroker().start()
+        self.addCleanup(broker.close)
+        with Registry(broker.bootstrap) as registry:
+            self.assertEqual(client(registry.url, command="tour").splitlines(), TOUR)
 
 
 if __name__ == "__main__":
