@@ -58,6 +58,7 @@ klamm_system_test(redrive TIER full TARGETS programs klamm-peer klamm-processing
 klamm_system_test(tail TIER full TARGETS programs klamm-transaction-peer NEEDS kcat jq)
 klamm_on_kafka(system.tail kafka COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/quick/test_tail.py TARGETS programs klamm-transaction-peer NEEDS kcat jq)
 klamm_system_test(tail_faults TIER full TARGETS programs)
+klamm_system_test(schema_tools TIER full TARGETS programs NEEDS schemas)
 klamm_system_test(top TIER full TARGETS programs NEEDS jq tmux)
 set(status TARGETS programs klamm-transaction-peer NEEDS kafka jq)
 klamm_system_test(status TIER full ${status})

@@ -305,10 +305,11 @@ class LocalCluster {
     if (uiPort_) {
       const ui::OwnCluster own{[&] { return ownNodes(*shared.board, processes); },
                                [&](std::string_view commands) { return injector.run(commands); }};
-      const ui::ConsoleOptions options{.client = consoleClient(arguments_, servers_, clientFiles()),
-                                       .port = *uiPort_,
-                                       .allowsWrites = true,
-                                       .own = own};
+      ui::ConsoleOptions options{.client = consoleClient(arguments_, servers_, clientFiles()),
+                                 .port = *uiPort_,
+                                 .allowsWrites = true,
+                                 .own = own};
+      if (registry) options.client["schema.registry.url"] = registryUrl_;
       uiLink_ = console.emplace(options, timeline).link();
     }
     const auto endpoint = faultPort_ ? orThrow(faults::HttpEndpoint::open(injector, *faultPort_)) : nullptr;

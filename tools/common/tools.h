@@ -24,6 +24,9 @@ class ToolError : public std::runtime_error {
 /// Parses the arguments of `command`. Returns nullopt if it has handled --help or --version.
 [[nodiscard]] std::optional<Arguments> readCall(const Command& command, const Call& call);
 
+/// Returns the text of a file or pipe of at most 256 MiB.
+[[nodiscard]] std::string readTextFile(const std::string& path);
+
 // Each returns the exit code, or throws UsageError for a bad command line and KafkaException for a failure.
 int runStatus(const Call& call);
 int runTop(const Call& call);

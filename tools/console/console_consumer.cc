@@ -15,6 +15,7 @@
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "console/formatters.h"
+#include "console/schema_properties.h"
 
 namespace klamm::tools {
 namespace {
@@ -35,7 +36,8 @@ constexpr Option kConsoleConsumerOptions[] = {
      "How records are printed: print.key, print.value, print.partition, print.offset, print.timestamp, print.headers, "
      "print.epoch, print.delivery, key.separator (tab), line.separator, headers.separator (,), null.literal, "
      "key.deserializer, "
-     "value.deserializer, headers.deserializer."},
+     "value.deserializer, headers.deserializer. To print records with a schema as JSON: schema.registry.url, "
+     "print.schema.ids, schema.id.separator (tab), and the keys of the registry client."},
     {"formatter-config", Takes::Value, "FILE", "A .properties file with formatter properties."},
     {"key-deserializer", Takes::Value, "CLASS", "A built-in Kafka deserializer, e.g. LongDeserializer."},
     {"value-deserializer", Takes::Value, "CLASS", "A built-in Kafka deserializer, e.g. LongDeserializer."},
@@ -45,7 +47,8 @@ constexpr Option kConsoleConsumerOptions[] = {
     {"formatter", Takes::Value, "CLASS",
      "DefaultMessageFormatter, LoggingMessageFormatter (prints and logs), NoOpMessageFormatter, or for internal topics "
      "OffsetsMessageFormatter, GroupMetadataMessageFormatter, ShareGroupMessageFormatter, "
-     "TransactionLogMessageFormatter, ShareGroupStateMessageFormatter."},
+     "TransactionLogMessageFormatter, ShareGroupStateMessageFormatter. AvroMessageFormatter, "
+     "ProtobufMessageFormatter and JsonSchemaMessageFormatter accept only records with a schema."},
     {"enable-systest-events", Takes::Nothing, "", ""},
     {"property", Takes::Value, "", ""},
     {"consumer-property", Takes::Value, "", ""},
@@ -69,7 +72,9 @@ constexpr Command kConsoleConsumerCommand = {
     "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning\n"
     "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --group audit --max-messages 10 \\\n"
     "      --formatter-property print.key=true --formatter-property print.offset=true\n"
-    "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --partition 0 --offset 42\n",
+    "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --partition 0 --offset 42\n"
+    "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders \\\n"
+    "      --formatter-property schema.registry.url=http://localhost:8081\n",
     kConsoleConsumerOptions,
     kConsoleConsumerRetired};
 
@@ -205,13 +210,27 @@ void startReading(ByteConsumer& consumer, const Arguments& arguments, const Star
     consumer.seek(only, start.offset);
 }
 
+/// What the reading thread may be blocked in when a signal arrives.
+struct Blockers {
+  ByteConsumer& consumer;
+  schemas::Decoder* decoder;
+
+  static void wake(void* context) noexcept {
+    const auto& blockers = *static_cast<Blockers*>(context);
+    blockers.consumer.wakeup();
+    if (blockers.decoder != nullptr) blockers.decoder->cancel();
+  }
+};
+
 /// The loop that reads and prints. Threading: one thread.
 class Reading {
  public:
   /// `commits` is true if auto-commit is enabled.
-  Reading(ByteConsumer& consumer, const Arguments& arguments, const Formatter& formatter, bool commits)
+  Reading(ByteConsumer& consumer, const Arguments& arguments, const Formatter& formatter, schemas::Decoder* decoder,
+          bool commits)
       : consumer_(consumer),
         formatter_(formatter),
+        decoder_(decoder),
         commits_(commits),
         skipErrors_(arguments.has("skip-message-on-error")),
         left_(recordsToRead(arguments)),
@@ -247,9 +266,10 @@ class Reading {
 
   /// Prints the records until --max-messages, a failed write or an unprintable record. Then seeks each partition back
   /// to its first unprinted record, so that no commit covers it. As in Kafka's tool, the unprintable record counts as
-  /// printed.
+  /// printed, unless the schema registry is at fault.
   void print(const Records& records) {
     ends_.clear();
+    if (decoder_ != nullptr) decoder_->expectNewRecords();
     std::exception_ptr unprintable;
     for (const auto& record : records) {
       if (left_ == 0 || out_.failed() || unprintable) break;
@@ -259,6 +279,11 @@ class Reading {
       try {
         formatter_(record, out_);
       } catch (const KafkaException& error) {
+        if (schemas::isRegistryFailure(error.error())) {
+          unprintable = std::current_exception();
+          --count_;
+          break;
+        }
         if (skipErrors_)
           say(fmt::format("Error processing message, skipping this message: {}", error.what()));
         else
@@ -286,6 +311,7 @@ class Reading {
 
   ByteConsumer& consumer_;
   const Formatter& formatter_;
+  schemas::Decoder* decoder_;
   bool commits_;
   bool skipErrors_;
   std::int64_t left_;  ///< records left to print; negative means no limit
@@ -310,15 +336,19 @@ int runConsoleConsumer(const Call& call) {
   if (arguments->has("partition") && arguments->has("group"))
     throw UsageError("Options group and partition cannot be specified together.");
   const Start start = startOf(*arguments);
-  const Formatter formatter =
-      formatterOf(arguments->textOr("formatter", "DefaultMessageFormatter"), formatterProperties(*arguments));
+  const std::string formatterClass = arguments->textOr("formatter", "DefaultMessageFormatter");
+  PropertyMap properties = formatterProperties(*arguments);
+  const auto decoder = takeDecoder(formatterClass, properties);
+  const Formatter formatter = formatterOf(formatterClass, properties, decoder.get());
   const Config settings = clientConfig(consumerProperties(*arguments), ClientKind::Consumer);
   ByteConsumer consumer(settings);
-  const StopSignal stop([](void* waiting) noexcept { static_cast<ByteConsumer*>(waiting)->wakeup(); }, &consumer);
+  Blockers blockers{consumer, decoder.get()};
+  const StopSignal stop(Blockers::wake, &blockers);
   std::uint64_t count = 0;
   int code = 0;
   {
-    Reading reading(consumer, *arguments, formatter, settings.get(config::enableAutoCommit, ClientKind::Consumer));
+    Reading reading(consumer, *arguments, formatter, decoder.get(),
+                    settings.get(config::enableAutoCommit, ClientKind::Consumer));
     try {
       if (reachCluster(consumer, *arguments)) {
         startReading(consumer, *arguments, start);
@@ -328,7 +358,7 @@ int runConsoleConsumer(const Call& call) {
       }
     } catch (const WakeupException&) {
     } catch (const KafkaException& error) {
-      reportError(error.what());
+      if (stop.stopped() == 0 || error.error().code() != ErrorCode::Cancelled) reportError(error.what());
       code = 1;
     }
     count = reading.count();

@@ -11,6 +11,7 @@
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "console/line_reader.h"
+#include "console/schema_properties.h"
 
 namespace klamm::tools {
 namespace {
@@ -22,7 +23,10 @@ constexpr Option kConsoleProducerOptions[] = {
      "none, gzip, snappy, lz4 or zstd; gzip when no codec is named."},
     {"reader-property", Takes::Value, "KEY=VALUE",
      "How lines are read: parse.key, key.separator (tab), parse.headers, headers.delimiter (tab), headers.separator "
-     "(a regular expression, default ,), headers.key.separator (:), null.marker, ignore.error."},
+     "(a regular expression, default ,), headers.key.separator (:), null.marker, ignore.error. To encode JSON with a "
+     "schema: "
+     "schema.registry.url; value.schema, value.schema.file or value.schema.id; value.refs; value.schema.full.name; the "
+     "same with key; and the keys of the registry client and the serializers."},
     {"reader-config", Takes::Value, "FILE", "A .properties file with reader properties."},
     {"command-property", Takes::Value, "KEY=VALUE", "A producer setting."},
     {"command-config", Takes::Value, "FILE", "A .properties file with producer settings."},
@@ -42,7 +46,8 @@ constexpr Option kConsoleProducerOptions[] = {
     {"property", Takes::Value, "", ""},
     {"producer-property", Takes::Value, "", ""},
     {"producer.config", Takes::Value, "", ""},
-    {"line-reader", Takes::Value, "", ""},
+    {"line-reader", Takes::Value, "CLASS",
+     "LineMessageReader, or for a schema's type AvroMessageReader, ProtobufMessageReader or JsonSchemaMessageReader."},
 };
 
 constexpr RetiredOption kConsoleProducerRetired[] = {
@@ -60,7 +65,10 @@ constexpr Command kConsoleProducerCommand = {
     "--bootstrap-server HOST:PORT --topic TOPIC [options]",
     "  klamm console-producer --bootstrap-server localhost:9092 --topic orders < orders.txt\n"
     "  klamm console-producer --bootstrap-server localhost:9092 --topic orders --reader-property parse.key=true \\\n"
-    "      --reader-property key.separator=: --compression-codec zstd\n",
+    "      --reader-property key.separator=: --compression-codec zstd\n"
+    "  klamm console-producer --bootstrap-server localhost:9092 --topic orders \\\n"
+    "      --reader-property schema.registry.url=http://localhost:8081 --reader-property "
+    "value.schema.file=order.avsc\n",
     kConsoleProducerOptions,
     kConsoleProducerRetired};
 
@@ -124,16 +132,24 @@ class Outcome {
 
 using LineProducer = Producer<std::string_view, std::string_view>;
 
+void encodeLine(schemas::Encoder& encoder, LineProducer::Record& record, std::uint64_t number) {
+  try {
+    encoder.encode(record);
+  } catch (const std::invalid_argument& error) {
+    throw LineError(fmt::format("line {}: {}", number, error.what()));
+  }
+}
+
 /// Sends lines until EOF or a signal. Throws for a line that is not a record and for input that cannot
 /// be read.
-void sendLines(LineProducer& producer, LineReader& lines, LineParser& parser, const std::string& topic, bool sync,
-               const StopSignal& stop, Outcome& outcome) {
+void sendLines(LineProducer& producer, LineReader& lines, LineParser& parser, schemas::Encoder* encoder,
+               const std::string& topic, bool sync, const StopSignal& stop, Outcome& outcome) {
   Progress progress("sent");
   while (const auto line = lines.next()) {
     if (outcome.shouldGiveUp() || stop.stopped() != 0) break;
     const LineRecord parsed = parser.parse(*line);
-    const LineProducer::Record record{
-        .topic = topic, .key = parsed.key, .value = parsed.value, .headers = parsed.headers};
+    LineProducer::Record record{.topic = topic, .key = parsed.key, .value = parsed.value, .headers = parsed.headers};
+    if (encoder != nullptr) encodeLine(*encoder, record, parser.lineNumber());
     if (sync) {
       static_cast<void>(producer.send(record).get());
       outcome.delivered();
@@ -150,13 +166,14 @@ void sendLines(LineProducer& producer, LineReader& lines, LineParser& parser, co
 }
 
 /// Sends all lines and waits for their acknowledgements. Returns the exit code.
-int produce(LineProducer& producer, LineParser& parser, const Arguments& arguments, const StopSignal& stop) {
+int produce(LineProducer& producer, LineParser& parser, schemas::Encoder* encoder, const Arguments& arguments,
+            const StopSignal& stop) {
   const std::string topic = arguments.required("topic");
   Outcome outcome;
   LineReader lines(standardInput(stop, isTerminal(0) && isTerminal(1)));
   int code = 0;
   try {
-    sendLines(producer, lines, parser, topic, arguments.has("sync"), stop, outcome);
+    sendLines(producer, lines, parser, encoder, topic, arguments.has("sync"), stop, outcome);
   } catch (const std::exception& error) {
     if (stop.stopped() == 0) {  // after a signal the producer is closed while this thread may still send
       reportError(error.what());
@@ -178,19 +195,24 @@ const Command& consoleProducerCommand() noexcept { return kConsoleProducerComman
 int runConsoleProducer(const Call& call) {
   const auto arguments = readCall(kConsoleProducerCommand, call);
   if (!arguments) return 0;
-  static_cast<void>(arguments->required("topic"));
-  if (const std::string reader = arguments->textOr("line-reader", "LineMessageReader");
-      !reader.ends_with("LineMessageReader"))
-    throw UsageError("--line-reader: Java classes cannot be loaded; only LineMessageReader is supported");
+  const std::string topic = arguments->required("topic");
+  const std::string reader = arguments->textOr("line-reader", "LineMessageReader");
+  if (!reader.ends_with("LineMessageReader") && !schemaTypeOfClass(reader, "Reader"))
+    throw UsageError("--line-reader: Java classes cannot be loaded; only the built-in readers are supported");
   PropertyMap readerProperties = readProperties(*arguments, {"reader-config", "", "reader-property", "property"});
   const PropertyMap properties = producerProperties(*arguments);
+  const auto encoder = takeEncoder(reader, readerProperties, topic);
   LineParser parser(readerProperties);
 
   LineProducer producer(clientConfig(properties, ClientKind::Producer));
   const StopSignal stop;
   int code = 0;
   runUntilStopped(
-      stop, [&] { code = produce(producer, parser, *arguments, stop); }, [&] { producer.close(kTimeoutAfterSignal); });
+      stop, [&] { code = produce(producer, parser, encoder.get(), *arguments, stop); },
+      [&] {
+        if (encoder) encoder->cancel();
+        producer.close(kTimeoutAfterSignal);
+      });
   return code;
 }
 

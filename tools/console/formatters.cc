@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "console/schema_properties.h"
 #include "stored_records/coordinator_json.h"
 
 namespace klamm::tools {
@@ -38,7 +39,7 @@ std::string logLine(const Record& record) {
 
 }  // namespace
 
-Formatter formatterOf(std::string_view className, const PropertyMap& properties) {
+Formatter formatterOf(std::string_view className, const PropertyMap& properties, schemas::Decoder* decoder) {
   const std::string_view name = className.substr(className.find_last_of(".$") + 1);
   if (name == "NoOpMessageFormatter") return [](const Record&, Output&) {};
   for (const CoordinatorRow& row : kCoordinatorRows) {
@@ -48,10 +49,11 @@ Formatter formatterOf(std::string_view className, const PropertyMap& properties)
     };
   }
   const bool logs = name == "LoggingMessageFormatter";
-  if (!logs && name != "DefaultMessageFormatter")
+  const bool requiresSchema = schemaTypeOfClass(name, "Formatter").has_value();
+  if (!logs && !requiresSchema && name != "DefaultMessageFormatter")
     throw UsageError(
         fmt::format("--formatter: {} is not a built-in formatter, and Java classes cannot be loaded", className));
-  return [formatter = RecordFormatter(properties), logs](const Record& record, Output& out) {
+  return [formatter = RecordFormatter(properties, decoder, requiresSchema), logs](const Record& record, Output& out) {
     formatter.print(record, out);
     if (logs) say(logLine(record));
   };

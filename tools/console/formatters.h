@@ -12,7 +12,8 @@ namespace klamm::tools {
 using Formatter = std::function<void(const RecordFormatter::Record& record, Output& out)>;
 
 /// Returns the formatter with this class name; the package is optional. Throws UsageError for a class that Kafka does
-/// not have, or an unknown deserializer.
-[[nodiscard]] Formatter formatterOf(std::string_view className, const PropertyMap& properties);
+/// not have, or an unknown deserializer. `decoder` comes from takeDecoder(), and must outlive the formatter.
+[[nodiscard]] Formatter formatterOf(std::string_view className, const PropertyMap& properties,
+                                    schemas::Decoder* decoder = nullptr);
 
 }  // namespace klamm::tools

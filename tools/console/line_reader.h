@@ -83,6 +83,7 @@ class LineParser {
   /// Throws LineError with the line number, unless ignore.error is set. The result points into `line` and is valid
   /// until the next call.
   [[nodiscard]] LineRecord parse(std::string_view line);
+  [[nodiscard]] std::uint64_t lineNumber() const noexcept { return lineNumber_; }
 
  private:
   [[nodiscard]] std::optional<std::string_view> cut(bool enabled, std::string_view line, std::size_t begin,

@@ -58,7 +58,8 @@ std::string numberText(BytesView bytes) {
 
 }  // namespace
 
-RecordFormatter::RecordFormatter(const PropertyMap& properties) {
+RecordFormatter::RecordFormatter(const PropertyMap& properties, schemas::Decoder* decoder, bool requiresSchema)
+    : decoder_(decoder), requiresSchema_(requiresSchema) {
   ConsoleProperties given(properties);
   timestamp_ = given.flag("print.timestamp");
   partition_ = given.flag("print.partition");
@@ -75,10 +76,43 @@ RecordFormatter::RecordFormatter(const PropertyMap& properties) {
   keyShape_ = shapeOf(given, "key.deserializer");
   valueShape_ = shapeOf(given, "value.deserializer");
   headerShape_ = shapeOf(given, "headers.deserializer");
+  if (decoder != nullptr) {
+    decodesKey_ = key_ && !properties.contains("key.deserializer");
+    decodesValue_ = value_ && !properties.contains("value.deserializer");
+    schemaIds_ = given.flag("print.schema.ids");
+    schemaIdSeparator_ = given.text("schema.id.separator").value_or("\t");
+  }
   given.warnAboutUnknown("formatter");
 }
 
+std::string RecordFormatter::decode(const Record& record, SerializationRole role) const {
+  const auto raw = schemas::RawField::of(record, role);
+  schemas::DecodedField field = decoder_->decode(raw);
+  if (raw.data && !field.json && (requiresSchema_ || !field.problem.empty())) {
+    // If we cannot parse the schema, the record may be good, and must not be skipped.
+    throwError(
+        {field.schema && !field.schema->parsed ? ErrorCode::RegistryAccessFailed : ErrorCode::SerializationFailed,
+         fmt::format("cannot decode the {} of {}-{} at offset {}: {}", role == SerializationRole::Key ? "key" : "value",
+                     record.topic, record.partition, record.offset,
+                     field.problem.empty() ? "it has no schema id" : field.problem)});
+  }
+  std::string text = field.json ? *std::move(field.json) : raw.data ? std::string(asText(*raw.data)) : nullLiteral_;
+  if (schemaIds_) text.append(schemaIdSeparator_).append(field.schema ? field.schema->id : nullLiteral_);
+  return text;
+}
+
+/// Decodes first, so that a failure leaves no partial line.
 void RecordFormatter::print(const Record& record, Output& out) const {
+  if (decoder_ == nullptr) return printFields(record, out);
+  const std::string key = decodesKey_ ? decode(record, SerializationRole::Key) : "";
+  const std::string value = decodesValue_ ? decode(record, SerializationRole::Value) : "";
+  Record shown = record;
+  if (decodesKey_) shown.key = asBytes(key);
+  if (decodesValue_) shown.value = asBytes(value);
+  printFields(shown, out);
+}
+
+void RecordFormatter::printFields(const Record& record, Output& out) const {
   if (value_ && !(timestamp_ || partition_ || offset_ || delivery_ || epoch_ || headers_ || key_)) {
     printField(valueShape_, record.value, out);
     out.write(lineSeparator_);

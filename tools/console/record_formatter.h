@@ -7,6 +7,7 @@
 
 #include "common/client_config.h"
 #include "common/terminal.h"
+#include "schemas/decoder.h"
 
 namespace klamm::tools {
 
@@ -19,17 +20,28 @@ class RecordFormatter {
  public:
   using Record = ConsumerRecord<BytesView, BytesView>;
 
-  /// Warns about unknown properties. Throws UsageError for an unknown deserializer.
-  explicit RecordFormatter(const PropertyMap& properties);
+  /// Warns about unknown properties. Throws UsageError for an unknown deserializer. `decoder` applies to the key and
+  /// value unless they have a deserializer. With `requiresSchema`, data without a schema cannot be printed.
+  explicit RecordFormatter(const PropertyMap& properties, schemas::Decoder* decoder = nullptr,
+                           bool requiresSchema = false);
 
   void print(const Record& record, Output& out) const;
 
   enum class Shape { Bytes, Escaped, Text, Uuid, Short, Int, Long, Float, Double, Boolean, Nothing };
 
  private:
+  /// Returns the text of a key or value, followed by its schema's id if that is wanted.
+  [[nodiscard]] std::string decode(const Record& record, SerializationRole role) const;
+  void printFields(const Record& record, Output& out) const;
   void printField(Shape shape, std::optional<BytesView> bytes, Output& out) const;
   void printHeaders(const HeadersView& headers, Output& out) const;
 
+  schemas::Decoder* decoder_;
+  bool requiresSchema_;
+  bool decodesKey_ = false;
+  bool decodesValue_ = false;
+  bool schemaIds_ = false;
+  std::string schemaIdSeparator_;
   bool timestamp_ = false;
   bool partition_ = false;
   bool offset_ = false;

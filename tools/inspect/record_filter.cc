@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include "avro/json.h"
 #include "base/utf8.h"
+#include "schemas/decoder.h"
 
 namespace klamm::tools::inspect {
 
-RecordFilter::RecordFilter(const Search& search) : key_(search.key), text_(search.text) {
+RecordFilter::RecordFilter(const Search& search)
+    : key_(search.key), text_(search.text), decoder_(key_ || !text_.empty() ? search.decoder : nullptr) {
+  if (key_) avro::appendJsonText(quotedKey_, *key_);
   if (!search.isPattern || text_.empty()) return;
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(2 << 20);
@@ -22,9 +26,20 @@ RecordFilter::RecordFilter(const Search& search) : key_(search.key), text_(searc
 
 int RecordFilter::patternSize() const { return bytePattern_ ? bytePattern_->ProgramSize() : 0; }
 
-bool RecordFilter::containsText(const RecordView& record) const {
-  return (record.value && containsText(*record.value)) || (record.key && containsText(*record.key)) ||
-         std::any_of(record.headers.begin(), record.headers.end(), [this](const Header& header) {
+bool RecordFilter::decodeAndMatch(const RecordView& record) const {
+  if (!text_.empty()) return matches(record, decoder_->decodeRecord(record));
+  return matches(record, {.key = decoder_->decode(schemas::RawField::of(record, SerializationRole::Key))});
+}
+
+bool RecordFilter::matches(const RecordView& record, const schemas::DecodedRecord& decoded) const {
+  const Field key = decoded.key.textOr(record.key);
+  return (!key_ || key == key_ || decoded.key.json == quotedKey_) &&
+         (text_.empty() || containsText(key, decoded.value.textOr(record.value), record.headers));
+}
+
+bool RecordFilter::containsText(const Field& key, const Field& value, const HeadersView& headers) const {
+  return (value && containsText(*value)) || (key && containsText(*key)) ||
+         std::any_of(headers.begin(), headers.end(), [this](const Header& header) {
            return containsText(header.key) || (header.value && containsText(asText(*header.value)));
          });
 }

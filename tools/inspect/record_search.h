@@ -11,6 +11,11 @@
 #include <utility>
 #include <vector>
 
+namespace klamm::tools::schemas {
+class Decoder;
+struct DecodedRecord;
+}  // namespace klamm::tools::schemas
+
 namespace klamm::tools::inspect {
 
 /// A record that owns its bytes. nullopt stands for null.
@@ -44,6 +49,7 @@ struct Search {
   std::size_t maxResultBytes = 4 << 20;  ///< the first record may exceed it
   std::size_t maxScannedBytes = 64 << 20;
   Millis timeout{2000};
+  schemas::Decoder* decoder = nullptr;  ///< if set, `key` and `text` apply to decoded fields; the page still has bytes
 };
 
 /// The cursors omit a partition that could not be read, unless the search had a cursor for it.

@@ -319,7 +319,7 @@ Page TopicReader::readPage(const Search& search, const RecordFilter& filter, Rea
   RangeReader reader(
       consumer(search.isReadCommitted), search.topic, plan,
       [&](const RecordView& record) {
-        return (search.text.empty() || ReadClock::now() < timeouts.deadline) && builder.add(record);
+        return (!filter.isExpensive() || ReadClock::now() < timeouts.deadline) && builder.add(record);
       },
       [&](std::int32_t partition) { builder.finishWindow(partition); });
   for (OffsetRanges windows = builder.nextWindows(); !windows.empty(); windows = builder.nextWindows())

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 
+#include "avro/json.h"
 #include "base/utf8.h"
 #include "security/crypto.h"
 
@@ -66,6 +67,22 @@ inspect::StoredRecord::Field jsonField(const nlohmann::json& json, std::string_v
   return bytes;
 }
 
+inspect::StoredRecord::Field keyOrValue(std::string_view line, const nlohmann::json& record, const std::string& name,
+                                        bool isEncoded) {
+  const bool wasDecoded = record.contains(name == "key" ? "keySchema" : "valueSchema");
+  if (wasDecoded && !isEncoded)
+    throw std::invalid_argument(
+        fmt::format("the {} was decoded: copy its bytes with klamm tail --raw, or encode it again with {}", name,
+                    name == "key" ? "--key-schema" : "--schema"));
+  const nlohmann::json& member = record[name];
+  if (!isEncoded || (member.is_null() && !wasDecoded)) return jsonField(member, name);
+  const auto tree = avro::JsonTree::parse(line);  // printing `member` would round numbers and reorder keys
+  if (!tree) throw std::invalid_argument(tree.error().context());
+  std::string text;
+  tree->find(name)->print(text);
+  return text;
+}
+
 template <class Number>
 Number jsonNumber(const nlohmann::json& json, std::string_view name) {
   constexpr auto kMax = static_cast<std::uint64_t>(std::numeric_limits<Number>::max());
@@ -100,7 +117,7 @@ char* writeJsonField(std::string_view bytes, char* to) noexcept {
   return putText("\"", to);
 }
 
-inspect::StoredRecord parseRecordJson(std::string_view line) {
+inspect::StoredRecord parseRecordJson(std::string_view line, EncodedFields encoded) {
   const auto json = nlohmann::json::parse(line, nullptr, false);
   if (json.is_discarded() || line.find('\0') != line.npos)  // the parser stops at a NUL byte
     throw std::invalid_argument("invalid JSON; write each record on one line, as jq -c does");
@@ -108,15 +125,17 @@ inspect::StoredRecord parseRecordJson(std::string_view line) {
     throw std::invalid_argument(R"(a record needs a "value"; to send the text itself, leave out --json)");
   inspect::StoredRecord record{.partition = -1};
   for (const auto& [name, member] : json.items()) {
-    if (name == "key" || name == "value")
-      (name == "key" ? record.key : record.value) = jsonField(member, name);
+    if (name == "key")
+      record.key = keyOrValue(line, json, name, encoded.key);
+    else if (name == "value")
+      record.value = keyOrValue(line, json, name, encoded.value);
     else if (name == "partition")
       record.partition = jsonNumber<std::int32_t>(member, name);
     else if (name == "timestamp")
       record.timestamp = jsonNumber<std::int64_t>(member, name);
     else if (name == "headers")
       readJsonHeaders(member, record);
-    else if (name != "topic" && name != "offset")
+    else if (name != "topic" && name != "offset" && name != "keySchema" && name != "valueSchema")
       throw std::invalid_argument("unknown field \"" + name + "\"; use key, value, headers, partition or timestamp");
   }
   return record;

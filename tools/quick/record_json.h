@@ -4,6 +4,9 @@
 //     {"topic":"t","partition":0,"offset":7,"timestamp":1700000000000,"key":F,"value":F,"headers":[[F,F],...]}
 //
 // A field F is null, a string if its bytes are UTF-8, and otherwise {"base64":"..."}.
+// A key or value that was decoded is any JSON value, and "keySchema" or "valueSchema" follows it:
+//
+//     "value":{"item":"tea"},"valueSchema":{"type":"AVRO","id":7}       in the header form, "guid":"..." replaces "id"
 
 #include <string_view>
 
@@ -15,8 +18,14 @@ namespace klamm::tools {
 /// Writes a field to a buffer of maxJsonFieldSize() bytes, and returns the end of its text.
 [[nodiscard]] char* writeJsonField(std::string_view bytes, char* to) noexcept;
 
+/// The fields that will be encoded with a schema, and therefore stay JSON text.
+struct EncodedFields {
+  bool key = false;
+  bool value = false;
+};
+
 /// Parses a line, in which only "value" is required. A missing partition or timestamp becomes -1. Ignores the topic and
-/// the offset. Throws std::invalid_argument.
-[[nodiscard]] inspect::StoredRecord parseRecordJson(std::string_view line);
+/// the offset. Throws std::invalid_argument, also for a decoded field that will not be encoded.
+[[nodiscard]] inspect::StoredRecord parseRecordJson(std::string_view line, EncodedFields encoded = {});
 
 }  // namespace klamm::tools

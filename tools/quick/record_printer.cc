@@ -22,6 +22,30 @@ std::optional<std::string_view> headerText(const std::optional<BytesView>& value
   return value ? std::optional(asText(*value)) : std::nullopt;
 }
 
+/// A record whose key and value are the decoded text, where there is one.
+template <class Record>
+struct ShownRecord {
+  const Record& stored;
+  const schemas::DecodedRecord& decoded;
+  std::int32_t partition = stored.partition;
+  std::int64_t offset = stored.offset;
+  std::int64_t timestamp = stored.timestamp;
+  std::optional<std::string_view> key = decoded.key.textOr(stored.key);
+  std::optional<std::string_view> value = decoded.value.textOr(stored.value);
+  const decltype(Record::headers)& headers = stored.headers;
+};
+
+/// Returns null unless the field was decoded.
+template <class Record>
+const schemas::DecodedField* decodedField([[maybe_unused]] const Record& record,
+                                          [[maybe_unused]] SerializationRole role) {
+  if constexpr (requires { record.decoded; }) {
+    const auto& field = role == SerializationRole::Key ? record.decoded.key : record.decoded.value;
+    if (field.json) return &field;
+  }
+  return nullptr;
+}
+
 /// Reads what follows a backslash. As in kcat, a number takes all of its digits, and a leading 0 makes it octal.
 char takeEscape(const char*& at) {
   const char letter = *at++;
@@ -97,6 +121,20 @@ void RecordPrinter::appendJson(Field field) {
     size_ += length;
 }
 
+inline void RecordPrinter::appendJson(Field field, std::string_view name, const schemas::DecodedField* decoded) {
+  if (decoded == nullptr) return appendJson(field);
+  for (std::size_t at = 0; (at = field->find('\x7f')) != field->npos; field->remove_prefix(at + 1)) {
+    appendData(field->substr(0, at));
+    append("\\u007f");  // the terminal's escape for it is not JSON
+  }
+  appendData(*field);
+  const schemas::KnownSchema& schema = *decoded->schema;
+  for (const std::string_view part : std::initializer_list<std::string_view>{
+           ",\"", name, R"(Schema":{"type":")", serdes::schemaTypeName(schema.type),
+           schema.hasGuid ? R"(","guid":")" : R"(","id":)", schema.id, schema.hasGuid ? "\"}" : "}"})
+    append(part);
+}
+
 template <class Record>
 void RecordPrinter::addLetter(char letter, const Record& record) {
   const auto lengthOf = [](const auto& field) { return field ? static_cast<std::int64_t>(field->size()) : -1; };
@@ -145,9 +183,9 @@ void RecordPrinter::addJson(const Record& record) {
   append(R"(,"timestamp":)");
   appendNumber(record.timestamp);
   append(R"(,"key":)");
-  appendJson(record.key);
+  appendJson(record.key, "key", decodedField(record, SerializationRole::Key));
   append(R"(,"value":)");
-  appendJson(record.value);
+  appendJson(record.value, "value", decodedField(record, SerializationRole::Value));
   append(R"(,"headers":[)");
   for (std::string_view opening = "["; const auto& [key, value] : record.headers) {
     append(std::exchange(opening, ",["));
@@ -176,8 +214,11 @@ void RecordPrinter::addColumns(const Record& record) {
   cell(fmt::format("{:<{}}  ", printable(Field(record.key).value_or("-")), keyWidth_),
        record.key ? Style::Cyan : Style::Dim);
   cell(printable(Field(record.value).value_or("(null)")), record.value ? Style::Plain : Style::Dim);
-  for (const auto& [key, value] : record.headers)
+  for (const auto& [key, value] : record.headers) {
+    const auto role = key.starts_with("__key") ? SerializationRole::Key : SerializationRole::Value;
+    if (decodedField(record, role) != nullptr && key == serdes::schemaHeaderName(role)) continue;
     cell(printable(fmt::format("  [{}={}]", key, headerText(value).value_or("(null)"))), Style::Yellow);
+  }
   append("\n");
 }
 
@@ -191,12 +232,23 @@ void RecordPrinter::addRecord(const Record& record) {
   }
 }
 
-void RecordPrinter::makeRoomFor(const inspect::StoredRecord& record) {
-  if (layout_.kind == RecordLayout::Kind::Columns) widenColumns(record.partition, record.offset, record.key);
+void RecordPrinter::makeRoomFor(const inspect::StoredRecord& record, schemas::Decoder* decoder) {
+  if (layout_.kind != RecordLayout::Kind::Columns) return;
+  schemas::DecodedField key;
+  if (decoder != nullptr) key = decoder->decode(schemas::RawField::of(record, SerializationRole::Key));
+  widenColumns(record.partition, record.offset, key.textOr(record.key));
 }
 
 void RecordPrinter::add(const inspect::RecordView& record) { addRecord(record); }
 
 void RecordPrinter::add(const inspect::StoredRecord& record) { addRecord(record); }
+
+void RecordPrinter::add(const inspect::RecordView& record, const schemas::DecodedRecord& decoded) {
+  addRecord(ShownRecord<inspect::RecordView>{record, decoded});
+}
+
+void RecordPrinter::add(const inspect::StoredRecord& record, const schemas::DecodedRecord& decoded) {
+  addRecord(ShownRecord<inspect::StoredRecord>{record, decoded});
+}
 
 }  // namespace klamm::tools

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "inspect/record_filter.h"
+#include "schemas/decoder.h"
 
 namespace klamm::tools {
 
@@ -22,10 +23,12 @@ class RecordPrinter {
   /// Throws UsageError for a bad format.
   RecordPrinter(std::string topic, RecordLayout layout);
 
-  /// Widens the columns for a record that will be added later.
-  void makeRoomFor(const inspect::StoredRecord& record);
+  /// Widens the columns for a record that will be added later. `decoder` may be null.
+  void makeRoomFor(const inspect::StoredRecord& record, schemas::Decoder* decoder);
   void add(const inspect::RecordView& record);
   void add(const inspect::StoredRecord& record);
+  void add(const inspect::RecordView& record, const schemas::DecodedRecord& decoded);
+  void add(const inspect::StoredRecord& record, const schemas::DecodedRecord& decoded);
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   /// Returns the text since the last call. It is valid until the next add().
   [[nodiscard]] std::string_view take() noexcept { return {buffer_.data(), std::exchange(size_, 0)}; }
@@ -53,6 +56,7 @@ class RecordPrinter {
   void appendNumber(std::int64_t number);
   void appendData(std::string_view data);
   void appendJson(Field field);
+  void appendJson(Field field, std::string_view name, const schemas::DecodedField* decoded);
 
   std::string topic_;
   RecordLayout layout_;

@@ -13,6 +13,7 @@
 #include "common/tools.h"
 #include "console/line_reader.h"
 #include "quick/record_json.h"
+#include "quick/send_schemas.h"
 #include "quick/topic_check.h"
 
 namespace klamm::tools {
@@ -32,6 +33,19 @@ constexpr Option kSendOptions[] = {
     {"null", Takes::Nothing, "", "Send empty values as null, which deletes a key in a compacted topic.", 'Z'},
     {"json", Takes::Nothing, "", "Read records as klamm tail --json prints them, and print the report as JSON."},
     {"repartition", Takes::Nothing, "", "With --json, choose partitions by key instead of keeping them."},
+    schemas::kRegistryOption,
+    {"schema", Takes::Value, "FILE|ID|latest",
+     "Take values as JSON, and encode them with this schema. A file is registered first. The serializers' keys apply, "
+     "such as -X value.schema.id.serializer=header."},
+    {"schema-type", Takes::Value, "TYPE", "avro, protobuf or json, unless the file ends in .avsc, .proto or .json."},
+    {"message", Takes::Value, "NAME", "The Protobuf message (default: the first), or the name for a subject strategy."},
+    {"reference", Takes::Value, "NAME=SUBJECT",
+     "A registered schema that the file uses; add :VERSION for an older one. May be repeated."},
+    {"key-schema", Takes::Value, "FILE|ID|latest", "Like --schema, for keys."},
+    {"key-schema-type", Takes::Value, "TYPE", "Like --schema-type, for keys."},
+    {"key-message", Takes::Value, "NAME", "Like --message, for keys."},
+    {"key-reference", Takes::Value, "NAME=SUBJECT", "Like --reference, for keys."},
+    {"raw", Takes::Nothing, "", "Allow keys and values without a schema, even if the registry has one for the topic."},
     {"timeout", Takes::Value, "DURATION", "Give up on a record that is not acknowledged in this time (default 30s)."},
 };
 
@@ -43,7 +57,8 @@ constexpr Command kSendCommand = {
         "  klamm send orders --key k1 --header trace=7 tea\n"
         "  klamm send orders --key-separator : < orders.txt\n"
         "  klamm send orders --key k1 --null ''\n"
-        "  klamm tail orders --from-beginning --json | klamm send copy --json\n",
+        "  klamm send orders --registry http://localhost:8081 --schema order.avsc '{\"item\":\"tea\"}'\n"
+        "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
     .options = kSendOptions,
     .takesWords = true};
 
@@ -51,18 +66,22 @@ using SendProducer = Producer<std::string_view, std::string_view>;
 constexpr std::int32_t kMaxGrownPartitions = 10'000;
 constexpr std::size_t kMaxSendBytes = 64 << 20;
 
-/// Turns inputs into records, as the options say. Threading: one thread.
+/// Turns inputs into records, as the options say. Threading: one thread, except for cancel().
 class SendParser {
  public:
   /// `arguments` must outlive the parser. Throws UsageError.
   explicit SendParser(const Arguments& arguments)
-      : key_(arguments.text("key")),
+      : keyEncoding_(sendEncoding(arguments, "key-")),
+        valueEncoding_(sendEncoding(arguments, "")),
+        key_(arguments.text("key")),
         separator_(arguments.text("key-separator")),
         partition_(arguments.int32("partition")),
         isJson_(arguments.has("json")),
         sendsNull_(arguments.has("null")),
         repartitions_(arguments.has("repartition")) {
     if (separator_ && (key_ || isJson_)) throw UsageError("--key-separator cannot be used with --key or --json");
+    if (keyEncoding_.schema && !key_ && !separator_ && !isJson_)
+      throw UsageError("--key-schema needs --key, --key-separator or --json");
     if (separator_ == "") throw UsageError("--key-separator must not be empty");
     if (separator_ == "\\t") separator_ = "\t";
     if (partition_.value_or(0) < 0) throw UsageError("--partition must be 0 or more");
@@ -72,6 +91,15 @@ class SendParser {
       addedHeaders_.push_back({header.substr(0, equals)});
       if (equals != std::string_view::npos) addedHeaders_.back().value = asBytes(header.substr(equals + 1));
     }
+  }
+
+  [[nodiscard]] bool hasSchema() const { return keyEncoding_.schema || valueEncoding_.schema; }
+  /// Blocks while it registers or finds the schemas.
+  void useRegistry(const PropertyMap& properties, const std::string& topic) {
+    encoder_.emplace(properties, topic, keyEncoding_, valueEncoding_);
+  }
+  void cancel() {
+    if (encoder_) encoder_->cancel();
   }
 
   [[nodiscard]] bool skips(std::string_view input) const { return isJson_ && trimmed(input).empty(); }
@@ -84,7 +112,7 @@ class SendParser {
     std::optional<std::string_view> value = input;
     headers_.clear();
     if (isJson_) {
-      json_ = parseRecordJson(input);
+      json_ = parseRecordJson(input, {.key = keyEncoding_.schema || key_, .value = valueEncoding_.schema.has_value()});
       if (!key) key = json_.key;
       value = json_.value;
       for (const auto& [name, bytes] : json_.headers)
@@ -97,15 +125,20 @@ class SendParser {
       value = input.substr(at + separator_->size());
     }
     headers_.insert(headers_.end(), addedHeaders_.begin(), addedHeaders_.end());
-    return {.topic = topic,
-            .partition = keepsPartitions() && json_.partition >= 0 ? json_.partition : partition_,
-            .timestamp = json_.timestamp >= 0 ? std::optional(json_.timestamp) : std::nullopt,
-            .key = key,
-            .value = sendsNull_ && value == "" ? std::nullopt : value,
-            .headers = headers_};
+    SendProducer::Record record{.topic = topic,
+                                .partition = keepsPartitions() && json_.partition >= 0 ? json_.partition : partition_,
+                                .timestamp = json_.timestamp >= 0 ? std::optional(json_.timestamp) : std::nullopt,
+                                .key = key,
+                                .value = sendsNull_ && value == "" ? std::nullopt : value,
+                                .headers = headers_};
+    if (encoder_) encoder_->encode(record);
+    return record;
   }
 
  private:
+  schemas::FieldEncoding keyEncoding_;
+  schemas::FieldEncoding valueEncoding_;
+  std::optional<schemas::Encoder> encoder_;
   std::optional<std::string> key_;
   std::optional<std::string> separator_;
   std::optional<std::int32_t> partition_;
@@ -246,7 +279,7 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
         error ? report.addFailure(number, failureText(error)) : report.add(sent);
       });
     } catch (const std::exception& error) {
-      report.addFailure(number, error.what());
+      report.addFailure(number, stop.stopped() != 0 ? "interrupted before it was sent" : error.what());
     }
   }
 }
@@ -262,9 +295,12 @@ int runSend(const Call& call) {
   if (const auto dashes = std::find(words.begin(), words.end(), "--"); dashes != words.end()) words.erase(dashes);
   if (words.empty()) throw UsageError("Name a topic, as in: klamm send orders tea");
   SendParser parser(*arguments);
-  const PropertyMap properties = quickProperties(*arguments, "klamm-send");
+  PropertyMap properties = quickProperties(*arguments, "klamm-send");
+  schemas::mergeRegistry(properties, *arguments);
   const Millis timeout = durationOption(*arguments, "timeout", std::chrono::seconds(30));
   const Config config = sendConfig(*arguments, properties, timeout);
+  if (parser.hasSchema() || (properties.contains(schemas::kRegistryUrl) && !arguments->has("raw")))
+    parser.useRegistry(properties, words.front());
   std::optional<Admin> grower;
   if (requireTopic(properties, words.front(), timeout) && parser.keepsPartitions()) {
     say("It gets more partitions if the records need them.");
@@ -279,6 +315,7 @@ int runSend(const Call& call) {
     producer.close();
   };
   runUntilStopped(stop, sendAll, [&] {
+    parser.cancel();
     if (grower) grower->close(Millis(0));
     producer.close(kTimeoutAfterSignal);
   });

@@ -45,6 +45,8 @@ constexpr Option kTailOptions[] = {
     {"format", Takes::Value, "FORMAT",
      "Print records as kcat -f does: %s value, %S its length, %R that length in 4 bytes, %k key, %K its length, %T "
      "timestamp, %h headers, %t topic, %p partition, %o offset, %%, \\n, \\r, \\t and \\xNN."},
+    schemas::kRegistryOption,
+    {"raw", Takes::Nothing, "", "Do not decode keys and values, even if there is a registry. Use it to copy records."},
     {"isolation-level", Takes::Value, "LEVEL",
      "read_committed (the default), or read_uncommitted to include open and aborted transactions."},
     {"timeout", Takes::Value, "DURATION", "Give up on a node that is silent for this long (default 20s)."},
@@ -57,7 +59,8 @@ constexpr Command kTailCommand = {.name = "tail",
                                       "  klamm tail orders -n 20 -f\n"
                                       "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
                                       "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
-                                      "  klamm tail orders --from-beginning --json | klamm send copy --json\n",
+                                      "  klamm tail orders --registry http://localhost:8081 --grep tea\n"
+                                      "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
                                   .options = kTailOptions,
                                   .takesWords = true};
 
@@ -98,7 +101,7 @@ std::int64_t parseSince(const std::string& text) {
   }
 }
 
-inspect::Search tailSearch(const Arguments& arguments, const Config& config) {
+inspect::Search tailSearch(const Arguments& arguments, const Config& config, schemas::Decoder* decoder) {
   if (arguments.has("follow") && arguments.words().size() > 1)
     throw UsageError("Name one topic. -f follows; for kcat's -f, use --format");
   const std::vector<std::string> words = topicAndWords(arguments);
@@ -119,7 +122,8 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config) {
           .maxRecords = static_cast<std::size_t>(arguments.int64("records").value_or(starts == 0 ? 10 : INT64_MAX)),
           .maxResultBytes = 64 << 20,
           .maxScannedBytes = SIZE_MAX,
-          .timeout = durationOption(arguments, "timeout", kTailTimeout)};
+          .timeout = durationOption(arguments, "timeout", kTailTimeout),
+          .decoder = decoder};
 }
 
 RecordLayout tailLayout(const Arguments& arguments) {
@@ -157,8 +161,10 @@ Config streamConfig(const Config& config, std::atomic<bool>& hasGap) {
 /// Threading: one thread.
 class TopicTail {
  public:
-  TopicTail(const Arguments& arguments, const Config& config)
-      : search_(tailSearch(arguments, config)),
+  TopicTail(const Arguments& arguments, const Config& config, const schemas::Registry& registry)
+      : decoder_(registry ? std::make_unique<schemas::Decoder>(registry) : nullptr),
+        mayHint_(!registry && !arguments.has("raw") && isTerminal(1)),
+        search_(tailSearch(arguments, config, decoder_.get())),
         filter_(search_),
         printer_(search_.topic, tailLayout(arguments)),
         streamConfig_(streamConfig(config, hasGap_)),
@@ -205,18 +211,49 @@ class TopicTail {
   void flush() {
     hasPrinted_ = hasPrinted_ || printer_.size() > 0;
     writeWhole(output_, printer_.take());
+    for (const std::string& note : std::exchange(notes_, {})) say(note);
   }
 
  private:
   static constexpr std::size_t kMaxSorted = 100'000;
+  static constexpr std::size_t kMaxWarnings = 5;
   static constexpr std::size_t kFlushBytes = 64 << 10;
   static constexpr std::size_t kFlushRecords = 4096;  ///< so that a rare match does not wait for the end of the topic
 
   [[nodiscard]] bool wantsMore() const { return remaining_ > 0 && !output_.failed(); }
 
+  template <class Record>
+  void add(const Record& record) {
+    printer_.add(record);
+    if (!mayHint_ || !schemas::RawField::of(record, SerializationRole::Value).looksFramed()) return;
+    mayHint_ = false;
+    notes_.emplace_back("These values seem to have a schema. To see them as JSON, add --registry URL.");
+  }
+
+  template <class Record>
+  schemas::DecodedRecord decode(const Record& record) {
+    schemas::DecodedRecord decoded = decoder_->decodeRecord(record);
+    for (const auto* field : {&decoded.key, &decoded.value}) {
+      if (field->problem.empty() || ++warnings_ > kMaxWarnings) continue;
+      notes_.push_back(fmt::format(
+          "warning: the {} at {}:{} is not decoded: {}{}", field == &decoded.key ? "key" : "value", record.partition,
+          record.offset, field->problem, warnings_ == kMaxWarnings ? " (further such warnings are hidden)" : ""));
+    }
+    return decoded;
+  }
+
+  void takeDecoded(const inspect::RecordView& record) {
+    const schemas::DecodedRecord decoded = decode(record);
+    if (!filter_.matches(record, decoded)) return;
+    printer_.add(record, decoded);
+    --remaining_;
+  }
+
   bool take(const inspect::RecordView& record) {
-    if (filter_.matches(record)) {
-      printer_.add(record);
+    if (decoder_) {
+      takeDecoded(record);
+    } else if (filter_.matches(record)) {
+      add(record);
       --remaining_;
     }
     if (printer_.size() >= kFlushBytes || ++scanned_ % kFlushRecords == 0) flush();
@@ -237,7 +274,10 @@ class TopicTail {
   }
 
   void follow(Follower follower) {
-    for (; wantsMore() && !isOutputClosed(); flush()) follower.poll([this](const auto& one) { return take(one); });
+    for (; wantsMore() && !isOutputClosed(); flush()) {
+      if (decoder_) decoder_->expectNewRecords();
+      follower.poll([this](const auto& one) { return take(one); });
+    }
   }
 
   /// If the records do not fit on one page, the pages only find where they begin.
@@ -252,18 +292,25 @@ class TopicTail {
       page = pages_.readPage(search, filter_, plan, {search_.timeout});
       found += page.records.size();
     }
+    if (const std::string problem = decoder_ ? decoder_->takeProblem() : ""; !problem.empty())
+      notes_.push_back("warning: some of the searched records were not decoded: " + problem);
     if (found > page.records.size() ||
         std::ranges::any_of(page.records, [](auto& one) { return one.omittedHeaders > 0; })) {
       for (auto& [partition, range] : plan.ranges) range = {range.end, ends.at(partition)};
       return stream(plan);
     }
-    for (const auto& record : page.records) printer_.makeRoomFor(record);
+    for (const auto& record : page.records) printer_.makeRoomFor(record, decoder_.get());
     for (; !page.records.empty(); page.records.pop_back()) {
-      printer_.add(page.records.back());
+      const inspect::StoredRecord& record = page.records.back();
+      decoder_ ? printer_.add(record, decode(record)) : add(record);
       if (printer_.size() >= kFlushBytes) flush();
     }
   }
 
+  const std::unique_ptr<schemas::Decoder> decoder_;
+  bool mayHint_;
+  std::vector<std::string> notes_;  ///< for standard error, after the records that they are about
+  std::size_t warnings_ = 0;
   inspect::Search search_;
   const inspect::RecordFilter filter_;
   RecordPrinter printer_;
@@ -286,12 +333,15 @@ int runTail(const Call& call) {
   if (!arguments) return 0;
   PropertyMap properties = quickProperties(*arguments, "klamm-tail");
   mergeOption(properties, *arguments, "isolation-level", "isolation.level", "read_committed");
-  TopicTail tail(*arguments, configWithTimeout(properties, ClientKind::Consumer,
-                                               durationOption(*arguments, "timeout", kTailTimeout)));
+  schemas::mergeRegistry(properties, *arguments);
+  TopicTail tail(
+      *arguments,
+      configWithTimeout(properties, ClientKind::Consumer, durationOption(*arguments, "timeout", kTailTimeout)),
+      arguments->has("raw") ? nullptr : schemas::openRegistry(properties));
   try {
     return tail.run(*arguments, properties);
   } catch (const KafkaException&) {
-    tail.flush();  // the records before a corrupt batch
+    tail.flush();  // the records before a corrupt batch or the registry's failure
     throw;
   }
 }

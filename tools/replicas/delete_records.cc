@@ -34,7 +34,7 @@ const Command& deleteRecordsCommand() noexcept { return kDeleteRecordsCommand; }
 int runDeleteRecords(const Call& call) {
   const auto arguments = readCall(kDeleteRecordsCommand, call);
   if (!arguments) return 0;
-  const auto partitions = parseOffsetsJson(readJsonFile(arguments->required("offset-json-file")));
+  const auto partitions = parseOffsetsJson(readTextFile(arguments->required("offset-json-file")));
   Admin admin(adminConfig(*arguments, "klamm-delete-records"));
   print("Executing records delete operation\n");
   const auto results = admin.deleteRecords(partitions);

@@ -2,10 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 #include <limits>
 #include <nlohmann/json.hpp>
 
@@ -18,7 +14,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::size_t kMaxFileBytes = std::size_t{256} << 20;
 constexpr const char* kAnyLogDir = "any";
 
 void require(bool holds, const char* expected, const Json& value) {
@@ -115,19 +110,6 @@ std::string logDirJson(const std::string& path, const LogDirDescription& logDir,
 }
 
 }  // namespace
-
-std::string readJsonFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::string text;
-  std::array<char, 16384> block{};
-  while (file) {
-    file.read(block.data(), block.size());
-    text.append(block.data(), static_cast<std::size_t>(file.gcount()));
-    if (text.size() > kMaxFileBytes) throw ToolError("Unable to read file " + path + ": it is larger than 256 MiB");
-  }
-  if (!file.eof()) throw ToolError(fmt::format("Unable to read file {}: {}", path, std::strerror(errno)));
-  return text;
-}
 
 TopicPartitions parseElectionJson(const std::string& text) {
   const Json root = parseObject(text);

@@ -12,9 +12,6 @@
 
 namespace klamm::tools {
 
-/// Returns the text of a file or pipe of at most 256 MiB.
-[[nodiscard]] std::string readJsonFile(const std::string& path);
-
 /// {"partitions": [{"topic": "t", "partition": 0}]}
 [[nodiscard]] TopicPartitions parseElectionJson(const std::string& text);
 /// {"version": 1, "topics": [{"topic": "t"}]}

@@ -56,7 +56,7 @@ ElectionType parseType(const std::string& text) {
 }
 
 std::optional<TopicPartitions> partitionsOf(const Arguments& arguments) {
-  if (const auto path = arguments.text("path-to-json-file")) return parseElectionJson(readJsonFile(*path));
+  if (const auto path = arguments.text("path-to-json-file")) return parseElectionJson(readTextFile(*path));
   if (const auto index = arguments.int32("partition")) return TopicPartitions{{arguments.required("topic"), *index}};
   return std::nullopt;
 }

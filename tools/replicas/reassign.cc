@@ -20,7 +20,7 @@ using Targets = std::map<TopicPartition, std::optional<NewPartitionReassignment>
 constexpr Millis kLogDirRetryInterval{100};
 
 ReassignmentPlan planOf(const Arguments& arguments) {
-  return parsePlanJson(readJsonFile(arguments.required("reassignment-json-file")));
+  return parsePlanJson(readTextFile(arguments.required("reassignment-json-file")));
 }
 
 Millis timeoutOf(const Arguments& arguments) { return Millis(arguments.int64("timeout").value_or(10'000)); }
@@ -214,7 +214,7 @@ void generateReassignment(Admin& admin, const Arguments& arguments) {
   const auto ids = idsOf(arguments, "broker-list", "broker");
   if (const auto repeated = duplicatesIn(ids); !repeated.empty())
     throw ToolError("Broker list contains duplicate entries: [" + joinList(repeated, ", ") + "]");
-  const auto topics = parseTopicsJson(readJsonFile(arguments.required("topics-to-move-json-file")));
+  const auto topics = parseTopicsJson(readTextFile(arguments.required("topics-to-move-json-file")));
   const Assignment current = assignmentOf(admin, {topics.begin(), topics.end()}, IfMissing::Fail);
   std::vector<Node> brokers = admin.describeCluster().get().nodes;
   std::erase_if(brokers, [&](const Node& node) { return std::find(ids.begin(), ids.end(), node.id) == ids.end(); });

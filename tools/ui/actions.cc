@@ -9,8 +9,10 @@
 #include <stdexcept>
 
 #include "base/text.h"
+#include "schemas/encoder.h"
 #include "security/crypto.h"
 #include "ui/json.h"
+#include "ui/schema_actions.h"
 
 namespace klamm::tools::ui {
 namespace {
@@ -21,6 +23,9 @@ constexpr std::size_t kPreviewBytes = 4096;
 constexpr std::size_t kPreviewHeaders = 20;
 constexpr std::size_t kMaxHeaders = 1000;
 constexpr std::size_t kMaxPageRecords = 500;
+constexpr std::size_t kMaxDecodedBytes = 16 << 20;
+/// The console may outlive a temporary registry, whose successor gives the same ids to other schemas.
+constexpr std::chrono::seconds kDecoderLifetime{30};
 constexpr const char* kWriteTimeoutMs = "5000";
 
 /// The client logs nothing, because the page shows what fails.
@@ -89,7 +94,7 @@ inspect::Search searchIn(const Json& request, Millis nodeTimeout) {
 }
 
 /// The browser gets bytes, so nothing is lost before the user chooses text, JSON or hex.
-Json recordJson(const inspect::StoredRecord& record, bool isWhole) {
+Json recordJson(const inspect::StoredRecord& record, PageDecoder& decoder, bool isWhole) {
   bool isCut = false;
   const auto field = [&](const inspect::StoredRecord::Field& bytes) -> Json {
     if (!bytes) return nullptr;
@@ -104,6 +109,11 @@ Json recordJson(const inspect::StoredRecord& record, bool isWhole) {
                {"headers", Json::array()}};
   json["key"] = field(record.key);
   json["value"] = field(record.value);
+  for (const SerializationRole role : {SerializationRole::Key, SerializationRole::Value}) {
+    Json& shown = json[role == SerializationRole::Key ? "key" : "value"];
+    if (const auto text = decoder.decode(record, role, shown)) shown["decoded"] = field(text);
+    isCut |= shown.contains("problem");  // opening the record tries again
+  }
   const std::size_t headers = std::min(record.headers.size(), isWhole ? kMaxHeaders : kPreviewHeaders);
   for (std::size_t i = 0; i < headers; ++i)
     json["headers"].push_back({{"key", field(record.headers[i].first)}, {"value", field(record.headers[i].second)}});
@@ -111,10 +121,10 @@ Json recordJson(const inspect::StoredRecord& record, bool isWhole) {
   return json;
 }
 
-Json resultJson(const inspect::Page& page, bool isWhole) {
+Json resultJson(const inspect::Page& page, PageDecoder decoder, bool isWhole) {
   Json json = {{"first", cursorText(page.first)}, {"next", cursorText(page.next)}, {"isComplete", page.isComplete},
                {"scanned", page.scannedRecords},  {"notes", page.notes},           {"records", Json::array()}};
-  for (const auto& record : page.records) json["records"].push_back(recordJson(record, isWhole));
+  for (const auto& record : page.records) json["records"].push_back(recordJson(record, decoder, isWhole));
   return json;
 }
 
@@ -124,6 +134,13 @@ Admin adminFor(const ConsoleOptions& options) {
   PropertyMap properties = options.client;
   properties["default.api.timeout.ms"] = properties["request.timeout.ms"] = kWriteTimeoutMs;
   return Admin(quietConfig(std::move(properties), ClientKind::Admin));
+}
+
+/// The form names the id that it has shown, which may no longer be the latest.
+schemas::FieldEncoding encodingIn(const Json& request, const char* schema, const char* message) {
+  const auto id = maybeNumber<std::int32_t>(request, schema);
+  if (!id) return {};
+  return {schemas::SchemaChoice{.id = id, .message = maybeText(request, message).value_or("")}};
 }
 
 Json sendRecord(const ConsoleOptions& options, const Json& request) {
@@ -136,18 +153,22 @@ Json sendRecord(const ConsoleOptions& options, const Json& request) {
   for (const Json& header : request.at("headers"))
     headers.push_back(
         {header.at(0).get_ref<const std::string&>(), asBytes(header.at(1).get_ref<const std::string&>())});
+  const auto key = maybeText(request, "key");
+  const auto value = maybeText(request, "value");
+  schemas::Encoder::Record record{
+      .topic = topic, .partition = partition, .key = key, .value = value, .headers = headers};
+  const auto keyEncoding = encodingIn(request, "keySchema", "keyMessage");
+  const auto valueEncoding = encodingIn(request, "valueSchema", "valueMessage");
+  std::optional<schemas::Encoder> encoder;
+  if (keyEncoding.schema || valueEncoding.schema)
+    encoder.emplace(registryProperties(options), topic, keyEncoding, valueEncoding).encode(record);
   PropertyMap properties = options.client;
   properties.erase("transactional.id");
   properties["acks"] = "all";
   properties["linger.ms"] = "0";
   properties["max.block.ms"] = properties["delivery.timeout.ms"] = properties["request.timeout.ms"] = kWriteTimeoutMs;
-  Producer<std::string, std::string> producer(quietConfig(std::move(properties), ClientKind::Producer));
-  auto sent = producer.send({.topic = topic,
-                             .partition = partition,
-                             .key = maybeText(request, "key"),
-                             .value = maybeText(request, "value"),
-                             .headers = headers});
-  const RecordMetadata stored = sent.get();
+  Producer<std::string_view, std::string_view> producer(quietConfig(std::move(properties), ClientKind::Producer));
+  const RecordMetadata stored = producer.send(record).get();
   return {{"partition", stored.partition}, {"offset", exact(stored.offset)}};
 }
 
@@ -212,11 +233,14 @@ Json parseRequest(const std::string& body) {
 
 }  // namespace
 
+Actions::Actions(const ConsoleOptions& options) : options_(options) { (void)schemas::openRegistry(options.client); }
+
 std::optional<std::string> Actions::run(std::string_view name, const std::string& body) {
   try {
     const Json request = parseRequest(body);
-    if (name == "search")
-      return textOf(resultJson(search(searchIn(request, options_.timeout)), request.value("isWhole", false)));
+    if (name == "search") return search(searchIn(request, options_.timeout), request.value("isWhole", false));
+    if (name == "schema") return textOf(schemaJson(options_, requiredText(request, "id")));
+    if (name == "latest-schemas") return textOf(latestSchemasJson(options_, requiredText(request, "topic")));
     for (const auto& [known, write] : kWrites)
       if (name == known) return textOf(write(options_, request));
     return std::nullopt;
@@ -225,13 +249,28 @@ std::optional<std::string> Actions::run(std::string_view name, const std::string
   }
 }
 
-inspect::Page Actions::search(const inspect::Search& search) {
+schemas::Decoder* Actions::decoder() {
+  if (!options_.client.contains(schemas::kRegistryUrl)) return nullptr;
+  if (const TimePoint now = systemClock().now(); !decoder_ || now >= renewDecoderAt_) {
+    decoder_.emplace(schemas::openRegistry(registryProperties(options_)), kMaxDecodedBytes);
+    renewDecoderAt_ = now + kDecoderLifetime;
+  }
+  decoder_->expectNewRecords();
+  (void)decoder_->takeProblem();
+  return &*decoder_;
+}
+
+std::string Actions::search(inspect::Search search, bool isWhole) {
   const auto leave = [](std::atomic<int>* count) { --*count; };
   const std::unique_ptr<std::atomic<int>, decltype(leave)> place(&searches_, leave);
   if (++searches_ > kMaxSearches) throw std::runtime_error("too many searches are running: try again");
   const MutexLock lock(mutex_);
   if (!searcher_) searcher_.emplace(quietConfig(options_.client, ClientKind::Consumer));
-  return searcher_->search(search);
+  search.decoder = decoder();
+  inspect::Page page = searcher_->search(search);
+  if (const std::string problem = decoder_ ? decoder_->takeProblem() : ""; !problem.empty())
+    page.notes.push_back("Some of the searched records were not decoded: " + problem);
+  return textOf(resultJson(page, PageDecoder(search.decoder, 2 * search.timeout), isWhole));
 }
 
 }  // namespace klamm::tools::ui

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "inspect/record_search.h"
+#include "schemas/decoder.h"
 #include "ui/console.h"
 
 namespace klamm::tools::ui {
@@ -14,19 +15,24 @@ namespace klamm::tools::ui {
 /// Threading: any thread.
 class Actions {
  public:
-  explicit Actions(const ConsoleOptions& options) : options_(options) {}
+  /// Throws if the registry's settings are invalid.
+  explicit Actions(const ConsoleOptions& options);
 
   /// Takes and returns JSON. Returns nullopt for an unknown name. Throws std::invalid_argument for a bad request, and
   /// std::runtime_error if the cluster fails.
   [[nodiscard]] std::optional<std::string> run(std::string_view name, const std::string& body);
 
  private:
-  [[nodiscard]] inspect::Page search(const inspect::Search& search);
+  [[nodiscard]] std::string search(inspect::Search search, bool isWhole);
+  /// Returns null without a registry.
+  [[nodiscard]] schemas::Decoder* decoder() KLAMM_REQUIRES(mutex_);
 
   const ConsoleOptions& options_;
   std::atomic<int> searches_ = 0;
   Mutex mutex_;  ///< one search at a time bounds the memory
   std::optional<inspect::RecordSearcher> searcher_ KLAMM_GUARDED_BY(mutex_);
+  std::optional<schemas::Decoder> decoder_ KLAMM_GUARDED_BY(mutex_);
+  TimePoint renewDecoderAt_ KLAMM_GUARDED_BY(mutex_);
 };
 
 }  // namespace klamm::tools::ui

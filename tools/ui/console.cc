@@ -114,7 +114,7 @@ class Console::Routes {
   }
 
   http::Response act(const std::string& name, const std::string& body) {
-    const bool writes = name != "search";
+    const bool writes = name != "search" && name != "schema";
     if (writes && !options.allowsWrites)
       return {kForbidden, "this console is read-only: start it with --allow-writes\n"};
     try {

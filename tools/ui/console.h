@@ -28,8 +28,9 @@ struct OwnCluster {
 };
 
 struct ConsoleOptions {
-  PropertyMap client = {};  ///< the settings of its clients; only bootstrap.servers reaches the browser
-  Millis timeout{1000};     ///< for a request to one node
+  /// The settings of its clients. With schema.registry.url, it decodes records. Only addresses reach the browser.
+  PropertyMap client = {};
+  Millis timeout{1000};  ///< for a request to one node
   std::string host = "127.0.0.1";
   std::uint16_t port = 0;
   std::vector<std::string> allowedHosts = {};

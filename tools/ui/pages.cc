@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "schemas/registry_options.h"
 #include "ui/json.h"
 
 namespace klamm::tools::ui {
@@ -104,6 +105,7 @@ class PageWriter {
     Json json = {{"now", millisOf(std::chrono::system_clock::now())},
                  {"bootstrap", sources_.options.client.at("bootstrap.servers")},
                  {"allowsWrites", sources_.options.allowsWrites},
+                 {"hasRegistry", sources_.options.client.contains(schemas::kRegistryUrl)},
                  {"error", view.error},
                  {"isPending", view.isPending},
                  {"hasGroups", !view.scope.groups},

@@ -12,6 +12,7 @@
 #include "common/tools.h"
 #include "config/node_config.h"
 #include "quick/topic_check.h"
+#include "schemas/registry_options.h"
 #include "ui/console.h"
 #include "ui/json.h"
 
@@ -22,6 +23,7 @@ constexpr Option kUiOptions[] = {
     kQuickBootstrap,
     kQuickConfig,
     kQuickProperty,
+    schemas::kRegistryOption,
     {"port", Takes::Value, "PORT", "The port to listen on. By default, a free one, or 9308 with --metrics-only.", 'p'},
     {"listen", Takes::Value, "ADDRESS", "The address to listen on (default 127.0.0.1). The console has no TLS."},
     {"allow-host", Takes::Value, "NAME", "Also accept requests for this host name. May be repeated."},
@@ -37,6 +39,7 @@ constexpr Command kUiCommand = {"ui",
                                 "[-b HOST:PORT] [options]",
                                 "  klamm ui                                 read-only, for localhost:9092\n"
                                 "  klamm ui -b kafka.test:9093 --command-config tls.properties --allow-writes\n"
+                                "  klamm ui --registry http://localhost:8081\n"
                                 "  klamm ui --metrics-only                  then: curl 127.0.0.1:9308/metrics\n"
                                 "  klamm cluster start --ui-port 0          a local cluster, with buttons for faults\n",
                                 kUiOptions,
@@ -64,11 +67,12 @@ ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
   if (!arguments.words().empty())
     throw UsageError(
         fmt::format("unexpected argument {}: pass an address with -b", arguments.quoted(arguments.words()[0])));
-  arguments.rejectTogether("metrics-only", std::array<std::string_view, 1>{"allow-writes"});
+  arguments.rejectTogether("metrics-only", std::array<std::string_view, 2>{"allow-writes", "registry"});
   ui::ConsoleOptions options{.client = quickProperties(arguments, "klamm-ui"),
                              .allowedHosts = arguments.all("allow-host"),
                              .allowsWrites = arguments.has("allow-writes"),
                              .isMetricsOnly = arguments.has("metrics-only")};
+  if (!options.isMetricsOnly) schemas::mergeRegistry(options.client, arguments);
   options.host = arguments.textOr("listen", options.host);
   if (options.host.empty()) throw UsageError("--listen must not be empty");
   options.timeout = durationOption(arguments, "timeout", std::chrono::seconds(2));

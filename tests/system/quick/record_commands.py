@@ -1,6 +1,10 @@
 """Runs klamm tail and klamm send for their tests."""
+import contextlib
 import json
+import os
+import pty
 import subprocess
+import tty
 
 from klammtest import harness
 from klammtest.run import BIN, run
@@ -33,3 +37,15 @@ class RecordCommandTest(harness.SystemTest):
         process = self.enterContext(subprocess.Popen(self.command("tail", *args), **options))
         self.addCleanup(process.kill)
         return process
+
+    def on_terminal(self, *args, **environment):
+        master, slave = pty.openpty()
+        tty.setraw(slave)
+        process = self.start_tail(*args, stdout=slave, stderr=slave, env={"TERM": "xterm", **environment})
+        os.close(slave)
+        output = b""
+        with open(master, "rb", buffering=0) as terminal, contextlib.suppress(OSError):
+            while chunk := terminal.read(4096):
+                output += chunk
+        process.wait(60)
+        return output.decode()

@@ -3,12 +3,10 @@ import base64
 import contextlib
 import json
 import os
-import pty
 import random
 import re
 import subprocess
 import time
-import tty
 import uuid
 
 from klammtest import harness
@@ -74,18 +72,6 @@ class TailTest(RecordCommandTest):
         peer = self.enterContext(contextlib.closing(Peer("klamm", self.broker.bootstrap)))
         peer.run(f"init {topic}", "begin", f"send {topic} committed", "commit")
         return peer
-
-    def on_terminal(self, *args, **environment):
-        master, slave = pty.openpty()
-        tty.setraw(slave)
-        process = self.start_tail(*args, stdout=slave, stderr=slave, env={"TERM": "xterm", **environment})
-        os.close(slave)
-        output = b""
-        with open(master, "rb", buffering=0) as terminal, contextlib.suppress(OSError):
-            while chunk := terminal.read(4096):
-                output += chunk
-        process.wait(60)
-        return output.decode()
 
     def test_every_start_and_format_letter_equals_kcat(self):
         records = list(varied_records(500))

@@ -2,6 +2,7 @@
 """Drives every page of the web console in headless Chromium, and attacks it from a second origin."""
 import contextlib
 import http.server
+import json
 import pathlib
 import re
 import threading
@@ -178,6 +179,57 @@ class Pages(BrowserTest):
             self.assertEqual(page.goto(url.replace("127.0.0.1", "evil.test")).status, 403)
             self.assertEqual(page.evaluate(fetch, [path, token]), 403)
         self.assertEqual(console.call("cluster")["ownNodes"][0]["state"], "running")
+
+
+class Schemas(BrowserTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.console = cls.enterClassContext(Console.with_cluster(1, "--registry-port", 0))
+        fields = [{"name": "id", "type": "long"}, {"name": "text", "type": "string", "default": ""}]
+        avro = json.dumps({"type": "record", "name": "Note", "doc": html("doc"), "fields": fields})
+        proto = f'syntax = "proto3"; option java_package = {json.dumps(html("option"))};'
+        proto += "message Empty {} message Note { int32 id = 1; }"
+        note = json.dumps({"id": ABOVE_DOUBLE, "text": html("text")})
+        for kind, schema, form, value in (("avro", avro, "prefix", note), ("protobuf", proto, "header", "{}")):
+            options = ["--registry", cls.console.ready["registry"], "-X", f"value.schema.id.serializer={form}"]
+            cls.console.create_topic(kind)
+            cls.console.send(kind, schema.encode(), "--schema=/dev/stdin", "--schema-type", kind, *options, value)
+
+    def test_a_read_only_console_decodes_searches_and_keeps_html_as_text(self):
+        viewer = Console("ui", "-b", self.console.bootstrap, "--registry", self.console.ready["registry"])
+        self.open(self.enterContext(viewer), bypass_csp=True)
+        self.go("records", topic="avro", text=ABOVE_DOUBLE)
+        self.page.get_by_text("Avro · id 1").click()
+        self.page.locator("summary").click()
+        self.see(f'"id": {ABOVE_DOUBLE}', html("text"), html("doc"), within="Value")
+        self.press("Hex")
+        self.see("00 00 00 00 01 82 80", within="Value")
+
+    def test_the_form_encodes_with_the_latest_schema(self):
+        self.open(self.console, bypass_csp=True)
+        self.go("records", topic="protobuf")
+        self.see_values(["{}"])  # it has no bytes
+        self.press("Send a record")
+        self.page.locator("summary").click()
+        self.see("protobuf-value, version 1", html("option")[2:])
+        self.part("Message of the value").fill("Note")
+        for value, result in (({"id": html("id")}, "Cannot encode the value"), ({"id": 7}, "Stored in")):
+            self.part("Value").fill(json.dumps(value))
+            self.press("Send")
+            self.see(result)
+        self.see_values(['{"id":7}', "{}"])
+
+    def test_trap1_a_registry_that_is_down_is_named_and_fails_a_search(self):
+        url = f"http://user:secret@127.0.0.1:{reserve_ports(1)[0]}"
+        self.open(self.enterContext(Console("ui", "-b", self.console.bootstrap, "--registry", url, "--allow-writes")))
+        self.go("records", topic="avro")
+        self.see("Cannot use the schema registry", "/schemas/ids/1", "00 00 00 00 01")
+        self.page.get_by_role("searchbox").fill(str(ABOVE_DOUBLE))
+        self.see("The records could not be read", "REGISTRY_UNAVAILABLE")
+        self.press("Send a record")
+        self.see("Cannot look up the topic's schemas")
+        expect(self.page.locator("form:invalid")).to_have_count(1)
+        self.assertNotIn("secret", self.page.content())
 
 
 class Failures(BrowserTest):

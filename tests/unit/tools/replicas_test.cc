@@ -78,7 +78,7 @@ TEST(PlanJson, RejectsMalformedInput) {
         R"({"topic":"t","partition":0,"replicas":[1]},{"topic":"t","partition":0,"replicas":[2]})"})
     EXPECT_THROW((void)parsePlanJson(R"({"partitions":[)" + entries + "]}"), ToolError) << entries;
   EXPECT_THROW((void)parsePlanJson(std::string(100'000, '[') + std::string(100'000, ']')), ToolError);
-  EXPECT_THROW((void)readJsonFile("/"), ToolError);
+  EXPECT_THROW((void)readTextFile("/"), ToolError);
 }
 
 TEST(LogDirsJson, NamesTheErrorOfAnOfflineDirectory) {

@@ -4,12 +4,14 @@ import { bytesOf, count, hex, hexDump, integer, jsonTokens, sentence, timestamp,
 import { Banner, Card, IconButton } from "./parts.js";
 
 export const FORMATS = ["Auto", "Text", "JSON", "Hex"];
+const SCHEMA_TYPES = { AVRO: "Avro", PROTOBUF: "Protobuf", JSON: "JSON Schema" };
 const LINE_BYTES = 300;
 const SHOWN_BYTES = 256 * 1024;
 const MAX_COLOURED_TOKENS = 5000;
 
-/** Returns the first `limit` bytes, and their text unless they should appear as hex. */
-function decode(field, format, limit) {
+/** Returns the first `limit` bytes, and their text unless they should appear as hex. Text and Hex ignore a schema. */
+function decode(stored, format, limit) {
+  const field = (format !== "Hex" && format !== "Text" && stored.decoded) || stored;
   const bytes = bytesOf({ base64: field.base64.slice(0, 4 * Math.ceil(limit / 3)) }).subarray(0, limit);
   const isCut = bytes.length < field.size;
   const text = utf8(bytes, isCut);
@@ -17,7 +19,15 @@ function decode(field, format, limit) {
   return { bytes, isCut, text: format === "Hex" || /[\0-\x08]/.test(text) ? null : text };
 }
 
-const absent = (field) => !field?.size && html`<em>${field ? "empty" : "null"}</em>`;
+const absent = (field) => !field?.size && !field?.schema && html`<em>${field ? "empty" : "null"}</em>`;
+
+const schemaName = ({ type, id }) => `${SCHEMA_TYPES[type]} · id ${id}`;
+
+export function SchemaTag({ field }) {
+  if (field?.problem) return html`<span class="badge warn" title=${sentence(field.problem)}>Not decoded</span>`;
+  const schema = field?.schema;
+  return schema && html`<span class="tag">${schemaName({ ...schema, id: schema.id.replace(/-.*/, "…") })}</span>`;
+}
 
 export function Inline({ field, format, limit = LINE_BYTES }) {
   if (absent(field)) return absent(field);
@@ -36,13 +46,26 @@ function coloured(tokens) {
   return tokens.map(([kind, text]) => (kind ? html`<span class=${kind}>${text}</span>` : text));
 }
 
+/** Fetches the schema's text when the user opens it. */
+export function SchemaView({ schema }) {
+  const [{ text, error }, setState] = useState({});
+  const load = ({ target }) =>
+    target.open && request("schema", { id: schema.id }).then(setState, (error) => setState({ error }));
+  const shown = useMemo(() => text && coloured(jsonTokens(text) ?? [["", visible(text)]]), [text]);
+  return html`
+    <details onToggle=${load}>
+      <summary>${schemaName(schema)}</summary>
+      ${error ? html`<${Banner}>${sentence(error.message)}<//>` : html`<pre tabindex="0">${shown ?? "Loading…"}</pre>`}
+    </details>`;
+}
+
 function Block({ title, field, format, file }) {
   if (absent(field)) return html`<div class="field"><h3>${title}</h3>${absent(field)}</div>`;
   const { bytes, text, isCut } = decode(field, format, SHOWN_BYTES);
   const tokens = text != null && !isCut && format !== "Text" && jsonTokens(text);
   const facts = [
     count(field.size, "byte"),
-    isCut && `showing the first ${integer(bytes.length)}`,
+    isCut && `showing the first ${integer(bytes.length)}${field.decoded && text ? " of the text" : ""}`,
     format === "JSON" && !tokens && !isCut && "not JSON",
     text == null && bytes.length === 8 && `as int64: ${new DataView(bytes.buffer).getBigInt64(0)}`,
   ];
@@ -55,6 +78,8 @@ function Block({ title, field, format, file }) {
         ${file && html`<${IconButton} name="download" label="Download the ${name}" onClick=${() => download(field, `${file}-${name}.bin`)} />`}
       </h3>
       <pre class=${text == null ? "dump" : ""}>${text == null ? hexDump(bytes) : tokens ? coloured(tokens) : visible(text)}</pre>
+      ${field.problem && html`<${Banner} title="Not decoded.">${sentence(field.problem)}<//>`}
+      ${field.schema && html`<${SchemaView} schema=${field.schema} />`}
     </div>`;
 }
 

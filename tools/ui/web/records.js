@@ -4,7 +4,7 @@ import { TopicChooser } from "./cluster.js";
 import { count, integer, sentence, timestamp, visible } from "./format.js";
 import { Action, Banner, Choice, Empty, Heading, Icon, Input, Loading, Search, Table, Toggle } from "./parts.js";
 import { Reader } from "./reader.js";
-import { FORMATS, Inline, RecordPanel } from "./record.js";
+import { FORMATS, Inline, RecordPanel, SchemaTag, SchemaView } from "./record.js";
 
 const MODES = { "": "Contains", pattern: "Pattern (RE2)", key: "Key equals" };
 const STARTS = { "": "Newest first", oldest: "Oldest first", time: "From a time", offset: "From an offset" };
@@ -45,8 +45,36 @@ function Filters({ query }) {
     </div>`;
 }
 
-function SendRecord({ topic, onSent }) {
-  const run = async ({ key, value, isNull, headers, partition }) => {
+/** Offers the latest schema of a subject. `role` is "key" or "value". */
+const Encoding = ({ role, schema }) =>
+  schema &&
+  html`
+  <div class="encoding">
+    <label class="check">
+      <input name="${role}Schema" type="checkbox" value=${schema.id} defaultChecked />Encode JSON with ${schema.subject}, version ${schema.version}
+    </label>
+    <${SchemaView} schema=${schema} />
+    ${schema.type === "PROTOBUF" && html`<input name="${role}Message" aria-label="Message of the ${role}" placeholder="Message name (default: the first)" />`}
+  </div>`;
+
+/** Until the schemas are known, the form cannot be sent without the user's consent to plain text. */
+function KeyAndValue({ topic, hasRegistry }) {
+  const [schemas, setSchemas] = useState(hasRegistry ? null : {});
+  useEffect(
+    () => void (schemas || request("latest-schemas", { topic }).then(setSchemas, (error) => setSchemas({ error }))),
+    [],
+  );
+  return html`
+    <label>Key<input name="key" placeholder="null" /></label>
+    <${Encoding} role="key" schema=${schemas?.key} />
+    <label>Value<textarea name="value" rows="5" /></label>
+    <${Encoding} role="value" schema=${schemas?.value} />
+    ${schemas?.error && html`<${Banner} title="Cannot look up the topic's schemas.">${sentence(schemas.error.message)}<//>`}
+    ${(!schemas || schemas.error) && html`<label class="check"><input type="checkbox" required />Send without a schema${!schemas && " (still looking for one)"}</label>`}`;
+}
+
+function SendRecord({ topic, hasRegistry, onSent }) {
+  const run = async ({ key, value, isNull, headers, partition, ...encoding }) => {
     const pairs = headers
       .split("\n")
       .filter(Boolean)
@@ -59,14 +87,14 @@ function SendRecord({ topic, onSent }) {
       key: key || null,
       value: isNull ? null : value,
       headers: pairs,
+      ...encoding,
     });
     notify(`Stored in partition ${sent.partition} at offset ${sent.offset}`);
     onSent();
   };
   return html`
     <${Action} label="Send a record" verb="Send" icon="plus" run=${run}>
-      <label>Key<input name="key" placeholder="null" /></label>
-      <label>Value<textarea name="value" rows="5" /></label>
+      <${KeyAndValue} topic=${topic} hasRegistry=${hasRegistry} />
       <label class="check"><input name="isNull" type="checkbox" />Send a tombstone (null)</label>
       <label>Headers<textarea name="headers" rows="2" placeholder="name=value, one per line" /></label>
       <label>Partition<input name="partition" type="number" min="0" placeholder="Chosen by the key" /></label>
@@ -98,13 +126,15 @@ function Rows({ records, format, selected, onSelect }) {
   const stop = records.includes(selected) ? selected : records[0];
   const offset = (record) => html`
     <button class="open" tabindex=${record === stop ? 0 : -1} onClick=${() => onSelect(record)}>${integer(record.offset)}</button>`;
+  const hasSchemas = !selected && records.some(({ value }) => value?.schema || value?.problem);
   const columns = [
     ["Time", (record) => html`<code>${timestamp(record.timestamp)}</code>`, "time minor"],
     ["Partition", (record) => record.partition, "number minor"],
     ["Offset", offset, "number"],
     ["Key", (record) => html`<${Inline} field=${record.key} format=${format} />`, "narrow"],
+    hasSchemas && ["Schema", (record) => html`<${SchemaTag} field=${record.value} />`, "schema minor"],
     ["Value", (record) => html`<${Inline} field=${record.value} format=${format} />`, "wide"],
-  ];
+  ].filter(Boolean);
   return useMemo(
     () => html`<${Table} columns=${columns} rows=${records} keyOf=${keyOf} selected=${selected && keyOf(selected)} />`,
     [records, format, selected],
@@ -117,7 +147,9 @@ function Results({ reader, query }) {
   reader.isHeld = () => !!selected || scrollY > SCROLLED_PX || document.activeElement.matches(".open");
   const resume = () => (select(null), document.activeElement.blur(), scrollTo(0, 0));
   const more = () => (reader.isLoading ? reader.stopLoading() : (setQuery({ follow: "" }), reader.loadMore()));
+  const outage = reader.records.flatMap(({ key, value }) => [key, value]).find((field) => field?.isRegistryFailure);
   return html`
+    ${outage && html`<${Banner} tone="bad" title="Cannot use the schema registry, so some records are not decoded.">${sentence(outage.problem)} Press Reload to try again.<//>`}
     ${reader.error && html`<${Banner} tone="bad">${sentence(reader.error)}<//>`}
     ${reader.isFollowing && reader.isHeld() && html`<button class="primary resume" onClick=${resume}>Paused while you read. Go to the newest</button>`}
     ${reader.notes.map((note) => html`<${Banner}>${sentence(note)}<//>`)}
@@ -151,7 +183,7 @@ function Browser({ data, query, topic }) {
     <${Heading} parent=${["Records", link("records")]} title=${visible(topic.name)}
       facts=${[count(topic.partitionCount, "partition"), `times in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`]}>
       <a class="button" href=${link("topic", { topic: topic.name })}><${Icon} name="topic" />View replicas</a>
-      ${data.allowsWrites && !topic.isInternal && html`<${SendRecord} topic=${topic.name} onSent=${reload} />`}
+      ${data.allowsWrites && !topic.isInternal && html`<${SendRecord} topic=${topic.name} hasRegistry=${data.hasRegistry} onSent=${reload} />`}
       <button data-key="r" onClick=${reload}>Reload</button>
       <button class="primary" data-key="f" onClick=${follow}>
         <${Icon} name=${reader.isFollowing ? "pause" : "play"} />${reader.isFollowing ? "Stop following" : "Follow"}

@@ -1,0 +1,53 @@
+#include "schemas/decoder.h"
+
+#include <fmt/format.h>
+
+#include "serdes/registry_client.h"
+
+namespace klamm::tools::schemas {
+
+bool RawField::looksFramed() const {
+  if (!data || header) return data.has_value();
+  if (data->empty() || data->front() != std::byte{0}) return false;  // saves building an error for each plain field
+  const auto frame = serdes::readFrame(std::nullopt, *data);
+  return frame && frame->id().number > 0;
+}
+
+DecodedField Decoder::decode(const RawField& raw) {
+  DecodedField field;
+  if (!raw.looksFramed()) return field;
+  if (const Status status = decodeInto(field, raw); !status) {
+    if (isRegistryFailure(status.error())) throwError(status.error());
+    field.problem = status.error().context();
+    if (field.schema) field.problem = fmt::format("schema {}: {}", field.schema->id, field.problem);
+    lastProblem_ = field.problem;
+  }
+  return field;
+}
+
+Status Decoder::decodeInto(DecodedField& field, const RawField& raw) {
+  KLAMM_TRY_ASSIGN(serdes::Frame frame, serdes::readFrame(raw.header, *raw.data));
+  field.schema = schemas_.find(asText(frame.idBytes));
+  if (!field.schema) {
+    KLAMM_TRY_ASSIGN(field.schema, lookUp(frame.id()));
+    schemas_.put(asText(frame.idBytes), field.schema);
+  }
+  const auto& parsed = field.schema->parsed;
+  if (!parsed) return fail(parsed.error());
+  message_.clear();
+  if (field.schema->type == SchemaType::Protobuf) KLAMM_TRY(frame.takeMessagePath(&message_));
+  KLAMM_TRY_ASSIGN(field.json, (*parsed)->toJson(frame.payload, message_, maxJsonBytes_));
+  return {};
+}
+
+Result<std::shared_ptr<const KnownSchema>> Decoder::lookUp(const serdes::SchemaId& id) {
+  if (!receivedAt_) receivedAt_ = registry_->connection().now();
+  KLAMM_TRY_ASSIGN(const auto found, registry_->schemaOf(id, receivedAt_));
+  return std::make_shared<const KnownSchema>(KnownSchema{
+      found->source.type, id.guid.has_value(), id.guid ? serdes::guidText(*id.guid) : std::to_string(id.number),
+      formats::parseSchema(found->source)});
+}
+
+void Decoder::cancel() noexcept { registry_->cancel(); }
+
+}  // namespace klamm::tools::schemas

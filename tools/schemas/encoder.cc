@@ -1,0 +1,114 @@
+#include "schemas/encoder.h"
+
+#include <fmt/format.h>
+
+#include "schemas/decoder.h"
+#include "serdes/registry_client.h"
+
+namespace klamm::tools::schemas {
+namespace {
+
+/// Replaces the version -1 in the references, so that we register the same versions that we parse.
+Result<serdes::SchemaSource> pinAndResolve(serdes::RegistryCall call, Schema& schema) {
+  for (SchemaReference& reference : schema.references) {
+    if (reference.version != serdes::kLatestVersion) continue;
+    KLAMM_TRY_ASSIGN(const RegisteredSchema latest, call.version(reference.subject, reference.version));
+    reference.version = latest.version;
+  }
+  return call.resolve(schema);
+}
+
+}  // namespace
+
+std::optional<SchemaType> schemaTypeOfFile(std::string_view path) {
+  if (path.ends_with(".avsc")) return SchemaType::Avro;
+  if (path.ends_with(".proto")) return SchemaType::Protobuf;
+  if (path.ends_with(".json")) return SchemaType::Json;
+  return std::nullopt;
+}
+
+Result<std::optional<RegisteredSchema>> latestSchema(const Registry& registry, std::string_view topic,
+                                                     SerializationRole role) {
+  constexpr int kNotFound = 404;
+  KLAMM_TRY_ASSIGN(const std::string subject, serdes::WriterSettings{.role = role}.subject(topic, ""));
+  serdes::RegistryCall call = registry->call();
+  auto latest = call.version(subject, serdes::kLatestVersion);
+  if (latest) return std::optional(*std::move(latest));
+  if (call.status() == kNotFound && !isRegistryFailure(latest.error())) return std::nullopt;
+  return fail(latest.error());
+}
+
+Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const FieldEncoding& key,
+                 const FieldEncoding& value)
+    : registry_(openRegistry(properties)),
+      key_{SerializationRole::Key, "key", key.advice},
+      value_{SerializationRole::Value, "value", value.advice} {
+  if (!registry_) throw UsageError("A schema needs a registry: add --registry URL, or set SCHEMA_REGISTRY_URL");
+  for (const auto& [field, choice] : {std::pair(&key_, key.schema), std::pair(&value_, value.schema)}) {
+    if (!choice) continue;
+    if (const Status status = prepare(*field, *choice, registryConfig(properties), topic); !status)
+      throw std::runtime_error(fmt::format("cannot use the {}'s schema: {}", field->name, status.error().context()));
+  }
+}
+
+Status Encoder::Field::use(const serdes::SchemaSource& source, const std::string& messageName) {
+  KLAMM_TRY_ASSIGN(schema, formats::parseSchema(source));
+  const bool namesRecord = source.type != SchemaType::Protobuf && messageName == schema->recordName({});
+  KLAMM_TRY_ASSIGN(message, schema->findMessage(namesRecord ? "" : messageName));
+  return {};
+}
+
+Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config, const std::string& topic) {
+  using Choice = serdes::WriterSettings::Choice;
+  KLAMM_TRY_ASSIGN(auto settings, serdes::WriterSettings::from(config, field.role));
+  if (settings.latestTtl)
+    return fail(ErrorCode::InvalidClientConfig, "the tools look up a schema only once: remove latest.cache.ttl.sec");
+  if (choice.own) {
+    KLAMM_TRY_ASSIGN(const auto source, pinAndResolve(registry_->call(), *choice.own));
+    KLAMM_TRY(field.use(source, choice.message));
+    choice.message = field.schema->recordName(field.message);
+  } else {
+    settings.choice = choice.id ? Choice::Id : Choice::Latest;
+    settings.id = choice.id.value_or(-1);
+    if (choice.id) settings.strategy = serdes::SubjectStrategy::TopicName;  // an id needs no record name
+  }
+  KLAMM_TRY_ASSIGN(const std::string subject, settings.subject(topic, choice.message));
+  KLAMM_TRY_ASSIGN(const auto found, registry_->writerSchema({settings, subject, choice.own}));
+  if (!settings.usesOwnSchema()) KLAMM_TRY(field.use(found->source, choice.message));
+  const SchemaType type = choice.own ? choice.own->type : found->source.type;
+  if (type == SchemaType::Json && settings.validateJson && config.has("json.fail.invalid.schema"))
+    return fail(ErrorCode::InvalidClientConfig, "the tools do not validate JSON: set json.fail.invalid.schema=false");
+  KLAMM_TRY_ASSIGN(field.tag, serdes::SchemaTag::of(found->registered, settings.form, field.message));
+  return {};
+}
+
+void Encoder::encode(Record& record) {
+  encode(key_, record.key, record);
+  encode(value_, record.value, record);
+}
+
+void Encoder::encode(Field& field, std::optional<std::string_view>& data, Record& record) {
+  if (!data) return;
+  if (!field.schema) return checkPlain(field, record);
+  field.bytes.clear();
+  field.tag.write(field.role, record.headers, field.bytes);
+  if (const Status status = field.schema->fromJson(*data, field.message, field.bytes); !status)
+    throw std::invalid_argument(fmt::format("cannot encode the {}: {}", field.name, status.error().context()));
+  data = asText(field.bytes);
+}
+
+void Encoder::checkPlain(Field& field, const Record& record) {
+  if (field.advice.empty() || RawField::of(record, field.role).looksFramed()) return;
+  const auto latest = latestSchema(registry_, record.topic, field.role);
+  if (!latest)
+    throw std::invalid_argument(fmt::format("cannot tell whether the {} needs a schema: {}; {}", field.name,
+                                            latest.error().context(), field.advice));
+  if (*latest)
+    throw std::invalid_argument(fmt::format("the subject '{}' has a schema, but the {} has none; {}",
+                                            (*latest)->subject, field.name, field.advice));
+  field.advice.clear();
+}
+
+void Encoder::cancel() noexcept { registry_->cancel(); }
+
+}  // namespace klamm::tools::schemas

@@ -1,0 +1,73 @@
+#pragma once
+// Turns JSON into keys and values that name their schema.
+
+#include <klamm/record.h>
+
+#include <optional>
+#include <string>
+
+#include "formats/parsed_schema.h"
+#include "schemas/registry_options.h"
+#include "serdes/wire_format.h"
+
+namespace klamm::tools::schemas {
+
+/// Without `own` and `id`, it selects the subject's latest version. Threading: value type.
+struct SchemaChoice {
+  std::optional<Schema> own = {};  ///< a reference with version -1 means the latest
+  std::optional<std::int32_t> id = {};
+  std::string message = {};  ///< a Protobuf message, or the record name for a subject strategy
+};
+
+/// Threading: value type.
+struct FieldEncoding {
+  std::optional<SchemaChoice> schema = {};
+  /// If it is set, plain data is refused for a topic whose subject has a schema. The error ends with this text.
+  std::string advice = {};
+};
+
+/// Recognizes .avsc, .proto and .json.
+[[nodiscard]] std::optional<SchemaType> schemaTypeOfFile(std::string_view path);
+
+/// Returns the latest version of TOPIC-key or TOPIC-value, or nullopt if the subject has none. Blocks.
+[[nodiscard]] Result<std::optional<RegisteredSchema>> latestSchema(const Registry& registry, std::string_view topic,
+                                                                   SerializationRole role);
+
+/// Threading: one thread at a time, except for cancel().
+class Encoder {
+ public:
+  using Record = ProducerRecord<std::string_view, std::string_view>;
+
+  /// Registers or finds the schemas, as the serializers' keys in `properties` say. Blocks. Throws std::runtime_error.
+  Encoder(const PropertyMap& properties, const std::string& topic, const FieldEncoding& key,
+          const FieldEncoding& value);
+
+  /// Replaces the JSON in `record` with bytes that are valid until the next call. Null stays null. The first plain
+  /// field may block. Throws std::invalid_argument with the path of the field.
+  void encode(Record& record);
+  /// Makes a blocked encode() fail.
+  void cancel() noexcept;
+
+ private:
+  struct Field {
+    SerializationRole role;
+    std::string_view name;
+    std::string advice;
+    std::shared_ptr<const formats::ParsedSchema> schema = {};
+    formats::MessagePath message = {};
+    serdes::SchemaTag tag = {};
+    Bytes bytes = {};
+
+    Status use(const serdes::SchemaSource& source, const std::string& messageName);
+  };
+
+  Status prepare(Field& field, SchemaChoice choice, const Config& config, const std::string& topic);
+  void encode(Field& field, std::optional<std::string_view>& data, Record& record);
+  void checkPlain(Field& field, const Record& record);
+
+  Registry registry_;
+  Field key_;
+  Field value_;
+};
+
+}  // namespace klamm::tools::schemas
