@@ -58,7 +58,7 @@ def registry(broker, subjects=0):
 
 
 def new_broker():
-    return KlammBroker(home=tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk()))
+    return KlammBroker(home=tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk())).start()
 
 
 def build_peers(folder, schemas):
