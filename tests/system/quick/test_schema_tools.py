@@ -217,12 +217,14 @@ class SchemaTools(RecordCommandTest):
         silent.settimeout(60)
         settings = {"schema.registry.url": f"http://127.0.0.1:{silent.getsockname()[1]}"}
         settings |= {"schema.registry.timeout.ms": 600_000, "http.read.timeout.ms": 600_000}
+        settings["basic.auth.user.info"] = "ann:secret"
         signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job would pass on SIG_IGN
         tool = self.enterContext(
             subprocess.Popen(self.command(*words, *options(kind, settings)), stdout=subprocess.PIPE)
         )
         self.addCleanup(tool.kill)
-        self.enterContext(silent.accept()[0])
+        request = self.enterContext(silent.accept()[0]).recv(65536)
+        self.assertIn(b"Authorization: Basic " + base64.b64encode(b"ann:secret"), request)
         tool.send_signal(signal.SIGINT)
         self.assertIn(tool.wait(60), (130, -signal.SIGINT))
         return tool.stdout.read()
