@@ -45,7 +45,7 @@ Result<std::shared_ptr<const KnownSchema>> Decoder::lookUp(const serdes::SchemaI
   KLAMM_TRY_ASSIGN(const auto found, registry_->schemaOf(id, receivedAt_));
   return std::make_shared<const KnownSchema>(KnownSchema{
       found->source.type, id.guid.has_value(), id.guid ? serdes::guidText(*id.guid) : std::to_string(id.number),
-      formats::parseSchema(found->source)});
+      formats::parseRegisteredSchema(found->source)});
 }
 
 void Decoder::cancel() noexcept { registry_->cancel(); }

@@ -52,7 +52,7 @@ Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const 
 }
 
 Status Encoder::Field::use(const serdes::SchemaSource& source, const std::string& messageName) {
-  KLAMM_TRY_ASSIGN(schema, formats::parseSchema(source));
+  KLAMM_TRY_ASSIGN(schema, formats::parseRegisteredSchema(source));
   const bool namesRecord = source.type != SchemaType::Protobuf && messageName == schema->recordName({});
   KLAMM_TRY_ASSIGN(message, schema->findMessage(namesRecord ? "" : messageName));
   return {};
