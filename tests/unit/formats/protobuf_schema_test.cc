@@ -151,7 +151,8 @@ TEST(ProtobufFormat, JudgesChanges) {
 }
 
 constexpr const char* kValuesProto = R"(syntax = "proto3"; import "google/protobuf/any.proto";
-  import "google/protobuf/struct.proto"; import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto";
+  import "google/protobuf/struct.proto"; import "google/protobuf/timestamp.proto";
+  import "google/protobuf/wrappers.proto";
   message M { int32 my_int = 1; sint64 s = 2; float f = 3; bytes b = 4; repeated E e = 5; map<int32, M> m = 6;
     repeated M list = 7; oneof o { bool x = 8; string y = 9; } google.protobuf.Timestamp t = 10;
     google.protobuf.Value v = 11; google.protobuf.Any any = 12; google.protobuf.UInt32Value w = 13; M next = 14; }
