@@ -159,7 +159,7 @@ void Store::catchUp() {
   std::int64_t end = 0;
   try {
     retry([&] {
-      // This is the high watermark. The last stable offset can still be below a commit that was acknowledged.
+      // This is the high watermark. The last stable offset can be below a record that is being committed.
       end = await(admin_.listOffsets({{partition_, OffsetSpec::latest()}}, timeLeft()).values.at(partition_)).offset;
       describe();
     });

@@ -38,7 +38,7 @@ class Load:
             name = f"w{writer}_{number}"
             with contextlib.suppress(OSError, http.client.HTTPException):  # a registry was killed
                 status, body = own.try_register(name, f"s{number % 3}")
-                assert status in (200, 500, 503), body
+                assert status in (200, 500, 503) and "cannot use" not in str(body), body
                 if status == 200:
                     self.acknowledged[writer % 2].append((name, body))
                     found = other.request("GET", f"/schemas/ids/{body['id']}/schema")

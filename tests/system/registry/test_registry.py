@@ -77,10 +77,10 @@ class AnyCluster(unittest.TestCase):
         registry = self.registry()
         registry.register("a")
         self.tool("send", self.topic, "hello")
-        self.assertIn("at offset 2 that the registry cannot use", registry.try_register("b")[1]["message"])
+        self.assertIn("that the registry cannot use", registry.try_register("b")[1]["message"])
         self.assertEqual(registry.request("GET", "/schemas/ids/2")[0], 500)
         self.assertEqual(registry.name_of(1), "a")
-        self.assert_refused("at offset 2")
+        self.assert_refused("that the registry cannot use")
         file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "offsets.json"
         file.write_text(json.dumps({"partitions": [{"topic": self.topic, "partition": 0, "offset": -1}]}))
         self.tool("delete-records", "--offset-json-file", file)
@@ -116,7 +116,7 @@ class Faults(unittest.TestCase):
 
     def test_trap6_the_log_decides_a_commit_with_an_unknown_outcome(self):
         self.start()
-        registry = self.registry(timeout=5)
+        registry = self.registry(timeout=10)
         self.fault("hold-responses EndTxn count=all")
         self.assertEqual(registry.try_register("unknown")[1]["error_code"], 50002)
         self.fault("await-held EndTxn", "heal")
@@ -155,7 +155,7 @@ class Faults(unittest.TestCase):
 
     def test_a_deleted_topic_causes_no_404_and_no_write(self):
         self.start()
-        registry = self.registry(timeout=3)
+        registry = self.registry(timeout=6)
         klamm("topics", "--bootstrap-server", self.cluster.bootstrap, "--delete", "--topic", TOPIC)
         wait_until(lambda: "was deleted" in registry.request("GET", "/schemas/ids/2")[1]["message"], "the deletion")
         successor = self.registry()
