@@ -153,6 +153,7 @@ def check_completion(installed, work):
         "acls",
         "delete-records",
         "redrive",
+        "registry",
         "status",
         "top",
         "lag",

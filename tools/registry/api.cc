@@ -62,6 +62,7 @@ constexpr Route kRoutes[] = {
 };
 
 std::optional<PathValues> match(const Route& route, std::span<const std::string> segments) {
+  if (!segments.empty() && !route.path.substr(1).starts_with(segments[0])) return std::nullopt;
   const std::vector<std::string> pattern = http::segmentsOf(route.path);
   if (pattern.size() != segments.size()) return std::nullopt;
   PathValues values;
