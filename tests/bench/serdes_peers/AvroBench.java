@@ -87,5 +87,8 @@ public class AvroBench {
     measure(name + "\tdecode", seconds, i -> reused = read(reader, data[i], reused));
     measure(name + "\tevolved", seconds, i -> reused = read(resolver, data[i], reused));
     if (reused instanceof SpecificRecord != model instanceof SpecificData) throw new Error("no generated class");
+    if (model instanceof SpecificData) return;
+    measure(name + ", new records\tdecode", seconds, i -> reused = read(reader, data[i], null));
+    measure(name + ", new records\tevolved", seconds, i -> reused = read(resolver, data[i], null));
   }
 }
