@@ -1,4 +1,4 @@
-# Each example is one program that uses only the public headers. The tests of docs/guide/examples.md and
+# Each example is one program that uses only the public headers. The tests of docs/guide/examples.md, schemas.md and
 # transactions.md run them, and examples.demo runs the demo.
 if(KLAMM_BUILD_BROKER)
   add_executable(klamm-demo demo/demo.cc demo/shop.cc)
@@ -11,6 +11,9 @@ if(TARGET SQLite::SQLite3)
   list(APPEND examples sqlite-offsets)
 else()
   message(STATUS "Skipping the example sqlite-offsets: it needs SQLite (libsqlite3-dev)")
+endif()
+if(KLAMM_BUILD_SERDES)
+  list(APPEND examples evolving-schema)
 endif()
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TESTS)
   list(APPEND examples embedded-test)

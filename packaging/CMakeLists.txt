@@ -19,10 +19,10 @@ add_custom_target(installed)  # everything that `cmake --install` installs
 
 set(KLAMM_LIBRARIES static shared CACHE STRING "Kinds of libraries to install")
 
-# klamm_installed(TARGET KIND NAME EXPORT name [MAP version script] OBJECTS layers...): links the layers' objects into a library, so
-# that nothing is compiled twice.
+# klamm_installed(TARGET KIND NAME EXPORT name [MAP version script] [PACKAGE name] OBJECTS layers...): links the layers' objects into a
+# library, so that nothing is compiled twice.
 function(klamm_installed target kind name)
-  cmake_parse_arguments(arg "" "EXPORT;MAP" "OBJECTS" ${ARGN})
+  cmake_parse_arguments(arg "" "EXPORT;MAP;PACKAGE" "OBJECTS" PACKAGE libklamm1 ${ARGN})
   string(TOLOWER ${kind} lower)
   if(NOT lower IN_LIST KLAMM_LIBRARIES)
     return()
@@ -44,7 +44,7 @@ function(klamm_installed target kind name)
     target_link_options(${target} PRIVATE -Wl,--version-script=${arg_MAP} -Wl,-z,defs -Wl,-z,nodelete -Wl,--as-needed)
   endif()
   install(TARGETS ${target} EXPORT klamm-${arg_EXPORT}-${lower}
-          LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT libklamm1 NAMELINK_COMPONENT libklamm-dev
+          LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT ${arg_PACKAGE} NAMELINK_COMPONENT libklamm-dev
           ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT libklamm-dev)
   if(kind STREQUAL "STATIC")  # `cmake --install --strip` leaves archives alone
     set(archive "\${CMAKE_INSTALL_PREFIX}")
@@ -56,20 +56,39 @@ function(klamm_installed target kind name)
   install(EXPORT klamm-${arg_EXPORT}-${lower} NAMESPACE klamm:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/klamm COMPONENT libklamm-dev)
 endfunction()
 
+# klamm_add_on(NAME BASE PACKAGE LAYERS...): both kinds of a library that builds on another. The shared BASE exports none of its
+# internals, so the shared add-on gets hidden copies of the objects that it uses.
+function(klamm_add_on name base package)
+  set(library klamm_${name})
+  klamm_installed(${library}_archive STATIC ${library} EXPORT ${name} OBJECTS ${ARGN})
+  klamm_installed(${library}_shared SHARED ${library} EXPORT ${name} MAP ${PROJECT_SOURCE_DIR}/libclient/klamm.map PACKAGE ${package} OBJECTS ${ARGN})
+  if(TARGET ${library}_archive)
+    target_link_libraries(${library}_archive PUBLIC ${base}_archive)
+  endif()
+  if(TARGET ${library}_shared)
+    target_link_libraries(${library}_shared PRIVATE ${library} INTERFACE ${base}_shared)
+    target_link_options(${library}_shared PRIVATE -Wl,--exclude-libs,ALL)
+  endif()
+endfunction()
+
 # The libraries and their headers.
 klamm_installed(klamm_archive STATIC klamm EXPORT klamm OBJECTS ${client_layers})
 klamm_installed(klamm_shared SHARED klamm EXPORT klamm MAP ${PROJECT_SOURCE_DIR}/libclient/klamm.map OBJECTS ${client_layers})
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/libclient/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
 set(static_needs "fmt libzstd liblz4 libdeflate re2 zlib openssl")
 klamm_pkg_config(klamm "A native C++20 client for Apache Kafka" "${static_needs}" "-lsnappy -lstdc++ -lm -pthread")
+if(KLAMM_BUILD_SERDES)
+  klamm_add_on(serdes klamm libklamm1 klamm_avro klamm_serdes)
+  klamm_pkg_config(klamm_serdes "Avro, Protobuf and JSON Schema for Klamm, with a Schema Registry client" klamm "")
+endif()
+if(TARGET PkgConfig::KLAMM_HTTPLIB)
+  list(APPEND system_libraries PkgConfig::KLAMM_HTTPLIB)
+  set(httplib_module cpp-httplib)
+  list(JOIN KLAMM_HTTPLIB_STATIC_LDFLAGS " " httplib_libs)  # Requires.private would pass httplib's macros on to every user
+else()
+  list(APPEND system_libraries httplib::httplib)
+endif()
 if(KLAMM_BUILD_BROKER)
-  if(TARGET PkgConfig::KLAMM_HTTPLIB)
-    list(APPEND system_libraries PkgConfig::KLAMM_HTTPLIB)
-    set(httplib_module cpp-httplib)
-    list(JOIN KLAMM_HTTPLIB_STATIC_LDFLAGS " " httplib_libs)  # Requires.private would pass httplib's macros on to every user
-  else()
-    list(APPEND system_libraries httplib::httplib)
-  endif()
   klamm_installed(klamm_broker_archive STATIC klamm_broker EXPORT broker OBJECTS ${broker_layers})
   if(TARGET klamm_broker_archive)
     target_link_libraries(klamm_broker_archive PUBLIC klamm_archive)
@@ -79,6 +98,15 @@ if(KLAMM_BUILD_BROKER)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/broker-ref/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
   klamm_pkg_config(klamm_broker "A Kafka-compatible broker inside a process" klamm "${httplib_libs}")
   install(TARGETS klamm-broker RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT klamm-broker)
+endif()
+if(KLAMM_BUILD_TOOLS)
+  if(TARGET PkgConfig::KLAMM_PROTOBUF)
+    list(APPEND system_libraries PkgConfig::KLAMM_PROTOBUF)
+    set(protobuf_module protobuf)
+  endif()
+  klamm_add_on(registry klamm_serdes libklamm-registry1 klamm_registry klamm_formats klamm_http)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/tools/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
+  klamm_pkg_config(klamm_registry "A schema registry inside a process" "klamm_serdes ${protobuf_module}" "${httplib_libs}")
 endif()
 
 foreach(target programs klamm_help_files klamm-c)

@@ -72,6 +72,24 @@ function(klamm_unit_tests name)
   endif()
 endfunction()
 
+# klamm_protobuf_sources(TARGET DIRECTORY NAMES...): compiles DIRECTORY/NAME.proto into a target. Needs `has_protobuf`.
+find_program(KLAMM_PROTOC protoc)
+if(KLAMM_PROTOC AND TARGET PkgConfig::KLAMM_PROTOBUF)
+  set(has_protobuf TRUE)
+endif()
+function(klamm_protobuf_sources target directory)
+  cmake_path(ABSOLUTE_PATH directory NORMALIZE)
+  foreach(name ${ARGN})
+    set(generated ${CMAKE_CURRENT_BINARY_DIR}/${name}.pb.cc)
+    add_custom_command(OUTPUT ${generated} ${name}.pb.h DEPENDS ${directory}/${name}.proto VERBATIM
+                       COMMAND ${KLAMM_PROTOC} -I${directory} --cpp_out=. ${name}.proto)
+    set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS -w)
+    target_sources(${target} PRIVATE ${generated})
+  endforeach()
+  target_include_directories(${target} SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  target_link_libraries(${target} PRIVATE PkgConfig::KLAMM_PROTOBUF)
+endfunction()
+
 add_subdirectory(support)
 
 foreach(layer base compress record protocol security producer consumer admin processing)

@@ -23,9 +23,10 @@ class KlammConan(ConanFile):
         "shared": [True, False],
         "fPIC": [True, False],
         "with_broker": [True, False],
+        "with_serdes": [True, False],
         "with_tools": [True, False],
     }
-    default_options = {"shared": False, "fPIC": True, "with_broker": True, "with_tools": False}
+    default_options = {"shared": False, "fPIC": True, "with_broker": True, "with_serdes": False, "with_tools": False}
 
     def export_sources(self):
         root = os.path.join(self.recipe_folder, "..", "..")
@@ -66,6 +67,10 @@ class KlammConan(ConanFile):
             self.requires("xxhash/0.8.2", visible=False)
             self.requires("cpp-httplib/0.14.1", visible=False)
             self.requires("prometheus-cpp/1.1.0", visible=False, options={"with_pull": False, "with_push": False})
+        if self.options.with_serdes or self.options.with_tools:
+            self.requires("valijson/1.0.2", visible=False)
+        if self.options.with_tools:
+            self.requires("protobuf/3.21.12")
 
     def validate(self):
         check_min_cppstd(self, 20)
@@ -78,6 +83,7 @@ class KlammConan(ConanFile):
             {
                 "KLAMM_LIBRARIES": "shared" if self.options.shared else "static",
                 "KLAMM_BUILD_BROKER": bool(self.options.with_broker),
+                "KLAMM_BUILD_SERDES": bool(self.options.with_serdes),
                 "KLAMM_BUILD_TOOLS": bool(self.options.with_tools),
                 "KLAMM_BUILD_TESTS": False,
                 "KLAMM_BUILD_EXAMPLES": False,
@@ -121,8 +127,15 @@ class KlammConan(ConanFile):
             inside += ["cli11::cli11", "xxhash::xxhash", "cpp-httplib::cpp-httplib", "prometheus-cpp::prometheus-cpp"]
         client.requires = needed + inside
         if self.options.with_broker:
-            broker = self.cpp_info.components["broker"]
-            broker.set_property("cmake_target_name", "klamm::broker")
-            broker.set_property("pkg_config_name", "klamm_broker")
-            broker.libs = ["klamm_broker"]
-            broker.requires = ["client"]
+            self._add_component("broker", "client")
+        if self.options.with_serdes or self.options.with_tools:
+            self._add_component("serdes", "client", "valijson::valijson")
+        if self.options.with_tools:
+            self._add_component("registry", "serdes", "protobuf::libprotobuf")
+
+    def _add_component(self, name, *requires):
+        component = self.cpp_info.components[name]
+        component.set_property("cmake_target_name", f"klamm::{name}")
+        component.set_property("pkg_config_name", f"klamm_{name}")
+        component.libs = [f"klamm_{name}"]
+        component.requires = list(requires)

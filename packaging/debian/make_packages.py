@@ -22,20 +22,28 @@ MAINTAINER = re.search(r"^ -- (.*)  ", CHANGELOG, re.M).group(1)
 PACKAGES = {
     "libklamm1": {
         "Section": "libs",
-        "Recommends": "libcurl4, libcjose0, libgssapi-krb5-2",  # loaded at run time, for OAuth and Kerberos
+        "Recommends": "libcurl4, libcjose0, libgssapi-krb5-2",  # loaded at run time, for logins and schemas
         "Multi-Arch": "same",
         "Description": "native C++20 client for Apache Kafka\n"
         " Producer, consumer and admin client with the names and the semantics of Kafka's\n"
         " Java clients, written in C++ throughout, and a Kafka-compatible broker that\n"
         " runs inside a process, for tests.\n .\n This package contains the shared libraries.",
     },
+    "libklamm-registry1": {  # separate, so that clients need no libprotobuf
+        "Section": "libs",
+        "Multi-Arch": "same",
+        "Description": "schema registry for Apache Kafka inside a process\n"
+        " A registry of Avro, Protobuf and JSON schemas that C++ tests start beside a\n"
+        " broker. It serves the REST API that Kafka's serializers use.",
+    },
     "libklamm-dev": {
         "Section": "libdevel",
         "Multi-Arch": "same",
         "Recommends": "pkgconf | pkg-config",
         "Depends": (
-            f"libklamm1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, liblz4-dev, libsnappy-dev, "
-            "libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev"
+            f"libklamm1 (= {VERSION}), libklamm-registry1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, "
+            "liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev, libprotobuf-dev, "
+            "nlohmann-json3-dev"
         ),
         "Description": "native C++20 client for Apache Kafka - development files\n"
         " Headers, static libraries, and what CMake's find_package(klamm) and pkg-config\n"
@@ -166,12 +174,12 @@ def make(name, build, output, work):
     control.mkdir(0o755)
     if name == "klamm-broker":
         add_service(stage, control, folder)
-    if name == "libklamm1":
+    if libraries := sorted(path.name.removesuffix(".so.1") for path in stage.rglob("*.so.1")):
         (control / "triggers").write_text("activate-noawait ldconfig\n")
         (control / "shlibs").write_text(
             "".join(
-                f"{library} 1 libklamm1 (>= {VERSION.split('-')[0]})\n"
-                for library in ("libklamm", "libklamm_broker", "libklamm-c")
+                f"{library} 1 {name} (>= {VERSION.split('-')[0]})\n"
+                for library in libraries
             )
         )
     size = sum(path.lstat().st_size for path in stage.rglob("*") if not path.is_dir()) // 1024

@@ -12,8 +12,11 @@ if(NOT (KLAMM_INSTALL AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS))
 endif()
 
 # Each public header must compile on its own.
-foreach(include libclient/include broker-ref/include)
+foreach(include libclient/include broker-ref/include tools/include)
   file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/${include} ${PROJECT_SOURCE_DIR}/${include}/*.h)
+  if(NOT TARGET PkgConfig::KLAMM_PROTOBUF)
+    list(REMOVE_ITEM headers klamm/serdes/protobuf.h)
+  endif()
   foreach(header ${headers})
     string(MAKE_C_IDENTIFIER ${header} name)
     file(CONFIGURE OUTPUT headers/${name}.cc CONTENT "#include \"${header}\"\n")
@@ -23,12 +26,12 @@ endforeach()
 add_library(package_headers OBJECT ${header_sources})
 klamm_compile_settings(package_headers)
 klamm_use_application_asio(package_headers)
-target_include_directories(package_headers PRIVATE ${PROJECT_SOURCE_DIR}/libclient/include ${PROJECT_SOURCE_DIR}/broker-ref/include)
+target_link_libraries(package_headers PRIVATE klamm::broker klamm::registry)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
-add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc
+add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc
             ${PROJECT_SOURCE_DIR}/packaging/conan/test_package/first.cc)
-target_link_libraries(package_downstream PRIVATE klamm::klamm klamm::broker)
+target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry)
 
 # Tests the package as a new user gets it: installed once, then used from outside the tree.
 set(prefix ${CMAKE_BINARY_DIR}/package/prefix)

@@ -89,6 +89,9 @@ def needed(program):
 def check_find_package(installed, work):
     build = downstream(installed, work, 20)
     expect("libklamm.so.1" in needed(build / "client"), "the client does not use the shared library")
+    for library in ("libklamm.so", "libklamm_serdes.so"):
+        libraries = " ".join(needed(installed.libraries / library))
+        expect(not re.search("protobuf|curl|httplib", libraries), f"{library} needs {libraries}")
     missing = work / "missing"
     missing.mkdir()
     (missing / "CMakeLists.txt").write_text(
@@ -103,7 +106,7 @@ def check_find_package(installed, work):
 
 def check_find_package_static(installed, work):
     build = downstream(installed, work, 23, "-Dklamm_USE_STATIC_LIBS=ON", "-DCMAKE_CXX_EXTENSIONS=OFF")
-    libraries = needed(build / "client") | needed(build / "embedded")
+    libraries = needed(build / "client") | needed(build / "embedded") | needed(build / "schemas")
     expect(not any("klamm" in name for name in libraries), "a static program needs a shared library of ours")
 
 
@@ -143,6 +146,7 @@ def check_pkg_config(installed, work):
         with installed.broker() as address:
             run(built("client.cc", standard, kind, "klamm"), address, env=environment)
     run(built("embedded_test.cc", "c++20", ["--static"], "klamm_broker", "gtest_main"))
+    run(built("schemas_test.cc", "c++20", ["--static"], "klamm_registry", "klamm_broker", "gtest_main"))
     version = run("pkg-config", "--modversion", "klamm_broker", env=environment).strip()
     expect(version in run(installed.program("klamm"), "--version"), "klamm.pc and klamm --version differ")
 
@@ -205,7 +209,7 @@ def expect_one_error_before_cxx20(installed, source):
 
 
 def check_headers(installed, work):
-    """The headers compile as C++23, and only asio.h needs more than the standard library. CI compiles each alone."""
+    """The headers compile as C++23, and only adapters need more than the standard library. CI compiles each alone."""
     headers = sorted((installed.prefix / "include" / "klamm").rglob("*.h"))
     expect(len(headers) > 20, f"only {len(headers)} headers are installed")
 
@@ -217,8 +221,8 @@ def check_headers(installed, work):
         if "detail" not in header.parts:
             expect_one_error_before_cxx20(installed, source)
     together = work / "all_headers.cc"
-    together.write_text("".join(source.read_text() for source in sources if "asio" not in source.name))
-    adapter = work / "include_klamm_asio.h.cc"
+    adapters = [source for source in sources if re.search("asio|json|protobuf", source.name)]
+    together.write_text("".join(source.read_text() for source in sources if source not in adapters))
 
     def compiled(source):
         run(
@@ -236,7 +240,7 @@ def check_headers(installed, work):
             "-fsyntax-only",
             source,
         )
-        if "asio" in source.name:
+        if source in adapters:
             return
         for path in pathlib.Path(f"{source}.d").read_text().replace("\\\n", " ").split()[1:]:
             path = os.path.normpath(path)
@@ -244,7 +248,7 @@ def check_headers(installed, work):
             expect(own or SYSTEM.match(path), f"{source.name} includes {path}, which is not in the standard library")
 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        list(pool.map(compiled, sources if os.environ.get("CI") else [together, adapter]))
+        list(pool.map(compiled, sources if os.environ.get("CI") else [together, *adapters]))
 
 
 def symbols(library, *flags):
@@ -256,7 +260,7 @@ def symbols(library, *flags):
 
 
 # The global names of the header-only libraries that have no namespace per version (klamm_namespaces.cmake).
-HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|tl::)")
+HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|tl::|valijson::)")
 
 
 def check_symbols(installed, work):
@@ -267,6 +271,8 @@ def check_symbols(installed, work):
     for library, at_least in (
         (installed.libraries / "libklamm.so", 60),
         (installed.libraries / "libklamm_broker.so", 8),
+        (installed.libraries / "libklamm_serdes.so", 40),
+        (installed.libraries / "libklamm_registry.so", 3),
     ):
         if not library.exists():
             continue
@@ -303,7 +309,14 @@ LOUD = re.compile(
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
 # httplib.h includes <iostream>, and the HTTP server restores the SIGPIPE handler that httplib replaces.
 # A failed check is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
-ALLOWED = {"server.cc.o": ("std::ios_base::Init::Init()", "sigaction"), "check.cc.o": ("abort", "stderr")}
+# libprotobuf and valijson include <iostream> too, and valijson reports an exception in one of its destructors.
+IOSTREAM = "std::ios_base::Init::Init()"
+ALLOWED = {
+    "server": (IOSTREAM, "sigaction"),
+    "check": ("abort", "stderr"),
+    "json_validator": (IOSTREAM, "stderr"),
+    "klamm_formats_.*|protobuf_.*": (IOSTREAM,),
+}
 
 
 def check_quiet(installed, work):
@@ -316,7 +329,7 @@ def check_quiet(installed, work):
                 member = line[:-1]
                 count += 1
             match = re.match(r"\s+[Uw] (.*)", line)
-            if match and match.group(1) in ALLOWED.get(member, ()):
+            if match and any(match[1] in ALLOWED[name] for name in ALLOWED if re.match(rf"({name})\.cc", member)):
                 continue
             if match and LOUD.match(match.group(1)) and not (installed.debug and match.group(1) in ONLY_IN_DEBUG):
                 raise Failure(f"{library.name}: {member} refers to {match.group(1)}")
@@ -367,7 +380,7 @@ def inside(installed, work, *words):
     )
     targets = run("ninja", "-C", work / "build", "-t", "targets", "all")
     unasked = () if "-DKLAMM_BUILD_BROKER=ON" in words else ("klamm-broker", "klamm_handlers")
-    for word in ("klamm_tools", "unit_", "libklamm_shared", "libklamm-c", "simple-producer", *unasked):
+    for word in ("klamm_tools", "klamm_serdes", "unit_", "libklamm_shared", "libklamm-c", "simple-producer", *unasked):
         expect(word not in targets, f"a project with Klamm inside would build {word}")
     script = "\n".join(path.read_text() for path in (work / "build").rglob("cmake_install.cmake"))
     expect("klamm.pc" not in script, "a project with Klamm inside would install Klamm's files")

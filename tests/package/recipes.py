@@ -36,6 +36,7 @@ LIBRARIES = {
     "KLAMM_HTTPLIB": ("cpp-httplib", "cpp-httplib"),
     "prometheus-cpp": ("prometheus-cpp", "prometheus-cpp"),
     "KLAMM_PROMETHEUS": ("prometheus-cpp", "prometheus-cpp"),
+    "KLAMM_PROTOBUF": ("protobuf", "protobuf"),
     "asio": ("asio", "asio"),
 }
 OF_THE_SYSTEM = {"Threads", "PkgConfig", "Python3"}

@@ -46,6 +46,14 @@ def test_a_record_arrives_with_each_codec(kafka):
         assert [record.value for _, record in zip(codecs, consumer)] == codecs == kafka.values("orders")
 
 
+@pytest.mark.kafka(registry=True)
+def test_protobuf_passes_through_the_registry(kafka):
+    pathlib.Path("order.proto").write_text('syntax = "proto3"; message Order { string item = 1; }')
+    options = ["-b", kafka.bootstrap_servers, "--registry", kafka.registry_url, "orders"]
+    subprocess.run([SCRIPTS / "klamm", "send", *options, "--schema", "order.proto", '{"item": "tea"}'], check=True)
+    assert subprocess.check_output([SCRIPTS / "klamm", "tail", *options]) == b'{"item":"tea"}\n'
+
+
 def test_the_systems_libcurl_works_beside_the_bundled_openssl(request, monkeypatch):
     monkeypatch.setenv("SSL_CERT_FILE", "certificate.pem")
     monkeypatch.setenv("no_proxy", "*")

@@ -5,6 +5,7 @@ vcpkg_check_features(
     OUT_FEATURE_OPTIONS feature_options
     FEATURES
         broker KLAMM_BUILD_BROKER
+        serdes KLAMM_BUILD_SERDES
         tools KLAMM_BUILD_TOOLS
 )
 string(COMPARE EQUAL "${VCPKG_LIBRARY_LINKAGE}" "dynamic" dynamic)

@@ -14,6 +14,7 @@ set(options_guide_registry NEEDS curl)
 set(options_guide_c klamm-c)
 set(options_guide_quick NEEDS jq)
 set(options_guide_examples example_programs NEEDS sqlite)
+set(options_guide_schemas evolving-schema)
 set(options_guide_transactions exactly-once)
 
 set(programs "")
@@ -44,13 +45,12 @@ foreach(line ${listed})  # the pages come last
   klamm_compile_settings(docs_${name})
   target_compile_options(docs_${name} PRIVATE ${compile_quickly})
   target_compile_options(docs_${name} PRIVATE -Wno-unused)  # snippets often leave their results unused
-  target_link_libraries(docs_${name} PRIVATE klamm::klamm klamm::broker)
+  target_link_libraries(docs_${name} PRIVATE klamm::serdes klamm::broker klamm::registry)
   if(kind STREQUAL "test")
     target_link_libraries(docs_${name} PRIVATE GTest::gtest GTest::gtest_main)
   endif()
   set_target_properties(docs_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/docs)
 endforeach()
-target_link_libraries(docs_guide_registry PRIVATE klamm::registry)
 klamm_use_application_asio(docs_guide_event-loops)
 
 klamm_test(docs.harness TIER full COMMAND ${python} ${pages}/test_pages.py)

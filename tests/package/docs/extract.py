@@ -14,7 +14,8 @@ import pages
 
 
 def body_of(block):
-    return f'#line {block.line} "{block.page}"\n' + block.code.replace('"localhost:9092"', "docs::servers()")
+    code = block.code.replace('"localhost:9092"', "docs::servers()")
+    return f'#line {block.line} "{block.page}"\n' + code.replace('"http://localhost:8081"', 'getenv("DOCS_REGISTRY")')
 
 
 def fragment(block):

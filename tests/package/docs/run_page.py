@@ -154,6 +154,7 @@ class Page:
             os.environ,
             PATH=f"{BIN}:{os.environ['PATH']}",
             DOCS_SERVERS=f"localhost:{self.ports['9092']}",
+            DOCS_REGISTRY=f"http://localhost:{self.ports['8081']}",
             PYTHONPATH=str(BIN.parent / "python"),
             HOME=str(self.folder),
         )

@@ -1,0 +1,98 @@
+// Each kind of consumer meets a new schema id while the registry is down.
+
+#include <gmock/gmock.h>
+#include <klamm/broker/embedded.h>
+#include <klamm/parallel_consumer.h>
+#include <klamm/registry.h>
+#include <klamm/serdes/avro.h>
+#include <klamm/transform.h>
+
+namespace klamm {
+namespace {
+
+using ::testing::ElementsAre;
+
+constexpr std::string_view kSchema = R"("string")";
+constexpr int kFailures = 3;
+
+/// Reaches the registry only after a few attempts at an address where nothing listens.
+struct Recovering final : Deserializer<std::string> {
+  std::string deserialize(const DeserializationContext& context, BytesView bytes) override {
+    return (++calls <= kFailures ? down : up)->deserialize(context, bytes);
+  }
+  std::shared_ptr<Deserializer<std::string>> down;
+  std::shared_ptr<Deserializer<std::string>> up;
+  std::atomic<int> calls = 0;
+};
+
+struct Trap1RegistryOutage : ::testing::Test {
+  Trap1RegistryOutage() {
+    config.set("group.id", "g").set("auto.offset.reset", "earliest").set("enable.auto.commit", false);
+    const auto client = SchemaRegistry::connect({{"schema.registry.url", registry.url()}});
+    Producer<std::string, std::string> producer(config,
+                                                {.valueSerializer = avroSerializer<std::string>(client, kSchema)});
+    producer.send({.topic = "orders", .value = "tea"}).get();
+    reader->up = avroDeserializer<std::string>(client, kSchema);
+    failAt("http://127.0.0.1:1");
+  }
+  void failAt(const std::string& url) const {
+    const auto client = SchemaRegistry::connect({{"schema.registry.url", url}, {"max.retries", 0}});
+    reader->down = avroDeserializer<std::string>(client, kSchema);
+  }
+  void handleInParallel() {
+    ParallelConsumer<std::string, std::string> consumer(
+        config, {.retry = {.attempts = 1}, .deadLetterTopic = "dead", .valueDeserializer = reader});
+    consumer.run({"orders"}, [&](const auto& record, Attempt& attempt) {
+      EXPECT_EQ(attempt.number(), 1);
+      seen.push_back(*record.value);
+      consumer.stop();
+    });
+  }
+
+  broker::Embedded kafka = broker::Embedded::start();
+  Config config = kafka.clientConfig();
+  EmbeddedRegistry registry{config};
+  std::shared_ptr<Recovering> reader = std::make_shared<Recovering>();
+  std::vector<std::string> seen;
+};
+
+TEST_F(Trap1RegistryOutage, PollKeepsThePosition) {
+  Consumer<std::string, std::string> consumer(config, {.valueDeserializer = reader});
+  consumer.subscribe({"orders"});
+  for (int i = 0; i < kFailures; ++i) {
+    EXPECT_THROW((void)consumer.poll(std::chrono::minutes(1)), RegistryUnavailableException);
+    EXPECT_EQ(consumer.position({"orders", 0}), 0);
+  }
+  for (const auto& record : consumer.poll(std::chrono::minutes(1))) seen.push_back(*record.value);
+  EXPECT_THAT(seen, ElementsAre("tea"));
+}
+
+TEST_F(Trap1RegistryOutage, AParallelConsumerStopsForAWrongUrlAndOutlastsAnOutage) {
+  failAt(registry.url() + "/elsewhere");
+  EXPECT_THROW(handleInParallel(), RegistryAccessException);
+  failAt("http://127.0.0.1:1");
+  handleInParallel();
+  EXPECT_THAT(seen, ElementsAre("tea"));
+  EXPECT_THAT(kafka.values("dead"), ElementsAre());
+}
+
+TEST_F(Trap1RegistryOutage, TheTransformLoopRetriesReadsAndWrites) {
+  config.set("isolation.level", "read_committed").set("transactional.id", "t");
+  Consumer<std::string, std::string> consumer(config, {.valueDeserializer = reader});
+  Producer<std::string, std::string> producer(config);
+  producer.initTransactions();
+  consumer.subscribe({"orders"});
+  const auto copy = [&](const auto& record) {
+    producer.send({.topic = "copies", .value = record.value}).get();
+    seen.push_back(*record.value);
+    if (seen.size() == 1) throwError(ErrorCode::RegistryUnavailable);  // as a serializer would
+  };
+  consumeTransformProduce(consumer, producer, copy,
+                          {.retryBackoff = Millis(1),
+                           .onBadRecord = [](const auto& bad) { ADD_FAILURE() << bad.what(); },
+                           .onCommit = [&](std::size_t) { consumer.wakeup(); }});
+  EXPECT_THAT(kafka.values("copies", {.atLeast = 1}), ElementsAre("tea"));
+}
+
+}  // namespace
+}  // namespace klamm
