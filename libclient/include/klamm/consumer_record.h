@@ -144,6 +144,8 @@ inline Error RecordDeserializationException::errorOf(const Record& record, Seria
       origin == SerializationRole::Key ? "cannot deserialize the key of " : "cannot deserialize the value of ";
   text += TopicPartition{std::string(record.topic), record.partition}.toString();
   text += " at offset " + std::to_string(record.offset);
+  constexpr std::string_view kCode = " (SERIALIZATION_FAILED)";  // message() adds it again
+  if (reason.ends_with(kCode)) reason.remove_suffix(kCode.size());
   if (!reason.empty()) text.append(": ").append(reason);
   return {ErrorCode::SerializationFailed, std::move(text) + "; seek past it to continue"};
 }
