@@ -177,10 +177,7 @@ def make(name, build, output, work):
     if libraries := sorted(path.name.removesuffix(".so.1") for path in stage.rglob("*.so.1")):
         (control / "triggers").write_text("activate-noawait ldconfig\n")
         (control / "shlibs").write_text(
-            "".join(
-                f"{library} 1 {name} (>= {VERSION.split('-')[0]})\n"
-                for library in libraries
-            )
+            "".join(f"{library} 1 {name} (>= {VERSION.split('-')[0]})\n" for library in libraries)
         )
     size = sum(path.lstat().st_size for path in stage.rglob("*") if not path.is_dir()) // 1024
     if depends:

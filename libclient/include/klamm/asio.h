@@ -12,6 +12,7 @@
 //
 // Declare the io_context before the clients. Closing or destroying a client completes its pending operations.
 // If several threads run the io_context, use each consumer from one strand.
+// Serializers and deserializers run on your thread. Those of klamm::serdes block it while they look up a new schema.
 
 #include <klamm/detail/cxx20.h>
 

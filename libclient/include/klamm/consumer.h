@@ -122,8 +122,8 @@ class Consumer {
   /// CorruptRecordException, TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException or
   /// FencedInstanceIdException.
   ///
-  /// A deserializer's RegistryUnavailableException or RegistryAccessException is thrown unchanged. The record may be
-  /// good, and the position stays before it, so poll again instead of seeking.
+  /// A deserializer that asks a schema registry can block past `timeout`. Its RegistryUnavailableException or
+  /// RegistryAccessException keeps its type (see AtRecord). The record may be good, so poll again instead of seeking.
   [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {});
   /// Polls without a timeout. A stop request throws nothing. Process the result even then, because it may have records.
   [[nodiscard]] ConsumerRecords<K, V> poll(std::stop_token stop) { return poll(Millis::max(), std::move(stop)); }

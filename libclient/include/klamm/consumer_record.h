@@ -113,6 +113,29 @@ class RecordDeserializationException : public SerializationException {
   SerializationRole origin_;
 };
 
+/// The form in which poll() throws RegistryUnavailableException and RegistryAccessException. The position stays at the
+/// record, and it holds up the other partitions too, unless you pause its partition:
+///
+///     catch (const klamm::AtRecord<klamm::RegistryAccessException>& e) { consumer.pause({e.topicPartition()}); }
+///
+/// Threading: value type.
+template <class Exception>
+class AtRecord : public Exception {
+ public:
+  AtRecord(const Exception& cause, TopicPartition partition, std::int64_t offset)
+      : Exception(Error(cause.error().code(), "cannot read " + partition.toString() + " at offset " +
+                                                  std::to_string(offset) + " yet: " + cause.error().context())),
+        partition_(std::move(partition)),
+        offset_(offset) {}
+
+  [[nodiscard]] const TopicPartition& topicPartition() const noexcept { return partition_; }
+  [[nodiscard]] std::int64_t offset() const noexcept { return offset_; }
+
+ private:
+  TopicPartition partition_;
+  std::int64_t offset_;
+};
+
 // Implementation details follow.
 
 inline detail::RecordMemory& detail::RecordMemory::operator=(const RecordMemory& other) noexcept {

@@ -152,6 +152,7 @@ class Producer {
 
   // For event loops. These calls never block, so callbacks may use them too. Unless the call throws or refuses its
   // record, the callback runs exactly once: on the I/O thread, or inside the call if the result is known at once.
+  // A serializer may still block; see SchemaSerializer::prepare().
 
   /// Like send(), but returns WouldBlock if the record would have to wait for metadata, memory or sendOrQueue(). The
   /// record is then not sent, and `callback` is destroyed. Interceptors see the attempt as a record that failed.

@@ -3,6 +3,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/md5.h>
 #include <openssl/rand.h>
 
 #include <algorithm>
@@ -39,7 +40,14 @@ std::string digest(Hash hash, std::string_view data) {
 
 std::string md5(std::string_view data) {
   std::string result(16, '\0');
+#ifdef OPENSSL_NO_DEPRECATED_3_0
   requireSuccess(EVP_Q_digest(nullptr, "MD5", "-fips", input(data), data.size(), output(result), nullptr) == 1);
+#else
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+  MD5(input(data), data.size(), output(result));  // loads no provider, which saves the registry 2 MB
+#pragma GCC diagnostic pop
+#endif
   return result;
 }
 

@@ -121,11 +121,19 @@ TEST_F(Deserialization, Trap1ARegistryFailureDoesNotMakeARecordBad) {
   EXPECT_THAT(poll(), ElementsAre("0@0", "0@1"));
   EXPECT_THROW(poll(), RetriableException);
   failure = ErrorCode::RegistryAccessFailed;
-  EXPECT_THROW(poll(), RegistryAccessException);
+  try {
+    poll();
+    FAIL() << "poll() did not throw";
+  } catch (const AtRecord<RegistryAccessException>& blocked) {
+    EXPECT_EQ(blocked.offset(), 2);
+    consumer.pause({blocked.topicPartition()});
+  }
+  EXPECT_THAT(pollAll(), ElementsAre("1@0", "1@1"));
+  consumer.resume({kT0});
   failure = ErrorCode::RequestTimedOut;  // wrapped, as in Java
   EXPECT_THROW(poll(), RecordDeserializationException);
   failure = ErrorCode::None;
-  EXPECT_THAT(pollAll(), ElementsAre("0@2", "0@3", "1@0", "1@1"));
+  EXPECT_THAT(pollAll(), ElementsAre("0@2", "0@3"));
 }
 
 TEST_F(Deserialization, ADeserializerCannotClearTheBufferThatItReads) {

@@ -12,6 +12,7 @@
 #include <memory>
 #include <new>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -94,7 +95,7 @@ class TypedDecoder final : public RecordDecoder {
   template <class T>
   static std::optional<T> field(Deserializer<T>* deserializer, const DeserializationContext& context,
                                 std::optional<BytesView> bytes);
-  /// Stores an exception with the current one nested in it, or the current one if the record is not at fault.
+  /// Stores the exception that poll() throws for the current one.
   void noteFailure(const ConsumerRecord<BytesView, BytesView>& record, SerializationRole role);
 
   const Deserializers<K, V>& deserializers_;
@@ -198,10 +199,10 @@ void TypedDecoder<K, V>::noteFailure(const ConsumerRecord<BytesView, BytesView>&
   try {
     try {
       throw;
-    } catch (const RegistryUnavailableException&) {
-      throw;
-    } catch (const RegistryAccessException&) {
-      throw;
+    } catch (const RegistryUnavailableException& thrown) {
+      throw AtRecord(thrown, {std::string(record.topic), record.partition}, record.offset);
+    } catch (const RegistryAccessException& thrown) {
+      throw AtRecord(thrown, {std::string(record.topic), record.partition}, record.offset);
     } catch (const std::exception& thrown) {
       std::throw_with_nested(RecordDeserializationException(record, role, thrown.what()));
     } catch (...) {

@@ -270,7 +270,7 @@ def go_program(name, **variables):
     if not program.exists() or program.stat().st_mtime <= newest:
         print(f"peers: building the Go peer {name}", file=sys.stderr)
         go, environment = go_command()
-        run(go, "build", "-o", program, ".", cwd=SOURCES / name, env={**environment, **variables})
+        run(go, "build", "-buildvcs=false", "-o", program, ".", cwd=SOURCES / name, env={**environment, **variables})
     return program
 
 
@@ -284,14 +284,7 @@ def confluent_go():
 
 def franz_sr():
     """Returns the program that has franz-go's Schema Registry package."""
-    sources = SOURCES / "franz_sr"
-    digest = zlib.crc32(b"".join(path.read_bytes() for path in sorted(sources.iterdir())))
-
-    def build(folder):
-        go, environment = go_command()
-        run(go, "build", "-buildvcs=false", "-o", folder, ".", cwd=sources, env=environment)
-
-    return fetch_once("franz_sr", f"franz-go's registry client ({digest:08x})", build) / "franz_sr"
+    return go_program("franz_sr")
 
 
 def boost():
