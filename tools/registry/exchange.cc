@@ -91,16 +91,20 @@ Exchange::Numbers Exchange::numbersOf(const std::string& subject, bool includesD
   return numbers;
 }
 
+// Clients match the words of some errors, so those begin as Confluent's do.
 Exchange::Numbers Exchange::requireSubject(bool includesDeleted) const {
   Numbers numbers = numbersOf(path_.subject, includesDeleted);
-  if (numbers.empty()) throw Refusal(Code::SubjectNotFound, fmt::format("Subject '{}' not found", path_.subject));
+  if (numbers.empty()) throw Refusal(Code::SubjectNotFound, fmt::format("Subject '{}' not found.", path_.subject));
   return numbers;
 }
 
 std::int32_t Exchange::requireVersion(bool includesDeleted) const {
   const std::int32_t number = path_.version == "latest" ? kLatest : parseDecimal<int>(path_.version).value_or(0);
   if (number < 1 && number != kLatest)
-    throw Refusal(Code::InvalidVersion, "The version must be 'latest' or an integer from 1 to 2147483647");
+    throw Refusal(
+        Code::InvalidVersion,
+        fmt::format("The specified version '{}' is not a valid version id. Use 'latest' or a positive integer",
+                    path_.version));
   const Numbers numbers = requireSubject(includesDeleted);
   if (number != kLatest && !numbers.contains(number))
     throw Refusal(Code::VersionNotFound, fmt::format("Version {} not found in subject '{}'", number, path_.subject));
@@ -298,7 +302,7 @@ std::vector<std::string> Exchange::conflictsOf(const Candidate& candidate, Numbe
 Json Exchange::lookUp() {
   const Numbers numbers = requireSubject(flag("deleted"));
   const auto number = versionWith(readCandidate(false).id, numbers);
-  if (!number) throw Refusal(Code::SchemaNotFound, fmt::format("Schema not found in subject '{}'", path_.subject));
+  if (!number) throw Refusal(Code::SchemaNotFound, "Schema not found");
   return describe({path_.subject, *number});
 }
 
@@ -307,9 +311,10 @@ Json Exchange::registerSchema() {
   const Numbers live = numbersOf(path_.subject, false);
   if (const auto number = versionWith(candidate.id, live)) return describe({path_.subject, *number});
   if (const auto conflicts = conflictsOf(candidate, live); !conflicts.empty())
-    throw Refusal(Code::Incompatible,
-                  fmt::format("The schema is incompatible with subject '{}' at level {}: {}", path_.subject,
-                              state_.effectiveSettings(path_.subject).level->name, fmt::join(conflicts, "; ")));
+    throw Refusal(
+        Code::Incompatible,
+        fmt::format("Schema being registered is incompatible with an earlier schema for subject '{}' at level {}: {}",
+                    path_.subject, state_.effectiveSettings(path_.subject).level->name, fmt::join(conflicts, "; ")));
   (void)parse(candidate.schema);  // the stored text must be within the parser's limits too
   Json response = describe(candidate.schema, candidate.guid);
   Json fields = toJson(candidate.schema);
@@ -321,7 +326,9 @@ Json Exchange::registerSchema() {
 }
 
 Json Exchange::checkCompatibility() {
-  const Numbers numbers = path_.version.empty() ? numbersOf(path_.subject, false) : Numbers{requireVersion(false)};
+  Numbers numbers = numbersOf(path_.subject, false);
+  const bool isFirstVersion = numbers.empty() && path_.version == "latest";  // deployments check before they register
+  if (!path_.version.empty() && !isFirstVersion) numbers = {requireVersion(false)};
   const auto conflicts = conflictsOf(readCandidate(false), numbers);
   Json json = {{"is_compatible", conflicts.empty()}};
   if (flag("verbose")) json["messages"] = conflicts;

@@ -145,6 +145,8 @@ TEST_F(RegistryApi, RefusesWhatItDoesNotSupport) {
           {"POST /subjects/a/versions " + std::string(1000, '['), "400 "},
           {R"(PUT /config {"alias":"b"})", "42205"},
           {R"(PUT /config {"compatibility":"MOST"})", "42203"},
+          {R"(POST /compatibility/subjects/new/versions/latest {"schema":"\"int\""})", "true"},
+          {R"(POST /compatibility/subjects/new/versions/1 {"schema":"\"int\""})", "40401"},
           {"GET /subjects/a/versions/0", "42202"},
           {"GET /schemas/ids/1?format=resolved", "42205"},
           {"GET /associations/resources/-/a", R"(404 {"error_code":404,)"},
