@@ -92,8 +92,9 @@ std::string RecordFormatter::decode(const Record& record, SerializationRole role
     // If we cannot parse the schema, the record may be good, and must not be skipped.
     throwError(
         {field.schema && !field.schema->parsed ? ErrorCode::RegistryAccessFailed : ErrorCode::SerializationFailed,
-         fmt::format("cannot decode the {} of {}-{} at offset {}: {}", role == SerializationRole::Key ? "key" : "value",
-                     record.topic, record.partition, record.offset,
+         fmt::format("cannot decode the {0} of {1}-{2} at offset {3}: {4}; if {0}s have no schema, set the formatter "
+                     "property {0}.deserializer, for example to LongDeserializer",
+                     role == SerializationRole::Key ? "key" : "value", record.topic, record.partition, record.offset,
                      field.problem.empty() ? "it has no schema id" : field.problem)});
   }
   std::string text = field.json ? *std::move(field.json) : raw.data ? std::string(asText(*raw.data)) : nullLiteral_;

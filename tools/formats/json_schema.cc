@@ -95,6 +95,12 @@ const JsonTree* followPointer(const JsonTree* node, std::string_view pointer) {
   return node;
 }
 
+/// Returns true if a schema declares draft 7 or older, and `inherited` if it declares none.
+bool isOldDraft(const JsonTree& schema, bool inherited) {
+  const JsonTree* draft = memberOf(&schema, "$schema");
+  return draft ? draft->text.find("/draft/") == std::string::npos : inherited;
+}
+
 /// Checks that documents are well-formed, and finds the targets of their "$ref".
 class SchemaLinker {
  public:
@@ -114,6 +120,17 @@ class SchemaLinker {
       KLAMM_TRY(resolve(*memberOf(&schema, "$ref"), *bases_[&schema]));
     }
     return {};
+  }
+
+  /// Up to draft 7, the keywords next to "$ref" have no effect. Call it after link(), because they may hold targets.
+  void disableSiblingsOfRefs(JsonTree& node, bool isOld) {
+    const bool isSchema = bases_.contains(&node);
+    if (isSchema) isOld = isOldDraft(node, isOld);
+    const JsonTree* ref = isSchema && isOld ? memberOf(&node, "$ref") : nullptr;
+    for (JsonTree& item : node.items) {
+      if (ref && &item != ref && kindOfKeyword(item.key) > KeywordKind::Definitions) item.key += '\0';
+      disableSiblingsOfRefs(item, isOld);
+    }
   }
 
  private:
@@ -206,15 +223,13 @@ class JsonFormat final : public SingleTypeSchema {
     KLAMM_TRY_ASSIGN(JsonTree document, JsonTree::parse(source.text, kMaxSchemaDepth));
     document.print(text_);
     KLAMM_TRY(linker.add(graph_.documents.emplace_back(std::move(document)), ""));
-    return linker.link();
+    KLAMM_TRY(linker.link());
+    graph_.documents.back().print(sortedText_);
+    for (JsonTree& one : graph_.documents) linker.disableSiblingsOfRefs(one, isOldDraft(graph_.documents.back(), true));
+    return {};
   }
 
-  [[nodiscard]] std::string text(bool normalize) const override {
-    if (!normalize) return text_;
-    std::string sorted;
-    graph_.documents.back().print(sorted);
-    return sorted;
-  }
+  [[nodiscard]] std::string text(bool normalize) const override { return normalize ? sortedText_ : text_; }
 
   [[nodiscard]] std::vector<std::string> incompatibilities(const ParsedSchema& writer) const override {
     return compareJsonSchemas(graph_, dynamic_cast<const JsonFormat&>(writer).graph_);
@@ -252,6 +267,7 @@ class JsonFormat final : public SingleTypeSchema {
 
  private:
   std::string text_;
+  std::string sortedText_;
   JsonSchemaGraph graph_;
 };
 

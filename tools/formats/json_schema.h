@@ -55,7 +55,8 @@ inline constexpr std::pair<std::string_view, unsigned> kJsonTypes[] = {
 
 /// Threading: thread-safe once it is built.
 struct JsonSchemaGraph {
-  /// The schema comes last, after its imports. Objects are sorted by key.
+  /// The schema comes last, after its imports. Objects are sorted by key. A keyword that its draft ignores has a
+  /// zero byte after its name, which makes it an annotation and keeps the order.
   std::vector<JsonTree> documents;
   /// The target for each value of "$ref". A URL that no reference provides has none.
   std::map<const JsonTree*, const JsonTree*> targets;

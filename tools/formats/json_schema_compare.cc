@@ -11,6 +11,7 @@
 #include <set>
 #include <span>
 
+#include "base/text.h"
 #include "formats/json_schema_facts.h"
 
 namespace klamm::formats {
@@ -57,16 +58,26 @@ constexpr LimitKind kLimits[] = {{"minimum", kNumber, -1, "exclusiveMinimum"},
                                  {"minProperties", kObject, -1},
                                  {"maxProperties", kObject, 1}};
 
+/// Keeps all digits of a 64-bit integer, where long double is wider than double.
+long double exactNumber(Node value) {
+  if (std::abs(value->number) < 0x1p53 || value->text.size() > 20) return value->number;
+  if (const auto positive = parseDecimal<std::uint64_t>(value->text)) return static_cast<long double>(*positive);
+  if (const auto negative = parseDecimal<std::int64_t>(value->text)) return static_cast<long double>(*negative);
+  return value->number;
+}
+
+bool isExactInteger(long double value) { return std::abs(value) < 0x1p64L && value == std::trunc(value); }
+
 /// An upper limit, and whether it is inclusive. The smaller one is tighter.
-using Limit = std::pair<double, bool>;
-constexpr Limit kNoLimit{HUGE_VAL, true};
+using Limit = std::pair<long double, bool>;
+constexpr Limit kNoLimit{HUGE_VALL, true};
 
 Limit limitOf(Node schema, const LimitKind& kind) {
   Limit limit = kNoLimit;
   Node exclusive = kind.exclusive.empty() ? nullptr : memberOf(schema, kind.exclusive);
-  if (Node value = memberOf(schema, kind.keyword)) limit = {kind.sign * value->number, !isTrue(exclusive)};
+  if (Node value = memberOf(schema, kind.keyword)) limit = {kind.sign * exactNumber(value), !isTrue(exclusive)};
   if (exclusive && exclusive->type == JsonType::Number)
-    limit = std::min(limit, Limit(kind.sign * exclusive->number, false));
+    limit = std::min(limit, Limit(kind.sign * exactNumber(exclusive), false));
   return limit;
 }
 
@@ -74,7 +85,8 @@ Limit limitOf(const Shape& shape, const LimitKind& kind) {
   if (Node value = shape.value) {
     const auto letters =
         std::count_if(value->text.begin(), value->text.end(), [](char c) { return (c & 0xC0) != 0x80; });
-    return {kind.sign * (kind.types == kNumber ? value->number : static_cast<double>(letters + value->items.size())),
+    return {kind.sign *
+                (kind.types == kNumber ? exactNumber(value) : static_cast<long double>(letters + value->items.size())),
             true};
   }
   Limit limit = kind.types != kNumber && kind.sign < 0 ? Limit(0, true) : kNoLimit;
@@ -84,8 +96,10 @@ Limit limitOf(const Shape& shape, const LimitKind& kind) {
 }
 
 std::string limitText(Limit limit, const LimitKind& kind) {
-  return limit == kNoLimit ? "none"
-                           : fmt::format("{}{}", kind.sign * limit.first + 0.0, limit.second ? "" : " (exclusive)");
+  if (limit == kNoLimit) return "none";
+  const long double value = kind.sign * limit.first + 0.0L;
+  return (isExactInteger(value) ? fmt::format("{:.0f}", value) : fmt::format("{}", static_cast<double>(value))) +
+         (limit.second ? "" : " (exclusive)");
 }
 
 /// Returns the schemas of an array's first items, and the schema of the others.
@@ -261,12 +275,13 @@ class JsonComparison : private SchemaFacts {
     }
     Node factor = memberOf(reader, "multipleOf");
     if (!factor || (shape.types & kNumber) == 0) return;
-    const auto isMultiple = [&](double value) {
-      return value == factor->number || std::abs(std::remainder(value, factor->number)) <= std::abs(value) * 1e-15;
+    const auto isMultiple = [divisor = exactNumber(factor)](long double value) {
+      const long double tolerance = isExactInteger(value) && isExactInteger(divisor) ? 0 : std::abs(value) * 1e-15L;
+      return value == divisor || std::abs(std::remainder(value, divisor)) <= tolerance;
     };
     if (shape.types == kInteger && isMultiple(1)) return;
     for (Node written : shape.value ? Nodes{shape.value} : shape.all("multipleOf"))
-      if (isMultiple(written->number)) return;
+      if (isMultiple(exactNumber(written))) return;
     report(fmt::format("only the reader requires a multiple of {}", factor->text));
   }
 
@@ -286,8 +301,8 @@ class JsonComparison : private SchemaFacts {
       report("only the reader requires unique items");
     std::size_t count = tupleOf(reader).first.size();
     for (Node part : shape.parts) count = std::max(count, tupleOf(part).first.size());
-    const double maxItems = limitOf(shape, {"maxItems", kArray, 1}).first;
-    for (std::size_t i = 0; i <= count && static_cast<double>(i) < maxItems; ++i) {
+    const long double maxItems = limitOf(shape, {"maxItems", kArray, 1}).first;
+    for (std::size_t i = 0; i <= count && static_cast<long double>(i) < maxItems; ++i) {
       Nodes written;
       spend(shape.parts.size());
       for (Node part : shape.parts)

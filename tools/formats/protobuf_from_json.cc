@@ -58,11 +58,22 @@ bool takesNull(const Field& field) {
   return field.message_type() && jsonFormOf(*field.message_type()) == JsonForm::Value;
 }
 
+/// Readers of a closed enum treat an undeclared number as a missing field.
+bool allowsNumber(const pb::EnumDescriptor& type, std::uint64_t number) {
+#if GOOGLE_PROTOBUF_VERSION < 4023000
+  const bool isClosed = type.file()->syntax() != pb::FileDescriptor::SYNTAX_PROTO3;
+#else
+  const bool isClosed = type.is_closed();
+#endif
+  return !isClosed || type.FindValueByNumber(static_cast<std::int32_t>(number)) != nullptr;
+}
+
 std::uint64_t bitsOf(const Field& field, const JsonTree& json) {
   switch (field.cpp_type()) {
     case Field::CPPTYPE_ENUM:
       if (json.type == JsonType::Null && takesNull(field)) return 0;
       if (const auto* known = field.enum_type()->FindValueByName(json.text)) return known->number();
+      if (!allowsNumber(*field.enum_type(), integerOf<std::int32_t>(field, json))) refuse(typeOf(field), json);
       [[fallthrough]];
     case Field::CPPTYPE_INT32:
       return integerOf<std::int32_t>(field, json);

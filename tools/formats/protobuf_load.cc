@@ -82,6 +82,7 @@ Status checkNesting(std::string_view text) {
 
 Status readProto(std::string_view text, pb::FileDescriptorProto& file) {
   if (text.size() > kMaxProtoBytes) return invalidSchema(fmt::format("it is longer than {} bytes", kMaxProtoBytes));
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark
   if (trimmed(text).empty()) return invalidSchema("it is empty");
   if (const auto bytes = security::fromBase64(trimmed(text))) {
     if (!file.ParseFromString(*bytes)) return invalidSchema("it is neither a .proto file nor a descriptor in base64");

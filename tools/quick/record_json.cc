@@ -11,6 +11,7 @@
 
 #include "avro/json.h"
 #include "base/utf8.h"
+#include "schemas/decoder.h"
 #include "security/crypto.h"
 
 namespace klamm::tools {
@@ -67,6 +68,24 @@ inspect::StoredRecord::Field jsonField(const nlohmann::json& json, std::string_v
   return bytes;
 }
 
+/// Returns true if tail printed the field without decoding it.
+bool holdsBytes(const nlohmann::json& record, const std::string& name) {
+  return record.contains("offset") && record.contains(name) && !record.contains(name + "Schema") &&
+         (record[name].is_string() || record[name].contains("base64"));
+}
+
+void refuseEncoded(const nlohmann::json& json, const std::string& name, const schemas::RawField& field) {
+  if (holdsBytes(json, name) && field.looksFramed())
+    throw std::invalid_argument(
+        fmt::format("the {} is already encoded: let klamm tail decode it, or send it without a schema", name));
+}
+
+std::string messageIn(const nlohmann::json& schema) {
+  if (!schema.contains("message")) return {};
+  if (!schema["message"].is_string()) throw std::invalid_argument("a schema's message must be a string");
+  return schema["message"].get<std::string>();
+}
+
 inspect::StoredRecord::Field keyOrValue(std::string_view line, const nlohmann::json& record, const std::string& name,
                                         bool isEncoded) {
   const bool wasDecoded = record.contains(name == "key" ? "keySchema" : "valueSchema");
@@ -75,7 +94,7 @@ inspect::StoredRecord::Field keyOrValue(std::string_view line, const nlohmann::j
         fmt::format("the {} was decoded: copy its bytes with klamm tail --raw, or encode it again with {}", name,
                     name == "key" ? "--key-schema" : "--schema"));
   const nlohmann::json& member = record[name];
-  if (!isEncoded || (member.is_null() && !wasDecoded)) return jsonField(member, name);
+  if (!isEncoded || (member.is_null() && !wasDecoded) || holdsBytes(record, name)) return jsonField(member, name);
   const auto tree = avro::JsonTree::parse(line);  // printing `member` would round numbers and reorder keys
   if (!tree) throw std::invalid_argument(tree.error().context());
   std::string text;
@@ -117,16 +136,16 @@ char* writeJsonField(std::string_view bytes, char* to) noexcept {
   return putText("\"", to);
 }
 
-inspect::StoredRecord parseRecordJson(std::string_view line, EncodedFields encoded) {
+JsonRecord parseRecordJson(std::string_view line, EncodedFields encoded, bool dropsKey) {
   const auto json = nlohmann::json::parse(line, nullptr, false);
   if (json.is_discarded() || line.find('\0') != line.npos)  // the parser stops at a NUL byte
     throw std::invalid_argument("invalid JSON; write each record on one line, as jq -c does");
   if (!json.contains("value"))
     throw std::invalid_argument(R"(a record needs a "value"; to send the text itself, leave out --json)");
-  inspect::StoredRecord record{.partition = -1};
+  JsonRecord record{{.partition = -1}};
   for (const auto& [name, member] : json.items()) {
     if (name == "key")
-      record.key = keyOrValue(line, json, name, encoded.key);
+      record.key = dropsKey ? std::nullopt : keyOrValue(line, json, name, encoded.key);
     else if (name == "value")
       record.value = keyOrValue(line, json, name, encoded.value);
     else if (name == "partition")
@@ -135,9 +154,18 @@ inspect::StoredRecord parseRecordJson(std::string_view line, EncodedFields encod
       record.timestamp = jsonNumber<std::int64_t>(member, name);
     else if (name == "headers")
       readJsonHeaders(member, record);
-    else if (name != "topic" && name != "offset" && name != "keySchema" && name != "valueSchema")
+    else if (name == "keySchema")
+      record.keyMessage = dropsKey ? "" : messageIn(member);
+    else if (name == "valueSchema")
+      record.valueMessage = messageIn(member);
+    else if (name != "topic" && name != "offset")
       throw std::invalid_argument("unknown field \"" + name + "\"; use key, value, headers, partition or timestamp");
   }
+  if (dropsKey)
+    std::erase_if(record.headers,
+                  [](const auto& one) { return one.first == serdes::schemaHeaderName(SerializationRole::Key); });
+  if (encoded.key) refuseEncoded(json, "key", schemas::RawField::of(record, SerializationRole::Key));
+  if (encoded.value) refuseEncoded(json, "value", schemas::RawField::of(record, SerializationRole::Value));
   return record;
 }
 

@@ -7,6 +7,8 @@
 // A key or value that was decoded is any JSON value, and "keySchema" or "valueSchema" follows it:
 //
 //     "value":{"item":"tea"},"valueSchema":{"type":"AVRO","id":7}       in the header form, "guid":"..." replaces "id"
+//
+// For Protobuf, that object also has "message", with the full name.
 
 #include <string_view>
 
@@ -24,8 +26,14 @@ struct EncodedFields {
   bool value = false;
 };
 
-/// Parses a line, in which only "value" is required. A missing partition or timestamp becomes -1. Ignores the topic and
-/// the offset. Throws std::invalid_argument, also for a decoded field that will not be encoded.
-[[nodiscard]] inspect::StoredRecord parseRecordJson(std::string_view line, EncodedFields encoded = {});
+struct JsonRecord : inspect::StoredRecord {
+  std::string keyMessage = {};
+  std::string valueMessage = {};
+};
+
+/// Parses a line, in which only "value" is required. A missing partition or timestamp becomes -1. A line with an
+/// offset comes from tail, so the bytes of a field that was not decoded are the JSON to encode. `dropsKey` also drops
+/// the key's schema header. Throws std::invalid_argument, also if a field would stay decoded or be encoded twice.
+[[nodiscard]] JsonRecord parseRecordJson(std::string_view line, EncodedFields encoded = {}, bool dropsKey = false);
 
 }  // namespace klamm::tools

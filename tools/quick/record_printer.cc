@@ -131,8 +131,13 @@ inline void RecordPrinter::appendJson(Field field, std::string_view name, const 
   const schemas::KnownSchema& schema = *decoded->schema;
   for (const std::string_view part : std::initializer_list<std::string_view>{
            ",\"", name, R"(Schema":{"type":")", serdes::schemaTypeName(schema.type),
-           schema.hasGuid ? R"(","guid":")" : R"(","id":)", schema.id, schema.hasGuid ? "\"}" : "}"})
+           schema.hasGuid ? R"(","guid":")" : R"(","id":)", schema.id, schema.hasGuid ? "\"" : ""})
     append(part);
+  if (!decoded->message.empty()) {
+    append(R"(,"message":)");
+    appendJson(decoded->message);
+  }
+  append("}");
 }
 
 template <class Record>
@@ -230,6 +235,11 @@ void RecordPrinter::addRecord(const Record& record) {
     append(piece.text);
     if (piece.letter != 0) addLetter(piece.letter, record);
   }
+}
+
+bool RecordPrinter::printsKeys() const {
+  return layout_.kind != RecordLayout::Kind::Format ||
+         std::ranges::any_of(pieces_, [](const Piece& piece) { return piece.letter == 'k' || piece.letter == 'K'; });
 }
 
 void RecordPrinter::makeRoomFor(const inspect::StoredRecord& record, schemas::Decoder* decoder) {

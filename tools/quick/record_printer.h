@@ -29,6 +29,7 @@ class RecordPrinter {
   void add(const inspect::StoredRecord& record);
   void add(const inspect::RecordView& record, const schemas::DecodedRecord& decoded);
   void add(const inspect::StoredRecord& record, const schemas::DecodedRecord& decoded);
+  [[nodiscard]] bool printsKeys() const;
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   /// Returns the text since the last call. It is valid until the next add().
   [[nodiscard]] std::string_view take() noexcept { return {buffer_.data(), std::exchange(size_, 0)}; }

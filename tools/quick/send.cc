@@ -38,7 +38,8 @@ constexpr Option kSendOptions[] = {
      "Take values as JSON, and encode them with this schema. A file is registered first. The serializers' keys apply, "
      "such as -X value.schema.id.serializer=header."},
     {"schema-type", Takes::Value, "TYPE", "avro, protobuf or json, unless the file ends in .avsc, .proto or .json."},
-    {"message", Takes::Value, "NAME", "The Protobuf message (default: the first), or the name for a subject strategy."},
+    {"message", Takes::Value, "NAME",
+     "The Protobuf message (default: that of a --json line, or the first), or the name for a subject strategy."},
     {"reference", Takes::Value, "NAME=SUBJECT",
      "A registered schema that the file uses; add :VERSION for an older one. May be repeated."},
     {"key-schema", Takes::Value, "FILE|ID|latest", "Like --schema, for keys."},
@@ -46,7 +47,7 @@ constexpr Option kSendOptions[] = {
     {"key-message", Takes::Value, "NAME", "Like --message, for keys."},
     {"key-reference", Takes::Value, "NAME=SUBJECT", "Like --reference, for keys."},
     {"raw", Takes::Nothing, "", "Allow keys and values without a schema, even if the registry has one for the topic."},
-    {"timeout", Takes::Value, "DURATION", "Give up on a record that is not acknowledged in this time (default 30s)."},
+    {"timeout", Takes::Value, "DURATION", "Wait this long for an acknowledgement, or for the registry (default 30s)."},
 };
 
 constexpr Command kSendCommand = {
@@ -95,8 +96,8 @@ class SendParser {
 
   [[nodiscard]] bool hasSchema() const { return keyEncoding_.schema || valueEncoding_.schema; }
   /// Blocks while it registers or finds the schemas.
-  void useRegistry(const PropertyMap& properties, const std::string& topic) {
-    encoder_.emplace(properties, topic, keyEncoding_, valueEncoding_);
+  void useRegistry(const PropertyMap& properties, const std::string& topic, const std::function<void()>& findTopic) {
+    encoder_.emplace(properties, topic, keyEncoding_, valueEncoding_, findTopic);
   }
   void cancel() {
     if (encoder_) encoder_->cancel();
@@ -112,7 +113,8 @@ class SendParser {
     std::optional<std::string_view> value = input;
     headers_.clear();
     if (isJson_) {
-      json_ = parseRecordJson(input, {.key = keyEncoding_.schema || key_, .value = valueEncoding_.schema.has_value()});
+      json_ = parseRecordJson(input, {keyEncoding_.schema.has_value(), valueEncoding_.schema.has_value()},
+                              key_.has_value());
       if (!key) key = json_.key;
       value = json_.value;
       for (const auto& [name, bytes] : json_.headers)
@@ -131,7 +133,7 @@ class SendParser {
                                 .key = key,
                                 .value = sendsNull_ && value == "" ? std::nullopt : value,
                                 .headers = headers_};
-    if (encoder_) encoder_->encode(record);
+    if (encoder_) encoder_->encode(record, json_.keyMessage, json_.valueMessage);
     return record;
   }
 
@@ -147,7 +149,7 @@ class SendParser {
   bool repartitions_;
   std::vector<Header> addedHeaders_;
   std::vector<Header> headers_;
-  inspect::StoredRecord json_;
+  JsonRecord json_;
 };
 
 /// Counts acknowledgements, and reports failures as they happen. Threading: any thread.
@@ -299,10 +301,17 @@ int runSend(const Call& call) {
   schemas::mergeRegistry(properties, *arguments);
   const Millis timeout = durationOption(*arguments, "timeout", std::chrono::seconds(30));
   const Config config = sendConfig(*arguments, properties, timeout);
+  schemas::defaultRegistryTimeout(properties, timeout);
+  // An invalid schema must not create a topic, and an unusable topic must not create a subject.
+  std::optional<bool> isNewTopic;
+  const auto findTopic = [&] {
+    if (!isNewTopic.has_value()) isNewTopic = requireTopic(properties, words.front(), timeout);
+  };
   if (parser.hasSchema() || (properties.contains(schemas::kRegistryUrl) && !arguments->has("raw")))
-    parser.useRegistry(properties, words.front());
+    parser.useRegistry(properties, words.front(), findTopic);
+  findTopic();
   std::optional<Admin> grower;
-  if (requireTopic(properties, words.front(), timeout) && parser.keepsPartitions()) {
+  if (*isNewTopic && parser.keepsPartitions()) {
     say("It gets more partitions if the records need them.");
     grower.emplace(configWithTimeout(properties, ClientKind::Admin, timeout));
   }

@@ -47,9 +47,10 @@ constexpr Option kTailOptions[] = {
      "timestamp, %h headers, %t topic, %p partition, %o offset, %%, \\n, \\r, \\t and \\xNN."},
     schemas::kRegistryOption,
     {"raw", Takes::Nothing, "", "Do not decode keys and values, even if there is a registry. Use it to copy records."},
+    {"raw-keys", Takes::Nothing, "", "Decode only values. Use it for binary keys, which can seem to have a schema."},
     {"isolation-level", Takes::Value, "LEVEL",
      "read_committed (the default), or read_uncommitted to include open and aborted transactions."},
-    {"timeout", Takes::Value, "DURATION", "Give up on a node that is silent for this long (default 20s)."},
+    {"timeout", Takes::Value, "DURATION", "Give up on a node or registry that is silent for this long (default 20s)."},
 };
 
 constexpr Command kTailCommand = {.name = "tail",
@@ -170,7 +171,10 @@ class TopicTail {
         streamConfig_(streamConfig(config, hasGap_)),
         streams_(streamConfig_),
         pages_(inspect::pagingConfig(config)),
-        remaining_(search_.isBackward ? SIZE_MAX : search_.maxRecords) {}
+        remaining_(search_.isBackward ? SIZE_MAX : search_.maxRecords) {
+    const bool usesKeys = printer_.printsKeys() || search_.key || !search_.text.empty();
+    if (decoder_ && (arguments.has("raw-keys") || !usesKeys)) decoder_->leaveKeysRaw();
+  }
 
   int run(const Arguments& arguments, const PropertyMap& properties) {
     const std::int64_t startedAt = systemClock().wallMillis();
@@ -236,8 +240,9 @@ class TopicTail {
     for (const auto* field : {&decoded.key, &decoded.value}) {
       if (field->problem.empty() || ++warnings_ > kMaxWarnings) continue;
       notes_.push_back(fmt::format(
-          "warning: the {} at {}:{} is not decoded: {}{}", field == &decoded.key ? "key" : "value", record.partition,
-          record.offset, field->problem, warnings_ == kMaxWarnings ? " (further such warnings are hidden)" : ""));
+          "warning: the {} at {}:{} is not decoded: {}{}{}", field == &decoded.key ? "key" : "value", record.partition,
+          record.offset, field->problem, field == &decoded.key ? "; if keys have no schema, add --raw-keys" : "",
+          warnings_ == kMaxWarnings ? " (further such warnings are hidden)" : ""));
     }
     return decoded;
   }
@@ -334,10 +339,10 @@ int runTail(const Call& call) {
   PropertyMap properties = quickProperties(*arguments, "klamm-tail");
   mergeOption(properties, *arguments, "isolation-level", "isolation.level", "read_committed");
   schemas::mergeRegistry(properties, *arguments);
-  TopicTail tail(
-      *arguments,
-      configWithTimeout(properties, ClientKind::Consumer, durationOption(*arguments, "timeout", kTailTimeout)),
-      arguments->has("raw") ? nullptr : schemas::openRegistry(properties));
+  const Millis timeout = durationOption(*arguments, "timeout", kTailTimeout);
+  schemas::defaultRegistryTimeout(properties, timeout);
+  TopicTail tail(*arguments, configWithTimeout(properties, ClientKind::Consumer, timeout),
+                 arguments->has("raw") ? nullptr : schemas::openRegistry(properties));
   try {
     return tail.run(*arguments, properties);
   } catch (const KafkaException&) {

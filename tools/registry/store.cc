@@ -208,8 +208,11 @@ bool Store::readUntilStall(std::int64_t end, Millis limit) try {
     for (const auto& record : records) {
       if (record.offset >= end) break;
       if (const Status applied = apply_(record.value.value_or("")); !applied)
-        refuse(fmt::format("has a record at offset {} that the registry cannot use: {}", record.offset,
-                           applied.error().context()));
+        refuse(
+            fmt::format("has a record at offset {} that the registry cannot use: {}. Use another topic, or delete this "
+                        "one with klamm topics --delete (start a local cluster without --registry-port for that). Then "
+                        "register the schemas again; their ids start at 1",
+                        record.offset, applied.error().context()));
       lastApplied_ = record.offset;
       position_ = record.offset + 1;
     }

@@ -15,7 +15,7 @@ bool RawField::looksFramed() const {
 
 DecodedField Decoder::decode(const RawField& raw) {
   DecodedField field;
-  if (!raw.looksFramed()) return field;
+  if ((raw.role == SerializationRole::Key && !decodesKeys_) || !raw.looksFramed()) return field;
   if (const Status status = decodeInto(field, raw); !status) {
     if (isRegistryFailure(status.error())) throwError(status.error());
     field.problem = status.error().context();
@@ -35,7 +35,10 @@ Status Decoder::decodeInto(DecodedField& field, const RawField& raw) {
   const auto& parsed = field.schema->parsed;
   if (!parsed) return fail(parsed.error());
   message_.clear();
-  if (field.schema->type == SchemaType::Protobuf) KLAMM_TRY(frame.takeMessagePath(&message_));
+  if (field.schema->type == SchemaType::Protobuf) {
+    KLAMM_TRY(frame.takeMessagePath(&message_));
+    field.message = (*parsed)->recordName(message_);
+  }
   KLAMM_TRY_ASSIGN(field.json, (*parsed)->toJson(frame.payload, message_, maxJsonBytes_));
   return {};
 }

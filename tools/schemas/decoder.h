@@ -18,6 +18,7 @@ namespace klamm::tools::schemas {
 struct RawField {
   std::optional<BytesView> data = {};
   std::optional<BytesView> header = {};
+  SerializationRole role = SerializationRole::Value;
 
   /// Takes any record whose fields are optional text or bytes.
   template <class Record>
@@ -25,12 +26,12 @@ struct RawField {
     const auto bytesOf = [](const auto& field) {
       return field ? std::optional(std::as_bytes(std::span(field->data(), field->size()))) : std::nullopt;
     };
-    RawField raw{bytesOf(role == SerializationRole::Key ? record.key : record.value)};
+    RawField raw{bytesOf(role == SerializationRole::Key ? record.key : record.value), {}, role};
     for (const auto& [name, value] : record.headers)
       if (name == serdes::schemaHeaderName(role)) raw.header = bytesOf(value);
     return raw;
   }
-  /// Returns true if the field seems to name a schema. Small binary integers do not, because no schema has the id 0.
+  /// Returns true if the field seems to name a schema. A plain 8-byte integer from 2^24 to 2^56 does too.
   [[nodiscard]] bool looksFramed() const;
 };
 
@@ -47,6 +48,7 @@ struct DecodedField {
   std::optional<std::string> json = {};
   std::shared_ptr<const KnownSchema> schema = {};
   std::string problem = {};  ///< why a field that looks framed has no JSON
+  std::string message = {};  ///< the full name of a Protobuf message
 
   [[nodiscard]] std::optional<std::string_view> textOr(std::optional<std::string_view> raw) const {
     return json ? std::optional<std::string_view>(*json) : raw;
@@ -72,6 +74,8 @@ class Decoder {
     return {decode(RawField::of(record, SerializationRole::Key)),
             decode(RawField::of(record, SerializationRole::Value))};
   }
+  /// Treats all keys as data without a schema.
+  void leaveKeysRaw() noexcept { decodesKeys_ = false; }
   /// Call it before decoding records that may be newer than the last lookup. Their ids may have been unknown then.
   void expectNewRecords() noexcept { receivedAt_.reset(); }
   /// Returns the last problem since the previous call, or an empty string. A search may have missed that record.
@@ -87,6 +91,7 @@ class Decoder {
 
   Registry registry_;
   std::size_t maxJsonBytes_;
+  bool decodesKeys_ = true;
   serdes::LruCache<KnownSchema> schemas_{kCachedSchemas};
   std::optional<TimePoint> receivedAt_;
   formats::MessagePath message_;

@@ -39,14 +39,14 @@ Result<std::optional<RegisteredSchema>> latestSchema(const Registry& registry, s
 }
 
 Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const FieldEncoding& key,
-                 const FieldEncoding& value)
+                 const FieldEncoding& value, const std::function<void()>& checkTopic)
     : registry_(openRegistry(properties)),
       key_{SerializationRole::Key, "key", key.advice},
       value_{SerializationRole::Value, "value", value.advice} {
   if (!registry_) throw UsageError("A schema needs a registry: add --registry URL, or set SCHEMA_REGISTRY_URL");
   for (const auto& [field, choice] : {std::pair(&key_, key.schema), std::pair(&value_, value.schema)}) {
     if (!choice) continue;
-    if (const Status status = prepare(*field, *choice, registryConfig(properties), topic); !status)
+    if (const Status status = prepare(*field, *choice, registryConfig(properties), topic, checkTopic); !status)
       throw std::runtime_error(fmt::format("cannot use the {}'s schema: {}", field->name, status.error().context()));
   }
 }
@@ -58,15 +58,31 @@ Status Encoder::Field::use(const serdes::SchemaSource& source, const std::string
   return {};
 }
 
-Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config, const std::string& topic) {
+Status Encoder::Field::selectMessage(std::string_view messageName) {
+  if (message.empty() || messageName == lastMessage || (isMessageFixed && messageName.empty())) return {};
+  KLAMM_TRY_ASSIGN(auto path, schema->findMessage(messageName));
+  if (isMessageFixed && path != message)
+    return fail(ErrorCode::IllegalArgument,
+                fmt::format("its message is {}, but the options select {}", messageName, schema->recordName(message)));
+  KLAMM_TRY_ASSIGN(tag, serdes::SchemaTag::of(registered, tag.form, path));
+  message = std::move(path);
+  lastMessage = messageName;
+  return {};
+}
+
+Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config, const std::string& topic,
+                        const std::function<void()>& checkTopic) {
   using Choice = serdes::WriterSettings::Choice;
   KLAMM_TRY_ASSIGN(auto settings, serdes::WriterSettings::from(config, field.role));
   if (settings.latestTtl)
     return fail(ErrorCode::InvalidClientConfig, "the tools look up a schema only once: remove latest.cache.ttl.sec");
+  field.isMessageFixed =
+      !choice.message.empty() || (!choice.id && settings.strategy != serdes::SubjectStrategy::TopicName);
   if (choice.own) {
     KLAMM_TRY_ASSIGN(const auto source, pinAndResolve(registry_->call(), *choice.own));
     KLAMM_TRY(field.use(source, choice.message));
     choice.message = field.schema->recordName(field.message);
+    if (checkTopic) checkTopic();
   } else {
     settings.choice = choice.id ? Choice::Id : Choice::Latest;
     settings.id = choice.id.value_or(-1);
@@ -78,22 +94,27 @@ Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config,
   const SchemaType type = choice.own ? choice.own->type : found->source.type;
   if (type == SchemaType::Json && settings.validateJson && config.has("json.fail.invalid.schema"))
     return fail(ErrorCode::InvalidClientConfig, "the tools do not validate JSON: set json.fail.invalid.schema=false");
+  field.registered = found->registered;
   KLAMM_TRY_ASSIGN(field.tag, serdes::SchemaTag::of(found->registered, settings.form, field.message));
   return {};
 }
 
-void Encoder::encode(Record& record) {
-  encode(key_, record.key, record);
-  encode(value_, record.value, record);
+void Encoder::encode(Record& record, std::string_view keyMessage, std::string_view valueMessage) {
+  encode(key_, record.key, keyMessage, record);
+  encode(value_, record.value, valueMessage, record);
 }
 
-void Encoder::encode(Field& field, std::optional<std::string_view>& data, Record& record) {
+void Encoder::encode(Field& field, std::optional<std::string_view>& data, std::string_view message, Record& record) {
   if (!data) return;
   if (!field.schema) return checkPlain(field, record);
+  const auto require = [&](const Status& status) {
+    if (!status)
+      throw std::invalid_argument(fmt::format("cannot encode the {}: {}", field.name, status.error().context()));
+  };
+  require(field.selectMessage(message));
   field.bytes.clear();
   field.tag.write(field.role, record.headers, field.bytes);
-  if (const Status status = field.schema->fromJson(*data, field.message, field.bytes); !status)
-    throw std::invalid_argument(fmt::format("cannot encode the {}: {}", field.name, status.error().context()));
+  require(field.schema->fromJson(*data, field.message, field.bytes));
   data = asText(field.bytes);
 }
 

@@ -3,6 +3,7 @@
 
 #include <klamm/record.h>
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -39,12 +40,14 @@ class Encoder {
   using Record = ProducerRecord<std::string_view, std::string_view>;
 
   /// Registers or finds the schemas, as the serializers' keys in `properties` say. Blocks. Throws std::runtime_error.
-  Encoder(const PropertyMap& properties, const std::string& topic, const FieldEncoding& key,
-          const FieldEncoding& value);
+  /// `checkTopic` runs before a valid schema is registered, and may throw to prevent that.
+  Encoder(const PropertyMap& properties, const std::string& topic, const FieldEncoding& key, const FieldEncoding& value,
+          const std::function<void()>& checkTopic = {});
 
   /// Replaces the JSON in `record` with bytes that are valid until the next call. Null stays null. The first plain
   /// field may block. Throws std::invalid_argument with the path of the field.
-  void encode(Record& record);
+  /// A Protobuf schema uses the given message, which must agree with one that the choice or the subject names.
+  void encode(Record& record, std::string_view keyMessage = {}, std::string_view valueMessage = {});
   /// Makes a blocked encode() fail.
   void cancel() noexcept;
 
@@ -55,14 +58,19 @@ class Encoder {
     std::string advice;
     std::shared_ptr<const formats::ParsedSchema> schema = {};
     formats::MessagePath message = {};
+    bool isMessageFixed = false;
+    std::string lastMessage = {};  ///< the name that selectMessage() last accepted
+    RegisteredSchema registered = {};
     serdes::SchemaTag tag = {};
     Bytes bytes = {};
 
     Status use(const serdes::SchemaSource& source, const std::string& messageName);
+    Status selectMessage(std::string_view messageName);
   };
 
-  Status prepare(Field& field, SchemaChoice choice, const Config& config, const std::string& topic);
-  void encode(Field& field, std::optional<std::string_view>& data, Record& record);
+  Status prepare(Field& field, SchemaChoice choice, const Config& config, const std::string& topic,
+                 const std::function<void()>& checkTopic);
+  void encode(Field& field, std::optional<std::string_view>& data, std::string_view message, Record& record);
   void checkPlain(Field& field, const Record& record);
 
   Registry registry_;

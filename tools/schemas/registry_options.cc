@@ -18,6 +18,11 @@ void mergeRegistry(PropertyMap& properties, const Arguments& arguments) {
   if (properties[kRegistryUrl].empty()) properties.erase(kRegistryUrl);
 }
 
+void defaultRegistryTimeout(PropertyMap& properties, Millis timeout) {
+  if (properties.contains(kRegistryUrl))
+    properties.try_emplace("schema.registry.timeout.ms", std::to_string(timeout.count()));
+}
+
 bool isRegistryKey(std::string_view key) {
   return key.starts_with(client::kRegistryPrefix) || client::findSerdesKey(key) != nullptr;
 }

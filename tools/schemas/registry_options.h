@@ -4,6 +4,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/clock.h"
 #include "base/result.h"
 #include "common/client_config.h"
 
@@ -25,6 +26,8 @@ inline constexpr Option kRegistryOption = {
 [[nodiscard]] std::string_view defaultRegistryUrl(std::string_view fallback = {});
 /// Sets schema.registry.url as kRegistryOption describes. An empty URL removes the key.
 void mergeRegistry(PropertyMap& properties, const Arguments& arguments);
+/// Sets schema.registry.timeout.ms, unless it is set or there is no registry.
+void defaultRegistryTimeout(PropertyMap& properties, Millis timeout);
 
 /// Returns true for a key of the registry client or the serializers.
 [[nodiscard]] bool isRegistryKey(std::string_view key);

@@ -17,7 +17,7 @@ schemas::Registry requireRegistry(const ConsoleOptions& options) {
 
 PropertyMap registryProperties(const ConsoleOptions& options) {
   PropertyMap properties = options.client;
-  properties.try_emplace("schema.registry.timeout.ms", std::to_string(std::max(Millis(5000), options.timeout).count()));
+  schemas::defaultRegistryTimeout(properties, std::max(Millis(5000), options.timeout));
   properties.try_emplace("max.retries", "0");
   return properties;
 }
@@ -56,6 +56,7 @@ std::optional<std::string> PageDecoder::decode(const inspect::StoredRecord& reco
   if (!registryFailure_.empty()) field["isRegistryFailure"] = true;
   if (decoded.schema)
     field["schema"] = {{"type", serdes::schemaTypeName(decoded.schema->type)}, {"id", decoded.schema->id}};
+  if (!decoded.message.empty()) field["schema"]["message"] = decoded.message;
   return std::move(decoded.json);
 }
 

@@ -90,7 +90,8 @@ class SchemaTools(RecordCommandTest):
                 schema = self.latest(f"{topic}-value")[name]
                 records = self.records(topic)
                 self.assertEqual([[one["key"], one["value"]] for one in records], expected)
-                self.assertEqual(records[0]["valueSchema"], {"type": kind.upper(), name: schema})
+                message = {"message": "shop.Basket.Order"} if kind == "protobuf" else {}
+                self.assertEqual(records[0]["valueSchema"], {"type": kind.upper(), name: schema} | message)
                 for start in ([], ["--from-beginning"]):
                     self.assertEqual(self.records(topic, "--grep", '"item":"(k2|coffee)"', *start), records[1:])
 
@@ -166,6 +167,54 @@ class SchemaTools(RecordCommandTest):
         self.send("copy", "--raw", "3")
         self.send("copy", "--key", "k", "--null", "")
         self.assertEqual(self.tail("copy", "--offset", 7), b"3\n\n")
+
+    def test_each_line_keeps_its_protobuf_message(self):
+        proto = b'syntax = "proto3"; message Created { string id = 1; } message Deleted { string id = 1; }'
+        self.send("events", "--schema=/dev/stdin", "--schema-type=protobuf", "--message=Deleted", "{}", data=proto)
+        words, line = ["events", "--json", "--schema=latest"], self.tail("events", "--json")
+        self.send(*words, data=line + b'{"value":{}}\n')
+        self.assert_fails("is Deleted, but .* Created", "send", *words, "--message=Created", data=line)
+        self.assert_fails("no message 'Other'", "send", *words, data=line.replace(b"Deleted", b"Other"))
+        found = [one["valueSchema"]["message"] for one in self.records("events")]
+        self.assertEqual(found, ["Deleted", "Deleted", "Created"])
+
+    def test_trap4_a_replaced_key_loses_its_schema_header(self):
+        self.send("rekeyed", "--json", "--key=x", data=self.tail("avro-header-python", "--json", "--raw"))
+        self.assertEqual([name for name, _ in self.records("rekeyed")[0]["headers"]], ["__value_schema_id"])
+
+    def test_bytes_from_tail_are_encoded_as_json_but_never_twice(self):
+        self.send("bytes", '{"a":1}')
+        words = ["bytes", "--json", "--schema", FILES / "order.json"]
+        self.send(*words, data=self.tail("bytes", "--json") + b'{"value":"1"}\n')
+        for source in ("json-prefix-python", "avro-header-python"):
+            self.assert_fails("already encoded", "send", *words, data=self.tail(source, "--json", "--raw"))
+        self.assertEqual([one["value"] for one in self.records("bytes")], ['{"a":1}', {"a": 1}, "1"])
+
+    def test_a_long_key_that_looks_framed_can_stay_raw(self):
+        key = "\0\0\1\2\3\4\5\6"
+        self.send("longs", "--json", data=json_lines([{"key": key, "value": "v"}]))
+        self.assertEqual(self.tail("longs", *options("command", self.down)), b"v\n")
+        self.assertIn(b"--raw-keys", run(*self.command("tail", "longs", "--json")).stderr)
+        self.assert_fails("key.deserializer", *self.consumer("longs", 1, **{"print.key": True}))
+        record = self.records("avro-prefix-python", "--raw-keys")[0]
+        self.assertEqual(("keySchema" in record, "valueSchema" in record), (False, True))
+        self.assertEqual(self.tail("avro-prefix-python", "--grep", '"k2"', "--format=%o"), b"1")
+
+    def test_a_bad_topic_leaves_no_subject_and_a_bad_schema_no_topic(self):
+        self.assert_fails("INVALID_TOPIC", "send", "bad!", "--schema", FILES / "order.json", "{}")
+        self.assertRaisesRegex(OSError, "404", self.latest, "bad!-value")
+        self.assert_fails("value's schema", "send", "unborn", "--schema=/dev/null", "--schema-type=avro", "1")
+        self.assert_fails("does not exist", "tail", "unborn")
+
+    def test_the_timeout_covers_the_registry(self):
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        words = ["send", "t", "1", "--schema=1", f"--registry=http://127.0.0.1:{silent.getsockname()[1]}"]
+        # Without --timeout, the read timeout would come first, and cause a second connection.
+        self.assert_fails("value's schema", *words, "--timeout=100ms", "-X", "http.read.timeout.ms=1000")
+        silent.setblocking(False)
+        with self.assertRaises(BlockingIOError):
+            for _ in range(2):
+                silent.accept()[0].close()
 
     def test_an_encoded_null_is_not_a_tombstone_and_a_string_key_needs_no_quotes(self):
         self.send_with(["null", "long"], "nulls", "null")

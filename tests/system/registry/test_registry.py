@@ -80,7 +80,7 @@ class AnyCluster(unittest.TestCase):
         self.assertIn("that the registry cannot use", registry.try_register("b")[1]["message"])
         self.assertEqual(registry.request("GET", "/schemas/ids/2")[0], 500)
         self.assertEqual(registry.name_of(1), "a")
-        self.assert_refused("that the registry cannot use")
+        self.assert_refused("without --registry-port")
         file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "offsets.json"
         file.write_text(json.dumps({"partitions": [{"topic": self.topic, "partition": 0, "offset": -1}]}))
         self.tool("delete-records", "--offset-json-file", file)

@@ -209,6 +209,7 @@ class Schemas(BrowserTest):
         self.open(self.console, bypass_csp=True)
         self.go("records", topic="protobuf")
         self.see_values(["{}"])  # it has no bytes
+        self.see("… · Empty")
         self.press("Send a record")
         self.page.locator("summary").click()
         self.see("protobuf-value, version 1", html("option")[2:])

@@ -61,6 +61,13 @@ constexpr Change kJsonChanges[] = {
     {"'$ref':'#/x/a~1b%20','x':{'a/b ':{'type':'integer'}}",
      "'$ref':'#n','$defs':{'b':{'$anchor':'n','type':'number'}}", "OK", "only integer"},
     {"'$ref':'http://a/b'", "'$ref':'http://a/c'", "NONE", "NONE"},
+    {"'$ref':'#/s','s':{'type':'string'},'maxLength':1", "'type':'string','maxLength':1", "maxLength", "OK"},
+    {"'$schema':'http://json-schema.org/draft-07/schema#','$ref':'#/not','not':{},'maxLength':1", "'maxLength':1",
+     "maxLength", "OK"},
+    {"'$schema':'https://json-schema.org/draft/2019-09/schema','$ref':'#/s','s':{},'maxLength':1", "'maxLength':2",
+     "OK", "maxLength"},
+    {"'maximum':9223372036854775807", "'maximum':9223372036854775806", "but 9223372036854775806 for", "OK"},
+    {"'const':-9223372036854775807", "'multipleOf':2", "multiple of 2", "restricts"},
     {"'$ref':'#'", "'type':'null'", "NONE", "NONE"},
 };
 

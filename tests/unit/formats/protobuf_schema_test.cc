@@ -202,6 +202,15 @@ TEST(ProtobufFormat, NamesThePathOfABadValue) {
   EXPECT_THAT(decoded(schema, "\x20\1"), HasSubstr("M.b: the data has wire type 0"));
 }
 
+TEST(ProtobufFormat, OnlyAnOpenEnumTakesUndeclaredNumbers) {
+  const std::string text = "message M { enum E { A = 0; B = 1; } optional E e = 1; }";
+  EXPECT_EQ(encoded(proto(text), R"({"e":1})"), "\x08\x01");
+  EXPECT_THAT(encoded(proto(text), R"({"e":99})"), HasSubstr("but found 99"));
+  EXPECT_EQ(encoded(proto("syntax = 'proto3';" + text), R"({"e":99})"), "\x08\x63");
+}
+
+TEST(ProtobufFormat, SkipsAByteOrderMark) { EXPECT_EQ(proto("\xEF\xBB\xBFmessage M {}")->recordName({}), "M"); }
+
 TEST(ProtobufFormat, BoundsDepthAndOutput) {
   const auto schema = proto(kValuesProto);
   EXPECT_THAT(decoded(schema, times(100'000, "\x7b")), HasSubstr("100 levels"));

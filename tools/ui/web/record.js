@@ -21,12 +21,13 @@ function decode(stored, format, limit) {
 
 const absent = (field) => !field?.size && !field?.schema && html`<em>${field ? "empty" : "null"}</em>`;
 
-const schemaName = ({ type, id }) => `${SCHEMA_TYPES[type]} · id ${id}`;
+const schemaName = ({ type, id, message }) => `${SCHEMA_TYPES[type]} · id ${id}${message ? ` · ${message}` : ""}`;
 
 export function SchemaTag({ field }) {
   if (field?.problem) return html`<span class="badge warn" title=${sentence(field.problem)}>Not decoded</span>`;
   const schema = field?.schema;
-  return schema && html`<span class="tag">${schemaName({ ...schema, id: schema.id.replace(/-.*/, "…") })}</span>`;
+  const short = schema && { ...schema, id: schema.id.replace(/-.*/, "…"), message: schema.message?.split(".").pop() };
+  return short && html`<span class="tag">${schemaName(short)}</span>`;
 }
 
 export function Inline({ field, format, limit = LINE_BYTES }) {
