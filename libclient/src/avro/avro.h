@@ -20,12 +20,13 @@ namespace klamm::avro {
 /// Like AvroSchema::toString(). `normalize` also sorts properties, aliases and the keys in defaults.
 [[nodiscard]] std::string printSchema(const AvroSchema& schema, bool normalize);
 
-/// Converts a value to one line of Avro's JSON encoding. Fails with SerializationFailed if the data is damaged or the
-/// line exceeds `maxBytes`.
+/// Converts a value to one line of Avro's JSON encoding. Fails with SerializationFailed if the data is damaged or
+/// continues after the value, or if the line exceeds `maxBytes`.
 [[nodiscard]] Result<std::string> toJson(const AvroSchema& schema, BytesView data, std::size_t maxBytes);
 
 /// Appends the binary form of a value in Avro's JSON encoding. A union's value may also omit its branch's name, and
-/// fields with defaults may be missing. Fails with SerializationFailed, and then leaves `out` unchanged.
+/// fields with defaults may be missing. A decimal may be a number. Fails with SerializationFailed, and then
+/// leaves `out` unchanged.
 [[nodiscard]] Status fromJson(const AvroSchema& schema, std::string_view json, Bytes& out);
 
 }  // namespace klamm::avro

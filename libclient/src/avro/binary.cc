@@ -113,6 +113,7 @@ bool BinaryOutput::writeUtf8(std::string_view text) {
 
 bool BinaryOutput::writeText(const Node& node, std::string_view text) {
   if (node.type == AvroType::String) return writeUtf8(text);
+  if (text.empty() && node.isDecimal()) return refuse("a decimal needs at least one byte");
   if (node.type == AvroType::Bytes) return writeString(text);
   if (node.type == AvroType::Fixed)
     return text.size() == node.size ? writeFixed(text)

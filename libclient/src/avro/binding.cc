@@ -138,7 +138,7 @@ class Binder : public Walk {
       case Kind::Double:
         return is(AvroType::Double) + is(AvroType::Float, 5);
       case Kind::String:
-        return is(AvroType::String) + is(AvroType::Enum, 5) + is(AvroType::Bytes, 3);
+        return is(AvroType::String) + is(AvroType::Enum, 5) + is(AvroType::Bytes, node.isDecimal() ? 0 : 3);
       case Kind::Bytes:
         return is(AvroType::Bytes) + is(AvroType::Fixed, 5) + is(AvroType::String, 3);
       case Kind::Fixed:
@@ -206,13 +206,8 @@ class Binder : public Walk {
 
   bool allAlternatives(Binding& binding, ByName byName) {
     if (!canWrite(*binding.node, *binding.shape, byName)) return mismatch(binding, byName);
-    for (const Shape::Member& member : binding.shape->members) {
-      const Shape& shape = shapeOf(member.describe);
-      if (purpose_ == Purpose::WriteEvolved && !canWrite(*binding.node, shape, byName))
-        link(binding, nullptr);
-      else if (!link(binding, bind(*binding.node, shape, byName)))
-        return false;
-    }
+    for (const Shape::Member& member : binding.shape->members)
+      if (!link(binding, bind(*binding.node, shapeOf(member.describe), byName))) return false;
     return true;
   }
 
@@ -236,11 +231,10 @@ class Binder : public Walk {
   bool members(Binding& binding) {
     const Node& node = *binding.node;
     const bool isEnum = node.type == AvroType::Enum;
-    const bool isEvolved = purpose_ == Purpose::WriteEvolved;
     binding.links.resize(node.names->keys.size());
     for (const Shape::Member& member : binding.shape->members) {
       const std::size_t index = positionOf(node, member.name);
-      if (index == kNone && (isEvolved || (isEnum && purpose_ == Purpose::Read))) continue;
+      if (index == kNone && isEnum && purpose_ == Purpose::Read) continue;
       if (index == kNone) return unknown(node, member.name);
       if (binding.links[index].binding != nullptr)
         return refuse("two members of {} match {}", describeShape(*binding.shape), excerpt(node.names->keys[index]));
@@ -251,9 +245,8 @@ class Binder : public Walk {
       if (binding.links[i].binding != nullptr) continue;
       if (isEnum && purpose_ == Purpose::Read)
         return refuse("KLAMM_AVRO_SYMBOLS({}, ...) lacks the symbol {}", binding.shape->name, node.names->keys[i]);
-      if (!isEnum && !(isEvolved && node.fields[i].defaultJson != nullptr))
-        return refuse("KLAMM_AVRO_FIELDS({}, ...) lacks this field{}", binding.shape->name,
-                      isEvolved ? ", which has no default" : "") ||
+      if (!isEnum)
+        return refuse("KLAMM_AVRO_FIELDS({}, ...) lacks this field", binding.shape->name) ||
                inField(node.fields[i].name);
     }
     return true;
@@ -268,7 +261,7 @@ class Binder : public Walk {
 
 Result<std::shared_ptr<const detail::AvroBindingState>> bindType(Shape::Describe type, const AvroSchema& schema,
                                                                  Purpose purpose) {
-  auto state = std::make_shared<detail::AvroBindingState>(schema, purpose);
+  auto state = std::make_shared<detail::AvroBindingState>(schema);
   Binder binder(*state, purpose);
   if (binder.bind(Access::root(schema), type) == nullptr)
     return binder.failure(Access::root(schema), ErrorCode::IllegalArgument);

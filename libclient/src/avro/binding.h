@@ -23,11 +23,11 @@ enum class Shortcut : std::uint8_t { None, Null, Bool, Int, Long, Float, Double,
 /// Pairs one type of the schema with one C++ type. Threading: immutable once bound.
 ///
 ///     kind        links                                        position
-///     Struct      the schema's fields; null takes the default  the member's offset
+///     Struct      the schema's fields                          the member's offset
 ///     Enum        the schema's symbols; null if C++ lacks it   the enumerator's value
 ///     containers  the item
 ///     Choice      reading: the matching alternative            its index
-///                 writing: all alternatives; null if refused
+///                 writing: all alternatives
 ///     isUnion     reading: all branches
 ///                 writing: the matching branch                 its index
 struct Binding {
@@ -45,7 +45,7 @@ struct Binding {
   Shortcut shortcut = Shortcut::None;
 };
 
-enum class Purpose : std::uint8_t { Read, Write, WriteEvolved };
+enum class Purpose : std::uint8_t { Read, Write };
 
 /// Fails with IllegalArgument and the path of the first mismatch.
 [[nodiscard]] Result<std::shared_ptr<const detail::AvroBindingState>> bindType(Shape::Describe type,
@@ -56,10 +56,9 @@ enum class Purpose : std::uint8_t { Read, Write, WriteEvolved };
 
 /// Threading: immutable once bound.
 struct klamm::detail::AvroBindingState {
-  AvroBindingState(AvroSchema bound, avro::Purpose use) : schema(std::move(bound)), purpose(use) {}
+  explicit AvroBindingState(AvroSchema bound) : schema(std::move(bound)) {}
 
   AvroSchema schema;
-  avro::Purpose purpose;
   std::map<AvroShape::Describe, AvroShape> shapes;
   std::deque<avro::Binding> bindings;  ///< the root comes first
 };

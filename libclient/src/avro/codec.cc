@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "avro/avro.h"
+#include "avro/decimal.h"
 
 namespace klamm {
 namespace {
@@ -33,19 +34,32 @@ std::vector<std::string> AvroSchema::incompatibilities(const AvroSchema& writer)
   return avro::Plan(writer, *this).incompatibilities();
 }
 
+Bytes toAvroDecimal(std::int64_t unscaled, std::size_t size) {
+  return valueOrThrow(avro::decimalBytes(std::to_string(unscaled), size));
+}
+
+std::int64_t fromAvroDecimal(BytesView bytes) {
+  if (bytes.empty()) throwError({ErrorCode::IllegalArgument, "the decimal has no bytes"});
+  std::int64_t value = bytes[0] >= std::byte{0x80} ? -1 : 0;
+  for (const std::byte byte : bytes) {
+    if (__builtin_mul_overflow(value, 256, &value))
+      throwError({ErrorCode::IllegalArgument, "the decimal exceeds 64 bits"});
+    value += static_cast<std::int64_t>(byte);
+  }
+  return value;
+}
+
 namespace detail {
 
 struct AvroPlanState : avro::Plan {
   using Plan::Plan;
 };
 
-UntypedAvroWriter::UntypedAvroWriter(AvroShape::Describe type, const AvroSchema& schema, AvroMatch match)
-    : binding_(valueOrThrow(avro::bindType(
-          type, schema, match == AvroMatch::Exact ? avro::Purpose::Write : avro::Purpose::WriteEvolved))) {}
+UntypedAvroWriter::UntypedAvroWriter(AvroShape::Describe type, const AvroSchema& schema)
+    : binding_(valueOrThrow(avro::bindType(type, schema, avro::Purpose::Write))) {}
 
 void UntypedAvroWriter::write(const void* value, Bytes& out) const {
-  if (const Status status = avro::encode(binding_->bindings.front(), binding_->purpose, value, out); !status)
-    throwError(status.error());
+  if (const Status status = avro::encode(binding_->bindings.front(), value, out); !status) throwError(status.error());
 }
 
 UntypedAvroReader::UntypedAvroReader(AvroShape::Describe type, const AvroSchema& schema, AvroLimits limits)

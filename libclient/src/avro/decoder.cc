@@ -26,8 +26,12 @@ void storeInteger(const Shape& shape, std::int64_t value, void* to) {
 }
 
 [[gnu::noinline]] void replaceText(std::string& to, std::string_view content) {
-  to.clear();
-  to.append(content);
+  if (content.size() > to.capacity()) {
+    to = std::string(content);  // faster than growing
+  } else {
+    to.clear();
+    to.append(content);
+  }
 }
 
 /// Faster than assign(), which is a call and allows for overlap.
@@ -364,7 +368,7 @@ class Decoder : public BinaryInput {
 
 Status decode(const Step& step, const Binding& binding, BytesView data, AvroLimits limits, void* value) {
   Decoder decoder(data, limits);
-  if (decoder.read(&step, &binding, value) && decoder.finish()) return {};
+  if (decoder.read(&step, &binding, value)) return {};
   return decoder.failure(*step.reader);
 }
 

@@ -29,7 +29,9 @@ std::int64_t loadInteger(const Shape& shape, const void* from) {
 }
 
 /// Returns true if some values of the first type can be written as the second.
-bool isWritableAs(AvroType value, AvroType schema) {
+bool isWritableAs(AvroType value, const Node& node) {
+  if (value == AvroType::String && node.isDecimal()) return false;
+  const AvroType schema = node.type;
   const auto are = [&](AvroType a, AvroType b) { return std::min(value, schema) == a && std::max(value, schema) == b; };
   return converts(value, schema) || are(AvroType::Int, AvroType::Long) || are(AvroType::Float, AvroType::Double) ||
          are(AvroType::String, AvroType::Enum) || are(AvroType::Bytes, AvroType::Fixed);
@@ -45,7 +47,7 @@ bool hasFieldsOf(const Node& record, const AvroValue& value) {
 
 /// Returns 0 if the value does not belong in this branch, 1 if only its type fits, and more for a closer match.
 int branchScore(const Node& branch, const AvroValue& value) {
-  if (!isWritableAs(value.type(), branch.type)) return 0;
+  if (!isWritableAs(value.type(), branch)) return 0;
   if (const std::string_view name = value.typeName(); branch.names && !name.empty()) {
     if (branch.label() == name) return 9;
     if (std::count(branch.aliases.begin(), branch.aliases.end(), name) > 0) return 8;
@@ -155,7 +157,7 @@ inline std::size_t exactBranch(const Node& node, const AvroValue& value) {
 
 class Encoder : public BinaryOutput {
  public:
-  Encoder(Bytes& out, Purpose purpose) : BinaryOutput(out), purpose_(purpose) {}
+  using BinaryOutput::BinaryOutput;
 
   bool write(const Binding* binding, const void* from) {
     if (binding->isUnion) {
@@ -210,25 +212,21 @@ class Encoder : public BinaryOutput {
   bool enumerator(const Binding& binding, std::int64_t value) {
     for (std::size_t i = 0; i < binding.links.size(); ++i)
       if (binding.links[i].position == value && binding.links[i].binding != nullptr) return writeCount(i);
-    for (const Shape::Member& member : binding.shape->members)
-      if (member.position == value) return unknown(*binding.node, member.name);
     return refuse("KLAMM_AVRO_SYMBOLS({}, ...) has no enumerator with the value {}", binding.shape->name, value);
   }
 
   [[gnu::noinline]] bool alternative(const Binding& binding, const void* from) {
     const auto [held, index] = binding.shape->content(from);
-    if (held == nullptr || binding.links[index].binding == nullptr)
-      return expected(*binding.node, "an empty value or another alternative");
+    if (held == nullptr) return expected(*binding.node, "a variant without a value");
     return write(binding.links[index].binding, held);
   }
 
   [[gnu::noinline]] bool members(const Binding& binding, const char* from) {
     const auto shortPath = [from](std::byte* at, const Binding::Link& link) {
-      return link.binding == nullptr ? nullptr : putMember(at, link.binding, from + link.position);
+      return putMember(at, link.binding, from + link.position);
     };
     const auto fullPath = [&](const Binding::Link& link) {
       const Field& field = binding.node->fields[&link - binding.links.data()];
-      if (link.binding == nullptr) return writeFixed(asText(field.defaultBytes));
       return write(link.binding, from + link.position) || inField(field.name);
     };
     return enter() && writeEach(binding.links, shortPath, fullPath) && leave();
@@ -270,7 +268,7 @@ class Encoder : public BinaryOutput {
   bool write(const Node& node, const AvroValue& value) {
     if (node.type != value.type()) {
       if (node.type == AvroType::Union) return branch(node, value);
-      if (!isWritableAs(value.type(), node.type)) return mismatch(node, value);
+      if (!isWritableAs(value.type(), node)) return mismatch(node, value);
     }
     switch (value.type()) {
       case AvroType::Null:
@@ -337,7 +335,6 @@ class Encoder : public BinaryOutput {
     std::vector<const AvroValue*> values(node.fields.size());
     for (std::size_t i = 0; i < value.size(); ++i) {
       const std::size_t index = node.findOrAlias(value.keys()[i]);
-      if (index == kNone && purpose_ == Purpose::WriteEvolved) continue;
       if (index == kNone) return unknown(node, value.keys()[i]);
       values[index] = &value.items()[i];
     }
@@ -351,14 +348,12 @@ class Encoder : public BinaryOutput {
     }
     return true;
   }
-
-  Purpose purpose_;
 };
 
 }  // namespace
 
-Status encode(const Binding& binding, Purpose purpose, const void* value, Bytes& out) {
-  Encoder encoder(out, purpose);
+Status encode(const Binding& binding, const void* value, Bytes& out) {
+  Encoder encoder(out);
   return encoder.finish(encoder.write(&binding, value), *binding.node);
 }
 

@@ -9,6 +9,7 @@
 
 #include "avro/avro.h"
 #include "avro/binary.h"
+#include "avro/decimal.h"
 #include "base/text.h"
 
 namespace klamm::avro {
@@ -47,6 +48,7 @@ class JsonEncoder : public BinaryOutput {
     if (!spend(kValueCost + json.text.size())) return false;
     if (node.type == AvroType::Union) return branch(node, json);
     if (node.type == AvroType::Float || node.type == AvroType::Double) return real(node, json);
+    if (isDecimalNumber(node, json)) return decimal(node, json.text);
     if (json.type != jsonTypeOf(node.type)) return mismatch(node, json);
     switch (node.type) {
       case AvroType::Null:
@@ -98,14 +100,35 @@ class JsonEncoder : public BinaryOutput {
     return mismatch(node, json);
   }
 
+  bool isDecimalNumber(const Node& node, const JsonTree& json) const {
+    return node.isDecimal() && json.type == Json::Number && !isDefault_;
+  }
+
+  bool decimal(const Node& node, std::string_view number) {
+    const auto digits = unscaledText(node, number);
+    if (!digits) return refuse("{}", digits.error().context());
+    if (!spend(node.size + digits->size() * digits->size() / 32)) return false;
+    const auto raw = decimalBytes(*digits, node.size);
+    return raw ? writeText(node, asText(*raw)) : refuse("{}", raw.error().context());
+  }
+
+  /// Like Java, takes any string as a default: wide characters become '?', and a fixed value is padded or cut.
   bool bytes(const Node& node, std::string_view utf8) {
     std::string raw;
     for (std::size_t i = 0; i < utf8.size(); ++i) {
       const auto first = static_cast<unsigned char>(utf8[i]);
-      if (first > 0xC3) return refuse("each character stands for one byte, so it must be U+0000 to U+00FF");
-      raw += static_cast<char>(first < 0x80 ? first : first << 6 | (utf8[++i] & 0x3F));
+      if (first > 0xC3 && !isDefault_)
+        return refuse("each character stands for one byte, so it must be U+0000 to U+00FF");
+      if ((first & 0xC0) == 0x80) continue;
+      raw += static_cast<char>(first < 0x80 ? first : first > 0xC3 ? '?' : first << 6 | (utf8[i + 1] & 0x3F));
     }
-    return writeText(node, raw);
+    if (!isDefault_ && node.isDecimal() && isMistakenText(node, raw))
+      return refuse("a string holds the bytes of a decimal; write {} without quotes", excerpt(raw));
+    if (!isDefault_) return writeText(node, raw);
+    if (node.type == AvroType::Bytes) return writeString(raw);
+    if (!spend(node.size)) return false;
+    raw.resize(node.size);
+    return writeFixed(raw);
   }
 
   bool items(const Node& node, const JsonTree& json) {
@@ -142,7 +165,9 @@ class JsonEncoder : public BinaryOutput {
   }
 
   /// Returns the round in which a plain value tries this branch, or -1. Input first tries the types that lose least.
-  int roundOf(AvroType type, const JsonTree& json) const {
+  int roundOf(const Node& node, const JsonTree& json) const {
+    if (isDecimalNumber(node, json)) return 1;
+    const AvroType type = node.type;
     const bool isReal = type == AvroType::Float || type == AvroType::Double;
     if (jsonTypeOf(type) != json.type) return isReal && json.type == Json::String && !isDefault_ ? 2 : -1;
     if (isDefault_) return 0;
@@ -169,7 +194,7 @@ class JsonEncoder : public BinaryOutput {
     if (!spend(node.children.size())) return false;
     for (int round = 0; round < 3; ++round)
       for (std::size_t i = 0; i < node.children.size(); ++i)
-        if (roundOf(node.children[i]->type, json) == round && attempt(i, json)) return true;
+        if (roundOf(*node.children[i], json) == round && attempt(i, json)) return true;
     if (!closest) return mismatch(node, json);
     problem_ = *closest;
     return false;

@@ -20,11 +20,12 @@ class TreeBuilder {
 
   TreeBuilder(JsonTree* root, std::size_t maxDepth) : root_(root), maxDepth_(maxDepth) {}
 
-  Status run(std::string_view text) {
+  Status run(std::string_view text, bool allowComments = false) {
     // The parser would take a zero byte for the end of the text.
     if (text.find('\0') != std::string_view::npos)
       return fail(ErrorCode::IllegalArgument, "invalid JSON: the text contains a zero byte");
-    if (!nlohmann::json::sax_parse(text, this)) return fail(ErrorCode::IllegalArgument, error_);
+    if (!nlohmann::json::sax_parse(text, this, nlohmann::json::input_format_t::json, /*strict=*/true, allowComments))
+      return fail(ErrorCode::IllegalArgument, error_);
     return {};
   }
 
@@ -103,9 +104,9 @@ Result<nlohmann::json> parseJson(std::string_view text, std::size_t maxDepth) {
   return nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
 }
 
-Result<JsonTree> JsonTree::parse(std::string_view text, std::size_t maxDepth) {
+Result<JsonTree> JsonTree::parse(std::string_view text, std::size_t maxDepth, bool allowComments) {
   JsonTree root;
-  KLAMM_TRY(TreeBuilder(&root, maxDepth).run(text));
+  KLAMM_TRY(TreeBuilder(&root, maxDepth).run(text, allowComments));
   return root;
 }
 

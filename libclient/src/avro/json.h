@@ -28,7 +28,8 @@ struct JsonTree {
   std::string text = {};  ///< a string's content, or another scalar's spelling
   std::vector<JsonTree> items = {};
 
-  [[nodiscard]] static Result<JsonTree> parse(std::string_view text, std::size_t maxDepth = kMaxJsonDepth);
+  [[nodiscard]] static Result<JsonTree> parse(std::string_view text, std::size_t maxDepth = kMaxJsonDepth,
+                                              bool allowComments = false);
   /// Returns an object's last item with this key, or nullptr. Takes linear time.
   [[nodiscard]] const JsonTree* find(std::string_view name) const noexcept;
   /// Returns the items in their own order, or sorted by key.

@@ -131,6 +131,22 @@ void Plan::resolveFields(Step& step) {
   }
 }
 
+Status Plan::checkLogicalTypes() const {
+  for (const Step& step : steps_) {
+    if (!step.isDirect) continue;
+    const Node& from = *step.writer;
+    const Node& to = *step.reader;
+    const bool areLogical = !from.logicalType.empty() && !to.logicalType.empty();
+    if (areLogical && from.scale != to.scale)
+      return fail(ErrorCode::SerializationFailed,
+                  fmt::format("{}: the scale changes from {} to {}", pathOf(&step), from.scale, to.scale));
+    if ((areLogical && from.logicalType != to.logicalType) ||
+        (from.type != to.type && from.isDecimal() != to.isDecimal()))
+      return fail(ErrorCode::SerializationFailed, fmt::format("{}: {}", pathOf(&step), step.cause()));
+  }
+  return {};
+}
+
 std::vector<std::string> Plan::incompatibilities() const {
   std::vector<std::string> messages;
   for (const Step& step : steps_) {

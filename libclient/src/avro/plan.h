@@ -48,6 +48,8 @@ class Plan {
   [[nodiscard]] const Step& root() const { return steps_.front(); }
   /// Returns up to 100 messages. Each pair of types appears once, with its shortest path.
   [[nodiscard]] std::vector<std::string> incompatibilities() const;
+  /// Fails with SerializationFailed if a value would change its meaning, because resolution ignores logical types.
+  [[nodiscard]] Status checkLogicalTypes() const;
 
  private:
   const Step* stepFor(const Node& writer, const Node& reader, const Step* parent, std::string_view field = {});

@@ -14,7 +14,7 @@
 namespace klamm::avro {
 namespace {
 
-/// Defines each type where the source did, so it recurses only as deep as the JSON.
+/// Defines each type at its first use. The parser has checked how deep that recurses.
 class SchemaPrinter {
  public:
   SchemaPrinter(const detail::AvroSchemaState& state, bool normalize, std::string& out)
@@ -77,7 +77,7 @@ class SchemaPrinter {
   }
 
   void reference(std::string_view name, std::string_view space) {
-    if (namespaceOf(name) == space) return text(shortName(name));
+    if (namespaceOf(name) == space && !isPrimitiveName(shortName(name))) return text(shortName(name));
     const std::string dotted = std::string(".").append(name);
     text(namespaceOf(name).empty() && state_.named.contains(std::string(space) + dotted) ? dotted : name);
   }

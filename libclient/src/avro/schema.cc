@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 
 #include "avro/avro.h"
 #include "avro/from_json.h"
@@ -38,6 +39,30 @@ std::string qualified(std::string_view name, std::string_view space) {
   return space.empty() || name.find('.') != kNone ? std::string(name) : fmt::format("{}.{}", space, name);
 }
 
+/// Returns false if the JSON gets too deep once each type is defined at its first use.
+bool isPrintable(const Node& node, std::size_t depth, std::set<const Node*>& seen) {
+  if (node.names && (node.isImported || !seen.insert(&node).second)) return true;
+  if (depth > kMaxJsonDepth) return false;
+  for (const Field& field : node.fields)
+    if (!isPrintable(*field.type, depth + 3, seen)) return false;
+  for (const Node* child : node.children)
+    if (!isPrintable(*child, depth + 1, seen)) return false;
+  return true;
+}
+
+void setType(Node& node, AvroType kind, const JsonTree& json) {
+  node.type = kind;
+  node.json = &json;
+  if (const JsonTree* logical = json.find("logicalType")) node.logicalType = logical->text;
+  if (node.logicalType != "decimal" || (kind != AvroType::Bytes && kind != AvroType::Fixed)) return;
+  const auto number = [&](std::string_view name) {
+    const JsonTree* value = json.find(name);
+    return value == nullptr ? 0 : parseDecimal<int>(value->text).value_or(-1);
+  };
+  node.scale = number("scale");
+  if (node.scale >= 0 && node.scale <= number("precision")) node.precision = number("precision");
+}
+
 /// Recurses only as deep as the JSON.
 class SchemaParser {
  public:
@@ -46,9 +71,16 @@ class SchemaParser {
 
   Status parse(std::string_view text, bool isImport) {
     budget_ += 16 * text.size();
-    KLAMM_TRY_ASSIGN(state_.documents.emplace_back(), JsonTree::parse(text));
+    KLAMM_TRY_ASSIGN(state_.documents.emplace_back(), JsonTree::parse(text, kMaxJsonDepth, /*allowComments=*/true));
     const std::size_t first = state_.nodes.size();
     KLAMM_TRY_ASSIGN(state_.root, type(state_.documents.back(), ""));
+    if (!undefined_.empty()) {
+      const Use& use = undefined_.begin()->second;
+      path_ = use.path;
+      return invalid("unknown type " + excerpt(use.name) + "; define it, or reference its schema");
+    }
+    if (std::set<const Node*> seen; !isPrintable(*state_.root, 0, seen))
+      return invalid(fmt::format("the types are nested more than {} levels deep", kMaxJsonDepth));
     for (std::size_t i = first; i < state_.nodes.size(); ++i) {
       state_.nodes[i].isImported = isImport;
       for (Field& field : state_.nodes[i].fields) KLAMM_TRY(prepareDefault(state_.nodes[i], field));
@@ -58,6 +90,12 @@ class SchemaParser {
 
  private:
   using Json = JsonTree::Type;
+  /// The first use of a type whose definition may follow.
+  struct Use {
+    std::size_t node;
+    std::string_view name;
+    std::string path;
+  };
 
   tl::unexpected<Error> invalid(const std::string& cause) const {
     return fail(ErrorCode::IllegalArgument, path_.empty() ? cause : path_ + ": " + cause);
@@ -78,11 +116,15 @@ class SchemaParser {
   }
 
   Node& add(AvroType kind, const JsonTree& json) {
-    Node& node = state_.nodes.emplace_back();
-    node.type = kind;
-    node.json = &json;
-    if (const JsonTree* logical = json.find("logicalType")) node.logicalType = logical->text;
-    return node;
+    setType(state_.nodes.emplace_back(), kind, json);
+    return state_.nodes.back();
+  }
+
+  /// Returns the position of a node that has only its name so far.
+  std::size_t declare(const std::string& name) {
+    if (const auto used = undefined_.find(name); used != undefined_.end()) return used->second.node;
+    state_.nodes.emplace_back().names = std::make_shared<detail::AvroNames>(detail::AvroNames{name, {}});
+    return state_.nodes.size() - 1;
   }
 
   Result<const Node*> type(const JsonTree& json, std::string_view space) {
@@ -100,13 +142,19 @@ class SchemaParser {
     return &node;
   }
 
-  Result<const Node*> reference(std::string_view name, std::string_view space) const {
+  Result<const Node*> reference(std::string_view name, std::string_view space) {
     auto found = state_.named.find(qualified(name, space));
     if (found == state_.named.end()) found = state_.named.find(name);
     if (found != state_.named.end()) return &state_.nodes[found->second];
     if (typeOfKeyword(name) != AvroType::Union)
       return invalid(fmt::format(R"(the type "{0}" needs its own object: {{"type": "{0}", ...}})", name));
-    return invalid("unknown type " + excerpt(name) + "; define it before its first use, or reference its schema");
+    const std::size_t position = declare(qualified(name, space));
+    const Node& node = state_.nodes[position];
+    if (undefined_.contains(node.label())) return &node;
+    if (space.size() + path_.size() > budget_) return invalid("too many types are used before their definition");
+    budget_ -= space.size() + path_.size();
+    undefined_.emplace(node.label(), Use{position, name, path_});
+    return &node;
   }
 
   Result<const Node*> branches(Node& node, std::string_view space) {
@@ -135,12 +183,13 @@ class SchemaParser {
     if (const JsonTree* own = json.find("namespace"); own != nullptr && own->type == Json::String) space = own->text;
     std::string full = qualified(name->text, space);
     if (full.size() > kMaxNameLength) KLAMM_TRY(checkName(full));
-    for (std::size_t at = 0, end = 0; end != kNone; at = end + 1) {
-      end = full.find('.', at);
-      KLAMM_TRY(checkName(full.substr(at, end - at)));
+    KLAMM_TRY(checkName(shortName(full)));
+    for (std::string_view rest = namespaceOf(full); isStrict_ && !rest.empty();) {
+      const std::string_view part = rest.substr(0, rest.find('.'));
+      KLAMM_TRY(checkName(part));
+      rest.remove_prefix(std::min(rest.size(), part.size() + 1));
     }
-    if (isPrimitive(typeOfKeyword(shortName(full))))
-      return invalid(excerpt(full) + " has the name of a primitive type");
+    if (isPrimitiveName(full)) return invalid(excerpt(full) + " has the name of a primitive type");
     return full;
   }
 
@@ -158,35 +207,34 @@ class SchemaParser {
   }
 
   Result<const Node*> definition(AvroType kind, const JsonTree& json, std::string_view space) {
-    KLAMM_TRY_ASSIGN(std::string name, fullName(json, space));
+    KLAMM_TRY_ASSIGN(const std::string name, fullName(json, space));
     const std::size_t outerPath = path_.size();
     if (path_.empty()) path_ = shortName(name);
     const std::string_view key = kind == AvroType::Record ? "fields" : kind == AvroType::Enum ? "symbols" : "size";
     KLAMM_TRY_ASSIGN(const JsonTree* body, attribute(json, key, kind == AvroType::Fixed ? Json::Null : Json::Array));
-    if (const auto known = state_.named.find(name); known != state_.named.end()) {
-      path_.resize(outerPath);
-      return repeated(state_.nodes[known->second], kind, *body);
-    }
-    Node& node = add(kind, json);
-    node.names = std::make_shared<detail::AvroNames>();
-    node.names->type = std::move(name);
-    state_.named.emplace(node.label(), state_.nodes.size() - 1);
+    const std::size_t position = declare(name);
+    undefined_.erase(name);
+    Node& node = state_.nodes[position];
+    setType(node, kind, json);
+    const Node& first = state_.nodes[state_.named.emplace(node.label(), position).first->second];
     KLAMM_TRY(aliases(json, namespaceOf(node.label()), node.aliases));
     KLAMM_TRY(kind == AvroType::Record ? fields(node, *body)
               : kind == AvroType::Enum ? symbols(node, *body)
                                        : size(node, *body));
+    if (&first != &node && !isCopy(first, node)) return invalid("the type " + excerpt(name) + " is defined twice");
     path_.resize(outerPath);
-    return &node;
+    return &first;
   }
 
   /// Generated schemas each contain a copy of the types that they share.
-  Result<const Node*> repeated(const Node& known, AvroType kind, const JsonTree& body) const {
-    std::string before;
-    std::string now;
-    if (known.isImported && known.type == kind) known.json->find(body.key)->print(before, true);
-    body.print(now, true);
-    if (before != now) return invalid("the type " + excerpt(known.label()) + " is defined twice");
-    return &known;
+  static bool isCopy(const Node& first, const Node& second) {
+    const auto defaultOf = [](const Field& field) {
+      std::string text;
+      if (const JsonTree* value = field.json->find("default")) value->print(text, true);
+      return text;
+    };
+    return (first.isImported || first.type != AvroType::Record) && isSameType(first, second) &&
+           std::ranges::equal(first.fields, second.fields, {}, defaultOf, defaultOf);
   }
 
   Status fields(Node& node, const JsonTree& list) {
@@ -233,7 +281,9 @@ class SchemaParser {
     if (field.defaultJson == nullptr) return {};
     const Status status = encodeDefault(record, field, budget_, field.defaultBytes);
     if (status) return {};
-    if (isStrict_ || budget_ == 0) return invalid("bad default for " + status.error().context());
+    // Java's parser does not look up the symbol.
+    const bool isSymbol = field.type->type == AvroType::Enum && field.defaultJson->type == Json::String;
+    if ((isStrict_ && !isSymbol) || budget_ == 0) return invalid("bad default for " + status.error().context());
     field.defaultJson = nullptr;
     return {};
   }
@@ -241,10 +291,28 @@ class SchemaParser {
   detail::AvroSchemaState& state_;
   bool isStrict_;
   std::string path_;
+  std::map<std::string_view, Use> undefined_;
   std::size_t budget_ = 1 << 20;  // for the parts that can be much larger than their text
 };
 
 }  // namespace
+
+bool isSameType(const Node& first, const Node& second) {
+  std::set<const Node*> seen;
+  for (std::vector rest{std::pair(&first, &second)}; !rest.empty();) {
+    const auto [a, b] = rest.back();
+    rest.pop_back();
+    if (a->type != b->type || a->label() != b->label()) return false;
+    if (a == b || !seen.insert(a).second) continue;
+    if (a->positions != b->positions || a->size != b->size || a->logicalType != b->logicalType || a->scale != b->scale)
+      return false;
+    for (std::size_t i = 0; i < a->fields.size(); ++i) rest.emplace_back(a->fields[i].type, b->fields[i].type);
+    for (std::size_t i = 0; i < a->children.size(); ++i) rest.emplace_back(a->children[i], b->children[i]);
+  }
+  return true;
+}
+
+bool isPrimitiveName(std::string_view name) { return isPrimitive(typeOfKeyword(name)); }
 
 std::string_view keyword(AvroType type) noexcept {
   static constexpr std::string_view kWords[] = {"null",   "boolean", "int",  "long",  "float", "double", "bytes",

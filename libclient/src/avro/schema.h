@@ -43,9 +43,12 @@ struct Node {
   std::size_t defaultSymbol = kNone;
   std::vector<std::string> aliases;  ///< full names
   std::string_view logicalType;
+  int precision = 0;  ///< only for a valid decimal
+  int scale = 0;
   std::map<std::string_view, std::size_t> positions;
   const JsonTree* json = nullptr;
 
+  [[nodiscard]] bool isDecimal() const noexcept { return precision > 0; }
   /// Returns the full name, or the type's keyword. It identifies a union's branch.
   [[nodiscard]] std::string_view label() const noexcept;
   /// Returns the position of a field, a symbol or a branch's label, or kNone.
@@ -56,6 +59,9 @@ struct Node {
   [[nodiscard]] std::string describe() const;
 };
 
+/// Returns true if the types have the same names, encoding and logical types. Ignores defaults and other attributes.
+[[nodiscard]] bool isSameType(const Node& first, const Node& second);
+[[nodiscard]] bool isPrimitiveName(std::string_view name);
 [[nodiscard]] std::string_view keyword(AvroType type) noexcept;
 /// Splits a full name.
 [[nodiscard]] std::string_view shortName(std::string_view fullName) noexcept;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "avro/plan.h"
 #include "base/bytes.h"
 #include "serdes/serializers.h"
 
@@ -17,14 +18,36 @@ AvroSchema parseAvroSource(const serdes::SchemaSource& source, AvroValidation va
   return AvroSchema::parse(source.text, imports, validation);
 }
 
+using WriteValue = decltype(serdes::PayloadWriter::write);
+
+/// Turns a function that writes with `own` into one that writes with `chosen`.
+WriteValue converting(const WriteValue& write, const AvroSchema& own, const AvroSchema& chosen) {
+  const avro::Node& from = AvroAccess::root(own);
+  const avro::Node& to = AvroAccess::root(chosen);
+  if (avro::isSameType(from, to)) return write;
+  const std::size_t branch = to.type == AvroType::Union ? to.find(from.label()) : avro::kNone;
+  if (branch != avro::kNone && avro::isSameType(from, *to.children[branch]))
+    return [write, branch](const void* value, Bytes& out) {
+      ByteWriter(out).writeVarint(zigzag(static_cast<std::int64_t>(branch)));
+      write(value, out);
+    };
+  if (const Status status = avro::Plan(own, chosen).checkLogicalTypes(); !status) throwError(status.error());
+  constexpr AvroLimits kOwnData = {.baseBytes = 64U << 20U, .expansion = 1024};
+  const auto reader = AvroReader<>(chosen, kOwnData).forWriter(own);
+  return [write, reader, writer = AvroWriter<>(chosen)](const void* value, Bytes& out) {
+    Bytes data;
+    write(value, data);
+    writer.write(reader.read(data), out);
+  };
+}
+
 // Confluent's clients write a value of the schema "bytes" without its length.
 
-serdes::PayloadWriter avroPayloadWriter(AvroShape::Describe type, const AvroSchema& schema, AvroMatch match) {
-  const UntypedAvroWriter writer(type, schema, match);
-  if (schema.type() != AvroType::Bytes) return {[writer](const void* value, Bytes& out) { writer.write(value, out); }};
-  return {[writer](const void* value, Bytes& out) {
+serdes::PayloadWriter avroPayloadWriter(const WriteValue& write, const AvroSchema& schema) {
+  if (schema.type() != AvroType::Bytes) return {write};
+  return {[write](const void* value, Bytes& out) {
     const auto start = static_cast<std::ptrdiff_t>(out.size());
-    writer.write(value, out);
+    write(value, out);
     auto lastOfLength = out.begin() + start;
     while (*lastOfLength >= std::byte{0x80}) ++lastOfLength;
     out.erase(out.begin() + start, lastOfLength + 1);
@@ -46,16 +69,22 @@ serdes::PayloadReader avroPayloadReader(const UntypedAvroReader& reader, const A
 
 std::unique_ptr<UntypedSerializer> untypedAvroSerializer(const SchemaRegistry& registry, AvroShape::Describe type,
                                                          const Schema& schema, const Config& overrides) {
-  const AvroSchema own = parseAvroSource(serdes::ownSource(registry, schema, SchemaType::Avro), AvroValidation::Strict);
-  const auto forOther = [own, type](const serdes::SchemaSource& source, const serdes::WriterSettings& settings) {
+  const auto configured =
+      serdes::WriterSettings::from(serdes::serializerConfig(registry, overrides), SerializationRole::Value);
+  const bool registers = configured && configured->choice == serdes::WriterSettings::Choice::Register;
+  const AvroSchema own = parseAvroSource(serdes::ownSource(registry, schema, SchemaType::Avro),
+                                         registers ? AvroValidation::Strict : AvroValidation::Lenient);
+  const WriteValue write = [writer = UntypedAvroWriter(type, own)](const void* value, Bytes& out) {
+    writer.write(value, out);
+  };
+  const auto forOther = [own, write](const serdes::SchemaSource& source, const serdes::WriterSettings& settings) {
     const AvroSchema other = parseAvroSource(source, AvroValidation::Lenient);
     if (const auto reasons = other.incompatibilities(own); settings.strict && !reasons.empty())
       throwError({ErrorCode::SerializationFailed, "it cannot read the serializer's schema: " + reasons.front()});
-    return avroPayloadWriter(type, other, AvroMatch::Evolved);
+    return avroPayloadWriter(converting(write, own, other), other);
   };
-  return serdes::makeSerializer(
-      registry, overrides,
-      {{.schema = schema}, own.fullName(), avroPayloadWriter(type, own, AvroMatch::Exact), forOther});
+  return serdes::makeSerializer(registry, overrides,
+                                {{.schema = schema}, own.fullName(), avroPayloadWriter(write, own), forOther});
 }
 
 std::unique_ptr<UntypedDeserializer> untypedAvroDeserializer(const SchemaRegistry& registry, AvroShape::Describe type,
@@ -63,7 +92,7 @@ std::unique_ptr<UntypedDeserializer> untypedAvroDeserializer(const SchemaRegistr
   std::optional<UntypedAvroReader> own;
   if (schema != nullptr) {
     const auto source = serdes::ownSource(registry, *schema, SchemaType::Avro);
-    own.emplace(type, parseAvroSource(source, AvroValidation::Strict), limits);
+    own.emplace(type, parseAvroSource(source, AvroValidation::Lenient), limits);
   }
   return serdes::makeDeserializer(registry, SchemaType::Avro, [own, type, limits](const serdes::SchemaSource& source) {
     const AvroSchema writer = parseAvroSource(source, AvroValidation::Lenient);

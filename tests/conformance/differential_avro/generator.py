@@ -141,7 +141,8 @@ class Case(random.Random):
         elif type.kind == "fixed":
             type.attributes["size"] = self.randint(0, 5)
         elif type.kind == "bytes" and self.chance(0.4):
-            type.attributes = {"logicalType": "decimal", "precision": 9, "scale": self.randint(0, 3)}
+            # Not "decimal": values are arbitrary bytes, and we refuse to write an empty decimal.
+            type.attributes = {"logicalType": "custom", "precision": 9, "scale": self.randint(0, 3)}
         elif type.kind in LOGICAL_TYPES and self.chance(0.2):
             type.attributes["logicalType"] = self.choice(LOGICAL_TYPES[type.kind])
         return type

@@ -160,19 +160,37 @@ TEST(AvroCodec, ReadsAStructFromAnotherVersion) {
             "Order.cents: the writer's null cannot be read as long");
 }
 
-TEST(AvroCodec, WritesAStructWithAnotherVersion) {
-  const auto latest = orderWith(field("id", "'int'", "7") + field("size", sizes("'HUGE','LARGE'")) +
-                                field("sum", "['null','double'],'aliases':['cents']"));
-  const AvroWriter<Order> writer(latest, AvroMatch::Evolved);
-  EXPECT_EQ(writer.write({450, Size::LARGE, "dropped"}), binary(latest, "{'id':7,'size':'LARGE','sum':450}"));
-  EXPECT_EQ(BAD_DATA(writer.write({450, Size::SMALL})), json("Order.size: enum Size has no symbol 'SMALL'"));
-  const auto generic = AvroValue::record({{"cents", 450}, {"size", "LARGE"}, {"note", "dropped"}, {"id", 7}});
-  EXPECT_EQ(AvroWriter<>(latest, AvroMatch::Evolved).write(generic), writer.write({450, Size::LARGE}));
-  EXPECT_THAT(BAD_DATA(AvroWriter<>(schemaOf(kEvent), AvroMatch::Evolved).write(generic)), HasSubstr("but got record"));
-  const AvroWriter<Order> required(orderWith(field("note", "'string'")), AvroMatch::Evolved);
-  EXPECT_THAT(BAD_DATA(required.write({})), HasSubstr("Order.note: expected string"));
-  EXPECT_THAT(BAD_ARGUMENT(AvroWriter<Order>(orderWith(field("id", "'int'")), AvroMatch::Evolved)),
-              HasSubstr("has no default"));
+const std::string kPrice = "{'type':'bytes','logicalType':'decimal','precision':6,'scale':2}";
+
+TEST(AvroDecimal, IsNeitherTextNorEmpty) {
+  for (const auto& schema : {schemaOf(kPrice), schemaOf("['null'," + kPrice + "]")}) {
+    EXPECT_THAT(BAD_ARGUMENT(AvroWriter<std::string>(schema)), HasSubstr("does not match std::string"));
+    EXPECT_THAT(BAD_DATA(AvroWriter<>(schema).write("12.34")), HasSubstr("but got string"));
+    EXPECT_THAT(BAD_DATA(AvroWriter<Bytes>(schema).write({})), HasSubstr("at least one byte"));
+    EXPECT_THAT(BAD_DATA(binary(schema, "'12.34'")), HasSubstr("without quotes"));
+    EXPECT_EQ(binary(schema, "'12'"), binary(schema, "125.94"));
+  }
+}
+
+TEST(AvroDecimal, ConvertsNumbersExactly) {
+  EXPECT_EQ(textOf(toAvroDecimal(-129)), "\xFF\x7F");
+  EXPECT_EQ(textOf(toAvroDecimal(-128, 3)), "\xFF\xFF\x80");
+  for (const std::int64_t value : {INT64_MIN, INT64_MAX}) EXPECT_EQ(fromAvroDecimal(toAvroDecimal(value, 16)), value);
+  EXPECT_THAT(BAD_ARGUMENT(toAvroDecimal(128, 1)), HasSubstr("does not fit"));
+  EXPECT_THAT(BAD_ARGUMENT(fromAvroDecimal(asBytes("123456789"))), HasSubstr("64 bits"));
+  const auto schema = schemaOf(kPrice);
+  for (const auto& [text, unscaled] :
+       {std::pair("9999.99", 999999), {"-0.070", -7}, {"-0.0", 0}, {"1.5E+2", 15000}, {"10e-3", 1}})
+    EXPECT_EQ(fromAvroDecimal(AvroReader<Bytes>(schema).read(binary(schema, text))), unscaled);
+  for (const char* text : {"10000", "0.001", "1e-99999999999"})
+    EXPECT_THAT(BAD_DATA(binary(schema, text)), HasSubstr("does not fit"));
+  const auto wide = schemaOf("{'type':'fixed','name':'F','size':10,'logicalType':'decimal','precision':22,'scale':2}");
+  EXPECT_EQ(textOf(binary(wide, "-184467440737095516.17")), "\xFF\xFE" + std::string(8, '\xFF'));
+}
+
+TEST(AvroCodec, OnlyTheToolsRefuseBytesAfterTheValue) {
+  EXPECT_EQ(AvroReader<int>(schemaOf("'int'")).read(asBytes("\2\4\4")), 1);
+  EXPECT_THAT(shown(schemaOf("'int'"), asBytes("\2\4\4")), HasSubstr("2 bytes follow"));
 }
 
 TEST(AvroCodec, RefusesBadValuesAndKeepsTheOutput) {
@@ -195,8 +213,7 @@ TEST(AvroCodec, RefusesDamagedData) {
                                   {"'long'", std::string(11, '\x80'), "64 bits"},
                                   {"'string'", "\1", "ends too early"},
                                   {"['null']", "\2", "index 1"},
-                                  {sizes("'A'"), "\1", "index -1"},
-                                  {"'int'", "\2\2\2", "2 bytes follow"}};
+                                  {sizes("'A'"), "\1", "index -1"}};
   for (const auto& each : cases) {
     EXPECT_THAT(BAD_DATA(AvroReader<>(schemaOf(each[0])).read(asBytes(each[1]))), HasSubstr(each[2]));
     EXPECT_THAT(shown(schemaOf(each[0]), asBytes(each[1])), HasSubstr(each[2]));

@@ -15,7 +15,7 @@ TEST(AvroSchema, RefusesInvalidSchemasWithTheirPlace) {
       {record("R", field("a", "'int'") + field("a", "'int'")), "R: the field 'a' appears twice"},
       {record("R", field("a", record("R", ""))), "R.a: the type 'R' is defined twice"},
       {record("a-b.R", ""), "'a-b' is not a valid name"},
-      {record("a.int", ""), "name of a primitive"},
+      {record("int", ""), "name of a primitive"},
       {record("R", field("a", arrayOf("'int'"), "[1,2147483648]")),
        "bad default for R.a[1]: 2147483648 is out of range"},
       {record("R", field("a", "['null','int']", "{'int':1}")), "R.a: expected [null, int], but got an object"},
@@ -47,6 +47,40 @@ TEST(AvroSchema, PrintsImportsByNameAndNormalizesTheOrderOfProperties) {
   EXPECT_EQ(schema.toString(), json(start + "'z':1.50,'y':{'b':1,'a':2},'aliases':['T','S']}"));
   EXPECT_EQ(printSchema(schema, true), json(start + "'y':{'a':2,'b':1},'z':1.50,'aliases':['S','T']}"));
   EXPECT_THAT(BAD_ARGUMENT(AvroSchema::parse(text, {json(record("a.Money", "")), tax})), HasSubstr("defined twice"));
+}
+
+const std::string kEnum = "{'type':'enum','name':'E','symbols':['A']}";
+
+TEST(AvroSchema, ComparesRepeatedTypesByStructure) {
+  const auto parse = [](const std::string& copy) {
+    return AvroSchema::parse(json("['A','B']"), {json(record("A", field("m", record("M", field("e", kEnum))))),
+                                                 json(record("B", field("e", kEnum) + field("m", record("M", copy))))});
+  };
+  EXPECT_NO_THROW(parse(field("e", "'E'")));
+  for (const auto& copy : {field("e", "'int'"), field("f", "'E'"), field("e", "'E'", "'A'")})
+    EXPECT_THAT(BAD_ARGUMENT(parse(copy)), HasSubstr("defined twice"));
+}
+
+TEST(AvroSchema, AcceptsTheNamesAndDefaultsThatJavaDoes) {
+  for (const std::string name : {"a.bytes", "a..R", "a..b.R"}) {
+    const auto schema =
+        AvroSchema::parse(json(record(name, field("next", "'" + name + "'"))), {}, AvroValidation::Lenient);
+    EXPECT_EQ(schema.fullName(), name);
+    EXPECT_TRUE(AvroSchema::parse(schema.toString(), {}, AvroValidation::Lenient).incompatibilities(schema).empty());
+  }
+  const auto schema =
+      schemaOf("/* licence */" + record("R", field("f", "{'type':'fixed','name':'F','size':4}", "'\\u0000'") +
+                                                 field("b", "'bytes'", "'\\u20ACx'") + field("e", kEnum, "'B'")));
+  EXPECT_EQ(textOf(binary(schema, "{'e':'A'}")), std::string("\0\0\0\0\4?x\0", 8));
+}
+
+TEST(AvroSchema, ResolvesForwardReferencesToABoundedDepth) {
+  EXPECT_EQ(schemaOf(record("n.R", field("a", "['E']", "'A'") + field("b", kEnum))).toString(),
+            schemaOf(record("n.R", field("a", "[" + kEnum + "]", "'A'") + field("b", "'E'"))).toString());
+  std::string chain = "[";
+  for (int i = 0; i < 100; ++i)
+    chain += record("R" + std::to_string(i), field("f", "'R" + std::to_string(i + 1) + "'")) + ",";
+  EXPECT_THAT(BAD_ARGUMENT(schemaOf(chain + record("R100", "") + "]")), HasSubstr("levels deep"));
 }
 
 TEST(AvroSchema, NamesEachBreakingChangeAndItsPath) {

@@ -37,6 +37,8 @@ inline Bytes binary(const AvroSchema& schema, const std::string& value) {
   return out;
 }
 
+inline std::string textOf(const Bytes& bytes) { return std::string(asText(bytes)); }
+
 /// Returns the JSON or the error's message.
 inline std::string shown(const AvroSchema& schema, BytesView data, std::size_t maxBytes = SIZE_MAX) {
   const auto text = toJson(schema, data, maxBytes);

@@ -110,12 +110,44 @@ TEST_F(AvroSerdes, ConvertsToTheLatestSchemaOrAGivenId) {
 
   serve(R"("int")", kGuid);
   Config latest{{"use.latest.version", true}};
-  const auto strict = avroSerializer(registry, R"("long")", latest);
+  const auto strict = avroSerializer(registry, R"(["null","int"])", latest);
   requests.clear();
   for (int i = 0; i < 3; ++i) EXPECT_FAILS(write(strict, 1), "cannot read.*SERIALIZATION_FAILED");
   EXPECT_EQ(requests.size(), 1U);
-  EXPECT_EQ(write(avroSerializer(registry, R"("long")", latest.set("latest.compatibility.strict", false)), 1),
+  EXPECT_EQ(write(avroSerializer(registry, R"(["null","int"])", latest.set("latest.compatibility.strict", false)), 1),
             framed(1, "\2"));
+}
+
+TEST_F(AvroSerdes, TheOwnSchemaChoosesTheBranchAndChecksTheValue) {
+  const Config latest{{"use.latest.version", true}};
+  const auto event = [](const char* name, const char* more = "") {
+    return fmt::format(R"({{"type":"record","name":"{}","fields":[{{"name":"id","type":"string","default":""{}}}]}})",
+                       name, more);
+  };
+  serve(fmt::format("[{},{},{}]", event("Created"), event("Deleted"), orderSchema(kCount)), kGuid);
+  const auto generic = avroSerializer(registry, event("Deleted"), latest);
+  EXPECT_EQ(write(generic, AvroValue::record({{"id", "a"}})), framed(1, "\2\2a"));
+  EXPECT_FAILS(write(generic, AvroValue::record({{"Id", "a"}})), "has no field");
+  EXPECT_EQ(write(avroSerializer<Order>(registry, event("Deleted", R"(,"aliases":["item"])"), latest), {"a"}),
+            framed(1, "\2\2a"));
+  EXPECT_EQ(write(orders(latest), {"a"}), framed(1, "\4\2\2a"));
+}
+
+TEST_F(AvroSerdes, NeverConvertsToAnotherUnitOrScale) {
+  serve(R"([{"type":"long","logicalType":"time-micros"},{"type":"bytes","logicalType":"decimal","precision":6}])",
+        kGuid);
+  for (const char* own : {R"("string")", R"({"type":"int","logicalType":"time-millis"})",
+                          R"({"type":"bytes","logicalType":"decimal","precision":6,"scale":2})"})
+    EXPECT_FAILS(avroSerializer(registry, own, {{"use.schema.id", 1}})->prepare("t"), "logical type|scale changes");
+}
+
+TEST_F(AvroSerdes, IsStrictOnlyAboutASchemaThatItRegisters) {
+  const char* text =
+      R"({"type":"record","name":"my-db.public.R","fields":[{"name":"item","type":"string","default":null}]})";
+  serve(text, kGuid);
+  EXPECT_FAILS(avroSerializer<Order>(registry, text), "not a valid name");
+  const auto data = write(avroSerializer<Order>(registry, text, {{"auto.register.schemas", false}}), {"tea"});
+  EXPECT_EQ(read(avroDeserializer<Order>(registry, text), data + "padding").item, "tea");
 }
 
 TEST_F(AvroSerdes, WritesTopLevelBytesWithoutALength) {

@@ -11,6 +11,7 @@
 //
 // The factories throw IllegalArgumentException if the schema is invalid or T does not match it. They block only to
 // fetch a schema's references. schema_registry.h describes when their results block and what they throw.
+// Only a serializer that registers its schema parses it with AvroValidation::Strict.
 // Threading: the factories and their results are thread-safe.
 
 #include <klamm/detail/cxx20.h>
@@ -52,7 +53,9 @@ struct AvroFormat {
 }  // namespace detail
 
 /// Returns a serializer that writes with `schema`. `overrides` replaces serializer keys of the registry's Config; an
-/// invalid one causes ConfigException. With use.latest.version or use.schema.id, it converts values to that schema.
+/// invalid one causes ConfigException. With use.latest.version or use.schema.id, values must still match `schema`.
+/// Avro's schema resolution then converts them, which is slower if the schemas differ. Another time unit or decimal
+/// scale is refused.
 template <class T = AvroValue>
 [[nodiscard]] std::shared_ptr<SchemaSerializer<T>> avroSerializer(const SchemaRegistry& registry, const Schema& schema,
                                                                   const Config& overrides = {}) {

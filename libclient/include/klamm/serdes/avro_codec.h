@@ -23,7 +23,8 @@
 //     date                     std::chrono::sys_days
 //     time-*                   std::chrono::milliseconds or microseconds
 //     timestamp-*              std::chrono::sys_time with the same unit; local_time for local-timestamp-*
-//     any logical type         the underlying type, such as Bytes for a decimal
+//     decimal                  Bytes, never a string; see toAvroDecimal()
+//     any logical type         the underlying type
 //     anything                 AvroValue
 //
 // As in Java, a reader ignores the writer's logical types, and checks a record's name only in a union. So never change
@@ -82,7 +83,7 @@ struct AvroPlanState;
 
 /// How closely a schema must follow the specification.
 enum class AvroValidation : std::uint8_t {
-  Strict,
+  Strict,   ///< like Java's parser, which allows comments and the use of a type before its definition
   Lenient,  ///< accepts any name and ignores invalid defaults, because registries hold such schemas
 };
 
@@ -110,13 +111,11 @@ class AvroSchema {
   std::shared_ptr<const detail::AvroSchemaState> state_;
 };
 
-/// How closely a writer's C++ type must match its schema.
-enum class AvroMatch : std::uint8_t {
-  Exact,
-  /// The schema may be another version. Fields that a value lacks take their defaults, and fields that the schema lacks
-  /// are not written. A missing symbol or union branch fails only the values that use it.
-  Evolved,
-};
+/// Returns the bytes of a decimal: with a scale of 2, 1234 stands for 12.34. Pass `size` for a fixed type. Throws
+/// IllegalArgumentException if the number needs more bytes than that.
+[[nodiscard]] Bytes toAvroDecimal(std::int64_t unscaled, std::size_t size = 0);
+/// Returns a decimal's unscaled value. Throws IllegalArgumentException if it is empty or exceeds 64 bits.
+[[nodiscard]] std::int64_t fromAvroDecimal(BytesView bytes);
 
 /// Bounds the memory and time for reading one value, because a few bytes can claim a billion items. The value may take
 /// `baseBytes` plus `expansion` times its encoded size. Threading: value type.
@@ -130,7 +129,7 @@ namespace detail {
 /// AvroWriter without its type. Threading: immutable, so thread-safe.
 class UntypedAvroWriter {
  public:
-  UntypedAvroWriter(AvroShape::Describe type, const AvroSchema& schema, AvroMatch match = AvroMatch::Exact);
+  UntypedAvroWriter(AvroShape::Describe type, const AvroSchema& schema);
   void write(const void* value, Bytes& out) const;
 
  private:
@@ -157,8 +156,7 @@ template <class T = AvroValue>
 class AvroWriter {
  public:
   /// Throws IllegalArgumentException with the field's path if T does not match the schema.
-  explicit AvroWriter(const AvroSchema& schema, AvroMatch match = AvroMatch::Exact)
-      : writer_(&detail::describeAvro<T>, schema, match) {}
+  explicit AvroWriter(const AvroSchema& schema) : writer_(&detail::describeAvro<T>, schema) {}
 
   /// Appends the encoded value. Throws SerializationException with the field's path, and leaves `out` unchanged, if the
   /// value does not fit the schema, has a string that is not UTF-8, or is more than 100 levels deep.
@@ -188,7 +186,8 @@ class AvroReader {
   [[nodiscard]] AvroReader forWriter(const AvroSchema& writer) const { return AvroReader(reader_.forWriter(writer)); }
 
   /// Decodes one value. Throws SerializationException with the field's path if the data is damaged, cannot be
-  /// converted, exceeds the limits or 100 levels, or continues after the value. Strings are not checked for UTF-8.
+  /// converted, or exceeds the limits or 100 levels. Like Java, it ignores bytes after the value. Strings are not
+  /// checked for UTF-8.
   [[nodiscard]] T read(BytesView bytes) const {
     T value{};
     read(bytes, value);
