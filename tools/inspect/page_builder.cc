@@ -25,6 +25,7 @@ std::size_t weightOf(const Record& record) {
 StoredRecord storedCopy(const RecordView& record) {
   using Field = StoredRecord::Field;
   StoredRecord copy{record.partition, record.offset, record.timestamp, Field(record.key), Field(record.value)};
+  copy.topic = std::string_view(record.topic);
   for (const auto& [key, value] : record.headers) {
     if (copy.headers.size() == kMaxStoredHeaders) break;
     copy.headers.emplace_back(key, value ? Field(asText(*value)) : Field());

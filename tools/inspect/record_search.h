@@ -28,6 +28,7 @@ struct StoredRecord {
   Field value = {};
   std::vector<std::pair<std::string, Field>> headers = {};
   std::size_t omittedHeaders = 0;  ///< a search keeps 1,000, because a small compressed batch can hold millions
+  std::string topic = {};
 };
 
 /// An offset for each partition. It stands just before the record with that offset.

@@ -27,10 +27,11 @@ DecodedField Decoder::decode(const RawField& raw) {
 
 Status Decoder::decodeInto(DecodedField& field, const RawField& raw) {
   KLAMM_TRY_ASSIGN(serdes::Frame frame, serdes::readFrame(raw.header, *raw.data));
-  field.schema = schemas_.find(asText(frame.idBytes));
+  key_.assign(asText(frame.idBytes)).append(1, static_cast<char>(raw.role)).append(raw.topic);
+  field.schema = schemas_.find(key_);
   if (!field.schema) {
-    KLAMM_TRY_ASSIGN(field.schema, lookUp(frame.id()));
-    schemas_.put(asText(frame.idBytes), field.schema);
+    KLAMM_TRY_ASSIGN(field.schema, lookUp(frame.id(), raw));
+    schemas_.put(key_, field.schema);
   }
   const auto& parsed = field.schema->parsed;
   if (!parsed) return fail(parsed.error());
@@ -43,9 +44,9 @@ Status Decoder::decodeInto(DecodedField& field, const RawField& raw) {
   return {};
 }
 
-Result<std::shared_ptr<const KnownSchema>> Decoder::lookUp(const serdes::SchemaId& id) {
+Result<std::shared_ptr<const KnownSchema>> Decoder::lookUp(const serdes::SchemaId& id, const RawField& raw) {
   if (!receivedAt_) receivedAt_ = registry_->connection().now();
-  KLAMM_TRY_ASSIGN(const auto found, registry_->schemaOf(id, receivedAt_));
+  KLAMM_TRY_ASSIGN(const auto found, registry_->schemaOf(id, serdes::topicSubject(raw.topic, raw.role), receivedAt_));
   return std::make_shared<const KnownSchema>(KnownSchema{
       found->source.type, id.guid.has_value(), id.guid ? serdes::guidText(*id.guid) : std::to_string(id.number),
       formats::parseRegisteredSchema(found->source)});

@@ -18,6 +18,7 @@ namespace klamm::tools::schemas {
 struct RawField {
   std::optional<BytesView> data = {};
   std::optional<BytesView> header = {};
+  std::string_view topic = {};
   SerializationRole role = SerializationRole::Value;
 
   /// Takes any record whose fields are optional text or bytes.
@@ -26,7 +27,7 @@ struct RawField {
     const auto bytesOf = [](const auto& field) {
       return field ? std::optional(std::as_bytes(std::span(field->data(), field->size()))) : std::nullopt;
     };
-    RawField raw{bytesOf(role == SerializationRole::Key ? record.key : record.value), {}, role};
+    RawField raw{bytesOf(role == SerializationRole::Key ? record.key : record.value), {}, record.topic, role};
     for (const auto& [name, value] : record.headers)
       if (name == serdes::schemaHeaderName(role)) raw.header = bytesOf(value);
     return raw;
@@ -86,13 +87,14 @@ class Decoder {
  private:
   static constexpr std::size_t kCachedSchemas = 256;
 
-  Result<std::shared_ptr<const KnownSchema>> lookUp(const serdes::SchemaId& id);
+  Result<std::shared_ptr<const KnownSchema>> lookUp(const serdes::SchemaId& id, const RawField& raw);
   Status decodeInto(DecodedField& field, const RawField& raw);
 
   Registry registry_;
   std::size_t maxJsonBytes_;
   bool decodesKeys_ = true;
   serdes::LruCache<KnownSchema> schemas_{kCachedSchemas};
+  std::string key_;  ///< for schemas_: the id, the role and the topic
   std::optional<TimePoint> receivedAt_;
   formats::MessagePath message_;
   std::string lastProblem_;

@@ -20,7 +20,7 @@ constexpr ConfigSpec kRegistry[] = {
     {"retries.max.wait.ms", Int, "20000", atLeast(0), "Maximum wait before a retry."},
     {"max.schemas.per.subject", Int, "1000", atLeast(1),
      "The size of the schema cache, for all subjects together. Each serializer and deserializer also keeps this many "
-     "topics or schemas, plus up to 64."},
+     "topics, and this many schemas for each, plus up to 64."},
     {"missing.cache.size", Int, "1000", atLeast(1), "How many unknown ids and other failures are remembered."},
     {"missing.id.cache.ttl.sec", Int, "1", atLeast(0),
      "How long an unknown id is rejected without a request. This applies only if the id is more than 32 past the ids "

@@ -3,11 +3,15 @@
 #ifdef KLAMM_HAS_VALIJSON
 
 // valijson follows "$ref" without a limit, and its std::regex recurses for each character. Either can overflow the
-// stack, so we replace "$ref" and the patterns with our own keywords before valijson sees a schema.
+// stack, so we replace "$ref" and the patterns with our own keywords before valijson sees a schema. We also replace
+// "multipleOf" and the type "integer", for which its verdicts are wrong.
 
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include <algorithm>
+#include <bit>
+#include <cmath>
 #include <cstdint>
 #include <deque>
 #include <iterator>
@@ -15,6 +19,7 @@
 #include <memory>
 #include <new>
 #include <nlohmann/json.hpp>
+#include <numeric>
 #include <regex>
 #include <stdexcept>
 #include <string>
@@ -44,6 +49,10 @@ constexpr std::uintptr_t kMaxStackBytes = std::uintptr_t{192} * 1024;
 constexpr const char* kRefKeyword = "klamm:ref";
 constexpr const char* kPatternKeyword = "klamm:pattern";
 constexpr const char* kPropertiesKeyword = "klamm:properties";
+constexpr const char* kMultipleKeyword = "klamm:multipleOf";
+constexpr const char* kIntegerKeyword = "klamm:integer";
+constexpr const char* kOwnKeywords[] = {kRefKeyword, kPatternKeyword, kPropertiesKeyword, kMultipleKeyword,
+                                        kIntegerKeyword};
 
 /// The limits of the running validation. valijson has no way to pass them to a constraint.
 thread_local struct {
@@ -107,10 +116,10 @@ bool matches(const valijson::Schema& schema, const Adapter& value, const Path& p
 /// Stops std::regex when it has used up the budget.
 struct GuardedIterator {
   using iterator_category = std::bidirectional_iterator_tag;
-  using value_type = char;
+  using value_type = wchar_t;
   using difference_type = std::ptrdiff_t;
-  using pointer = const char*;
-  using reference = const char&;
+  using pointer = const wchar_t*;
+  using reference = const wchar_t&;
 
   reference operator*() const {
     takeStep("a string is too long for a pattern that RE2 does not support");
@@ -122,18 +131,44 @@ struct GuardedIterator {
   GuardedIterator operator--(int) { return {at--}; }
   bool operator==(const GuardedIterator&) const = default;
 
-  const char* at = nullptr;
+  const wchar_t* at = nullptr;
 };
+
+/// `text` must be valid UTF-8.
+std::wstring codePointsOf(std::string_view text) {
+  std::wstring points;
+  for (const char each : text) {
+    const auto byte = static_cast<unsigned char>(each);
+    const int ones = std::countl_one(byte);
+    if (ones != 1) points.push_back(0);
+    points.back() = static_cast<wchar_t>(static_cast<int>(points.back()) * 64 + (byte & (0x7F >> ones)));
+  }
+  return points;
+}
+
+/// Rewrites ECMAScript's Unicode escapes. Neither engine joins surrogates, and RE2 has another syntax.
+std::string translateEscapes(const std::string& pattern, bool isForRe2) {
+  const RE2 token(
+      R"((?s)(\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2})|\\u([[:xdigit:]]{4})|([^\\]+|\\.?))");
+  std::string result, pair, digits, other;
+  for (re2::StringPiece rest(pattern); RE2::Consume(&rest, token, &pair, &digits, &other);) {
+    if (!pair.empty()) result += Json::parse('"' + pair + '"').get<std::string>();
+    if (!digits.empty()) result += isForRe2 ? "\\x{" + digits + '}' : "\\u" + digits;
+    result += other;
+  }
+  return result;
+}
 
 using Matcher = std::function<bool(const std::string&)>;
 
 Matcher matcherOf(const std::string& pattern) {
-  if (auto linear = std::make_shared<const RE2>(pattern, RE2::Quiet); linear->ok())
+  if (auto linear = std::make_shared<const RE2>(translateEscapes(pattern, true), RE2::Quiet); linear->ok())
     return [linear](const std::string& text) { return RE2::PartialMatch(text, *linear); };
   if (pattern.size() > kMaxRegexBytes)  // compiling recurses too
     throw std::runtime_error("a pattern that RE2 does not support is longer than 256 bytes");
   try {
-    return [regex = std::regex(pattern)](const std::string& text) {
+    return [regex = std::wregex(codePointsOf(translateEscapes(pattern, false)))](const std::string& utf8) {
+      const std::wstring text = codePointsOf(utf8);
 #ifdef __GLIBCXX__
       return std::regex_search(GuardedIterator{text.data()}, GuardedIterator{text.data() + text.size()}, regex);
 #else
@@ -151,6 +186,65 @@ Check patternCheck(const std::string& pattern) {
     if (results != nullptr) results->pushError(path, "Value does not match the pattern " + pattern);
     return false;
   };
+}
+
+/// A number's magnitude as JSON prints it. In binary, 19.99 is not a multiple of 0.01.
+struct Decimal {
+  explicit Decimal(const Adapter& number) {
+    const std::string text =
+        number.isInteger() ? std::to_string(number.getInteger()) : fmt::format("{}", number.getDouble());
+    const std::size_t end = std::min(text.find('e'), text.size());
+    if (end < text.size()) exponent = std::stoi(text.substr(end + 1));
+    if (const std::size_t point = text.find('.'); point < end) exponent -= static_cast<int>(end - point - 1);
+    for (const char digit : text.substr(0, end)) {
+      if (digit != '-' && digit != '.') digits = digits * 10 + static_cast<std::uint64_t>(digit - '0');
+    }
+    for (; digits != 0 && digits % 10 == 0; digits /= 10) ++exponent;
+  }
+
+  [[nodiscard]] bool divides(const Decimal& value) const {
+    std::uint64_t rest = digits / std::gcd(digits, value.digits);
+    for (int i = exponent; i < value.exponent; ++i) rest /= std::gcd(rest, std::uint64_t{10});
+    return value.digits == 0 || (rest == 1 && value.exponent >= exponent);
+  }
+
+  std::uint64_t digits = 0;
+  int exponent = 0;
+};
+
+Check multipleCheck(const Json& number) {
+  if (!number.is_number() || number.get<double>() <= 0) throw std::runtime_error("multipleOf must be more than 0");
+  return [text = number.dump(), divisor = Decimal(JsonAdapter(number))](const Adapter& value, const Path& path,
+                                                                        ValidationResults* results) {
+    if (!value.isNumber() || divisor.divides(Decimal(value))) return true;
+    if (results != nullptr) results->pushError(path, "Value is not a multiple of " + text);
+    return false;
+  };
+}
+
+bool checkNoFraction(const Adapter& value, const Path& path, ValidationResults* results) {
+  if (!value.isDouble() || std::trunc(value.getDouble()) == value.getDouble()) return true;
+  if (results != nullptr) results->pushError(path, "Value is not an integer.");
+  return false;
+}
+
+/// Replaces "integer" with "number" in a type or a list of types. Returns true if that allows more values.
+bool widenInteger(Json& types) {
+  const auto find = [&](const char* name) { return std::find(types.begin(), types.end(), Json(name)); };
+  if (find("integer") == types.end() || find("number") != types.end()) return false;
+  *find("integer") = "number";
+  return true;
+}
+
+/// valijson would read integers from 2^63 as negative, and refuse 2.0 as a length.
+void normalizeNumbers(Json& json) {
+  if (json.is_structured()) {
+    for (Json& item : json) normalizeNumbers(item);
+  } else if (json.is_number()) {
+    const auto number = json.get<double>();
+    if (json.is_number_unsigned() && json.get<std::int64_t>() < 0) json = number;
+    if (std::abs(number) < 0x1p53 && std::trunc(number) == number) json = static_cast<std::int64_t>(number);
+  }
 }
 
 /// The Check for "patternProperties" and the "additionalProperties" beside it.
@@ -222,6 +316,7 @@ class CompiledSchema {
   static Json parsed(std::string_view text, std::size_t maxDepth) {
     auto json = avro::parseJson(text, maxDepth);
     if (!json) throw std::runtime_error(json.error().context());
+    normalizeNumbers(*json);
     return *std::move(json);
   }
 
@@ -276,8 +371,7 @@ class CompiledSchema {
     Json schema = *part.node;
     rewrite(schema, *part.document);
     valijson::SchemaParser parser;
-    for (const char* keyword : {kRefKeyword, kPatternKeyword, kPropertiesKeyword})
-      parser.addConstraintBuilder(keyword, new CheckBuilder(checks_));
+    for (const char* keyword : kOwnKeywords) parser.addConstraintBuilder(keyword, new CheckBuilder(checks_));
     parser.populateSchema(JsonAdapter(schema), part.schema);
   }
 
@@ -286,12 +380,15 @@ class CompiledSchema {
       for (Json& item : schema) rewrite(item, document);
     }
     if (!schema.is_object()) return;
-    for (const char* keyword : {"id", "format", kRefKeyword, kPatternKeyword, kPropertiesKeyword})
-      schema.erase(keyword);
-    const auto replace = [&](const char* keyword, const char* ours, Check check) {
-      schema.erase(keyword);
+    for (const char* keyword : {"id", "format"}) schema.erase(keyword);
+    for (const char* keyword : kOwnKeywords) schema.erase(keyword);
+    const auto add = [&](const char* ours, Check check) {
       schema[ours] = checks_.size();
       checks_.push_back(std::move(check));
+    };
+    const auto replace = [&](const char* keyword, const char* ours, Check check) {
+      schema.erase(keyword);
+      add(ours, std::move(check));
     };
     if (schema.contains("$ref")) {
       const Part& part = partFor(document, schema["$ref"].get<std::string>());
@@ -305,6 +402,8 @@ class CompiledSchema {
       replace("pattern", kPatternKeyword, patternCheck(schema["pattern"].get<std::string>()));
     if (schema.contains("patternProperties"))
       replace("patternProperties", kPropertiesKeyword, takePropertiesCheck(schema, document));
+    if (schema.contains("multipleOf")) replace("multipleOf", kMultipleKeyword, multipleCheck(schema["multipleOf"]));
+    if (schema.contains("type") && widenInteger(schema["type"])) add(kIntegerKeyword, checkNoFraction);
     checkKeywords(schema);
     upgradeBound(schema, "exclusiveMinimum", "minimum");
     upgradeBound(schema, "exclusiveMaximum", "maximum");
@@ -333,8 +432,6 @@ class CompiledSchema {
           "minContains", "maxContains", "$dynamicRef", "$recursiveRef"}) {
       if (schema.contains(keyword)) throw std::runtime_error(fmt::format("{} is newer than draft 7", keyword));
     }
-    if (schema.contains("multipleOf") && schema["multipleOf"].get<double>() <= 0)
-      throw std::runtime_error("multipleOf must be more than 0");
   }
 
   std::vector<Document> documents_;

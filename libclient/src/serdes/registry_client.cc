@@ -76,6 +76,14 @@ Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, Regi
                           request.subject, security::printableText(reasons.front())));
 }
 
+/// Ignoring a rule could send a field in clear that must be encrypted.
+Status refuseRules(const RegisteredSchema& chosen, const RegistryCall& call) {
+  if (!call.enabledRule()) return {};
+  return fail(ErrorCode::SerializationFailed,
+              fmt::format("cannot write with schema id {}: it has the rule '{}', and Klamm does not run rules",
+                          chosen.id, *call.enabledRule()));
+}
+
 Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& call) {
   const WriterSettings& settings = request.settings;
   ResolvedSchema result;
@@ -86,24 +94,27 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
     KLAMM_TRY_ASSIGN(chosen, settings.choice == Choice::Register
                                  ? call.add(request.subject, own, settings.normalize)
                                  : call.lookUp(request.subject, own, settings.normalize));
+    KLAMM_TRY(refuseRules(chosen, call));
   } else {
     KLAMM_TRY_ASSIGN(
         chosen, settings.choice == Choice::Id
-                    ? call.byId({settings.id}, request.serialized)
+                    ? call.byId({settings.id}, request.subject, request.serialized)
                     : call.version(request.subject, kLatestVersion, request.serialized ? "?format=serialized" : ""));
+    KLAMM_TRY(refuseRules(chosen, call));
     KLAMM_TRY_ASSIGN(result.source, call.resolve(chosen.schema));
     if (settings.strict && request.schema) KLAMM_TRY(checkStrictly(request, chosen, call));
   }
   if (settings.form == WireForm::Header && chosen.guid.empty()) {  // not every response includes it
     KLAMM_TRY_ASSIGN(const RegisteredSchema found, call.lookUp(request.subject, chosen.schema, settings.normalize));
+    KLAMM_TRY(refuseRules(found, call));
     chosen.guid = found.guid;
   }
   return result;
 }
 
 /// Fails with SerializationFailed only if the registry says that this very id does not exist.
-Result<ResolvedSchema> fetchSchema(const SchemaId& id, RegistryCall& call) {
-  auto found = call.byId(id);
+Result<ResolvedSchema> fetchSchema(const SchemaId& id, std::string_view subject, RegistryCall& call) {
+  auto found = call.byId(id, subject);
   if (!found && call.schemaNotFound()) return fail(found.error());
   auto source = found ? call.resolve(found->schema) : fail(found.error());
   if (source) return ResolvedSchema{*std::move(found), *std::move(source)};
@@ -123,8 +134,9 @@ struct RegistryClient::Lookup {
 
 struct RegistryClient::Query {
   std::string key = {};
-  const WriterRequest* writer = nullptr;  ///< null for a reader, which has the next two
+  const WriterRequest* writer = nullptr;  ///< null for a reader, which has the next three
   SchemaId id = {};
+  std::string_view subject = {};
   TimePoint receivedAt = {};
 };
 
@@ -139,8 +151,10 @@ RegistryClient::RegistryClient(RegistrySettings settings, RegistrySeams seams)
       successes_(connection_.settings().cacheSize),
       failures_(connection_.settings().missCacheSize) {}
 
-RegistryClient::Found RegistryClient::schemaOf(const SchemaId& id, std::optional<TimePoint> receivedAt) {
-  return share({id.text(), nullptr, id, receivedAt.value_or(connection_.now())});
+RegistryClient::Found RegistryClient::schemaOf(const SchemaId& id, std::string_view subject,
+                                               std::optional<TimePoint> receivedAt) {
+  return share({fmt::format("{} {}", id.text(), id.guid ? "" : subject), nullptr, id, subject,
+                receivedAt.value_or(connection_.now())});
 }
 
 RegistryClient::Found RegistryClient::writerSchema(const WriterRequest& request) {
@@ -164,13 +178,14 @@ RegistryClient::Found RegistryClient::share(const Query& query) {
   KLAMM_TRY(connection_.sleepUntil(notBefore));
 
   Lookup lookup{.startedAt = connection_.now()};
-  auto result = query.writer != nullptr ? chooseSchema(*query.writer, call) : fetchSchema(query.id, call);
+  auto result =
+      query.writer != nullptr ? chooseSchema(*query.writer, call) : fetchSchema(query.id, query.subject, call);
   lookup.result = result ? Found(std::make_shared<ResolvedSchema>(*std::move(result))) : fail(result.error());
   lookup.isMiss = !result && query.writer == nullptr && result.error().code() == ErrorCode::SerializationFailed;
   if (!lookup.isMiss) {
     // poll() tries each partition, and must not wait for the same slow failure each time.
     lookup.heldUntil = connection_.now() + std::clamp(connection_.now() - lookup.startedAt, kMinHold, kMaxHold);
-  } else if (isFarFromAssigned(query.id, call)) {
+  } else if (isFarFromAssigned(query, call)) {
     lookup.heldUntil = lookup.startedAt + connection_.settings().missTtl;
   }
   remember(query, lookup, call.status());
@@ -211,10 +226,11 @@ void RegistryClient::remember(const Query& query, Lookup lookup, int status) {
     highestId_ = std::max(highestId_.load(), (*kept->result)->registered.id);
     lastUnavailable_.clear();
   } else if (kept->result.error().retriable()) {
+    const std::string schema = query.writer != nullptr ? query.key : query.id.text();
     const bool mayConcernOneSchema =
-        (status == 500 || status == 200) && (lastUnavailable_.empty() || lastUnavailable_ == query.key);
+        (status == 500 || status == 200) && (lastUnavailable_.empty() || lastUnavailable_ == schema);
     if (!mayConcernOneSchema) outage_ = kept;
-    lastUnavailable_ = query.key;
+    lastUnavailable_ = schema;
   }
 }
 
@@ -222,12 +238,13 @@ bool RegistryClient::isPastKnownIds(const SchemaId& id) const noexcept {
   return !id.guid && (id.number <= 0 || id.number - kIdMargin > highestId_);  // ids start at 1
 }
 
-bool RegistryClient::isFarFromAssigned(const SchemaId& id, RegistryCall& call) {
+bool RegistryClient::isFarFromAssigned(const Query& query, RegistryCall& call) {
+  const SchemaId& id = query.id;
   if (connection_.settings().missTtl == Duration::zero() || !isPastKnownIds(id)) return false;
   // We may have seen only old ids. The nearer probe covers a registry whose first id is large.
   for (const std::int32_t distance : {1, kIdMargin}) {
     if (id.number <= distance) break;
-    if (call.byId({id.number - distance})) {
+    if (call.byId({id.number - distance}, query.subject)) {
       const MutexLock lock(mutex_);
       highestId_ = std::max(highestId_.load(), id.number - distance);
     }

@@ -48,14 +48,16 @@ class RegistryClient {
   RegistryClient(RegistrySettings settings, RegistrySeams seams);
 
   /// Returns a record's schema, and caches it. Only SerializationFailed blames the record: there is no such schema.
+  /// `subject` is the record's topicSubject(). The same number may mean another schema for another subject.
   ///
   /// A miss proves nothing about a record that arrives later, because the id may have been assigned since. A cached
   /// miss therefore counts only if it is newer than `receivedAt`, or if the registry is far from assigning that id.
   /// Otherwise the client asks again, at most every 10 ms. `receivedAt` defaults to now; pass the time at which poll()
   /// returned, and all its records share a miss.
-  [[nodiscard]] Found schemaOf(const SchemaId& id, std::optional<TimePoint> receivedAt = {});
+  [[nodiscard]] Found schemaOf(const SchemaId& id, std::string_view subject = {},
+                               std::optional<TimePoint> receivedAt = {});
   /// Registers or finds the schema to write with. Each call asks the registry, so keep the result. Its source is empty
-  /// if settings.usesOwnSchema().
+  /// if settings.usesOwnSchema(). Refuses a schema with rules.
   [[nodiscard]] Found writerSchema(const WriterRequest& request);
   /// Starts requests that bypass the cache: `client.call().resolve(schema)`.
   [[nodiscard]] RegistryCall call() { return RegistryCall(connection_); }
@@ -73,7 +75,7 @@ class RegistryClient {
   std::shared_ptr<const Lookup> awaitTurn(const Query& query, TimePoint deadline, TimePoint& notBefore);
   void remember(const Query& query, Lookup lookup, int status);
   [[nodiscard]] bool isPastKnownIds(const SchemaId& id) const noexcept;
-  bool isFarFromAssigned(const SchemaId& id, RegistryCall& call);
+  bool isFarFromAssigned(const Query& query, RegistryCall& call);
 
   RegistryConnection connection_;
   std::atomic<std::int32_t> highestId_ = 0;

@@ -67,6 +67,15 @@ std::optional<RegisteredSchema> asRegistered(const JsonTree& json, std::string_v
   return result;
 }
 
+std::optional<std::string> firstEnabledRule(const JsonTree& json) {
+  for (const char* kind : {"domainRules", "encodingRules"}) {
+    for (const JsonTree& rule : member(member(json, "ruleSet"), kind).items) {
+      if (member(rule, "disabled").text != "true") return printableText(member(rule, "name").text);
+    }
+  }
+  return std::nullopt;
+}
+
 std::string jsonString(std::string_view text) {
   std::string json;
   avro::appendJsonText(json, text);
@@ -149,7 +158,10 @@ struct RegistryCall::Request {
 template <class T, class Parse>
 Result<T> RegistryCall::fetch(Request request, const Parse& parse) {
   std::optional<T> value;
-  request.accept = [&](const JsonTree& json) { return (value = parse(json)).has_value(); };
+  request.accept = [&](const JsonTree& json) {
+    enabledRule_ = firstEnabledRule(json);
+    return (value = parse(json)).has_value();
+  };
   KLAMM_TRY(send(request));
   return *std::move(value);
 }
@@ -241,11 +253,15 @@ RegistryCall::Outcome RegistryCall::judge(const Request& request, const std::str
                                                       : "; check schema.registry.url");
 }
 
-Result<RegisteredSchema> RegistryCall::byId(const SchemaId& id, bool serialized) {
+Result<RegisteredSchema> RegistryCall::byId(const SchemaId& id, std::string_view subject, bool serialized) {
   std::string path = id.guid ? "/schemas/guids/" + guidText(*id.guid) : fmt::format("/schemas/ids/{}", id.number);
   if (serialized) path += "?format=serialized";
-  return fetch<RegisteredSchema>({"fetch the schema with " + id.text(), "GET", path},
-                                 [&](const JsonTree& json) { return asRegistered(json, {}, id.number); });
+  const bool hasSubject = !id.guid && !subject.empty();
+  if (hasSubject) path += (serialized ? "&subject=" : "?subject=") + security::urlEncoded(subject);
+  auto found = fetch<RegisteredSchema>({"fetch the schema with " + id.text(), "GET", path},
+                                       [&](const JsonTree& json) { return asRegistered(json, {}, id.number); });
+  if (!found && hasSubject && found.error().code() == ErrorCode::SerializationFailed) return byId(id, {}, serialized);
+  return found;
 }
 
 Result<RegisteredSchema> RegistryCall::version(std::string_view subject, std::int32_t version, std::string_view query) {

@@ -66,7 +66,8 @@ class RegistryCall {
       : connection_(connection), deadline_(connection.now() + connection.settings().callTimeout) {}
 
   /// `serialized` asks for a Protobuf schema as a descriptor. The result's subject and version may be missing.
-  Result<RegisteredSchema> byId(const SchemaId& id, bool serialized = false);
+  /// A number is unique only within a context, which `subject` selects. If the registry refuses, asks again without it.
+  Result<RegisteredSchema> byId(const SchemaId& id, std::string_view subject = {}, bool serialized = false);
   /// `query` is empty or starts with "?".
   Result<RegisteredSchema> version(std::string_view subject, std::int32_t version, std::string_view query = {});
   /// Older registries return no version.
@@ -87,6 +88,8 @@ class RegistryCall {
   Result<std::string> setCompatibility(std::string_view subject, std::string_view level);
 
   [[nodiscard]] TimePoint deadline() const noexcept { return deadline_; }
+  /// Returns the name of an enabled domain or encoding rule in the last successful response.
+  [[nodiscard]] const std::optional<std::string>& enabledRule() const noexcept { return enabledRule_; }
   /// These describe the last failure. They are 0 if there was no response.
   [[nodiscard]] int status() const noexcept { return outcome_.status; }
   [[nodiscard]] int errorCode() const noexcept { return outcome_.errorCode; }
@@ -111,6 +114,7 @@ class RegistryCall {
   RegistryConnection& connection_;
   const TimePoint deadline_;
   Outcome outcome_;
+  std::optional<std::string> enabledRule_;
 };
 
 }  // namespace klamm::serdes

@@ -41,13 +41,13 @@ std::int32_t SchemaRegistry::getId(std::string_view subject, const Schema& schem
 }
 
 Schema SchemaRegistry::getSchemaById(std::int32_t id) const {
-  return state_->ask(&RegistryCall::byId, serdes::SchemaId{id}, false).schema;
+  return state_->ask(&RegistryCall::byId, serdes::SchemaId{id}, "", false).schema;
 }
 
 Schema SchemaRegistry::getSchemaByGuid(std::string_view guid) const {
   const serdes::SchemaId id{0, serdes::parseGuid(guid)};
   if (!id.guid) throwError({ErrorCode::IllegalArgument, "a schema's GUID must be a UUID with dashes"});
-  return state_->ask(&RegistryCall::byId, id, false).schema;
+  return state_->ask(&RegistryCall::byId, id, "", false).schema;
 }
 
 RegisteredSchema SchemaRegistry::getSchemaMetadata(std::string_view subject, std::int32_t version) const {

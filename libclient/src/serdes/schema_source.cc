@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cstddef>
+#include <deque>
 #include <map>
 #include <utility>
 
@@ -16,21 +17,50 @@ struct ReferenceWalk {
   static constexpr std::size_t kMaxImports = 1000;
   static constexpr std::size_t kMaxBytes = std::size_t{16} << 20U;
 
+  struct Choice {
+    SchemaReference reference = {};
+    bool isDirect = false;
+    Schema schema = {};
+  };
+
+  static Status refuse(const SchemaReference& reference, std::string_view problem) {
+    return fail(ErrorCode::IllegalArgument,
+                fmt::format("the reference '{}' {}", security::printableText(reference.name), problem));
+  }
+
+  static bool replaces(const SchemaReference& reference, const Choice& old) {
+    const auto rank = [](const SchemaReference& of) { return static_cast<unsigned>(of.version); };  // -1 is the latest
+    return !old.isDirect && reference.subject == old.reference.subject && rank(reference) > rank(old.reference);
+  }
+
+  /// Chooses one schema for each name, breadth first.
+  Status choose(const std::vector<SchemaReference>& direct) {
+    std::deque<SchemaReference> queue(direct.begin(), direct.end());
+    for (std::size_t i = 0, lookups = 0; i < queue.size(); ++i) {
+      const SchemaReference& reference = queue[i];
+      const auto [entry, isNew] = chosen.emplace(reference.name, Choice());
+      if (!isNew && !replaces(reference, entry->second)) continue;
+      if (++lookups > kMaxImports) return refuse(reference, "exceeds the limit of 1,000 references");
+      KLAMM_TRY_ASSIGN(Schema schema, lookUp(reference));
+      if (schema.type != source.type)
+        return refuse(reference, fmt::format("has the type {}", schemaTypeName(schema.type)));
+      bytes += schema.text.size();
+      for (const SchemaReference& next : schema.references) {
+        bytes += sizeof(next) + next.name.size() + next.subject.size();
+        queue.push_back(next);
+      }
+      if (bytes > kMaxBytes) return refuse(reference, "exceeds the limit of 16 MiB for all references");
+      entry->second = {reference, i < direct.size(), std::move(schema)};
+    }
+    return {};
+  }
+
+  /// Appends a chosen schema after those that it uses.
   Status follow(const SchemaReference& reference, int depth) {
-    const auto refuse = [&](std::string_view problem) {
-      return fail(ErrorCode::IllegalArgument,
-                  fmt::format("the reference '{}' {}", security::printableText(reference.name), problem));
-    };
     const auto [entry, isNew] = finished.emplace(reference.name, false);
-    if (!isNew) return entry->second ? Status() : refuse("is part of a cycle");
-    if (depth > kMaxDepth) return refuse("is nested more than 100 levels deep");
-    if (finished.size() > kMaxImports) return refuse("exceeds the limit of 1,000 references");
-    KLAMM_TRY_ASSIGN(Schema schema, lookUp(reference));
-    if (schema.type != source.type) return refuse(fmt::format("has the type {}", schemaTypeName(schema.type)));
-    bytes += schema.text.size();
-    for (const SchemaReference& next : schema.references)
-      bytes += sizeof(next) + next.name.size() + next.subject.size();
-    if (bytes > kMaxBytes) return refuse("exceeds the limit of 16 MiB for all references");
+    if (!isNew) return entry->second ? Status() : refuse(reference, "is part of a cycle");
+    if (depth > kMaxDepth) return refuse(reference, "is nested more than 100 levels deep");
+    Schema& schema = chosen.at(reference.name).schema;
     for (const SchemaReference& next : schema.references) KLAMM_TRY(follow(next, depth + 1));
     entry->second = true;
     source.imports.push_back({reference.name, std::move(schema.text)});
@@ -39,6 +69,7 @@ struct ReferenceWalk {
 
   const ReferenceLookUp& lookUp;
   SchemaSource source = {};
+  std::map<std::string, Choice> chosen = {};
   std::map<std::string, bool> finished = {};
   std::size_t bytes = 0;
 };
@@ -47,6 +78,7 @@ struct ReferenceWalk {
 
 Result<SchemaSource> resolveReferences(const Schema& schema, const ReferenceLookUp& lookUp) {
   ReferenceWalk walk{lookUp, {schema.type, schema.text}};
+  KLAMM_TRY(walk.choose(schema.references));
   for (const SchemaReference& reference : schema.references) KLAMM_TRY(walk.follow(reference, 1));
   return std::move(walk.source);
 }

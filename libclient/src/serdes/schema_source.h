@@ -27,9 +27,9 @@ struct SchemaSource {
 
 using ReferenceLookUp = std::function<Result<Schema>(const SchemaReference&)>;
 
-/// Follows the references, and looks each name up once. If references share a name, the first one wins. Passes on the
-/// errors of `lookUp`. Fails with IllegalArgument for a cycle, for a reference to another type of schema, and beyond
-/// 100 levels, 1,000 imports or 16 MiB.
+/// Follows the references. If several share a name, a direct one wins, and otherwise the highest version of the nearest
+/// one's subject. Passes on the errors of `lookUp`. Fails with IllegalArgument for a cycle, for a reference to another
+/// type of schema, and beyond 100 levels, 1,000 lookups or 16 MiB.
 [[nodiscard]] Result<SchemaSource> resolveReferences(const Schema& schema, const ReferenceLookUp& lookUp);
 
 /// Returns "AVRO", "PROTOBUF" or "JSON".

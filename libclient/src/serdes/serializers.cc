@@ -100,11 +100,13 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
       : client_(std::move(client)),
         type_(type),
         forWriter_(std::move(forWriter)),
-        plans_(client_->connection().settings().cacheSize) {}
+        keys_(cacheSize()),
+        values_(cacheSize()) {}
 
   BytesView deserialize(const DeserializationContext& context, BytesView bytes, void* value) override {
     const bool mayHavePlainPrefix = type_ != SchemaType::Protobuf && bytes.size() >= kIdSize && context.headers.empty();
-    const Plan* plan = mayHavePlainPrefix ? plans_.findPinned(asText(bytes.first(kIdSize))) : nullptr;
+    const Topic* topic = mayHavePlainPrefix ? topicsOf(context.role).findPinned(context.topic) : nullptr;
+    const Plan* plan = topic != nullptr ? topic->plans.findPinned(asText(bytes.first(kIdSize))) : nullptr;
     if (plan == nullptr) return readAnyForm(context, bytes, value);
     if (plan->read) plan->read(bytes.subspan(kIdSize), value);
     return bytes.subspan(kIdSize);
@@ -114,10 +116,15 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
   BytesView readAnyForm(const DeserializationContext& context, BytesView bytes, void* value) {
     Result<Frame> frame = readFrame(context, bytes);
     if (!frame) throwError(frame.error());
-    auto plan = plans_.find(asText(frame->idBytes));
+    auto topic = topicsOf(context.role).find(context.topic);
+    if (!topic) [[unlikely]] {
+      topic = std::make_shared<Topic>(cacheSize());
+      topicsOf(context.role).put(context.topic, topic, true);
+    }
+    auto plan = topic->plans.find(asText(frame->idBytes));
     if (!plan) [[unlikely]] {
-      plan = planFor(frame->id());
-      plans_.put(asText(frame->idBytes), plan, !plan->failure);
+      plan = planFor(frame->id(), topicSubject(context.topic, context.role));
+      topic->plans.put(asText(frame->idBytes), plan, !plan->failure);
     }
     if (plan->failure.code() == ErrorCode::RegistryAccessFailed) [[unlikely]]
       static_cast<void>(client_->connection().sleepUntil(client_->connection().now() + kFailurePause));
@@ -133,9 +140,17 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     PayloadReader read = {};
     Error failure = {};
   };
+  /// An id may mean another schema in another topic.
+  struct Topic {
+    explicit Topic(std::size_t capacity) : plans(capacity) {}
+    mutable HotCache<Plan> plans;
+  };
 
-  std::shared_ptr<const Plan> planFor(const SchemaId& id) {
-    const auto writer = orThrow(client_->schemaOf(id));
+  [[nodiscard]] std::size_t cacheSize() const { return client_->connection().settings().cacheSize; }
+  HotCache<Topic>& topicsOf(SerializationRole role) { return role == SerializationRole::Key ? keys_ : values_; }
+
+  std::shared_ptr<const Plan> planFor(const SchemaId& id, std::string_view subject) {
+    const auto writer = orThrow(client_->schemaOf(id, subject));
     const std::string name = "the schema with " + id.text();
     auto plan = std::make_shared<Plan>();
     try {
@@ -153,7 +168,8 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
   const std::shared_ptr<RegistryClient> client_;
   const SchemaType type_;
   const std::function<PayloadReader(const SchemaSource&)> forWriter_;
-  HotCache<Plan> plans_;
+  HotCache<Topic> keys_;
+  HotCache<Topic> values_;
 };
 
 }  // namespace
@@ -162,6 +178,7 @@ Config serializerConfig(const SchemaRegistry& registry, const Config& overrides)
   const Config& base = RegistryState::of(registry).config;
   const auto keys = client::serializerKeys();
   for (const auto& setting : overrides.properties()) {
+    if (orThrow(checkFixedKey(setting.first, setting.second))) continue;
     const auto matches = [&](const ConfigSpec& key) { return key.name == setting.first; };
     if (std::none_of(keys.begin(), keys.end(), matches) && base.find(setting.first) != setting.second)
       throwError({ErrorCode::InvalidClientConfig, setting.first + " is not a key that a serializer can override"});

@@ -66,6 +66,20 @@ bool isRegistryTlsKey(std::string_view name) {
                                                                      "ssl.protocol", "ssl.enabled.", "ssl.endpoint."});
 }
 
+struct FixedKey {
+  std::string_view name;
+  std::string_view package;
+  std::string_view value;
+};
+constexpr std::string_view kIdPackage = "io.confluent.kafka.serializers.schema.id.";
+constexpr FixedKey kFixedKeys[] = {
+    {"key.schema.id.deserializer", kIdPackage, "DualSchemaIdDeserializer"},
+    {"value.schema.id.deserializer", kIdPackage, "DualSchemaIdDeserializer"},
+    {"skip.known.types", "", "true"},
+    {"reference.subject.name.strategy", "io.confluent.kafka.serializers.subject.",
+     "DefaultReferenceSubjectNameStrategy"},
+    {"context.name.strategy", "io.confluent.kafka.serializers.context.", "NullContextNameStrategy"}};
+
 Status checkKeys(const Config& config) {
   std::vector<std::string_view> known;
   for (const auto table : {client::registryKeys(), client::serializerKeys()}) {
@@ -76,7 +90,8 @@ Status checkKeys(const Config& config) {
       KLAMM_TRY(validateValue(*key, value, ErrorCode::InvalidClientConfig));
       continue;
     }
-    if (client::findConfig(name) != nullptr || isRegistryTlsKey(name)) continue;
+    KLAMM_TRY_ASSIGN(const bool isFixed, checkFixedKey(name, value));
+    if (isFixed || client::findConfig(name) != nullptr || isRegistryTlsKey(name)) continue;
     const std::string_view nearest = nearestKey(name, known);
     const std::string hint = nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest);
     if (startsWithAny(name, {kRegistryPrefix, "basic.auth.", "bearer.auth.", "proxy.host", "proxy.port",
@@ -170,6 +185,17 @@ Status addServer(const Keys& keys, security::HttpRequest server, RegistrySetting
 
 }  // namespace
 
+Result<bool> checkFixedKey(std::string_view name, std::string_view value) {
+  for (const FixedKey& key : kFixedKeys) {
+    if (key.name != name) continue;
+    value = trimmed(value);
+    if (value.starts_with(key.package)) value.remove_prefix(key.package.size());
+    if (lowerCase(value) == lowerCase(key.value)) return true;
+    return badSetting("the schema registry client supports only {}={}", name, key.value);
+  }
+  return false;
+}
+
 Result<RegistrySettings> RegistrySettings::from(const Config& config) {
   KLAMM_TRY(checkKeys(config));
   const Keys keys{config};
@@ -208,7 +234,7 @@ Result<WriterSettings> WriterSettings::from(const Config& config, SerializationR
                                 {"RecordNameStrategy", "record"},
                                 {"TopicRecordNameStrategy", "topic_record"}}));
   KLAMM_TRY_ASSIGN(const int form,
-                   keys.choice(part + ".schema.id.serializer", "io.confluent.kafka.serializers.schema.id.",
+                   keys.choice(part + ".schema.id.serializer", kIdPackage,
                                {{"PrefixSchemaIdSerializer", "prefix"}, {"HeaderSchemaIdSerializer", "header"}}));
   WriterSettings settings{.role = role,
                           .strategy = static_cast<SubjectStrategy>(strategy),
@@ -232,9 +258,13 @@ Result<WriterSettings> WriterSettings::from(const Config& config, SerializationR
   return settings;
 }
 
+std::string topicSubject(std::string_view topic, SerializationRole role) {
+  return std::string(topic) + (role == SerializationRole::Key ? "-key" : "-value");
+}
+
 Result<std::string> WriterSettings::subject(std::string_view topic, std::string_view recordName) const {
   const std::string_view part = role == SerializationRole::Key ? "key" : "value";
-  if (strategy == SubjectStrategy::TopicName) return fmt::format("{}-{}", topic, part);
+  if (strategy == SubjectStrategy::TopicName) return topicSubject(topic, role);
   if (recordName.empty())
     return badSetting("{}.subject.name.strategy needs a schema with a name, or a JSON schema with a title", part);
   return strategy == SubjectStrategy::RecordName ? std::string(recordName) : fmt::format("{}-{}", topic, recordName);

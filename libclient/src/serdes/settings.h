@@ -35,6 +35,12 @@ struct RegistrySettings {
   [[nodiscard]] static Result<RegistrySettings> from(const Config& config);
 };
 
+/// Returns true for a key of which Klamm supports only Confluent's default value. Fails if it has another value.
+[[nodiscard]] Result<bool> checkFixedKey(std::string_view name, std::string_view value);
+
+/// Returns TOPIC-key or TOPIC-value.
+[[nodiscard]] std::string topicSubject(std::string_view topic, SerializationRole role);
+
 enum class SubjectStrategy : std::uint8_t { TopicName, RecordName, TopicRecordName };
 
 /// How a writer of keys, or one of values, chooses its schema.

@@ -51,6 +51,7 @@ TEST_F(JsonSerdes, TheCodecNeedsOneLineAndBoundsTheDepth) {
   EXPECT_FAILS(JsonCodec<nlohmann::json>::decode(nested(100'000)), "100 levels");
   EXPECT_FAILS(JsonCodec<nlohmann::json>::encode(nlohmann::json::parse(nested(100'000))), "100 levels");
   EXPECT_FAILS(JsonCodec<std::string>::encode("\xff"), "UTF-8");
+  for (const float number : {NAN, -INFINITY}) EXPECT_FAILS(JsonCodec<std::vector<float>>::encode({number}), "NaN");
 }
 
 TEST_F(JsonSerdes, ValidatesAgainstTheSchemaThatItNames) {
@@ -87,6 +88,27 @@ TEST_F(JsonSerdes, ChecksPatternProperties) {
   check(text, R"({"a":1,"xy":null})", "no failure");
   for (const std::string key : {"a", "xy", "b"})
     check(text, "{\"" + key + "\":0}", (R"(at \$\.)" + key + ": ").c_str());
+}
+
+TEST_F(JsonSerdes, ChecksNumbersInDecimalAndPatternsByCodePoint) {
+  const char* cases[][3] = {
+      // the schema, a valid value and an invalid one
+      {R"({"multipleOf":0.01})", "19.99", "19.991"},
+      {R"({"multipleOf":0.01})", "-1234.56", "1e-30"},
+      {R"({"multipleOf":2})", "1e300", "4.5"},
+      {R"({"multipleOf":20})", "0", "9007199254741001"},
+      {R"({"type":"integer"})", "1.0", "1.5"},
+      {R"({"type":["null","integer"],"minimum":0})", "18446744073709551615", "0.5"},
+      {R"({"maximum":18446744073709551615})", "1", "1e20"},
+      {R"({"pattern":"^[a-z\\u00e0-\\u00ff]+$"})", R"("café")", R"("É")"},
+      {R"({"pattern":"^[\\u4e00-\\u9fa5]+$"})", R"("中文")", R"("a")"},
+      {R"({"pattern":"^(?!x)[\\u4e00-\\u9fa5]+$"})", R"("中文")", R"("a")"},
+      {R"({"pattern":"^\\ud83d\\ude00\\\\u0041$"})", R"("\ud83d\ude00\\u0041")", R"("\ud83d\ude00\\A")"},
+      {R"({"pattern":"^(?!x).{1,2}$"})", R"("éé")", R"("ééé")"}};
+  for (const auto& each : cases) {
+    check(each[0], each[1], "no failure");
+    check(each[0], each[2], "does not match");
+  }
 }
 
 TEST_F(JsonSerdes, SurvivesLongStringsAndCycles) {

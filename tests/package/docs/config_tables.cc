@@ -139,7 +139,10 @@ std::string serdesPage() {
   return page("Configuration of the schema registry client",
               "Pass these keys to `SchemaRegistry::connect`. The same `klamm::Config` can configure a producer or "
               "consumer.\n"
-              "Confluent's keys for rules, contexts and proxies are rejected. To use a proxy, set the variable "
+              "`skip.known.types`, `*.schema.id.deserializer`, `reference.subject.name.strategy` and "
+              "`context.name.strategy`\n"
+              "may only have Confluent's default values.\n"
+              "Confluent's other keys for rules, contexts and proxies are rejected. To use a proxy, set the variable "
               "`https_proxy`.",
               "serdes_keys.cc") +
          "## Connection\n\nEach key may also have the prefix `schema.registry.`. For HTTPS, put that prefix before "

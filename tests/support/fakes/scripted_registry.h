@@ -32,8 +32,9 @@ struct ScriptedRegistry {
   SchemaRegistry connect(const Config& config = {}) {
     const auto http = [this](const security::HttpRequest& request, const std::atomic<bool>&) {
       requests.push_back(request);
-      const auto found =
-          responses.find(request.method + ' ' + request.url.substr(request.url.starts_with("http://r/") ? 8 : 0));
+      const std::string line = request.method + ' ' + request.url.substr(request.url.starts_with("http://r/") ? 8 : 0);
+      auto found = responses.find(line);
+      if (found == responses.end()) found = responses.find(line.substr(0, line.find("?subject=")));
       return found == responses.end() ? otherwise(request) : found->second;
     };
     return detail::RegistryState::connect(Config{{"schema.registry.url", "http://r"}}.merge(config),

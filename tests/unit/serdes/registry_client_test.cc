@@ -159,11 +159,11 @@ TEST_F(RegistryClient, Trap3MissesAreCachedBrieflyInABoundedCache) {
     return requests.size();
   };
   EXPECT_EQ(requestsFor(-5), 0U);
-  EXPECT_EQ(requestsFor(0), 1U);
-  EXPECT_EQ(requestsFor(70'000), 3U);  // two show that the id is far from those in use
-  EXPECT_EQ(requestsFor(80'000), 3U);
+  EXPECT_EQ(requestsFor(0), 2U);
+  EXPECT_EQ(requestsFor(70'000), 6U);  // four show that the id is far from those in use
+  EXPECT_EQ(requestsFor(80'000), 6U);
   EXPECT_EQ(requestsFor(70'000), 0U);
-  EXPECT_EQ(requestsFor(0), 1U);
+  EXPECT_EQ(requestsFor(0), 2U);
   clock.advance(1s);
   add(70'000);
   EXPECT_EQ(readId(70'000), 7);
@@ -192,10 +192,49 @@ TEST_F(RegistryClient, Trap3RecordsThatArrivedTogetherShareAMissAndMissesEvictNo
   const TimePoint polled = clock.now() - 1ms;
   add(1);
   add(3);
-  for (const int id : {1, 2, 2, 2, 1}) EXPECT_EQ(client->schemaOf({id}, polled).has_value(), id == 1);
+  for (const int id : {1, 2, 2, 2, 1}) EXPECT_EQ(client->schemaOf({id}, "", polled).has_value(), id == 1);
   EXPECT_EQ(requests.size(), 2U);
   EXPECT_TRUE(client->schemaOf({3}) && client->schemaOf({1}));
   EXPECT_EQ(requests.size(), 4U);
+}
+
+TEST_F(RegistryClient, AnIdBelongsToTheContextOfItsSubject) {
+  add(1);
+  responses["GET /schemas/ids/1?subject=linked-value"] = schema(R"("string")");
+  responses["GET /schemas/ids/1?subject=linked-key"] = refusal(40401);
+  responses["GET /schemas/ids/1?subject=dead-value"] = refusal(40403);
+  for (int i = 0; i < 2; ++i) {
+    role = SerializationRole::Value;
+    EXPECT_EQ(read(reader, framed(1, "\2"), "dead").asLong(), 1);
+    EXPECT_EQ(read(reader, framed(1, "\2x"), "linked").asString(), "x");
+    role = SerializationRole::Key;
+    EXPECT_EQ(read(reader, framed(1, "\2"), "linked").asLong(), 1);
+    EXPECT_EQ(requests.size(), 5U);
+  }
+}
+
+TEST_F(RegistryClient, OnlyWritersRefuseASchemaWithRules) {
+  const std::map<std::string, const char*> cases = {
+      {R"("domainRules":[{"disabled":true},{"name":"pii"}])", "rule 'pii'"},
+      {R"("encodingRules":[{"name":"all","disabled":false}])", "rule 'all'"},
+      {R"("domainRules":[{"disabled":true}],"encodingRules":null,"migrationRules":[{}])", "no failure"}};
+  for (const auto& each : cases) {
+    otherwise = [&](const auto&) { return schema(R"("long")", R"(,"id":1,"ruleSet":{)" + each.first + '}'); };
+    for (const Config& config : {Config(), Config{{"auto.register.schemas", false}},
+                                 Config{{"use.latest.version", true}}, Config{{"use.schema.id", 1}}})
+      EXPECT_FAILS(write(avroSerializer(connect(config), R"("long")"), 1), each.second);
+    start();
+    EXPECT_EQ(readId(1), 7);
+  }
+}
+
+TEST_F(RegistryClient, AcceptsSettingsThatDescribeWhatItDoes) {
+  const Config config{
+      {"skip.known.types", true},
+      {"value.schema.id.deserializer", "io.confluent.kafka.serializers.schema.id.DualSchemaIdDeserializer"}};
+  EXPECT_FAILS(connect(config), "no failure");
+  EXPECT_FAILS(avroSerializer(connect(), R"("long")", config), "no failure");
+  EXPECT_FAILS(connect({{"skip.known.types", false}}), "only skip.known.types=true");
 }
 
 TEST_F(RegistryClient, RenewsATokenBeforeItExpiresAndWhenItIsRejected) {
@@ -271,6 +310,25 @@ TEST_F(RegistryClient, SharesAConfigWithAProducer) {
 TEST_F(RegistryClient, RefusesSubjectsThatWouldChangeThePath) {
   for (const char* subject : {"", ".", ".."}) EXPECT_FAILS(connect().deleteSubject(subject), "ILLEGAL_ARGUMENT");
   EXPECT_TRUE(requests.empty());
+}
+
+TEST(SchemaSource, PrefersADirectReferenceAndThenTheHighestVersion) {
+  const auto lookUp = [](const SchemaReference& reference) {
+    Schema schema{.text = reference.name + std::to_string(reference.version)};
+    if (reference.name < "c") schema.references = {{"c", "c", reference.version}};
+    if (schema.text == "c2") schema.references = {{"d", "d", 1}};
+    return schema;
+  };
+  const auto importsOf = [&](const std::vector<SchemaReference>& references) {
+    const auto source = serdes::resolveReferences({.references = references}, lookUp);
+    std::string texts;
+    for (const auto& each : source.value().imports) texts += each.text;
+    return texts;
+  };
+  EXPECT_EQ(importsOf({{"a", "a", 1}, {"c", "c", 2}}), "d1c2a1");
+  EXPECT_EQ(importsOf({{"a", "a", 2}, {"c", "c", 1}}), "c1a2");
+  EXPECT_EQ(importsOf({{"a", "a", 2}, {"b", "b", 3}}), "c3a2b3");
+  EXPECT_EQ(importsOf({{"a", "a", 3}, {"b", "b", 2}}), "c3a3b2");
 }
 
 TEST(SchemaSource, VisitsEachReferenceOnceAndBoundsTheDepth) {

@@ -39,7 +39,8 @@ struct JsonFormat {
 /// It knows the keywords of drafts 4 to 7, and does not check "format". A "$ref" holds a JSON pointer, the name of a
 /// reference, or both. Validation uses about 200 KiB of stack at most, and refuses a value that needs more. That can
 /// happen after dozens of levels of a recursive schema, or after hundreds of characters for a pattern that RE2 does not
-/// support, such as one with a lookahead.
+/// support, such as one with a lookahead. Bounds are compared as doubles, and integers from 2^63 are rounded for all
+/// checks.
 ///
 /// Throws IllegalArgumentException if the schema is invalid or cannot be validated. Throws ConfigException for an
 /// invalid setting, or if validation is on and Klamm was built without valijson.
