@@ -81,9 +81,12 @@ if(KLAMM_BUILD_TOOLS)
   find_program(KLAMM_GZIP gzip)
   klamm_require(gzip gzip KLAMM_GZIP)
   if(PKG_CONFIG_FOUND AND KLAMM_WITH_PROTOBUF)  # unlike FindProtobuf, pkg-config knows that newer versions need Abseil
-    pkg_check_modules(KLAMM_PROTOBUF QUIET IMPORTED_TARGET protobuf>=3.21)
+    find_file(klamm_protobuf_parser google/protobuf/compiler/parser.h NO_CACHE)  # Debian ships this header separately
+    if(klamm_protobuf_parser)
+      pkg_check_modules(KLAMM_PROTOBUF QUIET IMPORTED_TARGET protobuf>=3.21)
+    endif()
     if(NOT TARGET PkgConfig::KLAMM_PROTOBUF)
-      message(STATUS "Klamm is built without Protobuf in the registry and the tools: install libprotobuf-dev to change that")
+      message(STATUS "Klamm is built without Protobuf in the registry and the tools: install libprotobuf-dev and libprotoc-dev to change that")
     endif()
   endif()
 endif()
@@ -102,7 +105,7 @@ if(klamm_missing_packages)
 endif()
 
 # These libraries are loaded at run time. The sources test for their headers themselves.
-foreach(optional "curl/curl.h;libcurl4-openssl-dev;OIDC and MSK IAM" "gssapi/gssapi_ext.h;libkrb5-dev;Kerberos"
+foreach(optional "curl/curl.h;libcurl4-openssl-dev;schema registries, OIDC and MSK IAM" "gssapi/gssapi_ext.h;libkrb5-dev;Kerberos"
                  "cjose/cjose.h;libcjose-dev;the broker's checks of signed tokens")
   list(POP_FRONT optional header package)
   unset(klamm_optional_header)
