@@ -60,7 +60,8 @@ ParseResult parseAnyFormat(const serdes::SchemaSource& source, AvroValidation va
 
 #ifndef KLAMM_WITH_PROTOBUF
 ParseResult parseProtobuf(const serdes::SchemaSource& /*source*/) {
-  return invalidSchema("this build of Klamm has no Protobuf support: install libprotobuf-dev and build it again");
+  return invalidSchema(
+      "this build of Klamm has no Protobuf support: install libprotobuf-dev and libprotoc-dev, and build it again");
 }
 #endif
 
