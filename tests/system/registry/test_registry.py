@@ -137,8 +137,8 @@ class Faults(unittest.TestCase):
         holds = (f"hold-requests Metadata client=reader node={node} count=all" for node in addresses)
         self.fault(*holds, f"heal-link clients {old}", "hold-requests FindCoordinator client=reader count=all")
         name = POOL.submit(reader.name_of, 2)
-        doubt = POOL.submit(self.fault, "await-held FindCoordinator")  # it tests the leader with a transaction
-        concurrent.futures.wait([name, doubt], return_when="FIRST_COMPLETED")
+        probe = POOL.submit(self.fault, "await-held FindCoordinator")  # it tests the leader with a transaction
+        concurrent.futures.wait([name, probe], return_when="FIRST_COMPLETED")
         self.fault("heal")
         self.assertEqual(name.result(), "second")
 

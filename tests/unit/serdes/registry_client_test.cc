@@ -88,9 +88,9 @@ TEST_F(RegistryClient, Trap2ASilentRegistryCostsOneTimeLimitForAllPartitions) {
 
 TEST_F(RegistryClient, Trap2ThreadsShareOneRequestAndCloseEndsTheirWait) {
   for (const bool closes : {false, true}) {
-    std::atomic<int> started = 0, asked = 0;
+    std::atomic<int> started = 0, calls = 0;
     const auto http = [&](const HttpRequest&, const std::atomic<bool>& cancelled) {
-      ++asked;
+      ++calls;
       do std::this_thread::sleep_for(20ms);
       while (started < 4 || closes != cancelled);
       return closes ? fail(ErrorCode::NetworkException) : schema(R"("long")");
@@ -105,10 +105,10 @@ TEST_F(RegistryClient, Trap2ThreadsShareOneRequestAndCloseEndsTheirWait) {
         EXPECT_FAILS(readId(1), closes ? "closed.*REGISTRY_ACCESS_FAILED" : "no failure");
       });
     }
-    while (asked == 0) std::this_thread::yield();
+    while (calls == 0) std::this_thread::yield();
     if (closes) registry.close();
     for (std::thread& thread : threads) thread.join();
-    EXPECT_EQ(asked, 1);
+    EXPECT_EQ(calls, 1);
   }
 }
 
