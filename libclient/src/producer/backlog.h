@@ -31,7 +31,7 @@ class Backlog {
     HeaderList headers;
     SendCallback callback;
     TimePoint deadline;
-    unsigned pauses = 0;  ///< Accumulator::pauseCount() at the call, which identifies the transaction
+    unsigned pauses = 0;  ///< RecordAccumulator::pauseCount() at the call, which identifies the transaction
   };
 
   /// Adds a record, and moves from `callback` only on success. Returns false after close(). If the queue is empty,

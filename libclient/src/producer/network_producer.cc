@@ -103,7 +103,7 @@ NetworkProducer::~NetworkProducer() {
 
 /// All calls are inlined (gnu::flatten), because about 90% of records take only this path.
 [[gnu::flatten]] Error NetworkProducer::send(const detail::BytesRecord& record, SendCallback&& callback) {
-  const Accumulator::Appended appended = appendToOpen(record, callback);
+  const RecordAccumulator::Appended appended = appendToOpen(record, callback);
   if (appended.queue == nullptr) [[unlikely]]
     return sendSlowPath(record, callback);
   if (appended.readyNow) [[unlikely]]
@@ -111,7 +111,7 @@ NetworkProducer::~NetworkProducer() {
   return {};
 }
 
-Accumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
+RecordAccumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
   if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire) || !home_.isHere()) return {};
   if (record.timestamp && *record.timestamp < 0) return {};
   Topic* topic = accumulator_.topics().find(record.topic);
@@ -145,7 +145,7 @@ Error NetworkProducer::checkSend(const detail::BytesRecord& record) const {
 
 Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
                              bool mayBlock) {
-  const Result<Accumulator::Appended> appended = append(record, callback, pauses, mayBlock);
+  const Result<RecordAccumulator::Appended> appended = append(record, callback, pauses, mayBlock);
   if (appended) {
     if (appended->newBatch || appended->readyNow) afterAppend(*appended);
     const bool isFilling = appended->grew || (appended->newBatch && appended->readyNow);
@@ -180,12 +180,12 @@ Error NetworkProducer::checkUsable(std::string_view call) const {
   return failure();
 }
 
-Result<Accumulator::Appended> NetworkProducer::append(const detail::BytesRecord& record, SendCallback& callback,
-                                                      unsigned pauses, bool mayBlock) {
+Result<RecordAccumulator::Appended> NetworkProducer::append(const detail::BytesRecord& record, SendCallback& callback,
+                                                            unsigned pauses, bool mayBlock) {
   if (record.topic.empty()) return fail(ErrorCode::InvalidTopicException, "the record has no topic");
-  TimePoint deadline = Accumulator::kNoDeadlineYet;         // read the clock only if we have to wait
+  TimePoint deadline = RecordAccumulator::kNoDeadlineYet;   // read the clock only if we have to wait
   if (client_->loop().runsHere()) deadline = clock_.now();  // only this thread frees memory, so it must not wait
-  if (!mayBlock) deadline = Accumulator::kNeverWait;
+  if (!mayBlock) deadline = RecordAccumulator::kNeverWait;
   KLAMM_TRY_ASSIGN(Topic * topic, usableTopic(record, deadline));
   KLAMM_TRY(checkSize(record));
   KLAMM_TRY_ASSIGN(const std::int32_t partition, choosePartition(*topic, record));
@@ -199,7 +199,7 @@ Result<Topic*> NetworkProducer::usableTopic(const detail::BytesRecord& record, T
     if (table != nullptr && (!record.partition || static_cast<std::size_t>(*record.partition) < table->queues.size()))
       return topic;
   }
-  if (deadline != Accumulator::kNeverWait) deadline = clock_.now() + settings_.maxBlock;
+  if (deadline != RecordAccumulator::kNeverWait) deadline = clock_.now() + settings_.maxBlock;
   return awaitTopic(record.topic, record.partition.value_or(-1), deadline);
 }
 
@@ -223,7 +223,7 @@ Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t p
   client::Snapshot snapshot = metadata.snapshot();
   for (;;) {
     if (Result<Topic*> topic = findTopic(name, partition, *snapshot); !topic || *topic != nullptr) return topic;
-    if (deadline == Accumulator::kNeverWait)
+    if (deadline == RecordAccumulator::kNeverWait)
       return fail(ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name));
     if (client_->loop().runsHere()) return fail(cannotWaitFor(name));
     Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);
@@ -307,7 +307,7 @@ void NetworkProducer::applyBackpressure(const OpenBatches& queue) {
   if (used > backpressureBytes(settings_, sender_.brokerCount())) static_cast<void>(flow->awaitResponses());
 }
 
-[[gnu::noinline]] void NetworkProducer::afterAppend(const Accumulator::Appended& appended) noexcept {
+[[gnu::noinline]] void NetworkProducer::afterAppend(const RecordAccumulator::Appended& appended) noexcept {
   try {
     wakeSender(appended);
   } catch (const std::bad_alloc&) {  // the record is already queued, so send() must succeed
@@ -333,7 +333,7 @@ void NetworkProducer::deferDrive() noexcept {
 /// Runs the sender now if the batch is full or must not linger (linger.ms=0, flush, close, or a wait for memory).
 /// Otherwise sets the timer. If the broker is at its in-flight limit, its next response drives the sender instead. That
 /// does not apply to a partition whose leader has moved.
-void NetworkProducer::wakeSender(const Accumulator::Appended& appended) {
+void NetworkProducer::wakeSender(const RecordAccumulator::Appended& appended) {
   if (appended.newBatch) touch(appended.queue->topic);
   if (!appended.readyNow)
     return alarm_.ringAt(TimePoint(Duration(appended.queue->readyAt.load(std::memory_order_acquire))));
@@ -352,7 +352,7 @@ Error NetworkProducer::flush(Millis timeout) {
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "cannot call flush() from a callback"};
   if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
-  const Accumulator::LingerSuspension hurry(accumulator_);
+  const RecordAccumulator::LingerSuspension hurry(accumulator_);
   if (!backlog_.await(deadline)) return flushTimedOut(timeout);
   const std::uint64_t next = accumulator_.outstanding().cut();
   driveOrDefer();

@@ -15,10 +15,10 @@
 #include "base/random.h"
 #include "client/client.h"
 #include "client/pending_callbacks.h"
-#include "producer/accumulator.h"
 #include "producer/alarm.h"
 #include "producer/backlog.h"
 #include "producer/loop_waits.h"
+#include "producer/record_accumulator.h"
 #include "producer/sender_driver.h"
 #include "producer/settings.h"
 
@@ -66,12 +66,12 @@ class NetworkProducer final : public detail::ProducerBackend {
 
   /// The fast path of send(). If the record needs a wait, a new batch or further checks, does nothing and returns a
   /// null queue.
-  [[nodiscard]] Accumulator::Appended appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
+  [[nodiscard]] RecordAccumulator::Appended appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
   [[nodiscard]] Error sendSlowPath(const detail::BytesRecord& record, SendCallback& callback);
   /// Returns why a send is invalid.
   [[nodiscard]] Error checkSend(const detail::BytesRecord& record) const;
   /// Appends a record or calls its callback with an error. If it does neither, returns WouldBlock or why the record's
-  /// transaction has ended. `pauses` is Accumulator::pauseCount() from before checkSend().
+  /// transaction has ended. `pauses` is RecordAccumulator::pauseCount() from before checkSend().
   [[nodiscard]] Error admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, bool mayBlock);
   void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
   /// Returns null if the snapshot lacks the topic or partition, and requests an update.
@@ -84,14 +84,14 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Result<std::int32_t> choosePartition(const Topic& topic, const detail::BytesRecord& record) const;
   [[nodiscard]] bool isSmall(const detail::BytesRecord& record) const noexcept;
   [[nodiscard]] Status checkSize(const detail::BytesRecord& record) const;
-  [[nodiscard]] Result<Accumulator::Appended> append(const detail::BytesRecord& record, SendCallback& callback,
-                                                     unsigned pauses, bool mayBlock);
+  [[nodiscard]] Result<RecordAccumulator::Appended> append(const detail::BytesRecord& record, SendCallback& callback,
+                                                           unsigned pauses, bool mayBlock);
   /// Schedules the sender after an append. This is the only place that decides when it runs for a new record.
-  void afterAppend(const Accumulator::Appended& appended) noexcept;
+  void afterAppend(const RecordAccumulator::Appended& appended) noexcept;
   /// Drives the sender. If memory runs out, leaves the work to the I/O thread.
   void driveOrDefer() noexcept;
   void deferDrive() noexcept;
-  void wakeSender(const Accumulator::Appended& appended);
+  void wakeSender(const RecordAccumulator::Appended& appended);
   void touch(Topic& topic);
   /// Blocks briefly if batches fill faster than their broker accepts them.
   void applyBackpressure(const OpenBatches& queue);
@@ -137,13 +137,13 @@ class NetworkProducer final : public detail::ProducerBackend {
   const Clock& clock_;
   const std::shared_ptr<Partitioner> partitioner_;
   const bool sendsOnCaller_;  ///< the thread that fills a batch also sends it
-  Accumulator accumulator_;
+  RecordAccumulator accumulator_;
   std::unique_ptr<client::Client> client_;
   Alarm alarm_;                                            ///< for the sender's tick()
   const std::unique_ptr<TransactionDriver> transactions_;  ///< null without transactional.id
   SenderDriver sender_;
   Backlog backlog_;
-  /// Accumulator::pauseCount() of the transaction whose commitTransactionAsync() waits for the backlog, or -1.
+  /// RecordAccumulator::pauseCount() of the transaction whose commitTransactionAsync() waits for the backlog, or -1.
   std::atomic<std::int64_t> committing_ = -1;
   LoopWaits waits_;
   client::PendingCallbacks callbacks_;

@@ -19,7 +19,7 @@ Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, Se
     if (Error error = checkSend(record)) return error;
     return ErrorCode::WouldBlock;
   }
-  if (const Accumulator::Appended appended = appendToOpen(record, callback); appended.queue != nullptr) {
+  if (const RecordAccumulator::Appended appended = appendToOpen(record, callback); appended.queue != nullptr) {
     if (appended.readyNow) afterAppend(appended);
     return {};
   }
@@ -80,7 +80,7 @@ void NetworkProducer::whenMemoryIsFree(std::size_t bytes, TimePoint deadline, co
   const auto isFree = [&pool = accumulator_.pool(), bytes] {
     return pool.waiting() == 0 && pool.available() >= static_cast<std::int64_t>(bytes);
   };
-  const auto hurry = isFree() ? nullptr : std::make_shared<Accumulator::LingerSuspension>(accumulator_);
+  const auto hurry = isFree() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
   const auto report = [then, bytes](bool isMet) {
     if (isMet) return then({});
     then({ErrorCode::BufferExhausted,
@@ -152,7 +152,7 @@ void NetworkProducer::afterBacklog(TimePoint deadline, std::function<void(bool)>
 }
 
 void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)> then) {
-  const auto hurry = std::make_shared<Accumulator::LingerSuspension>(accumulator_);
+  const auto hurry = std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
   const auto awaitBatches = [this, deadline, hurry, then = std::move(then)](bool isMet) {
     if (!isMet) return then(false);
     Outstanding& batches = accumulator_.outstanding();

@@ -4,7 +4,7 @@
 
 namespace klamm::producer {
 
-Status encodeBatch(Batch& batch, Accumulator& accumulator) {
+Status encodeBatch(Batch& batch, RecordAccumulator& accumulator) {
   const ProducerSettings& settings = accumulator.settings();
   const bool rewrite = batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence;
   if (batch.encoded.empty()) {

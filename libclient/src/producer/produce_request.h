@@ -4,14 +4,14 @@
 #include <memory>
 #include <span>
 
-#include "producer/accumulator.h"
+#include "producer/record_accumulator.h"
 #include "protocol/00_produce.h"
 
 namespace klamm::producer {
 
 /// Compresses a batch and writes its header. For a retry, rewrites the header only if the sequence has changed.
 /// Threading: the thread that drives the sender, with no locks held.
-[[nodiscard]] Status encodeBatch(Batch& batch, Accumulator& accumulator);
+[[nodiscard]] Status encodeBatch(Batch& batch, RecordAccumulator& accumulator);
 
 /// Builds the request from encoded batches. Takes no locks, because the connection calls it while holding its own.
 [[nodiscard]] protocol::ProduceRequest buildProduceRequest(std::span<const std::unique_ptr<Batch>> batches,

@@ -12,7 +12,7 @@
 #include "base/random.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
-#include "producer/accumulator.h"
+#include "producer/record_accumulator.h"
 #include "producer/request_window.h"
 #include "producer/send_metrics.h"
 #include "producer/sequences.h"
@@ -91,8 +91,8 @@ class Sender {
   };
 
   /// Uses `network` only to read the status of connections.
-  Sender(Accumulator& accumulator, const client::NetworkClient& network, const Clock& clock, Random& random, Log log,
-         TransactionDriver* transactions);
+  Sender(RecordAccumulator& accumulator, const client::NetworkClient& network, const Clock& clock, Random& random,
+         Log log, TransactionDriver* transactions);
 
   /// Moves ready batches into requests. Returns when to call tick(). Call it after each of the other event methods.
   [[nodiscard]] TimePoint drain(TimePoint now, Actions& actions);
@@ -195,7 +195,7 @@ class Sender {
   [[nodiscard]] Batch* waitingPart(OpenBatches& queue);
   void succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& actions);
 
-  Accumulator& accumulator_;
+  RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;
   const client::NetworkClient& network_;
   const Clock& clock_;

@@ -19,7 +19,7 @@ constexpr std::int16_t kFirstVersionOfV2 = 12;
 
 }  // namespace
 
-Sender::Sender(Accumulator& accumulator, const client::NetworkClient& network, const Clock& clock, Random& random,
+Sender::Sender(RecordAccumulator& accumulator, const client::NetworkClient& network, const Clock& clock, Random& random,
                Log log, TransactionDriver* transactions)
     : accumulator_(accumulator),
       settings_(accumulator.settings()),

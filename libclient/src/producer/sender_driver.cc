@@ -21,7 +21,7 @@ void logUnobservedFailure(const Log& log, std::string_view topic, const Error& e
   }
 }
 
-SenderDriver::SenderDriver(Accumulator& accumulator, client::NetworkClient& network, client::Metadata& metadata,
+SenderDriver::SenderDriver(RecordAccumulator& accumulator, client::NetworkClient& network, client::Metadata& metadata,
                            const Clock& clock, Random& random, Log log, WakeAt wakeAt, TransactionDriver* transactions)
     : accumulator_(accumulator),
       settings_(accumulator.settings()),

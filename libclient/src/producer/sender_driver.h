@@ -25,8 +25,8 @@ class SenderDriver {
   /// Requests a tick() no later than the given time. Called from any thread, with no locks held.
   using WakeAt = std::function<void(TimePoint)>;
 
-  SenderDriver(Accumulator& accumulator, client::NetworkClient& network, client::Metadata& metadata, const Clock& clock,
-               Random& random, Log log, WakeAt wakeAt, TransactionDriver* transactions = nullptr);
+  SenderDriver(RecordAccumulator& accumulator, client::NetworkClient& network, client::Metadata& metadata,
+               const Clock& clock, Random& random, Log log, WakeAt wakeAt, TransactionDriver* transactions = nullptr);
 
   /// Sets a hook that runs after each drive(), and so after every event, with no locks held. Set it before first use.
   void onDriven(std::function<void()> hook) { onDriven_ = std::move(hook); }
@@ -61,7 +61,7 @@ class SenderDriver {
   void applyLeaderHints(const protocol::ProduceResponse& response);
   void runCallbacks(Completion& completion) KLAMM_EXCLUDES(mutex_);
 
-  Accumulator& accumulator_;
+  RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;
   client::NetworkClient& network_;
   client::Metadata& metadata_;

@@ -68,7 +68,7 @@ std::vector<Batch*> enqueue(Batch& whole, std::vector<std::unique_ptr<Batch>> ow
 
 }  // namespace
 
-std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, Accumulator& accumulator) {
+std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, RecordAccumulator& accumulator) {
   std::vector<std::unique_ptr<Batch>> parts;
   const auto view =
       record::RecordBatchView::parse(whole.encoded.empty() ? whole.builder.copy(accumulator.settings().compression.type)

@@ -5,8 +5,8 @@
 #include <memory>
 #include <vector>
 
-#include "producer/accumulator.h"
 #include "producer/batch.h"
+#include "producer/record_accumulator.h"
 
 namespace klamm::producer {
 
@@ -18,6 +18,6 @@ namespace klamm::producer {
 ///
 /// Returns no parts if the batch cannot be split. Source: ProducerBatch.split of Kafka.
 /// The parts are inserted into the batch's queue, which owns them. If memory runs out, nothing has changed.
-[[nodiscard]] std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, Accumulator& accumulator);
+[[nodiscard]] std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, RecordAccumulator& accumulator);
 
 }  // namespace klamm::producer

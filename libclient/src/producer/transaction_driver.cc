@@ -11,7 +11,7 @@
 
 namespace klamm::producer {
 
-TransactionDriver::TransactionDriver(Accumulator& accumulator, client::NetworkClient& network,
+TransactionDriver::TransactionDriver(RecordAccumulator& accumulator, client::NetworkClient& network,
                                      client::CoordinatorFinder& coordinators, const Clock& clock, Random& random,
                                      std::function<void()> driveSender)
     : accumulator_(accumulator),

@@ -8,7 +8,7 @@
 
 #include "base/mutex.h"
 #include "client/coordinator_finder.h"
-#include "producer/accumulator.h"
+#include "producer/record_accumulator.h"
 #include "producer/transaction_core.h"
 
 namespace klamm::producer {
@@ -20,8 +20,9 @@ namespace klamm::producer {
 class TransactionDriver {
  public:
   /// `driveSender` must lead to a call of drive(). It runs with no locks held.
-  TransactionDriver(Accumulator& accumulator, client::NetworkClient& network, client::CoordinatorFinder& coordinators,
-                    const Clock& clock, Random& random, std::function<void()> driveSender);
+  TransactionDriver(RecordAccumulator& accumulator, client::NetworkClient& network,
+                    client::CoordinatorFinder& coordinators, const Clock& clock, Random& random,
+                    std::function<void()> driveSender);
 
   /// Makes a call and blocks for up to max.block.ms.
   [[nodiscard]] Error call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
@@ -58,7 +59,7 @@ class TransactionDriver {
   /// Passes a change in the core on to the accumulator and the blocked threads.
   void publish() noexcept KLAMM_REQUIRES(mutex_);
 
-  Accumulator& accumulator_;
+  RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;
   client::NetworkClient& network_;
   client::CoordinatorFinder& coordinators_;
@@ -70,7 +71,7 @@ class TransactionDriver {
   TransactionCore core_ KLAMM_GUARDED_BY(mutex_);
   std::uint64_t attempt_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< numbers the attempts, so that each gets one response
   bool inCall_ KLAMM_GUARDED_BY(mutex_) = false;
-  std::optional<Accumulator::LingerSuspension> hurry_ KLAMM_GUARDED_BY(mutex_);  ///< during a commit or an abort
+  std::optional<RecordAccumulator::LingerSuspension> hurry_ KLAMM_GUARDED_BY(mutex_);  ///< during a commit or an abort
 };
 
 }  // namespace klamm::producer

@@ -128,7 +128,7 @@ TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutAcknowledgements) {
 TEST_F(Growth, TheAllocationStrategyDecidesHowMuchANewBatchReserves) {
   const auto reserved = [this](const Config& config) {
     settings = *producerSettings(config, {});
-    Accumulator other(settings, clock, *random);
+    RecordAccumulator other(settings, clock, *random);
     Topic& topic = other.topics().findOrAdd("t");
     sender->applyTopic(topic, *metadata.snapshot());
     SendCallback none;

@@ -60,7 +60,7 @@ class SenderHarness : public ::testing::Test {
   klamm::test::MockNetworkClient network;
   klamm::test::FakeMetadata metadata;
   std::unique_ptr<Random> random = seededRandom(42);
-  std::unique_ptr<Accumulator> accumulator;
+  std::unique_ptr<RecordAccumulator> accumulator;
   MovingCoordinator coordinators;
   std::unique_ptr<TransactionDriver> transactions;
   std::unique_ptr<SenderDriver> sender;
@@ -70,7 +70,7 @@ class SenderHarness : public ::testing::Test {
   std::vector<std::string> warnings;
 
   void start(const std::vector<client::NodeId>& leaders = {1}) {
-    accumulator = std::make_unique<Accumulator>(settings, clock, *random);
+    accumulator = std::make_unique<RecordAccumulator>(settings, clock, *random);
     if (settings.transactionalId) {
       transactions = std::make_unique<TransactionDriver>(*accumulator, network, coordinators, clock, *random,
                                                          [this] { sender->drive(); });
@@ -189,7 +189,7 @@ class SenderHarness : public ::testing::Test {
   [[nodiscard]] Taken take() { return network.take<ProduceRequest>(); }
   [[nodiscard]] std::size_t waiting() const { return network.pending().size(); }
 
-  Accumulator::Appended lastAppended;
+  RecordAccumulator::Appended lastAppended;
 
  private:
   std::vector<Taken> lookedAt_;

@@ -48,7 +48,7 @@ class DrivenSender {
   klamm::test::MockNetworkClient network;
   klamm::test::FakeMetadata metadata;
   const std::unique_ptr<Random> random = seededRandom(1);
-  Accumulator accumulator;
+  RecordAccumulator accumulator;
   SenderDriver sender;
   Topic& topic;
 

@@ -5,7 +5,7 @@
 #include <numeric>
 
 #include "base/murmur2.h"
-#include "producer/accumulator.h"
+#include "producer/record_accumulator.h"
 #include "producer/topic.h"
 #include "support/fakes/manual_clock.h"
 
@@ -21,7 +21,7 @@ class Partitioning : public ::testing::Test {
   }();
   klamm::test::ManualClock clock;
   std::unique_ptr<Random> random = seededRandom(7);
-  Accumulator accumulator{settings, clock, *random};
+  RecordAccumulator accumulator{settings, clock, *random};
   Topic& topic = accumulator.topics().findOrAdd("t");
 
   void setLeaders(const std::vector<client::NodeId>& leaders) {
@@ -74,7 +74,7 @@ TEST_F(Partitioning, SwitchesPartitionAfterBatchSizeBytes) {
 
 TEST_F(Partitioning, FailsIfPartitionDisappearsWhileWaitingForMemory) {
   settings.bufferMemory = settings.batchSize;
-  Accumulator small(settings, clock, *random);
+  RecordAccumulator small(settings, clock, *random);
   Topic& shrinking = small.topics().findOrAdd("t");
   const auto withPartitions = [](std::int32_t count) {
     client::TopicMetadata metadata;
@@ -99,7 +99,7 @@ TEST_F(Partitioning, FailsIfPartitionDisappearsWhileWaitingForMemory) {
 
 TEST_F(Partitioning, DoesNotWaitForMemoryPastDeadline) {
   settings.bufferMemory = settings.batchSize;
-  Accumulator small(settings, clock, *random);
+  RecordAccumulator small(settings, clock, *random);
   Topic& topic = small.topics().findOrAdd("t");
   client::TopicMetadata metadata;
   for (const std::int32_t i : {0, 1}) metadata.partitions.push_back({.partition = i, .leader = 1});

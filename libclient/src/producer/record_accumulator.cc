@@ -1,4 +1,4 @@
-#include "producer/accumulator.h"
+#include "producer/record_accumulator.h"
 
 #include <algorithm>
 #include <bit>
@@ -34,14 +34,14 @@ std::int32_t sizeOrNull(const std::optional<BytesView>& bytes) noexcept {
 
 }  // namespace
 
-Accumulator::Accumulator(const ProducerSettings& settings, const Clock& clock, Random& random)
+RecordAccumulator::RecordAccumulator(const ProducerSettings& settings, const Clock& clock, Random& random)
     : settings_(settings),
       clock_(clock),
       random_(random),
       isCompressing_(settings.compression.type != compress::CompressionType::None),
       pool_(std::make_shared<MemoryPool>(settings.bufferMemory)) {}
 
-OpenBatches* Accumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
+OpenBatches* RecordAccumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
   // The topic may have been recreated with fewer partitions since this one was chosen.
   if (partition >= 0)
     return static_cast<std::size_t>(partition) < table.queues.size() ? table.queues[static_cast<std::size_t>(partition)]
@@ -58,9 +58,9 @@ OpenBatches* Accumulator::choose(Topic& topic, const PartitionTable& table, std:
 }
 
 /// All calls are inlined (gnu::flatten), because about 90% of records take this path.
-[[gnu::flatten]] Accumulator::Appended Accumulator::appendToOpen(Topic& topic, std::int32_t partition,
-                                                                 const detail::BytesRecord& record,
-                                                                 SendCallback& callback) {
+[[gnu::flatten]] RecordAccumulator::Appended RecordAccumulator::appendToOpen(Topic& topic, std::int32_t partition,
+                                                                             const detail::BytesRecord& record,
+                                                                             SendCallback& callback) {
   const Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   if (record::BatchHeader::kSize + size.record > settings_.maxRequestSize) [[unlikely]]
     return {};
@@ -79,9 +79,9 @@ OpenBatches* Accumulator::choose(Topic& topic, const PartitionTable& table, std:
   return appended(queue, *batch, partition < 0, size.record, Memory::Same);
 }
 
-Result<Accumulator::Appended> Accumulator::append(Topic& topic, std::int32_t partition,
-                                                  const detail::BytesRecord& record, SendCallback& callback,
-                                                  TimePoint& deadline, std::optional<unsigned> pauses) {
+Result<RecordAccumulator::Appended> RecordAccumulator::append(Topic& topic, std::int32_t partition,
+                                                              const detail::BytesRecord& record, SendCallback& callback,
+                                                              TimePoint& deadline, std::optional<unsigned> pauses) {
   Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   const std::size_t needed = record::BatchHeader::kSize + size.record;
   record::BatchMemory spare;
@@ -122,12 +122,12 @@ Result<Accumulator::Appended> Accumulator::append(Topic& topic, std::int32_t par
 }
 
 /// Estimates the batch's size on the wire.
-std::size_t Accumulator::estimatedSize(const Batch& batch) const noexcept {
+std::size_t RecordAccumulator::estimatedSize(const Batch& batch) const noexcept {
   return isCompressing_ ? batch.builder.estimatedSize(batch.queue.topic.ratio.load(std::memory_order_relaxed))
                         : batch.builder.sizeInBytes();
 }
 
-bool Accumulator::hasRoom(const Batch& batch, std::size_t recordSize) const noexcept {
+bool RecordAccumulator::hasRoom(const Batch& batch, std::size_t recordSize) const noexcept {
   const std::size_t size = batch.builder.sizeInBytes() + recordSize;
   if (size <= batch.sizeLimit || batch.builder.empty()) [[likely]]
     return true;
@@ -136,7 +136,7 @@ bool Accumulator::hasRoom(const Batch& batch, std::size_t recordSize) const noex
          size <= std::max(settings_.batchSize, kMaxBytesToCompress);
 }
 
-std::size_t Accumulator::sizeLimit(const OpenBatches& queue, const Batch& batch) const {
+std::size_t RecordAccumulator::sizeLimit(const OpenBatches& queue, const Batch& batch) const {
   const std::size_t ceiling = std::min(settings_.maxBatchSize(), queue.topic.limit.ceiling());
   if (ceiling <= settings_.batchSize) return ceiling;
   // A batch expires as a whole, so its last record loses the time since its first.
@@ -155,8 +155,8 @@ std::size_t Accumulator::sizeLimit(const OpenBatches& queue, const Batch& batch)
   return std::clamp(settings_.bufferMemory / (4 * partitions), settings_.batchSize, ceiling);
 }
 
-bool Accumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
-                        SendCallback& callback) {
+bool RecordAccumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
+                              SendCallback& callback) {
   record::BatchBuilder& builder = batch.builder;
   // The coarse clock may lag the precise clock that timestamped the first record.
   const std::int64_t timestamp =
@@ -171,8 +171,8 @@ bool Accumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRec
   return true;
 }
 
-Batch* Accumulator::addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
-                             std::optional<unsigned> pauses) {
+Batch* RecordAccumulator::addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
+                                   std::optional<unsigned> pauses) {
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
     queue.lastPending = full.pending.sizeInBytes();
@@ -202,8 +202,8 @@ Batch* Accumulator::addBatch(OpenBatches& queue, record::BatchMemory memory, boo
   return queue.batches.back().get();
 }
 
-Accumulator::Appended Accumulator::appended(OpenBatches& queue, Batch& batch, bool sticky, std::size_t bytes,
-                                            Memory memory) {
+RecordAccumulator::Appended RecordAccumulator::appended(OpenBatches& queue, Batch& batch, bool sticky,
+                                                        std::size_t bytes, Memory memory) {
   const bool newBatch = memory == Memory::NewBatch;
   Appended result{.newBatch = newBatch, .queue = &queue};
   const bool fills = !batch.isFilled && estimatedSize(batch) >= settings_.batchSize;
@@ -220,7 +220,7 @@ Accumulator::Appended Accumulator::appended(OpenBatches& queue, Batch& batch, bo
   return result;
 }
 
-bool Accumulator::compressFilled(OpenBatches& queue) {
+bool RecordAccumulator::compressFilled(OpenBatches& queue) {
   // Leave one waiting batch to the I/O thread. Help only when a second one is waiting.
   if (waiting_.load(std::memory_order_relaxed) < 2) return false;
   record::BatchBuilder builder;
@@ -249,7 +249,7 @@ bool Accumulator::compressFilled(OpenBatches& queue) {
   return true;
 }
 
-Status Accumulator::compress(record::BatchBuilder& builder) {
+Status RecordAccumulator::compress(record::BatchBuilder& builder) {
   record::CompressionScratch scratch;
   const auto exchange = [&](bool isFull) {  // with the first slot that is full, or empty
     const MutexLock lock(scratchMutex_);
@@ -264,7 +264,7 @@ Status Accumulator::compress(record::BatchBuilder& builder) {
   return status;
 }
 
-void Accumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) {
+void RecordAccumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) {
   queue.stickyBytes += bytes;
   // Switch at a batch boundary to avoid a half-full batch, but no later than at twice batch.size.
   if (queue.stickyBytes < settings_.batchSize || (!batchEnds && queue.stickyBytes < 2 * settings_.batchSize)) return;
@@ -277,7 +277,7 @@ void Accumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes
 
 /// Doubles a batch's memory up to 16 KiB, and then adds that much at a time. While there is plenty of memory, a
 /// new batch starts with as much as the last one needed.
-std::size_t Accumulator::chunkSize(const OpenBatches& queue, const Batch* batch) const {
+std::size_t RecordAccumulator::chunkSize(const OpenBatches& queue, const Batch* batch) const {
   if (!settings_.reservesIncrementally) return settings_.batchSize;
   std::size_t size = batch != nullptr ? batch->builder.sizeInBytes() : queue.lastSize;
   if (batch == nullptr && size > kMinChunkSize &&
@@ -287,12 +287,12 @@ std::size_t Accumulator::chunkSize(const OpenBatches& queue, const Batch* batch)
                    ProducerSettings::kDefaultBatchSize, settings_.bufferMemory});
 }
 
-std::size_t Accumulator::memoryFor(const detail::BytesRecord& record) const noexcept {
+std::size_t RecordAccumulator::memoryFor(const detail::BytesRecord& record) const noexcept {
   return std::min(std::max(record::BatchHeader::kSize + upperSize(record), settings_.batchSize),
                   settings_.bufferMemory);
 }
 
-Result<record::BatchMemory> Accumulator::takeMemory(std::size_t bytes, TimePoint& deadline) {
+Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, TimePoint& deadline) {
   Result<record::BatchMemory> memory = pool_->take(bytes, MemoryPool::kNoWait);
   if (memory || memory.error().code() != ErrorCode::BufferExhausted) return memory;
   if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "buffer.memory is full");
@@ -302,7 +302,7 @@ Result<record::BatchMemory> Accumulator::takeMemory(std::size_t bytes, TimePoint
   return pool_->take(bytes, deadline);
 }
 
-void Accumulator::list(OpenBatches& queue) noexcept {
+void RecordAccumulator::list(OpenBatches& queue) noexcept {
   const MutexLock lock(inboxMutex_);
   (inboxLast_ != nullptr ? inboxLast_->nextListed : inboxFirst_) = &queue;
   inboxLast_ = &queue;
@@ -311,7 +311,7 @@ void Accumulator::list(OpenBatches& queue) noexcept {
   queue.listed = true;
 }
 
-void Accumulator::takeInbox(std::vector<OpenBatches*>& into) {
+void RecordAccumulator::takeInbox(std::vector<OpenBatches*>& into) {
   const MutexLock lock(inboxMutex_);
   makeRoom(into, inboxSize_);
   for (OpenBatches* one = inboxFirst_; one != nullptr; one = one->nextListed) into.push_back(one);
@@ -319,11 +319,11 @@ void Accumulator::takeInbox(std::vector<OpenBatches*>& into) {
   inboxSize_ = 0;
 }
 
-Error Accumulator::refusal() const {
+Error RecordAccumulator::refusal() const {
   return closed() ? Error(ErrorCode::Closed, "the producer is closed") : Error(ErrorCode::IllegalState);
 }
 
-void Accumulator::setPaused(bool paused) noexcept {
+void RecordAccumulator::setPaused(bool paused) noexcept {
   // Every append reads this cache line, so write only when the bit changes.
   if (((gate_.load() & kPaused) != 0) == paused) return;
   if (paused)
@@ -332,7 +332,7 @@ void Accumulator::setPaused(bool paused) noexcept {
     gate_.fetch_and(~kPaused);
 }
 
-void Accumulator::close() {
+void RecordAccumulator::close() {
   gate_.fetch_or(kClosed);
   pool_->close();
 }

@@ -29,9 +29,9 @@ namespace klamm::producer {
 /// its topic's BatchLimit. A batch takes its memory in chunks, so growing moves no record.
 ///
 /// Threading: any thread.
-class Accumulator {
+class RecordAccumulator {
  public:
-  Accumulator(const ProducerSettings& settings, const Clock& clock, Random& random);
+  RecordAccumulator(const ProducerSettings& settings, const Clock& clock, Random& random);
 
   struct Appended {
     bool newBatch = false;  ///< a batch was opened
@@ -74,7 +74,7 @@ class Accumulator {
   /// Disables lingering for a scope, and restores it even if the scope throws. Threading: one thread.
   class LingerSuspension {
    public:
-    explicit LingerSuspension(Accumulator& accumulator) noexcept : accumulator_(accumulator) {
+    explicit LingerSuspension(RecordAccumulator& accumulator) noexcept : accumulator_(accumulator) {
       accumulator_.suspendLinger();
     }
     ~LingerSuspension() { accumulator_.resumeLinger(); }
@@ -82,7 +82,7 @@ class Accumulator {
     LingerSuspension& operator=(const LingerSuspension&) = delete;
 
    private:
-    Accumulator& accumulator_;
+    RecordAccumulator& accumulator_;
   };
 
   /// Makes current and future append() calls fail with Closed. After this returns, acquiring a queue's lock guarantees
