@@ -39,15 +39,16 @@ Config withDefaults(const Config& config) {
       .merge(config);
 }
 
-/// Being fenced is transient here, because a new producer takes the transactional.id back.
-bool isTransient(const Error& error) {
+bool isFenced(const Error& error) {
   using enum ErrorCode;
   constexpr ErrorCode kFenced[] = {ProducerFenced, InvalidProducerEpoch, InvalidTxnState, InvalidProducerIdMapping};
-  return error.retriable() || error.abortable() || std::ranges::count(kFenced, error.code()) != 0;
+  return std::ranges::count(kFenced, error.code()) != 0;
 }
 
-/// The delay is random, so that two writers stop fencing each other.
-void backOff(int failures) { std::this_thread::sleep_for(Millis(systemRandom().below(4U << std::min(failures, 7)))); }
+/// Being fenced is transient here, because a new producer takes the transactional.id back.
+bool isTransient(const Error& error) { return error.retriable() || error.abortable() || isFenced(error); }
+
+Millis timeSince(TimePoint start) { return std::chrono::ceil<Millis>(systemClock().now() - start); }
 
 }  // namespace
 
@@ -94,12 +95,25 @@ void Store::awaitDone(const std::function<void(DoneCallback)>& start) const {
   throwIfError(await(std::move(future)));
 }
 
+/// The delay is random, so that two writers stop fencing each other. It follows the time that this writer has lost to
+/// the other one, because on a slow cluster each needs longer to finish a transaction.
+void Store::backOff(int failures, Millis lostTime) const {
+  const TimePoint now = systemClock().now();
+  const Millis limit = std::max(Millis(4 << std::min(failures, 7)),
+                                std::min(2 * lostTime, std::chrono::ceil<Millis>(deadline_ - now) / 8));
+  Millis left(systemRandom().below(static_cast<std::uint64_t>(limit.count())));
+  for (; left > Millis(0) && !isStopped_; left -= kStopCheckInterval)
+    std::this_thread::sleep_for(std::min(left, kStopCheckInterval));
+}
+
 void Store::retry(const std::function<void()>& step) {
-  for (int failures = 0;; backOff(failures++)) {
+  const TimePoint began = systemClock().now();
+  for (int failures = 0;; ++failures) {
     try {
       return step();
     } catch (const KafkaException& failure) {
       if (!isTransient(failure.error()) || isStopped_ || systemClock().now() >= deadline_) throw;
+      backOff(failures, isFenced(failure.error()) ? timeSince(began) : Millis(0));
     }
   }
 }
@@ -285,7 +299,8 @@ void Store::endTransaction(bool commits) try {
 
 bool Store::append(std::string_view record) {
   const std::int64_t predecessor = lastApplied_;
-  for (int failures = 0; lastApplied_ == predecessor; backOff(failures++)) {
+  const TimePoint began = systemClock().now();
+  for (int failures = 0; lastApplied_ == predecessor; backOff(failures++, timeSince(began))) {
     checkTime();
     const std::int64_t offset = send(record);
     try {

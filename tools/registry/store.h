@@ -56,6 +56,7 @@ class Store {
   void dropConsumer();
 
   void retry(const std::function<void()>& step);
+  void backOff(int failures, Millis lostTime) const;
   void checkTime(Millis grace = {}) const;
   [[nodiscard]] AdminOptions timeLeft() const;
   template <class Future>
