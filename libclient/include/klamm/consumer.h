@@ -124,7 +124,9 @@ class Consumer {
   ///
   /// A deserializer that asks a schema registry can block past `timeout`. Its RegistryUnavailableException or
   /// RegistryAccessException keeps its type (see AtRecord). The record may be good, so poll again instead of seeking.
-  [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {});
+  [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {}) {
+    return pollWith(timeout, {.stop = std::move(stop)});
+  }
   /// Polls without a timeout. A stop request throws nothing. Process the result even then, because it may have records.
   [[nodiscard]] ConsumerRecords<K, V> poll(std::stop_token stop) { return poll(Millis::max(), std::move(stop)); }
 
@@ -204,7 +206,8 @@ class Consumer {
   /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`.
   ///
   /// While an exception unwinds the stack, it commits nothing, because some polled records may not have been processed.
-  /// The listener then gets onPartitionsLost(), and its commits throw CommitFailedException.
+  /// The listener then gets onPartitionsLost(), and its commits throw CommitFailedException. The same holds while the
+  /// records of an asyncPoll() are unfinished; see <klamm/asio.h>.
   void close(Millis timeout = std::chrono::seconds(30));
   /// Like close(timeout), but also chooses whether the member leaves its group:
   ///
@@ -219,6 +222,7 @@ class Consumer {
   /// Returns a descriptor that is readable whenever poll() has work: records, a rebalance, an error, a commit callback,
   /// a due auto commit, or a third of max.poll.interval.ms without a poll. Call poll(0ms) once per notification; it may
   /// return nothing. Do not read or close the descriptor. It stays readable once the consumer is closed.
+  /// After unsubscribe(), it is readable until one poll() has thrown, so that a loop does not wait forever.
   [[nodiscard]] int readyDescriptor();
 
   /// Lets onPartitionsRevoked() return before its work is done. The member keeps the partitions and may commit them
@@ -261,7 +265,8 @@ class Consumer {
 
   void installInterceptors(std::vector<std::shared_ptr<ConsumerInterceptor<K, V>>> interceptors, const Config& config);
   void requireDeserializers() const;
-  [[nodiscard]] ConsumerRecords<K, V> pollAndDeserialize(Millis timeout, std::stop_token stop);
+  [[nodiscard]] ConsumerRecords<K, V> pollWith(Millis timeout, const detail::PollOptions& options);
+  [[nodiscard]] ConsumerRecords<K, V> pollAndDeserialize(Millis timeout, detail::PollOptions options);
 
   detail::Deserializers<K, V> deserializers_;
   std::shared_ptr<detail::ConsumerInterceptors<K, V>> interceptors_;  ///< null if there are none
@@ -366,22 +371,23 @@ std::vector<std::string> Consumer<K, V>::subscription() const {
 }
 
 template <class K, class V>
-ConsumerRecords<K, V> Consumer<K, V>::poll(Millis timeout, std::stop_token stop) {
+ConsumerRecords<K, V> Consumer<K, V>::pollWith(Millis timeout, const detail::PollOptions& options) {
   if constexpr (detail::LazilyDecodable<K> && detail::LazilyDecodable<V>) {
     if (!deserializers_.key && !deserializers_.value && !interceptors_) [[likely]] {
       detail::FetchedRecords fetched;
-      throwIfError(backend_->poll(timeout, fetched, {.stop = std::move(stop)}));
+      throwIfError(backend_->poll(timeout, fetched, options));
       return {std::move(fetched), {}};
     }
   }
-  return pollAndDeserialize(timeout, std::move(stop));
+  return pollAndDeserialize(timeout, options);
 }
 
 template <class K, class V>
-ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, std::stop_token stop) {
+ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, detail::PollOptions options) {
   detail::FetchedRecords fetched;
   detail::TypedDecoder<K, V> decoder(deserializers_);
-  Error error = backend_->poll(timeout, fetched, {.decoder = &decoder, .stop = std::move(stop)});
+  options.decoder = &decoder;
+  Error error = backend_->poll(timeout, fetched, options);
   if (error.code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
   throwIfError(std::move(error));
   auto records = decoder.take(fetched.count);

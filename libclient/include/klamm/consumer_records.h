@@ -61,14 +61,14 @@ class ConsumerRecords {
   ConsumerRecords(detail::FetchedRecords data, std::vector<Record> decoded) noexcept
       : data_(std::move(data)), decoded_(std::move(decoded)) {}
 
-  [[nodiscard]] Iterator begin() const& noexcept { return iteratorAt(0, 0); }
-  [[nodiscard]] Iterator end() const& noexcept { return iteratorAt(data_.partitions.size(), count()); }
+  [[nodiscard]] Iterator begin() const& noexcept { return read().iteratorAt(0, 0); }
+  [[nodiscard]] Iterator end() const& noexcept { return iteratorAt(data_.partitions.size(), size()); }
   [[nodiscard]] MutableIterator begin() & noexcept { return asMutable(std::as_const(*this).begin()); }
   [[nodiscard]] MutableIterator end() & noexcept { return asMutable(std::as_const(*this).end()); }
   void begin() const&& = delete;
   void end() const&& = delete;
 
-  [[nodiscard]] std::size_t count() const noexcept { return data_.partitions.empty() ? 0 : data_.count; }
+  [[nodiscard]] std::size_t count() const noexcept { return read().size(); }
   [[nodiscard]] bool isEmpty() const noexcept { return count() == 0; }
   [[nodiscard]] bool empty() const noexcept { return count() == 0; }
 
@@ -85,6 +85,12 @@ class ConsumerRecords {
   friend class detail::TransformLoop;
   friend struct detail::LoopAccess;
 
+  /// Notes that the application has seen this result, so that asyncPoll() does not return its records again.
+  const ConsumerRecords& read() const noexcept {
+    if (data_.receipt) data_.receipt->store(detail::Receipt::Read, std::memory_order_relaxed);
+    return *this;
+  }
+  [[nodiscard]] std::size_t size() const noexcept { return data_.partitions.empty() ? 0 : data_.count; }
   /// Returns an iterator to the record number `index`, with which `partition` starts.
   [[nodiscard]] Iterator iteratorAt(std::size_t partition, std::size_t index) const noexcept;
   [[nodiscard]] static MutableIterator asMutable(Iterator at) noexcept;
@@ -114,7 +120,7 @@ inline auto ConsumerRecords<K, V>::asMutable(Iterator at) noexcept -> MutableIte
 template <class K, class V>
 TopicPartitions ConsumerRecords<K, V>::partitions() const {
   TopicPartitions result;
-  for (const auto& partition : data_.partitions) {
+  for (const auto& partition : read().data_.partitions) {
     if (partition.count > 0) result.push_back(*partition.partition);
   }
   return result;
@@ -122,6 +128,7 @@ TopicPartitions ConsumerRecords<K, V>::partitions() const {
 
 template <class K, class V>
 typename ConsumerRecords<K, V>::Range ConsumerRecords<K, V>::records(const TopicPartition& wanted) const& {
+  read();
   std::size_t index = 0;
   for (std::size_t i = 0; i < data_.partitions.size(); ++i) {
     const std::size_t size = data_.partitions[i].count;
@@ -134,7 +141,7 @@ typename ConsumerRecords<K, V>::Range ConsumerRecords<K, V>::records(const Topic
 template <class K, class V>
 OffsetMap ConsumerRecords<K, V>::nextOffsets() const {
   OffsetMap result;
-  for (const auto& partition : data_.partitions) {
+  for (const auto& partition : read().data_.partitions) {
     if (partition.next.offset > partition.from) result.emplace(*partition.partition, partition.next);
   }
   return result;

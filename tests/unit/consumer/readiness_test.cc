@@ -4,6 +4,7 @@
 #include <sys/timerfd.h>
 
 #include "consumer_fixture.h"
+#include "support/fixtures/state_chart.h"
 
 namespace klamm::consumer {
 namespace {
@@ -61,6 +62,13 @@ struct LoopMember : ConsumerFixture {
     broker.append(kT0, count);
     run();
   }
+  /// Polls as asyncPoll() does. The application has seen the result if `reads`.
+  std::size_t pollAsync(bool reads = true, Millis timeout = Millis::max()) {
+    detail::FetchedRecords out;
+    EXPECT_FALSE(backend->poll(0ms, out, {.isAsync = true, .readyWithin = timeout}));
+    if (reads && out.receipt) *out.receipt = detail::Receipt::Read;
+    return out.count;
+  }
   void extendRevocations() {
     listener->inRevoked = [this] { EXPECT_FALSE(backend->extendRevocation(token)); };
   }
@@ -116,6 +124,26 @@ TEST(Readiness, CallsBetweenPollsSignalTheirWork) {
   ASSERT_FALSE(member.backend->pause({}));  // must not take the signal back
   EXPECT_TRUE(member.isReady());
   EXPECT_EQ(member.pollError().code(), ErrorCode::Wakeup);
+}
+
+TEST(Readiness, UnsubscribingSignalsUntilAPollHasFailed) {
+  LoopMember member;
+  ASSERT_FALSE(member.backend->unsubscribe());
+  ASSERT_FALSE(member.backend->pause({}));  // must not take the signal back
+  EXPECT_TRUE(member.isReady());
+  EXPECT_EQ(member.pollError().code(), ErrorCode::IllegalState);
+  EXPECT_FALSE(member.isReady());
+}
+
+TEST(Readiness, TheEarliestTimeoutOfTheWaitingPollsSignalsOnce) {
+  LoopMember member;
+  member.pollAsync(true, 2s);
+  member.pollAsync(true, 9s);
+  member.idle(1s, /*serves=*/false);
+  EXPECT_FALSE(member.isReady());
+  member.idle(1s, /*serves=*/false);
+  EXPECT_TRUE(member.isReady());
+  member.serve();
 }
 
 TEST(Readiness, ADueAutoCommitSignals) {
@@ -189,6 +217,60 @@ TEST(Readiness, PollsCloseTheConsumerStepByStep) {
   EXPECT_TRUE(member.isClosed);
   EXPECT_TRUE(member.broker.left);
   EXPECT_EQ(member.broker.committed[kT0].offset, 2);
+}
+
+TEST(UnfinishedRecords, OnlyAPollACommitOrAnAsynchronousCloseFinishesThem) {
+  const auto commitUpTo = [](std::int64_t offset) {
+    return [=](LoopMember& member) { EXPECT_FALSE(member.backend->commitSync({{{kT0, {.offset = offset}}}}, {})); };
+  };
+  const auto reassign = [](LoopMember& member) {
+    member.idle(70s, /*serves=*/false);
+    EXPECT_TRUE(member.backend->assign({kT0}));  // a subscriber cannot, but a due commit would come first
+  };
+  const struct {
+    std::function<void(LoopMember&)> action;
+    std::int64_t committed;
+  } cases[] = {{[](LoopMember&) {}, 0},
+               {reassign, 0},
+               {commitUpTo(1), 1},
+               {commitUpTo(2), 2},
+               {[](LoopMember& member) { EXPECT_FALSE(member.backend->commitAsync({}, {})); }, 2},
+               {[](LoopMember& member) { member.pollAsync(); }, 2},
+               {[](LoopMember& member) { member.startClose(); }, 2}};
+  for (const auto& [action, committed] : cases) {
+    SCOPED_TRACE(committed);
+    LoopMember member(/*autoCommit=*/true);
+    member.produce(2);
+    ASSERT_EQ(member.pollAsync(), 2U);
+    action(member);
+    member.backend.reset();
+    EXPECT_EQ(member.broker.committed[kT0].offset, committed);
+    EXPECT_EQ(member.listener->lines, Lines{committed == 2 ? "revoked t-0" : "lost t-0"});
+    EXPECT_TRUE(member.broker.left);
+  }
+}
+
+TEST(UnfinishedRecords, AResultThatNobodySawIsNotCommittedAndComesAgain) {
+  LoopMember member;
+  member.produce(2);
+  ASSERT_EQ(member.pollAsync(/*reads=*/false), 2U);
+  ASSERT_FALSE(member.backend->commitSync({}, {}));
+  EXPECT_EQ(member.broker.committed[kT0].offset, 0);
+  const auto pollUnread = [&] {
+    std::size_t count = 0;
+    for (int turn = 0; turn < 5 && count == 0; ++turn, member.expireFetches()) count = member.pollAsync(false);
+    return count;
+  };
+  EXPECT_EQ(pollUnread(), 2U);
+  EXPECT_EQ(pollUnread(), 2U);
+  ASSERT_FALSE(member.backend->seek(kT0, {.offset = 2}));
+  EXPECT_EQ(pollUnread(), 0U) << "the application's own position stands";
+}
+
+TEST(StateCharts, ReconcilerAndCloseSequenceMatchTheirTables) {
+  const std::string folder = "libclient/src/consumer/application/";
+  EXPECT_TRUE(klamm::test::chartMatches(Reconciler::kStates, folder + "reconciler.h"));
+  EXPECT_TRUE(klamm::test::chartMatches(CloseSequence::kStates, folder + "close_sequence.h"));
 }
 
 TEST(Readiness, CloseAndFailureEndEachPendingCallOnce) {

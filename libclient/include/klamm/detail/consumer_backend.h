@@ -62,6 +62,10 @@ class ConsumerObserver {
 struct PollOptions {
   RecordDecoder* decoder = nullptr;  ///< null if the records are decoded on access
   std::stop_token stop = {};
+  /// Set by asyncPoll(). The records stay unfinished until the next poll, a commit or closeAsync(). If the result is
+  /// destroyed while its receipt is Unread, those calls first restore the positions.
+  bool isAsync = false;
+  Millis readyWithin = Millis::max();  ///< makes the descriptor readable after this time at the latest
 };
 
 /// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.

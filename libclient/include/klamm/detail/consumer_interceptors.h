@@ -100,7 +100,7 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
     partitions[i].count = members[i].size();
     for (auto* record : members[i]) grouped.emplace_back(std::move(*record)).source.memory = RecordMemory(&owner);
   }
-  fetched = {.partitions = std::move(partitions), .count = grouped.size()};
+  fetched = {.partitions = std::move(partitions), .count = grouped.size(), .receipt = std::move(fetched.receipt)};
   records = std::move(grouped);
 }
 

@@ -4,6 +4,7 @@
 #include <klamm/bytes.h>
 #include <klamm/record.h>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -38,12 +39,16 @@ struct PartitionRun {
   OffsetAndMetadata next = {};  ///< the position after them
 };
 
+/// What has become of the result of an asyncPoll().
+enum class Receipt : std::uint8_t { Unread, Read, Dropped };
+
 /// The untyped result of one poll(). Threading: immutable once poll() has returned it.
 struct FetchedRecords {
   std::vector<PartitionRun> partitions = {};
   std::vector<RecordRun> runs = {};
   std::vector<std::shared_ptr<const void>> owners = {};  ///< each keeps a run's bytes and its partition's name alive
   std::size_t count = 0;
+  std::shared_ptr<std::atomic<Receipt>> receipt = {};  ///< null unless PollOptions::isAsync
 };
 
 /// Deserializes records inside poll(), before the position moves past them. Threading: the polling thread.

@@ -22,7 +22,7 @@ class NetworkConsumer::Guard {
     }
     ++backend.depth_;
     entered_ = true;
-    if (backend.closed_)
+    if (backend.closing_.isClosed())
       error_ = Error(ErrorCode::Closed, "this consumer has already been closed");
     else if (backend.shared_->failed.load(std::memory_order_acquire))
       error_ = backend.shared_->failure;

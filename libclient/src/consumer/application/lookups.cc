@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "consumer/application/call_engine.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 #include "protocol/special_timestamps.h"
@@ -87,7 +86,7 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, std::map<TopicPartit
   const TimePoint deadline = deadlineOf(timeout);
   Result<typename Query::Found> found;
   if (!query.targets.empty()) {
-    found = callEngine<typename Query::Found>(deadline + kResultGracePeriod,
+    found = link_.call<typename Query::Found>(deadline + kResultGracePeriod,
                                               [query = std::move(query), deadline](Engine& engine, auto done) {
                                                 query.start(engine, deadline, std::move(done));
                                               });
@@ -111,11 +110,11 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offse
   return shared_->callbacks.track(std::move(report), thread_->log(), [&](const DoneCallback& done) {
     if (query.targets.empty()) return done({});
     auto onFound = [this, offsets, done](Result<typename Query::Found> found) {
-      if (!found) return done(withCause(found.error()));
+      if (!found) return done(link_.withCause(found.error()));
       storeFound(std::move(*found), *offsets);
       done({});
     };
-    callEngine([query = std::move(query), deadline = deadlineOf(timeout), onFound](Engine& engine) {
+    link_.call([query = std::move(query), deadline = deadlineOf(timeout), onFound](Engine& engine) {
       query.start(engine, deadline, onFound);
     });
   });

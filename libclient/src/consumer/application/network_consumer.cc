@@ -6,9 +6,8 @@
 #include <utility>
 
 #include "base/time_limit.h"
-#include "client/cause.h"
 #include "client/config_table.h"
-#include "consumer/application/call_engine.h"
+#include "consumer/application/first_exception.h"
 #include "consumer/application/guard.h"
 
 namespace klamm::consumer {
@@ -24,7 +23,12 @@ NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<Cons
     : settings_(std::move(settings)),
       shared_(std::move(shared)),
       thread_(std::move(thread)),
-      clock_(thread_->clock()) {}
+      clock_(thread_->clock()),
+      link_(*shared_, *thread_),
+      commits_(settings_, *shared_, link_, assignee_),
+      autoCommit_(settings_, *shared_, commits_),
+      reconciler_(settings_, shared_, link_, commits_, autoCommit_, assignee_),
+      closing_(settings_, *shared_, link_, commits_, reconciler_) {}
 
 void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_delete_t) {
   if (!backend->home_.isHere()) return;
@@ -43,7 +47,7 @@ NetworkConsumer::~NetworkConsumer() {
 }
 
 void NetworkConsumer::setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept {
-  observer_ = std::move(observer);
+  commits_.setObserver(std::move(observer));
 }
 
 // ---- waiting --------------------------------------------------------------------------------------------------------
@@ -53,76 +57,11 @@ TimePoint NetworkConsumer::deadlineOf(Timeout timeout) const {
   return timeout ? after(now, *timeout) : now + settings_.apiTimeout;
 }
 
-Error NetworkConsumer::takeWakeup() {
-  if (!shared_->wakeupRequested.load(std::memory_order_relaxed) ||
-      !shared_->wakeupRequested.exchange(false, std::memory_order_acq_rel))
-    return {};
-  if (closing_) return {};  // nothing interrupts close(), or the listeners that it runs
-  return Error(ErrorCode::Wakeup);
-}
-
-Error NetworkConsumer::withCause(Error error) {
-  if (error.code() != ErrorCode::RequestTimedOut) return error;
-  const Error failure = thread_->engine().lastConnectionFailure();
-  if (!failure) return error;
-  const std::string cause = client::causeOf(failure);
-  if (error.context().find(cause) != std::string::npos) return error;
-  return Error(error.code(), client::causeOf(error) + "; last failure: " + cause);
-}
-
-Error NetworkConsumer::waitForChange(std::uint64_t& seen, TimePoint deadline, bool interruptible) {
-  for (;;) {
-    if (interruptible) {
-      if (Error error = takeWakeup()) return error;
-    }
-    {
-      const MutexLock lock(shared_->mutex);
-      if (shared_->failed) return shared_->failure;
-      if (shared_->changes != seen) {
-        seen = shared_->changes;
-        return {};
-      }
-      shared_->waiting = true;
-    }
-    const bool signalled = shared_->wake.waitUntil(deadline);
-    const MutexLock lock(shared_->mutex);
-    shared_->waiting = false;
-    if (!signalled && shared_->changes == seen) return {};  // timed out
-  }
-}
-
 void NetworkConsumer::wakeup() noexcept {
   if (!home_.isHere()) return;  // the descriptor is shared with the parent
   shared_->wakeupRequested.store(true);
   shared_->wake.signal();
   if (ReadySignal* ready = shared_->ready.load()) ready->readyAt(ReadySignal::kNow);
-}
-
-void NetworkConsumer::postRun() noexcept {
-  runIsDue_ = true;
-  try {
-    callEngine([](Engine& engine) { engine.run(); });
-    runIsDue_ = false;
-  } catch (const std::bad_alloc&) {
-  }
-}
-
-void NetworkConsumer::continueFetching() {
-  bool held = false;
-  {
-    const MutexLock lock(shared_->mutex);
-    held = std::exchange(shared_->fetcherHeld, false);
-  }
-  if (held) postRun();
-}
-
-void NetworkConsumer::demand(Demand level) {
-  bool changed = false;
-  {
-    const MutexLock lock(shared_->mutex);
-    changed = shared_->subscriptions.demand(level);
-  }
-  if (changed || runIsDue_) postRun();
 }
 
 // ---- subscription ---------------------------------------------------------------------------------------------------
@@ -149,10 +88,10 @@ Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_pt
     auto& subscriptions = shared_->subscriptions;
     if (subscriptions.type() != SubscriptionType::Topics || subscriptions.topics() != wanted) {
       if (auto status = subscriptions.subscribe(std::move(wanted)); !status) return status.error();
-      requestJoin(/*subscribed=*/true);
+      reconciler_.requestJoin(DueJoin::NewSubscription);
     }
   }
-  listener_ = std::move(listener);
+  reconciler_.setListener(std::move(listener));
   return {};
 }
 
@@ -165,10 +104,10 @@ Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<Rebal
     const MutexLock lock(shared_->mutex);
     if (!shared_->subscriptions.isSubscribedTo(regex)) {
       if (auto status = shared_->subscriptions.subscribePattern(regex); !status) return status.error();
-      requestJoin(/*subscribed=*/true);
+      reconciler_.requestJoin(DueJoin::NewSubscription);
     }
   }
-  listener_ = std::move(listener);
+  reconciler_.setListener(std::move(listener));
   return {};
 }
 
@@ -187,10 +126,26 @@ Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::share
     if (shared_->subscriptions.brokerPattern() != pattern.pattern) {
       if (auto status = shared_->subscriptions.subscribeOnBroker(std::move(pattern.pattern)); !status)
         return status.error();
-      requestJoin(/*subscribed=*/true);
+      reconciler_.requestJoin(DueJoin::NewSubscription);
     }
   }
-  listener_ = std::move(listener);
+  reconciler_.setListener(std::move(listener));
+  return {};
+}
+
+Error NetworkConsumer::unsubscribe() {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
+  FirstException thrown;
+  // The listener can still commit.
+  thrown.keep([&] { reconciler_.notifyLeaving(closing_.abandonsRecords(), /*mayExtend=*/false); });
+  unfinished_.finishAll();  // their positions are dropped, so nothing can commit them
+  if (!closing_.isClosed()) {
+    silenceCheck_.reset();
+    reconciler_.leave("the consumer unsubscribed from all topics");
+  }
+  thrown.rethrow();
   return {};
 }
 
@@ -202,14 +157,13 @@ Error NetworkConsumer::assign(TopicPartitions partitions) {
     if (partition.topic.find_first_not_of(" \t\r\n") == std::string::npos)
       return Error(ErrorCode::IllegalArgument, "topic partitions to assign to cannot have null or empty topic");
   }
-  maybeAutoCommit(clock_.now());  // last chance to commit the partitions being dropped
+  if (unfinished_.empty()) autoCommit_.commitIfDue(clock_.now());  // last chance to commit the partitions being dropped
   {
     const MutexLock lock(shared_->mutex);
     if (auto status = shared_->subscriptions.assignByUser(partitions); !status) return status.error();
   }
   assignee_ = {};
-  if (settings_.autoCommit && nextAutoCommit_ == TimePoint::max())
-    nextAutoCommit_ = clock_.now() + settings_.autoCommitInterval;
+  if (!autoCommit_.isStarted()) autoCommit_.start(clock_.now());
   return {};
 }
 
@@ -234,12 +188,12 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = needGroup()) return error;
-  if (settings_.group.protocol == GroupProtocol::Consumer && hasAssignment_) {
+  if (settings_.group.protocol == GroupProtocol::Consumer && assignee_.hasAssignment) {
     // The epoch may rise between polls, but only after the application has given up what it had to.
     const MutexLock lock(shared_->mutex);
-    assignee_.generationId = std::max(assignee_.generationId, shared_->groupMetadata.generationId);
+    assignee_.member.generationId = std::max(assignee_.member.generationId, shared_->groupMetadata.generationId);
   }
-  out = assignee_;
+  out = assignee_.member;
   out.groupId = settings_.group.groupId;
   out.groupInstanceId = settings_.group.instanceId;
   return {};
@@ -254,9 +208,14 @@ Error NetworkConsumer::enforceRebalance(std::string reason) {
   }
   if (!settings_.hasGroup)
     return Error(ErrorCode::IllegalState, "tried to force a rebalance but consumer does not have a group");
-  callEngine([reason = std::move(reason)](Engine& engine) { engine.rebalance(reason); });
-  requestJoin();
+  link_.call([reason = std::move(reason)](Engine& engine) { engine.rebalance(reason); });
+  reconciler_.requestJoin(DueJoin::Rejoin);
   return {};
+}
+
+Error NetworkConsumer::extendRevocation(RevocationToken& out) {
+  const Guard guard(*this);
+  return guard.error() ? guard.error() : reconciler_.extendRevocation(out);
 }
 
 Error NetworkConsumer::metrics(Metrics& out) {
@@ -269,6 +228,27 @@ Error NetworkConsumer::metrics(Metrics& out) {
                  "assigned-partitions",
                  {{"client-id", id}},
                  static_cast<double>(shared_->subscriptions.assignedCount())});
+  return {};
+}
+
+// ---- closing --------------------------------------------------------------------------------------------------------
+
+Error NetworkConsumer::close(const CloseOptions& options) {
+  if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
+  const Guard guard(*this);
+  if (!guard.entered()) return guard.error();
+  if (closing_.isClosed()) return {};
+  if (Error error = closing_.begin(options, /*hasUnfinishedRecords=*/!unfinished_.empty())) return error;
+  closing_.runToEnd();
+  return {};
+}
+
+Error NetworkConsumer::closeAsync(const CloseOptions& options, DoneCallback callback) {
+  const Guard guard(*this);
+  if (!guard.entered()) return guard.error();
+  if (Error error = closing_.begin(options, /*hasUnfinishedRecords=*/false)) return error;
+  finishRecords();
+  if (callback) closing_.whenClosed(std::move(callback));
   return {};
 }
 
@@ -287,7 +267,7 @@ void NetworkConsumer::discardFetched(const TopicPartition& partition) {
     SubscriptionState::refetch(*state);
     std::erase_if(shared_->fetched, [&](const auto& one) { return *one->source().partition == partition; });
   }
-  postRun();
+  link_.postRun();
 }
 
 void NetworkConsumer::alwaysResetToEarliest(const std::string& topic) {

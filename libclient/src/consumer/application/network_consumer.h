@@ -4,8 +4,8 @@
 #include <klamm/detail/consumer_backend.h>
 
 #include <atomic>
-#include <exception>
-#include <functional>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <new>
 #include <optional>
@@ -15,29 +15,19 @@
 
 #include "base/clock.h"
 #include "base/process.h"
-#include "consumer/engine.h"
+#include "consumer/application/assignee.h"
+#include "consumer/application/auto_committer.h"
+#include "consumer/application/close_sequence.h"
+#include "consumer/application/commit_sender.h"
+#include "consumer/application/engine_link.h"
+#include "consumer/application/reconciler.h"
+#include "consumer/application/unfinished_records.h"
 #include "consumer/settings.h"
 #include "consumer/shared.h"
-#include "net/loop.h"
 
 namespace klamm::consumer {
 
-/// The thread that the engine runs on.
-/// Threading: post() from the application's thread; stop() once.
-class EngineThread {
- public:
-  virtual ~EngineThread() = default;
-  [[nodiscard]] virtual Engine& engine() = 0;
-  [[nodiscard]] virtual client::Metadata& metadata() = 0;
-  [[nodiscard]] virtual const Clock& clock() const = 0;
-  [[nodiscard]] virtual const Log& log() const = 0;
-  /// Runs a task on the engine's thread. Returns false if it has stopped.
-  virtual bool post(net::Task task) = 0;
-  /// Cancels requests and stops the thread. Returns within milliseconds.
-  virtual void stop() = 0;
-};
-
-/// Implements ConsumerBackend. Runs listeners and callbacks, takes records from the buffer and waits for the engine.
+/// Implements ConsumerBackend. Validates the calls and takes records from the buffer. Its parts keep the other state.
 ///
 /// Threading: one thread at a time, enforced by Guard; any thread may call wakeup(). ConsumerShared holds the state
 /// shared with the engine. Its mutex is never held during a listener, callback or wait.
@@ -116,147 +106,60 @@ class NetworkConsumer final : public detail::ConsumerBackend {
 
  private:
   class Guard;
-  /// The group event that poll() is applying. After std::bad_alloc, the next poll() continues with the same step.
-  struct Reconciliation {
-    enum class Step : std::uint8_t { Stop, Commit, Revoke, Release, Assign, Acknowledge };
-    GroupEvent event = {};
-    Step step = Step::Stop;
-    TimePoint giveUpAt = {};                     ///< when to stop waiting for the commit or a RevocationToken
-    std::shared_ptr<Awaited<void>> commit = {};  ///< the automatic commit of the revoked partitions
-    std::exception_ptr thrown = {};              ///< the first exception of a listener or assignor
+  /// The work of one pass of poll(). Usually it only reads records.
+  struct PollWork {
+    TimePoint now = {};
+    bool isPollable = false;    ///< the consumer has a subscription or a manual assignment
+    bool runsEvents = false;    ///< there are callbacks, errors or group events to deliver, or requests to start
+    bool commits = false;       ///< an automatic commit may start
+    bool readsRecords = false;  ///< no rebalance holds them back
+    TimePoint due = kNever;     ///< the time of the next work other than records, unless the engine reports a change
   };
-  /// A close() or closeAsync() in progress.
-  struct Closing {
-    enum class Step : std::uint8_t { Commit, AwaitCommit, AwaitAllCommits, Notify, AwaitToken, Leave, AwaitLeave, End };
-    GroupMembershipOperation operation = {};
-    TimePoint deadline = {};
-    Step step = Step::Commit;
-    bool blocks = false;                          ///< close() has been called
-    bool isRunning = false;                       ///< runClose() is on the stack, and may have called the application
-    std::shared_ptr<Awaited<void>> request = {};  ///< the final commit, and then the departure from the group
-    std::vector<DoneCallback> callbacks = {};
-    std::exception_ptr thrown = {};  ///< the first exception of a listener or callback
+  /// The first entry of the buffer that poll() would read or free.
+  struct NextFetched {
+    FetchBuffer::iterator at;
+    bool isStale = false;  ///< revoked, or invalidated by a seek
   };
-  enum class Turn : std::uint8_t { Go, Blocked };
 
   // poll() and its parts: poll.cc
-  /// The state that poll() checks before returning records, read under one lock. Usually none of it needs action.
-  struct PollStatus {
-    TimePoint now;
-    bool isPollable;
-    bool hasEvents;      ///< there are callbacks or errors to deliver, or requests to start
-    bool retriesCommit;  ///< an automatic commit failed
-    std::uint64_t changes;
-  };
-  [[nodiscard]] PollStatus pollStatus(TimePoint now);
+  /// Decides what poll() does, how long it waits, and when the descriptor for event loops is readable.
+  [[nodiscard]] PollWork nextWork(TimePoint now) const KLAMM_REQUIRES(shared_->mutex);
+  /// Records a poll, and returns its work. Sets `changes` to the count that a wait after this pass starts from.
+  [[nodiscard]] PollWork beginPass(TimePoint now, std::uint64_t& changes);
+  [[nodiscard]] PollWork remainingWork(TimePoint now) const;
   void notePoll(TimePoint now) noexcept;
-  /// Handles pending events and returns the available records.
-  [[nodiscard]] Error pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
-  /// Repeats pollOnce() after each change, until a position advances or the poll has to end.
-  [[nodiscard]] Error awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedRecords& out,
-                                    const detail::PollOptions& options);
-  [[nodiscard]] Error runEvents(TimePoint now, Turn& turn);
-  [[nodiscard]] Error takeError();
-  void runCommitCallbacks();
-  /// Lets the engine look up positions and, for Demand::Records, fetch.
-  void demand(Demand level);
+  [[nodiscard]] Error perform(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options);
+  /// Makes a pass after each change, until a position advances or the poll has to end.
+  [[nodiscard]] Error awaitProgress(TimePoint now, TimePoint deadline, std::uint64_t changes,
+                                    detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Error runEvents(TimePoint now);
   /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Subtracts the wait from
   /// `timeout`, and fails with RequestTimedOut if that is too short. The next call then continues the wait.
   [[nodiscard]] Error checkSilence(TimePoint now, Millis& timeout);
   /// Returns the longest time that may pass between two polls while the consumer is idle.
   [[nodiscard]] Duration idlePollInterval() const noexcept;
-  void maybeAutoCommit(TimePoint now);
-  void startAutoCommit(OffsetMap offsets, TimePoint now);
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
-  [[nodiscard]] Error drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder);
+  [[nodiscard]] Error drain(detail::FetchedRecords& out, const detail::PollOptions& options);
   [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
                                   FetchedPartition*& fetched);
-  void putBack(const detail::FetchedRecords& unseen, const FetchedPartition* interrupted) noexcept;
+  void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
+  /// Finishes the records of the last asyncPoll(), or only those before `upTo`. Puts back a result that nobody saw.
+  void finishRecords(const OffsetMap* upTo = nullptr);
+  [[nodiscard]] NextFetched nextFetched(FetchBuffer::iterator from) const KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] bool settle(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] Error damage(const FetchedPartition& fetched, Error error);
 
-  // Group events: rebalance.cc
-  [[nodiscard]] Turn runGroupEvents(TimePoint now);
-  /// Moves the next event, if any, to reconciliation_.
-  void takeGroupEvent();
-  /// Applies reconciliation_. Returns false if it has to wait for its commit or a RevocationToken.
-  [[nodiscard]] bool reconcile(TimePoint now);
-  void stopRevoked(Reconciliation& current, TimePoint now);
-  [[nodiscard]] bool mustWait(const Reconciliation& current, TimePoint now) const KLAMM_REQUIRES(shared_->mutex);
-  void revoke();
-  void releaseRevoked();
-  void adopt();
-  void lead(Reconciliation& current);
-  /// Runs the application's code, and saves its exception. reconciliation_ is empty afterwards if it has unsubscribed.
-  template <class Call>
-  void callApplication(Call call);
-  /// Makes the current or the next poll() call Engine::join.
-  void requestJoin(bool subscribed = false) noexcept { dueJoin_ = subscribed || dueJoin_.value_or(false); }
-  void startJoin();
-  /// Returns true until the engine has seen the last startJoin(), which may revoke the partitions.
-  [[nodiscard]] bool isJoinPending();
-  /// Reports partitions to the listener as revoked or lost. Does nothing if called recursively.
-  void notifyRevoked(const TopicPartitions& partitions, bool lost, bool mayExtend);
-  /// Notifies the listener before the member leaves its group.
-  void notifyLeaving(bool mayExtend);
-
-  // The descriptor for event loops: readiness.cc
+  /// Sets the descriptor for event loops to the time of the next work.
   void rearm() noexcept;
-  /// Returns when poll() has work, unless the engine reports a change earlier.
-  [[nodiscard]] TimePoint nextWork(TimePoint now) const KLAMM_REQUIRES(shared_->mutex);
-  [[nodiscard]] bool hasRecords() const KLAMM_REQUIRES(shared_->mutex);
 
-  // Leaving and closing: close.cc
-  void dropSubscription(const std::string& reason);
-  [[nodiscard]] Error beginClose(const CloseOptions& options);
-  /// Returns true between closeAsync() and its callback.
-  [[nodiscard]] bool closesInPoll() const noexcept { return closing_ && !closing_->isRunning && !closed_; }
-  /// Performs the steps of closing_. Returns early if one has to wait past `until`.
-  void runClose(TimePoint until);
-  /// Returns when the current step stops waiting. That is in the past if it has nothing to wait for.
-  [[nodiscard]] TimePoint closeStepDue() const KLAMM_REQUIRES(shared_->mutex);
-  void runCloseStep();
-  void startFinalCommit();
-  [[nodiscard]] Error closeRequestError();
-  void finishClose();
-
-  // Waiting.
-  /// Extra time to wait after a deadline, so that the engine's more specific timeout error can arrive.
-  static constexpr Millis kResultGracePeriod{100};
   /// Describes one topic or all of them, and retries until the timeout.
   [[nodiscard]] Error describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out);
   [[nodiscard]] TimePoint deadlineOf(Timeout timeout) const;
-  [[nodiscard]] Error takeWakeup();
-  /// Adds the last connection failure to a timeout; returns other errors unchanged.
-  [[nodiscard]] Error withCause(Error error);
-  /// Waits for a change after `seen`, or until the deadline. Returns Wakeup if interrupted.
-  [[nodiscard]] Error waitForChange(std::uint64_t& seen, TimePoint deadline, bool interruptible = true);
-  /// Runs `task(engine)` on the I/O thread, without waiting.
-  template <class Task>
-  void callEngine(Task task);
-  /// Runs `task(engine, done)` on the I/O thread, and waits until it calls `done` with a Result<T>.
-  template <class T, class Task>
-  [[nodiscard]] Result<T> callEngine(TimePoint deadline, Task task);
-  /// Returns a function that stores the result and wakes the application's thread.
-  template <class T>
-  [[nodiscard]] std::function<void(Result<T>)> completing(std::shared_ptr<Awaited<T>> awaited);
-  template <class T>
-  [[nodiscard]] Result<T> await(Awaited<T>& awaited, TimePoint deadline);
-  /// Schedules the engine. If memory runs out, the next poll() retries.
-  void postRun() noexcept;
-  /// Schedules the engine if the fetcher is waiting for the buffer to drain.
-  void continueFetching();
-
   [[nodiscard]] Error needGroup() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Error prepareCommit(std::optional<OffsetMap>& offsets);
   [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline);
-  void startCommit(OffsetCommits::Commit commit);
-  /// Starts a commit that is retried until the deadline.
-  [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaitedCommit(OffsetCommits::Commit commit);
-  /// Arranges for the observer to be called before the commit's own callback if the commit succeeds.
-  void observe(OffsetCommits::Commit& commit);
   [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
   [[nodiscard]] Error setPaused(const TopicPartitions& partitions, bool paused);
   /// Runs an offset lookup. `to` is either the map to fill, which blocks, or a callback.
@@ -272,31 +175,20 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   std::unique_ptr<EngineThread> thread_;
   const Clock& clock_;
 
+  EngineLink link_;
+  Assignee assignee_;
+  CommitSender commits_;
+  AutoCommitter autoCommit_;
+  Reconciler reconciler_;
+  CloseSequence closing_;
+  UnfinishedRecords unfinished_;
+
   std::atomic<std::thread::id> user_{};
-  int depth_ = 0;  ///< nesting depth of calls from listeners and callbacks
-  std::optional<Closing> closing_;
-  bool closed_ = false;
-  bool notifyingRevoked_ = false;
-  bool mayExtend_ = false;               ///< the listener that is running may extend its revocation
-  std::weak_ptr<const void> extension_;  ///< expires when the application has released its RevocationTokens
-  bool draining_ = false;                ///< poll() is reading from the buffer, so a deserializer must not clear it
-  const int exceptionsAtStart_ = std::uncaught_exceptions();
-  bool unwinding_ = false;       ///< close() runs because of an exception, and must not commit
-  bool runIsDue_ = false;        ///< postRun() ran out of memory
-  bool inGroupEvent_ = false;    ///< a listener or assignor is running, so a nested poll() must not start another
-  std::optional<bool> dueJoin_;  ///< present if Engine::join is due; true if the subscription is new
-  std::shared_ptr<Awaited<void>> pendingJoin_;
+  int depth_ = 0;               ///< nesting depth of calls from listeners and callbacks
+  bool draining_ = false;       ///< poll() is reading from the buffer, so a deserializer must not clear it
+  bool wasPollable_ = false;    ///< at the last poll(); a loop that still waits must learn of an unsubscribe()
+  TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<Awaited<void>> silenceCheck_;  ///< see checkSilence()
-  std::shared_ptr<RebalanceListener> listener_;
-  std::shared_ptr<detail::ConsumerObserver> observer_;
-  std::optional<Reconciliation> reconciliation_;
-  bool hasAssignment_ = false;  ///< the group has given the application partitions, or an empty list
-  /// The member id and generation of the last assignment. They are kept after an eviction, because the broker does not
-  /// fence transactional commits that have no member id and generation.
-  ConsumerGroupMetadata assignee_;
-  TimePoint nextAutoCommit_ = TimePoint::max();
-  TimePoint repeatAutoCommitAt_ = {};  ///< earliest time to commit unchanged positions again
-  OffsetMap lastAutoCommit_;
   struct {
     bool warns = false;
     bool toEarliest = false;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/cause.h"
-#include "consumer/application/call_engine.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 
@@ -15,84 +14,27 @@ Error notAssigned(const TopicPartition& partition) {
   return Error(ErrorCode::IllegalState, "no current assignment for partition " + partition.toString());
 }
 
-/// Counts a pending commit for close(). The commit's callback owns it, so the count drops even if the callback never
-/// runs.
-class CommitInFlight {
- public:
-  explicit CommitInFlight(ConsumerShared& shared) : shared_(shared) {
-    const MutexLock lock(shared_.mutex);
-    ++shared_.commitsInFlight;
-  }
-  ~CommitInFlight() {
-    const MutexLock lock(shared_.mutex);
-    --shared_.commitsInFlight;
-    shared_.notify();
-  }
-  CommitInFlight(const CommitInFlight&) = delete;
-  CommitInFlight& operator=(const CommitInFlight&) = delete;
-
- private:
-  ConsumerShared& shared_;
-};
-
 }  // namespace
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-void NetworkConsumer::observe(OffsetCommits::Commit& commit) {
-  CommitDone report{
-      [this](const OffsetMap& offsets, const Error&) { observer_->onCommit(offsets); }, commit.offsets, {}};
-  commit.done = [shared = shared_.get(), report = std::move(report),
-                 done = std::move(commit.done)](const Error& error) {
-    if (!error) {
-      const MutexLock lock(shared->mutex);
-      shared->commitsDone.push_back(report);
-      shared->notify();
-    }
-    done(error);
-  };
-}
-
-void NetworkConsumer::startCommit(OffsetCommits::Commit commit) {
-  if (observer_) observe(commit);
-  {
-    const MutexLock lock(shared_->mutex);
-    if (shared_->subscriptions.isByGroup())
-      commit.committer = hasAssignment_ ? OffsetCommits::Committer::Owner : OffsetCommits::Committer::Joiner;
-    for (const auto& [partition, offset] : commit.offsets) {
-      const PartitionState* state = shared_->subscriptions.find(partition);
-      if (state != nullptr && !state->readFrom.isZero()) commit.topicIds.emplace(partition, state->readFrom);
-    }
-  }
-  commit.done = [done = std::move(commit.done),
-                 underWay = std::make_shared<CommitInFlight>(*shared_)](const Error& error) { done(error); };
-  callEngine([commit = std::move(commit)](Engine& engine) mutable { engine.commit(std::move(commit)); });
-}
-
-std::shared_ptr<Awaited<void>> NetworkConsumer::startAwaitedCommit(OffsetCommits::Commit commit) {
-  auto awaited = std::make_shared<Awaited<void>>();
-  commit.untilDeadline = true;
-  commit.done = [done = completing(awaited)](const Error& error) {
-    done(error ? Result<void>(klamm::fail(error)) : Result<void>());
-  };
-  startCommit(std::move(commit));
-  return awaited;
-}
-
 Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
-      startAwaitedCommit({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
-  const Result<void> result = await(*awaited, deadline + kResultGracePeriod);
+      commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
+  const Result<void> result = link_.await(*awaited, deadline + kResultGracePeriod);
   *abandoned = true;
   return result ? Error() : result.error();
 }
 
 Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   if (Error error = needGroup()) return error;
-  if (unwinding_)
-    return Error(ErrorCode::CommitFailed, "offsets were not committed, because an exception is closing the consumer");
+  if (closing_.abandonsRecords()) {
+    return Error(ErrorCode::CommitFailed,
+                 "offsets were not committed, because the consumer is closing with records that may be unprocessed");
+  }
   if (!offsets) {
+    finishRecords();
     const MutexLock lock(shared_->mutex);
     offsets = shared_->subscriptions.allConsumed();
   }
@@ -100,6 +42,7 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
     if (offset.offset < 0)
       return Error(ErrorCode::IllegalArgument, "invalid negative offset for " + partition.toString());
   }
+  finishRecords(&*offsets);
   return {};
 }
 
@@ -108,11 +51,11 @@ Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout time
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
   if (Error error = prepareCommit(offsets)) return error;
-  runCommitCallbacks();
-  if (closed_) return Error(ErrorCode::Closed, "a commit callback has closed the consumer");
+  commits_.runCallbacks();
+  if (closing_.isClosed()) return Error(ErrorCode::Closed, "a commit callback has closed the consumer");
   if (offsets->empty()) return {};
   if (Error error = commitNow(std::move(*offsets), deadline)) return error;
-  runCommitCallbacks();
+  commits_.runCallbacks();
   return {};
 }
 
@@ -130,7 +73,7 @@ Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallb
   if (offsets->empty())
     done(Error());
   else
-    startCommit({.offsets = std::move(*offsets), .deadline = deadlineOf(std::nullopt), .done = std::move(done)});
+    commits_.start({.offsets = std::move(*offsets), .deadline = deadlineOf(std::nullopt), .done = std::move(done)});
   return {};
 }
 
@@ -140,10 +83,10 @@ Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeo
   if (Error error = prepareCommit(offsets)) return error;
   return shared_->callbacks.track(std::move(callback), thread_->log(), [&](const DoneCallback& done) {
     if (offsets->empty()) return done({});
-    startCommit({.offsets = std::move(*offsets),
-                 .untilDeadline = true,
-                 .deadline = deadlineOf(timeout),
-                 .done = [this, done](const Error& error) { done(withCause(error)); }});
+    commits_.start({.offsets = std::move(*offsets),
+                    .untilDeadline = true,
+                    .deadline = deadlineOf(timeout),
+                    .done = [this, done](const Error& error) { done(link_.withCause(error)); }});
   });
 }
 
@@ -159,6 +102,7 @@ Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata t
   PartitionState* state = shared_->subscriptions.find(partition);
   if (state == nullptr) return notAssigned(partition);
   shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch});
+  unfinished_.noteSeek(partition);
   shared_->notify();  // the caller may be a deserializer, whose poll() is about to wait
   return {};
 }
@@ -170,7 +114,10 @@ Error NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kin
   for (const TopicPartition& partition : wanted) {
     if (subscriptions.find(partition) == nullptr) return notAssigned(partition);
   }
-  for (const TopicPartition& partition : wanted) subscriptions.seek(*subscriptions.find(partition), kind);
+  for (const TopicPartition& partition : wanted) {
+    subscriptions.seek(*subscriptions.find(partition), kind);
+    unfinished_.noteSeek(partition);
+  }
   return {};
 }
 
@@ -203,13 +150,13 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
       }
       if (Error error = shared_->takeError()) return error;
     }
-    demand(Demand::Position);
+    link_.demand(Demand::Position);
     if (clock_.now() >= deadline) {
       const std::string cause = client::whyMissing(*thread_->metadata().snapshot(), partition);
-      return withCause({ErrorCode::RequestTimedOut,
-                        "no position for " + partition.toString() + " yet" + (cause.empty() ? "" : ": " + cause)});
+      return link_.withCause({ErrorCode::RequestTimedOut, "no position for " + partition.toString() + " yet" +
+                                                              (cause.empty() ? "" : ": " + cause)});
     }
-    if (Error error = waitForChange(seen, deadline)) return error;
+    if (Error error = link_.waitForChange(seen, deadline)) return error;
   }
 }
 
@@ -235,7 +182,7 @@ Error NetworkConsumer::pause(const TopicPartitions& partitions) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = setPaused(partitions, true)) return error;
-  continueFetching();  // records buffered for paused partitions no longer block fetches
+  link_.continueFetching();  // records buffered for paused partitions no longer block fetches
   return {};
 }
 
@@ -271,7 +218,7 @@ Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional
   }
   // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it
   // up so that a later call can return the lag.
-  callEngine([requested](Engine& engine) { engine.learnEnd(requested); });
+  link_.call([requested](Engine& engine) { engine.learnEnd(requested); });
   return {};
 }
 
@@ -291,7 +238,7 @@ Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Ti
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
   for (;;) {
-    auto found = callEngine<PartitionsByTopic>(
+    auto found = link_.call<PartitionsByTopic>(
         deadline + kResultGracePeriod,
         [only, deadline](Engine& engine, auto done) { engine.describeTopics(only, deadline, std::move(done)); });
     if (found) {
@@ -301,7 +248,7 @@ Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Ti
     if (!found.error().retriable()) return found.error();
     const TimePoint again = std::min<TimePoint>(deadline, clock_.now() + settings_.group.retryBackoff);
     for (std::uint64_t seen = 0; clock_.now() < again;) {
-      if (Error error = waitForChange(seen, again)) return error;
+      if (Error error = link_.waitForChange(seen, again)) return error;
     }
     if (clock_.now() >= deadline)
       return Error(ErrorCode::RequestTimedOut, "no metadata arrived in time: " + found.error().message());

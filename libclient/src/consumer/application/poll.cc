@@ -1,42 +1,20 @@
-// poll(): waiting, callbacks, auto commit and records.
+// poll(): choosing its work, waiting, and taking records.
 
 #include <algorithm>
 #include <stop_token>
 #include <utility>
 
+#include "base/check.h"
 #include "base/time_limit.h"
 #include "consumer/application/at_end.h"
-#include "consumer/application/call_engine.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
-namespace {
-
-/// Returns whether to log a failed auto commit. Retriable errors, rebalances and close() need no warning.
-bool shouldWarn(const Error& error) {
-  return error && !error.retriable() && error.code() != ErrorCode::RebalanceInProgress &&
-         error.code() != ErrorCode::Closed;
-}
-
-}  // namespace
 
 void NetworkConsumer::notePoll(TimePoint now) noexcept {
   const auto at = now.time_since_epoch().count();
   if (at > shared_->lastPoll.load(std::memory_order_relaxed)) shared_->lastPoll.store(at, std::memory_order_relaxed);
-}
-
-NetworkConsumer::PollStatus NetworkConsumer::pollStatus(TimePoint now) {
-  notePoll(now);
-  const MutexLock lock(shared_->mutex);
-  if (std::exchange(shared_->memberAwaitsPoll, false)) requestJoin();
-  const bool startsRequests = dueJoin_ || pendingJoin_ || runIsDue_ || shared_->subscriptions.awaitsPoll();
-  return {.now = now,
-          .isPollable = shared_->subscriptions.type() != SubscriptionType::None,
-          .hasEvents = startsRequests || !shared_->commitsDone.empty() || !shared_->groupEvents.empty() ||
-                       !shared_->errors.empty(),
-          .retriesCommit = shared_->autoCommitFailed,
-          .changes = shared_->changes};
 }
 
 Error NetworkConsumer::checkSilence(TimePoint now, Millis& timeout) {
@@ -44,14 +22,14 @@ Error NetworkConsumer::checkSilence(TimePoint now, Millis& timeout) {
   if (!silenceCheck_ && (now < last || now - last < settings_.group.maxPollInterval)) return {};
   if (!silenceCheck_) {
     auto check = std::make_shared<Awaited<void>>();
-    callEngine([done = completing(check)](Engine& engine) {
+    link_.call([done = link_.completing(check)](Engine& engine) {
       engine.run();
       done({});
     });
     silenceCheck_ = std::move(check);
   }
   const Millis wait = timeout == Millis(0) ? timeout : std::max(timeout, kResultGracePeriod);
-  const Result<void> judged = await(*silenceCheck_, after(clock_.now(), wait));
+  const Result<void> judged = link_.await(*silenceCheck_, after(clock_.now(), wait));
   timeout -= std::min(timeout, std::chrono::duration_cast<Millis>(clock_.now() - now));
   if (!judged) {
     const MutexLock lock(shared_->mutex);
@@ -66,144 +44,140 @@ Duration NetworkConsumer::idlePollInterval() const noexcept {
   return std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
 }
 
+NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
+  PollWork work{.now = now, .isPollable = shared_->subscriptions.type() != SubscriptionType::None};
+  const auto wantBy = [&work](TimePoint when) { work.due = std::min(work.due, when); };
+  if (closing_.isClosed() || shared_->failed) {
+    wantBy(kNow);
+    return work;
+  }
+  if (silenceCheck_ && !closing_.needsPoll()) {
+    if (silenceCheck_->result) wantBy(kNow);
+    return work;
+  }
+  wantBy(TimePoint(Duration(shared_->lastPoll.load(std::memory_order_relaxed))) + idlePollInterval());
+  if (closing_.needsPoll()) {
+    wantBy(closing_.dueAt(*shared_));
+    return work;
+  }
+  work.readsRecords = !reconciler_.holdsRecords();
+  const bool raisesDemand = work.readsRecords && shared_->subscriptions.awaitsPoll();
+  const bool hasResults = !shared_->commitsDone.empty() || !shared_->errors.empty();
+  const TimePoint eventsDue = raisesDemand || hasResults ? kNow : reconciler_.dueAt(*shared_);
+  work.runsEvents = eventsDue <= now || link_.isRunDue();
+  wantBy(eventsDue);
+  if (link_.isRunDue()) wantBy(now + settings_.group.retryBackoff);
+  if (work.readsRecords && reconciler_.isIdle()) {
+    work.commits = autoCommit_.mayCommit(*shared_, now);
+    wantBy(autoCommit_.dueAt(*shared_));
+  }
+  if (!work.isPollable) work.due = wasPollable_ ? kNow : kNever;
+  return work;
+}
+
+NetworkConsumer::PollWork NetworkConsumer::beginPass(TimePoint now, std::uint64_t& changes) {
+  notePoll(now);
+  const MutexLock lock(shared_->mutex);
+  changes = shared_->changes;
+  const PollWork work = nextWork(now);
+  wasPollable_ = work.isPollable;
+  return work;
+}
+
+NetworkConsumer::PollWork NetworkConsumer::remainingWork(TimePoint now) const {
+  const MutexLock lock(shared_->mutex);
+  return nextWork(now);
+}
+
 Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
   const Guard guard(*this);
-  if (guard.error() && !(guard.entered() && closesInPoll())) return guard.error();  // a failed consumer can close
+  if (guard.error() && !(guard.entered() && closing_.needsPoll())) return guard.error();  // a failed consumer can close
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout must not be negative");
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
-  if (closesInPoll()) {
+  finishRecords();
+  const TimePoint begun = ready_ ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
+  if (ready_) readyBy_ = std::min(readyBy_ > begun ? readyBy_ : kNever, after(begun, options.readyWithin));
+  if (closing_.needsPoll()) {
     notePoll(clock_.now());
-    runClose(deadlineOf(timeout));
+    closing_.run(deadlineOf(timeout));
     return {};
   }
   if (options.stop.stop_requested()) return {};
-  const TimePoint begun = ready_ ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
-  if (hasAssignment_) {                                                // the partitions may be lost
+  if (assignee_.hasAssignment || silenceCheck_) {  // the partitions may be lost
     if (Error error = checkSilence(begun, timeout)) return error.code() == ErrorCode::RequestTimedOut ? Error() : error;
   }
-  PollStatus seen = pollStatus(begun);
-  if (!seen.isPollable)
+  std::uint64_t changes = 0;
+  PollWork work = beginPass(begun, changes);
+  if (!work.isPollable)
     return Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics or assigned any partitions");
   // The fast path uses the coarse clock, because reading the precise one takes a sixth of the time of a single-record
   // poll. We need the precise time if listeners or callbacks will run.
-  const bool isQuiet = !seen.hasEvents && !reconciliation_;
-  if (!isQuiet) notePoll(seen.now = clock_.now());
-  TimePoint deadline = after(seen.now, timeout);
-  if (Error error = pollOnce(seen, out, options.decoder); error || !out.partitions.empty()) return error;
-  if (isQuiet) {
-    notePoll(seen.now = clock_.now());
-    deadline = after(seen.now, timeout);
-  }
-  return awaitProgress(seen, deadline, out, options);
+  if (work.runsEvents) notePoll(work.now = clock_.now());
+  if (Error error = perform(work, out, options); error || !out.partitions.empty()) return error;
+  if (!work.runsEvents) notePoll(work.now = clock_.now());
+  return awaitProgress(work.now, after(work.now, timeout), changes, out, options);
 }
 
-Error NetworkConsumer::awaitProgress(PollStatus& seen, TimePoint deadline, detail::FetchedRecords& out,
-                                     const detail::PollOptions& options) {
+Error NetworkConsumer::awaitProgress(TimePoint now, TimePoint deadline, std::uint64_t changes,
+                                     detail::FetchedRecords& out, const detail::PollOptions& options) {
   const std::stop_callback onStop(options.stop, [shared = shared_.get()] {
     const MutexLock lock(shared->mutex);
     shared->notify();
   });
-  // Wait in slices and record a poll after each, so that a long poll does not exceed max.poll.interval.ms.
-  const Duration slice = idlePollInterval();
-  while (seen.now < deadline && !closed_ && !closesInPoll() && !options.stop.stop_requested()) {
-    TimePoint due = std::max(nextAutoCommit_, repeatAutoCommitAt_);
-    if (reconciliation_ || pendingJoin_)  // no automatic commit starts meanwhile
-      due = reconciliation_ && !inGroupEvent_ ? reconciliation_->giveUpAt : deadline;
-    const Duration limit = runIsDue_ ? std::min<Duration>(slice, settings_.group.retryBackoff) : slice;
-    if (Error error = waitForChange(seen.changes, std::min({deadline, due, seen.now + limit}))) return error;
-    seen = pollStatus(clock_.now());
-    if (Error error = pollOnce(seen, out, options.decoder); error || !out.partitions.empty()) return error;
+  // A listener's own poll() may have begun a silence check, which the next poll() continues.
+  while (now < deadline && !closing_.endsPoll() && !silenceCheck_ && !options.stop.stop_requested()) {
+    if (Error error = link_.waitForChange(changes, std::min(deadline, remainingWork(now).due))) return error;
+    now = clock_.now();
+    if (Error error = perform(beginPass(now, changes), out, options); error || !out.partitions.empty()) return error;
   }
   return {};
 }
 
-Error NetworkConsumer::pollOnce(PollStatus& seen, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
-  if (Error error = takeWakeup()) return error;
-  Turn turn = Turn::Go;
-  if (seen.hasEvents || reconciliation_) {
-    if (Error error = runEvents(seen.now, turn)) return error;
+Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options) {
+  if (Error error = link_.takeWakeup()) return error;
+  if (work.runsEvents) {
+    if (Error error = runEvents(work.now)) return error;
+    work = remainingWork(work.now);
   }
-  if (turn == Turn::Blocked) return {};
-  if ((seen.now >= nextAutoCommit_ || seen.retriesCommit) && !reconciliation_) maybeAutoCommit(seen.now);
-  return drain(out, decoder);
+  if (work.commits) autoCommit_.commitIfDue(work.now);
+  return work.readsRecords ? drain(out, options) : Error();
 }
 
-// ---- events ---------------------------------------------------------------------------------------------------------
-
-Error NetworkConsumer::runEvents(TimePoint now, Turn& turn) {
-  runCommitCallbacks();
-  turn = runGroupEvents(now);
-  if (Error error = takeError(); error || turn == Turn::Blocked) return error;
-  demand(Demand::Records);  // only now, because the listener may have set the positions
-  return takeError();
-}
-
-Error NetworkConsumer::takeError() {
-  const MutexLock lock(shared_->mutex);
-  return shared_->takeError();
-}
-
-void NetworkConsumer::runCommitCallbacks() {
-  for (;;) {
-    CommitDone done;
-    {
-      const MutexLock lock(shared_->mutex);
-      if (shared_->commitsDone.empty()) return;
-      done = std::move(shared_->commitsDone.front());
-      shared_->commitsDone.pop_front();
-    }
-    if (done.callback)
-      done.callback(done.offsets, done.error);
-    else if (done.error)
-      thread_->log().warn("commitAsync() failed: {}", done.error.message());
-  }
-}
-
-void NetworkConsumer::maybeAutoCommit(TimePoint now) {
-  if (!settings_.autoCommit) return;
-  OffsetMap offsets;
-  {
+Error NetworkConsumer::runEvents(TimePoint now) {
+  const auto takeError = [this] {
     const MutexLock lock(shared_->mutex);
-    if (std::exchange(shared_->autoCommitFailed, false))
-      nextAutoCommit_ = std::min(nextAutoCommit_, now + settings_.group.retryBackoff);
-    if (now < nextAutoCommit_) return;
-    offsets = shared_->subscriptions.allConsumed();
+    return shared_->takeError();
+  };
+  commits_.runCallbacks();
+  reconciler_.takeJoinRequest();
+  while (!closing_.endsPoll() && reconciler_.advance(now)) {
   }
-  // With an interval of 0, each poll() commits. Avoid repeating the same commit throughout a long poll().
-  if (offsets == lastAutoCommit_ && now < repeatAutoCommitAt_) return;
-  nextAutoCommit_ = now + settings_.autoCommitInterval;
-  repeatAutoCommitAt_ = now + settings_.group.retryBackoff;
-  lastAutoCommit_ = offsets;
-  if (!offsets.empty()) startAutoCommit(std::move(offsets), now);
-}
-
-void NetworkConsumer::startAutoCommit(OffsetMap offsets, TimePoint now) {
-  startCommit({.offsets = std::move(offsets),
-               .deadline = now + settings_.group.requestTimeout,
-               .done = [shared = shared_.get(), log = thread_->log()](const Error& error) {
-                 if (shouldWarn(error)) log.warn("the automatic commit failed: {}", error.message());
-                 const MutexLock lock(shared->mutex);
-                 if (error.retriable()) shared->autoCommitFailed = true;
-               }});
+  if (Error error = takeError(); error || closing_.endsPoll()) return error;
+  if (reconciler_.holdsRecords()) {
+    if (link_.isRunDue()) link_.postRun();
+    return {};
+  }
+  link_.demand(Demand::Records);  // only now, because the listener may have set the positions
+  return takeError();
 }
 
 // ---- records --------------------------------------------------------------------------------------------------------
 
+NetworkConsumer::NextFetched NetworkConsumer::nextFetched(FetchBuffer::iterator from) const {
+  for (; from != shared_->fetched.end(); ++from) {
+    const FetchedSource& source = (*from)->source();
+    const PartitionState* state = shared_->subscriptions.find(*source.partition, source.incarnation);
+    if (state == nullptr || !state->paused) return {.at = from, .isStale = state == nullptr};
+  }
+  return {.at = from};
+}
+
 FetchedPartition* NetworkConsumer::pickFetched(bool& freed) {
   if (shared_->lossIsUnreported()) return nullptr;  // report the loss first; the records are stale
   auto& fetched = shared_->fetched;
-  for (auto at = fetched.begin(); at != fetched.end();) {
-    const PartitionState* state = shared_->subscriptions.find(*(*at)->source().partition, (*at)->source().incarnation);
-    if (state == nullptr) {  // revoked, or invalidated by a seek
-      at = fetched.erase(at);
-      freed = true;
-    } else if (state->paused) {
-      ++at;
-    } else {
-      return at->get();
-    }
-  }
-  return nullptr;
+  NextFetched next = nextFetched(fetched.begin());
+  for (; next.isStale; next = nextFetched(fetched.erase(next.at))) freed = true;
+  return next.at == fetched.end() ? nullptr : next.at->get();
 }
 
 bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
@@ -218,20 +192,24 @@ bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
   return true;
 }
 
-Error NetworkConsumer::drain(detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+Error NetworkConsumer::drain(detail::FetchedRecords& out, const detail::PollOptions& options) {
   draining_ = true;
   const AtEnd drained([this] { draining_ = false; });
   FetchedPartition* fetched = nullptr;
   try {
-    return takeFetched(out, decoder, fetched);
+    Error error = takeFetched(out, options.decoder, fetched);
+    KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
+    if (options.isAsync) unfinished_.track(out);
+    return error;
   } catch (...) {
-    putBack(out, fetched);
+    putBack(out.partitions, fetched);
     throw;
   }
 }
 
 /// Restores the positions of records that were taken but will not reach the application.
-void NetworkConsumer::putBack(const detail::FetchedRecords& unseen, const FetchedPartition* interrupted) noexcept {
+void NetworkConsumer::putBack(const std::vector<detail::PartitionRun>& unseen,
+                              const FetchedPartition* interrupted) noexcept {
   {
     const MutexLock lock(shared_->mutex);
     auto& subscriptions = shared_->subscriptions;
@@ -240,13 +218,19 @@ void NetworkConsumer::putBack(const detail::FetchedRecords& unseen, const Fetche
       if (PartitionState* state = subscriptions.find(*source.partition, source.incarnation))
         subscriptions.startAt(*state, Position(state->position), false);
     }
-    for (const detail::PartitionRun& one : unseen.partitions) {
+    for (const detail::PartitionRun& one : unseen) {
       PartitionState* state = subscriptions.find(*one.partition);
       if (state != nullptr && state->hasPosition() && one.from < state->position.offset)
         subscriptions.startAt(*state, {one.from, {}, state->position.leaderEpoch}, false);
     }
   }
-  postRun();
+  link_.postRun();
+}
+
+void NetworkConsumer::finishRecords(const OffsetMap* upTo) {
+  if (unfinished_.empty()) return;
+  if (const auto dropped = unfinished_.takeDropped(); !dropped.empty()) putBack(dropped, nullptr);
+  upTo == nullptr ? unfinished_.finishAll() : unfinished_.finishUpTo(*upTo);
 }
 
 Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
@@ -303,7 +287,7 @@ Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDe
       first.next = std::move(last.next);
     }
   }
-  if (freed) continueFetching();
+  if (freed) link_.continueFetching();
   return error;
 }
 
@@ -327,7 +311,7 @@ Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
       return error;  // it stays buffered, so every poll fails until the application seeks
     }
   }
-  postRun();
+  link_.postRun();
   return error;
 }
 

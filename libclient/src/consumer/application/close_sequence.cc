@@ -1,0 +1,155 @@
+#include "consumer/application/close_sequence.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/time_limit.h"
+#include "consumer/application/at_end.h"
+
+namespace klamm::consumer {
+
+Error CloseSequence::begin(const CloseOptions& options, bool hasUnfinishedRecords) {
+  if (options.timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
+  if (isRunning_) return {};
+  if (!hasBegun()) {
+    kStates.move(step_, Step::Commit);
+    operation_ = options.groupMembershipOperation;
+    link_.ignoreWakeups();  // nothing interrupts close(), or the listeners that it runs
+  }
+  deadline_ = std::min(deadline_, after(link_.now(), options.timeout));
+  if (hasUnfinishedRecords || std::uncaught_exceptions() > exceptionsAtStart_) abandonsRecords_ = true;
+  return {};
+}
+
+void CloseSequence::whenClosed(DoneCallback callback) {
+  if (isClosed())
+    callback({});
+  else
+    callbacks_.push_back(std::move(callback));
+}
+
+void CloseSequence::runToEnd() {
+  if (isRunning_) return;
+  blocks_ = true;
+  run(kNever);
+}
+
+void CloseSequence::run(TimePoint until) {
+  KLAMM_CHECK(needsPoll());
+  isRunning_ = true;
+  const AtEnd ran([this] { isRunning_ = false; });
+  while (step_ != Step::Stop) {
+    std::uint64_t seen = 0;
+    TimePoint due;
+    {
+      const MutexLock lock(shared_.mutex);
+      seen = shared_.changes;
+      due = dueAt(shared_);
+    }
+    const TimePoint now = link_.now();
+    if (now >= due) {
+      thrown_.keep([this] { runStep(); });
+    } else if (now < until) {
+      static_cast<void>(link_.waitForChange(seen, std::min(due, until)));
+    } else {
+      return;
+    }
+  }
+  stop();
+}
+
+TimePoint CloseSequence::dueAt(const ConsumerShared& shared) const {
+  if (shared.failed) return kNow;
+  const bool isRequesting = request_ && !request_->result;
+  if (step_ == Step::AwaitCommit && isRequesting) return deadline_ + kResultGracePeriod;
+  const bool waits =
+      (step_ == Step::AwaitAllCommits && shared.commitsInFlight > 0) ||
+      (step_ == Step::AwaitToken && !blocks_ && reconciler_.isExtended() && shared.commitsDone.empty()) ||
+      (step_ == Step::AwaitLeave && isRequesting);
+  return waits ? deadline_ : kNow;
+}
+
+/// Each case moves on first, so that a step that throws is not repeated.
+void CloseSequence::runStep() {
+  switch (step_) {
+    case Step::Commit:
+      kStates.move(step_, Step::AwaitCommit);
+      return startFinalCommit();
+    case Step::AwaitCommit:
+      kStates.move(step_, Step::AwaitAllCommits);
+      // As in Java, a failed auto commit is only logged, since the application did not request it.
+      if (const Error error = takeRequestError())
+        link_.log().warn("closing the consumer: the final positions were not committed: {}", error.message());
+      return;
+    case Step::AwaitAllCommits:
+      kStates.move(step_, Step::Notify);
+      return commits_.runCallbacks();
+    case Step::Notify:
+      kStates.move(step_, Step::AwaitToken);
+      return reconciler_.notifyLeaving(abandonsRecords_, /*mayExtend=*/!blocks_);
+    case Step::AwaitToken:
+      return awaitToken();
+    case Step::Leave:
+      kStates.move(step_, Step::AwaitLeave);
+      return startLeave();
+    case Step::AwaitLeave:
+      kStates.move(step_, Step::Stop);
+      if (takeRequestError()) link_.log().warn("closing the consumer: timed out leaving the group");
+      return;
+    case Step::Open:
+    case Step::Stop:
+    case Step::Closed:
+      return;
+  }
+}
+
+void CloseSequence::startFinalCommit() {
+  if (!settings_.autoCommit || abandonsRecords_) return;
+  OffsetMap offsets;
+  {
+    const MutexLock lock(shared_.mutex);
+    // A member without a valid generation cannot commit.
+    if (shared_.subscriptions.isByGroup() && shared_.groupMetadata.generationId < 0) return;
+    offsets = shared_.subscriptions.allConsumed();
+  }
+  if (!offsets.empty()) request_ = commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline_});
+}
+
+void CloseSequence::awaitToken() {
+  if (blocks_ || !reconciler_.isExtended() || shared_.failed || link_.now() >= deadline_)
+    kStates.move(step_, Step::Leave);
+  else
+    commits_.runCallbacks();  // one of them may release the token
+}
+
+void CloseSequence::startLeave() {
+  KLAMM_CHECK(!request_);
+  auto left = std::make_shared<Awaited<void>>();
+  link_.call([operation = operation_, done = link_.completing(left)](Engine& engine) {
+    engine.close(operation, [done] { done({}); });
+  });
+  request_ = std::move(left);
+}
+
+Error CloseSequence::takeRequestError() {
+  const auto request = std::exchange(request_, nullptr);
+  if (!request) return {};
+  if (shared_.failed) return shared_.failure;
+  const Result<void> result = link_.await(*request, kNow);
+  return result ? Error() : result.error();
+}
+
+void CloseSequence::stop() {
+  Engine& engine = link_.stop();
+  kStates.move(step_, Step::Closed);
+  const Error reason = shared_.failed ? shared_.failure : Error(ErrorCode::Closed);
+  thrown_.keep([&] { engine.failUnsentCommits(reason); });
+  shared_.callbacks.failAll(reason);
+  thrown_.keep([&] { commits_.runCallbacks(); });
+  commits_.reportClose();
+  for (const DoneCallback& callback : std::exchange(callbacks_, {})) thrown_.keep([&] { callback({}); });
+  thrown_.rethrow();
+}
+
+}  // namespace klamm::consumer

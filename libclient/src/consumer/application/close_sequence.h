@@ -1,0 +1,109 @@
+#pragma once
+// The steps of closing. close() waits between them; after closeAsync(), poll() performs them.
+
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <vector>
+
+#include "base/state_table.h"
+#include "consumer/application/first_exception.h"
+#include "consumer/application/reconciler.h"
+
+namespace klamm::consumer {
+
+/// Performs every step, even if the deadline has passed, the consumer has failed or a listener throws:
+///
+///     Open            -> Commit            begin()
+///     Commit          -> AwaitCommit       starts the final automatic commit
+///     AwaitCommit     -> AwaitAllCommits   logs its failure
+///     AwaitAllCommits -> Notify            runs the callbacks of the application's commits
+///     Notify          -> AwaitToken        tells the listener
+///     AwaitToken      -> Leave             the listener's RevocationTokens are released, or close() blocks
+///     Leave           -> AwaitLeave        starts to leave the group and to close the fetch sessions
+///     AwaitLeave      -> Stop              logs a timeout
+///     Stop            -> Closed            stops the I/O thread, and fails the calls that remain
+///
+/// Threading: the application's thread. A listener or callback may call the consumer, and so any of these methods.
+class CloseSequence {
+ public:
+  enum class Step : std::uint8_t {
+    Open,
+    Commit,
+    AwaitCommit,
+    AwaitAllCommits,
+    Notify,
+    AwaitToken,
+    Leave,
+    AwaitLeave,
+    Stop,
+    Closed,
+  };
+  static constexpr StateTable<Step, 10> kStates = {
+      "CloseSequence",
+      {
+          {Step::Open, "Open", {Step::Commit}},
+          {Step::Commit, "Commit", {Step::AwaitCommit}},
+          {Step::AwaitCommit, "AwaitCommit", {Step::AwaitAllCommits}},
+          {Step::AwaitAllCommits, "AwaitAllCommits", {Step::Notify}},
+          {Step::Notify, "Notify", {Step::AwaitToken}},
+          {Step::AwaitToken, "AwaitToken", {Step::Leave}},
+          {Step::Leave, "Leave", {Step::AwaitLeave}},
+          {Step::AwaitLeave, "AwaitLeave", {Step::Stop}},
+          {Step::Stop, "Stop", {Step::Closed}},
+          {Step::Closed, "Closed", {}},
+      },
+  };
+
+  CloseSequence(const ConsumerSettings& settings, ConsumerShared& shared, EngineLink& link, CommitSender& commits,
+                Reconciler& reconciler)
+      : settings_(settings), shared_(shared), link_(link), commits_(commits), reconciler_(reconciler) {}
+
+  /// Performs no step yet. A second call can only shorten the timeout, or abandon the records.
+  [[nodiscard]] Error begin(const CloseOptions& options, bool hasUnfinishedRecords);
+  /// Calls `callback` after the last step, or at once if that is past.
+  void whenClosed(DoneCallback callback);
+  /// Performs the steps, and returns early if one has to wait past `until`. After the last step, throws the first
+  /// exception of a listener or callback.
+  void run(TimePoint until);
+  /// Blocks until the consumer is closed. Does nothing if called by a listener or callback that run() has called.
+  void runToEnd();
+  /// Returns when the current step stops waiting, or kNow if it has nothing to wait for.
+  [[nodiscard]] TimePoint dueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
+
+  [[nodiscard]] bool hasBegun() const noexcept { return step_ != Step::Open; }
+  [[nodiscard]] bool isClosed() const noexcept { return step_ == Step::Closed; }
+  /// Returns true between closeAsync() and its callback, except inside run().
+  [[nodiscard]] bool needsPoll() const noexcept { return hasBegun() && !isClosed() && !isRunning_; }
+  /// Returns true if a poll() in progress must return, because its listener or callback has begun to close.
+  [[nodiscard]] bool endsPoll() const noexcept { return isClosed() || needsPoll(); }
+  /// Returns true if nothing may be committed, because the application may not have processed its last records.
+  [[nodiscard]] bool abandonsRecords() const noexcept { return abandonsRecords_; }
+
+ private:
+  void runStep();
+  void startFinalCommit();
+  void awaitToken();
+  void startLeave();
+  [[nodiscard]] Error takeRequestError();
+  void stop();
+
+  const ConsumerSettings& settings_;
+  ConsumerShared& shared_;
+  EngineLink& link_;
+  CommitSender& commits_;
+  Reconciler& reconciler_;
+  const int exceptionsAtStart_ = std::uncaught_exceptions();
+
+  Step step_ = Step::Open;
+  GroupMembershipOperation operation_ = {};
+  TimePoint deadline_ = kNever;
+  bool abandonsRecords_ = false;
+  bool blocks_ = false;                     ///< close() has been called
+  bool isRunning_ = false;                  ///< run() is on the stack, and may have called the application
+  std::shared_ptr<Awaited<void>> request_;  ///< the final commit, and then the departure from the group
+  std::vector<DoneCallback> callbacks_;
+  FirstException thrown_;
+};
+
+}  // namespace klamm::consumer

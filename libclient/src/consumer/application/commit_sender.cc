@@ -1,0 +1,104 @@
+#include "consumer/application/commit_sender.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace klamm::consumer {
+namespace {
+
+/// Counts a pending commit for close(). The commit's callback owns it, so the count drops even if the callback never
+/// runs.
+class CommitInFlight {
+ public:
+  explicit CommitInFlight(ConsumerShared& shared) : shared_(shared) {
+    const MutexLock lock(shared_.mutex);
+    ++shared_.commitsInFlight;
+  }
+  ~CommitInFlight() {
+    const MutexLock lock(shared_.mutex);
+    KLAMM_CHECK(shared_.commitsInFlight > 0);
+    --shared_.commitsInFlight;
+    shared_.notify();
+  }
+  CommitInFlight(const CommitInFlight&) = delete;
+  CommitInFlight& operator=(const CommitInFlight&) = delete;
+
+ private:
+  ConsumerShared& shared_;
+};
+
+/// Returns whether to log a failed auto commit. Retriable errors, rebalances and close() need no warning.
+bool shouldWarn(const Error& error) {
+  return error && !error.retriable() && error.code() != ErrorCode::RebalanceInProgress &&
+         error.code() != ErrorCode::Closed;
+}
+
+}  // namespace
+
+void CommitSender::observe(OffsetCommits::Commit& commit) {
+  CommitDone report{
+      [this](const OffsetMap& offsets, const Error&) { observer_->onCommit(offsets); }, commit.offsets, {}};
+  commit.done = [shared = &shared_, report = std::move(report), done = std::move(commit.done)](const Error& error) {
+    if (!error) {
+      const MutexLock lock(shared->mutex);
+      shared->commitsDone.push_back(report);
+      shared->notify();
+    }
+    done(error);
+  };
+}
+
+void CommitSender::start(OffsetCommits::Commit commit) {
+  if (observer_) observe(commit);
+  {
+    const MutexLock lock(shared_.mutex);
+    if (shared_.subscriptions.isByGroup())
+      commit.committer = assignee_.hasAssignment ? OffsetCommits::Committer::Owner : OffsetCommits::Committer::Joiner;
+    for (const auto& [partition, offset] : commit.offsets) {
+      const PartitionState* state = shared_.subscriptions.find(partition);
+      if (state != nullptr && !state->readFrom.isZero()) commit.topicIds.emplace(partition, state->readFrom);
+    }
+  }
+  commit.done = [done = std::move(commit.done),
+                 underWay = std::make_shared<CommitInFlight>(shared_)](const Error& error) { done(error); };
+  link_.call([commit = std::move(commit)](Engine& engine) mutable { engine.commit(std::move(commit)); });
+}
+
+std::shared_ptr<Awaited<void>> CommitSender::startAwaited(OffsetCommits::Commit commit) {
+  auto awaited = std::make_shared<Awaited<void>>();
+  commit.untilDeadline = true;
+  commit.done = [done = link_.completing(awaited)](const Error& error) {
+    done(error ? Result<void>(klamm::fail(error)) : Result<void>());
+  };
+  start(std::move(commit));
+  return awaited;
+}
+
+void CommitSender::startAutomatic(OffsetMap offsets, TimePoint now) {
+  start({.offsets = std::move(offsets),
+         .deadline = now + settings_.group.requestTimeout,
+         .done = [shared = &shared_, log = link_.log()](const Error& error) {
+           if (shouldWarn(error)) log.warn("the automatic commit failed: {}", error.message());
+           const MutexLock lock(shared->mutex);
+           if (error.retriable()) shared->autoCommitFailed = true;
+         }});
+}
+
+void CommitSender::runCallbacks() {
+  for (;;) {
+    CommitDone done;
+    {
+      const MutexLock lock(shared_.mutex);
+      if (shared_.commitsDone.empty()) return;
+      done = std::move(shared_.commitsDone.front());
+      shared_.commitsDone.pop_front();
+    }
+    if (done.callback)
+      done.callback(done.offsets, done.error);
+    else if (done.error)
+      link_.log().warn("commitAsync() failed: {}", done.error.message());
+  }
+}
+
+}  // namespace klamm::consumer

@@ -1,0 +1,42 @@
+#pragma once
+// Passes commits to the engine, and their results to the application.
+
+#include <memory>
+#include <utility>
+
+#include "consumer/application/assignee.h"
+#include "consumer/application/engine_link.h"
+
+namespace klamm::consumer {
+
+/// Threading: the application's thread, without ConsumerShared::mutex.
+class CommitSender {
+ public:
+  CommitSender(const ConsumerSettings& settings, ConsumerShared& shared, EngineLink& link, const Assignee& assignee)
+      : settings_(settings), shared_(shared), link_(link), assignee_(assignee) {}
+
+  void setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept { observer_ = std::move(observer); }
+  void start(OffsetCommits::Commit commit);
+  /// Starts a commit that is retried until its deadline.
+  [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaited(OffsetCommits::Commit commit);
+  /// Starts a commit whose failure is only logged.
+  void startAutomatic(OffsetMap offsets, TimePoint now);
+  /// Runs the callbacks of the commits that have finished.
+  void runCallbacks();
+  /// Tells the observer that no commit will follow.
+  void reportClose() noexcept {
+    if (observer_) observer_->onClose();
+  }
+
+ private:
+  /// Arranges for the observer to be called before the commit's own callback if the commit succeeds.
+  void observe(OffsetCommits::Commit& commit);
+
+  const ConsumerSettings& settings_;
+  ConsumerShared& shared_;
+  EngineLink& link_;
+  const Assignee& assignee_;
+  std::shared_ptr<detail::ConsumerObserver> observer_;
+};
+
+}  // namespace klamm::consumer

@@ -1,0 +1,78 @@
+#include "consumer/application/engine_link.h"
+
+#include <new>
+#include <string>
+
+#include "client/cause.h"
+
+namespace klamm::consumer {
+
+Error EngineLink::takeWakeup() {
+  if (!shared_.wakeupRequested.load(std::memory_order_relaxed) ||
+      !shared_.wakeupRequested.exchange(false, std::memory_order_acq_rel))
+    return {};
+  return ignoresWakeups_ ? Error() : Error(ErrorCode::Wakeup);
+}
+
+Error EngineLink::withCause(Error error) {
+  if (error.code() != ErrorCode::RequestTimedOut) return error;
+  const Error failure = thread_.engine().lastConnectionFailure();
+  if (!failure) return error;
+  const std::string cause = client::causeOf(failure);
+  if (error.context().find(cause) != std::string::npos) return error;
+  return Error(error.code(), client::causeOf(error) + "; last failure: " + cause);
+}
+
+Error EngineLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
+  for (;;) {
+    if (Error error = takeWakeup()) return error;
+    {
+      const MutexLock lock(shared_.mutex);
+      if (shared_.failed) return shared_.failure;
+      if (shared_.changes != seen) {
+        seen = shared_.changes;
+        return {};
+      }
+      shared_.waiting = true;
+    }
+    const bool signalled = shared_.wake.waitUntil(deadline);
+    const MutexLock lock(shared_.mutex);
+    shared_.waiting = false;
+    if (!signalled && shared_.changes == seen) return {};  // timed out
+  }
+}
+
+void EngineLink::postRun() noexcept {
+  isRunDue_ = true;
+  try {
+    call([](Engine& engine) { engine.run(); });
+    isRunDue_ = false;
+  } catch (const std::bad_alloc&) {
+  }
+}
+
+void EngineLink::continueFetching() {
+  bool held = false;
+  {
+    const MutexLock lock(shared_.mutex);
+    held = std::exchange(shared_.fetcherHeld, false);
+  }
+  if (held) postRun();
+}
+
+void EngineLink::demand(Demand level) {
+  bool changed = false;
+  {
+    const MutexLock lock(shared_.mutex);
+    changed = shared_.subscriptions.demand(level);
+  }
+  if (changed || isRunDue_) postRun();
+}
+
+Engine& EngineLink::stop() {
+  thread_.stop();
+  isStopped_ = true;
+  return thread_.engine();
+}
+
+}  // namespace klamm::consumer

@@ -1,0 +1,282 @@
+#include "consumer/application/reconciler.h"
+
+#include <optional>
+#include <vector>
+
+#include "base/check.h"
+#include "base/process.h"
+#include "consumer/application/at_end.h"
+
+namespace klamm::consumer {
+
+TimePoint Reconciler::dueAt(const ConsumerShared& shared) const {
+  if (isInApplication_) return kNever;
+  if (shared.memberAwaitsPoll || (pendingJoin_ && pendingJoin_->result)) return kNow;
+  if (!isIdle()) return stepDueAt(shared);
+  return dueJoin_ != DueJoin::None || !shared.groupEvents.empty() ? kNow : kNever;
+}
+
+TimePoint Reconciler::stepDueAt(const ConsumerShared& shared) const {
+  const bool waits = (step_ == Step::Commit && current_.commit && !current_.commit->result) ||
+                     (step_ == Step::Release && isExtended());
+  return waits && !shared.lossIsUnreported() ? current_.giveUpAt : kNow;
+}
+
+void Reconciler::takeJoinRequest() {
+  const MutexLock lock(shared_.mutex);
+  if (std::exchange(shared_.memberAwaitsPoll, false)) requestJoin(DueJoin::Rejoin);
+}
+
+bool Reconciler::advance(TimePoint now) {
+  if (isInApplication_) return false;
+  takeEvent();
+  if (step_ == Step::Lead)
+    lead();
+  else if (!isIdle())
+    return reconcile(now);
+  else if (dueJoin_ != DueJoin::None)
+    startJoin();
+  else
+    return false;
+  return true;
+}
+
+/// Reads both under one lock, so that a join never counts as seen before its events are.
+void Reconciler::takeEvent() {
+  const MutexLock lock(shared_.mutex);
+  if (pendingJoin_ && pendingJoin_->result) pendingJoin_.reset();
+  if (!isIdle() || shared_.groupEvents.empty()) return;
+  KLAMM_CHECK(!current_.commit && !current_.thrown);
+  current_.event = std::move(shared_.groupEvents.front());
+  shared_.groupEvents.pop_front();
+  kStates.move(step_, current_.event.kind == GroupEvent::Kind::Lead ? Step::Lead : Step::Stop);
+}
+
+void Reconciler::endEvent() noexcept {
+  kStates.move(step_, Step::Idle);
+  current_ = {};
+}
+
+bool Reconciler::reconcile(TimePoint now) {
+  const auto isAt = [this](Step step) { return step_ == step && !link_.isStopped(); };
+  const auto waits = [&] {
+    const MutexLock lock(shared_.mutex);
+    return now < stepDueAt(shared_);
+  };
+  if (isAt(Step::Stop)) stopRevoked(now);
+  if (isAt(Step::Commit)) {
+    if (waits()) return false;
+    kStates.move(step_, Step::Revoke);
+  }
+  if (isAt(Step::Revoke)) revoke();
+  if (isAt(Step::Release)) {
+    if (waits()) return false;
+    releaseRevoked();
+  }
+  if (isAt(Step::Assign)) adopt();
+  if (!isIdle()) acknowledge();
+  return true;
+}
+
+/// Stops the records first, so that the commit covers everything that poll() has returned.
+void Reconciler::stopRevoked(TimePoint now) {
+  GroupEvent& event = current_.event;
+  OffsetMap offsets;
+  {
+    const MutexLock lock(shared_.mutex);
+    if (event.revokesAll) event.revoked = shared_.subscriptions.assigned();
+    shared_.subscriptions.markRevoked(event.revoked);
+    if (event.commits && settings_.autoCommit) offsets = shared_.subscriptions.allConsumed();
+  }
+  KLAMM_CHECK(event.kind != GroupEvent::Kind::Lose || offsets.empty());  // lost partitions have a new owner
+  current_.giveUpAt = now + settings_.group.maxPollInterval;
+  if (!offsets.empty() && event.revoked.empty())
+    commits_.startAutomatic(std::move(offsets), now);
+  else if (!offsets.empty())
+    current_.commit = commits_.startAwaited(
+        {.offsets = std::move(offsets), .givesUpOnDeletedTopics = true, .deadline = current_.giveUpAt});
+  kStates.move(step_, Step::Commit);
+}
+
+template <class Call>
+void Reconciler::callApplication(Call call) {
+  KLAMM_CHECK(!isInApplication_);
+  isInApplication_ = true;
+  const AtEnd called([this] { isInApplication_ = false; });
+  try {
+    call();
+  } catch (...) {
+    if (isIdle()) throw;
+    if (!current_.thrown) current_.thrown = std::current_exception();
+  }
+}
+
+void Reconciler::revoke() {
+  {
+    const MutexLock lock(shared_.mutex);
+    if (shared_.lossIsUnreported()) return endEvent();  // the Lose event reports these partitions too
+  }
+  const GroupEvent& event = current_.event;
+  const bool lost = event.kind == GroupEvent::Kind::Lose;
+  const TopicPartitions revoked = event.revoked;  // copied, because the listener may unsubscribe
+  if (!revoked.empty() || (event.revokesAll && !lost))
+    callApplication([&] { notifyRevoked(revoked, lost, /*mayExtend=*/true); });
+  if (isIdle()) return;
+  kStates.move(step_, Step::Release);
+  if (current_.thrown) extension_.reset();  // this poll() must throw it
+}
+
+void Reconciler::releaseRevoked() {
+  const bool wasExtended = !std::exchange(extension_, {}).expired();
+  const MutexLock lock(shared_.mutex);
+  if (wasExtended && shared_.lossIsUnreported()) return endEvent();  // the Lose event reports them
+  kStates.move(step_, Step::Assign);
+  if (current_.event.revokesAll) assignee_.hasAssignment = false;
+  shared_.subscriptions.dropRevoked();
+  if (!current_.event.revokesAll) return;
+  KLAMM_CHECK(shared_.subscriptions.assignedCount() == 0);
+  shared_.fetched.clear();
+}
+
+void Reconciler::adopt() {
+  const std::optional<GroupAssignment> assignment = current_.event.assignment;
+  const TopicPartitions added = current_.event.added;
+  {
+    const MutexLock lock(shared_.mutex);
+    const bool applies = assignment && !shared_.lossIsUnreported();
+    if (applies) {
+      KLAMM_CHECK(shared_.subscriptions.isByGroup());
+      assignee_.member = assignment->member;
+      shared_.subscriptions.assignByGroup(assignment->share.partitions);
+    }
+    kStates.move(step_, Step::Acknowledge);
+    if (!applies) return;
+  }
+  assignee_.hasAssignment = true;
+  autoCommit_.start(link_.now());
+  if (assignment->assignor)
+    callApplication([&] { assignment->assignor->onAssignment(assignment->share, assignment->member); });
+  if (const auto listener = listener_)  // copied, because it may unsubscribe
+    callApplication([&] { listener->onPartitionsAssigned(added); });
+}
+
+void Reconciler::acknowledge() {
+  const bool isClosed = link_.isStopped();  // by the listener
+  KLAMM_CHECK(step_ == Step::Acknowledge || isClosed);
+  const bool rejoins = current_.event.rejoins && !isClosed;
+  if (!isClosed) link_.call([event = current_.event](Engine& engine) { engine.acknowledge(event); });
+  if (rejoins) requestJoin(DueJoin::Rejoin);
+  const std::exception_ptr thrown = current_.thrown;
+  endEvent();
+  if (!thrown) return;
+  if (rejoins) startJoin();  // the group must not wait until the application polls again
+  std::rethrow_exception(thrown);
+}
+
+void Reconciler::lead() {
+  const auto task = current_.event.task;
+  const std::uint64_t id = current_.event.id;
+  std::optional<Result<MemberAssignments>> result;
+  callApplication([&] { result = task->run(); });
+  if (isIdle() || link_.isStopped()) return;
+  std::optional<MemberAssignments> assignments;
+  if (result && *result) assignments = std::move(**result);
+  link_.call([id, assignments = std::move(assignments)](Engine& engine) { engine.assigned(id, assignments); });
+  const std::exception_ptr thrown = current_.thrown;
+  endEvent();
+  if (thrown) std::rethrow_exception(thrown);
+  if (*result) return;
+  const MutexLock lock(shared_.mutex);
+  shared_.raise(result->error());
+}
+
+void Reconciler::startJoin() {
+  KLAMM_CHECK(isIdle() && dueJoin_ != DueJoin::None);
+  auto pending = std::make_shared<Awaited<void>>();
+  JoinData data;
+  {
+    const MutexLock lock(shared_.mutex);
+    data.topics = shared_.subscriptions.topics();
+    const auto isOldPattern = [](const RaisedError& one) {
+      return one.error.code() == ErrorCode::InvalidRegularExpression;
+    };
+    if (dueJoin_ == DueJoin::NewSubscription) std::erase_if(shared_.errors, isOldPattern);
+  }
+  const std::vector<std::string> topics(data.topics.begin(), data.topics.end());
+  for (const auto& assignor : settings_.assignors) data.userData.push_back(assignor->subscriptionUserData(topics));
+  link_.demand(Demand::None);  // for the metadata of new topics
+  link_.call([subscribed = dueJoin_ == DueJoin::NewSubscription, data = std::move(data),
+              done = link_.completing(pending)](Engine& engine) mutable {
+    engine.join(subscribed, std::move(data));
+    done({});
+  });
+  dueJoin_ = DueJoin::None;
+  pendingJoin_ = std::move(pending);
+}
+
+void Reconciler::notifyRevoked(const TopicPartitions& partitions, bool lost, bool mayExtend) {
+  const auto listener = listener_;  // copied, because it may unsubscribe
+  if (!listener || revocation_ != Revocation::None) return;
+  revocation_ = mayExtend && !lost ? Revocation::Extensible : Revocation::Final;
+  const AtEnd notified([this] { revocation_ = Revocation::None; });
+  if (lost)
+    listener->onPartitionsLost(partitions);
+  else
+    listener->onPartitionsRevoked(partitions);
+}
+
+Error Reconciler::extendRevocation(RevocationToken& out) {
+  if (revocation_ == Revocation::None)
+    return Error(ErrorCode::IllegalState, "only onPartitionsRevoked() can extend a revocation");
+  const bool mayExtend = revocation_ == Revocation::Extensible;
+  std::shared_ptr<const void> hold = mayExtend ? extension_.lock() : nullptr;
+  if (mayExtend && !hold) {
+    hold.reset(this, [weak = weakShared_, home = HomeProcess()](const void*) {
+      const auto shared = weak.lock();
+      if (!shared || !home.isHere()) return;
+      const MutexLock lock(shared->mutex);
+      shared->notify();
+    });
+    extension_ = hold;
+  }
+  out = RevocationToken(std::move(hold));
+  return {};
+}
+
+/// As in Java, partitions count as lost if the listener could not commit them.
+void Reconciler::notifyLeaving(bool abandons, bool mayExtend) {
+  TopicPartitions partitions;
+  bool lost = false;
+  {
+    const MutexLock lock(shared_.mutex);
+    partitions = shared_.subscriptions.assigned();
+    lost = abandons || shared_.groupMetadata.generationId < 0 || shared_.isRebalancing;
+  }
+  if (step_ == Step::Release) {  // the listener knows of these
+    for (const TopicPartition& revoked : current_.event.revoked) std::erase(partitions, revoked);
+  }
+  if (!partitions.empty()) notifyRevoked(partitions, lost, mayExtend);
+}
+
+void Reconciler::leave(const std::string& reason) {
+  std::uint64_t departures = 0;
+  {
+    const MutexLock lock(shared_.mutex);
+    departures = ++shared_.departures;
+    shared_.subscriptions.unsubscribe();
+    shared_.fetched.clear();
+    shared_.groupEvents.clear();
+    shared_.errors.clear();
+  }
+  assignee_.hasAssignment = false;
+  // As in Java, a classic member keeps its identity.
+  if (settings_.group.protocol == GroupProtocol::Consumer) assignee_.member = {};
+  endEvent();
+  extension_.reset();
+  dueJoin_ = DueJoin::None;
+  listener_.reset();
+  autoCommit_.stop();
+  link_.call([reason, departures](Engine& engine) { engine.leave(reason, departures); });
+}
+
+}  // namespace klamm::consumer

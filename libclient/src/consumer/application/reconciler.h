@@ -1,0 +1,135 @@
+#pragma once
+// The application's side of a rebalance. Eager, cooperative and KIP-848 members all take this path.
+
+#include <algorithm>
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/state_table.h"
+#include "consumer/application/auto_committer.h"
+
+namespace klamm::consumer {
+
+/// Why Engine::join has to be called. A later value includes the earlier ones.
+enum class DueJoin : std::uint8_t { None, Rejoin, NewSubscription };
+
+/// Applies the group's events one at a time, calls the listener and starts joins. An event takes these steps:
+///
+///     Idle      -> Lead          a Lead event: the assignor runs
+///     Idle      -> Stop          a Reconcile or Lose event: the revoked partitions deliver no more records
+///     Stop      -> Commit        waits for their automatic commit
+///     Commit    -> Revoke        tells the listener
+///     Revoke    -> Release       waits for the listener's RevocationTokens, and drops the partitions
+///     Release   -> Assign        takes the new partitions, and tells the listener
+///     Assign    -> Acknowledge   tells the engine
+///     Lead, Acknowledge                     -> Idle   the event is done
+///     Stop, Commit, Revoke, Release, Assign -> Idle   the application left, or a Lose event replaces this one
+///
+/// After std::bad_alloc, the next advance() continues with the same step.
+///
+/// Threading: the application's thread. The listener may call the consumer, and so any of these methods.
+class Reconciler {
+ public:
+  enum class Step : std::uint8_t { Idle, Lead, Stop, Commit, Revoke, Release, Assign, Acknowledge };
+  static constexpr StateTable<Step, 8> kStates = {
+      "Reconciler",
+      {
+          {Step::Idle, "Idle", {Step::Lead, Step::Stop}},
+          {Step::Lead, "Lead", {Step::Idle}},
+          {Step::Stop, "Stop", {Step::Commit, Step::Idle}},
+          {Step::Commit, "Commit", {Step::Revoke, Step::Idle}},
+          {Step::Revoke, "Revoke", {Step::Release, Step::Idle}},
+          {Step::Release, "Release", {Step::Assign, Step::Idle}},
+          {Step::Assign, "Assign", {Step::Acknowledge, Step::Idle}},
+          {Step::Acknowledge, "Acknowledge", {Step::Idle}},
+      },
+  };
+
+  Reconciler(const ConsumerSettings& settings, const std::shared_ptr<ConsumerShared>& shared, EngineLink& link,
+             CommitSender& commits, AutoCommitter& autoCommit, Assignee& assignee)
+      : settings_(settings),
+        shared_(*shared),
+        weakShared_(shared),
+        link_(link),
+        commits_(commits),
+        autoCommit_(autoCommit),
+        assignee_(assignee) {}
+
+  void setListener(std::shared_ptr<RebalanceListener> listener) noexcept { listener_ = std::move(listener); }
+  /// Makes the current or the next poll() call Engine::join.
+  void requestJoin(DueJoin why) noexcept { dueJoin_ = std::max(dueJoin_, why); }
+  /// Calls requestJoin() if the membership waits for a poll.
+  void takeJoinRequest();
+
+  /// Returns when takeJoinRequest() or advance() has work, unless the engine reports a change earlier.
+  [[nodiscard]] TimePoint dueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
+  /// Applies one event or starts one join. Returns false if there is neither, or if the event has to wait.
+  /// Throws the first exception of a listener or assignor, once the event is done.
+  [[nodiscard]] bool advance(TimePoint now);
+  [[nodiscard]] bool isIdle() const noexcept { return step_ == Step::Idle; }
+  /// Returns true if all partitions are being revoked, or may be by a join that the engine has not seen yet. In any
+  /// other rebalance, the partitions that stay keep delivering.
+  [[nodiscard]] bool holdsRecords() const noexcept {
+    return !isInApplication_ && (pendingJoin_ || current_.event.revokesAll);
+  }
+
+  [[nodiscard]] Error extendRevocation(RevocationToken& out);
+  /// Returns true until the application has released its RevocationTokens.
+  [[nodiscard]] bool isExtended() const noexcept { return !extension_.expired(); }
+  /// Notifies the listener before the member leaves its group. Abandoned partitions are reported as lost.
+  void notifyLeaving(bool abandons, bool mayExtend);
+  /// Drops the subscription and its listener, and leaves the group without waiting.
+  void leave(const std::string& reason);
+
+ private:
+  /// The event that is being applied. It is empty in Step::Idle.
+  struct Current {
+    GroupEvent event = {};
+    TimePoint giveUpAt = {};                     ///< when to stop waiting for the commit or a RevocationToken
+    std::shared_ptr<Awaited<void>> commit = {};  ///< the automatic commit of the revoked partitions
+    std::exception_ptr thrown = {};              ///< the first exception of a listener or assignor
+  };
+  /// The kind of onPartitionsRevoked() or onPartitionsLost() that is running.
+  enum class Revocation : std::uint8_t { None, Final, Extensible };
+
+  void takeEvent();
+  void endEvent() noexcept;
+  /// Returns false if the event has to wait for its commit or a RevocationToken.
+  [[nodiscard]] bool reconcile(TimePoint now);
+  /// Returns when the current step stops waiting, or kNow if it has nothing to wait for.
+  [[nodiscard]] TimePoint stepDueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
+  void stopRevoked(TimePoint now);
+  void revoke();
+  void releaseRevoked();
+  void adopt();
+  void acknowledge();
+  void lead();
+  void startJoin();
+  /// Runs the application's code, and saves its exception. The step is Idle afterwards if it has unsubscribed.
+  template <class Call>
+  void callApplication(Call call);
+  /// Reports partitions to the listener as revoked or lost. Does nothing if called recursively.
+  void notifyRevoked(const TopicPartitions& partitions, bool lost, bool mayExtend);
+
+  const ConsumerSettings& settings_;
+  ConsumerShared& shared_;
+  const std::weak_ptr<ConsumerShared> weakShared_;  ///< for RevocationTokens, which may outlive the consumer
+  EngineLink& link_;
+  CommitSender& commits_;
+  AutoCommitter& autoCommit_;
+  Assignee& assignee_;
+
+  std::shared_ptr<RebalanceListener> listener_;
+  Step step_ = Step::Idle;
+  Current current_;
+  bool isInApplication_ = false;  ///< a listener or assignor is running, so a nested poll() must not start another
+  Revocation revocation_ = Revocation::None;
+  std::weak_ptr<const void> extension_;
+  DueJoin dueJoin_ = DueJoin::None;
+  std::shared_ptr<Awaited<void>> pendingJoin_;  ///< set until the engine has seen the last startJoin()
+};
+
+}  // namespace klamm::consumer

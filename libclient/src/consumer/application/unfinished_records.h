@@ -1,0 +1,34 @@
+#pragma once
+// The records of the last asyncPoll(), while the application may still be working on them.
+
+#include <klamm/detail/consumer_backend.h>
+
+#include <atomic>
+#include <memory>
+#include <vector>
+
+namespace klamm::consumer {
+
+/// A loop that stops abandons its coroutines without an exception, so close() cannot assume that they were done.
+/// Asio's `||` operator may even destroy a result that the application never saw.
+///
+/// Threading: the application's thread. Any thread may read or destroy the result.
+class UnfinishedRecords {
+ public:
+  [[nodiscard]] bool empty() const noexcept { return runs_.empty(); }
+  /// Remembers the result of a poll, and gives it a receipt.
+  void track(detail::FetchedRecords& records);
+  /// Returns the partitions that must be read again, because the result was destroyed unread. Forgets them.
+  [[nodiscard]] std::vector<detail::PartitionRun> takeDropped() noexcept;
+  /// The application has chosen a position, which takeDropped() must not undo.
+  void noteSeek(const TopicPartition& partition) noexcept;
+  void finishAll() noexcept { runs_.clear(); }
+  /// Finishes the partitions whose records all precede these offsets.
+  void finishUpTo(const OffsetMap& offsets);
+
+ private:
+  std::vector<detail::PartitionRun> runs_;
+  std::shared_ptr<std::atomic<detail::Receipt>> receipt_;  ///< of the result that runs_ belongs to
+};
+
+}  // namespace klamm::consumer
