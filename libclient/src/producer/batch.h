@@ -107,6 +107,8 @@ struct Batch {
   bool maybeWritten = false;   ///< an earlier attempt of this sequence may have been stored
   /// If this is a part of a grown batch that may have been stored, the last sequence of that batch.
   std::optional<std::int32_t> wholeEnd = {};
+  std::int32_t shift = 0;   ///< how far this part's sequence was lowered, to take the place of a rejected part
+  std::int32_t losses = 0;  ///< attempts of this grown batch that were written and got no response
   ScopedCount awaitsCompression = {};
   std::int32_t attempts = 0;
   std::int32_t markerWaits = 0;    ///< attempts that only waited for the previous transaction; not limited by `retries`

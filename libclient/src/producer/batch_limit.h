@@ -10,8 +10,8 @@
 
 namespace klamm::producer {
 
-/// A producer cannot ask for a topic's max.message.bytes without another permission, or for the speed of its link. It
-/// finds both by trying: each prompt acknowledgement allows a batch of four times that size.
+/// A producer cannot ask for a topic's max.message.bytes without another permission. It finds the limit by trying: each
+/// acknowledgement allows a batch of four times that size. RequestLimit does the same for the link to a broker.
 ///
 ///     64 KiB accepted --> 256 KiB accepted --> 1 MB too large --> 256 KiB for the next ten minutes
 ///
@@ -29,19 +29,16 @@ class BatchLimit {
   /// Returns true if the topic has accepted a batch of this size.
   [[nodiscard]] bool isProven(std::size_t size) const noexcept { return size <= accepted_; }
 
-  /// Records an acknowledgement. `share` is the part of request.timeout.ms that it took.
-  void onAccepted(std::size_t size, double share, TimePoint now) noexcept;
+  /// Records an acknowledgement.
+  void onAccepted(std::size_t size, TimePoint now) noexcept;
   /// Records that a batch of several records was too large.
   void onRejected(std::size_t size, TimePoint now) noexcept;
-  /// Records that a request timed out, perhaps because the link is too slow for its size.
-  void onTimeout() noexcept { prompt_ = 0; }
 
  private:
   static constexpr std::size_t kBase = ProducerSettings::kDefaultBatchSize;
 
   std::atomic<std::size_t> ceiling_ = SIZE_MAX;
-  std::size_t accepted_ = 0;    ///< the largest batch that was accepted
-  std::size_t prompt_ = kBase;  ///< the largest batch that was accepted promptly
+  std::size_t accepted_ = 0;  ///< the largest batch that was accepted
   TimePoint forgetAt_ = TimePoint::max();
 };
 

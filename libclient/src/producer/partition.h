@@ -7,6 +7,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -70,13 +71,21 @@ struct OpenBatches {
   void insertInOrder(std::unique_ptr<Batch>&& batch) KLAMM_REQUIRES(lock);
 };
 
+/// A replicated part of the log that has the producer's earlier records. Threading: value type.
+struct AcknowledgedEnd {
+  std::int64_t offset = -1;  ///< the offset after it; -1 if unknown
+  client::NodeId leader = -1;
+  std::int32_t leaderEpoch = -1;
+};
+
 /// A wait until the leader has replicated its log up to `end`. Threading: value type.
 struct ReplicationWait {
   std::uint64_t order = 0;  ///< of the batch that waits
   client::NodeId leader = -1;
   std::int32_t leaderEpoch = -1;
-  std::int64_t end = -1;    ///< the leader's log end offset; -1 until known
-  TimePoint lookUpAt = {};  ///< max() while a lookup is in flight
+  bool checksHistory = false;  ///< first ask whether the leader still has the last acknowledged record
+  std::int64_t end = -1;       ///< the leader's log end offset; -1 until known
+  TimePoint lookUpAt = {};     ///< max() while a lookup is in flight
 };
 
 /// A partition's leader and its in-flight batches. Threading: guarded by the sender's lock.
@@ -87,12 +96,17 @@ struct PartitionSendState {
   bool isLastAlone = false;  ///< no batch may follow the last one until it has a response
   bool wasDrained = false;   ///< the queue has had its turn, and goes to the end of the line
   TimePoint acknowledgedAt = TimePoint::min();
+  AcknowledgedEnd acknowledgedEnd = {};
+  /// When the partition last got a new leader epoch, or a gap whose outcome is unknown.
+  TimePoint disturbedAt = TimePoint::min();
+  std::int32_t seenLeaderEpoch = -1;         ///< the one that `disturbedAt` accounts for
   std::optional<ReplicationWait> wait = {};  ///< nothing is sent while this is set
   PartitionSequences sequences = {};
   std::uint64_t transaction = 0;  ///< the last v1 transaction that the partition was added to
 
-  /// Ends a wait for a former leader. A lookup that is in flight must return first.
-  void dropStaleWait() noexcept {
+  /// Notices a new leader epoch, and ends a wait for a former leader. A lookup that is in flight must return first.
+  void followLeader(TimePoint now) noexcept {
+    if (std::exchange(seenLeaderEpoch, leaderEpoch) != leaderEpoch) disturbedAt = now;
     if (wait && wait->lookUpAt != TimePoint::max() && (wait->leader != leader || wait->leaderEpoch != leaderEpoch))
       wait.reset();
   }

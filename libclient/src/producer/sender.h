@@ -1,10 +1,12 @@
 #pragma once
 // Decides when to send batches and handles the responses.
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <set>
 #include <unordered_map>
+#include <variant>
 #include <vector>
 
 #include "base/clock.h"
@@ -13,6 +15,7 @@
 #include "client/metadata.h"
 #include "client/network_client.h"
 #include "producer/record_accumulator.h"
+#include "producer/request_limit.h"
 #include "producer/request_window.h"
 #include "producer/send_metrics.h"
 #include "producer/sequences.h"
@@ -21,6 +24,7 @@
 #include "protocol/00_produce.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/22_init_producer_id.h"
+#include "protocol/23_offset_for_leader_epoch.h"
 
 namespace klamm::producer {
 
@@ -51,6 +55,7 @@ class Sender {
     std::size_t inFlight = 0;
     std::size_t smallInFlight = 0;  ///< small requests in flight; limited by `window`
     RequestWindow window;
+    RequestLimit limit = {};
     BrokerFlow flow = {};
     TimePoint lastDrained;
     std::vector<OpenBatches*> ready = {};
@@ -66,6 +71,7 @@ class Sender {
     std::size_t smallInFlight =
         0;                ///< small requests in flight when this was sent, including itself; 0 if it is not small
     bool unsent = false;  ///< there was no memory to send it; tick() retries its batches
+    std::atomic<bool> isWritten = false;  ///< a connection has taken its bytes; the driver sets this without the lock
 
     [[nodiscard]] std::size_t bytes() const noexcept {
       std::size_t sum = 0;
@@ -73,11 +79,11 @@ class Sender {
       return sum;
     }
   };
-  /// A ListOffsets request for a ReplicationWait.
+  /// A request for a ReplicationWait.
   struct Lookup {
     OpenBatches* queue = nullptr;
     client::NodeId leader = -1;
-    protocol::ListOffsetsRequest request = {};
+    std::variant<protocol::ListOffsetsRequest, protocol::OffsetForLeaderEpochRequest> request = {};
   };
   using Completions = std::vector<Completion>;
   /// Work for the driver. Events add to it.
@@ -102,6 +108,7 @@ class Sender {
   void onResponse(Request& request, const Result<protocol::ProduceResponse>& result, Actions& actions);
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions);
   void onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions);
+  void onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result, Actions& actions);
   /// Removes the batches with the given indexes from the request. The next tick() fails them.
   void onEncodingFailed(Request& request, std::vector<std::pair<std::size_t, Error>> failures);
   /// Records that there was no memory to send the request. Any response to it is ignored.
@@ -124,6 +131,12 @@ class Sender {
     return queue.topic.sendStates[static_cast<std::size_t>(queue.partition)];
   }
 
+  /// The bytes that a request can still take.
+  struct Room {
+    std::size_t forGrown = SIZE_MAX;
+    std::size_t forOthers = SIZE_MAX;
+  };
+
   // sender_drain.cc: drains the queues into requests.
   void refreshActive();
   [[nodiscard]] bool isInTransaction(OpenBatches& queue);
@@ -133,7 +146,7 @@ class Sender {
   TimePoint fillRequests(Node& node, TimePoint now, Actions& actions);
   [[nodiscard]] std::shared_ptr<Request> nextRequest(Node& node, TimePoint now, TimePoint& next);
   /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `room` prevents that.
-  [[nodiscard]] bool drainFirst(OpenBatches& queue, Request& request, std::size_t room, TimePoint now);
+  [[nodiscard]] bool drainFirst(OpenBatches& queue, Request& request, Room room, TimePoint now);
   [[nodiscard]] bool mayDrainFirst(OpenBatches& queue, TimePoint now) const KLAMM_REQUIRES(queue.lock);
   void onDrained(Batch& batch, TimePoint now);
   /// Returns true if the queue may start a request. A batch that can still grow waits while the window of small
@@ -157,7 +170,7 @@ class Sender {
   void decide(std::unique_ptr<Batch>& batch,
               const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
               Actions& actions);
-  void noteAccepted(const Batch& batch);
+  void noteAccepted(const Batch& batch, std::int64_t baseOffset);
   void succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions);
   void releaseHeld(Actions& actions);
   void failBatch(Batch& batch, Error error, bool maybeWritten, Actions& actions);
@@ -181,19 +194,26 @@ class Sender {
   /// Sets the size fields of a batch that has never been sent.
   void weigh(Batch& batch) const noexcept;
   [[nodiscard]] bool goesAlone(const Batch& batch, TimePoint now) const noexcept;
+  /// Tells the broker's RequestLimit how the request ended. `error` is that of the connection, if any.
+  void learnLimit(Request& request, ErrorCode error);
   /// Returns the size before compression up to which a grown batch is sent whole.
-  [[nodiscard]] std::size_t allowedSize(const Topic& topic) const noexcept;
-  /// Splits the queue's first batch, which has never been sent, to the size that its topic allows.
-  void cutFirst(OpenBatches& queue, Batch& first);
+  [[nodiscard]] std::size_t allowedSize(const Topic& topic, const Node& node) const noexcept;
+  [[nodiscard]] bool needsCut(const Batch& first, const Node& node) const noexcept;
+  /// Splits the queue's first batch to the size that its topic and its broker allow.
+  void cutFirst(OpenBatches& queue, Batch& first, const Node& node);
   /// Splits a rejected batch if smaller ones may be accepted. Returns true if it took the batch.
   [[nodiscard]] bool splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actions& actions);
   /// Queues the parts of `whole`. Returns their number, or 0 if it cannot be split.
   [[nodiscard]] std::size_t split(Batch& whole, std::size_t limit);
+  /// Handles OutOfOrderSequenceNumber for a part whose whole may be stored. Returns true if it did.
+  [[nodiscard]] bool resolveWhole(std::unique_ptr<Batch>& part, const Error& error, Actions& actions);
   void beginWait(std::unique_ptr<Batch>&& part, const Error& error, Actions& actions);
   TimePoint continueWait(OpenBatches& queue, TimePoint now, Actions& actions);
   /// Returns the part that the queue's ReplicationWait is for, or null if it has expired.
   [[nodiscard]] Batch* waitingPart(OpenBatches& queue);
   void succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& actions);
+  /// Fails the queued parts of a batch that may or may not be stored.
+  void failParts(OpenBatches& queue, std::int32_t wholeEnd, const Error& error, Actions& actions);
 
   RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;

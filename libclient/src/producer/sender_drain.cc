@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/sender.h"
@@ -86,7 +87,7 @@ TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions
     actions.metadataUpdate = "a partition with records to send has no leader";
     return TimePoint::max();  // a metadata update will drive again
   }
-  stateOf(queue).dropStaleWait();
+  stateOf(queue).followLeader(now);
   if (stateOf(queue).wait) return continueWait(queue, now, actions);
   if (isMuted(queue)) return TimePoint::max();  // the response will drive again
   if (transactions_ != nullptr && !isInTransaction(queue))
@@ -155,21 +156,27 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, 
     if (++held == count) return nullptr;
   }
   auto request = std::make_shared<Request>();
+  request->node = &node;
   request->batches.reserve(count);
   if (settings_.idempotent) {  // nothing may throw once `request` is the only owner of a batch
     for (OpenBatches* queue : node.ready) makeRoom(stateOf(*queue).sequences.inFlight, 1);
   }
-  // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
+  // Growth may make a request larger than batches of batch.size would only if the link has shown that it can carry it.
+  const std::size_t grownLimit = std::min(
+      settings_.maxRequestSize, kRequestOverhead + std::max(node.limit.allowed(), count * settings_.batchSize));
+  std::size_t limit = settings_.maxRequestSize;
   std::size_t size = kRequestOverhead;
+  Room room;
+  // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
   for (const std::size_t end = node.turn + count; node.turn < end; ++node.turn) {
     const std::size_t before = request->batches.size();
-    const std::size_t room =
-        before == 0 ? SIZE_MAX : settings_.maxRequestSize - std::min(size, settings_.maxRequestSize);
     if (!drainFirst(*node.ready[node.turn % count], *request, room, now)) break;
-    if (request->batches.size() > before) size += request->batches.back()->size;
+    if (request->batches.size() == before) continue;
+    size += request->batches.back()->size;
+    if (request->batches.back()->isGrown) limit = grownLimit;
+    room = {.forGrown = grownLimit - std::min(size, grownLimit), .forOthers = limit - std::min(size, limit)};
   }
   if (request->batches.empty()) return nullptr;
-  request->node = &node;
   request->sentAt = now;
   bool allHaveIds = true;
   for (const auto& batch : request->batches) allHaveIds = allHaveIds && !batch->topicId.isZero();
@@ -208,7 +215,7 @@ bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now) const {
   return !settings_.idempotent || idempotence_.mayDrain(stateOf(queue).sequences, first);
 }
 
-bool Sender::drainFirst(OpenBatches& queue, Request& request, std::size_t room, TimePoint now) {
+bool Sender::drainFirst(OpenBatches& queue, Request& request, Room room, TimePoint now) {
   if (isMuted(queue)) return true;
   for (bool mayCut = settings_.growsBatches();; mayCut = false) {
     Batch* first = nullptr;
@@ -216,10 +223,9 @@ bool Sender::drainFirst(OpenBatches& queue, Request& request, std::size_t room, 
       const SpinGuard guard(queue.lock);
       if (!mayDrainFirst(queue, now)) return true;
       first = queue.batches.front().get();
-      const bool isNew = first->encoded.empty();
-      if (isNew) weigh(*first);
-      if (!mayCut || !isNew || !first->isGrown || first->plainSize <= allowedSize(queue.topic)) {
-        if (first->size > room) return false;
+      if (first->encoded.empty()) weigh(*first);
+      if (!mayCut || !needsCut(*first, *request.node)) {
+        if (first->size > (first->isGrown ? room.forGrown : room.forOthers)) return false;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();
         first->count = first->recordCount();
@@ -231,7 +237,7 @@ bool Sender::drainFirst(OpenBatches& queue, Request& request, std::size_t room, 
       }
       if (first->is(BatchState::Open)) first->moveTo(BatchState::Queued);
     }
-    cutFirst(queue, *first);
+    cutFirst(queue, *first, *request.node);
   }
   onDrained(*request.batches.back(), now);
   return true;
@@ -239,6 +245,7 @@ bool Sender::drainFirst(OpenBatches& queue, Request& request, std::size_t room, 
 
 void Sender::onDrained(Batch& batch, TimePoint now) {
   PartitionSendState& state = stateOf(batch.queue);
+  KLAMM_CHECK(!state.wait && !isMuted(batch.queue));
   ++state.inFlight;
   state.wasDrained = true;
   state.isLastAlone = goesAlone(batch, now);

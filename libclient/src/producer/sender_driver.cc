@@ -122,10 +122,11 @@ void SenderDriver::encodeAndSend(const std::shared_ptr<Sender::Request>& request
                                     .minVersion = request->minVersion,
                                     .maxVersion = request->maxVersion,
                                     .expectsResponse = settings_.acks != Acks::None};
-  const Sender::Request* built = request.get();
+  Sender::Request* const built = request.get();
   network_.sendBuilt<protocol::ProduceRequest>(
       built->node->id, client::Channel::General,
       [this, built](std::int16_t) -> Result<protocol::ProduceRequest> {
+        built->isWritten = true;
         return buildProduceRequest(built->batches, settings_);
       },
       options, [this, request](Result<ProduceResponse> result) { onResponse(*request, result); });
@@ -155,14 +156,16 @@ void SenderDriver::requestProducerId() {
 }
 
 void SenderDriver::lookUp(const Sender::Lookup& lookup) {
-  network_.send(lookup.leader, client::Channel::General, protocol::ListOffsetsRequest(lookup.request),
-                {.timeout = settings_.requestTimeout},
-                [this, queue = lookup.queue](Result<protocol::ListOffsetsResponse> result) {
-                  handle([&](Sender::Actions& actions) {
-                    const MutexLock lock(mutex_);
-                    sender_.onLookup(*queue, result, actions);
+  const auto send = [&]<class Request>(const Request& request) {
+    network_.send(lookup.leader, client::Channel::General, Request(request), {.timeout = settings_.requestTimeout},
+                  [this, queue = lookup.queue](Result<typename Request::Response> result) {
+                    handle([&](Sender::Actions& actions) {
+                      const MutexLock lock(mutex_);
+                      sender_.onLookup(*queue, result, actions);
+                    });
                   });
-                });
+  };
+  std::visit(send, lookup.request);
 }
 
 void SenderDriver::applyLeaderHints(const ProduceResponse& response) {

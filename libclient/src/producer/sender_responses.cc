@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/backoff.h"
+#include "base/check.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/sender.h"
@@ -67,6 +68,7 @@ class BatchIndex {
 void Sender::onResponse(Request& request, const Result<ProduceResponse>& result, Actions& actions) {
   if (request.unsent) return;
   measure(request);
+  learnLimit(request, result ? ErrorCode::None : result.error().code());
   if (result) {
     request.node->flow.onResponse(request.bytes());
     if (request.smallInFlight > 0)
@@ -95,6 +97,7 @@ void Sender::measure(const Request& request) {
 }
 
 void Sender::endFlight(const Request& request) {
+  KLAMM_CHECK(request.node->inFlight > 0 && request.node->smallInFlight <= request.node->inFlight);
   --request.node->inFlight;
   if (request.smallInFlight > 0) --request.node->smallInFlight;
   request.node->flow.setFull(false);
@@ -151,6 +154,7 @@ void Sender::settleBatch(std::unique_ptr<Batch>&& batch,
                          const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
                          Actions& actions) {
   OpenBatches& queue = batch->queue;
+  KLAMM_CHECK(stateOf(queue).inFlight > 0);
   if (settings_.idempotent) idempotence_.onReturn(*batch, error.code());
   if (!batch->is(BatchState::Done))
     decide(batch, partitionResponse, error, actions);  // otherwise it expired in flight and was already reported
@@ -165,18 +169,13 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
   if (reaction == client::Reaction::Accept) {
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
-    noteAccepted(*batch);
+    noteAccepted(*batch, error ? -1 : partitionResponse.baseOffset);
     return succeed(*batch, error ? -1 : partitionResponse.baseOffset, partitionResponse.logAppendTimeMs, actions);
   }
   if (reaction == client::Reaction::RefreshMetadata)
     actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
-  if (code == ErrorCode::RequestTimedOut) queue.topic.limit.onTimeout();
   if (splitRejected(batch, code, actions)) return;
-  if (code == ErrorCode::OutOfOrderSequenceNumber) {
-    const PartitionSequences& sequences = stateOf(queue).sequences;
-    if (IdempotentState::isStoredInWhole(sequences, *batch)) return beginWait(std::move(batch), error, actions);
-    if (IdempotentState::isInDoubt(sequences, *batch)) return failBatch(*batch, describe(*batch, error), true, actions);
-  }
+  if (code == ErrorCode::OutOfOrderSequenceNumber && resolveWhole(batch, error, actions)) return;
   const bool inTime = clock_.now() - batch->createdAt < settings_.deliveryTimeout;
   const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
                                                                       partitionResponse.logStartOffset)
@@ -187,22 +186,26 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
-  failBatch(*batch, describe(*batch, error), retriable || batch->wholeEnd.has_value(), actions);
+  if (!retriable && client::storedAfter(code) == client::Stored::NotThisTime)
+    idempotence_.passOnSequence(stateOf(queue).sequences, *batch);
+  failBatch(*batch, describe(*batch, error), retriable, actions);
   actions.completions.back().recordErrors = std::move(recordErrors);
 }
 
-void Sender::noteAccepted(const Batch& batch) {
+void Sender::noteAccepted(const Batch& batch, std::int64_t baseOffset) {
   if (!settings_.growsBatches()) return;
-  const TimePoint now = clock_.now();
-  const double share = std::chrono::duration<double>(now - batch.drainedAt) / settings_.requestTimeout;
-  batch.queue.topic.limit.onAccepted(batch.plainSize, share, now);
-  stateOf(batch.queue).acknowledgedAt = now;
-  if (batch.wholeEnd) IdempotentState::forgetWhole(stateOf(batch.queue).sequences, batch);
+  PartitionSendState& state = stateOf(batch.queue);
+  state.acknowledgedAt = clock_.now();
+  batch.queue.topic.limit.onAccepted(batch.plainSize, state.acknowledgedAt);
+  // A leader that has lost all of a producer's records accepts any sequence, so a batch that overtook proves nothing.
+  if (!hasUnfinishedBatchBefore(state, batch.order))
+    state.acknowledgedEnd = {baseOffset < 0 ? -1 : baseOffset + batch.count, state.leader, batch.attemptedLeaderEpoch};
+  if (batch.wholeEnd) IdempotentState::forgetWhole(state.sequences, batch);
 }
 
 void Sender::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions) {
   if (settings_.idempotent) {
-    idempotence_.onSuccess(stateOf(batch.queue).sequences, batch, baseOffset < 0 ? -1 : baseOffset + batch.count - 1);
+    idempotence_.onSuccess(stateOf(batch.queue).sequences, batch);
     if (batch.topicId != batch.queue.topic.id) idempotence_.onNewTopic(stateOf(batch.queue).sequences);
   }
   Completions& list = hasUnfinishedBatchBefore(stateOf(batch.queue), batch.order) ? held_ : actions.completions;
@@ -230,6 +233,8 @@ void Sender::failBatch(Batch& batch, Error error, bool maybeWritten, Actions& ac
   const bool endsProducer = transactions_ != nullptr && transactions_->onRecordFailed(error, batch.hasSequence());
   if (endsProducer || fatal_) error = error.asFatal();
   if (settings_.idempotent && batch.hasSequence()) {
+    maybeWritten = maybeWritten || batch.maybeWritten;  // by an earlier attempt
+    if (maybeWritten && !stateOf(batch.queue).sequences.unresolved) stateOf(batch.queue).disturbedAt = clock_.now();
     if (maybeWritten) idempotence_.markUnresolved(stateOf(batch.queue).sequences, batch);
     idempotence_.onFailure(stateOf(batch.queue).sequences, batch, error.code(), maybeWritten);
   }
@@ -441,7 +446,10 @@ void Sender::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {
   const client::TopicMetadata* known = snapshot.topic(topic.name);
   if (known == nullptr || known->error != ErrorCode::None) return;
   if (settings_.idempotent && known->id != topic.id && snapshot.version >= topic.metadataVersion) {
-    for (PartitionSendState& state : topic.sendStates) idempotence_.onNewTopic(state.sequences);
+    for (PartitionSendState& state : topic.sendStates) {
+      idempotence_.onNewTopic(state.sequences);
+      state.acknowledgedEnd = {};
+    }
   }
   topic.apply(*known, snapshot.version, nearNodes(snapshot));
 }

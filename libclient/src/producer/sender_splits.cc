@@ -1,10 +1,15 @@
 // The part of Sender that keeps large batches from failing, duplicating or reordering records.
 //
-// A broker checks a batch's size before it looks for a duplicate. So if a response is lost and max.message.bytes is
-// then lowered, the retry is "too large" although the batch may be stored. Its first part tells which:
+// A grown batch is split although it may be stored, or may still arrive, in two cases: its broker has had a setback
+// (see RequestLimit), or its retry is "too large", which a broker checks before it looks for a duplicate. The parts
+// keep their sequences, so the broker stores either them or the whole. The first part tells which:
 //
-//     accepted       the whole was not stored; the other parts follow
+//     accepted       the whole was not stored, and a late copy is out of order; the other parts follow
 //     out of order   the leader has the whole; once that is replicated, all parts succeed without an offset
+//     invalid        the next part takes its sequence, and tells instead
+//
+// "Out of order" has a second explanation if an earlier batch was abandoned, or if an unclean election has lost earlier
+// records. All parts then fail.
 //
 // Kafka's producer would renumber the parts and write them again. We do the same for a batch that did not grow.
 
@@ -12,6 +17,7 @@
 #include <new>
 #include <utility>
 
+#include "base/check.h"
 #include "producer/sender.h"
 #include "protocol/special_timestamps.h"
 
@@ -31,10 +37,20 @@ std::int64_t offsetIn(const Result<protocol::ListOffsetsResponse>& result) noexc
   return partition.errorCode == ErrorCode::None ? partition.offset : -1;
 }
 
-/// Returns true if a log that ends at `end` is too short for the batch. The leader has then lost earlier records.
-bool lacksWhole(const PartitionSequences& sequences, const Batch& part, std::int64_t end) noexcept {
-  const std::int64_t records = ((*part.wholeEnd - part.baseSequence) & INT32_MAX) + std::int64_t{1};
-  return sequences.isNext(part.baseSequence) && end - records <= sequences.lastAckedOffset;
+/// Returns the only partition in the response, or null if the lookup has failed.
+const auto* epochEndIn(const Result<protocol::OffsetForLeaderEpochResponse>& result) noexcept {
+  const bool hasOne = result && result->topics.size() == 1 && result->topics.front().partitions.size() == 1;
+  const auto* partition = hasOne ? &result->topics.front().partitions.front() : nullptr;
+  return partition != nullptr && partition->errorCode == ErrorCode::None ? partition : nullptr;
+}
+
+/// Returns true if earlier records of the same producer epoch decide whether the broker accepts the part. Without any,
+/// no election can explain why it is out of order.
+bool dependsOnHistory(const PartitionSequences& sequences) noexcept { return sequences.lastAcked >= 0; }
+
+Error unknownOutcome() {
+  return {ErrorCode::OutOfOrderSequenceNumber,
+          "the broker may or may not have these records, because it lacks earlier ones or did not confirm them"};
 }
 
 }  // namespace
@@ -59,6 +75,8 @@ std::size_t Sender::split(Batch& whole, std::size_t limit) {
   try {
     // Reserve for the worst case, so that replace() cannot fail.
     if (whole.hasSequence()) makeRoom(sequences.inFlight, static_cast<std::size_t>(whole.recordCount()));
+    // The first whole and this one have different records, and either could make its parts out of order.
+    if (whole.shift != 0) idempotence_.markUnresolved(sequences, whole);
     parts = splitBatch(whole, limit, accumulator_);
   } catch (const std::bad_alloc&) {  // no memory for a copy of its records
   }
@@ -68,13 +86,46 @@ std::size_t Sender::split(Batch& whole, std::size_t limit) {
   return parts.size();
 }
 
-std::size_t Sender::allowedSize(const Topic& topic) const noexcept {
-  if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
-  return std::max(topic.limit.allowed(), topic.ungrownSize(settings_.batchSize));
+void Sender::learnLimit(Request& request, ErrorCode error) {
+  if (!settings_.growsBatches()) return;
+  RequestLimit& limit = request.node->limit;
+  const TimePoint now = clock_.now();
+  if (error == ErrorCode::None) {
+    const double share = std::chrono::duration<double>(now - request.sentAt) / settings_.requestTimeout;
+    return limit.onResponse(request.bytes(), share, now);
+  }
+  if (!request.isWritten) return;  // no connection could be made, whatever the size
+  std::int32_t losses = 0;
+  for (const auto& batch : request.batches) {
+    if (batch->isGrown) losses = std::max(losses, ++batch->losses);
+  }
+  const bool isSetback = error == ErrorCode::RequestTimedOut || losses >= ProducerSettings::kLossesBeforeSplit;
+  if (isSetback) limit.onSetback(now);
+  if (losses == 0) return;
+  limit.onLost(request.bytes(), now);
+  if (isSetback)
+    log_.info("broker {} did not respond to {} bytes; sending smaller batches", request.node->id, request.bytes());
 }
 
-void Sender::cutFirst(OpenBatches& queue, Batch& first) {
-  if (split(first, allowedSize(queue.topic)) == 0) return;
+std::size_t Sender::allowedSize(const Topic& topic, const Node& node) const noexcept {
+  if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
+  const std::size_t usual = topic.ungrownSize(settings_.batchSize);
+  // A grown batch then travels alone, so it must carry more than the requests that it displaces.
+  if (!settings_.idempotent && node.limit.ceiling() / settings_.maxInFlight <= settings_.batchSize) return usual;
+  return std::max(std::min(topic.limit.allowed(), topic.ungrownSize(node.limit.allowed())), usual);
+}
+
+/// Only an unchanged retry gets a certain result with offsets, so a batch that was sent needs a setback to be split. A
+/// new leader or an abandoned batch would make the parts' result less certain still; the whole then gets another try.
+bool Sender::needsCut(const Batch& first, const Node& node) const noexcept {
+  if (!first.isGrown) return false;
+  if (first.encoded.empty()) return first.plainSize > allowedSize(first.queue.topic, node);
+  const TimePoint since = std::max(first.drainedAt, stateOf(first.queue).disturbedAt + Duration(1));
+  return node.limit.hadSetbackSince(since) && first.size > std::max(node.limit.allowed(), settings_.batchSize);
+}
+
+void Sender::cutFirst(OpenBatches& queue, Batch& first, const Node& node) {
+  if (split(first, allowedSize(queue.topic, node)) == 0) return;
   std::unique_ptr<Batch> whole;  // freed after the lock is released
   const SpinGuard guard(queue.lock);
   whole = std::move(queue.batches.front());
@@ -86,7 +137,8 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actio
   const bool isTooLarge =
       error == ErrorCode::MessageTooLarge || (batch->isGrown && error == ErrorCode::RecordListTooLarge);
   // One invalid record fails its whole batch, which must not cost more records than batch.size would.
-  const bool isInvalid = batch->isGrown && (error == ErrorCode::InvalidRecord || error == ErrorCode::InvalidTimestamp);
+  const bool isInvalid = batch->isGrown && (error == ErrorCode::InvalidRecord || error == ErrorCode::InvalidTimestamp ||
+                                            error == ErrorCode::CorruptMessage);
   if ((!isTooLarge && !isInvalid) || batch->count < 2) return false;
   OpenBatches& queue = batch->queue;
   std::size_t limit = settings_.batchSize;
@@ -115,26 +167,53 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actio
   return true;
 }
 
+bool Sender::resolveWhole(std::unique_ptr<Batch>& part, const Error& error, Actions& actions) {
+  OpenBatches& queue = part->queue;
+  if (IdempotentState::isStoredInWhole(stateOf(queue).sequences, *part)) {
+    beginWait(std::move(part), error, actions);
+    return true;
+  }
+  if (!IdempotentState::isInDoubt(stateOf(queue).sequences, *part)) return false;
+  const Error unknown = describe(*part, unknownOutcome());
+  failBatch(*part, unknown, true, actions);
+  failParts(queue, *part->wholeEnd, unknown, actions);
+  return true;
+}
+
 /// The rejection does not wait for the followers, as an acknowledgement would. So we look up the leader's log end
 /// offset, and then wait for its high watermark. If the leader changes meanwhile, the part is sent again.
 void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Actions& actions) {
   PartitionSendState& state = stateOf(part->queue);
   part->maybeWritten = true;
-  if (state.leader >= 0 && state.leaderEpoch == part->attemptedLeaderEpoch)
-    state.wait = {.order = part->order, .leader = state.leader, .leaderEpoch = state.leaderEpoch};
+  const AcknowledgedEnd& earlier = state.acknowledgedEnd;
+  const bool hadElection = earlier.leader != state.leader || earlier.leaderEpoch != state.leaderEpoch;
+  if (state.leader >= 0 && state.leaderEpoch == part->attemptedLeaderEpoch) {
+    state.wait = {.order = part->order,
+                  .leader = state.leader,
+                  .leaderEpoch = state.leaderEpoch,
+                  .checksHistory = hadElection && dependsOnHistory(state.sequences)};
+  }
   retry(std::move(part), error, actions);
 }
 
 TimePoint Sender::continueWait(OpenBatches& queue, TimePoint now, Actions& actions) {
   ReplicationWait& wait = *stateOf(queue).wait;
   if (wait.lookUpAt > now) return wait.lookUpAt;
-  Lookup lookup{&queue, wait.leader};
-  lookup.request.replicaId = wait.end < 0 ? kDebuggingReplica : kConsumerReplica;
-  lookup.request.topics.push_back({.name = queue.topic.name,
-                                   .partitions = {{.partitionIndex = queue.partition,
-                                                   .currentLeaderEpoch = wait.leaderEpoch,
-                                                   .timestamp = protocol::kLatestTimestamp}}});
-  actions.lookups.push_back(std::move(lookup));
+  if (wait.checksHistory) {
+    protocol::OffsetForLeaderEpochRequest request{.replicaId = kConsumerReplica};
+    request.topics.push_back({.topic = queue.topic.name,
+                              .partitions = {{.partition = queue.partition,
+                                              .currentLeaderEpoch = wait.leaderEpoch,
+                                              .leaderEpoch = stateOf(queue).acknowledgedEnd.leaderEpoch}}});
+    actions.lookups.push_back({&queue, wait.leader, std::move(request)});
+  } else {
+    protocol::ListOffsetsRequest request{.replicaId = wait.end < 0 ? kDebuggingReplica : kConsumerReplica};
+    request.topics.push_back({.name = queue.topic.name,
+                              .partitions = {{.partitionIndex = queue.partition,
+                                              .currentLeaderEpoch = wait.leaderEpoch,
+                                              .timestamp = protocol::kLatestTimestamp}}});
+    actions.lookups.push_back({&queue, wait.leader, std::move(request)});
+  }
   return wait.lookUpAt = TimePoint::max();  // the response will drive again
 }
 
@@ -142,6 +221,29 @@ Batch* Sender::waitingPart(OpenBatches& queue) {
   const SpinGuard guard(queue.lock);
   Batch* const first = queue.batches.empty() ? nullptr : queue.batches.front().get();
   return first != nullptr && first->order == stateOf(queue).wait->order && first->wholeEnd ? first : nullptr;
+}
+
+/// As for a consumer, a record has survived if its leader epoch is still in the log and ends after it.
+void Sender::onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result,
+                      Actions& actions) {
+  PartitionSendState& state = stateOf(queue);
+  if (!state.wait) return;
+  const Batch* const part = waitingPart(queue);
+  ReplicationWait wait = *std::exchange(state.wait, std::nullopt);
+  if (part == nullptr) return;
+  const AcknowledgedEnd& earlier = state.acknowledgedEnd;
+  const auto* const found = epochEndIn(result);
+  const bool canTell = earlier.offset >= 0 && earlier.leaderEpoch >= 0;
+  if (canTell && found == nullptr) {
+    actions.metadataUpdate = "an offset lookup failed";
+  } else if (canTell && found->leaderEpoch == earlier.leaderEpoch && found->endOffset >= earlier.offset) {
+    wait.checksHistory = false;
+    wait.lookUpAt = clock_.now();
+    state.wait = wait;
+  } else {
+    failParts(queue, *part->wholeEnd, describe(*part, unknownOutcome()), actions);
+    releaseHeld(actions);
+  }
 }
 
 void Sender::onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions) {
@@ -154,13 +256,12 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResp
   // A deposed leader may keep answering, with a high watermark that never moves.
   if (offset < 0 || (offset < wait.end && clock_.now() - part->drainedAt >= settings_.requestTimeout)) {
     actions.metadataUpdate = "an offset lookup failed";
-  } else if (wait.end < 0 && lacksWhole(state.sequences, *part, offset)) {
-    IdempotentState::forgetWhole(state.sequences, *part);
   } else if (wait.end < 0 || offset < wait.end) {
     wait.lookUpAt = wait.end < 0 ? clock_.now() : clock_.now() + backoff(1);
     wait.end = std::max(wait.end, offset);
     state.wait = wait;
   } else {
+    state.acknowledgedEnd = {wait.end, wait.leader, wait.leaderEpoch};
     succeedParts(queue, *part->wholeEnd, actions);
     releaseHeld(actions);
   }
@@ -171,6 +272,8 @@ void Sender::succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& ac
   const SpinGuard guard(queue.lock);
   for (bool isLast = false; !isLast && !queue.batches.empty() && queue.batches.front()->wholeEnd;) {
     Batch& part = *queue.batches.front();
+    KLAMM_CHECK(part.wholeEnd == wholeEnd);
+    part.baseSequence = record::incrementSequence(part.baseSequence, std::exchange(part.shift, 0));
     isLast = part.lastSequence() == wholeEnd;
     part.encodedIdentity = part.identity;
     part.encodedSequence = part.baseSequence;
@@ -178,6 +281,11 @@ void Sender::succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& ac
     queue.batches.pop_front();
   }
   queue.updateReady(settings_);
+}
+
+void Sender::failParts(OpenBatches& queue, std::int32_t wholeEnd, const Error& error, Actions& actions) {
+  const SpinGuard guard(queue.lock);
+  while (!queue.batches.empty() && queue.batches.front()->wholeEnd == wholeEnd) failFirst(queue, error, actions);
 }
 
 }  // namespace klamm::producer

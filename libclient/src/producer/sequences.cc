@@ -1,8 +1,10 @@
 #include "producer/sequences.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 
+#include "base/check.h"
 #include "client/reaction.h"
 
 namespace klamm::producer {
@@ -18,6 +20,12 @@ bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
   return distance != 0 && distance < 0x40000000U;
 }
 
+/// Returns true if no sequence is missing between two batches. A batch that has its result may lie between them.
+bool leavesNoGap(const Batch& earlier, const Batch& later) noexcept {
+  return later.number != earlier.number + 1 || later.shift != 0 ||
+         later.baseSequence == record::incrementSequence(earlier.lastSequence(), 1 + earlier.shift);
+}
+
 }  // namespace
 
 bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
@@ -26,15 +34,18 @@ bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
 
 bool IdempotentState::mayDrain(const PartitionSequences& partition, const Batch& first) const noexcept {
   if (!identity_.valid()) return false;
-  if (first.hasSequence()) {                                     // a retry waits until all earlier batches are answered
+  if (first.hasSequence()) {
     if (partition.rewrite && !first.maybeWritten) return false;  // it gets a new sequence first
-    return partition.inFlight.empty() || partition.inFlight.front()->baseSequence == first.baseSequence;
+    if (partition.inFlight.empty() || partition.inFlight.front()->baseSequence == first.baseSequence) return true;
+    // A retry waits until all earlier batches are answered. A part whose records were never stored is like a new batch.
+    if (first.maybeWritten || first.inRetry() || !first.encoded.empty()) return false;
   }
   if (partition.unresolved || partition.rewrite) return false;
   if (partition.inFlight.empty()) return true;
-  if (partition.inFlight.back()->is(BatchState::Recalled))
-    return false;  // with a new leader, this would overtake the held-back batch
-  if (partition.numbered - partition.inFlight.front()->number >= kBatchesRetained) return false;
+  const Batch& previous = **std::prev(std::find(partition.inFlight.begin(), partition.inFlight.end(), &first));
+  if (previous.is(BatchState::Recalled)) return false;  // with a new leader, this would overtake the held-back batch
+  const std::uint64_t number = first.hasSequence() ? first.number : partition.numbered;
+  if (number - partition.inFlight.front()->number >= kBatchesRetained) return false;
   // Send a partition's first batch alone. A broker accepts any sequence from a new producer, so it could reject the
   // first batch and still accept the second.
   if (transactional_) return partition.ackedProducerId == identity_.id;
@@ -47,12 +58,12 @@ void IdempotentState::onDrain(PartitionSequences& partition, Batch& batch) {
     partition.identity = identity_;
     partition.next = 0;
     partition.lastAcked = -1;
-    partition.lastAckedOffset = -1;
   }
   batch.identity = partition.identity;
   batch.baseSequence = partition.next;
   partition.next = record::incrementSequence(partition.next, batch.count);
   batch.number = partition.numbered++;
+  KLAMM_CHECK(partition.inFlight.empty() || batch.baseSequence == 0 || leavesNoGap(*partition.inFlight.back(), batch));
   partition.inFlight.push_back(&batch);
 }
 
@@ -61,7 +72,7 @@ void IdempotentState::onReturn(Batch& batch, ErrorCode response) noexcept {
   if (stored != client::Stored::NotThisTime) batch.maybeWritten = stored == client::Stored::Maybe;
 }
 
-void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t lastOffset) {
+void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch) {
   remove(partition, batch);
   if (batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence) {
     requestBump(partition);  // written under an outdated sequence
@@ -71,7 +82,6 @@ void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch, std
   partition.ackedProducerId = batch.identity.id;
   if (partition.lastAcked < 0 || comesAfter(batch.lastSequence(), partition.lastAcked))
     partition.lastAcked = batch.lastSequence();
-  partition.lastAckedOffset = std::max(partition.lastAckedOffset, lastOffset);
 }
 
 bool IdempotentState::mayRetry(PartitionSequences& partition, const Batch& batch, ErrorCode error,
@@ -158,14 +168,38 @@ bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch
 }
 
 void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {
+  const std::optional<std::int32_t> wholeEnd = part.wholeEnd;
   for (Batch* other : partition.inFlight) {
-    if (other->number == part.number) other->wholeEnd.reset();
+    if (other->wholeEnd != wholeEnd) continue;
+    other->wholeEnd.reset();
+    other->maybeWritten = false;
   }
+}
+
+void IdempotentState::passOnSequence(PartitionSequences& partition, Batch& rejected) {
+  if (transactional_ || !isStoredInWhole(partition, rejected) || !partition.isNext(rejected.baseSequence)) return;
+  if (partition.inFlight.size() < 2 || partition.inFlight.front() != &rejected) return;
+  Batch& next = *partition.inFlight[1];
+  if (next.wholeEnd != rejected.wholeEnd) return;
+  // The broker would take a part with the same sequences for a duplicate of an earlier attempt.
+  if (rejected.inRetry() && next.count == rejected.count) return;
+  KLAMM_CHECK(leavesNoGap(rejected, next) && !next.onWire());
+  requestBump(partition);
+  next.shift = rejected.shift + rejected.count;
+  next.baseSequence = rejected.baseSequence;
+  rejected.maybeWritten = rejected.inRetry();  // other than in the whole
 }
 
 void IdempotentState::replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts) {
   const auto at = std::find(partition.inFlight.begin(), partition.inFlight.end(), &whole);
+  KLAMM_CHECK(at != partition.inFlight.end());
   if (at == partition.inFlight.end()) return;
+  KLAMM_CHECK(parts.front()->baseSequence == whole.baseSequence &&
+              parts.back()->lastSequence() == whole.lastSequence());
+  std::uint64_t number = whole.number;
+  for (Batch* part : parts) part->number = number++;
+  std::for_each(at + 1, partition.inFlight.end(), [&parts](Batch* later) { later->number += parts.size() - 1; });
+  partition.numbered += parts.size() - 1;
   partition.inFlight.insert(partition.inFlight.erase(at), parts.begin(), parts.end());
 }
 
@@ -213,13 +247,14 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
   partition.identity = identity_;
   partition.next = 0;
   partition.lastAcked = -1;
-  partition.lastAckedOffset = -1;
   for (Batch* batch : partition.inFlight) {
+    KLAMM_CHECK(!batch->onWire());
     batch->identity = identity_;
     batch->baseSequence = partition.next;
     batch->sequenceReset = true;
     batch->maybeWritten = false;
     batch->wholeEnd.reset();
+    batch->shift = 0;
     batch->number = partition.numbered++;
     partition.next = record::incrementSequence(partition.next, batch->count);
   }

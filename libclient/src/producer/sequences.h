@@ -21,7 +21,6 @@ struct PartitionSequences {
   ProducerIdentity identity = {};
   std::int32_t next = 0;
   std::int32_t lastAcked = -1;
-  std::int64_t lastAckedOffset = -1;
   std::vector<Batch*> inFlight = {};  ///< in sequence order
   std::uint64_t numbered = 0;         ///< number of batches that were assigned a sequence
   /// The sequence that follows an abandoned batch. No new batch is sent until we know whether the broker wrote the
@@ -79,7 +78,7 @@ class IdempotentState {
   /// Records whether the batch may have been written, in which case it keeps its sequence.
   void onReturn(Batch& batch, ErrorCode response) noexcept;
   /// Records that the broker stored the batch. Requests an epoch bump if it was stored under an outdated sequence.
-  void onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t lastOffset);
+  void onSuccess(PartitionSequences& partition, Batch& batch);
   /// Returns true if the batch should be retried after `error`. Requests an epoch bump if necessary.
   [[nodiscard]] bool mayRetry(PartitionSequences& partition, const Batch& batch, ErrorCode error,
                               std::int64_t logStartOffset);
@@ -97,14 +96,17 @@ class IdempotentState {
   /// any first sequence, so the next batch goes alone. Without transactions, the partition also restarts at the next
   /// epoch. Batches that may be written keep their sequences, because a request by name can reach either topic.
   void onNewTopic(PartitionSequences& partition);
-  /// Returns true if OutOfOrderSequenceNumber for this part can only mean that the leader has the whole batch: the
-  /// leader has every earlier sequence, and yet it expects another one.
+  /// Returns true if OutOfOrderSequenceNumber for this part means that the leader has the whole batch, unless it
+  /// has lost records: every earlier sequence was acknowledged, and yet it expects another one.
   [[nodiscard]] static bool isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept;
   /// Returns true if OutOfOrderSequenceNumber for this part has two explanations, because an earlier batch was
   /// abandoned or the topic was recreated. A new sequence could then duplicate its records.
   [[nodiscard]] static bool isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept;
   /// Records that the batch from which `part` came was not stored.
   static void forgetWhole(PartitionSequences& partition, const Batch& part) noexcept;
+  /// Gives the sequence of a part that was rejected for its content to the next part, whose response then tells whether
+  /// the whole was stored. The other parts get new sequences after that. Call it before onFailure().
+  void passOnSequence(PartitionSequences& partition, Batch& rejected);
   /// Replaces a split batch with its parts.
   void replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts);
 

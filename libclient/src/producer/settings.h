@@ -21,6 +21,8 @@ inline constexpr std::size_t kRequestOverhead = 512;
 /// Defaults are Kafka's. Threading: value type.
 struct ProducerSettings {
   static constexpr std::size_t kDefaultBatchSize = 16384;
+  /// A grown batch is split once it has lost its connection this many times.
+  static constexpr std::int32_t kLossesBeforeSplit = 2;
 
   std::size_t batchSize = kDefaultBatchSize;
   bool adaptsBatchSize = false;        ///< batch.size is not set
@@ -46,8 +48,11 @@ struct ProducerSettings {
   Duration availabilityTimeout = {};  ///< if zero, slow brokers are never skipped
   bool roundRobin = false;            ///< partitioner.class named Kafka's RoundRobinPartitioner
 
-  /// Returns true if a batch that waits may exceed batchSize. With acks=0 we would never learn that one was too large.
-  [[nodiscard]] bool growsBatches() const noexcept { return adaptsBatchSize && acks != Acks::None; }
+  /// Returns true if a batch that waits may exceed batchSize. With acks=0 we would never learn that one was too large,
+  /// and with too few retries it would fail before it is split.
+  [[nodiscard]] bool growsBatches() const noexcept {
+    return adaptsBatchSize && acks != Acks::None && retries >= kLossesBeforeSplit;
+  }
   /// Returns the size up to which a batch grows, in bytes before compression.
   [[nodiscard]] std::size_t maxBatchSize() const noexcept;
 };

@@ -36,7 +36,7 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
     part->orderSpan = span;
     order += span;
     part->identity = whole.identity;
-    part->number = whole.number;
+    part->lastFailure = whole.lastFailure;
     part->sequenceReset = whole.sequenceReset;
     part->maybeWritten = whole.maybeWritten;
     if (whole.maybeWritten && (whole.isGrown || whole.wholeEnd)) part->wholeEnd = whole.lastSequence();

@@ -10,6 +10,9 @@ namespace {
 /// A frame larger than this arrives in several reads, and the client previews its start.
 constexpr std::size_t kLarge = 1024;
 constexpr std::size_t kLengthBytes = 4;
+/// A link with limited bandwidth moves data this many times a second.
+constexpr int kStepsPerSecond = 100;
+constexpr Millis kStep{1000 / kStepsPerSecond};
 
 /// Joins all bytes after the length prefix.
 Buffer joined(const Parts& parts) {
@@ -89,12 +92,34 @@ Status SimConnection::send(Parts frame) {
   Buffer bytes = joined(frame);
   world_.trace().mix(bytes);
   link_.server_.onWritten(bytes);
-  link_.pass(arrival(lastToServer_), [self = shared_from_this(), bytes = std::move(bytes)] {
+  if (link_.bandwidth_ == Link::kUnlimited && unsent_.empty()) {
+    deliver(std::move(bytes));
+    return {};
+  }
+  if (unsent_.empty()) world_.in(kStep, [self = shared_from_this()] { self->transmit(); });
+  unsent_.push_back(std::move(bytes));
+  return {};
+}
+
+void SimConnection::transmit() {
+  transmitted_ += link_.bandwidth_ / kStepsPerSecond;
+  for (; !unsent_.empty() && unsent_.front().size() <= transmitted_; unsent_.pop_front()) {
+    transmitted_ -= unsent_.front().size();
+    deliver(std::move(unsent_.front()));
+  }
+  if (unsent_.empty())
+    transmitted_ = 0;
+  else
+    world_.in(kStep, [self = shared_from_this()] { self->transmit(); });
+}
+
+void SimConnection::deliver(Buffer frame) {
+  link_.pass(arrival(lastToServer_), [self = shared_from_this(), bytes = std::move(frame)] {
     if (self->isForgotten_) return self->reset("Connection reset by peer");  // another process listens there now
+    if (bytes.size() > self->link_.maxRequest_) return self->reset("Connection reset by peer");
     if (self->open_ && !self->isReset_)
       self->link_.server_.onFrame(self, bytes);  // even if the client has since closed
   });
-  return {};
 }
 
 void SimConnection::respond(const Parts& frame) {

@@ -1,6 +1,7 @@
 #pragma once
 // Both ends of one simulated connection.
 
+#include <deque>
 #include <memory>
 #include <string>
 
@@ -51,6 +52,9 @@ class SimConnection final : public net::Connection,
   void finish(const Error& reason);
   /// Returns an arrival time that keeps frames in order.
   [[nodiscard]] TimePoint arrival(TimePoint& last);
+  /// Sends as much of `unsent_` as the link carries in one step, and schedules the next step.
+  void transmit();
+  void deliver(Buffer frame);
   void begun(const Buffer& frame, std::size_t bytes);
   void arrived(const Buffer& frame);
 
@@ -59,6 +63,8 @@ class SimConnection final : public net::Connection,
   Link& link_;
   const net::Endpoint to_;
   std::shared_ptr<net::ConnectionHandler> handler_;
+  std::deque<Buffer> unsent_;    ///< requests that wait for bandwidth
+  std::size_t transmitted_ = 0;  ///< bytes of the first of them
   TimePoint lastToServer_ = {};
   TimePoint lastToClient_ = {};
   TimePoint lastActive_;

@@ -63,6 +63,11 @@ void Link::setDelay(Duration minimum, Duration maximum) {
   maximum_ = maximum;
 }
 
+void Link::setBandwidth(std::size_t bytesPerSecond) {
+  logEvent(bytesPerSecond == kUnlimited ? "is fast again" : fmt::format("carries {} bytes a second", bytesPerSecond));
+  bandwidth_ = bytesPerSecond;
+}
+
 void Link::cut() {
   logEvent("cannot be reached");
   isCut_ = true;

@@ -1,6 +1,7 @@
 #pragma once
 // Connections with delay, cuts and resets, between the real client and scripted servers.
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -41,6 +42,12 @@ class Link {
   static constexpr std::chrono::microseconds kMax{500};
   /// Sets the range of the per-frame delay.
   void setDelay(Duration minimum, Duration maximum);
+  /// Limits how fast each connection carries requests, including those that are on their way. A closed connection still
+  /// delivers what it has accepted.
+  void setBandwidth(std::size_t bytesPerSecond);
+  static constexpr std::size_t kUnlimited = SIZE_MAX;
+  /// Makes the server close a connection at a larger request, like socket.request.max.bytes.
+  void setMaxRequest(std::size_t bytes) noexcept { maxRequest_ = bytes; }
   /// Blocks both directions. As with TCP, the data is delivered after heal().
   void cut();
   void heal();
@@ -65,6 +72,8 @@ class Link {
   Server& server_;
   Duration minimum_ = kMin;
   Duration maximum_ = kMax;
+  std::size_t bandwidth_ = kUnlimited;
+  std::size_t maxRequest_ = kUnlimited;
   bool isCut_ = false;
   bool refuses_ = false;
   std::vector<std::function<void()>> held_;

@@ -86,6 +86,51 @@ class Growth : public SenderHarness {
     lookup.respond(response);
   }
 
+  /// A batch of 40 records times out, and its first part is sent.
+  Taken timeOutAndSplit() {
+    Taken whole = sendAll(40);
+    advance(30s);
+    whole.fail(ErrorCode::RequestTimedOut);
+    advance(200ms);
+    Taken part = take();
+    EXPECT_EQ(only(part).values.size(), 16U);
+    return part;
+  }
+  /// After a timeout and an election, the new leader rejects the first part as out of order. It has the records of
+  /// `epoch` up to `end`.
+  void splitAndElect(std::int32_t epoch, std::int64_t end) {
+    Taken part = timeOutAndSplit();
+    metadata.setTopic("t", {2}, 5);
+    part.fail(ErrorCode::NetworkException);
+    advance(200ms);
+    refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+    auto lookup = network.take<protocol::OffsetForLeaderEpochRequest>();
+    EXPECT_EQ(lookup.request.topics.at(0).partitions.at(0).leaderEpoch, 3);
+    protocol::OffsetForLeaderEpochResponse response;
+    response.topics.push_back({.topic = "t", .partitions = {{.leaderEpoch = epoch, .endOffset = end}}});
+    lookup.respond(response);
+  }
+  /// Has one record acknowledged at offset 10 in leader epoch 3.
+  void openInEpoch3() {
+    open();
+    metadata.setTopic("t", {1}, 3);
+    send("second");
+    advance(5ms);
+    succeed(take(), 10);
+    results.clear();
+  }
+  /// A batch whose first record is too large may be stored. Returns the part after that record.
+  Taken rejectFirstPart() {
+    open();
+    EXPECT_TRUE(append(std::string(31'000, 'x')));
+    refuse(sendAll(25), ErrorCode::NotLeaderOrFollower);
+    advance(200ms);
+    refuse(take(), ErrorCode::MessageTooLarge);
+    refuse(take(), ErrorCode::MessageTooLarge);
+    EXPECT_EQ(resultsEndingIn("!MESSAGE_TOO_LARGE"), 1);
+    return take();
+  }
+
   int sent = 0;
   int stored = 0;
 };
@@ -122,6 +167,7 @@ TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutAcknowledgements) {
   EXPECT_EQ(settings.maxBatchSize(), 1'000'000U);
   EXPECT_EQ(producerSettings(Config().set("batch.size", "16384"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("acks", "0"), {})->maxBatchSize(), 16384U);
+  EXPECT_EQ(producerSettings(Config().set("retries", "1"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("max.request.size", "100000"), {})->maxBatchSize(), 99'488U);
 }
 
@@ -247,13 +293,49 @@ TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
 }
 
 TEST_F(Growth, PartsThatMayBeStoredBehindAFailedPartAreNotWrittenAgain) {
+  Taken second = rejectFirstPart();
+  refuse(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
+  answerLookup(-2, 27);
+  answerLookup(-1, 27);
+  EXPECT_EQ(resultsEndingIn("@-1"), 25);
+  EXPECT_EQ(waiting(), 0U);
+}
+
+TEST_F(Growth, ABadRecordInTheFirstPartFailsNoOtherPart) {
+  Taken second = rejectFirstPart();
+  EXPECT_EQ(only(second).sequence, 1) << "only this sequence tells whether the whole was stored";
+  succeed(std::move(second), 1);
+  const SentBatch third = next();
+  EXPECT_EQ(third.values.front(), valueOf(16));
+  EXPECT_EQ(third.epoch, 1);
+  EXPECT_EQ(third.sequence, 0);
+}
+
+TEST_F(Growth, APartNeverGetsTheSequencesOfAnotherThatMayBeStored) {
   open();
-  sendAll(40).fail(ErrorCode::NetworkException);
+  timeOutAndSplit().fail(ErrorCode::NetworkException);
   advance(200ms);
-  refuse(take(), ErrorCode::MessageTooLarge);
   refuse(take(), ErrorCode::InvalidTimestamp);
-  refuseAllParts();
+  Taken second = take();
+  EXPECT_EQ(only(second).sequence, 17);
+  refuse(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(results.size(), 40U);
+  EXPECT_EQ(waiting(), 0U);
+}
+
+TEST_F(Growth, PartsAreNotWrittenAgainAfterARejectedRetryThatMayBeStored) {
+  open();
+  succeed(sendAll(60));
+  Taken small = sendAll(17);
+  advance(5ms);
+  Taken grown = sendAll(40);
+  small.fail(ErrorCode::NetworkException);
+  grown.fail(ErrorCode::NetworkException);
+  advance(200ms);
+  refuse(take(), ErrorCode::TopicAuthorizationFailed);
+  refuse(take(), ErrorCode::MessageTooLarge);
+  refuseAllParts();
+  EXPECT_EQ(results.size(), 60U + 17U + 40U);
 }
 
 TEST_F(Growth, AStoredBatchSucceedsAlthoughALaterOneHasFailed) {
@@ -273,14 +355,96 @@ TEST_F(Growth, AStoredBatchSucceedsAlthoughALaterOneHasFailed) {
   EXPECT_EQ(resultsEndingIn("@-1"), 40);
 }
 
-TEST_F(Growth, ALogThatIsTooShortForTheBatchDoesNotAcknowledgeIt) {
-  loseResponseAndLowerLimit();
-  answerLookup(-2, 40);
+TEST_F(Growth, AStoredBatchSucceedsAfterACleanElection) {
+  openInEpoch3();
+  splitAndElect(3, 51);
+  answerLookup(-2, 51);
+  answerLookup(-1, 51);
+  EXPECT_EQ(resultsEndingIn("@-1"), 40);
+}
+
+TEST_F(Growth, PartsFailIfAnUncleanElectionHasLostEarlierRecords) {
+  openInEpoch3();
+  splitAndElect(3, 10);
+  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
+  send("next");
+  advance(5ms);
+  EXPECT_EQ(next().epoch, 1);
+}
+
+TEST_F(Growth, PartsFailIfTheNewLeaderHasOtherRecordsInPlaceOfTheEarlierOnes) {
+  openInEpoch3();
+  splitAndElect(2, 1000);
+  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
+}
+
+TEST_F(Growth, OneDisconnectRetriesABatchUnchangedAndTheSecondSplitsIt) {
+  open();
+  sendAll(40).fail(ErrorCode::NetworkException);
+  for (int refused = 0; refused < 2; ++refused) {  // these attempts are never written
+    advance(1s);
+    network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
+  }
+  advance(1s);
+  Taken again = take();
+  EXPECT_EQ(only(again).values.size(), 40U);
+  again.fail(ErrorCode::NetworkException);
+  advance(1s);
+  EXPECT_EQ(serve(), (std::vector{16, 16, 8}));
+}
+
+TEST_F(Growth, OneTimeoutSplitsEveryBatchInFlightAndThePartsFillTheWindow) {
+  open();
+  succeed(sendAll(64));
+  succeed(sendAll(200));
+  stored = sent;
+  Taken first = sendAll(160);
+  advance(5ms);
+  Taken second = sendAll(32);
+  first.fail(ErrorCode::RequestTimedOut);
+  second.fail(ErrorCode::NetworkException);
+  advance(200ms);
+  ASSERT_EQ(waiting(), 1U) << "the whole may be stored";
+  Taken part = take();
+  clock.advance(2s);
+  succeed(std::move(part));
+  stored += 16;
+  EXPECT_EQ(waiting(), 5U);
+  while (waiting() > 0) {
+    Taken taken = take();
+    ASSERT_EQ(only(taken).values.size(), 16U);
+    EXPECT_EQ(only(taken).sequence, 1 + stored);
+    stored += 16;
+    clock.advance(2s);
+    succeed(std::move(taken));
+  }
+  EXPECT_EQ(stored, sent);
+}
+
+TEST_F(Growth, ANewLeaderGetsTheWholeBatchAfterATimeout) {
+  open();
+  Taken whole = sendAll(40);
+  advance(30s);
+  whole.fail(ErrorCode::RequestTimedOut);
+  metadata.setTopic("t", {2}, 1);
+  EXPECT_EQ(serve(), std::vector{40});
+}
+
+TEST_F(Growth, ABatchAfterAnExpiredOneIsRetriedWholeSoThatItCanGetANewSequence) {
+  open();
+  succeed(sendAll(60));
+  Taken old = sendAll(17);
+  advance(100s);
+  Taken grown = sendAll(40);
+  advance(19950ms);
+  old.fail(ErrorCode::RequestTimedOut);
+  grown.fail(ErrorCode::NetworkException);
   advance(200ms);
   refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
-  advance(300ms);
-  serve(16);
-  EXPECT_EQ(stored, 40);
+  stored = 77;
+  advance(1s);
+  serve();
+  EXPECT_EQ(stored, sent);
 }
 
 TEST_F(Growth, AnInvalidRecordFailsNoMoreRecordsThanBatchSizeHolds) {

@@ -90,6 +90,19 @@ class Transactions : public SenderHarness {
     if (addsPartition) respondToAdd();
     return respondToProduce();
   }
+  /// A grown batch of 40 records times out. Returns its first part.
+  Taken splitAfterTimeout() {
+    settings.adaptsBatchSize = settings.reservesIncrementally = true;
+    open(2);
+    produce();
+    for (int i = 0; i < 40; ++i) append(std::string(1000, 'x'));
+    sender->drive();
+    advance(30s);
+    take().fail(ErrorCode::RequestTimedOut);
+    EXPECT_EQ(call(Call::Commit), kPending);
+    advance(200ms);
+    return take();
+  }
   void endAndBegin(Call how) {
     EXPECT_EQ(call(how), kPending);
     respondToEnd();
@@ -447,6 +460,33 @@ TEST_F(Transactions, WaitingForMarkersDoesNotUseUpRetries) {
     advance(10ms);
   }
   EXPECT_EQ(respondToProduce(), "7/5/0");
+}
+
+TEST_F(Transactions, CommitsThePartsOfABatchThatTimedOut) {
+  succeed(splitAfterTimeout());
+  EXPECT_EQ(respondToProduce(), "7/5/17");
+  EXPECT_EQ(respondToProduce(), "7/5/33");
+  EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
+}
+
+TEST_F(Transactions, CommitsABatchThatArrivedLateOnceItIsReplicated) {
+  refuse(splitAfterTimeout(), ErrorCode::OutOfOrderSequenceNumber);
+  protocol::ListOffsetsResponse response;
+  response.topics.push_back({.name = "t", .partitions = {{.offset = 41}}});
+  for (int i = 0; i < 2; ++i) network.take<protocol::ListOffsetsRequest>().respond(response);
+  EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
+}
+
+TEST_F(Transactions, MustAbortIfAnUncleanElectionHidesTheOutcomeOfASplitBatch) {
+  Taken part = splitAfterTimeout();
+  metadata.setTopic("t", {2, 2}, 1);
+  refuse(std::move(part), ErrorCode::NotLeaderOrFollower);
+  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  protocol::OffsetForLeaderEpochResponse response;
+  response.topics.push_back({.topic = "t", .partitions = {{.leaderEpoch = 0, .endOffset = 0}}});
+  network.take<protocol::OffsetForLeaderEpochRequest>().respond(response);
+  EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable);
+  EXPECT_EQ(results.size(), 41U);
 }
 
 TEST_F(Transactions, UpgradesToV2BetweenTransactionsWithANewEpoch) {

@@ -26,6 +26,7 @@ struct Sent {
   std::int32_t partition = -1;  ///< requested or reported; -1 if unknown
   TimePoint at = {};
   int results = 0;
+  TimePoint resultAt = {};
   Error error = {};
   std::int64_t offset = -1;
   bool isRejected = false;  ///< send() rejected it, so it must not be written

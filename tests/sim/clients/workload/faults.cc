@@ -67,6 +67,17 @@ FaultActions withLowerLimit(Context& context, const Fault& fault) {
           }};
 }
 
+FaultActions withLowBandwidth(Context& context, const Fault& fault) {
+  const auto setAll = [&context](std::size_t bandwidth) {
+    for (const auto& broker : context.cluster.brokers()) broker->link().setBandwidth(bandwidth);
+  };
+  return {[&context, &fault, setAll] {
+            context.wantsFlood = true;
+            setAll(fault.bandwidth);
+          },
+          [setAll] { setAll(Link::kUnlimited); }};
+}
+
 FaultActions actionsOf(Context& context, const Fault& fault) {
   Cluster& cluster = context.cluster;
   const int id = 1 + static_cast<int>(fault.seed % static_cast<std::uint64_t>(context.plan.brokers));
@@ -120,6 +131,8 @@ FaultActions actionsOf(Context& context, const Fault& fault) {
     case FaultKind::LowerLimit:
     case FaultKind::RejectRetry:
       return withLowerLimit(context, fault);
+    case FaultKind::LowBandwidth:
+      return withLowBandwidth(context, fault);
   }
   return {};
 }

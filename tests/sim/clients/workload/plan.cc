@@ -62,6 +62,29 @@ void addFloods(Draw& draw, Plan& plan) {
   }
 }
 
+/// Batches grow during the first floods, and then no longer fit through the links within request.timeout.ms.
+void addLowBandwidth(Draw& draw, Plan& plan) {
+  plan.hasFloods = true;
+  std::erase_if(plan.apps, [](const App& app) { return app.kind != AppKind::Writer; });
+  const auto losesRecords = [](const App& app) { return !app.has("acks", "all"); };
+  // A late copy of a record that was lost with its leader would look like a change of order.
+  const bool keepsLeaders = std::any_of(plan.apps.begin(), plan.apps.end(), losesRecords);
+  std::erase_if(plan.faults, [keepsLeaders](const Fault& one) {
+    using enum FaultKind;
+    return one.kind != Reset && one.kind != LateResponses && one.kind != NoResponses && one.kind != Errors &&
+           (one.kind != MoveLeaders || keepsLeaders);
+  });
+  for (App& writer : plan.apps) {
+    configureForFloods(draw, plan, writer);
+    writer.config["request.timeout.ms"] = {"1000", "1000"};
+    writer.config["delivery.timeout.ms"] = {draw.once(4) ? "4000" : "120000", "120000"};
+  }
+  plan.faults.push_back({.kind = FaultKind::LowBandwidth,
+                         .at = draw.time(800, 1500),
+                         .lasts = Millis(60'000),
+                         .bandwidth = static_cast<std::size_t>(draw.from(100'000, 200'000))});
+}
+
 }  // namespace
 
 bool Plan::mayRejectSmallBatchOf(const App& writer) const {
@@ -92,6 +115,13 @@ Millis Plan::calmAt() const {
   Millis calm{0};
   for (const Fault& one : faults) calm = std::max(calm, one.isOverAt());
   return calm + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
+}
+
+Millis Plan::passableAt() const {
+  Millis passable{0};
+  for (const Fault& one : faults)
+    passable = std::max(passable, one.kind == FaultKind::LowBandwidth ? one.at : one.isOverAt());
+  return passable + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 
 /// In the worst case, a request sent just before a fault ends times out, and so does the one queued after it. Then the
@@ -133,6 +163,8 @@ Plan planOf(std::uint64_t seed) {
   plan.writesUntilDeadline = draw.once(5);
   if (seed >= 500'000'000 && seed < 1'000'000'000)
     addProcessors(draw, plan);
+  else if (seed % 50 == 37 || seed >= 2'000'000'000)
+    addLowBandwidth(draw, plan);
   else if (seed % 10 == 8 || seed >= 1'000'000'000)
     addFloods(draw, plan);
   return plan;

@@ -34,8 +34,9 @@ enum class FaultKind : std::uint8_t {
   AddPartitions,  ///< the topic grows
   NoMemory,       ///< some allocations of the clients fail
   // Only in plans with floods.
-  LowerLimit,   ///< the topic's max.message.bytes drops for a while
-  RejectRetry,  ///< the same, just after a larger batch is stored; its response is lost, and replication may stall
+  LowerLimit,    ///< the topic's max.message.bytes drops for a while
+  RejectRetry,   ///< the same, just after a larger batch is stored; its response is lost, and replication may stall
+  LowBandwidth,  ///< all links become too slow for grown batches, but not for those of batch.size
 };
 inline constexpr std::size_t kCommonFaultKinds = static_cast<std::size_t>(FaultKind::NoMemory) + 1;
 
@@ -47,6 +48,7 @@ struct Fault {
   std::uint64_t seed = 0;
   bool isForever = false;                       ///< the broker never returns
   std::size_t limit = kDefaultMaxMessageBytes;  ///< max.message.bytes during the fault
+  std::size_t bandwidth = 0;                    ///< bytes a second, for LowBandwidth
   /// Returns the time from which the cluster works again.
   [[nodiscard]] Millis isOverAt() const { return isForever ? at : at + lasts; }
 };
@@ -129,6 +131,8 @@ struct Plan {
   [[nodiscard]] bool isQuiet(Millis now, Millis since) const;
   /// Returns when the last fault ends.
   [[nodiscard]] Millis calmAt() const;
+  /// Returns the time from which Java's batches would get through. Only LowBandwidth lasts longer.
+  [[nodiscard]] Millis passableAt() const;
   /// Returns the longest time from calmAt() until every client works normally again.
   [[nodiscard]] Millis recovery() const;
   /// Returns the time after which nothing may fail.
@@ -141,7 +145,7 @@ struct Plan {
 
 /// Each run has at most two common fault kinds, which finds more bugs than using all of them. A seed that ends in 8 has
 /// floods and size limits, and so does every seed from 1,000,000,000 on. From 500,000,000 up to there, seeds have
-/// processors instead.
+/// processors instead. Seeds that end in 37 or 87, and all from 2,000,000,000 on, have floods and low bandwidth.
 [[nodiscard]] Plan planOf(std::uint64_t seed);
 
 }  // namespace klamm::sim

@@ -11,6 +11,7 @@
 #include "sim/clients/workload/manager.h"
 #include "sim/clients/workload/member.h"
 #include "sim/clients/workload/processor.h"
+#include "sim/clients/workload/progress.h"
 #include "sim/clients/workload/reader.h"
 #include "sim/clients/workload/writer.h"
 
@@ -114,6 +115,7 @@ void checkEnd(Context& context, GroupHistory& group, World::End end) {
   if (end == World::End::TooLate) return context.reportViolation("the run does not end", context.world.whoWaits());
   if (end == World::End::TooBusy) return context.reportViolation("threads are in a livelock", context.world.whoWaits());
   checkLogs(context);
+  if (!context.isOver()) checkProgress(context);
   if (!context.isOver() && !context.plan.has(FaultKind::Recreate)) group.checkCommitted(Member::kGroup);
 }
 

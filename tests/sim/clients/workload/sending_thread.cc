@@ -38,6 +38,10 @@ void SendingThread::sendBurst() {
 }
 
 bool SendingThread::isFloodDue() {
+  if (context_.plan.has(FaultKind::LowBandwidth)) {  // batches must have grown before the links slow down
+    const bool isEarly = context_.world.sinceStart() < kFloodsUntil;
+    return std::exchange(context_.wantsFlood, false) || (isEarly && ++floods_ <= kMaxRandomFloods);
+  }
   if (!context_.plan.hasFloods || context_.world.sinceStart() > std::max(context_.calmAt, kFloodsUntil)) return false;
   return std::exchange(context_.wantsFlood, false) || (random_->below(4) == 0 && ++floods_ <= kMaxRandomFloods);
 }
@@ -45,7 +49,8 @@ bool SendingThread::isFloodDue() {
 void SendingThread::sendFlood() {
   const auto partition =
       static_cast<std::int32_t>(random_->below(static_cast<std::uint64_t>(context_.plan.partitions)));
-  const std::uint64_t maxCount = app_.growsBatches() && random_->below(3) == 0 ? 300 : 60;
+  const bool isNarrow = context_.plan.has(FaultKind::LowBandwidth);
+  const std::uint64_t maxCount = app_.growsBatches() && (random_->below(3) == 0 || isNarrow) ? 300 : 60;
   const std::uint64_t pauseOnceIn = random_->below(2) == 0 ? maxCount : 15;
   for (auto count = 10 + random_->below(maxCount); count > 0 && !context_.isOver(); --count) {
     std::string padding(kMaxPadding - random_->below(1000), '.');
@@ -116,6 +121,7 @@ void SendingThread::onResult(Sent& sent, const RecordMetadata& where, const Erro
   if (++sent.results > 1) return context_.reportViolation("a record has two results", sent.name());
   budget_.release(sent);
   open_.erase(sent.number);
+  sent.resultAt = context_.world.now();
   sent.error = error;
   sent.partition = where.partition;
   sent.offset = where.offset;

@@ -1,0 +1,45 @@
+#pragma once
+// Learns how large a request with grown batches may be on the way to one broker.
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/clock.h"
+#include "producer/settings.h"
+
+namespace klamm::producer {
+
+/// No response says that a request was too large: on a slow link it times out, and above socket.request.max.bytes the
+/// broker closes the connection. Each prompt response allows a request of four times that size. A setback returns to
+/// batches of batch.size, and keeps requests well below the size that failed.
+///
+///     64 KiB prompt --> 256 KiB prompt --> 1 MB times out --> batch.size, then at most 250 kB for a minute
+///
+/// All sizes are bytes on the wire. Threading: guarded by the sender's lock.
+class RequestLimit {
+ public:
+  /// How long a size that failed is remembered. Its cause may have been an outage.
+  static constexpr Duration kMemory = std::chrono::minutes(1);
+
+  /// Returns the size of the largest request that may be sent now. Batches that have not grown ignore it.
+  [[nodiscard]] std::size_t allowed() const noexcept;
+  /// Returns the size above which a request is expected to fail.
+  [[nodiscard]] std::size_t ceiling() const noexcept { return ceiling_; }
+  /// Returns true if there was a setback at or after `time`.
+  [[nodiscard]] bool hadSetbackSince(TimePoint time) const noexcept { return setbackAt_ >= time; }
+
+  /// Records a response. `share` is the part of request.timeout.ms that it took.
+  void onResponse(std::size_t size, double share, TimePoint now) noexcept;
+  /// Records that a request with grown batches got no response.
+  void onLost(std::size_t size, TimePoint now) noexcept;
+  /// Records a timeout or a repeated disconnect. Call it before onLost().
+  void onSetback(TimePoint now) noexcept;
+
+ private:
+  std::size_t prompt_ = ProducerSettings::kDefaultBatchSize;  ///< the largest request that got a prompt response
+  std::size_t ceiling_ = SIZE_MAX;
+  TimePoint forgetAt_ = TimePoint::max();
+  TimePoint setbackAt_ = TimePoint::min();
+};
+
+}  // namespace klamm::producer

@@ -1,0 +1,74 @@
+#include "sim/clients/workload/progress.h"
+
+#include <algorithm>
+#include <map>
+
+namespace klamm::sim {
+namespace {
+
+/// The time that a producer needs to notice that it should try again or use smaller batches, in recoveries.
+constexpr int kRecoveries = 2;
+
+/// What one producer has sent.
+struct Totals {
+  std::size_t bytes = 0;
+  TimePoint firstFailedSend = TimePoint::max();  ///< when the oldest record that failed was sent
+  TimePoint firstFailure = TimePoint::max();
+};
+
+/// Returns how long the slowest link needs for these bytes, if each is sent twice.
+Millis transferTime(const Plan& plan, std::size_t bytes) {
+  Millis longest{0};
+  for (const Fault& one : plan.faults) {
+    if (one.kind == FaultKind::LowBandwidth) longest = std::max(longest, Millis(bytes * 2 * 1000 / one.bandwidth));
+  }
+  return longest;
+}
+
+bool mayFail(const Sent& sent, const Totals& totals) {
+  const auto isOver = [&sent](TimePoint since, const char* limit) {
+    return sent.resultAt - since + Context::kSlack >= sent.app->time(limit);
+  };
+  // A batch expires with its oldest record.
+  if (isOver(totals.firstFailedSend, "delivery.timeout.ms")) return true;
+  switch (sent.error.code()) {
+    case ErrorCode::TopicAuthorizationFailed:
+    case ErrorCode::ClusterAuthorizationFailed:
+    case ErrorCode::BufferExhausted:
+      return true;
+    case ErrorCode::OutOfOrderSequenceNumber:  // the outcome of a split batch is unknown
+      return sent.isLostWithLeader || totals.firstFailure < sent.resultAt;
+    default:
+      return sent.error.code() == ErrorCode::RequestTimedOut && isOver(sent.at, "max.block.ms");  // no metadata
+  }
+}
+
+}  // namespace
+
+void checkProgress(Context& context) {
+  const Plan& plan = context.plan;
+  if (plan.has(FaultKind::Recreate) || plan.has(FaultKind::NoMemory)) return;  // these fail records by themselves
+  std::map<const App*, Totals> totals;
+  for (const Sent& sent : context.history.sent) {
+    Totals& own = totals[sent.app];
+    own.bytes += sent.value.size();
+    if (!sent.error || !sent.isHeld) continue;
+    own.firstFailedSend = std::min(own.firstFailedSend, sent.at);
+    own.firstFailure = std::min(own.firstFailure, sent.resultAt);
+  }
+  const TimePoint passableAt = World::start() + plan.passableAt();
+  const Millis recovery = kRecoveries * plan.recovery();
+  for (const Sent& sent : context.history.sent) {
+    if (!sent.isHeld || plan.mayStrandRecordsOf(*sent.app)) continue;
+    const Totals& own = totals[sent.app];
+    const Millis needs = recovery + sent.app->time("linger.ms") + transferTime(plan, own.bytes);
+    // Without low bandwidth, SendingThread has a tighter limit.
+    if (plan.has(FaultKind::LowBandwidth) && sent.resultAt > std::max(sent.at, passableAt) + needs)
+      return context.reportViolation("a record waits though small batches would get through", sent.name());
+    if (sent.error && !sent.isInLog && !mayFail(sent, own))
+      return context.reportViolation("a record fails though it has time left",
+                                     sent.name() + ": " + sent.error.message());
+  }
+}
+
+}  // namespace klamm::sim
