@@ -55,12 +55,15 @@ class WithoutSigpipe {
   sigset_t before_;
 };
 
-/// Blocks all signals in this thread until it is destroyed. Threading: create and destroy it on the same thread.
+/// Blocks signals in this thread until it is destroyed, except those that its own faults raise. Blocking one of those
+/// would kill the process without running the application's crash handler.
+/// Threading: create and destroy it on the same thread.
 class WithoutSignals {
  public:
   WithoutSignals() noexcept {
     sigset_t all;
     sigfillset(&all);
+    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) sigdelset(&all, fault);
     pthread_sigmask(SIG_SETMASK, &all, &before_);
   }
   ~WithoutSignals() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
@@ -71,7 +74,7 @@ class WithoutSignals {
   sigset_t before_ = {};
 };
 
-/// Starts a thread with all signals blocked, so that they go to the application's threads. Throws std::system_error
+/// Starts a thread under WithoutSignals, so that signals go to the application's threads. Throws std::system_error
 /// like std::thread.
 template <class Run>
 [[nodiscard]] Thread startThread(Run&& run) {
