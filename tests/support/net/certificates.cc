@@ -100,6 +100,7 @@ Certificate unsignedCertificate(const CertificateRequest& request, EVP_PKEY* key
          field);
   };
   if (!request.organization.empty()) add("O", request.organization);
+  if (!request.outerCommonName.empty()) add("CN", request.outerCommonName);
   add("CN", request.commonName);
   need(X509_set_pubkey(certificate.get(), key) == 1, "the public key");
   return certificate;

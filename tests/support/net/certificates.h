@@ -21,7 +21,8 @@ struct CertificateRequest {
   std::vector<std::string> hosts = {};  ///< names and numeric addresses for the subject's alternative names
   int validFromDays = -1;
   int validToDays = 30;
-  bool client = false;  ///< true for a client certificate, false for a server certificate
+  bool client = false;               ///< true for a client certificate, false for a server certificate
+  std::string outerCommonName = {};  ///< a less specific common name, which precedes `commonName`
 };
 
 /// A certificate authority. Threading: one thread at a time.

@@ -122,6 +122,34 @@ TEST(TlsEngine, VerifiesHostNamesAndIpAddresses) {
   EXPECT_TRUE(pair.client->established());
 }
 
+TEST(TlsEngine, OnlyTheMostSpecificCommonNameNamesTheHost) {
+  const auto errorFor = [](const test::CertificateRequest& request) {
+    TlsPair pair(clientSettings(), serverSettings(certificates().authority.issue(request)));
+    pair.exchange();
+    return pair.clientError;
+  };
+  EXPECT_TRUE(has(errorFor({.commonName = "mallory", .outerCommonName = "localhost"}), "not for this host"));
+  EXPECT_FALSE(errorFor({.commonName = "localhost", .outerCommonName = "users"}));
+  EXPECT_FALSE(errorFor({.commonName = "broker", .hosts = {"localhost"}, .outerCommonName = "users"}));
+}
+
+/// Like a global client, it is constructed before OpenSSL's first use, and so destroyed after OpenSSL's exit handler.
+struct HandshakeAtExit {
+  std::optional<std::pair<TlsSettings, TlsSettings>> settings;
+  ~HandshakeAtExit() {
+    if (!settings) return;
+    TlsPair pair(settings->first, settings->second);
+    pair.exchange();
+    std::_Exit(pair.client->established() ? 0 : 1);
+  }
+} handshakeAtExit;
+
+TEST(TlsEngine, WorksInTheDestructorOfAGlobal) {
+  handshakeAtExit.settings.emplace(clientSettings(), serverSettings(certificates().server));
+  EXPECT_EXIT(std::exit(2), testing::ExitedWithCode(0), "");
+  handshakeAtExit.settings.reset();
+}
+
 TEST(TlsEngine, TrustsNonRootCertificatesInTrustStore) {
   TlsSettings trusting = clientSettings();
   trusting.trusted = certificates().selfSignedServer.certificate;

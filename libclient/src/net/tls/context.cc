@@ -17,6 +17,10 @@
 namespace klamm::net {
 namespace {
 
+/// By default, OpenSSL frees its state at exit, when a global client may still have records to send or a login to make.
+/// Only the first call in the process can prevent that, so this runs before the application's code.
+[[gnu::constructor(101)]] void keepOpenSslAtExit() { OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr); }
+
 [[nodiscard]] std::string opensslMessage() {
   const unsigned long error = ERR_peek_last_error();
   const char* reason = error == 0 ? nullptr : ERR_reason_error_string(error);

@@ -24,8 +24,27 @@ void freeCertificate(void*, void* certificate, CRYPTO_EX_DATA*, int, long, void*
   return index;
 }
 
-/// Saves the first rejected certificate, which OpenSSL would discard.
-int noteRefused(int accepted, X509_STORE_CTX* store) {
+/// Without DNS names, OpenSSL accepts any common name of the subject. Only the last one counts (RFC 2818, 3.1).
+[[nodiscard]] bool matchesHost(X509* certificate, const char* host) {
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  int last = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (host == nullptr || X509_NAME_get_index_by_NID(subject, NID_commonName, last) < 0) return true;
+  constexpr unsigned kFlags = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+  if (X509_check_host(certificate, host, 0, kFlags | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1) return true;
+  for (int next = last; next >= 0; next = X509_NAME_get_index_by_NID(subject, NID_commonName, next)) last = next;
+  const CertificateOwner reduced(X509_new());
+  return reduced &&
+         X509_NAME_add_entry(X509_get_subject_name(reduced.get()), X509_NAME_get_entry(subject, last), -1, 0) == 1 &&
+         X509_check_host(reduced.get(), host, 0, kFlags, nullptr) == 1;
+}
+
+/// Completes the check of the host name. Saves the first rejected certificate, which OpenSSL would discard.
+int onVerified(int accepted, X509_STORE_CTX* store) {
+  if (accepted == 1 && X509_STORE_CTX_get_error_depth(store) == 0 &&
+      !matchesHost(X509_STORE_CTX_get0_cert(store), X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(store), 0))) {
+    X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
+    accepted = 0;
+  }
   if (accepted == 1) return accepted;
   auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   X509* certificate = X509_STORE_CTX_get_current_cert(store);
@@ -191,7 +210,7 @@ int noteRefused(int accepted, X509_STORE_CTX* store) {
 
 }  // namespace
 
-void verifyPeers(SSL_CTX* context, int mode) { SSL_CTX_set_verify(context, mode, &noteRefused); }
+void verifyPeers(SSL_CTX* context, int mode) { SSL_CTX_set_verify(context, mode, &onVerified); }
 
 FailureText describeFailure(const FailureFacts& facts) {
   const unsigned long error = takeError();

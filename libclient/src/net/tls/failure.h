@@ -21,8 +21,8 @@ struct FailureText {
   bool isRetriableFailure = false;  ///< the alert reports a problem at the peer, so it is retriable, as in Java
 };
 
-/// Makes this context's sessions remember a rejected certificate for describeFailure(). Passes `mode` to
-/// SSL_CTX_set_verify().
+/// Makes this context's sessions compare the host with only the last common name, and remember a rejected certificate
+/// for describeFailure(). Passes `mode` to SSL_CTX_set_verify().
 void verifyPeers(SSL_CTX* context, int mode);
 /// "localhost:9093: the certificate of the broker (CN=broker) expired on Jan  1 00:00:00 2025 GMT: it must be renewed".
 [[nodiscard]] FailureText describeFailure(const FailureFacts& facts);
