@@ -3,6 +3,8 @@
 #include <limits>
 #include <memory>
 
+#include "base/never_destroyed.h"
+
 namespace klamm::c {
 namespace {
 
@@ -34,9 +36,9 @@ klamm_error describe(const Error& error) {
 }
 
 const klamm_error& outOfMemory() noexcept {
-  static const klamm_error object{{},    KLAMM_OUT_OF_MEMORY, nameOf(KLAMM_OUT_OF_MEMORY), false, false,
-                                  false, "out of memory"};
-  return object;
+  static NeverDestroyed<klamm_error> object(
+      klamm_error{{}, KLAMM_OUT_OF_MEMORY, nameOf(KLAMM_OUT_OF_MEMORY), false, false, false, "out of memory"});
+  return *object;
 }
 
 std::int32_t report(klamm_error_t** out, const Error& error) noexcept {

@@ -4,6 +4,7 @@
 #include <ctime>
 #include <new>
 
+#include "base/never_destroyed.h"
 #include "base/platform/system.h"
 #include "base/simulation.h"
 
@@ -36,11 +37,8 @@ class SystemClock final : public Clock {
 const Clock& systemClock() noexcept {
   if (const Simulation* simulation = Simulation::current()) [[unlikely]]
     return simulation->clock();
-  // Never destroyed, because threads may still use it during static destruction. Static storage avoids an allocation
-  // that could fail.
-  alignas(SystemClock) static std::byte room[sizeof(SystemClock)];
-  static const SystemClock& clock = *::new (static_cast<void*>(room)) SystemClock;
-  return clock;
+  static NeverDestroyed<SystemClock> clock;
+  return *clock;
 }
 
 }  // namespace klamm

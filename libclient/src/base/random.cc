@@ -1,9 +1,8 @@
 #include "base/random.h"
 
-#include <cstddef>
-#include <new>
 #include <random>
 
+#include "base/never_destroyed.h"
 #include "base/simulation.h"
 
 namespace klamm {
@@ -32,11 +31,8 @@ class SeededRandom final : public Random {
 Random& systemRandom() noexcept {
   if (Simulation* simulation = Simulation::current()) [[unlikely]]
     return simulation->random();
-  // Never destroyed, because threads may still use it during static destruction. Static storage avoids an allocation
-  // that could fail.
-  alignas(SystemRandom) static std::byte room[sizeof(SystemRandom)];
-  static SystemRandom& random = *::new (static_cast<void*>(room)) SystemRandom;
-  return random;
+  static NeverDestroyed<SystemRandom> random;
+  return *random;
 }
 
 std::unique_ptr<Random> seededRandom(std::uint64_t seed) { return std::make_unique<SeededRandom>(seed); }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/mutex.h"
+#include "base/never_destroyed.h"
 #include "base/process.h"
 
 namespace klamm::client {
@@ -46,12 +47,9 @@ std::string RepeatFilter::pass(std::string_view line, TimePoint now) {
 }
 
 Log stderrLog() {
-  static const Log log = [] {
-    // Never destroyed, because static clients may log during static destruction.
-    static auto* const sink = new StderrSink;
-    return Log([](LogLevel, std::string_view line) { sink->write(line); }, LogLevel::Warn);
-  }();
-  return log;
+  static NeverDestroyed<StderrSink> sink;
+  static NeverDestroyed<Log> log([](LogLevel, std::string_view line) { (*sink).write(line); }, LogLevel::Warn);
+  return *log;
 }
 
 }  // namespace klamm::client

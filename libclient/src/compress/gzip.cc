@@ -1,5 +1,6 @@
 // gzip. One-shot operations use libdeflate, which is twice as fast as zlib. Streaming uses zlib.
 
+#include <klamm/detail/thread_spare.h>
 #include <libdeflate.h>
 #include <zlib.h>
 
@@ -24,23 +25,17 @@ struct FreeDecompressor {
   void operator()(libdeflate_decompressor* decompressor) const noexcept { libdeflate_free_decompressor(decompressor); }
 };
 
-libdeflate_compressor* compressorOf(int level) {
-  thread_local std::unique_ptr<libdeflate_compressor, FreeCompressor> compressor;
-  thread_local int compressorLevel = 0;
-  if (compressor == nullptr || compressorLevel != level) {
-    compressor.reset(libdeflate_alloc_compressor(level));
-    if (compressor == nullptr) throw std::bad_alloc();
-    compressorLevel = level;
-  }
-  return compressor.get();
-}
+struct Compressor {
+  std::unique_ptr<libdeflate_compressor, FreeCompressor> state;
+  int level = 0;
 
-libdeflate_decompressor* threadDecompressor() {
-  thread_local const std::unique_ptr<libdeflate_decompressor, FreeDecompressor> decompressor(
-      libdeflate_alloc_decompressor());
-  if (decompressor == nullptr) throw std::bad_alloc();
-  return decompressor.get();
-}
+  libdeflate_compressor* forLevel(int wanted) {
+    if (state == nullptr || level != wanted) state.reset(libdeflate_alloc_compressor(wanted));
+    if (state == nullptr) throw std::bad_alloc();
+    level = wanted;
+    return state.get();
+  }
+};
 
 /// Returns the size that the last member declares. It is only a hint.
 std::size_t claimedSize(BytesView input) noexcept {
@@ -126,7 +121,8 @@ class GzipStream final : public DecompressionStream {
 }  // namespace
 
 Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
-  libdeflate_compressor* compressor = compressorOf(level < 0 ? kDefaultLevel : std::clamp(level, 1, 12));
+  klamm::detail::ThreadSpare<Compressor> spare;
+  libdeflate_compressor* compressor = spare->forLevel(level < 0 ? kDefaultLevel : std::clamp(level, 1, 12));
   const std::size_t bound = libdeflate_gzip_compress_bound(compressor, input.size());
   std::byte* to = extend(out, bound);
   const std::size_t written = libdeflate_gzip_compress(compressor, input.data(), input.size(), to, bound);
@@ -135,7 +131,10 @@ Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
-  libdeflate_decompressor* decompressor = threadDecompressor();
+  klamm::detail::ThreadSpare<std::unique_ptr<libdeflate_decompressor, FreeDecompressor>> spare;
+  if (*spare == nullptr) spare->reset(libdeflate_alloc_decompressor());
+  libdeflate_decompressor* decompressor = spare->get();
+  if (decompressor == nullptr) throw std::bad_alloc();
   Output output(claimedSize(input), input.size() * kUsualRatio, limit);
   if (input.empty()) return corrupt(kType, "the stream is truncated");
   while (!input.empty()) {

@@ -1,5 +1,6 @@
 // lz4 frames as Kafka's Java client writes them: independent blocks of 64 KiB, no checksum of blocks or content.
 
+#include <klamm/detail/thread_spare.h>
 #include <lz4frame.h>
 #include <lz4hc.h>
 
@@ -75,11 +76,11 @@ Status compressLz4(int level, BytesView input, std::vector<std::byte>& out) {
 
 Result<Buffer> decompressLz4(BytesView input, std::size_t limit) {
   // Reuse a context only after success. In lz4 1.9.4, a reset keeps the content size that an unfinished frame declared.
-  thread_local Context idle;
-  Context context = idle ? std::move(idle) : newContext();
+  klamm::detail::ThreadSpare<Context> idle;
+  Context context = *idle ? std::move(*idle) : newContext();
   Frames frames(context.get(), input);
   auto content = drain(kType, frames, Output(input.size() * kUsualRatio, input.size() * kUsualRatio, limit), limit);
-  if (content) idle = std::move(context);
+  if (content) *idle = std::move(context);
   return content;
 }
 

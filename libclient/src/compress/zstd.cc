@@ -1,5 +1,6 @@
 // zstd frames, with contexts kept per thread.
 
+#include <klamm/detail/thread_spare.h>
 #include <zstd.h>
 #include <zstd_errors.h>
 
@@ -62,7 +63,9 @@ class Frames {
 }  // namespace
 
 Status compressZstd(int level, BytesView input, std::vector<std::byte>& out) {
-  thread_local const std::unique_ptr<ZSTD_CCtx, FreeCompressor> context(ZSTD_createCCtx());
+  klamm::detail::ThreadSpare<std::unique_ptr<ZSTD_CCtx, FreeCompressor>> spare;
+  auto& context = *spare;
+  if (context == nullptr) context.reset(ZSTD_createCCtx());
   if (context == nullptr) throw std::bad_alloc();
   const std::size_t bound = ZSTD_compressBound(input.size());
   std::byte* to = extend(out, bound);
@@ -74,7 +77,8 @@ Status compressZstd(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressZstd(BytesView input, std::size_t limit) {
-  thread_local Context context;
+  klamm::detail::ThreadSpare<Context> spare;
+  Context& context = *spare;
   if (context == nullptr) context = newContext();
   ZSTD_DCtx_reset(context.get(), ZSTD_reset_session_only);
   const unsigned long long claimed = ZSTD_getFrameContentSize(input.data(), input.size());

@@ -2,6 +2,7 @@
 
 #include <klamm/exceptions.h>
 
+#include <asio/error.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
@@ -16,6 +17,15 @@
 #include "net/transport.h"
 
 namespace klamm::net {
+
+/// Creates Asio's error categories before any global client, even with static linking, so that they are destroyed after
+/// it.
+[[gnu::constructor(101)]] static void createErrorCategories() {
+  static_cast<void>(asio::error::get_system_category());
+  static_cast<void>(asio::error::get_netdb_category());
+  static_cast<void>(asio::error::get_addrinfo_category());
+  static_cast<void>(asio::error::get_misc_category());
+}
 
 struct WakeMemory {
   alignas(std::max_align_t) std::byte bytes[128];

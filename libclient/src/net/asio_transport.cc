@@ -2,13 +2,14 @@
 
 #include <utility>
 
+#include "base/never_destroyed.h"
 #include "net/listener.h"
 
 namespace klamm::net {
 
 const std::string& Connection::peerSubject() const {
-  static const std::string kNone;
-  return kNone;
+  static NeverDestroyed<std::string> none;
+  return *none;
 }
 
 std::unique_ptr<Transport> makeTransport(Loop& loop, Log log) {

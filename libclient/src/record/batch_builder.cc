@@ -1,5 +1,7 @@
 #include "record/batch_builder.h"
 
+#include <klamm/detail/thread_spare.h>
+
 #include <algorithm>
 #include <cstring>
 #include <limits>
@@ -120,9 +122,9 @@ Status BatchBuilder::compressToClose(const BatchFields& fields, CompressionRatio
   static_cast<void>(reserve(0));  // an empty batch needs memory for its header
   if (fields.compression.type == CompressionType::None || count_ == 0) return {};
   if (!isCompressed()) {
-    thread_local CompressionScratch scratch;
-    const Status compressed = compress(fields.compression, {}, scratch);
-    if (!scratch.isWorthKeeping()) scratch = {};
+    klamm::detail::ThreadSpare<CompressionScratch> scratch;
+    const Status compressed = compress(fields.compression, {}, *scratch);
+    if (!scratch->isWorthKeeping()) *scratch = {};
     KLAMM_TRY(compressed);
   }
   if (observed != nullptr)

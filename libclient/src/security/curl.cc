@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "base/never_destroyed.h"
 #include "base/process.h"
 #include "base/time_limit.h"
 #include "security/shared_library.h"
@@ -45,8 +46,8 @@ Result<Curl> bindCurl() {
 
 /// Initializes libcurl once, because older versions cannot do that on two threads at a time.
 const Result<Curl>& loadedCurl() {
-  static const Result<Curl> curl = bindCurl();
-  return curl;
+  static NeverDestroyed<Result<Curl>> curl(bindCurl());
+  return *curl;
 }
 
 /// One request. It uses the multi interface, which can be left at any time. Threading: one thread.

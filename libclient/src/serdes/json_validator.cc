@@ -60,6 +60,13 @@ thread_local struct {
   std::size_t stepsLeft = 0;
 } budget;
 
+/// Creates valijson's static objects before any global serializer, so that they are destroyed after it.
+[[gnu::constructor(101)]] void createValijsonStatics() {
+  static_cast<void>(valijson::adapters::NlohmannJsonArray());
+  static_cast<void>(valijson::adapters::NlohmannJsonObject());
+  static_cast<void>(valijson::internal::uri::isUrn(""));
+}
+
 std::uintptr_t stackPosition() { return reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)); }
 
 void takeStep(const char* failure) {

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "avro/json.h"
+#include "base/never_destroyed.h"
 #include "base/text.h"
 #include "security/oauth/oidc.h"
 
@@ -16,9 +17,9 @@ using avro::JsonTree;
 using security::printableText;
 
 const JsonTree& member(const JsonTree& object, std::string_view name) {
-  static const JsonTree null;
+  static NeverDestroyed<JsonTree> null;
   const JsonTree* found = object.type == JsonTree::Type::Object ? object.find(name) : nullptr;
-  return found == nullptr ? null : *found;
+  return found == nullptr ? *null : *found;
 }
 
 // These return nullopt if the JSON has another shape.

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/never_destroyed.h"
 #include "base/text.h"
 #include "security/crypto.h"
 
@@ -19,9 +20,9 @@ Json parseObject(std::string_view text) {
 }
 
 const Json& memberOf(const Json& object, std::string_view name) {
-  static const Json kNull;
+  static NeverDestroyed<Json> null;
   const auto member = object.find(std::string(name));
-  return member == object.end() ? kNull : *member;
+  return member == object.end() ? *null : *member;
 }
 
 std::string textOf(const Json& object, std::string_view name) {
