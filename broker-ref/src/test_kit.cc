@@ -91,7 +91,7 @@ void Embedded::produce(const std::string& topic, const Values& values, const Pro
   Producer<std::string, std::string> producer(config);
   ProducerRecord<std::string, std::string> record{.topic = topic, .partition = options.partition, .key = options.key};
   for (const auto& [name, value] : options.headers) record.headers.add(name, value);
-  std::vector<std::future<RecordMetadata>> results;
+  std::vector<SendFuture> results;
   for (const auto& value : values) {
     record.value = value;
     results.push_back(producer.send(record));

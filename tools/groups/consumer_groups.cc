@@ -111,9 +111,9 @@ void checkCombinations(const Arguments& arguments) {
 }
 
 /// Without --timeout, the configured timeout applies.
-AdminOptions limits(const Arguments& arguments) {
+std::optional<Millis> timeoutOption(const Arguments& arguments) {
   const auto timeout = arguments.int64("timeout");
-  return {.timeout = timeout ? std::optional(Millis(*timeout)) : std::nullopt};
+  return timeout ? std::optional(Millis(*timeout)) : std::nullopt;
 }
 
 /// Returns the admin client's configuration. As in Kafka's tool, the default timeout is 30 s.
@@ -154,7 +154,7 @@ std::vector<std::string> chosenAmong(const Arguments& arguments, std::string_vie
 }
 
 void list(Admin& admin, const Arguments& arguments) {
-  AdminOptions options = limits(arguments);
+  ListGroupsOptions options{.timeout = timeoutOption(arguments)};
   options.groupStates = chosenAmong(arguments, "state", kStates);
   options.groupTypes = chosenAmong(arguments, "type", kTypes);
   print(listTable(admin.listConsumerGroups(options).get(), arguments.has("type"), arguments.has("state")));
@@ -200,15 +200,15 @@ std::vector<GroupPartition> partitionsOf(const ConsumerGroupDescription& group, 
   return rows;
 }
 
-void fillEnds(Admin& admin, const AdminOptions& options, std::vector<GroupPartition>& rows) {
+void fillEnds(Admin& admin, std::optional<Millis> timeout, std::vector<GroupPartition>& rows) {
   TopicPartitions partitions;
   for (const GroupPartition& row : rows) partitions.push_back({row.topic, row.partition});
   if (partitions.empty()) return;
   std::map<TopicPartition, OffsetSpec> wanted;
-  for (const TopicPartition& partition : findPartitions(admin, partitions, options).led)
+  for (const TopicPartition& partition : findPartitions(admin, partitions, timeout).led)
     wanted[partition] = OffsetSpec::latest();
   if (wanted.empty()) return;
-  const auto ends = admin.listOffsets(std::move(wanted), options);
+  const auto ends = admin.listOffsets(std::move(wanted), {.timeout = timeout});
   for (GroupPartition& row : rows) {
     const auto end = ends.values.find({row.topic, row.partition});
     if (end == ends.values.end()) continue;  // the topic was deleted, but its offsets remain
@@ -221,13 +221,14 @@ void fillEnds(Admin& admin, const AdminOptions& options, std::vector<GroupPartit
 }
 
 bool describe(Admin& admin, const Arguments& arguments) {
-  const AdminOptions options = limits(arguments);
+  const std::optional<Millis> timeout = timeoutOption(arguments);
   std::vector<std::string> groups = arguments.all("group");
   if (arguments.has("all-groups"))
-    for (const GroupListing& group : admin.listConsumerGroups(options).get()) groups.push_back(group.groupId);
+    for (const GroupListing& group : admin.listConsumerGroups({.timeout = timeout}).get())
+      groups.push_back(group.groupId);
   bool fine = true;
   const bool verbose = arguments.has("verbose");
-  const auto described = admin.describeConsumerGroups(groups, options);
+  const auto described = admin.describeConsumerGroups(groups, {.timeout = timeout});
   for (const auto& [name, future] : described.values) {
     try {
       const ConsumerGroupDescription group = future.get();
@@ -238,10 +239,11 @@ bool describe(Admin& admin, const Arguments& arguments) {
         if (explainState(group, 1)) table = stateTable(group, verbose);
       } else {
         OffsetMap committed;
-        for (const auto& [key, offsets] : admin.listConsumerGroupOffsets({{name, std::nullopt}}, options).values)
+        for (const auto& [key, offsets] :
+             admin.listConsumerGroupOffsets({{name, std::nullopt}}, {.timeout = timeout}).values)
           committed = offsets.get();
         auto rows = partitionsOf(group, committed);
-        fillEnds(admin, options, rows);
+        fillEnds(admin, timeout, rows);
         if (explainState(group, rows.size())) table = offsetsTable(name, rows, verbose);
       }
       if (!table.empty()) print("\n" + table);
@@ -256,10 +258,11 @@ bool describe(Admin& admin, const Arguments& arguments) {
 bool deleteGroups(Admin& admin, const Arguments& arguments) {
   std::vector<std::string> groups = arguments.all("group");
   if (arguments.has("all-groups"))
-    for (const GroupListing& group : admin.listConsumerGroups(limits(arguments)).get()) groups.push_back(group.groupId);
+    for (const GroupListing& group : admin.listConsumerGroups({.timeout = timeoutOption(arguments)}).get())
+      groups.push_back(group.groupId);
   std::vector<std::string> deleted;
   std::string failures;
-  for (const auto& [name, result] : admin.deleteConsumerGroups(groups, limits(arguments)).values) {
+  for (const auto& [name, result] : admin.deleteConsumerGroups(groups, {.timeout = timeoutOption(arguments)}).values) {
     try {
       result.get();
       deleted.push_back("'" + name + "'");
@@ -288,7 +291,8 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
     for (const std::int32_t number : numbers) partitions.push_back({topic, number});
     if (!numbers.empty()) continue;
     try {
-      const TopicDescription described = admin.describeTopics({topic}, limits(arguments)).values.at(topic).get();
+      const TopicDescription described =
+          admin.describeTopics({topic}, {.timeout = timeoutOption(arguments)}).values.at(topic).get();
       for (const auto& partition : described.partitions) partitions.push_back({topic, partition.partition});
     } catch (const KafkaException& error) {
       table.add({topic, "-", fmt::format("Error: {}", error.what())});
@@ -297,7 +301,7 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
   }
   if (!partitions.empty()) {
     for (const auto& [partition, result] :
-         admin.deleteConsumerGroupOffsets(group, partitions, limits(arguments)).values) {
+         admin.deleteConsumerGroupOffsets(group, partitions, {.timeout = timeoutOption(arguments)}).values) {
       std::string status = "Successful";
       try {
         result.get();

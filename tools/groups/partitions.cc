@@ -4,12 +4,12 @@
 
 namespace klamm::tools {
 
-FoundPartitions findPartitions(Admin& admin, const TopicPartitions& partitions, const AdminOptions& options) {
+FoundPartitions findPartitions(Admin& admin, const TopicPartitions& partitions, std::optional<Millis> timeout) {
   std::set<std::string> names;
   for (const TopicPartition& one : partitions) names.insert(one.topic);
   std::map<TopicPartition, bool> isLed;
   std::set<std::string> hidden;
-  for (const auto& [name, topic] : admin.describeTopics({names.begin(), names.end()}, options).values) {
+  for (const auto& [name, topic] : admin.describeTopics({names.begin(), names.end()}, {.timeout = timeout}).values) {
     try {
       for (const TopicPartitionInfo& one : topic.get().partitions)
         isLed[{name, one.partition}] = one.leader && !one.leader->isEmpty();

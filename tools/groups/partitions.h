@@ -15,6 +15,6 @@ struct FoundPartitions {
 
 /// Admin::listOffsets fails for a missing topic and waits for a missing or leaderless partition, so call this first.
 [[nodiscard]] FoundPartitions findPartitions(Admin& admin, const TopicPartitions& partitions,
-                                             const AdminOptions& options);
+                                             std::optional<Millis> timeout);
 
 }  // namespace klamm::tools

@@ -129,7 +129,7 @@ class Inspector::State {
   void readTransactions(const ByNode<TopicPartition>& blocked);
   void nameTransactions(std::map<std::int64_t, OpenTransaction>& byProducer);
 
-  [[nodiscard]] AdminOptions optionsFor(const std::string& address, std::size_t extraTimeouts) const {
+  [[nodiscard]] DescribeOptions optionsFor(const std::string& address, std::size_t extraTimeouts) const {
     return {.timeout = std::min(timeout_ * static_cast<int>(1 + extraTimeouts), longTimeout(timeout_)),
             .address = address};
   }
@@ -145,7 +145,7 @@ class Inspector::State {
   void askEach(std::string_view subject, const ByNode<Item>& work, Start start, Finish finish) {
     constexpr bool kIsForCoordinators = !std::is_same_v<Item, TopicPartition>;
     constexpr std::size_t kPerTimeout = kIsForCoordinators ? kNamesPerTimeout : kPartitionsPerTimeout;
-    std::map<std::int32_t, std::pair<std::string, decltype(start(0, std::vector<Item>(), AdminOptions()))>> calls;
+    std::map<std::int32_t, std::pair<std::string, decltype(start(0, std::vector<Item>(), DescribeOptions()))>> calls;
     for (const auto& [node, items] : work)
       if (const std::string address = nodes_.addressOf(node); !address.empty())
         calls.try_emplace(node, address, start(node, items, optionsFor(address, items.size() / kPerTimeout)));
@@ -170,12 +170,13 @@ class Inspector::State {
   /// Calls use(node, partition, offset) for each partition that a node reports.
   template <class Use>
   void listOffsets(const ByNode<TopicPartition>& work, Position position, Use use) {
-    const auto start = [&](std::int32_t node, const TopicPartitions& partitions, AdminOptions options) {
+    const auto start = [&](std::int32_t node, const TopicPartitions& partitions, const DescribeOptions& limits) {
       std::map<TopicPartition, OffsetSpec> specs;
       for (const TopicPartition& name : partitions)
         specs.emplace_hint(specs.end(), name,
                            position == Position::LogStart ? OffsetSpec::earliest() : OffsetSpec::latest());
-      options.readCommitted = position == Position::LastStable;
+      ListOffsetsOptions options{
+          .timeout = limits.timeout, .readCommitted = position == Position::LastStable, .address = limits.address};
       if (position == Position::LogEnd) options.nodeId = node;
       return admin_.listOffsets(std::move(specs), std::move(options));
     };
@@ -241,10 +242,11 @@ std::string Inspector::State::read(const Scope& scope) {
 }
 
 Error Inspector::State::readTopics() {
-  AdminOptions options = optionsFor(nodes_.source(), metadataTimeouts_);
-  options.listInternal = true;
+  const DescribeOptions options = optionsFor(nodes_.source(), metadataTimeouts_);
+  const ListTopicsOptions withInternal{.timeout = options.timeout, .listInternal = true, .address = options.address};
   std::map<std::string, TopicListing> listed;
-  if (Error error = whenDone(admin_.listTopics(options), [&](auto found) { listed = std::move(found); })) return error;
+  if (Error error = whenDone(admin_.listTopics(withInternal), [&](auto found) { listed = std::move(found); }))
+    return error;
   std::vector<std::string> ids;
   for (const auto& [name, topic] : listed)
     if (!topic.topicId.empty()) ids.push_back(topic.topicId);
@@ -280,8 +282,8 @@ void Inspector::State::readConfigs(const Scope& scope) {
     batches.back()[{ConfigResource::Type::Topic, topic.name}] = &topic;
   }
   for (const auto& batch : batches) {
-    const auto result =
-        admin_.describeConfigs(keyList(batch), optionsFor(nodes_.source(), batch.size() / kNamesPerTimeout));
+    const DescribeOptions limits = optionsFor(nodes_.source(), batch.size() / kNamesPerTimeout);
+    const auto result = admin_.describeConfigs(keyList(batch), {.timeout = limits.timeout, .address = limits.address});
     const Error error = forValues(result, [&](const ConfigResource& resource, const std::vector<ConfigEntry>& entries) {
       TopicStatus& topic = *batch.at(resource);
       if (scope.replicasOf.contains(topic.name)) topic.configs = entries;
@@ -341,11 +343,12 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
 void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups) {
   ByNode<std::string> work;
   for (const auto& [id, group] : groups) work[*group.coordinator].push_back(id);
-  const auto start = [&](std::int32_t, const std::vector<std::string>& ids, const AdminOptions& options) {
+  const auto start = [&](std::int32_t, const std::vector<std::string>& ids, const DescribeOptions& options) {
     std::map<std::string, std::optional<TopicPartitions>> all;
     for (const std::string& id : ids) all.try_emplace(id);
     return std::pair{coordinatorAdmin_.describeConsumerGroups(ids, options),
-                     coordinatorAdmin_.listConsumerGroupOffsets(std::move(all), options)};
+                     coordinatorAdmin_.listConsumerGroupOffsets(
+                         std::move(all), {.timeout = options.timeout, .address = options.address})};
   };
   askEach("some groups", work, start, [&](std::int32_t node, const auto& results) {
     Error last;
@@ -439,8 +442,8 @@ void Inspector::State::readStableOffsets(const Scope& scope) {
 void Inspector::State::readTransactions(const ByNode<TopicPartition>& blocked) {
   std::map<std::int64_t, OpenTransaction> byProducer;
   std::map<PartitionStatus*, std::int64_t> blockers;
-  const auto start = [&](std::int32_t, const TopicPartitions& partitions, const AdminOptions& options) {
-    return admin_.describeProducers(partitions, options);
+  const auto start = [&](std::int32_t, const TopicPartitions& partitions, const DescribeOptions& options) {
+    return admin_.describeProducers(partitions, {.timeout = options.timeout, .address = options.address});
   };
   askEach("open transactions", blocked, start, [&](std::int32_t, const auto& result) {
     return forValues(result, [&](const TopicPartition& name, const std::vector<ProducerState>& producers) {
@@ -460,7 +463,7 @@ void Inspector::State::nameTransactions(std::map<std::int64_t, OpenTransaction>&
   ByNode<std::int64_t> producers;
   for (const std::int32_t node : nodes_.activeBrokers()) producers[node] = keyList(byProducer);
   ByNode<std::string> names;
-  const auto list = [&](std::int32_t, const std::vector<std::int64_t>& ids, const AdminOptions& options) {
+  const auto list = [&](std::int32_t, const std::vector<std::int64_t>& ids, const DescribeOptions& options) {
     return coordinatorAdmin_.listTransactions({.producerIds = ids}, options);
   };
   askEach("open transactions", producers, list, [&](std::int32_t node, auto& result) {
@@ -468,7 +471,7 @@ void Inspector::State::nameTransactions(std::map<std::int64_t, OpenTransaction>&
       for (const TransactionListing& one : listed) names[node].push_back(one.transactionalId);
     });
   });
-  const auto describe = [&](std::int32_t, const std::vector<std::string>& ids, const AdminOptions& options) {
+  const auto describe = [&](std::int32_t, const std::vector<std::string>& ids, const DescribeOptions& options) {
     return coordinatorAdmin_.describeTransactions(ids, options);
   };
   askEach("open transactions", names, describe, [&](std::int32_t, const auto& result) {

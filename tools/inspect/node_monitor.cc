@@ -61,10 +61,9 @@ bool NodeMonitor::Link::collect() {
 void NodeMonitor::probe(const std::string& address) {
   Link& link = links_[address];
   if (!link.collect()) return;
-  const AdminOptions options{.timeout = longTimeout(timeout_), .address = address};
   link.probedAt = systemClock().now();
-  link.clusterProbe = admin_.describeCluster(options);
-  link.featuresProbe = admin_.describeFeatures(options);
+  link.clusterProbe = admin_.describeCluster({.timeout = longTimeout(timeout_), .address = address});
+  link.featuresProbe = admin_.describeFeatures({.timeout = longTimeout(timeout_), .address = address});
 }
 
 Duration NodeMonitor::allowance(std::optional<TimePoint> heardAt) const {

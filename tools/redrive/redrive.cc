@@ -115,7 +115,18 @@ class Redriver {
   struct Delivery {
     std::int32_t partition;
     std::int64_t offset;
-    std::shared_future<RecordMetadata> result;
+    SendFuture result;
+    std::exception_ptr failure = {};
+
+    /// Blocks until the record is acknowledged, or throws its error. May be called again.
+    void await() {
+      try {
+        if (result.valid()) result.get();
+      } catch (const KafkaException&) {
+        failure = std::current_exception();
+      }
+      if (failure) std::rethrow_exception(failure);
+    }
   };
 
   /// Notes a failure instead of throwing it, so that earlier records are still committed.
@@ -181,8 +192,7 @@ class Redriver {
       } else {
         deliveries_.push_back({record.partition, record.offset, producer_.send(restore(record))});
         // If the producer has refused the record, throw now. The next run would repeat any record sent after it.
-        const auto& result = deliveries_.back().result;
-        if (result.wait_for(Millis(0)) == std::future_status::ready) result.get();
+        if (deliveries_.back().result.wait_for(Millis(0)) == std::future_status::ready) deliveries_.back().await();
       }
       progress.add(record.value ? record.value->size() : 0);
     }
@@ -227,9 +237,11 @@ class Redriver {
   void commitAcknowledged(const StopSignal& stop) {
     OffsetMap offsets;
     std::set<std::int32_t> failed;
-    for (auto& [partition, offset, result] : std::exchange(deliveries_, {})) {
+    for (Delivery& delivery : std::exchange(deliveries_, {})) {
+      const std::int32_t partition = delivery.partition;
+      const std::int64_t offset = delivery.offset;
       try {
-        result.get();
+        delivery.await();
         ++count_;
         if (!failed.contains(partition)) offsets[{settings_.topic, partition}] = {offset + 1};
       } catch (const KafkaException& error) {

@@ -78,8 +78,8 @@ void Store::checkTime(Millis grace) const {
     throwError({ErrorCode::RequestTimedOut, "the topic " + topic_ + " or its transaction coordinator is unavailable"});
 }
 
-AdminOptions Store::timeLeft() const {
-  return {.timeout = std::max(std::chrono::ceil<Millis>(deadline_ - systemClock().now()), kTimeoutGrace / 2)};
+Millis Store::timeLeft() const {
+  return std::max(std::chrono::ceil<Millis>(deadline_ - systemClock().now()), kTimeoutGrace / 2);
 }
 
 template <class Future>
@@ -139,7 +139,7 @@ bool Store::create() {
   for (;; --topic.replicationFactor) {
     topic.configs["min.insync.replicas"] = std::to_string(topic.replicationFactor == 3 ? 2 : 1);
     try {
-      topicId_ = await(admin_.createTopics({topic}, timeLeft()).values.at(topic_)).topicId;
+      topicId_ = await(admin_.createTopics({topic}, {.timeout = timeLeft()}).values.at(topic_)).topicId;
       return true;
     } catch (const TopicExistsException&) {
       return false;
@@ -151,7 +151,8 @@ bool Store::create() {
 
 void Store::checkSettings() {
   const ConfigResource resource{.name = topic_};
-  for (const ConfigEntry& entry : await(admin_.describeConfigs({resource}, timeLeft()).values.at(resource))) {
+  for (const ConfigEntry& entry :
+       await(admin_.describeConfigs({resource}, {.timeout = timeLeft()}).values.at(resource))) {
     for (const auto& [key, value] : kTopicSettings)
       if (entry.name == key && entry.value != value)
         refuse(fmt::format("could lose schemas with {}={}: set it to {}", key, entry.value.value_or(""), value));
@@ -159,7 +160,7 @@ void Store::checkSettings() {
 }
 
 void Store::describe() {
-  const TopicDescription topic = await(admin_.describeTopics({topic_}, timeLeft()).values.at(topic_));
+  const TopicDescription topic = await(admin_.describeTopics({topic_}, {.timeout = timeLeft()}).values.at(topic_));
   if (topicId_.empty()) topicId_ = topic.topicId;
   if (topic.topicId != topicId_) refuse("was deleted and created again: restart the registry and its clients");
   if (topic.partitions.size() != 1)
@@ -174,7 +175,9 @@ void Store::catchUp() {
   try {
     retry([&] {
       // This is the high watermark. The last stable offset can be below a record that is being committed.
-      end = await(admin_.listOffsets({{partition_, OffsetSpec::latest()}}, timeLeft()).values.at(partition_)).offset;
+      end =
+          await(admin_.listOffsets({{partition_, OffsetSpec::latest()}}, {.timeout = timeLeft()}).values.at(partition_))
+              .offset;
       describe();
     });
   } catch (const UnknownTopicOrPartitionException&) {  // until the deadline, a broker's metadata may just be old
@@ -186,7 +189,7 @@ void Store::catchUp() {
 void Store::confirmEnd() {
   const auto hasNoMore = [this](const Node& replica) {
     try {
-      const AdminOptions options{.timeout = kReplicaTimeout, .nodeId = replica.id};
+      const ListOffsetsOptions options{.timeout = kReplicaTimeout, .nodeId = replica.id};
       return !replica.isEmpty() &&
              await(admin_.listOffsets({{partition_, {}}}, options).values.at(partition_)).offset <= position_;
     } catch (const KafkaException&) {

@@ -58,7 +58,7 @@ class Store {
   void retry(const std::function<void()>& step);
   void backOff(int failures, Millis lostTime) const;
   void checkTime(Millis grace = {}) const;
-  [[nodiscard]] AdminOptions timeLeft() const;
+  [[nodiscard]] Millis timeLeft() const;
   template <class Future>
   auto await(Future future) const;
   void awaitDone(const std::function<void(DoneCallback)>& start) const;

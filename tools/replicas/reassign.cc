@@ -78,7 +78,7 @@ ReassignmentPlan rollbackPlan(Admin& admin, const Assignment& current) {
 }
 
 /// Returns a line for each partition that the controller rejected.
-std::vector<std::string> submit(Admin& admin, const Targets& targets, const AdminOptions& options = {}) {
+std::vector<std::string> submit(Admin& admin, const Targets& targets, const ReassignmentOptions& options = {}) {
   std::vector<std::string> failures;
   const auto result = admin.alterPartitionReassignments(targets, options);
   for (const auto& [partition, done] : result.values) {

@@ -318,7 +318,10 @@ typedef struct klamm_consumer_record {
  *
  * An eager member gives up all of its partitions before each rebalance. With a cooperative assignor or with
  * group.protocol=consumer, `partitions` has only those that move, and klamm_consumer_assignment() gets all of them. So
- * add and remove what the list names, which is right in both cases. The list may be empty. */
+ * add and remove what the list names, which is right in both cases. The list may be empty.
+ *
+ * A call that returns KLAMM_OUT_OF_MEMORY may have skipped a listener or commit callback. If you rely on those, for
+ * example to seek, free the consumer. */
 typedef void (*klamm_rebalance_fn)(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, void* user);
 
 typedef struct klamm_rebalance_listener {

@@ -19,7 +19,8 @@ extern "C" {
 typedef struct klamm_groups klamm_groups_t;
 typedef struct klamm_results klamm_results_t;
 
-/* The options of one call. NULL selects the defaults. */
+/* The options of one call. NULL selects the defaults. A flag that does not apply to the call gives
+ * KLAMM_ILLEGAL_ARGUMENT. */
 typedef struct klamm_admin_options {
   size_t struct_size;
   int64_t timeout_ms;     /* 0: default.api.timeout.ms */

@@ -9,17 +9,18 @@ using namespace klamm;
 using detail::AdminBackend;
 
 c::AdminCall::AdminCall(klamm_admin& admin, const klamm_admin_options_t* given) : backend_(*admin.backend) {
-  klamm_admin_options_t chosen{};
-  if (given != nullptr) throwIfError(readSized(given, chosen));
-  if (chosen.timeout_ms != 0) options.timeout = millis(chosen.timeout_ms);
-  options.validateOnly = chosen.validate_only != 0;
-  options.listInternal = chosen.list_internal != 0;
-  options.readCommitted = chosen.read_committed != 0;
-  options.requireStable = chosen.require_stable != 0;
-  if (chosen.queue != nullptr || chosen.done != nullptr) state_->reply.emplace(chosen.queue, chosen.done, chosen.user);
+  if (given != nullptr) throwIfError(readSized(given, given_));
+  if (given_.queue != nullptr || given_.done != nullptr) state_->reply.emplace(given_.queue, given_.done, given_.user);
   auto ticket = admin.calls->begin();
   if (!ticket) throwError(ticket.error());
   state_->ticket = std::move(*ticket);
+}
+
+void c::AdminCall::refuseFlags(const klamm_admin_options_t& options) {
+  require(options.validate_only == 0, "this call does not support validate_only");
+  require(options.list_internal == 0, "this call does not support list_internal");
+  require(options.read_committed == 0, "this call does not support read_committed");
+  require(options.require_stable == 0, "this call does not support require_stable");
 }
 
 Error c::AdminCall::await(std::function<Error()> finish) {
@@ -94,7 +95,6 @@ int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t*
                                   const klamm_admin_options_t* options, klamm_topics_t** topics,
                                   klamm_error_t** error) {
   return c::adminCall(admin, options, topics, error, [&](c::AdminCall& call) {
-    call.canValidate = true;
     std::vector<NewTopic> request;
     std::vector<std::string> names;
     for (const auto& given : c::structsIn(new_topics, count))
@@ -134,7 +134,6 @@ int32_t klamm_admin_list_topics(klamm_admin_t* admin, const klamm_admin_options_
 int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, int32_t total,
                                       const klamm_admin_options_t* options, klamm_error_t** error) {
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
-    call.canValidate = true;
     c::require(topic != nullptr, "the topic is NULL");
     const std::map<std::string, NewPartitions> request = {{topic, {.totalCount = total}}};
     const auto finish = [name = std::string(topic)](const auto& outcomes) { return outcomes.at(name).error; };

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@
 #include "names.h"
 #include "queue.h"
 #include "sized.h"
+#include "timeout.h"
 
 /// Implements klamm_admin_t. Threading: any thread.
 struct klamm_admin : klamm::c::Handle<klamm::c::Kind::Admin> {
@@ -37,7 +39,7 @@ class AdminCall {
   /// this function or in klamm_queue_run(), so it must own what it captures.
   template <class Answer, class Finish, class Method, class... Arguments>
   [[nodiscard]] Error run(Finish finish, Method method, Arguments&&... arguments) {
-    if (options.validateOnly && !canValidate) return illegalArgument("this call does not support validate_only");
+    const auto options = optionsFor(method);
     const auto answer = std::make_shared<std::optional<Answer>>();
     std::function<Error()> finishCall = [answer, finish = std::move(finish)]() -> Error {
       if (!*answer) throw std::bad_alloc();  // the only reason for a backend to drop its callback
@@ -83,8 +85,7 @@ class AdminCall {
     return run<detail::Outcome<Value>>(finish, std::forward<Call>(call)...);
   }
 
-  AdminOptions options;
-  bool canValidate = false;  ///< other calls refuse validate_only, so that a dry run deletes nothing
+  const char* reason = nullptr;  ///< for the calls that remove members
 
  private:
   /// Reports the end of a call once both the caller and the callback have arrived. A call that throws while it starts
@@ -101,7 +102,24 @@ class AdminCall {
   };
 
   [[nodiscard]] Error await(std::function<Error()> finish);
+  /// Converts the options to the method's struct. Throws if one is set that the struct lacks.
+  template <class... Parameters>
+  [[nodiscard]] auto optionsFor(void (detail::AdminBackend::*)(Parameters...)) const {
+    std::remove_cvref_t<std::tuple_element_t<sizeof...(Parameters) - 2, std::tuple<Parameters...>>> options;
+    klamm_admin_options_t left = given_;
+    if (left.timeout_ms != 0) options.timeout = millis(left.timeout_ms);
+    const auto take = [](std::int32_t& flag) { return std::exchange(flag, 0) != 0; };
+    if constexpr (requires { options.validateOnly; }) options.validateOnly = take(left.validate_only);
+    if constexpr (requires { options.listInternal; }) options.listInternal = take(left.list_internal);
+    if constexpr (requires { options.readCommitted; }) options.readCommitted = take(left.read_committed);
+    if constexpr (requires { options.requireStable; }) options.requireStable = take(left.require_stable);
+    if constexpr (requires { options.reason; }) options.reason = reason != nullptr ? reason : "";
+    refuseFlags(left);
+    return options;
+  }
+  static void refuseFlags(const klamm_admin_options_t& options);
 
+  klamm_admin_options_t given_ = {};
   detail::AdminBackend& backend_;
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };

@@ -240,7 +240,6 @@ int32_t klamm_admin_incremental_alter_configs(klamm_admin_t* admin, const klamm_
                                               size_t count, const klamm_admin_options_t* options,
                                               klamm_results_t** results, klamm_error_t** error) {
   return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
-    call.canValidate = true;
     std::vector<ConfigResource> keys;
     std::map<ConfigResource, std::vector<AlterConfigOp>> request;
     for (const auto& given : c::structsIn(resources, count)) {

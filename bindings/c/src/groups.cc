@@ -102,7 +102,7 @@ int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, cons
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
     c::require(group != nullptr, "the group is NULL");
     c::require(count != 0, "the list of members to remove is empty");
-    if (reason != nullptr) call.options.reason = reason;
+    call.reason = reason;
     std::vector<std::string> ids;
     throwIfError(c::namesOf(instance_ids, count, ids));
     const auto finish = [ids, codes](const auto& removed) {
@@ -123,7 +123,7 @@ int32_t klamm_admin_remove_all_members(klamm_admin_t* admin, const char* group, 
                                        const klamm_admin_options_t* options, klamm_error_t** error) {
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
     c::require(group != nullptr, "the group is NULL");
-    if (reason != nullptr) call.options.reason = reason;
+    call.reason = reason;
     return call.run<detail::Outcome<detail::Nothing>>([](const auto& removed) { return removed.error; },
                                                       &AdminBackend::removeAllMembersFromConsumerGroup, group);
   });

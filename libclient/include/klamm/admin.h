@@ -41,11 +41,11 @@ struct AdminResult {
 ///     for (const auto& [name, listing] : admin.listTopics().get()) std::cout << name << '\n';
 ///
 /// Calls do not block. Each call finds the right broker (the controller, a group coordinator or a partition leader) and
-/// retries transient failures until AdminOptions::timeout expires. It then fails with a TimeoutException that names the
+/// retries transient failures until its `timeout` option expires. It then fails with a TimeoutException that names the
 /// cause. A timeout affects no other call. All results of one call become ready together. A name that is given twice
 /// counts once.
 ///
-/// With AdminOptions::address, a call contacts only the broker at that address, even if it is fenced. The call looks
+/// With the option `address`, a call contacts only the broker at that address, even if it is fenced. The call looks
 /// nothing up and is not retried, so no other broker can delay it. These calls support the option:
 /// - describeCluster, describeFeatures, describeMetadataQuorum, describeConfigs, listTopics, describeTopics and
 ///   describeTopicsById return that broker's view, which may be stale.
@@ -79,31 +79,32 @@ class Admin {
   /// Per-topic errors include TopicExistsException, InvalidTopicException, InvalidPartitionsException,
   /// InvalidReplicationFactorException, InvalidConfigurationException and PolicyViolationException.
   [[nodiscard]] AdminResult<std::string, CreatedTopic> createTopics(std::vector<NewTopic> topics,
-                                                                    AdminOptions options = {});
+                                                                    CreateOptions options = {});
 
   /// Deletes topics by name.
   /// Per-topic errors include UnknownTopicOrPartitionException and TopicDeletionDisabledException.
-  [[nodiscard]] AdminResult<std::string, void> deleteTopics(std::vector<std::string> names, AdminOptions options = {});
+  [[nodiscard]] AdminResult<std::string, void> deleteTopics(std::vector<std::string> names,
+                                                            DeleteTopicsOptions options = {});
 
   /// Deletes topics by id.
   [[nodiscard]] AdminResult<std::string, void> deleteTopicsById(std::vector<std::string> ids,
-                                                                AdminOptions options = {});
+                                                                DeleteTopicsOptions options = {});
 
-  /// Lists topics, keyed by name. Includes internal topics only if AdminOptions::listInternal is set.
-  [[nodiscard]] std::future<std::map<std::string, TopicListing>> listTopics(AdminOptions options = {});
+  /// Lists topics, keyed by name. Includes internal topics only if `listInternal` is set.
+  [[nodiscard]] std::future<std::map<std::string, TopicListing>> listTopics(ListTopicsOptions options = {});
 
   /// Describes topics and their partitions. Never creates a topic.
   /// Per-topic errors include UnknownTopicOrPartitionException and InvalidTopicException.
   [[nodiscard]] AdminResult<std::string, TopicDescription> describeTopics(std::vector<std::string> names,
-                                                                          AdminOptions options = {});
+                                                                          DescribeOptions options = {});
 
   /// Like describeTopics(), but takes topic ids.
   [[nodiscard]] AdminResult<std::string, TopicDescription> describeTopicsById(std::vector<std::string> ids,
-                                                                              AdminOptions options = {});
+                                                                              DescribeOptions options = {});
 
   /// Adds partitions to existing topics.
   [[nodiscard]] AdminResult<std::string, void> createPartitions(std::map<std::string, NewPartitions> topics,
-                                                                AdminOptions options = {});
+                                                                CreateOptions options = {});
 
   /// Lists the reassignments in progress for the given partitions, or for all partitions by default.
   [[nodiscard]] std::future<std::map<TopicPartition, PartitionReassignment>> listPartitionReassignments(
@@ -111,10 +112,10 @@ class Admin {
 
   /// Looks up the offset that each OffsetSpec selects. A topic that does not exist fails at once with
   /// UnknownTopicOrPartitionException. A partition that is missing or has no leader is retried until the timeout.
-  /// With AdminOptions::nodeId, asks that replica, which may be a follower, and "latest" means its log end offset. Set
-  /// AdminOptions::address as well to reach a fenced replica.
+  /// With `nodeId`, asks that replica, which may be a follower, and "latest" means its log end offset. Set
+  /// `address` as well to reach a fenced replica.
   [[nodiscard]] AdminResult<TopicPartition, ListedOffset> listOffsets(std::map<TopicPartition, OffsetSpec> partitions,
-                                                                      AdminOptions options = {});
+                                                                      ListOffsetsOptions options = {});
 
   /// Deletes the records before an offset in each partition, and waits until the replicas have done so. An offset
   /// below the log start offset changes nothing. A partition that is missing or has no leader is retried until the
@@ -136,7 +137,8 @@ class Admin {
   /// listPartitionReassignments() shows what is still moving. Partition errors: InvalidReplicaAssignmentException,
   /// NoReassignmentInProgressException, InvalidReplicationFactorException, UnknownTopicOrPartitionException, ...
   [[nodiscard]] AdminResult<TopicPartition, void> alterPartitionReassignments(
-      std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, AdminOptions options = {});
+      std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments,
+      ReassignmentOptions options = {});
 
   /// Returns each broker's log directories by path. Fails with TimeoutException for a broker that is down or unknown.
   [[nodiscard]] AdminResult<std::int32_t, std::map<std::string, LogDirDescription>> describeLogDirs(
@@ -161,15 +163,15 @@ class Admin {
 
   /// Returns the configuration of each resource.
   [[nodiscard]] AdminResult<ConfigResource, std::vector<ConfigEntry>> describeConfigs(
-      std::vector<ConfigResource> resources, AdminOptions options = {});
+      std::vector<ConfigResource> resources, DescribeConfigsOptions options = {});
 
   /// Changes the named keys and keeps the others. The changes to one resource are atomic. Errors by resource:
   /// InvalidConfigurationException, InvalidRequestException, UnknownTopicOrPartitionException, ...
   [[nodiscard]] AdminResult<ConfigResource, void> incrementalAlterConfigs(
-      std::map<ConfigResource, std::vector<AlterConfigOp>> changes, AdminOptions options = {});
+      std::map<ConfigResource, std::vector<AlterConfigOp>> changes, AlterOptions options = {});
 
   /// Returns the cluster's id, controller and nodes. With `bootstrap.controllers`, the nodes are the controllers.
-  [[nodiscard]] std::future<ClusterDescription> describeCluster(AdminOptions options = {});
+  [[nodiscard]] std::future<ClusterDescription> describeCluster(DescribeClusterOptions options = {});
 
   /// Unregisters a broker that will not return. Stop the broker first, or it will register again.
   /// Errors include BrokerIdNotRegisteredException and, on ZooKeeper clusters, UnsupportedVersionException.
@@ -181,63 +183,64 @@ class Admin {
   // ---- Metadata quorum ----
 
   /// Returns the metadata quorum's leader, voters and observers, with the replication progress of each.
-  [[nodiscard]] std::future<QuorumInfo> describeMetadataQuorum(AdminOptions options = {});
+  [[nodiscard]] std::future<QuorumInfo> describeMetadataQuorum(DescribeOptions options = {});
 
   /// Adds a running controller to the voters (KIP-853). The leader waits, up to the timeout, for the controller to
   /// catch up. Requires kraft.version 1. A failed call is not retried.
   /// Errors: DuplicateVoterException, InconsistentClusterIdException and UnsupportedVersionException. TimeoutException
   /// means that the controller is unreachable or another voter change is in progress.
   [[nodiscard]] std::future<void> addRaftVoter(std::int32_t voterId, std::string voterDirectoryId,
-                                               std::vector<RaftVoterEndpoint> endpoints, AdminOptions options = {});
+                                               std::vector<RaftVoterEndpoint> endpoints, RaftVoterOptions options = {});
 
   /// Removes a controller from the voters, whether or not it is running.
   /// Errors: VoterNotFoundException and the errors of addRaftVoter().
   [[nodiscard]] std::future<void> removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId,
-                                                  AdminOptions options = {});
+                                                  RaftVoterOptions options = {});
 
   // ---- Features ----
 
   /// Returns the feature levels that the cluster uses and that the broker supports.
-  [[nodiscard]] std::future<FeatureMetadata> describeFeatures(AdminOptions options = {});
+  [[nodiscard]] std::future<FeatureMetadata> describeFeatures(DescribeNodeOptions options = {});
 
-  /// Changes feature levels atomically. With AdminOptions::validateOnly, only validates the change.
+  /// Changes feature levels atomically. With `validateOnly`, only validates the change.
   /// Per-feature errors: InvalidUpdateVersionException and FeatureUpdateFailedException. A negative level, or an
   /// upgrade to level 0, gives IllegalArgumentException. Throws it if `updates` is empty.
   [[nodiscard]] AdminResult<std::string, void> updateFeatures(std::map<std::string, FeatureUpdate> updates,
-                                                              AdminOptions options = {});
+                                                              AlterOptions options = {});
 
   // ---- Groups ----
 
-  /// Lists the groups on all brokers, ordered by id. Filter with AdminOptions::groupStates and groupTypes.
-  [[nodiscard]] std::future<std::vector<GroupListing>> listGroups(AdminOptions options = {});
+  /// Lists the groups on all brokers, ordered by id. Filter with `groupStates` and `groupTypes`.
+  [[nodiscard]] std::future<std::vector<GroupListing>> listGroups(ListGroupsOptions options = {});
 
   /// Like listGroups(), but omits groups that use other protocols (Kafka Connect, share groups).
-  [[nodiscard]] std::future<std::vector<GroupListing>> listConsumerGroups(AdminOptions options = {});
+  [[nodiscard]] std::future<std::vector<GroupListing>> listConsumerGroups(ListGroupsOptions options = {});
 
   /// Describes consumer groups of both types, Classic and Consumer, and their members.
   /// Per-group errors include GroupIdNotFoundException and GroupAuthorizationException.
   [[nodiscard]] AdminResult<std::string, ConsumerGroupDescription> describeConsumerGroups(
-      std::vector<std::string> groups, AdminOptions options = {});
+      std::vector<std::string> groups, DescribeOptions options = {});
 
   /// Describes classic groups, including those of other programs than consumers, such as Kafka Connect.
   /// A group of another type gives GroupIdNotFoundException.
   [[nodiscard]] AdminResult<std::string, ClassicGroupDescription> describeClassicGroups(std::vector<std::string> groups,
-                                                                                        AdminOptions options = {});
+                                                                                        DescribeOptions options = {});
 
   /// Removes static members from a group, so that their partitions move without waiting for the session timeout. A
   /// member that is still running joins again. An unknown instance id gives UnknownMemberIdException. Throws
   /// IllegalArgumentException if the list is empty.
   [[nodiscard]] AdminResult<std::string, void> removeMembersFromConsumerGroup(std::string group,
                                                                               std::vector<std::string> groupInstanceIds,
-                                                                              AdminOptions options = {});
+                                                                              RemoveMembersOptions options = {});
 
   /// Removes all current members from a group, static or not. Fails with the first member's error, or with an error of
   /// describeConsumerGroups().
-  [[nodiscard]] std::future<void> removeAllMembersFromConsumerGroup(std::string group, AdminOptions options = {});
+  [[nodiscard]] std::future<void> removeAllMembersFromConsumerGroup(std::string group,
+                                                                    RemoveMembersOptions options = {});
 
   /// Returns each group's committed offsets for the given partitions. std::nullopt selects all committed offsets.
   [[nodiscard]] AdminResult<std::string, OffsetMap> listConsumerGroupOffsets(
-      std::map<std::string, std::optional<TopicPartitions>> groups, AdminOptions options = {});
+      std::map<std::string, std::optional<TopicPartitions>> groups, ListGroupOffsetsOptions options = {});
 
   /// Deletes consumer groups. Per-group errors include GroupNotEmptyException and GroupIdNotFoundException.
   [[nodiscard]] AdminResult<std::string, void> deleteConsumerGroups(std::vector<std::string> groups,
@@ -257,15 +260,15 @@ class Admin {
   /// Lists the transactional ids on all brokers, ordered by id. An invalid filter gives InvalidRequestException or
   /// InvalidRegularExpressionException.
   [[nodiscard]] std::future<std::vector<TransactionListing>> listTransactions(TransactionFilter filter = {},
-                                                                              AdminOptions options = {});
+                                                                              DescribeOptions options = {});
 
   /// Returns the state of each transactional id. Per-id errors include TransactionalIdNotFoundException.
   [[nodiscard]] AdminResult<std::string, TransactionDescription> describeTransactions(
-      std::vector<std::string> transactionalIds, AdminOptions options = {});
+      std::vector<std::string> transactionalIds, DescribeOptions options = {});
 
-  /// Returns each partition's producers, ordered by id. Asks the leader, or the replica in AdminOptions::nodeId.
-  [[nodiscard]] AdminResult<TopicPartition, std::vector<ProducerState>> describeProducers(TopicPartitions partitions,
-                                                                                          AdminOptions options = {});
+  /// Returns each partition's producers, ordered by id. Asks the leader, or the replica in `nodeId`.
+  [[nodiscard]] AdminResult<TopicPartition, std::vector<ProducerState>> describeProducers(
+      TopicPartitions partitions, DescribeNodeOptions options = {});
 
   /// Aborts a hanging transaction on one partition, bypassing the coordinator. If the coordinator still knows the
   /// transaction, use forceTerminateTransaction() instead: the other partitions could otherwise commit.
@@ -302,7 +305,7 @@ class Admin {
   /// Sets and removes quotas. List each entity once. Errors by entity: InvalidRequestException and
   /// ClusterAuthorizationException.
   [[nodiscard]] AdminResult<ClientQuotaEntity, void> alterClientQuotas(std::vector<ClientQuotaAlteration> alterations,
-                                                                       AdminOptions options = {});
+                                                                       AlterOptions options = {});
 
   /// Returns the credentials of the given users, or of all users by default, ordered by mechanism. A user that does not
   /// exist has an empty list.

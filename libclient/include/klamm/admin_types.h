@@ -3,6 +3,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/admin_options.h>
 #include <klamm/admin_security.h>
 #include <klamm/config.h>
 #include <klamm/error.h>
@@ -17,27 +18,6 @@
 #include <vector>
 
 namespace [[gnu::visibility("default")]] klamm {
-
-/// Options for all admin calls. Each call ignores the options that do not apply to it.
-struct AdminOptions {
-  std::optional<Millis> timeout = {};         ///< for the whole call; defaults to default.api.timeout.ms
-  bool validateOnly = false;                  ///< createTopics, createPartitions, incrementalAlterConfigs,
-                                              ///< alterClientQuotas, updateFeatures: dry run
-  bool listInternal = false;                  ///< listTopics: include internal topics
-  bool includeSynonyms = false;               ///< describeConfigs: include each value's other sources
-  bool includeDocumentation = false;          ///< describeConfigs
-  std::vector<std::string> groupStates = {};  ///< listGroups: "Stable", "Empty", ...; empty: all
-  std::vector<std::string> groupTypes = {};   ///< listGroups: "Classic", "Consumer", "Share", ...; empty: all
-  bool requireStable = false;                 ///< listConsumerGroupOffsets: wait for open transactions
-  bool readCommitted = false;                 ///< listOffsets: "latest" means the last stable offset
-  std::optional<std::int32_t> nodeId = {};    ///< describeFeatures, describeProducers, listOffsets: ask this node
-  bool includeFencedBrokers = false;          ///< describeCluster: include fenced brokers
-  std::optional<std::string> clusterId = {};  ///< addRaftVoter, removeRaftVoter: fail if the cluster id differs
-  bool allowReplicationFactorChange = true;   ///< alterPartitionReassignments; false needs Kafka 4.1
-  bool retryOnQuotaViolation = true;          ///< createTopics, createPartitions, deleteTopics: retry if throttled
-  std::string reason = {};                    ///< removing members from a group: for the coordinator's log
-  std::string address = {};                   ///< "HOST:PORT": ask only this broker, once; Admin lists the calls
-};
 
 /// A topic to create. -1 selects the broker's default. Threading: value type.
 struct NewTopic {

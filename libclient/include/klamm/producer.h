@@ -15,10 +15,10 @@
 #include <klamm/metadata.h>
 #include <klamm/partitioner.h>
 #include <klamm/record.h>
+#include <klamm/send_future.h>
 #include <klamm/serializer.h>
 
 #include <exception>
-#include <future>
 #include <memory>
 #include <optional>
 #include <span>
@@ -90,8 +90,8 @@ class Producer {
   [[gnu::always_inline]] inline void send(const Record& record, SendCallback callback);
 
   /// Queues a record and returns a future for the result, which costs one allocation per record. The future's get()
-  /// returns the metadata or throws the error. A failure is not logged, even if you discard the future.
-  [[nodiscard]] std::future<RecordMetadata> send(const Record& record);
+  /// returns the metadata or throws the error. A failure is logged if you discard the future; see SendFuture.
+  [[nodiscard]] SendFuture send(const Record& record);
 
   /// Sends a consumed record to `topic` with its original bytes and headers, e.g. to a dead-letter topic. Changes to
   /// its key or value are ignored. No serializer runs, and interceptors see the record without key and value. The
@@ -100,8 +100,7 @@ class Producer {
   template <class ConsumedKey, class ConsumedValue>
   void forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic, SendCallback callback);
   template <class ConsumedKey, class ConsumedValue>
-  [[nodiscard]] std::future<RecordMetadata> forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record,
-                                                    std::string_view topic);
+  [[nodiscard]] SendFuture forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic);
 
   /// Sends all queued records immediately. Blocks until each has succeeded or failed and its callback has run, for up
   /// to delivery.timeout.ms. Throws IllegalStateException if called from a callback.
@@ -186,16 +185,19 @@ class Producer {
   static constexpr bool kIsBuiltIn = detail::BuiltInSerializable<K> && !detail::HasEncoder<K> &&
                                      detail::BuiltInSerializable<V> && !detail::HasEncoder<V>;
 
-  [[gnu::always_inline]] inline void submit(Mode mode, const Record& record, SendCallback&& callback);
+  [[gnu::always_inline]] inline void submit(Mode mode, const Record& record, SendCallback&& callback,
+                                            detail::SendState* future = nullptr);
   [[gnu::always_inline]] inline void enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
                                              std::optional<BytesView> value, std::span<const Header> headers,
-                                             SendCallback&& callback);
-  [[gnu::noinline]] void serializeAndSend(Mode mode, const Record& record, SendCallback&& callback);
+                                             SendCallback&& callback, detail::SendState* future);
+  [[gnu::noinline]] void serializeAndSend(Mode mode, const Record& record, SendCallback&& callback,
+                                          detail::SendState* future);
   /// Runs the interceptors, if any, and then calls next(record, headers, callback), which may add headers.
   template <class Next>
   void intercept(const Record& record, SendCallback&& callback, Next next);
-  /// Returns a callback that fulfils `future`.
-  [[nodiscard]] static SendCallback fulfilling(std::future<RecordMetadata>& future);
+  template <class ConsumedKey, class ConsumedValue>
+  void forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+                    SendCallback&& callback, detail::SendState* future);
   void installInterceptors(const Config& config);
   void checkSerializers() const;
 
@@ -245,7 +247,8 @@ inline void Producer<K, V>::send(const Record& record, SendCallback callback) {
 }
 
 template <class K, class V>
-inline void Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback) {
+inline void Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback,
+                                   detail::SendState* future) {
   if constexpr (kIsBuiltIn) {
     if (!interceptors_ && !options_.keySerializer && !options_.valueSerializer) [[likely]] {
       detail::NumberBytes keyRoom;
@@ -253,16 +256,17 @@ inline void Producer<K, V>::submit(Mode mode, const Record& record, SendCallback
       return enqueue(mode, record,
                      record.key ? std::optional(detail::builtInBytes(*record.key, keyRoom)) : std::nullopt,
                      record.value ? std::optional(detail::builtInBytes(*record.value, valueRoom)) : std::nullopt,
-                     {record.headers.data(), record.headers.size()}, std::move(callback));
+                     {record.headers.data(), record.headers.size()}, std::move(callback), future);
     }
   }
-  serializeAndSend(mode, record, std::move(callback));
+  serializeAndSend(mode, record, std::move(callback), future);
 }
 
 template <class K, class V>
-std::future<RecordMetadata> Producer<K, V>::send(const Record& record) {
-  std::future<RecordMetadata> future;
-  send(record, fulfilling(future));
+SendFuture Producer<K, V>::send(const Record& record) {
+  SendFuture future;
+  SendCallback callback = future.start();
+  submit(Mode::Block, record, std::move(callback), &future.state());
   return future;
 }
 
@@ -270,20 +274,28 @@ template <class K, class V>
 template <class ConsumedKey, class ConsumedValue>
 void Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
                              SendCallback callback) {
+  forwardBytes(record, topic, std::move(callback), nullptr);
+}
+
+template <class K, class V>
+template <class ConsumedKey, class ConsumedValue>
+void Producer<K, V>::forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+                                  SendCallback&& callback, detail::SendState* future) {
   if (record.source.value == nullptr)
     throwError({ErrorCode::IllegalArgument, "only a record that came from a topic can be forwarded"});
   intercept({.topic = topic, .headers = record.headers}, std::move(callback),
             [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
-              enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done));
+              enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done),
+                      future);
             });
 }
 
 template <class K, class V>
 template <class ConsumedKey, class ConsumedValue>
-std::future<RecordMetadata> Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record,
-                                                    std::string_view topic) {
-  std::future<RecordMetadata> future;
-  forward(record, topic, fulfilling(future));
+SendFuture Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic) {
+  SendFuture future;
+  SendCallback callback = future.start();
+  forwardBytes(record, topic, std::move(callback), &future.state());
   return future;
 }
 
@@ -318,27 +330,30 @@ void Producer<K, V>::close(Millis timeout) {
 template <class K, class V>
 inline void Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
                                     std::optional<BytesView> value, std::span<const Header> headers,
-                                    SendCallback&& callback) {
+                                    SendCallback&& callback, detail::SendState* future) {
   // Inlining and copying field by field keep the record in registers. Storing it and reloading it at different
   // widths would cost more than encoding it.
-  detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers};
+  detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers, .future = future};
   if (record.partition) bytes.partition = *record.partition;
   if (record.timestamp) bytes.timestamp = *record.timestamp;
   if (key) bytes.key = *key;
   if (value) bytes.value = *value;
-  if (Error error = detail::sendAs(mode, *backend_, bytes, std::move(callback))) [[unlikely]]
+  if (Error error = future != nullptr ? backend_->sendForFuture(bytes, std::move(callback))
+                                      : detail::sendAs(mode, *backend_, bytes, std::move(callback))) [[unlikely]]
     throwError(std::move(error));
 }
 
 template <class K, class V>
-void Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback) {
+void Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback,
+                                      detail::SendState* future) {
   intercept(original, std::move(callback), [&](const Record& record, HeaderList& headers, SendCallback&& done) {
     detail::ScratchBytes scratch;
     const auto key = detail::serialize(options_.keySerializer.get(), {record.topic, SerializationRole::Key, headers},
-                                       record.key, scratch.key);
-    const auto value = detail::serialize(
-        options_.valueSerializer.get(), {record.topic, SerializationRole::Value, headers}, record.value, scratch.value);
-    enqueue(mode, record, key, value, headers, std::move(done));
+                                       record.key, scratch.key());
+    const auto value =
+        detail::serialize(options_.valueSerializer.get(), {record.topic, SerializationRole::Value, headers},
+                          record.value, scratch.value());
+    enqueue(mode, record, key, value, headers, std::move(done), future);
   });
 }
 
@@ -352,18 +367,6 @@ void Producer<K, V>::intercept(const Record& record, SendCallback&& callback, Ne
   }
   HeaderList headers(std::span<const Header>(record.headers.data(), record.headers.size()));
   next(record, headers, std::move(callback));
-}
-
-template <class K, class V>
-SendCallback Producer<K, V>::fulfilling(std::future<RecordMetadata>& future) {
-  std::promise<RecordMetadata> promise;
-  future = promise.get_future();
-  return [promise = std::move(promise)](const RecordMetadata& sent, const Error& error) mutable {
-    if (error)
-      promise.set_exception(exceptionOf(error));
-    else
-      promise.set_value(sent);
-  };
 }
 
 template <class K, class V>

@@ -60,6 +60,13 @@ std::future<T> failedFuture(const Error& error) {
   return promise.get_future();
 }
 
+template <class Key, class T>
+Outcome<T>& outcomeOf(Outcomes<Key, T>& outcomes, const Key& key) {
+  const auto [at, isMissing] = outcomes.try_emplace(key);
+  if (isMissing) at->second.error = {ErrorCode::IllegalState, "the backend returned no result"};
+  return at->second;
+}
+
 /// Calls `start` with a callback that fulfils the futures of the result, unless the client refuses new calls.
 template <class Key, class T, class Keys, class Start>
 AdminResult<Key, T> keyed(const PendingCallsPtr& calls, const Keys& keys, Start start) {
@@ -86,7 +93,7 @@ AdminResult<Key, T> keyed(const PendingCallsPtr& calls, const Keys& keys, Start 
   start([state](Outcomes<Key, ValueOf<T>> outcomes) {
     Error first;
     for (auto& [key, promise] : state->values) {
-      auto& outcome = outcomes[key];
+      auto& outcome = outcomeOf(outcomes, key);
       if (!first) first = outcome.error;
       promise.set(std::move(outcome));
     }
@@ -144,41 +151,42 @@ Admin& Admin::operator=(Admin&& other) noexcept {
   return *this;
 }
 
-AdminResult<std::string, CreatedTopic> Admin::createTopics(std::vector<NewTopic> topics, AdminOptions options) {
+AdminResult<std::string, CreatedTopic> Admin::createTopics(std::vector<NewTopic> topics, CreateOptions options) {
   std::vector<std::string> names;
   for (const NewTopic& topic : topics) names.push_back(topic.name);
   return keyed<std::string, CreatedTopic>(
       calls_, names, [&](auto done) { backend_->createTopics(std::move(topics), options, std::move(done)); });
 }
 
-AdminResult<std::string, void> Admin::deleteTopics(std::vector<std::string> names, AdminOptions options) {
+AdminResult<std::string, void> Admin::deleteTopics(std::vector<std::string> names, DeleteTopicsOptions options) {
   return keyed<std::string, void>(calls_, names,
                                   [&](auto done) { backend_->deleteTopics(names, options, std::move(done)); });
 }
 
-AdminResult<std::string, void> Admin::deleteTopicsById(std::vector<std::string> ids, AdminOptions options) {
+AdminResult<std::string, void> Admin::deleteTopicsById(std::vector<std::string> ids, DeleteTopicsOptions options) {
   return keyed<std::string, void>(calls_, ids,
                                   [&](auto done) { backend_->deleteTopicsById(ids, options, std::move(done)); });
 }
 
-std::future<std::map<std::string, TopicListing>> Admin::listTopics(AdminOptions options) {
+std::future<std::map<std::string, TopicListing>> Admin::listTopics(ListTopicsOptions options) {
   return single<std::map<std::string, TopicListing>>(
       calls_, [&](auto done) { backend_->listTopics(options, std::move(done)); });
 }
 
-AdminResult<std::string, TopicDescription> Admin::describeTopics(std::vector<std::string> names, AdminOptions options) {
+AdminResult<std::string, TopicDescription> Admin::describeTopics(std::vector<std::string> names,
+                                                                 DescribeOptions options) {
   return keyed<std::string, TopicDescription>(
       calls_, names, [&](auto done) { backend_->describeTopics(names, options, std::move(done)); });
 }
 
 AdminResult<std::string, TopicDescription> Admin::describeTopicsById(std::vector<std::string> ids,
-                                                                     AdminOptions options) {
+                                                                     DescribeOptions options) {
   return keyed<std::string, TopicDescription>(
       calls_, ids, [&](auto done) { backend_->describeTopicsById(ids, options, std::move(done)); });
 }
 
 AdminResult<std::string, void> Admin::createPartitions(std::map<std::string, NewPartitions> topics,
-                                                       AdminOptions options) {
+                                                       CreateOptions options) {
   return keyed<std::string, void>(calls_, keysOf(topics),
                                   [&](auto done) { backend_->createPartitions(topics, options, std::move(done)); });
 }
@@ -191,7 +199,7 @@ std::future<std::map<TopicPartition, PartitionReassignment>> Admin::listPartitio
 }
 
 AdminResult<TopicPartition, ListedOffset> Admin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions,
-                                                             AdminOptions options) {
+                                                             ListOffsetsOptions options) {
   return keyed<TopicPartition, ListedOffset>(
       calls_, keysOf(partitions), [&](auto done) { backend_->listOffsets(partitions, options, std::move(done)); });
 }
@@ -210,7 +218,7 @@ std::future<std::map<TopicPartition, Error>> Admin::electLeaders(ElectionType ty
 }
 
 AdminResult<TopicPartition, void> Admin::alterPartitionReassignments(
-    std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, AdminOptions options) {
+    std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, ReassignmentOptions options) {
   return keyed<TopicPartition, void>(calls_, keysOf(reassignments), [&](auto done) {
     backend_->alterPartitionReassignments(reassignments, options, std::move(done));
   });
@@ -241,19 +249,19 @@ std::future<std::vector<ConfigResource>> Admin::listConfigResources(std::set<Con
 }
 
 AdminResult<ConfigResource, void> Admin::incrementalAlterConfigs(
-    std::map<ConfigResource, std::vector<AlterConfigOp>> changes, AdminOptions options) {
+    std::map<ConfigResource, std::vector<AlterConfigOp>> changes, AlterOptions options) {
   return keyed<ConfigResource, void>(calls_, keysOf(changes), [&](auto done) {
     backend_->incrementalAlterConfigs(changes, options, std::move(done));
   });
 }
 
 AdminResult<ConfigResource, std::vector<ConfigEntry>> Admin::describeConfigs(std::vector<ConfigResource> resources,
-                                                                             AdminOptions options) {
+                                                                             DescribeConfigsOptions options) {
   return keyed<ConfigResource, std::vector<ConfigEntry>>(
       calls_, resources, [&](auto done) { backend_->describeConfigs(resources, options, std::move(done)); });
 }
 
-std::future<ClusterDescription> Admin::describeCluster(AdminOptions options) {
+std::future<ClusterDescription> Admin::describeCluster(DescribeClusterOptions options) {
   return single<ClusterDescription>(calls_, [&](auto done) { backend_->describeCluster(options, std::move(done)); });
 }
 
@@ -266,39 +274,39 @@ std::future<void> Admin::unregisterController(std::int32_t controllerId, AdminOp
                       [&](auto done) { backend_->unregisterController(controllerId, options, std::move(done)); });
 }
 
-std::future<QuorumInfo> Admin::describeMetadataQuorum(AdminOptions options) {
+std::future<QuorumInfo> Admin::describeMetadataQuorum(DescribeOptions options) {
   return single<QuorumInfo>(calls_, [&](auto done) { backend_->describeMetadataQuorum(options, std::move(done)); });
 }
 
 std::future<void> Admin::addRaftVoter(std::int32_t voterId, std::string voterDirectoryId,
-                                      std::vector<RaftVoterEndpoint> endpoints, AdminOptions options) {
+                                      std::vector<RaftVoterEndpoint> endpoints, RaftVoterOptions options) {
   return single<void>(calls_, [&](auto done) {
     backend_->addRaftVoter(voterId, std::move(voterDirectoryId), std::move(endpoints), options, std::move(done));
   });
 }
 
-std::future<void> Admin::removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, AdminOptions options) {
+std::future<void> Admin::removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, RaftVoterOptions options) {
   return single<void>(calls_, [&](auto done) {
     backend_->removeRaftVoter(voterId, std::move(voterDirectoryId), options, std::move(done));
   });
 }
 
-std::future<FeatureMetadata> Admin::describeFeatures(AdminOptions options) {
+std::future<FeatureMetadata> Admin::describeFeatures(DescribeNodeOptions options) {
   return single<FeatureMetadata>(calls_, [&](auto done) { backend_->describeFeatures(options, std::move(done)); });
 }
 
 AdminResult<std::string, void> Admin::updateFeatures(std::map<std::string, FeatureUpdate> updates,
-                                                     AdminOptions options) {
+                                                     AlterOptions options) {
   if (updates.empty()) throwError({ErrorCode::IllegalArgument, "updateFeatures() needs at least one feature"});
   return keyed<std::string, void>(calls_, keysOf(updates),
                                   [&](auto done) { backend_->updateFeatures(updates, options, std::move(done)); });
 }
 
-std::future<std::vector<GroupListing>> Admin::listGroups(AdminOptions options) {
+std::future<std::vector<GroupListing>> Admin::listGroups(ListGroupsOptions options) {
   return single<std::vector<GroupListing>>(calls_, [&](auto done) { backend_->listGroups(options, std::move(done)); });
 }
 
-std::future<std::vector<GroupListing>> Admin::listConsumerGroups(AdminOptions options) {
+std::future<std::vector<GroupListing>> Admin::listConsumerGroups(ListGroupsOptions options) {
   return single<std::vector<GroupListing>>(calls_, [&](auto done) {
     backend_->listGroups(options, [done = std::move(done)](Outcome<std::vector<GroupListing>> outcome) {
       std::erase_if(outcome.value, [](const GroupListing& group) {
@@ -310,34 +318,34 @@ std::future<std::vector<GroupListing>> Admin::listConsumerGroups(AdminOptions op
 }
 
 AdminResult<std::string, ConsumerGroupDescription> Admin::describeConsumerGroups(std::vector<std::string> groups,
-                                                                                 AdminOptions options) {
+                                                                                 DescribeOptions options) {
   return keyed<std::string, ConsumerGroupDescription>(
       calls_, groups, [&](auto done) { backend_->describeConsumerGroups(groups, options, std::move(done)); });
 }
 
 AdminResult<std::string, ClassicGroupDescription> Admin::describeClassicGroups(std::vector<std::string> groups,
-                                                                               AdminOptions options) {
+                                                                               DescribeOptions options) {
   return keyed<std::string, ClassicGroupDescription>(
       calls_, groups, [&](auto done) { backend_->describeClassicGroups(groups, options, std::move(done)); });
 }
 
 AdminResult<std::string, void> Admin::removeMembersFromConsumerGroup(std::string group,
                                                                      std::vector<std::string> groupInstanceIds,
-                                                                     AdminOptions options) {
+                                                                     RemoveMembersOptions options) {
   if (groupInstanceIds.empty()) throwError({ErrorCode::IllegalArgument, "the list of members to remove is empty"});
   return keyed<std::string, void>(calls_, groupInstanceIds, [&](auto done) {
     backend_->removeMembersFromConsumerGroup(std::move(group), groupInstanceIds, options, std::move(done));
   });
 }
 
-std::future<void> Admin::removeAllMembersFromConsumerGroup(std::string group, AdminOptions options) {
+std::future<void> Admin::removeAllMembersFromConsumerGroup(std::string group, RemoveMembersOptions options) {
   return single<void>(calls_, [&](auto done) {
     backend_->removeAllMembersFromConsumerGroup(std::move(group), options, std::move(done));
   });
 }
 
 AdminResult<std::string, OffsetMap> Admin::listConsumerGroupOffsets(
-    std::map<std::string, std::optional<TopicPartitions>> groups, AdminOptions options) {
+    std::map<std::string, std::optional<TopicPartitions>> groups, ListGroupOffsetsOptions options) {
   return keyed<std::string, OffsetMap>(
       calls_, keysOf(groups), [&](auto done) { backend_->listConsumerGroupOffsets(groups, options, std::move(done)); });
 }
@@ -361,20 +369,21 @@ AdminResult<TopicPartition, void> Admin::alterConsumerGroupOffsets(std::string g
   });
 }
 
-std::future<std::vector<TransactionListing>> Admin::listTransactions(TransactionFilter filter, AdminOptions options) {
+std::future<std::vector<TransactionListing>> Admin::listTransactions(TransactionFilter filter,
+                                                                     DescribeOptions options) {
   return single<std::vector<TransactionListing>>(
       calls_, [&](auto done) { backend_->listTransactions(std::move(filter), options, std::move(done)); });
 }
 
 AdminResult<std::string, TransactionDescription> Admin::describeTransactions(std::vector<std::string> transactionalIds,
-                                                                             AdminOptions options) {
+                                                                             DescribeOptions options) {
   return keyed<std::string, TransactionDescription>(calls_, transactionalIds, [&](auto done) {
     backend_->describeTransactions(transactionalIds, options, std::move(done));
   });
 }
 
 AdminResult<TopicPartition, std::vector<ProducerState>> Admin::describeProducers(TopicPartitions partitions,
-                                                                                 AdminOptions options) {
+                                                                                 DescribeNodeOptions options) {
   return keyed<TopicPartition, std::vector<ProducerState>>(
       calls_, partitions, [&](auto done) { backend_->describeProducers(partitions, options, std::move(done)); });
 }
@@ -395,7 +404,7 @@ std::future<void> Admin::forceTerminateTransaction(std::string transactionalId, 
   return single<void>(calls_, [&](auto done) {
     backend_->fenceProducers({transactionalId}, options,
                              [transactionalId, done](Outcomes<std::string, FencedProducer> fenced) {
-                               done({fenced[transactionalId].error});
+                               done({outcomeOf(fenced, transactionalId).error});
                              });
   });
 }
@@ -423,7 +432,7 @@ std::future<std::map<ClientQuotaEntity, ClientQuotas>> Admin::describeClientQuot
 }
 
 AdminResult<ClientQuotaEntity, void> Admin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterations,
-                                                              AdminOptions options) {
+                                                              AlterOptions options) {
   std::vector<ClientQuotaEntity> entities;
   for (const ClientQuotaAlteration& alteration : alterations) entities.push_back(alteration.entity);
   return keyed<ClientQuotaEntity, void>(calls_, entities, [&](auto done) {

@@ -44,7 +44,7 @@ struct Route {
     return {.kind = Kind::Coordinator, .key = std::move(id), .coordinatorType = client::CoordinatorType::Transaction};
   }
   [[nodiscard]] static Route to(NodeId node) { return {Kind::Node, {}, node}; }
-  /// Replaces the route with AdminOptions::address, if that is set.
+  /// Replaces the route with the option `address`, if that is set.
   [[nodiscard]] Route orAddress(const std::string& address) && {
     return address.empty() ? std::move(*this) : Route{Kind::Address, address, -1, isServedByControllers};
   }

@@ -113,8 +113,8 @@ ConfigEntry entryOf(const DescribeConfigsResponse::DescribeConfigsResourceResult
 
 using ConfigGather = Gather<ConfigResource, std::vector<ConfigEntry>>;
 
-DescribeConfigsRequest describeConfigsRequest(const std::vector<ConfigResource>& resources, const AdminOptions& options,
-                                              std::int16_t version) {
+DescribeConfigsRequest describeConfigsRequest(const std::vector<ConfigResource>& resources,
+                                              const DescribeConfigsOptions& options, std::int16_t version) {
   DescribeConfigsRequest request;
   request.includeSynonyms = options.includeSynonyms;
   request.includeDocumentation = options.includeDocumentation &&
@@ -166,7 +166,7 @@ void addChanges(IncrementalAlterConfigsRequest& request, const ConfigResource& r
 
 }  // namespace
 
-void NetworkAdmin::describeCluster(const AdminOptions& options, OutcomeCallback<ClusterDescription> done) {
+void NetworkAdmin::describeCluster(const DescribeClusterOptions& options, OutcomeCallback<ClusterDescription> done) {
   const bool toControllers = client_->settings().toControllers;
   if (toControllers && options.includeFencedBrokers)
     return done({Error(ErrorCode::IllegalArgument, "controllers do not list fenced brokers"), {}});
@@ -213,7 +213,7 @@ void NetworkAdmin::listConfigResources(std::set<ConfigResource::Type> types, con
   RoutedCall<Request>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const AdminOptions& options,
+void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const DescribeConfigsOptions& options,
                                    OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) {
   auto gather = std::make_shared<ConfigGather>(std::move(done));
   gather->expectDistinct(resources);
@@ -237,7 +237,7 @@ void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const 
 }
 
 void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
-                                           const AdminOptions& options,
+                                           const AlterOptions& options,
                                            OutcomesCallback<ConfigResource, Nothing> done) {
   using Request = IncrementalAlterConfigsRequest;
   auto gather = std::make_shared<Gather<ConfigResource, Nothing>>(std::move(done));

@@ -187,7 +187,7 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
 
 }  // namespace
 
-void NetworkAdmin::describeTopics(std::vector<std::string> names, const AdminOptions& options,
+void NetworkAdmin::describeTopics(std::vector<std::string> names, const DescribeOptions& options,
                                   OutcomesCallback<std::string, TopicDescription> done) {
   auto gather = std::make_shared<DescriptionGather>(std::move(done));
   refuseEmptyNames(names, std::identity(), *gather);
@@ -198,7 +198,7 @@ void NetworkAdmin::describeTopics(std::vector<std::string> names, const AdminOpt
   std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(gather))->start();
 }
 
-void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const AdminOptions& options,
+void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const DescribeOptions& options,
                                       OutcomesCallback<std::string, TopicDescription> done) {
   auto gather = std::make_shared<DescriptionGather>(std::move(done));
   MetadataRequest request;

@@ -38,7 +38,8 @@ Error errorIn(const std::string& feature, const FeatureUpdate& update) {
 
 }  // namespace
 
-void NetworkAdmin::describeFeatures(const AdminOptions& options, OutcomeCallback<FeatureMetadata> done) {
+void NetworkAdmin::describeFeatures(const DescribeNodeOptions& options, OutcomeCallback<FeatureMetadata> done) {
+  if (options.nodeId && !options.address.empty()) return done({{ErrorCode::IllegalArgument, kNodeOrAddress}, {}});
   Route route = options.nodeId ? Route::to(*options.nodeId) : Route::anyNode();
   auto spec = specOf<ApiVersionsRequest>("describeFeatures",
                                          std::move(route).orAddress(options.address).orActiveController(), options);
@@ -51,7 +52,7 @@ void NetworkAdmin::describeFeatures(const AdminOptions& options, OutcomeCallback
   RoutedCall<ApiVersionsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, const AdminOptions& options,
+void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, const AlterOptions& options,
                                   TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   for (const auto& [feature, update] : updates) gather->expect(feature);

@@ -88,7 +88,7 @@ Error offsetsIn(const OffsetFetchResponse& response, OffsetMap& offsets) {
 }  // namespace
 
 void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
-                                            const AdminOptions& options,
+                                            const ListGroupOffsetsOptions& options,
                                             OutcomesCallback<std::string, OffsetMap> done) {
   auto gather = std::make_shared<Gather<std::string, OffsetMap>>(std::move(done));
   for (const auto& [group, partitions] : groups) gather->expect(group);

@@ -252,7 +252,7 @@ class GroupList {
   void fail(const Error& error) {
     if (!error_) error_ = error;
   }
-  void take(const ListGroupsResponse& response, const AdminOptions& options) {
+  void take(const ListGroupsResponse& response, const ListGroupsOptions& options) {
     if (response.errorCode != ErrorCode::None) return fail(response.errorCode);
     for (const auto& from : response.groups) {
       if (!chosen(options.groupStates, from.groupState) || !chosen(options.groupTypes, from.groupType)) continue;
@@ -270,7 +270,7 @@ class GroupList {
 
 }  // namespace
 
-void NetworkAdmin::listGroups(const AdminOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
+void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
   auto list = std::make_shared<GroupList>(std::move(done));
   const TimePoint deadline = deadlineOf(options);
   routeToAll(router_, "listGroups", options.address, deadline, [this, options, deadline, list](const auto& brokers) {
@@ -303,7 +303,7 @@ void NetworkAdmin::listGroups(const AdminOptions& options, OutcomeCallback<std::
   });
 }
 
-void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
+void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const DescribeOptions& options,
                                           OutcomesCallback<std::string, ConsumerGroupDescription> done) {
   auto gather = std::make_shared<Gather<std::string, ConsumerGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
@@ -311,7 +311,7 @@ void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const
     describeEitherType(router_, {"describeConsumerGroups", id, deadlineOf(options), options.address}, into(gather, id));
 }
 
-void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const AdminOptions& options,
+void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const DescribeOptions& options,
                                          OutcomesCallback<std::string, ClassicGroupDescription> done) {
   auto gather = std::make_shared<Gather<std::string, ClassicGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
@@ -320,14 +320,14 @@ void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const 
 }
 
 void NetworkAdmin::removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
-                                                  const AdminOptions& options, TextOutcomes done) {
+                                                  const RemoveMembersOptions& options, TextOutcomes done) {
   std::vector<MemberDescription> members;
   for (std::string& id : instanceIds) members.push_back({.groupInstanceId = std::move(id)});
   removeMembers(router_, {"removeMembersFromConsumerGroup", std::move(group), deadlineOf(options)}, members,
                 options.reason, std::move(done));
 }
 
-void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const AdminOptions& options,
+void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const RemoveMembersOptions& options,
                                                      OutcomeCallback<Nothing> done) {
   const GroupCall call{"removeAllMembersFromConsumerGroup", std::move(group), deadlineOf(options)};
   describeEitherType(

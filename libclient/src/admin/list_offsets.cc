@@ -40,7 +40,7 @@ Outcomes<TopicPartition, ListedOffset> offsetsIn(const ListOffsetsResponse& resp
 
 }  // namespace
 
-void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions& options,
+void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const ListOffsetsOptions& options,
                                OutcomesCallback<TopicPartition, ListedOffset> done) {
   using Call = LeaderCall<ListOffsetsRequest, ListedOffset>;
   Call::Spec spec{.name = "listOffsets",
@@ -49,6 +49,8 @@ void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, 
                   .address = options.address,
                   .waitsForTopics = false};
   for (const auto& entry : partitions) spec.partitions.insert(entry.first);
+  if (options.nodeId && options.readCommitted)
+    return refuseAll(spec.partitions, "readCommitted cannot be combined with nodeId", done);
   const NodeId replicaId = options.nodeId ? kAnyReplica : kLeaderOnly;
   spec.build = [wanted = std::move(partitions), readCommitted = options.readCommitted, replicaId](
                    const TopicPartitions& hosted, client::CallOptions& call) {

@@ -41,20 +41,20 @@ class NetworkAdmin final : public detail::AdminBackend {
     ::operator delete(admin);
   }
 
-  void createTopics(std::vector<NewTopic> topics, const AdminOptions& options,
+  void createTopics(std::vector<NewTopic> topics, const CreateOptions& options,
                     OutcomesCallback<std::string, CreatedTopic> done) override;
-  void deleteTopics(std::vector<std::string> names, const AdminOptions& options, TextOutcomes done) override;
-  void deleteTopicsById(std::vector<std::string> ids, const AdminOptions& options, TextOutcomes done) override;
-  void listTopics(const AdminOptions& options, OutcomeCallback<std::map<std::string, TopicListing>> done) override;
-  void describeTopics(std::vector<std::string> names, const AdminOptions& options,
+  void deleteTopics(std::vector<std::string> names, const DeleteTopicsOptions& options, TextOutcomes done) override;
+  void deleteTopicsById(std::vector<std::string> ids, const DeleteTopicsOptions& options, TextOutcomes done) override;
+  void listTopics(const ListTopicsOptions& options, OutcomeCallback<std::map<std::string, TopicListing>> done) override;
+  void describeTopics(std::vector<std::string> names, const DescribeOptions& options,
                       OutcomesCallback<std::string, TopicDescription> done) override;
-  void describeTopicsById(std::vector<std::string> ids, const AdminOptions& options,
+  void describeTopicsById(std::vector<std::string> ids, const DescribeOptions& options,
                           OutcomesCallback<std::string, TopicDescription> done) override;
-  void createPartitions(std::map<std::string, NewPartitions> topics, const AdminOptions& options,
+  void createPartitions(std::map<std::string, NewPartitions> topics, const CreateOptions& options,
                         TextOutcomes done) override;
   void listPartitionReassignments(std::optional<TopicPartitions> partitions, const AdminOptions& options,
                                   OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) override;
-  void listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions& options,
+  void listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const ListOffsetsOptions& options,
                    OutcomesCallback<TopicPartition, ListedOffset> done) override;
   void deleteRecords(std::map<TopicPartition, RecordsToDelete> partitions, const AdminOptions& options,
                      OutcomesCallback<TopicPartition, DeletedRecords> done) override;
@@ -62,7 +62,7 @@ class NetworkAdmin final : public detail::AdminBackend {
   void electLeaders(ElectionType type, std::optional<TopicPartitions> partitions, const AdminOptions& options,
                     OutcomeCallback<std::map<TopicPartition, Error>> done) override;
   void alterPartitionReassignments(std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments,
-                                   const AdminOptions& options,
+                                   const ReassignmentOptions& options,
                                    OutcomesCallback<TopicPartition, Nothing> done) override;
   void describeLogDirs(std::vector<std::int32_t> brokers, const AdminOptions& options,
                        OutcomesCallback<std::int32_t, std::map<std::string, LogDirDescription>> done) override;
@@ -74,46 +74,47 @@ class NetworkAdmin final : public detail::AdminBackend {
   void listConfigResources(std::set<ConfigResource::Type> types, const AdminOptions& options,
                            OutcomeCallback<std::vector<ConfigResource>> done) override;
   void incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
-                               const AdminOptions& options, OutcomesCallback<ConfigResource, Nothing> done) override;
-  void describeConfigs(std::vector<ConfigResource> resources, const AdminOptions& options,
+                               const AlterOptions& options, OutcomesCallback<ConfigResource, Nothing> done) override;
+  void describeConfigs(std::vector<ConfigResource> resources, const DescribeConfigsOptions& options,
                        OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) override;
-  void describeCluster(const AdminOptions& options, OutcomeCallback<ClusterDescription> done) override;
+  void describeCluster(const DescribeClusterOptions& options, OutcomeCallback<ClusterDescription> done) override;
   void unregisterBroker(std::int32_t brokerId, const AdminOptions& options, OutcomeCallback<Nothing> done) override;
   void unregisterController(std::int32_t controllerId, const AdminOptions& options,
                             OutcomeCallback<Nothing> done) override;
 
-  void describeMetadataQuorum(const AdminOptions& options, OutcomeCallback<QuorumInfo> done) override;
+  void describeMetadataQuorum(const DescribeOptions& options, OutcomeCallback<QuorumInfo> done) override;
   void addRaftVoter(std::int32_t voterId, std::string voterDirectoryId, std::vector<RaftVoterEndpoint> endpoints,
-                    const AdminOptions& options, OutcomeCallback<Nothing> done) override;
-  void removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const AdminOptions& options,
+                    const RaftVoterOptions& options, OutcomeCallback<Nothing> done) override;
+  void removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const RaftVoterOptions& options,
                        OutcomeCallback<Nothing> done) override;
 
-  void describeFeatures(const AdminOptions& options, OutcomeCallback<FeatureMetadata> done) override;
-  void updateFeatures(std::map<std::string, FeatureUpdate> updates, const AdminOptions& options,
+  void describeFeatures(const DescribeNodeOptions& options, OutcomeCallback<FeatureMetadata> done) override;
+  void updateFeatures(std::map<std::string, FeatureUpdate> updates, const AlterOptions& options,
                       TextOutcomes done) override;
 
-  void listGroups(const AdminOptions& options, OutcomeCallback<std::vector<GroupListing>> done) override;
-  void describeConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
+  void listGroups(const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) override;
+  void describeConsumerGroups(std::vector<std::string> groups, const DescribeOptions& options,
                               OutcomesCallback<std::string, ConsumerGroupDescription> done) override;
-  void describeClassicGroups(std::vector<std::string> groups, const AdminOptions& options,
+  void describeClassicGroups(std::vector<std::string> groups, const DescribeOptions& options,
                              OutcomesCallback<std::string, ClassicGroupDescription> done) override;
   void removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
-                                      const AdminOptions& options, TextOutcomes done) override;
-  void removeAllMembersFromConsumerGroup(std::string group, const AdminOptions& options,
+                                      const RemoveMembersOptions& options, TextOutcomes done) override;
+  void removeAllMembersFromConsumerGroup(std::string group, const RemoveMembersOptions& options,
                                          OutcomeCallback<Nothing> done) override;
   void listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
-                                const AdminOptions& options, OutcomesCallback<std::string, OffsetMap> done) override;
+                                const ListGroupOffsetsOptions& options,
+                                OutcomesCallback<std::string, OffsetMap> done) override;
   void deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) override;
   void deleteConsumerGroupOffsets(std::string group, TopicPartitions partitions, const AdminOptions& options,
                                   OutcomesCallback<TopicPartition, Nothing> done) override;
   void alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
                                  OutcomesCallback<TopicPartition, Nothing> done) override;
 
-  void listTransactions(TransactionFilter filter, const AdminOptions& options,
+  void listTransactions(TransactionFilter filter, const DescribeOptions& options,
                         OutcomeCallback<std::vector<TransactionListing>> done) override;
-  void describeTransactions(std::vector<std::string> ids, const AdminOptions& options,
+  void describeTransactions(std::vector<std::string> ids, const DescribeOptions& options,
                             OutcomesCallback<std::string, TransactionDescription> done) override;
-  void describeProducers(TopicPartitions partitions, const AdminOptions& options,
+  void describeProducers(TopicPartitions partitions, const DescribeNodeOptions& options,
                          OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) override;
   void abortTransaction(AbortTransactionSpec transaction, const AdminOptions& options,
                         OutcomeCallback<Nothing> done) override;
@@ -128,7 +129,7 @@ class NetworkAdmin final : public detail::AdminBackend {
                   OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) override;
   void describeClientQuotas(ClientQuotaFilter filter, const AdminOptions& options,
                             OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) override;
-  void alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AdminOptions& options,
+  void alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AlterOptions& options,
                          OutcomesCallback<ClientQuotaEntity, Nothing> done) override;
   void describeUserScramCredentials(
       std::vector<std::string> users, const AdminOptions& options,
@@ -141,14 +142,14 @@ class NetworkAdmin final : public detail::AdminBackend {
  private:
   /// Creates the first step of a call and starts its time limit. Later steps must reuse the deadline.
   template <class Request>
-  [[nodiscard]] CallSpec<Request> specOf(std::string name, Route route, const AdminOptions& options) {
+  [[nodiscard]] CallSpec<Request> specOf(std::string name, Route route, const auto& options) {
     CallSpec<Request> spec;
     spec.name = std::move(name);
     spec.route = std::move(route);
     spec.deadline = deadlineOf(options);
     return spec;
   }
-  [[nodiscard]] TimePoint deadlineOf(const AdminOptions& options) const {
+  [[nodiscard]] TimePoint deadlineOf(const auto& options) const {
     const TimePoint now = client_->loop().now();
     return options.timeout ? after(now, *options.timeout) : now + defaultTimeout_;
   }
@@ -213,6 +214,16 @@ class Gather {
   OutcomesCallback<Key, T> done_;
   const int exceptions_ = std::uncaught_exceptions();
 };
+
+/// Fails every key without contacting a broker.
+template <class Key, class T>
+void refuseAll(const auto& keys, const char* problem, const OutcomesCallback<Key, T>& done) {
+  Outcomes<Key, T> outcomes;
+  for (const Key& key : keys) outcomes[key].error = {ErrorCode::IllegalArgument, problem};
+  done(std::move(outcomes));
+}
+
+inline constexpr const char* kNodeOrAddress = "set either nodeId or address";
 
 /// Fails and removes empty names without contacting a broker, as Kafka's client does.
 template <class Names, class NameOf, class T>

@@ -89,7 +89,7 @@ void NetworkAdmin::unregisterController(std::int32_t controllerId, const AdminOp
   RoutedCall<Request>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::describeMetadataQuorum(const AdminOptions& options, OutcomeCallback<QuorumInfo> done) {
+void NetworkAdmin::describeMetadataQuorum(const DescribeOptions& options, OutcomeCallback<QuorumInfo> done) {
   auto spec = specOf<DescribeQuorumRequest>("describeMetadataQuorum",
                                             Route::anyNode().orAddress(options.address).orActiveController(), options);
   // A broker holds this request while it has no controller, which must not delay the other calls to it.
@@ -114,7 +114,7 @@ void NetworkAdmin::describeMetadataQuorum(const AdminOptions& options, OutcomeCa
 }
 
 void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectoryId,
-                                std::vector<RaftVoterEndpoint> endpoints, const AdminOptions& options,
+                                std::vector<RaftVoterEndpoint> endpoints, const RaftVoterOptions& options,
                                 OutcomeCallback<Nothing> done) {
   using Request = protocol::AddRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);
@@ -131,7 +131,7 @@ void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectory
   RoutedCall<Request>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const AdminOptions& options,
+void NetworkAdmin::removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const RaftVoterOptions& options,
                                    OutcomeCallback<Nothing> done) {
   using Request = protocol::RemoveRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);

@@ -43,7 +43,7 @@ void NetworkAdmin::describeClientQuotas(ClientQuotaFilter filter, const AdminOpt
   RoutedCall<DescribeClientQuotasRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AdminOptions& options,
+void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AlterOptions& options,
                                      OutcomesCallback<ClientQuotaEntity, Nothing> done) {
   auto gather = std::make_shared<Gather<ClientQuotaEntity, Nothing>>(std::move(done));
   if (alterations.empty()) return;

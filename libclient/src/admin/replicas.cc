@@ -74,7 +74,7 @@ void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions
 }
 
 void NetworkAdmin::alterPartitionReassignments(
-    std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, const AdminOptions& options,
+    std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, const ReassignmentOptions& options,
     OutcomesCallback<TopicPartition, Nothing> done) {
   auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
   AlterRequest request;

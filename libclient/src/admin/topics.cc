@@ -79,7 +79,7 @@ Error settle(Entries& requested, const Results& results, bool retriesThrottled, 
 
 }  // namespace
 
-void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const AdminOptions& options,
+void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const CreateOptions& options,
                                 OutcomesCallback<std::string, CreatedTopic> done) {
   auto gather = std::make_shared<Gather<std::string, CreatedTopic>>(std::move(done));
   refuseEmptyNames(topics, nameOf, *gather);
@@ -118,7 +118,7 @@ void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const AdminOptions
   RoutedCall<CreateTopicsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::deleteTopics(std::vector<std::string> names, const AdminOptions& options, TextOutcomes done) {
+void NetworkAdmin::deleteTopics(std::vector<std::string> names, const DeleteTopicsOptions& options, TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   refuseEmptyNames(names, std::identity(), *gather);
   gather->expectDistinct(names);
@@ -149,7 +149,8 @@ void NetworkAdmin::deleteTopics(std::vector<std::string> names, const AdminOptio
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const AdminOptions& options, TextOutcomes done) {
+void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const DeleteTopicsOptions& options,
+                                    TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   auto request = std::make_shared<DeleteTopicsRequest>();
   for (const Uuid& id : expectTopicIds(std::move(ids), *gather)) request->topics.emplace_back().topicId = id;
@@ -171,7 +172,8 @@ void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const AdminOpt
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::listTopics(const AdminOptions& options, OutcomeCallback<std::map<std::string, TopicListing>> done) {
+void NetworkAdmin::listTopics(const ListTopicsOptions& options,
+                              OutcomeCallback<std::map<std::string, TopicListing>> done) {
   auto spec = specOf<protocol::MetadataRequest>("listTopics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = protocol::versions::metadata_request::kTopicsNullable.first;  // null asks for all topics
   spec.build = [](std::int16_t version) -> Result<protocol::MetadataRequest> {
@@ -193,7 +195,7 @@ void NetworkAdmin::listTopics(const AdminOptions& options, OutcomeCallback<std::
   RoutedCall<protocol::MetadataRequest>::start(router_, std::move(spec));
 }
 
-void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics, const AdminOptions& options,
+void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics, const CreateOptions& options,
                                     TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   if (topics.empty()) return;

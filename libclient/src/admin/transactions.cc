@@ -106,7 +106,7 @@ Error errorForId(ErrorCode code, const std::string& id) {
 
 }  // namespace
 
-void NetworkAdmin::listTransactions(TransactionFilter filter, const AdminOptions& options,
+void NetworkAdmin::listTransactions(TransactionFilter filter, const DescribeOptions& options,
                                     OutcomeCallback<Listings> done) {
   auto gather = std::make_shared<Gather<NodeId, Listings>>([done = std::move(done)](const auto& byBroker) {
     done(byBroker.empty() ? Outcome<Listings>{Error(ErrorCode::BrokerNotAvailable)} : merge(byBroker));
@@ -120,7 +120,7 @@ void NetworkAdmin::listTransactions(TransactionFilter filter, const AdminOptions
              });
 }
 
-void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const AdminOptions& options,
+void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const DescribeOptions& options,
                                         OutcomesCallback<std::string, TransactionDescription> done) {
   auto gather = std::make_shared<Gather<std::string, TransactionDescription>>(std::move(done));
   gather->expectDistinct(ids);
@@ -149,8 +149,9 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Admi
   }
 }
 
-void NetworkAdmin::describeProducers(TopicPartitions partitions, const AdminOptions& options,
+void NetworkAdmin::describeProducers(TopicPartitions partitions, const DescribeNodeOptions& options,
                                      OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) {
+  if (options.nodeId && !options.address.empty()) return refuseAll(partitions, kNodeOrAddress, done);
   using Call = LeaderCall<DescribeProducersRequest, std::vector<ProducerState>>;
   Call::Spec spec{.name = "describeProducers",
                   .deadline = deadlineOf(options),

@@ -87,6 +87,7 @@ struct Batch {
   record::BatchBuilder builder;
   std::size_t sizeLimit = 0;  ///< while it is open; reconsidered whenever a record does not fit
   bool isFilled = false;      ///< it has reached batch.size
+  std::uint32_t waiters = 0;  ///< threads that blocked on the futures of its records while it was open
   PendingRecords pending = {};
   TimePoint createdAt;
   std::uint64_t order = 0;  ///< position within the partition; gaps leave room for splitting

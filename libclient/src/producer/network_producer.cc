@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <klamm/detail/producer_interceptors.h>
+#include <klamm/detail/thread_spare.h>
 #include <klamm/exceptions.h>
 
 #include <algorithm>
@@ -99,6 +100,7 @@ NetworkProducer::~NetworkProducer() {
   static_cast<void>(close(std::chrono::duration_cast<Millis>(settings_.deliveryTimeout)));
   // If close() was called from a callback, the I/O thread is still running.
   client_->close();
+  futures_->detach();
 }
 
 /// All calls are inlined (gnu::flatten), because about 90% of records take only this path.
@@ -109,6 +111,12 @@ NetworkProducer::~NetworkProducer() {
   if (appended.readyNow) [[unlikely]]
     afterAppend(appended);
   return {};
+}
+
+/// Only the slow path tells the future its batch, so that records with a callback do not pay for that.
+Error NetworkProducer::sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) {
+  record.future->setProducer(futures_);
+  return sendSlowPath(record, callback);
 }
 
 RecordAccumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
@@ -274,7 +282,8 @@ Result<std::int32_t> NetworkProducer::choosePartition(const Topic& topic, const 
     return partitionOfKey(*record.key, *topic.table.load(std::memory_order_acquire));
   }
   const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
-  thread_local std::vector<std::int32_t> available;
+  detail::ThreadSpare<std::vector<std::int32_t>> spare;
+  std::vector<std::int32_t>& available = *spare;
   available.clear();
   for (const OpenBatches* queue : table.queues) {
     if (queue->hints.hasLeader.load(std::memory_order_relaxed)) available.push_back(queue->partition);

@@ -19,6 +19,7 @@
 #include "producer/backlog.h"
 #include "producer/loop_waits.h"
 #include "producer/record_accumulator.h"
+#include "producer/send_future.h"
 #include "producer/sender_driver.h"
 #include "producer/settings.h"
 
@@ -36,6 +37,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   static void operator delete(NetworkProducer* backend, std::destroying_delete_t);
 
   [[nodiscard]] Error send(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Error sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) override;
   [[nodiscard]] Error flush(Millis timeout) override;
   [[nodiscard]] Error initTransactions() override { return transact(TransactionCall::Init); }
   [[nodiscard]] Error beginTransaction() override { return transact(TransactionCall::Begin); }
@@ -149,6 +151,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   client::PendingCallbacks callbacks_;
   Mutex refusedMutex_;
   std::map<std::thread::id, Need> refused_ KLAMM_GUARDED_BY(refusedMutex_);  ///< for each thread's whenWritable()
+  const std::shared_ptr<FutureLink> futures_ = std::make_shared<FutureLink>(
+      client_->log(), settings_.adaptsLinger ? [this] { deferDrive(); } : std::function<void()>());
   std::uint64_t listener_ = 0;
   std::atomic<bool> closing_ = false;
   std::atomic<bool> failed_ = false;

@@ -22,10 +22,18 @@ void OpenBatches::updateReady(const ProducerSettings& settings) {
                  batches.back()->builder.estimatedSize(ratio) / settings.batchSize;
     }
   }
+  isAwaited.store(!batches.empty() && batches.front()->waiters > 0);
   length.store(static_cast<std::uint32_t>(backlog), std::memory_order_relaxed);
   // Sequentially consistent with BrokerFlow::isFull(), so a thread that fills a batch and one that frees a slot cannot
   // both miss each other.
   readyAt.store(at);
+}
+
+bool OpenBatches::addWaiter(std::uint64_t order) {
+  const SpinGuard guard(lock);
+  if (batches.empty() || batches.back()->order != order || !batches.back()->is(BatchState::Open)) return false;
+  if (batches.size() == 1) isAwaited.store(true);
+  return ++batches.back()->waiters == 1;
 }
 
 void OpenBatches::insertInOrder(std::unique_ptr<Batch>&& batch) {

@@ -58,6 +58,7 @@ struct OpenBatches {
   /// When the first batch may be sent, in steady clock nanoseconds. kNever if the queue is empty.
   std::atomic<std::int64_t> readyAt = kNever;
   std::atomic<std::uint32_t> length = 0;  ///< the backlog, in batches of batch.size
+  std::atomic<bool> isAwaited = false;    ///< the first batch has waiters
   LeaderHints hints;
 
   /// Returns true if the broker is at its in-flight limit. Its next response will drive the sender.
@@ -65,7 +66,9 @@ struct OpenBatches {
     const BrokerFlow* flow = hints.broker.load();
     return flow != nullptr && flow->isFull();
   }
-  /// Recomputes readyAt and length.
+  /// Counts a thread that blocks on the batch with this order, if that is open. Returns true for its first waiter.
+  [[nodiscard]] bool addWaiter(std::uint64_t order) KLAMM_EXCLUDES(lock);
+  /// Recomputes readyAt, length and isAwaited.
   void updateReady(const ProducerSettings& settings) KLAMM_REQUIRES(lock);
   /// Inserts a batch by its order, so a retry precedes newer batches. If this throws, the caller keeps the batch.
   void insertInOrder(std::unique_ptr<Batch>&& batch) KLAMM_REQUIRES(lock);

@@ -4,6 +4,8 @@
 #include <bit>
 #include <string>
 
+#include "producer/send_future.h"
+
 namespace klamm::producer {
 namespace {
 
@@ -113,6 +115,7 @@ Result<RecordAccumulator::Appended> RecordAccumulator::append(Topic& topic, std:
         }
         if (!write(queue, *batch, record, size, callback))
           return fail(ErrorCode::MessageTooLarge, "A record must be smaller than 2 GiB.");
+        if (record.future != nullptr) record.future->setBatch(queue, batch->order);
         return appended(queue, *batch, partition < 0, size.record, memory);
       }
       wanted = std::max(needed, chunkSize(queue, batch));

@@ -59,7 +59,13 @@ class Sender {
     BrokerFlow flow = {};
     TimePoint lastDrained;
     std::vector<OpenBatches*> ready = {};
-    std::size_t turn = 0;  ///< the index in `ready` at which the next request starts
+    std::size_t turn = 0;          ///< the index in `ready` at which the next request starts
+    std::size_t waiters = 0;       ///< threads that wait for the requests in flight
+    bool isSlowAndShared = false;  ///< the last request with waiters had several, and took longer than linger.ms
+
+    /// Returns true if a batch with waiters may stop lingering. Otherwise each thread would send a request of its own.
+    /// A slow broker also serves one request for all threads sooner than two for half of them each.
+    [[nodiscard]] bool servesWaiters() const noexcept { return waiters == 0 && !isSlowAndShared; }
   };
   /// Batches in flight to one broker.
   struct Request {
@@ -68,6 +74,7 @@ class Sender {
     std::int16_t minVersion = 0;
     std::int16_t maxVersion = 0;
     TimePoint sentAt = {};
+    std::size_t waiters = 0;  ///< the sum of Batch::waiters
     std::size_t smallInFlight =
         0;                ///< small requests in flight when this was sent, including itself; 0 if it is not small
     bool unsent = false;  ///< there was no memory to send it; tick() retries its batches

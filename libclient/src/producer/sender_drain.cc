@@ -96,7 +96,7 @@ TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions
   if (node == nullptr) node = std::make_unique<Node>(stateOf(queue).leader, settings_.maxInFlight, now);
   // A broker without a free slot needs no timer: its next response will drive again.
   const TimePoint next = readyAt > now && node->inFlight < settings_.maxInFlight ? readyAt : TimePoint::max();
-  if (readyAt > now && !hurry) return next;
+  if (readyAt > now && !hurry && !(queue.isAwaited.load() && node->servesWaiters())) return next;
   if (queue.hints.broker.load() != &node->flow) queue.hints.broker.store(&node->flow);
   if (node->ready.empty()) readyNodes_.push_back(node.get());
   node->ready.push_back(&queue);
@@ -134,6 +134,7 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
     sent = true;
     node.lastDrained = now;
     ++node.inFlight;
+    node.waiters += request->waiters;
     if (request->bytes() < RequestWindow::kSmall) request->smallInFlight = ++node.smallInFlight;
     inFlight_.push_back(request);
     actions.requests.push_back(std::move(request));
@@ -208,8 +209,9 @@ bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now) const {
   if (queue.batches.empty()) return false;
   const Batch& first = *queue.batches.front();
   if (first.is(BatchState::Compressing)) return false;  // the compressing thread will drive again
-  if (first.inRetry() ? first.retryAt > now
-                      : TimePoint(Duration(queue.readyAt.load())) > now && !accumulator_.skipsLinger()) {
+  if (first.inRetry()
+          ? first.retryAt > now
+          : TimePoint(Duration(queue.readyAt.load())) > now && !accumulator_.skipsLinger() && first.waiters == 0) {
     return false;
   }
   return !settings_.idempotent || idempotence_.mayDrain(stateOf(queue).sequences, first);
@@ -228,6 +230,7 @@ bool Sender::drainFirst(OpenBatches& queue, Request& request, Room room, TimePoi
         if (first->size > (first->isGrown ? room.forGrown : room.forOthers)) return false;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();
+        request.waiters += first->waiters;
         first->count = first->recordCount();
         first->moveTo(BatchState::InFlight);
         queue.lastPending = std::max(first->pending.sizeInBytes(), queue.lastPending / 2);

@@ -99,6 +99,9 @@ void Sender::measure(const Request& request) {
 void Sender::endFlight(const Request& request) {
   KLAMM_CHECK(request.node->inFlight > 0 && request.node->smallInFlight <= request.node->inFlight);
   --request.node->inFlight;
+  request.node->waiters -= request.waiters;
+  if (request.waiters > 0)
+    request.node->isSlowAndShared = request.waiters > 1 && clock_.now() - request.sentAt > settings_.linger;
   if (request.smallInFlight > 0) --request.node->smallInFlight;
   request.node->flow.setFull(false);
   std::erase_if(inFlight_, [&request](const auto& one) { return one.get() == &request; });

@@ -115,6 +115,7 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
           ? lowerCase(config.get(key::bufferMemoryAllocationStrategy, kProducer)) == "incremental"
           : settings.adaptsBatchSize;
   settings.linger = config.get(key::lingerMs, kProducer);
+  settings.adaptsLinger = !config.has(key::lingerMs.name);
   settings.bufferMemory = static_cast<std::size_t>(config.get(key::bufferMemory, kProducer));
   settings.maxBlock = config.get(key::maxBlockMs, kProducer);
   settings.deliveryTimeout = config.get(key::deliveryTimeoutMs, kProducer);

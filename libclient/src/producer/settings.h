@@ -28,6 +28,7 @@ struct ProducerSettings {
   bool adaptsBatchSize = false;        ///< batch.size is not set
   bool reservesIncrementally = false;  ///< a batch takes its memory as it fills, instead of batchSize at once
   Duration linger = std::chrono::milliseconds(5);
+  bool adaptsLinger = false;  ///< linger.ms is not set, so a thread that blocks on a future ends the lingering
   std::size_t bufferMemory = std::size_t{32} << 20;
   Duration maxBlock = std::chrono::minutes(1);
   Duration deliveryTimeout = std::chrono::minutes(2);

@@ -240,6 +240,26 @@ void process(const Arguments& arguments) {
   });
 }
 
+/// Each of --threads threads sends a record and waits for its future, again and again, for --millis.
+void sendAndWait(const Arguments& arguments) {
+  TextProducer producer(configOf(arguments));
+  const std::string value(static_cast<std::size_t>(arguments.numberOr("size", 100)), 'v');
+  const TextProducer::Record record{.topic = arguments.text("topic"), .value = value};
+  static_cast<void>(producer.send(record).get());  // connects
+  const Clock::time_point start = Clock::now(), end = start + Millis(arguments.numberOr("millis", 3000));
+  std::atomic<std::int64_t> sent = 0;
+  std::vector<std::thread> threads(static_cast<std::size_t>(arguments.numberOr("threads", 1)));
+  for (std::thread& thread : threads) {
+    thread = std::thread([&] {
+      for (; Clock::now() < end; ++sent) static_cast<void>(producer.send(record).get());
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  const double rate = static_cast<double>(sent) / std::chrono::duration<double>(Clock::now() - start).count();
+  std::printf("{\"records_per_second\": %.0f, \"mean_ms\": %.3f}\n", rate,
+              1000 * static_cast<double>(threads.size()) / rate);
+}
+
 void run(const Arguments& arguments) {
   if (arguments.mode() == "produce")
     produce(arguments);
@@ -253,6 +273,8 @@ void run(const Arguments& arguments) {
     runTransactionLoads<Writer>(arguments);
   else if (arguments.mode() == "groups")
     groups(arguments);
+  else if (arguments.mode() == "send-and-wait")
+    sendAndWait(arguments);
   else if (arguments.mode() == "fill")
     fill(arguments);
   else if (arguments.mode() == "process")

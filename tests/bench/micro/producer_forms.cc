@@ -101,15 +101,6 @@ struct ReadingBackend final : detail::ProducerBackend {
              (record.value ? std::ssize(*record.value) : 0);
     return {};
   }
-  Error flush(Millis) override { return {}; }
-  Error initTransactions() override { return {}; }
-  Error beginTransaction() override { return {}; }
-  Error sendOffsetsToTransaction(const OffsetMap&, const ConsumerGroupMetadata&) override { return {}; }
-  Error commitTransaction() override { return {}; }
-  Error abortTransaction() override { return {}; }
-  Error close(Millis) override { return {}; }
-  Error partitionsFor(std::string_view, std::vector<PartitionInfo>&) override { return {}; }
-  [[nodiscard]] Metrics metrics() const override { return {}; }
 };
 
 /// send() as an ordinary function that copies whole fields. It even skips the checks for serializers.

@@ -349,19 +349,23 @@ class ProducerCalls {
         .topic = args.at(0), .timestamp = std::stoll(args.at(2)), .key = nullable(args[3]), .value = nullable(args[4])};
     if (nullable(args[1])) record.partition = std::stoi(args[1]);
     if (args.size() > 5) record.headers = {{"first", args[5]}, {"second", std::nullopt}};
-    sent_.push_back(producer_.send(record).share());
+    sent_.push_back(producer_.send(record));
   }
 
   Text results() {
     Text text;
-    for (const auto& future : std::exchange(sent_, {})) {
-      text += resultOrException([&] { return show(future.get().partition) + "@" + show(future.get().offset); }) + " ";
+    for (SendFuture& future : std::exchange(sent_, {})) {
+      const auto position = [&] {
+        const RecordMetadata sent = future.get();
+        return show(sent.partition) + "@" + show(sent.offset);
+      };
+      text += resultOrException(position) + " ";
     }
     return text;
   }
 
   Producer<Text, Text> producer_;
-  std::vector<std::shared_future<RecordMetadata>> sent_;
+  std::vector<SendFuture> sent_;
 };
 
 Text callAboutTopics(Admin& admin, const Text& verb, const Words& args) {

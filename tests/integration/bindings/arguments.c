@@ -244,6 +244,8 @@ void test_topics(void) {
   const char* names[] = {first, second};
   const char* missing[] = {"no-such-topic", first};
 
+  klamm_admin_options_t stable = {.struct_size = sizeof stable, .require_stable = 1};
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_admin_list_topics(admin, &stable, &topics, &error));
   OK(klamm_admin_create_topics(admin, asked, 2, &try_only, NULL, &error));
   FAILS(KLAMM_UNKNOWN_TOPIC_OR_PARTITION, klamm_admin_describe_topics(admin, names, 2, NULL, NULL, &error));
   OK(klamm_admin_create_topics(admin, asked, 2, NULL, &topics, &error));

@@ -17,14 +17,14 @@ class AdminReplicas : public ClientTest {
     awaitLeaders(name, 1);
     return {name, 0};
   }
-  void reassign(const TopicPartition& partition, const Ids& replicas, const AdminOptions& options = {}) {
+  void reassign(const TopicPartition& partition, const Ids& replicas, const ReassignmentOptions& options = {}) {
     admin().alterPartitionReassignments({{partition, NewPartitionReassignment{replicas}}}, options).all.get();
   }
   void cancel(const TopicPartition& partition) {
     admin().alterPartitionReassignments({{partition, std::nullopt}}).all.get();
   }
   void alter(const ConfigResource& resource, const std::vector<AlterConfigOp>& changes,
-             const AdminOptions& options = {}) {
+             const AlterOptions& options = {}) {
     admin().incrementalAlterConfigs({{resource, changes}}, options).all.get();
   }
   std::string valueOf(const ConfigResource& resource, const std::string& key) {

@@ -86,21 +86,22 @@ TEST_F(AdminList, AsksAChosenReplicaOrAddress) {
   admin().alterConsumerGroupOffsets(name, {{partition, {2}}}).all.get();
   const Node coordinator = admin().describeConsumerGroups({name}).values.at(name).get().coordinator;
   const TopicPartitionInfo info = admin().describeTopics({name}).values.at(name).get().partitions.at(0);
-  const auto endOf = [&](Admin& client, const AdminOptions& options) {
+  const auto endOf = [&](Admin& client, const ListOffsetsOptions& options) {
     return client.listOffsets({{partition, OffsetSpec::latest()}}, options).values.at(partition).get().offset;
   };
   Admin direct(config({{"bootstrap.servers", "127.0.0.1:1"}}));  // any lookup would fail
   for (const Node& node : info.replicas) {
-    const AdminOptions there{.address = node.host + ":" + std::to_string(node.port)};
+    const DescribeOptions there{.address = node.host + ":" + std::to_string(node.port)};
     eventually("the replica has all records", [&] { return endOf(admin(), {.nodeId = node.id}) == 3; });
     EXPECT_EQ(endOf(direct, {.nodeId = node.id, .address = there.address}), 3);
-    EXPECT_THAT(thrownBy([&] { EXPECT_EQ(endOf(direct, there), 3); }),
+    EXPECT_THAT(thrownBy([&] { EXPECT_EQ(endOf(direct, {.address = there.address}), 3); }),
                 testing::HasSubstr(node == info.leader ? "nothing" : "NOT_LEADER_OR_FOLLOWER"));
     EXPECT_THAT(thrownBy([&] { direct.describeClassicGroups({name}, there).all.get(); }),
                 testing::HasSubstr(node.id == coordinator.id ? "nothing" : "NOT_COORDINATOR"));
-    EXPECT_TRUE(direct.listTopics(there).get().contains(name));
+    EXPECT_TRUE(direct.listTopics({.address = there.address}).get().contains(name));
     EXPECT_NO_THROW(direct.describeTopics({name}, there).all.get());
-    EXPECT_NO_THROW(direct.describeConfigs({{ConfigResource::Type::Topic, name}}, there).all.get());
+    EXPECT_NO_THROW(
+        direct.describeConfigs({{ConfigResource::Type::Topic, name}}, {.address = there.address}).all.get());
     EXPECT_GE(direct.describeMetadataQuorum(there).get().leaderId, 0);
   }
   EXPECT_THROW(admin().listGroups({.address = "127.0.0.1:1"}).get(), NetworkException);

@@ -92,7 +92,7 @@ class ClientTest : public ::testing::Test {
   static void fill(const std::string& topic, int count, std::int32_t partition = 0, int from = 0,
                    Config with = config()) {
     TextProducer producer(with);
-    std::vector<std::future<RecordMetadata>> sent;
+    std::vector<SendFuture> sent;
     for (int i = from; i < from + count; ++i) {
       sent.push_back(producer.send({.topic = topic,
                                     .partition = partition,

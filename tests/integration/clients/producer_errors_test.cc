@@ -17,7 +17,7 @@ TEST_F(ProducerErrorsList, ARecordAboveMaxMessageBytesIsRejected) {
 TEST_F(ProducerErrorsList, AnOversizedBatchOfSmallRecordsIsSplit) {
   const std::string topic = makeTopic("split", 1, {{"max.message.bytes", "2000"}});
   TextProducer producer(config({{"linger.ms", "200"}, {"batch.size", "100000"}}));
-  std::vector<std::future<RecordMetadata>> sent;
+  std::vector<SendFuture> sent;
   for (int i = 0; i < 50; ++i)
     sent.push_back(producer.send({.topic = topic, .value = std::to_string(i) + std::string(300, '.')}));
   producer.flush();

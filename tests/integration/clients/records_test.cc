@@ -45,7 +45,7 @@ TEST_P(RecordsOfEveryCodec, ArriveWithKeysValuesHeadersAndTimestamps) {
   {
     TextProducer producer(
         config({{"compression.type", GetParam()}, {"linger.ms", "20"}, {"max.request.size", "2000000"}}));
-    std::vector<std::future<RecordMetadata>> sent;
+    std::vector<SendFuture> sent;
     sent.push_back(
         producer.send({.topic = topic, .timestamp = firstTimestamp(), .key = "k", .value = "v", .headers = headers}));
     sent.push_back(producer.send({.topic = topic, .timestamp = firstTimestamp() + 7, .value = "no key"}));
@@ -165,7 +165,7 @@ TEST_F(RecordsList, ReadsEveryRecordFromManyPartitions) {
   constexpr int kPartitions = 20;
   const std::string topic = makeTopic("many", kPartitions);
   TextProducer producer(config());
-  std::vector<std::future<RecordMetadata>> sent;
+  std::vector<SendFuture> sent;
   for (int i = 0; i < 2000; ++i)
     sent.push_back(producer.send({.topic = topic, .partition = i % kPartitions, .value = std::to_string(i)}));
   producer.flush();

@@ -14,12 +14,12 @@ namespace klamm::chaos {
 namespace {
 
 using namespace std::chrono_literals;
-using Options = AdminOptions;
+using Timeout = std::optional<Millis>;
 
 struct Call {
   std::string name;
   /// `fresh` is an unused name.
-  void (*run)(Admin&, const Options&, const std::string& fresh);
+  void (*run)(Admin&, Timeout, const std::string& fresh);
 };
 
 TopicPartition first() { return {"calls", 0}; }
@@ -30,47 +30,42 @@ constexpr const char* kNoTopic = "AAAAAAAAAAAAAAAAAAAAzw";
 const std::vector<Call>& calls() {
   static const std::vector<Call> all{
       {"createTopics",
-       [](Admin& a, const Options& o, const std::string& fresh) {
-         a.createTopics({{.name = fresh, .partitions = 1, .replicationFactor = 1}}, o).all.get();
+       [](Admin& a, Timeout t, const std::string& fresh) {
+         a.createTopics({{.name = fresh, .partitions = 1, .replicationFactor = 1}}, {t}).all.get();
        }},
-      {"deleteTopics",
-       [](Admin& a, const Options& o, const std::string& fresh) { a.deleteTopics({fresh}, o).all.get(); }},
+      {"deleteTopics", [](Admin& a, Timeout t, const std::string& fresh) { a.deleteTopics({fresh}, {t}).all.get(); }},
       {"deleteTopicsById",
-       [](Admin& a, const Options& o, const std::string&) { a.deleteTopicsById({kNoTopic}, o).all.get(); }},
-      {"listTopics", [](Admin& a, const Options& o, const std::string&) { (void)a.listTopics(o).get(); }},
-      {"describeTopics",
-       [](Admin& a, const Options& o, const std::string&) { a.describeTopics({"calls"}, o).all.get(); }},
+       [](Admin& a, Timeout t, const std::string&) { a.deleteTopicsById({kNoTopic}, {t}).all.get(); }},
+      {"listTopics", [](Admin& a, Timeout t, const std::string&) { (void)a.listTopics({t}).get(); }},
+      {"describeTopics", [](Admin& a, Timeout t, const std::string&) { a.describeTopics({"calls"}, {t}).all.get(); }},
       {"describeTopicsById",
-       [](Admin& a, const Options& o, const std::string&) { a.describeTopicsById({kNoTopic}, o).all.get(); }},
+       [](Admin& a, Timeout t, const std::string&) { a.describeTopicsById({kNoTopic}, {t}).all.get(); }},
       {"createPartitions",
-       [](Admin& a, const Options& o, const std::string& fresh) {
-         a.createPartitions({{fresh, {.totalCount = 3}}}, o).all.get();
+       [](Admin& a, Timeout t, const std::string& fresh) {
+         a.createPartitions({{fresh, {.totalCount = 3}}}, {t}).all.get();
        }},
       {"listPartitionReassignments",
-       [](Admin& a, const Options& o, const std::string&) { (void)a.listPartitionReassignments({}, o).get(); }},
-      {"listOffsets", [](Admin& a, const Options& o,
-                         const std::string&) { a.listOffsets({{first(), OffsetSpec::latest()}}, o).all.get(); }},
+       [](Admin& a, Timeout t, const std::string&) { (void)a.listPartitionReassignments({}, {t}).get(); }},
+      {"listOffsets", [](Admin& a, Timeout t,
+                         const std::string&) { a.listOffsets({{first(), OffsetSpec::latest()}}, {t}).all.get(); }},
       {"describeConfigs",
-       [](Admin& a, const Options& o, const std::string&) { a.describeConfigs({{.name = "calls"}}, o).all.get(); }},
-      {"describeCluster", [](Admin& a, const Options& o, const std::string&) { (void)a.describeCluster(o).get(); }},
-      {"listGroups", [](Admin& a, const Options& o, const std::string&) { (void)a.listGroups(o).get(); }},
-      {"listConsumerGroups",
-       [](Admin& a, const Options& o, const std::string&) { (void)a.listConsumerGroups(o).get(); }},
+       [](Admin& a, Timeout t, const std::string&) { a.describeConfigs({{.name = "calls"}}, {t}).all.get(); }},
+      {"describeCluster", [](Admin& a, Timeout t, const std::string&) { (void)a.describeCluster({t}).get(); }},
+      {"listGroups", [](Admin& a, Timeout t, const std::string&) { (void)a.listGroups({t}).get(); }},
+      {"listConsumerGroups", [](Admin& a, Timeout t, const std::string&) { (void)a.listConsumerGroups({t}).get(); }},
       {"describeConsumerGroups",
-       [](Admin& a, const Options& o, const std::string& fresh) { a.describeConsumerGroups({fresh}, o).all.get(); }},
+       [](Admin& a, Timeout t, const std::string& fresh) { a.describeConsumerGroups({fresh}, {t}).all.get(); }},
       {"listConsumerGroupOffsets",
-       [](Admin& a, const Options& o, const std::string& fresh) {
-         a.listConsumerGroupOffsets({{fresh, {}}}, o).all.get();
-       }},
+       [](Admin& a, Timeout t, const std::string& fresh) { a.listConsumerGroupOffsets({{fresh, {}}}, {t}).all.get(); }},
       {"deleteConsumerGroups",
-       [](Admin& a, const Options& o, const std::string& fresh) { a.deleteConsumerGroups({fresh}, o).all.get(); }},
+       [](Admin& a, Timeout t, const std::string& fresh) { a.deleteConsumerGroups({fresh}, {t}).all.get(); }},
       {"deleteConsumerGroupOffsets",
-       [](Admin& a, const Options& o, const std::string& fresh) {
-         a.deleteConsumerGroupOffsets(fresh, {first()}, o).all.get();
+       [](Admin& a, Timeout t, const std::string& fresh) {
+         a.deleteConsumerGroupOffsets(fresh, {first()}, {t}).all.get();
        }},
       {"alterConsumerGroupOffsets",
-       [](Admin& a, const Options& o, const std::string& fresh) {
-         a.alterConsumerGroupOffsets(fresh, {{first(), {.offset = 1}}}, o).all.get();
+       [](Admin& a, Timeout t, const std::string& fresh) {
+         a.alterConsumerGroupOffsets(fresh, {{first(), {.offset = 1}}}, {t}).all.get();
        }},
   };
   return all;
@@ -79,7 +74,7 @@ const std::vector<Call>& calls() {
 /// The call must succeed or fail with an appropriate error.
 void runCall(const CallCase& one, Admin& admin, CaseNotes& notes) {
   try {
-    calls()[one.call].run(admin, {.timeout = one.given()}, fmt::format("calls-{}", one.seed));
+    calls()[one.call].run(admin, one.given(), fmt::format("calls-{}", one.seed));
   } catch (const KafkaException& error) {
     const ErrorCode code = error.error().code();
     const bool endedByClose =

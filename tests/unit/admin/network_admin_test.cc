@@ -110,22 +110,32 @@ TEST_F(NetworkAdminTest, AnInvalidTopicIdKeepsItsErrorWhenTheRequestFails) {
   EXPECT_EQ(shown(result.at(valid)), "UNSUPPORTED_VERSION");
 }
 
+TEST_F(NetworkAdminTest, RefusesAnOptionThatAnotherWouldOverride) {
+  std::vector<ErrorCode> codes;
+  const auto note = [&](const auto& all) { codes.push_back(all.at({"t", 0}).error.code()); };
+  admin_->listOffsets({{{"t", 0}, {}}}, {.readCommitted = true, .nodeId = 1}, note);
+  admin_->describeProducers({{"t", 0}}, {.nodeId = 1, .address = "h:1"}, note);
+  admin_->describeFeatures({.nodeId = 1, .address = "h:1"},
+                           [&](const auto& one) { codes.push_back(one.error.code()); });
+  EXPECT_EQ(codes, std::vector(3, ErrorCode::IllegalArgument));
+}
+
 TEST_F(NetworkAdminTest, EveryStepHasTheCallsDeadlineAndTheFullRequestTimeout) {
-  const AdminOptions options{.timeout = Millis(1000)};
+  const Millis timeout(1000);
   const auto ignore = [](auto) {};
   const std::function<void()> calls[] = {
-      [&] { admin_->describeCluster(options, ignore); },
-      [&] { admin_->describeTopics({"t"}, options, ignore); },
-      [&] { admin_->describeConfigs({{ConfigResource::Type::Broker, "1"}}, options, ignore); },
-      [&] { admin_->describeFeatures({.timeout = options.timeout, .nodeId = 1}, ignore); },
-      [&] { admin_->describeConsumerGroups({"g"}, options, ignore); },
-      [&] { admin_->listGroups(options, ignore); },
-      [&] { admin_->listTransactions({}, options, ignore); },
+      [&] { admin_->describeCluster({.timeout = timeout}, ignore); },
+      [&] { admin_->describeTopics({"t"}, {.timeout = timeout}, ignore); },
+      [&] { admin_->describeConfigs({{ConfigResource::Type::Broker, "1"}}, {.timeout = timeout}, ignore); },
+      [&] { admin_->describeFeatures({.timeout = timeout, .nodeId = 1}, ignore); },
+      [&] { admin_->describeConsumerGroups({"g"}, {.timeout = timeout}, ignore); },
+      [&] { admin_->listGroups({.timeout = timeout}, ignore); },
+      [&] { admin_->listTransactions({}, {.timeout = timeout}, ignore); },
   };
   for (const auto& call : calls) {
     SCOPED_TRACE(&call - calls);
     connect(false);
-    const TimePoint deadline = client_->loop().now() + *options.timeout;
+    const TimePoint deadline = client_->loop().now() + timeout;
     call();
     client_->loop().advance(Millis(100));
     for (int step = 0; !network().pending().empty(); ++step) {

@@ -154,7 +154,7 @@ TEST_F(ProducerApi, AnInterceptorDoesNotCountAsACallback) {
 TEST_F(ProducerApi, CloseFailsPendingRecordsAtTimeout) {
   auto producer = start();
   client->network().hold = true;
-  std::future<RecordMetadata> sent = producer.send({.topic = "t", .value = "x"});
+  SendFuture sent = producer.send({.topic = "t", .value = "x"});
   producer.close(0ms);
   EXPECT_THROW(sent.get(), IllegalStateException);
 }
@@ -163,7 +163,7 @@ TEST_F(ProducerApi, ShorterTimeoutEndsBothConcurrentCloses) {
   for (const bool shorterFirst : {false, true}) {
     auto producer = start();
     client->network().hold = true;
-    std::future<RecordMetadata> sent = producer.send({.topic = "t", .value = "x"});
+    SendFuture sent = producer.send({.topic = "t", .value = "x"});
     std::thread other([&] { producer.close(shorterFirst ? 20ms : Millis(1h)); });
     producer.close(shorterFirst ? Millis(1h) : 20ms);
     EXPECT_THROW(sent.get(), IllegalStateException);
@@ -178,6 +178,25 @@ TEST_F(ProducerApi, TheDestructorCloses) {
     producer.send({.topic = "t", .value = "x"}, [&](const auto&, const Error& error) { reported += error ? 0 : 1; });
   }
   EXPECT_EQ(reported, 1);
+}
+
+/// A thread's objects are destroyed before the static ones, and the destructor compresses the last batch.
+TEST_F(ProducerApi, AStaticProducerDeliversItsRecordsAtExit) {
+  const auto run = [this] {
+    static std::atomic<int> reported = 0;
+    static_cast<void>(std::atexit([] { std::_Exit(reported); }));
+    static auto producer = start(std::make_shared<RoundRobinPartitioner>());
+    for (int i = 0; i < 2; ++i) {
+      producer.flush();
+      producer.send({.topic = "t", .value = std::string(1000, 'x')},
+                    [](const auto&, const Error& error) { reported += error ? 0 : 1; });
+    }
+    std::exit(0);
+  };
+  for (const char* codec : {"gzip", "zstd"}) {
+    settings.compression.type = *compress::compressionFromName(codec);
+    EXPECT_EXIT(run(), testing::ExitedWithCode(2), "") << codec;
+  }
 }
 
 TEST_F(ProducerApi, SendAfterCloseThrows) {
@@ -229,7 +248,7 @@ TEST_F(ProducerApi, SendFailsAfterMaxBlockWhenMemoryIsExhausted) {
   settings.bufferMemory = 2000;
   auto producer = start();
   client->network().hold = true;
-  std::vector<std::future<RecordMetadata>> sent;
+  std::vector<SendFuture> sent;
   for (int i = 0; i < 3; ++i)
     sent.push_back(producer.send({.topic = "t", .partition = 0, .value = std::string(700, 'x')}));
   EXPECT_THROW(sent[2].get(), BufferExhaustedException);
@@ -275,7 +294,7 @@ TEST_F(ProducerApi, CallbackMayDestroyProducerWithoutLosingRecords) {
     producer.reset();
     destroyed.set_value();
   });
-  std::future<RecordMetadata> other = producer->send({.topic = "t", .partition = 1});
+  SendFuture other = producer->send({.topic = "t", .partition = 1});
   client->network().respondToHeld();
   destroyed.get_future().get();
   EXPECT_EQ(other.get().partition, 1);

@@ -28,7 +28,7 @@ class SmallCluster final : public detail::AdminBackend {
  public:
   explicit SmallCluster(OffsetMap& committed) : committed_(committed) {}
 
-  void describeTopics(std::vector<std::string> names, const AdminOptions&,
+  void describeTopics(std::vector<std::string> names, const DescribeOptions&,
                       OutcomesCallback<std::string, TopicDescription> done) override {
     Outcomes<std::string, TopicDescription> topics;
     for (const std::string& name : names) {
@@ -39,20 +39,21 @@ class SmallCluster final : public detail::AdminBackend {
     }
     done(std::move(topics));
   }
-  void listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const AdminOptions&,
+  void listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const ListOffsetsOptions&,
                    OutcomesCallback<TopicPartition, ListedOffset> done) override {
     Outcomes<TopicPartition, ListedOffset> offsets;
     for (const auto& [partition, spec] : partitions)
       offsets[partition].value.offset = spec.timestamp == OffsetSpec::earliest().timestamp ? kFirst : kEnd;
     done(std::move(offsets));
   }
-  void describeConsumerGroups(std::vector<std::string> groups, const AdminOptions&,
+  void describeConsumerGroups(std::vector<std::string> groups, const DescribeOptions&,
                               OutcomesCallback<std::string, ConsumerGroupDescription> done) override {
     Outcomes<std::string, ConsumerGroupDescription> described;
     for (const std::string& group : groups) described[group].value.state = "Empty";
     done(std::move(described));
   }
-  void listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups, const AdminOptions&,
+  void listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
+                                const ListGroupOffsetsOptions&,
                                 OutcomesCallback<std::string, OffsetMap> done) override {
     Outcomes<std::string, OffsetMap> offsets;
     for (const auto& [group, partitions] : groups) offsets[group].value[{"t", 0}].offset = kCommitted;
@@ -65,76 +66,6 @@ class SmallCluster final : public detail::AdminBackend {
     committed_ = std::move(offsets);
     done(std::move(altered));
   }
-  void close() override {}
-
-  // These are never called.
-  void createTopics(std::vector<NewTopic>, const AdminOptions&, OutcomesCallback<std::string, CreatedTopic>) override {}
-  void deleteTopics(std::vector<std::string>, const AdminOptions&, TextOutcomes) override {}
-  void deleteTopicsById(std::vector<std::string>, const AdminOptions&, TextOutcomes) override {}
-  void listTopics(const AdminOptions&, OutcomeCallback<std::map<std::string, TopicListing>>) override {}
-  void describeTopicsById(std::vector<std::string>, const AdminOptions&,
-                          OutcomesCallback<std::string, TopicDescription>) override {}
-  void createPartitions(std::map<std::string, NewPartitions>, const AdminOptions&, TextOutcomes) override {}
-  void listPartitionReassignments(std::optional<TopicPartitions>, const AdminOptions&,
-                                  OutcomeCallback<std::map<TopicPartition, PartitionReassignment>>) override {}
-  void deleteRecords(std::map<TopicPartition, RecordsToDelete>, const AdminOptions&,
-                     OutcomesCallback<TopicPartition, DeletedRecords>) override {}
-  void listConfigResources(std::set<ConfigResource::Type>, const AdminOptions&,
-                           OutcomeCallback<std::vector<ConfigResource>>) override {}
-  void electLeaders(ElectionType, std::optional<TopicPartitions>, const AdminOptions&,
-                    OutcomeCallback<std::map<TopicPartition, Error>>) override {}
-  void alterPartitionReassignments(std::map<TopicPartition, std::optional<NewPartitionReassignment>>,
-                                   const AdminOptions&, OutcomesCallback<TopicPartition, Nothing>) override {}
-  void describeLogDirs(std::vector<std::int32_t>, const AdminOptions&,
-                       OutcomesCallback<std::int32_t, std::map<std::string, LogDirDescription>>) override {}
-  void describeReplicaLogDirs(std::vector<TopicPartitionReplica>, const AdminOptions&,
-                              OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo>) override {}
-  void alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string>, const AdminOptions&,
-                           OutcomesCallback<TopicPartitionReplica, Nothing>) override {}
-  void incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>>, const AdminOptions&,
-                               OutcomesCallback<ConfigResource, Nothing>) override {}
-  void describeConfigs(std::vector<ConfigResource>, const AdminOptions&,
-                       OutcomesCallback<ConfigResource, std::vector<ConfigEntry>>) override {}
-  void describeCluster(const AdminOptions&, OutcomeCallback<ClusterDescription>) override {}
-  void listGroups(const AdminOptions&, OutcomeCallback<std::vector<GroupListing>>) override {}
-  void describeClassicGroups(std::vector<std::string>, const AdminOptions&,
-                             OutcomesCallback<std::string, ClassicGroupDescription>) override {}
-  void removeMembersFromConsumerGroup(std::string, std::vector<std::string>, const AdminOptions&,
-                                      TextOutcomes) override {}
-  void removeAllMembersFromConsumerGroup(std::string, const AdminOptions&, OutcomeCallback<Nothing>) override {}
-  void deleteConsumerGroups(std::vector<std::string>, const AdminOptions&, TextOutcomes) override {}
-  void deleteConsumerGroupOffsets(std::string, TopicPartitions, const AdminOptions&,
-                                  OutcomesCallback<TopicPartition, Nothing>) override {}
-  void unregisterBroker(std::int32_t, const AdminOptions&, OutcomeCallback<Nothing>) override {}
-  void unregisterController(std::int32_t, const AdminOptions&, OutcomeCallback<Nothing>) override {}
-  void describeMetadataQuorum(const AdminOptions&, OutcomeCallback<QuorumInfo>) override {}
-  void addRaftVoter(std::int32_t, std::string, std::vector<RaftVoterEndpoint>, const AdminOptions&,
-                    OutcomeCallback<Nothing>) override {}
-  void removeRaftVoter(std::int32_t, std::string, const AdminOptions&, OutcomeCallback<Nothing>) override {}
-  void listTransactions(TransactionFilter, const AdminOptions&,
-                        OutcomeCallback<std::vector<TransactionListing>>) override {}
-  void describeTransactions(std::vector<std::string>, const AdminOptions&,
-                            OutcomesCallback<std::string, TransactionDescription>) override {}
-  void describeProducers(TopicPartitions, const AdminOptions&,
-                         OutcomesCallback<TopicPartition, std::vector<ProducerState>>) override {}
-  void abortTransaction(AbortTransactionSpec, const AdminOptions&, OutcomeCallback<Nothing>) override {}
-  void fenceProducers(std::vector<std::string>, const AdminOptions&,
-                      OutcomesCallback<std::string, FencedProducer>) override {}
-  void describeFeatures(const AdminOptions&, OutcomeCallback<FeatureMetadata>) override {}
-  void updateFeatures(std::map<std::string, FeatureUpdate>, const AdminOptions&, TextOutcomes) override {}
-  void createAcls(std::vector<AclBinding>, const AdminOptions&, OutcomesCallback<AclBinding, Nothing>) override {}
-  void describeAcls(AclBindingFilter, const AdminOptions&, OutcomeCallback<std::vector<AclBinding>>) override {}
-  void deleteAcls(std::vector<AclBindingFilter>, const AdminOptions&,
-                  OutcomesCallback<AclBindingFilter, std::vector<AclBinding>>) override {}
-  void describeClientQuotas(ClientQuotaFilter, const AdminOptions&,
-                            OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>>) override {}
-  void alterClientQuotas(std::vector<ClientQuotaAlteration>, const AdminOptions&,
-                         OutcomesCallback<ClientQuotaEntity, Nothing>) override {}
-  void describeUserScramCredentials(std::vector<std::string>, const AdminOptions&,
-                                    OutcomeCallback<std::map<std::string, std::vector<ScramCredentialInfo>>>) override {
-  }
-  void alterUserScramCredentials(std::vector<UserScramCredentialAlteration>, const AdminOptions&,
-                                 TextOutcomes) override {}
 
  private:
   OffsetMap& committed_;

@@ -2,6 +2,7 @@
 // The buffers that serializers write to.
 
 #include <klamm/bytes.h>
+#include <klamm/detail/thread_spare.h>
 
 #include <cstddef>
 #include <utility>
@@ -13,41 +14,20 @@ namespace detail {
 /// from inside a serializer or a callback finds none to borrow, and gets its own. Threading: one thread.
 class ScratchBytes {
  public:
-  ScratchBytes() noexcept { swapWithSpare(); }
-  ~ScratchBytes();
-  ScratchBytes(const ScratchBytes&) = delete;
-  ScratchBytes& operator=(const ScratchBytes&) = delete;
+  ~ScratchBytes() {
+    if (key().capacity() + value().capacity() > kMaxSpareBytes) *buffers_ = {};
+    key().clear();
+    value().clear();
+  }
 
-  Bytes key;
-  Bytes value;
+  [[nodiscard]] Bytes& key() noexcept { return buffers_->first; }
+  [[nodiscard]] Bytes& value() noexcept { return buffers_->second; }
 
  private:
   static constexpr std::size_t kMaxSpareBytes = std::size_t{4} * 1024 * 1024;
 
-  void swapWithSpare() noexcept;
+  ThreadSpare<std::pair<Bytes, Bytes>> buffers_;
 };
-
-// Implementation details follow.
-
-inline ScratchBytes::~ScratchBytes() {
-  if (key.capacity() + value.capacity() > kMaxSpareBytes) return;
-  key.clear();
-  value.clear();
-  swapWithSpare();
-}
-
-inline void ScratchBytes::swapWithSpare() noexcept {
-  thread_local bool isDestroyed = false;  // the destructor of a global object may still send
-  struct Spare {
-    Bytes key;
-    Bytes value;
-    ~Spare() { isDestroyed = true; }
-  };
-  if (isDestroyed) return;
-  thread_local Spare spare;
-  std::swap(key, spare.key);
-  std::swap(value, spare.value);
-}
 
 }  // namespace detail
 }  // namespace klamm

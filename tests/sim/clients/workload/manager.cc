@@ -43,21 +43,20 @@ bool Manager::succeeds(const std::string& call, T future) {
 }
 
 void Manager::manageOne(Admin& admin, const std::string& topic) {
-  const AdminOptions options{.timeout = kTimeout};
   const NewTopic wanted{.name = topic, .partitions = 2, .replicationFactor = 1};
-  if (!succeeds("createTopics()", admin.createTopics({wanted}, options).all)) return;
+  if (!succeeds("createTopics()", admin.createTopics({wanted}, {.timeout = kTimeout}).all)) return;
   if (context_.cluster.image().topic(topic) == nullptr)
     return context_.reportViolation("a created topic does not exist", topic);
   context_.world.sleep(context_.plan.brokersLearnWithin);
-  if (succeeds("createPartitions()", admin.createPartitions({{topic, {.totalCount = 5}}}, options).all) &&
+  if (succeeds("createPartitions()", admin.createPartitions({{topic, {.totalCount = 5}}}, {.timeout = kTimeout}).all) &&
       context_.cluster.image().topic(topic)->partitions.size() != 5)
     return context_.reportViolation("created partitions do not exist", topic);
   context_.world.sleep(context_.plan.brokersLearnWithin);
-  (void)succeeds("describeTopics()", admin.describeTopics({topic}, options).all);
-  (void)succeeds("listOffsets()", admin.listOffsets({{{topic, 0}, OffsetSpec::latest()}}, options).all);
+  (void)succeeds("describeTopics()", admin.describeTopics({topic}, {.timeout = kTimeout}).all);
+  (void)succeeds("listOffsets()", admin.listOffsets({{{topic, 0}, OffsetSpec::latest()}}, {.timeout = kTimeout}).all);
   // Use the id, because a broker may still handle a timed-out CreateTopics and create another topic with this name.
   const Uuid id = context_.cluster.image().topic(topic)->id;
-  if (succeeds("deleteTopics()", admin.deleteTopics({topic}, options).all) &&
+  if (succeeds("deleteTopics()", admin.deleteTopics({topic}, {.timeout = kTimeout}).all) &&
       context_.cluster.image().topic(id) != nullptr)
     context_.reportViolation("a deleted topic exists", topic);
 }

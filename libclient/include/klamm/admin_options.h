@@ -1,0 +1,111 @@
+#pragma once
+// The options of the admin client's calls. Each call takes a struct with only the options that apply to it.
+//
+//     admin.createTopics({{.name = "orders"}}, {.timeout = 5s, .validateOnly = true});
+//
+// `timeout` limits the whole call, and defaults to default.api.timeout.ms. `address` is "HOST:PORT", and asks only that
+// broker, once; see Admin. Threading: all are value types.
+
+#include <klamm/detail/cxx20.h>
+
+#include <klamm/config.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace [[gnu::visibility("default")]] klamm {
+
+/// For the calls that have no other option.
+struct AdminOptions {
+  std::optional<Millis> timeout = {};
+};
+
+/// For the calls that can ask one broker and have no other option.
+struct DescribeOptions {
+  std::optional<Millis> timeout = {};
+  std::string address = {};
+};
+
+/// For incrementalAlterConfigs, alterClientQuotas and updateFeatures.
+struct AlterOptions {
+  std::optional<Millis> timeout = {};
+  bool validateOnly = false;  ///< checks the request and changes nothing
+};
+
+/// For createTopics and createPartitions.
+struct CreateOptions {
+  std::optional<Millis> timeout = {};
+  bool validateOnly = false;          ///< checks the request and changes nothing
+  bool retryOnQuotaViolation = true;  ///< if false, a throttled topic fails with ThrottlingQuotaExceededException
+};
+
+struct DeleteTopicsOptions {
+  std::optional<Millis> timeout = {};
+  bool retryOnQuotaViolation = true;  ///< if false, a throttled topic fails with ThrottlingQuotaExceededException
+};
+
+struct ListTopicsOptions {
+  std::optional<Millis> timeout = {};
+  bool listInternal = false;  ///< includes internal topics
+  std::string address = {};
+};
+
+struct ListOffsetsOptions {
+  std::optional<Millis> timeout = {};
+  bool readCommitted = false;               ///< "latest" means the last stable offset; only the leader knows it
+  std::optional<std::int32_t> nodeId = {};  ///< asks this replica; cannot be combined with `readCommitted`
+  std::string address = {};
+};
+
+/// For describeFeatures and describeProducers.
+struct DescribeNodeOptions {
+  std::optional<Millis> timeout = {};
+  std::optional<std::int32_t> nodeId = {};  ///< asks this node; cannot be combined with `address`
+  std::string address = {};
+};
+
+/// For alterPartitionReassignments.
+struct ReassignmentOptions {
+  std::optional<Millis> timeout = {};
+  bool allowReplicationFactorChange = true;  ///< false needs Kafka 4.1
+};
+
+struct DescribeConfigsOptions {
+  std::optional<Millis> timeout = {};
+  bool includeSynonyms = false;  ///< includes each value's other sources
+  bool includeDocumentation = false;
+  std::string address = {};
+};
+
+struct DescribeClusterOptions {
+  std::optional<Millis> timeout = {};
+  bool includeFencedBrokers = false;
+  std::string address = {};
+};
+
+struct RaftVoterOptions {
+  std::optional<Millis> timeout = {};
+  std::optional<std::string> clusterId = {};  ///< the call fails if the cluster's id differs
+};
+
+struct ListGroupsOptions {
+  std::optional<Millis> timeout = {};
+  std::vector<std::string> groupStates = {};  ///< "Stable", "Empty", ...; empty: all
+  std::vector<std::string> groupTypes = {};   ///< "Classic", "Consumer", "Share", ...; empty: all
+  std::string address = {};
+};
+
+struct RemoveMembersOptions {
+  std::optional<Millis> timeout = {};
+  std::string reason = {};  ///< for the coordinator's log
+};
+
+struct ListGroupOffsetsOptions {
+  std::optional<Millis> timeout = {};
+  bool requireStable = false;  ///< waits for offsets in open transactions
+  std::string address = {};
+};
+
+}  // namespace klamm
