@@ -24,12 +24,15 @@ class ReadySignal {
 
   [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
   void readyAt(TimePoint when) noexcept;
+  /// Stands in for watching the descriptor, which does not exist in virtual time. Returns false at the deadline.
+  [[nodiscard]] bool waitInSimulation(TimePoint deadline) const noexcept;
 
  private:
   class Timer;
 
   int descriptor_ = -1;
   std::unique_ptr<Timer> timer_;  ///< null with a timerfd
+  TimePoint simulatedAt_ = kNever;
 };
 
 }  // namespace klamm

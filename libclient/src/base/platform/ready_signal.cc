@@ -14,6 +14,7 @@
 #include "base/platform/event.h"
 #include "base/platform/system.h"
 #include "base/process.h"
+#include "base/simulation.h"
 
 #ifdef __linux__
 #include <sys/timerfd.h>
@@ -75,6 +76,7 @@ class ReadySignal::Timer {
 };
 
 ReadySignal::ReadySignal() {
+  if (Simulation::current() != nullptr) return;
 #ifdef __linux__
   if (platform::usesLinuxCalls()) {
     descriptor_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -91,6 +93,7 @@ ReadySignal::ReadySignal() {
 }
 
 ReadySignal::~ReadySignal() {
+  if (descriptor_ < 0) return;
   if (!timer_)
     ::close(descriptor_);
   else if (!timer_->isHere())
@@ -98,6 +101,10 @@ ReadySignal::~ReadySignal() {
 }
 
 void ReadySignal::readyAt(TimePoint when) noexcept {
+  if (Simulation* simulation = Simulation::current()) [[unlikely]] {
+    simulatedAt_ = when;
+    return simulation->wake(this);
+  }
   if (timer_) return timer_->set(when);
 #ifdef __linux__
   itimerspec timer = {};  // zero disarms it
@@ -108,6 +115,16 @@ void ReadySignal::readyAt(TimePoint when) noexcept {
   }
   ::timerfd_settime(descriptor_, TFD_TIMER_ABSTIME, &timer, nullptr);
 #endif
+}
+
+bool ReadySignal::waitInSimulation(TimePoint deadline) const noexcept {
+  Simulation& simulation = *Simulation::current();
+  for (;;) {
+    const TimePoint now = simulation.clock().now();
+    if (now >= simulatedAt_) return true;
+    if (now >= deadline) return false;
+    simulation.wait(this, std::min(deadline, simulatedAt_));
+  }
 }
 
 }  // namespace klamm

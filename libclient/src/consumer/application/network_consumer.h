@@ -78,6 +78,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   using ConsumerBackend::close;
   Error close(const CloseOptions& options) override;
   Error readyDescriptor(int& out) override;
+  /// Points to the ReadySignal, which the simulation waits on.
   [[nodiscard]] std::weak_ptr<const void> lifetime() const noexcept override { return ready_; }
   Error extendRevocation(RevocationToken& out) override;
   Error commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) override;

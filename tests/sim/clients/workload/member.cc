@@ -21,19 +21,22 @@ void Member::run() {
   while (!context_.isOver() && !isDone()) {
     Config config = configOf(context_, app_);
     config.set("group.id", kGroup).set("auto.offset.reset", "earliest");
-    Consumer consumer(config);
-    consumer_ = &consumer;
+    LoopConsumer loop(context_, app_, config);
+    Consumer& consumer = *loop;
+    loop_ = &loop;
     isClosing_ = false;
     consumer.subscribe({Context::kTopic}, std::shared_ptr<RebalanceListener>(std::shared_ptr<void>(), this));
     lastPolled_ = context_.world.now();
     Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
     live(consumer, wakeups);
     isClosing_ = true;
+    if (loop.isOnLoop()) mustLose_ = false;  // its last poll did not wait for the verdict on its silence
     if (context_.isOver()) return;
     notePause();
     context_.within(app_.time("request.timeout.ms"), app_.name, "close()",
-                    [&] { consumer.close(app_.time("request.timeout.ms")); });
+                    [&] { loop.close(app_.time("request.timeout.ms")); });
     if (!owned_.empty()) return context_.reportViolation("close() does not take the partitions away", app_.name);
+    if (pendingCommits_ != 0) return context_.reportViolation("a commit's callback does not run once", app_.name);
   }
 }
 
@@ -94,9 +97,10 @@ bool Member::wasSilent() const {
 void Member::notePause() { longestPause_ = std::max(longestPause_, context_.world.now() - lastPolled_); }
 
 void Member::pollOnce(Consumer& consumer) {
+  Millis timeout(random_->below(10) == 0 ? 0 : random_->below(500));
+  if (!loop_->awaitPoll(timeout)) return;
   mustLose_ = !owned_.empty() && wasSilent();
   notePause();
-  const Millis timeout(random_->below(10) == 0 ? 0 : random_->below(500));
   context_.within(timeout, app_.name, "poll()", [&] {
     for (const auto& record : consumer.poll(timeout)) take(record);
   });
@@ -139,7 +143,9 @@ void Member::commit(Consumer& consumer) {
   if (next_.empty()) return;
   if (app_.seed % 2 == 0 && !isCalm()) return commitWithShortTimeout(consumer);
   if (random_->below(2) == 0) return commitAsync(consumer);
-  (void)commitSync(consumer, Millis(1 + random_->below(2000)));
+  const Millis timeout(1 + random_->below(2000));
+  if (loop_->isOnLoop()) return commitWithRetries(consumer, timeout);
+  (void)commitSync(consumer, timeout);
 }
 
 /// Gives up within one back-off, so that the next commit is still in the queue when the rebalance begins.
@@ -158,9 +164,27 @@ void Member::commitAsync(Consumer& consumer) {
                        });
 }
 
+bool Member::hasTimeToCommit(Millis timeout) const {
+  return context_.world.sinceStart() > context_.healthyAt && timeout > Context::kSlack;
+}
+
+void Member::commitWithRetries(Consumer& consumer, Millis timeout) {
+  Commit commit = beginCommit(consumer);
+  auto done = [this, succeed = std::move(commit.succeed), hasTime = hasTimeToCommit(timeout)](const Error& error) {
+    --pendingCommits_;
+    if (!error) return succeed();
+    context_.world.trace().logEvent("{}: commitWithRetries() fails: {}", app_.name, error.message());
+    if (hasTime && error.code() == ErrorCode::RequestTimedOut)
+      context_.reportViolation("a commit times out after the cluster has recovered", app_.name);
+  };
+  ++pendingCommits_;
+  context_.within(Millis(0), app_.name, "commitWithRetries()",
+                  [&] { consumer.commitWithRetries(std::move(commit.offsets), std::move(done), timeout); });
+}
+
 bool Member::commitSync(Consumer& consumer, Millis timeout) {
   Commit commit = beginCommit(consumer);
-  const bool hasTime = context_.world.sinceStart() > context_.healthyAt && timeout > Context::kSlack;
+  const bool hasTime = hasTimeToCommit(timeout);
   Error error;
   context_.within(timeout, app_.name, "commitSync()", [&] {
     try {
@@ -188,7 +212,7 @@ void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
     context_.reportViolation("partitions are assigned before the old ones were revoked", app_.name);
   for (const TopicPartition& one : partitions) {
     if (!owned_.insert(one.partition).second) context_.reportViolation("a partition is assigned twice", app_.name);
-    group_.assigned(one.partition, consumer_->groupMetadata().generationId);
+    group_.assigned(one.partition, (**loop_).groupMetadata().generationId);
   }
 }
 

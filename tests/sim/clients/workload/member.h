@@ -11,6 +11,7 @@
 
 #include "sim/clients/workload/context.h"
 #include "sim/clients/workload/group_history.h"
+#include "sim/clients/workload/loop_consumer.h"
 #include "sim/clients/workload/wakeups.h"
 
 namespace klamm::sim {
@@ -44,7 +45,10 @@ class Member final : public RebalanceListener {
   [[nodiscard]] Commit beginCommit(Consumer& consumer);
   void commitWithShortTimeout(Consumer& consumer);
   void commitAsync(Consumer& consumer);
+  void commitWithRetries(Consumer& consumer, Millis timeout);
   [[nodiscard]] bool commitSync(Consumer& consumer, Millis timeout);
+  /// Returns whether a commit that starts now must not time out.
+  [[nodiscard]] bool hasTimeToCommit(Millis timeout) const;
   void giveUp(const TopicPartitions& partitions, const char* call, bool mayKeepSome);
   /// Returns a partition with unread records, or -1. A partition that was added later counts only if this member owns
   /// it.
@@ -59,7 +63,8 @@ class Member final : public RebalanceListener {
   const App& app_;
   GroupHistory& group_;
   std::unique_ptr<Random> random_;
-  Consumer* consumer_ = nullptr;
+  LoopConsumer* loop_ = nullptr;
+  int pendingCommits_ = 0;  ///< calls of commitWithRetries() whose callbacks have not run
   std::set<std::int32_t> owned_;
   std::map<std::int32_t, std::int64_t> next_;  ///< next offset by partition
   TimePoint lastPolled_ = {};

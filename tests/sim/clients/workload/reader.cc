@@ -8,13 +8,14 @@ void Reader::run() {
   context_.world.sleep(app_.begins);
   Config config = configOf(context_, app_);
   config.set("auto.offset.reset", "earliest").set("enable.auto.commit", "false");
-  Consumer consumer(config);
+  LoopConsumer loop(context_, app_, config);
+  Consumer& consumer = *loop;
   TopicPartitions partitions;
   for (std::int32_t i = 0; i < context_.plan.partitions; ++i) partitions.push_back({Context::kTopic, i});
   consumer.assign(partitions);
   Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
   while (!context_.isOver() && (context_.activeWriters > 0 || behind() >= 0)) {
-    pollOnce(consumer, wakeups);
+    pollOnce(loop, wakeups);
     if (context_.activeWriters > 0) {
       distract(consumer);
     } else if (!paused_.empty()) {
@@ -23,15 +24,16 @@ void Reader::run() {
       return reportLag();
     }
   }
-  context_.within(app_.time("request.timeout.ms"), app_.name, "close()", [&] { consumer.close(); });
+  context_.within(app_.time("request.timeout.ms"), app_.name, "close()", [&] { loop.close(CloseOptions().timeout); });
 }
 
-void Reader::pollOnce(Consumer& consumer, Wakeups& wakeups) {
-  const Millis timeout(random_->below(10) == 0 ? 0 : random_->below(500));
+void Reader::pollOnce(LoopConsumer& loop, Wakeups& wakeups) {
+  Millis timeout(random_->below(10) == 0 ? 0 : random_->below(500));
   if (context_.activeWriters > 0 && random_->below(50) == 0) wakeups.in(Millis(random_->below(200)));
+  if (!loop.awaitPoll(timeout)) return;
   context_.within(timeout, app_.name, "poll()", [&] {
     try {
-      for (const auto& record : consumer.poll(timeout)) take(record);
+      for (const auto& record : (*loop).poll(timeout)) take(record);
     } catch (const WakeupException&) {
       context_.world.trace().logEvent("{} is woken", app_.name);
     }

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "sim/clients/workload/context.h"
+#include "sim/clients/workload/loop_consumer.h"
 #include "sim/clients/workload/wakeups.h"
 
 namespace klamm::sim {
@@ -24,7 +25,7 @@ class Reader {
   /// Time allowed for reading the remaining records after the cluster has recovered.
   static constexpr Millis kDrain{3000};
   using Consumer = klamm::Consumer<std::string, std::string>;
-  void pollOnce(Consumer& consumer, Wakeups& wakeups);
+  void pollOnce(LoopConsumer& loop, Wakeups& wakeups);
   void take(const ConsumerRecord<std::string, std::string>& record);
   void distract(Consumer& consumer);
   void seekBack(Consumer& consumer, std::int32_t partition);

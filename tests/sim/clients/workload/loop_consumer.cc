@@ -1,0 +1,35 @@
+#include "sim/clients/workload/loop_consumer.h"
+
+#include <utility>
+
+namespace klamm::sim {
+
+LoopConsumer::LoopConsumer(Context& context, const App& app, const Config& config)
+    : context_(context), consumer_(makeBackend(app, config)) {}
+
+std::unique_ptr<detail::ConsumerBackend> LoopConsumer::makeBackend(const App& app, const Config& config) {
+  Error error;
+  auto backend = detail::makeConsumerBackend(config, error);
+  throwIfError(std::move(error));
+  if (app.seed % 3 != 1) return backend;
+  context_.world.trace().logEvent("{} runs on an event loop", app.name);
+  int descriptor = -1;
+  throwIfError(backend->readyDescriptor(descriptor));
+  ready_ = std::static_pointer_cast<const ReadySignal>(backend->lifetime().lock());  // see NetworkConsumer::lifetime()
+  return backend;
+}
+
+bool LoopConsumer::awaitPoll(Millis& timeout) {
+  return !isOnLoop() || ready_->waitInSimulation(context_.world.now() + std::exchange(timeout, Millis(0)));
+}
+
+void LoopConsumer::close(Millis timeout) {
+  if (!isOnLoop()) return consumer_.close(timeout);
+  const auto isClosed = std::make_shared<bool>(false);
+  consumer_.closeAsync([isClosed](const Error&) { *isClosed = true; }, {.timeout = timeout});
+  while (!*isClosed && ready_->waitInSimulation(ReadySignal::kNever)) {
+    if (!consumer_.poll(Millis(0)).empty()) context_.reportViolation("a closing consumer returns records", "");
+  }
+}
+
+}  // namespace klamm::sim
