@@ -60,7 +60,7 @@ int main(int argc, char** argv) try {
     std::fprintf(stderr, "usage: asio-server SERVERS TOPIC PORT\n");
     return 2;
   }
-  asio::io_context context;  // before the producer, which posts its results here
+  asio::io_context context;
   Producer producer({{"bootstrap.servers", argv[1]}});
   tcp::acceptor acceptor(context, {asio::ip::address_v4::loopback(), port});
   auto stop = asio::bind_executor(context, [&](const std::exception_ptr& error) {

@@ -69,7 +69,8 @@ KLAMM_API int32_t klamm_producer_abort_transaction_async(klamm_producer_t* produ
 /* ---- Consumer ---------------------------------------------------------------------------------------------------- */
 
 /* Gets a descriptor that is readable whenever a poll has work: records, a rebalance, an error, a commit callback, a due
- * auto commit, or a third of max.poll.interval.ms without a poll. */
+ * auto commit, or a third of max.poll.interval.ms without a poll. After klamm_consumer_unsubscribe(), it is readable
+ * until one poll has failed with KLAMM_ILLEGAL_STATE. */
 KLAMM_API int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, int32_t* descriptor,
                                                   klamm_error_t** error);
 /* Lets on_revoked return before its work is done. The member keeps the partitions and may commit them until you free

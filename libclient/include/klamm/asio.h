@@ -10,7 +10,8 @@
 // The handler runs on its associated executor, and never inside the call. Wrap a plain callback in bind_executor(), or
 // it runs on Asio's system threads. A cancelled operation fails with Asio's system_error for operation_aborted.
 //
-// Declare the io_context before the clients. Closing or destroying a client completes its pending operations.
+// Closing or destroying a client completes its pending operations. You may stop the io_context at any time, and destroy
+// it once run() has returned. That destroys the pending handlers without calling them; their records are still sent.
 // If several threads run the io_context, use each consumer from one strand.
 // Serializers and deserializers run on your thread. Those of klamm::serdes block it while they look up a new schema.
 
@@ -20,6 +21,7 @@
 #include <klamm/detail/asio_operations.h>
 #include <klamm/producer.h>
 
+#include <chrono>
 #include <concepts>
 #include <memory>
 #include <optional>
@@ -96,19 +98,33 @@ auto asyncClose(Producer<K, V>& producer, Token&& token) {
   return asyncClose(producer, Millis::max(), std::forward<Token>(token));
 }
 
-/// Polls until a position advances, and completes with the ConsumerRecords. Listeners and commit callbacks run on the
-/// handler's executor meanwhile. Do not move the consumer while this is pending.
+/// Polls until a position advances or `timeout` expires, and completes with the ConsumerRecords. Listeners and commit
+/// callbacks run on the handler's executor meanwhile. It fails where Consumer::poll() would throw, also after a later
+/// unsubscribe() or wakeup(). Do not move the consumer while this is pending.
 ///
-/// A cancelled poll has taken no records. But Asio's `||` operator drops the second result if both of its operations
-/// succeed, so end a poll with a cancellation slot or with Consumer::wakeup() instead.
+/// The records are unfinished until the next poll, a commit that covers them, or asyncClose(). Until then, close() and
+/// the destructor commit nothing and report the partitions as lost, because the loop may have stopped halfway.
+///
+/// A cancelled poll has taken no records. If the result is destroyed before any of its methods was called, as Asio's
+/// `||` operator may do, the next poll returns its records again. That operator also hides errors, so prefer `timeout`.
 template <class K, class V, class Token>
-auto asyncPoll(Consumer<K, V>& consumer, Token&& token) {
+auto asyncPoll(Consumer<K, V>& consumer, Millis timeout, Token&& token) {
   using Records = ConsumerRecords<K, V>;
-  const auto step = [&consumer](Records& records) {
-    records = consumer.poll(Millis(0));
-    return detail::LoopAccess::hasAdvanced(records);
+  using Clock = std::chrono::steady_clock;
+  auto step = [&consumer, timeout, begun = Clock::time_point::min()](Records& records) mutable {
+    if (timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
+    const Clock::time_point now = Clock::now();
+    if (begun == Clock::time_point::min()) begun = now;
+    const Millis left = timeout - std::chrono::duration_cast<Millis>(now - begun);
+    records = detail::LoopAccess::poll(consumer, left > Millis(0) ? left : Millis::max());
+    return left <= Millis(0) || detail::LoopAccess::hasAdvanced(records);
   };
   return detail::repeatWhenReady<Records>(consumer, step, std::forward<Token>(token), detail::OnCancel::Abort);
+}
+/// Polls without a timeout.
+template <class K, class V, class Token>
+auto asyncPoll(Consumer<K, V>& consumer, Token&& token) {
+  return asyncPoll(consumer, Millis::max(), std::forward<Token>(token));
 }
 
 /// Like Consumer::commitSync(). Cancelling ends the wait, but not the commit.
@@ -125,7 +141,8 @@ auto asyncCommit(Consumer<K, V>& consumer, Token&& token) {
   return detail::adapt<>(start, std::forward<Token>(token));
 }
 
-/// Like Consumer::close(), but the listener may extend its revocation. Ignores cancellation.
+/// Like Consumer::close(), but it finishes the last records, and the listener may extend its revocation. Ignores
+/// cancellation.
 template <class K, class V, class Token>
 auto asyncClose(Consumer<K, V>& consumer, const CloseOptions& options, Token&& token) {
   auto step = [&consumer, options, closed = std::shared_ptr<bool>()]() mutable {

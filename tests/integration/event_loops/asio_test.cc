@@ -9,9 +9,11 @@
 
 #ifdef KLAMM_USE_BOOST_ASIO
 #include <boost/asio.hpp>
+#include <boost/asio/experimental/awaitable_operators.hpp>
 namespace asio = boost::asio;
 #else
 #include <asio.hpp>
+#include <asio/experimental/awaitable_operators.hpp>
 #endif
 
 namespace klamm {
@@ -245,6 +247,94 @@ TEST_F(OnAsio, ClosingOrDestroyingAClientCompletesItsOperations) {
   asyncSend(producer, recordOf("after close"), noting());
   run();
   EXPECT_EQ(outcomes, Values(5, "CLOSED"));
+}
+
+TEST_F(OnAsio, DestroyingAContextDestroysTheHandlersThatWaitForClients) {
+  const auto alive = std::make_shared<int>();
+  bool isSending = false;
+  const auto serve = [&](Config config, std::shared_ptr<int>) -> Task {
+    TextProducer own(config.set("max.block.ms", 20));
+    const TextProducer::Record record = recordOf("never");
+    isSending = true;
+    co_await asyncSend(own, record, use_awaitable);
+    ADD_FAILURE() << "a stopped coroutine was resumed";
+  };
+  cluster.pause(1);
+  {
+    asio::io_context stopped;
+    const auto handler = [&] {
+      return asio::bind_executor(asio::make_strand(stopped), [alive](const auto&...) { ADD_FAILURE(); });
+    };
+    asyncPoll(*consumer, handler());
+    stopped.poll();
+    asio::co_spawn(stopped, serve(cluster.clientConfig(), alive), asio::detached);
+    while (!isSending) stopped.run_one();
+    asyncSend(producer, recordOf("still sent"), handler());
+    asyncFlush(producer, handler());
+    asyncInitTransactions(transactional, handler());
+    asyncCommit(*consumer, {{{"t", 0}, {}}}, handler());
+    stopped.stop();
+  }
+  EXPECT_EQ(alive.use_count(), 1);
+  cluster.resume(1);
+  run(read(1));  // the clients complete the operations meanwhile
+  EXPECT_EQ(values, Values{"still sent"});
+}
+
+TEST_F(OnAsio, AStoppedLoopCommitsNoRecordsThatItMayNotHaveHandled) {
+  const Config committing = reading().set("enable.auto.commit", true);
+  producer.send(recordOf("unfinished")).get();
+  for (const bool closesAsync : {false, true}) {
+    values = {};
+    consumer.emplace(committing);
+    consumer->subscribe({"t"});
+    run(read(1));
+    if (closesAsync) asyncClose(*consumer, noting());
+    run();
+    consumer.emplace(reading());
+    ASSERT_EQ(consumer->committed({{"t", 0}}).size(), closesAsync ? 1U : 0U);
+  }
+}
+
+TEST_F(OnAsio, APollEndsAtItsTimeoutOrWithTheErrorOfABlockingPoll) {
+  producer.send(recordOf("first")).get();
+  run(read(1));
+  const auto begun = std::chrono::steady_clock::now();
+  for (const Millis timeout : {0ms, 20ms, 50ms, -1ms}) asyncPoll(*consumer, timeout, noting());
+  run();
+  EXPECT_GE(std::chrono::steady_clock::now() - begun, 50ms);
+  EXPECT_EQ(std::exchange(outcomes, {}), (Values{"ok", "ILLEGAL_ARGUMENT", "ok", "ok"}));
+  asyncPoll(*consumer, noting());
+  context.restart();
+  context.poll();
+  consumer->unsubscribe();
+  run();
+  consumer.emplace(reading().set("auto.offset.reset", "none"));
+  consumer->assign({{"t", 0}});
+  asyncPoll(*consumer, 1h, noting());
+  run();
+  EXPECT_EQ(outcomes, (Values{"ILLEGAL_STATE", "NO_OFFSET_FOR_PARTITION"}));
+}
+
+TEST_F(OnAsio, RecordsThatAsiosOrOperatorDropsComeAgain) {
+  using namespace asio::experimental::awaitable_operators;
+  producer.send(recordOf("first")).get();
+  run(read(1));
+  // The poll succeeds, but the other operand wins, because the && still waits for its timer.
+  const auto race = [&]() -> Task {
+    asio::steady_timer timer(strand, 1h);
+    const auto awaitPosition = [&]() -> Task {
+      while (consumer->position({"t", 0}) < 2) co_await asio::post(strand, use_awaitable);
+    };
+    const auto winner =
+        co_await ((asyncPoll(*consumer, use_awaitable) && timer.async_wait(use_awaitable)) || awaitPosition());
+    EXPECT_EQ(winner.index(), 1U);
+  };
+  producer.send(recordOf("dropped")).get();
+  run(race());
+  producer.send(recordOf("last")).get();
+  run(read(2));
+  EXPECT_EQ(values.at(1), "dropped");
 }
 
 }  // namespace

@@ -3,11 +3,12 @@
 
 #include <klamm/consumer.h>
 
-#include <atomic>
 #include <cerrno>
 #include <cstdint>
 #include <exception>
+#include <list>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <tuple>
 #include <type_traits>
@@ -16,16 +17,22 @@
 #ifdef KLAMM_USE_BOOST_ASIO
 #include <boost/asio/associated_cancellation_slot.hpp>
 #include <boost/asio/compose.hpp>
+#include <boost/asio/execution/context.hpp>
+#include <boost/asio/execution_context.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/query.hpp>
 #include <boost/asio/system_executor.hpp>
 #else
 #include <asio/associated_cancellation_slot.hpp>
 #include <asio/compose.hpp>
+#include <asio/execution/context.hpp>
+#include <asio/execution_context.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 #include <asio/post.hpp>
+#include <asio/query.hpp>
 #include <asio/system_executor.hpp>
 #endif
 #include <fcntl.h>
@@ -40,7 +47,12 @@ struct LoopAccess {
   static std::weak_ptr<const void> lifetime(const Consumer<K, V>& consumer) {
     return consumer.backend_->lifetime();
   }
-  /// Allocates nothing, because an exception would lose the records.
+  /// Polls without waiting. The records stay unfinished, and the descriptor becomes readable within `timeLeft`.
+  template <class K, class V>
+  static ConsumerRecords<K, V> poll(Consumer<K, V>& consumer, Millis timeLeft) {
+    return consumer.pollWith(Millis(0), {.isAsync = true, .readyWithin = timeLeft});
+  }
+  /// Does not count as reading the result. Allocates nothing, because an exception would lose the records.
   template <class K, class V>
   static bool hasAdvanced(const ConsumerRecords<K, V>& records) noexcept {
     return !records.data_.partitions.empty();
@@ -65,25 +77,102 @@ inline std::exception_ptr abortedException() {
   return std::make_exception_ptr(IoException(IoErrorCode(io::error::operation_aborted)));
 }
 
-/// Posts a handler to its executor, with a client's result or a cancellation, whichever comes first. Keeps the executor
+/// Holds the handlers that wait for a client, and destroys them with their execution context, as Asio does with the
+/// handlers of its own operations. Threading: any thread.
+class HandlerService final : public io::execution_context::service {
+ public:
+  class Entry {
+   public:
+    /// Destroys the handler without calling it. Nothing uses the context afterwards.
+    virtual void abandon() = 0;
+
+   protected:
+    ~Entry() = default;
+  };
+  using Entries = std::list<std::shared_ptr<Entry>>;
+  using key_type = HandlerService;
+  static inline io::execution_context::id id;
+
+  explicit HandlerService(io::execution_context& context) : service(context) {}
+  /// A service that a destructor creates during the context's shutdown gets no shutdown() call.
+  ~HandlerService() override { shutdown(); }
+
+  template <class Executor>
+  static HandlerService& of(const Executor& executor) {
+    if constexpr (io::can_query<const Executor&, io::execution::context_t>::value)
+      return io::use_service<HandlerService>(
+          static_cast<io::execution_context&>(io::query(executor, io::execution::context)));
+    else if constexpr (requires { executor.context(); })  // an executor in the style of the Networking TS
+      return io::use_service<HandlerService>(static_cast<io::execution_context&>(executor.context()));
+    else
+      return of(io::system_executor());
+  }
+
+  /// Returns std::nullopt if the context is being destroyed.
+  std::optional<Entries::iterator> add(std::shared_ptr<Entry> entry) {
+    const std::lock_guard lock(mutex_);
+    if (isShutDown_) return std::nullopt;
+    return entries_.insert(entries_.end(), std::move(entry));
+  }
+  void remove(Entries::iterator entry) {
+    const std::lock_guard lock(mutex_);
+    if (!isShutDown_) entries_.erase(entry);
+  }
+
+ private:
+  /// Holds no lock while a handler is destroyed, because it may own a client that then completes other operations.
+  void shutdown() override {
+    Entries entries;
+    {
+      const std::lock_guard lock(mutex_);
+      isShutDown_ = true;
+      entries.swap(entries_);
+    }
+    for (const auto& entry : entries) entry->abandon();
+  }
+
+  std::mutex mutex_;
+  Entries entries_;
+  bool isShutDown_ = false;
+};
+
+/// Calls a handler on its executor, with a client's result or a cancellation, whichever comes first. Keeps the executor
 /// running until then. Threading: any thread.
+///
+/// The handler stays here until it runs. Asio would destroy it inside post() once a strand has shut down, and that
+/// could destroy a client on its own I/O thread.
 template <class Handler, class... Results>
-class PendingHandler {
+class PendingHandler final : public HandlerService::Entry,
+                             public std::enable_shared_from_this<PendingHandler<Handler, Results...>> {
  public:
   explicit PendingHandler(Handler handler)
-      : held_(Held{Work(io::get_associated_executor(handler)), std::move(handler)}) {}
+      : service_(HandlerService::of(io::get_associated_executor(handler))),
+        held_(Held{Work(io::get_associated_executor(handler)), std::move(handler)}) {}
 
-  void finish(std::exception_ptr error, Results... results) {
-    if (finished_.exchange(true)) return;
-    const auto executor = held_->work.get_executor();
-    auto invoke = [held = std::move(*held_),
-                   arguments = std::tuple(std::move(error), std::move(results)...)]() mutable {
-      io::get_associated_cancellation_slot(held.handler).clear();
-      std::apply(std::move(held.handler), std::move(arguments));
-    };
-    held_.reset();  // after a cancellation, this object may outlive the executor
-    io::post(executor, std::move(invoke));
+  /// Call it first. Returns false if the context is being destroyed, so the operation must not start.
+  [[nodiscard]] bool enter() {
+    const auto entry = service_.add(this->shared_from_this());
+    if (entry) entry_ = *entry;
+    return entry.has_value();
   }
+
+  /// Posts under the lock, so that the context cannot be destroyed meanwhile.
+  void finish(std::exception_ptr error, Results... results) {
+    const std::lock_guard lock(mutex_);
+    if (!held_ || isPosted_) return;
+    auto invoke = [self = this->shared_from_this(),
+                   arguments = std::tuple(std::move(error), std::move(results)...)]() mutable {
+      std::optional<Held> held = self->take();
+      if (!held) return;
+      self->service_.remove(self->entry_);
+      io::get_associated_cancellation_slot(held->handler).clear();
+      std::apply(std::move(held->handler), std::move(arguments));
+    };
+    io::post(held_->work.get_executor(), std::move(invoke));
+    isPosted_ = true;
+  }
+
+  void abandon() override { static_cast<void>(take()); }
 
  private:
   using Work = io::executor_work_guard<io::associated_executor_t<Handler>>;
@@ -92,8 +181,19 @@ class PendingHandler {
     Handler handler;
   };
 
+  /// Leaves nothing that refers to the executor, because the client may keep this object for longer.
+  std::optional<Held> take() {
+    const std::lock_guard lock(mutex_);
+    std::optional<Held> held(std::move(held_));
+    held_.reset();
+    return held;
+  }
+
+  HandlerService& service_;
+  HandlerService::Entries::iterator entry_;
+  std::mutex mutex_;
   std::optional<Held> held_;
-  std::atomic<bool> finished_ = false;
+  bool isPosted_ = false;
 };
 
 /// Makes an operation of `start(done)`, which either throws or leads to one call of `done(results..., error)`.
@@ -102,6 +202,7 @@ auto adapt(Start start, Token&& token, OnCancel onCancel = OnCancel::Abort) {
   const auto initiate = [onCancel](auto handler, const Start& begin) {
     auto slot = io::get_associated_cancellation_slot(handler);
     const auto pending = std::make_shared<PendingHandler<decltype(handler), Results...>>(std::move(handler));
+    if (!pending->enter()) return;
     if (onCancel == OnCancel::Abort && slot.is_connected()) {
       slot.assign([weak = std::weak_ptr(pending)](io::cancellation_type type) {
         // The work goes on, so this cannot be a total cancellation, which promises no side effects.
