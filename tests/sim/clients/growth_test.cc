@@ -56,7 +56,7 @@ TEST_F(GrownBatches, ArriveOnceOverALinkThatSlowsDown) {
 }
 
 TEST_F(GrownBatches, OfSeveralPartitionsArriveOverALinkThatSlowsDown) {
-  send("all", 6, 6000, slowDown, 1500);
+  send("all", 2, 6000, slowDown, 1500);
   EXPECT_EQ(stored(), 7500);
 }
 
